@@ -2,6 +2,7 @@ package stomp_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -106,12 +107,61 @@ func TestAFailedTransactionCanBeRepeated(t *testing.T) {
 	p.fill("/queue/in", "0", "1")
 	p.do("SUBSCRIBE|id:1|destination:/queue/in|ack:client||@")
 	ack := ackOf(p.messages("0", "1")[1], "transaction:t")
-	p.send("BEGIN|transaction:t||@", "SEND|transaction:t||@", ack, "COMMIT|transaction:t||@")
+	p.send("BEGIN|transaction:t||@", "SEND|transaction:t||@", ack,
+		"COMMIT|transaction:t|receipt:c||@")
 	p.expect("ERROR", "destination")
 	p.expect("ERROR", "rolled back")
 	p.send("BEGIN|transaction:t||@", ack, "COMMIT|transaction:t||@")
 	p.do("DISCONNECT||@")
 	holds(t, b, "/queue/in")
+}
+
+func TestDisconnectHasNoReceiptAfterAFailureThatOnlyItWouldConfirm(t *testing.T) {
+	b := start(t, "", "")
+	const gone = `SEND|destination:/remote-temp-queue/ID\cx\c1|`
+	for frames, want := range map[string]string{
+		gone + "persistent:true||@":                          "ERROR",
+		"SEND|destination:q|persistent:true|expires:soon||@": "ERROR",
+		"COMMIT|transaction:t||@":                            "ERROR",
+
+		"BEGIN|transaction:t||@" + gone + "transaction:t||@COMMIT|transaction:t||@": "ERROR",
+
+		gone + "persistent:true|receipt:s||@": "RECEIPT",
+		gone + "|@":                           "RECEIPT",
+	} {
+		p := connect(t, b, "1.2")
+		p.send(frames, "DISCONNECT|receipt:bye||@")
+		got := p.expect("ERROR")
+		for got.header("receipt-id") != "bye" {
+			got = p.read()
+		}
+		if !strings.HasPrefix(string(got), want) {
+			t.Errorf("%s: %s", frames, got)
+		}
+		p.closed()
+	}
+}
+
+func TestAnUnreadErrorDoesNotKeepItsFrameInMemory(t *testing.T) {
+	b := start(t, "", "")
+	p, observer := connect(t, b, "1.2"), connect(t, b, "1.2")
+	observer.do("SUBSCRIBE|id:1|destination:/topic/done||@")
+	heapAfter := func(count int, frame string) int64 {
+		for range count {
+			p.send(frame)
+		}
+		p.send("SEND|destination:/topic/done||done@")
+		observer.messages("done")
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	large := strings.Repeat("x", 1_000_000)
+	before := heapAfter(16, "SEND|receipt:"+large+"||@") // these ERRORs fill the socket
+	if grown := heapAfter(40, "SEND|receipt:r|h:"+large+"||@") - before; grown > 20<<20 {
+		t.Errorf("40 small ERROR frames hold %d bytes", grown)
+	}
 }
 
 func TestACommitWaitsForTheResultOfABlockedSend(t *testing.T) {

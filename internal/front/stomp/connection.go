@@ -30,6 +30,8 @@ type connection struct {
 	closing  bool   // after DISCONNECT or a fatal error; no further frame is executed
 	leaving  bool   // DISCONNECT has arrived
 	errorDue bool   // a fatal ERROR is on its way
+	// unconfirmed is the first failure of a persistent SEND or a COMMIT that had no receipt.
+	unconfirmed error
 
 	subscriptions map[string][]*subscription // by id, the oldest first
 	consumers     map[int64]*subscription    // by the value of the consumer's id
@@ -39,6 +41,7 @@ type connection struct {
 	tempNames     map[message.Destination]string
 
 	onlyErrors func(*message.Throwable) // the callback of a frame without a receipt
+	onlyLosses func(*message.Throwable) // the same, if the receipt of DISCONNECT confirms the frame
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
@@ -48,6 +51,12 @@ func newConnection(conn *front.Conn, s *Settings) *connection {
 	c.client = converter.New(conn, c)
 	c.onlyErrors = func(err *message.Throwable) {
 		if err != nil {
+			c.Fail(err)
+		}
+	}
+	c.onlyLosses = func(err *message.Throwable) {
+		if err != nil {
+			c.unconfirmed = cmp.Or(c.unconfirmed, error(err))
 			c.Fail(err)
 		}
 	}
@@ -74,6 +83,8 @@ func (c *connection) Frame(cmd message.Command) {
 	default:
 		if tx, _ := c.transactionOf(f); tx != nil && f.command == "SEND" {
 			tx.fail(err)
+		} else if f.reliesOnDisconnect() {
+			c.unconfirmed = cmp.Or(c.unconfirmed, err)
 		}
 		c.client.Warn(err)
 		c.sendError(err, f.get("receipt"))
@@ -207,7 +218,8 @@ func (c *connection) sendError(err error, receipt string) {
 	}
 	headers := []header{{"message", text}, {"content-type", "text/plain"}}
 	if receipt != "" {
-		headers = append(headers, header{"receipt-id", receipt})
+		// A part of the frame would keep all of it in memory, beyond what the queue counts.
+		headers = append(headers, header{"receipt-id", strings.Clone(receipt)})
 	}
 	c.reply("ERROR", text, headers...)
 }
@@ -224,13 +236,18 @@ func (c *connection) Down(error) {
 }
 
 // disconnect answers when all earlier frames have taken effect, so that its receipt confirms the
-// persistent messages that have had neither a receipt nor an ERROR.
+// persistent messages and commits that had none. If one of them has failed, it gets an ERROR.
 func (c *connection) disconnect(f *frame) {
 	c.closing, c.leaving = true, true
 	c.client.Session.Cut() // the client may have stopped reading
 	done := c.awaited(f)
+	_, confirms := f.lookup("receipt")
 	c.client.WhenAnswered(func() {
 		c.client.Logout(func(err *message.Throwable) {
+			if confirms && c.unconfirmed != nil {
+				err = message.Exception(refuse("a persistent SEND or a COMMIT without a receipt has"+
+					" failed: %v", c.unconfirmed))
+			}
 			done(err)
 			c.client.Execute(&message.ShutdownInfo{}, nil)
 		})
@@ -257,7 +274,7 @@ func (c *connection) send(f *frame) (err error) {
 	if tx != nil {
 		m.Transaction, done = tx.id, tx.awaitSend(done)
 	} else if m.Persistent && done == nil {
-		done = c.onlyErrors
+		done = c.onlyLosses
 	}
 	c.client.Send(m, done)
 	return nil

@@ -2,6 +2,7 @@ package stomp
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,11 +82,8 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 	case "priority", "JMSPriority":
 		n, err = number(h, math.MinInt32, math.MaxInt32)
 		m.Priority = uint8(min(max(n, 0), 9))
-	case "persistent":
-		m.Persistent = strings.EqualFold(h.value, "true")
-	case "JMSDeliveryMode":
-		m.Persistent = h.value == "2" || strings.EqualFold(h.value, "PERSISTENT") ||
-			strings.EqualFold(h.value, "true")
+	case "persistent", "JMSDeliveryMode":
+		m.Persistent = asksForPersistence(h)
 	case "JMSReplyTo":
 		if !namesOwnTemp(h.value) {
 			m.ReplyTo, err = parseDestination(h.value, nil)
@@ -104,6 +102,19 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 		return true, nil
 	}
 	return false, err
+}
+
+func asksForPersistence(h header) bool {
+	return h.name == "persistent" && strings.EqualFold(h.value, "true") ||
+		h.name == "JMSDeliveryMode" && (h.value == "2" || strings.EqualFold(h.value, "PERSISTENT") ||
+			strings.EqualFold(h.value, "true"))
+}
+
+// reliesOnDisconnect reports whether only the receipt of DISCONNECT can confirm a frame.
+func (f *frame) reliesOnDisconnect() bool {
+	_, wanted := f.lookup("receipt")
+	return !wanted && (f.command == "COMMIT" ||
+		f.command == "SEND" && slices.ContainsFunc(f.headers, asksForPersistence))
 }
 
 // maxShortText is the length in bytes that a message's text fields can have in OpenWire.

@@ -87,7 +87,11 @@ func (c *connection) end(f *frame) error {
 		return err
 	}
 	delete(c.transactions, name)
-	switch done := c.awaited(f); {
+	done := c.awaited(f)
+	if f.reliesOnDisconnect() {
+		done = c.onlyLosses
+	}
+	switch {
 	case f.command == "ABORT":
 		c.reopen(tx, false)
 		c.finish(tx, message.Rollback, done)
