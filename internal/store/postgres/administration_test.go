@@ -69,8 +69,12 @@ func TestAPoolerInTransactionModeChangesNothing(t *testing.T) {
 		t.Errorf("the queue has %v", b.seqs(1))
 	}
 	pooled.Holder = "another"
+	if got := refusal(t, pooled); !strings.Contains(got, `public has those of broker "stray"`) {
+		t.Errorf("the other broker of that pair: %s", got)
+	}
+	pooled.TablePrefix = "own_"
 	open(t, pooled).apply(header(1, message.Queue))
-	if n := db.number(`SELECT commits FROM "It's".hopwire_state`); n != 1 {
+	if n := db.number(`SELECT commits FROM "It's".own_hopwire_state`); n != 1 {
 		t.Errorf("another broker has %d commits in its own schema", n)
 	}
 }

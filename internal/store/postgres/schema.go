@@ -98,7 +98,8 @@ func (s *Store) prepareTables(ctx context.Context, conn *connection) error {
 
 // strayTables returns the schema of tables that an earlier version has created for this broker in
 // the server's search path, or "". It named the schema only when it connected, which a pooler may
-// ignore. New tables in the right schema would hide the messages.
+// ignore. New tables in the right schema would hide the messages. It fails if another name has last
+// held the lease, because that may be an unrelated broker or the other one of a pair.
 func (s *Store) strayTables(ctx context.Context, conn *connection, name string) (string, error) {
 	at, err := locate(ctx, conn, "", name)
 	if err != nil || at.found == "" {
@@ -110,9 +111,15 @@ func (s *Store) strayTables(ctx context.Context, conn *connection, name string) 
 	if sqlState(err) == insufficientPrivilege {
 		return "", nil
 	}
-	theirs, _, _ := strings.Cut(holder, " (")
-	if ours, _, _ := strings.Cut(s.opts.Holder, " ("); err != nil || theirs != ours {
+	if err != nil {
 		return "", err
+	}
+	theirs, _, _ := strings.Cut(holder, " (")
+	if ours, _, _ := strings.Cut(s.opts.Holder, " ("); theirs != ours {
+		return "", fmt.Errorf("schema %s has no tables, but %s has those of broker %q, and a connection"+
+			" pooler may have put them there: if the two are a pair, stop both and move the tables with"+
+			" ALTER TABLE ... SET SCHEMA; if not, start once without the pooler, or set another tablePrefix",
+			s.opts.Schema, at.found, theirs)
 	}
 	s.opts.OnWarning(fmt.Sprintf("the broker's tables are in schema %s instead of %s, because a"+
 		" connection pooler has ignored the schema, and they stay in use; a broker that connects"+
