@@ -137,15 +137,20 @@ func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
 		v.viaBean = true
 		out.values["directory"] = v
 	}
-	switch {
-	case el.Open, strings.TrimSpace(n.Text) == "":
-	case templateMarker.MatchString(n.Text):
-		b.textForElements(n)
-	default:
-		b.Risk(n.Pos, "<%s> contains loose text", el.Name).So("the text has no effect").
-			Fix("write it as an attribute or a comment")
+	if !el.Open && strings.TrimSpace(n.Text) != "" {
+		b.looseText(n, el.Name)
 	}
 	return out
+}
+
+// looseText reports text between the children of an element. It refuses a template's marker.
+func (b *builder) looseText(n *spring.Node, name string) {
+	if templateMarker.MatchString(n.Text) {
+		b.textForElements(n)
+		return
+	}
+	b.Risk(n.Pos, "<%s> contains loose text", name).So("the text has no effect").
+		Fix("write it as an attribute or a comment")
 }
 
 // templateMarker matches what Maven, Ansible, Puppet, envsubst and the like would replace.
@@ -343,8 +348,10 @@ func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
 	case text == "", text == "#null":
 	case isRef && len(n.Children) == 0:
 		b.follow(to, p, id, n.Pos)
-	default:
+	case len(n.Children) == 0, p.Name == "plugins": // any word may stand for a login plugin
 		b.textForElements(n)
+	default:
+		b.looseText(n, n.Name)
 	}
 }
 

@@ -28,6 +28,9 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 			`<vmQueueCursor/></pendingQueuePolicy></policyEntry></policyEntries></policyMap>` +
 			`</destinationPolicy>`: `^served: differs: <vmQueueCursor> limits only non-persistent`,
 
+		`<plugins>LOGIN<statisticsBrokerPlugin/></plugins>`: text,
+		strings.Replace(listener, "/>", "/> -->", 1):        `^served: risk: <transportConnectors> cont`,
+
 		undefined: `^refused: error: placeholder [^|]*\|$`,
 		`</broker><import resource="jetty.xml"/><broker brokerName="b">`: `is in Jetty's own format`,
 	} {
