@@ -14,7 +14,7 @@ func (b *Broker) Settings(ctx context.Context) (*operate.Settings, error) {
 	return readLoop(ctx, b, func() *operate.Settings {
 		s := &operate.Settings{}
 		if scheduler != nil {
-			s.Scheduler, s.SchedulerLimitBytes = true, scheduler.LimitBytes
+			s.Scheduler, s.SchedulerLimitBytes, s.SchedulerZone = true, scheduler.LimitBytes, scheduler.Zone
 		}
 		for _, n := range b.networks {
 			s.NetworkConnectors = append(s.NetworkConnectors, operate.NetworkConnector{Name: n.Name,

@@ -341,6 +341,18 @@ func TestJobsAreRemovedByTheirMessagesIdAndByTime(t *testing.T) {
 	}
 }
 
+func TestTheTimesOfJobsAreInTheSchedulersZone(t *testing.T) {
+	t.Setenv("JAVA_TOOL_OPTIONS", "-Duser.timezone=GMT+03:17")
+	s := start(t, queues(1))
+	s.value(invoke(queueBean+"Q0", "sendTextMessage", object{"AMQ_SCHEDULED_CRON": "30 8 29 2 *"}, ""))
+	next, _ := s.value(read(schedulerBean, "NextScheduleTime")).(string)
+	if !strings.HasSuffix(next, "-02-29 08:30:00") {
+		t.Errorf("the job is due at %s", next)
+	}
+	s.value(invoke(schedulerBean, "removeAllJobsAtScheduledTime", next))
+	s.expect(read(schedulerBean, "AllJobs"), "{}")
+}
+
 func TestASlaveSaysThatItIsOne(t *testing.T) {
 	t.Parallel()
 	text := strings.ReplaceAll(configuration("a", "", ""), "{data}", t.TempDir())

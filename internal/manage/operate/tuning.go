@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"time"
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/manage"
@@ -35,6 +36,8 @@ type Settings struct {
 	Scheduler           bool                          `json:"scheduler"`           // schedulerSupport
 	SchedulerLimitBytes int64                         `json:"schedulerLimitBytes"` // 0 is none
 	NetworkConnectors   manage.List[NetworkConnector] `json:"networkConnectors"`
+	// SchedulerZone is the time zone of cron entries. It is nil without a scheduler, and in JSON.
+	SchedulerZone *time.Location `json:"-"`
 }
 
 // NetworkConnector is a <networkConnector>.

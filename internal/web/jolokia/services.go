@@ -1,6 +1,7 @@
 package jolokia
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -101,12 +102,17 @@ func schedulerBeans(v *view, _ objectName) []bean {
 	return []bean{{v.name("service", "JobScheduler", "name", "JMS"), schedulerClass, v}}
 }
 
-// jobTime formats a time as ActiveMQ's scheduler does, in the broker's time zone.
-func jobTime(ms int64) string { return time.UnixMilli(ms).Format(time.DateTime) }
+// jobZone returns the scheduler's time zone, in which the times of jobs are written and read.
+func (v *view) jobZone() *time.Location { return cmp.Or(v.settings().SchedulerZone, time.Local) }
+
+// jobTime formats a time as ActiveMQ's scheduler does.
+func (v *view) jobTime(ms int64) string {
+	return time.UnixMilli(ms).In(v.jobZone()).Format(time.DateTime)
+}
 
 // timeRange returns the range of the arguments start and finish, or all time without them. The
 // times are in whole seconds, so the range includes the whole last second.
-func timeRange(a arguments) (fromMs, toMs int64, err error) {
+func timeRange(a arguments, zone *time.Location) (fromMs, toMs int64, err error) {
 	if _, given := a["start"]; !given {
 		return 0, math.MaxInt64, nil
 	}
@@ -114,8 +120,8 @@ func timeRange(a arguments) (fromMs, toMs int64, err error) {
 	if _, given := a["finish"]; !given {
 		finish = a.text("start")
 	}
-	from, err1 := time.ParseInLocation(time.DateTime, a.text("start"), time.Local)
-	to, err2 := time.ParseInLocation(time.DateTime, finish, time.Local)
+	from, err1 := time.ParseInLocation(time.DateTime, a.text("start"), zone)
+	to, err2 := time.ParseInLocation(time.DateTime, finish, zone)
 	if err1 != nil || err2 != nil {
 		return 0, 0, badRequest("write a time as yyyy-MM-dd HH:mm:ss")
 	}
@@ -136,7 +142,7 @@ func jobTable(v *view, fromMs, toMs int64) table {
 		if repeat > 0 {
 			repeat = max(0, repeat-j.Fired)
 		}
-		row := object{"jobId": j.ID, "next": jobTime(j.DueMs), "start": jobTime(j.ArrivedMs),
+		row := object{"jobId": j.ID, "next": v.jobTime(j.DueMs), "start": v.jobTime(j.ArrivedMs),
 			"cronEntry": j.Cron, "delay": number(j.Delay), "period": number(j.Period), "repeat": repeat,
 			"destinationName": parseDestination(j.Destination).Name}
 		if out[j.ID] = row; !v.spend(len(row)) {
@@ -184,11 +190,11 @@ var schedulerClass = &class{name: jmxPackage + "JobSchedulerView",
 		}),
 		attr("AllJobs", func(v *view) table { return jobTable(v, 0, math.MaxInt64) }),
 		attr("NextScheduleJobs", nextJobs),
-		attr("NextScheduleTime", func(v *view) string { return jobTime(nextDue(v)) }),
+		attr("NextScheduleTime", func(v *view) string { return v.jobTime(nextDue(v)) }),
 	},
 	operations: slices.Concat(
 		op(func(v *view, a arguments) (table, error) {
-			from, to, err := timeRange(a)
+			from, to, err := timeRange(a, v.jobZone())
 			return jobTable(v, from, to), err
 		}, "getAllJobs(includeDestinationName boolean)", "getAllJobs(start, finish)",
 			"getAllJobs(start, finish, includeDestinationName boolean)"),
@@ -205,7 +211,7 @@ var schedulerClass = &class{name: jmxPackage + "JobSchedulerView",
 			return ignoreNotFound(err)
 		}, "removeJob(jobId)"),
 		action(func(v *view, a arguments) error {
-			from, to, err := timeRange(a)
+			from, to, err := timeRange(a, v.jobZone())
 			if err == nil {
 				_, err = v.ops.RemoveJobs(v.ctx, from, to)
 			}
