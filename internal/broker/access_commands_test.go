@@ -251,7 +251,7 @@ func TestTheRecordOfABranchsUserEndsWithTheBranch(t *testing.T) {
 		}
 		return values
 	}
-	if got := stored(); !slices.Equal(got, []string{`{"user":"ann",` +
+	if got := stored(); !slices.Equal(got, []string{`{"users":["ann"],` +
 		`"sends":[{"Kind":1,"Name":"ann.q"}],"acks":[{"Kind":1,"Name":"ann.in"}],"tooMany":false}`}) {
 		t.Errorf("the stored form is %q", got)
 	}
@@ -260,4 +260,22 @@ func TestTheRecordOfABranchsUserEndsWithTheBranch(t *testing.T) {
 	if got := stored(); got != nil {
 		t.Errorf("after the commit the store has %q", got)
 	}
+}
+
+func TestTwoUsersWithTheirOwnRightsShareABranch(t *testing.T) {
+	_, rights := withRules("ann all in", "bob all out")
+	h := startBroker(t, nil, rights)
+	ann, bob := h.connect("a", "a", "ann", nil), h.connect("b", "b", "bob", nil)
+	ann.produce("a", queueNamed("in"), 1)
+	in := ann.consume("a", queueNamed("in"))
+	ann.xaSteps(xid(1), message.Begin, "ok")
+	ann.ack(in, queueNamed("in"), ann.delivered[0], message.StandardAck, xid(1))
+	bob.xaSteps(xid(1), message.Begin, "ok")
+	bob.sendTx(xid(1), queueNamed("out"), 1)
+	ann.xaSteps(xid(1), prepare, "vote 0")
+
+	h = startBroker(t, h.disk.CrashClone(0), rights)
+	h.connect("e", "e", "eve", nil).xaSteps(xid(1), rollback, "java.lang.SecurityException")
+	h.connect("b", "b", "bob", nil).xaSteps(xid(1), commit2, "ok")
+	h.wantQueueSize(queueNamed("out"), 1)
 }

@@ -31,7 +31,7 @@ func (s *Set) find(id message.TransactionID) *Tx {
 	if !id.XA {
 		return s.open[id]
 	}
-	if tx := s.m.branches[id]; tx != nil && tx.work().allows(s.conn.Rights) {
+	if tx := s.m.branches[id]; tx != nil && tx.isOpenTo(s.conn.Rights) {
 		return tx
 	}
 	return nil

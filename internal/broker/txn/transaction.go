@@ -76,6 +76,7 @@ func (tx *Tx) noteContributor(c *conn.Conn) {
 	if tx.hasParticipant(c) {
 		return
 	}
+	tx.noteUser(c)
 	if tx.branch.contributors == nil {
 		tx.branch.contributors = map[message.ConnectionID]bool{}
 	}

@@ -112,6 +112,7 @@ func (m *Manager) unregisterBranch(tx *Tx) {
 }
 
 func (s *Set) participate(tx *Tx) {
+	tx.noteUser(s.conn)
 	if s.branches == nil {
 		s.branches = map[*Tx]bool{}
 	}
@@ -232,7 +233,7 @@ func (s *Set) vote(cmd *message.TransactionInfo, vote int32) {
 func (s *Set) recover(cmd *message.TransactionInfo) {
 	r := &message.Response{Correlation: cmd.CommandID, Shape: message.DataArrayResponse}
 	for _, tx := range s.m.prepared {
-		if tx.work().allows(s.conn.Rights) {
+		if tx.isOpenTo(s.conn.Rights) {
 			r.Array = append(r.Array, tx.id)
 		}
 	}
@@ -260,7 +261,7 @@ func (s *Set) beginXA(id message.TransactionID) error {
 		return xaError(xaFailed, "%s", err)
 	}
 	tx := s.open[id]
-	tx.branch = &branch{work: newWork(s.conn)}
+	tx.branch = &branch{}
 	m.branches[id] = tx
 	s.participate(tx)
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
@@ -19,22 +20,15 @@ const workPrefix = "xa/"
 // maxWorkNames limits each list of a work.
 const maxWorkNames = 64
 
-// work says who has begun an XA branch under authorization, and which destinations it has used.
-// Transaction managers may recover under another login, so the branch is also open to a user who
-// could have done the same work. It is stored as JSON.
+// work says which users have taken part in an XA branch under authorization, and which destinations
+// they have used. Transaction managers may recover under another login, so a prepared branch is also
+// open to a user who could have done the same work. It is stored as JSON.
 type work struct {
-	User  string                `json:"user"`
+	Users []string              `json:"users"`
 	Sends []message.Destination `json:"sends"`
 	Acks  []message.Destination `json:"acks"`
-	// TooMany means that the lists are incomplete. Only User may then use the branch.
+	// TooMany means that Sends or Acks is incomplete. Only Users may then use the branch.
 	TooMany bool `json:"tooMany"`
-}
-
-func newWork(c *conn.Conn) *work {
-	if c.Rights == nil {
-		return nil
-	}
-	return &work{User: c.Rights.User()}
 }
 
 // work returns nil for a local transaction, and for a branch that anybody may use.
@@ -43,6 +37,19 @@ func (tx *Tx) work() *work {
 		return nil
 	}
 	return tx.branch.work
+}
+
+// noteUser records that a connection's user takes part in an open branch.
+func (tx *Tx) noteUser(c *conn.Conn) {
+	if tx.branch == nil || c.Rights == nil || !tx.IsOpen() {
+		return
+	}
+	if tx.branch.work == nil {
+		tx.branch.work = &work{}
+	}
+	if w := tx.branch.work; len(w.Users) < maxWorkNames {
+		w.Users = lists.AppendOnce(w.Users, c.Rights.User())
+	}
 }
 
 func (w *work) add(list *[]message.Destination, name message.Destination) {
@@ -57,9 +64,11 @@ func (w *work) add(list *[]message.Destination, name message.Destination) {
 	}
 }
 
-// allows reports whether a user may see, join and complete the branch.
-func (w *work) allows(r *access.Rights) bool {
-	return w == nil || r == nil || r.IsUser(w.User) ||
+// isOpenTo reports whether a user may see, join and complete a transaction. An open branch is listed
+// nowhere, and its transaction manager may join connections of several users into it.
+func (tx *Tx) isOpenTo(r *access.Rights) bool {
+	w := tx.work()
+	return w == nil || r == nil || tx.IsOpen() || slices.ContainsFunc(w.Users, r.IsUser) ||
 		!w.TooMany && hasOnAll(r, access.Write, w.Sends) && hasOnAll(r, access.Read, w.Acks)
 }
 
@@ -77,13 +86,13 @@ func hasOnAll(r *access.Rights, right access.Right, names []message.Destination)
 
 // checkRights returns an error if the connection's user may not use a branch, which may be nil.
 func (s *Set) checkRights(tx *Tx) error {
-	if tx == nil || tx.work().allows(s.conn.Rights) {
+	if tx == nil || tx.isOpenTo(s.conn.Rights) {
 		return nil
 	}
 	w := tx.work()
 	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
 	return s.conn.Rights.DenyStored("use transaction "+tx.id.String(), first,
-		"it is the work of user "+w.User+"; another needs the same rights, or admin")
+		"it is the work of user "+strings.Join(w.Users, ", ")+"; another needs its rights, or admin")
 }
 
 func workKey(id store.DestID) string { return workPrefix + strconv.FormatUint(uint64(id), 10) }
