@@ -56,6 +56,10 @@ func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "db-6.log")); err != nil {
 		t.Fatal(err)
 	}
+	other := filepath.Join(t.TempDir(), "scheduler")
+	jt.Write(t, other, map[int][]byte{1: jt.File(jt.Trace())})
+	expect(t, exitFailed, other+` has not been imported`, "import", "--clean-up", "--scheduler", other,
+		dir)
 	expect(t, exitDone, `deleted 4 files`, cleanUp...)
 	left, _ := filepath.Glob(filepath.Join(data, "*", "*db*"))
 	if len(left) != 1 || filepath.Base(left[0]) != "hopwire-db" {

@@ -173,3 +173,14 @@ func (f *Files) Fingerprint() string {
 	}
 	return fmt.Sprintf("%x", h.Sum(nil)[:16])
 }
+
+// JobsFingerprint is Fingerprint for the scheduler's journal. It is "none" without one.
+func (f *Files) JobsFingerprint() string {
+	if f.jobs == nil {
+		return "none"
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, f.jobs.files)))[:32]
+}
+
+// HasJobs reports whether there is a scheduler's journal.
+func (f *Files) HasJobs() bool { return f.jobs != nil }

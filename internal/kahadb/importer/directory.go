@@ -20,6 +20,7 @@ const (
 	receiptName = "imported"
 	formatName  = "format"
 	receiptLine = "KahaDB data was imported here; its fingerprint was "
+	jobsLine    = "\nthat of the scheduler's was " // older receipts lack it
 )
 
 // State says how the KahaDB data of a source relates to the store in a directory.
@@ -41,7 +42,8 @@ func StateOf(dir string, files *kahadb.Files) State {
 		return NoData
 	}
 	receipt, err := os.ReadFile(filepath.Join(dir, receiptName))
-	same := strings.TrimSpace(string(receipt)) == receiptLine+files.Fingerprint()
+	first, _, _ := strings.Cut(string(receipt), jobsLine)
+	same := strings.TrimSpace(first) == receiptLine+files.Fingerprint()
 	switch store := HasStore(dir); {
 	case store && same:
 		return Imported
@@ -53,6 +55,13 @@ func StateOf(dir string, files *kahadb.Files) State {
 		return StoreDeleted
 	}
 	return Pending
+}
+
+// hasImportedJobs reports false if the receipt shows that the import has not read these jobs.
+func hasImportedJobs(dir string, files *kahadb.Files) bool {
+	receipt, _ := os.ReadFile(filepath.Join(dir, receiptName)) // StateOf reports a missing one
+	_, jobs, recorded := strings.Cut(string(receipt), jobsLine)
+	return !files.HasJobs() || !recorded || strings.TrimSpace(jobs) == files.JobsFingerprint()
 }
 
 // HasStore reports whether a directory has a store, even a damaged one, or a part of one.

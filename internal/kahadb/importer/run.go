@@ -62,7 +62,7 @@ func Run(ctx context.Context, files *kahadb.Files, o Options) (*Report, error) {
 		err = checkUnchanged(files.Source, fingerprint, o.Dir)
 	}
 	if err == nil {
-		err = install(o.Dir, fingerprint)
+		err = install(o.Dir, fingerprint+jobsLine+files.JobsFingerprint())
 	}
 	if err != nil {
 		return nil, errors.Join(err, Tidy(o.Dir))
