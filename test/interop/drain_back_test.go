@@ -219,9 +219,9 @@ func gapped(t *testing.T, d *jms.Driver) *broker.Broker {
 	return b
 }
 
-func wantDrain(t *testing.T, from, to *broker.Broker, code int, want string) {
+func wantDrain(t *testing.T, from, to *broker.Broker, code int, want string, more ...string) {
 	t.Helper()
-	cmd := broker.Command(t, "drain", from.URL(), "--to", to.URL())
+	cmd := broker.Command(t, append([]string{"drain", from.URL(), "--to", to.URL()}, more...)...)
 	out, _ := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !regexp.MustCompile(want).Match(out) {
 		t.Fatalf("%v, want %d and %s:\n%s", cmd.ProcessState, code, want, out)
@@ -262,6 +262,43 @@ func TestADrainBackMovesASubscriptionThatWasInUseLaterAndNeverFiresAJobEarly(t *
 		jms.ConsumerOptions{Dest: "topic://T", Durable: "busy", Pull: true})
 	if got := jms.Bodies(takeAll(t, busy, 2)); got[0] != "t4" || to.Queue("Q").Size != 0 {
 		t.Errorf("the busy subscriber gets %v, and the job's queue has %+v", got, to.Queue("Q"))
+	}
+}
+
+func TestADrainBackRepeatsARefusedQueueAndTakesTheDeadLettersOfItsOwnRun(t *testing.T) {
+	t.Parallel()
+	const users = `<simpleAuthenticationPlugin anonymousAccessAllowed="true" anonymousGroup="all">
+		<users><authenticationUser username="few" password="p" groups="few"/></users>
+		</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap><authorizationEntries>
+		<authorizationEntry queue=">" read="all,few" write="all" admin="all,few"/>
+		<authorizationEntry queue="B" write="few"/><authorizationEntry queue="Hopwire.>" write="few"/>
+		<authorizationEntry topic=">" read="all,few" write="all,few" admin="all,few"/>
+		</authorizationEntries></authorizationMap></map></authorizationPlugin>`
+	from := broker.Start(t, broker.Hopwire, broker.Options{Name: "hub", Persistent: true,
+		Attributes: `useVirtualDestSubs="true"`,
+		Policy:     `<policyEntry queue=">" expireMessagesPeriod="0"/>`,
+		Elements: `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+		<compositeTopic name="SOURCE"><forwardTo><topic physicalName="T"/></forwardTo></compositeTopic>
+		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`})
+	to := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "hub", Persistent: true,
+		Plugins: users})
+	c := dialAs(t, jms.Start(t, jms.V5), from, "app", false)
+	must(t, importedDurable(c.Session(jms.Auto), "all").Close())
+	c.Send("queue://A", 5, "a{}")
+	c.Send("queue://B", 5, "b{}")
+	c.Put(jms.SendOptions{Dest: "queue://Z", TTL: time.Second})
+	c.Send("queue://Z", 1, "z")
+	expired := time.Now().Add(time.Second)
+	must(t, c.Close())
+
+	wantDrain(t, from, to, 1, `^queue://A: 0 moved; .*not authorized.*\nqueue://B: 5 moved\n`,
+		"A", "B", "--to-user=few", "--to-password=p")
+	wait.For(t, maxWait, "the expiry", func() (string, bool) { return "", time.Now().After(expired) })
+	wantDrain(t, from, to, 0, `^subscription all of app on topic://T: 0 moved\nqueue://A: 5 moved\n`)
+	for queue, want := range map[string]int{"A": 5, "B": 5, "Z": 1, "ActiveMQ.DLQ": 1} {
+		if was, is := from.Queue(queue).Size, to.Queue(queue).Size; was != 0 || is != want {
+			t.Errorf("%s: Hopwire has %d, ActiveMQ %d of %d", queue, was, is, want)
+		}
 	}
 }
 

@@ -263,7 +263,8 @@ func (m *migration) replace(b *broker.Broker) {
 // goBack drains a stopped Hopwire into ActiveMQ, both without connectors, and starts that.
 func (m *migration) goBack(b *broker.Broker) {
 	alone := broker.Options{Name: b.Name(), Persistent: true, Attributes: schedulerSupport}
-	leaving, returning := broker.New(m.t, broker.Hopwire, alone), broker.New(m.t, broker.ActiveMQ, alone)
+	leaving := broker.New(m.t, broker.Hopwire, alone)
+	returning := broker.New(m.t, broker.ActiveMQ, alone)
 	data := func(b *broker.Broker) string { return filepath.Join(b.Dir(), "data") }
 	must(m.t, os.Rename(data(b), data(leaving)))
 	leaving.Restart()
@@ -297,11 +298,15 @@ func TestANetworkMovesToHopwireAndBackWithoutLosingOrStrandingAMessage(t *testin
 			t.Errorf("%s at %s got %v, want %v", r.dest, r.at.Name(), got, want)
 		}
 		for body, n := range got {
-			// Only a message that ActiveMQ was forwarding or firing at a stop may come again.
-			if twice += n - 1; n > 1 {
+			twice += n - 1
+			if n > 1 {
 				t.Logf("%s at %s got %q %d times", r.dest, r.at.Name(), body, n)
 			}
 		}
+	}
+	// ActiveMQ repeats what it was forwarding or firing when it stopped, which is a batch at most.
+	if twice > total/20 {
+		t.Errorf("%d of %d deliveries came twice", twice, total)
 	}
 	for b, want := range m.farJobs {
 		if n := len(m.d.Connect(b.URL()).Ask(jobListRequest, time.Minute)); n != want {

@@ -26,6 +26,8 @@ const (
 	messageOverhead = 1 << 10
 	// answerTimeout limits the wait for a message that a broker should send at once.
 	answerTimeout = 90 * time.Second
+	// silence is how long a batch may go unanswered before that is reported.
+	silence = 10 * time.Second
 	// loginRetries is how often a client id is tried while a killed drain's connection still has it.
 	loginRetries = 20
 )
@@ -64,6 +66,9 @@ func (d *Drain) ToActiveMQ() bool { return d.back != nil }
 
 // Renamed returns how many messages got a new id, because ActiveMQ might have had theirs.
 func (d *Drain) Renamed() int { return d.back.renamed }
+
+// WhenSilent has f called, on another goroutine, for each batch that the new broker is slow to take.
+func (d *Drain) WhenSilent(f func(broker string)) { d.to.silent = f }
 
 // openBack logs in to ActiveMQ. The client id keeps a second drain of the same broker out.
 func (d *Drain) openBack(ctx context.Context) (err error) {

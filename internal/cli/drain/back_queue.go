@@ -41,7 +41,7 @@ func (d *Drain) moveBack(ctx context.Context, queue message.Destination, timeout
 	if err := d.empty(ctx, queue, timeout, moved); err != nil {
 		return err
 	}
-	delete(d.back.Queues, queue.Name)
+	d.back.setSent(queue.Name, nil)
 	return nil
 }
 
@@ -60,22 +60,29 @@ func (d *Drain) forwardBack(ctx context.Context, rest []*message.MessageDispatch
 				batch.add(m)
 			}
 		}
-		earlier = slices.DeleteFunc(slices.Clone(earlier), func(key string) bool {
+		others := slices.DeleteFunc(slices.Clone(earlier), func(key string) bool {
 			return slices.Contains(keys, key)
 		})
-		b.Queues[queue] = slices.Concat(earlier, keys)
+		b.setSent(queue, slices.Concat(others, keys))
 		if err := d.commit(ctx, batch.messages); err != nil {
+			b.setSent(queue, earlier) // or the next queue's receipt would list the refused messages
 			return moved, err
 		}
 		if err := d.from.acknowledge(ctx, rest[:n]); err != nil {
 			return moved, err
 		}
-		if b.Queues[queue] = earlier; len(earlier) == 0 {
-			delete(b.Queues, queue)
-		}
+		b.setSent(queue, others)
 		moved, rest = moved+n, rest[n:]
 	}
 	return moved, nil
+}
+
+// setSent sets the keys that the next receipt lists for a queue.
+func (r *receipt) setSent(queue string, keys []string) {
+	r.Queues[queue] = keys
+	if len(keys) == 0 {
+		delete(r.Queues, queue)
+	}
 }
 
 // queueMessage returns the message to send for a dispatch. Of several with one id, only the last

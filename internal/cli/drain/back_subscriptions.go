@@ -65,13 +65,13 @@ func (d *Drain) keyOnActiveMQ(k network.DurableKey, topic message.Destination) n
 // listSubscriptions returns Hopwire's subscriptions, sorted by key.
 func (d *Drain) listSubscriptions(ctx context.Context) (all []*Subscription, err error) {
 	infos, err := d.Durables(ctx)
-	byKey, seen := map[network.DurableKey]*Subscription{}, map[network.DurableKey]bool{}
+	byKey := map[network.DurableKey]*Subscription{}
 	for _, c := range infos {
 		source := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}
-		if seen[source] { // the virtual destinations that lead to it are listed behind it
+		// With useVirtualDestSubs, the list also has each virtual destination that leads to one.
+		if strings.HasSuffix(string(c.ID.Connection), "<"+c.Destination.String()) {
 			continue
 		}
-		seen[source] = true
 		k := d.keyOnActiveMQ(source, c.Destination)
 		s := byKey[k]
 		if s == nil {

@@ -53,11 +53,12 @@ type Topics struct {
 	// More means that newer messages are left for another plan.
 	More bool
 
-	d      *Drain
-	moving []*Subscription
-	theirs []*Subscription // only on ActiveMQ
-	spool  *spool
-	at     *topicProgress
+	d       *Drain
+	moving  []*Subscription
+	theirs  []*Subscription // only on ActiveMQ
+	spool   *spool
+	at      *topicProgress
+	resumed bool // an interrupted run has begun the plan
 }
 
 // Topics reads the backlogs of the durable subscriptions, and changes neither broker's messages.
@@ -173,11 +174,12 @@ func (t *Topics) plan(prepared []message.TransactionID) error {
 
 // Move carries the plan out, and calls copied with the size of each batch.
 func (t *Topics) Move(ctx context.Context, copied func(n int)) error {
-	d, b := t.d, t.d.back
 	if len(t.moving) == 0 {
 		return nil
 	}
-	if b.Topics != t.at {
+	d, b := t.d, t.d.back
+	t.resumed = b.Topics == t.at
+	if !t.resumed {
 		t.at.Gaps = len(t.spool.rows) > 0 && t.keepsGaps(ctx)
 		b.Topics = t.at
 		if err := d.commit(ctx, nil); err != nil { // before ActiveMQ has a subscription of ours

@@ -15,10 +15,14 @@ func (t *Topics) trim(ctx context.Context, s *Subscription) error {
 		return nil
 	}
 	return t.d.onActiveMQ(ctx, s, func(c *conn, id message.ConsumerID) error {
-		for len(s.unwanted) > 0 {
+		for passed := false; len(s.unwanted) > 0; {
 			x, err := c.pull(ctx, id, s.Topic)
 			if x == nil {
-				return err // the rest has expired, or an interrupted run has trimmed it
+				// The rest has expired or was trimmed before, or the passed messages fill the memory.
+				if passed && !t.resumed {
+					s.Surplus = len(s.unwanted)
+				}
+				return err
 			}
 			k := keyOf(x.Message.ID)
 			switch {
@@ -28,6 +32,8 @@ func (t *Topics) trim(ctx context.Context, s *Subscription) error {
 			case !t.at.Gaps:
 				s.Surplus = len(s.unwanted)
 				return nil
+			default:
+				passed = true
 			}
 			if err != nil {
 				return err

@@ -29,6 +29,8 @@ type conn struct {
 	last  int32 // id of the last command sent
 	sent  int64 // sequence of the last message id
 
+	silent func(broker string) // see Drain.WhenSilent; may be nil
+
 	changed chan struct{} // signalled when inbox or err changes
 	mu      sync.Mutex
 	inbox   []message.Command
@@ -152,6 +154,9 @@ func (c *conn) ask(ctx context.Context, cmd message.Command) (*message.Response,
 
 // answers waits for the responses to requests, and returns the first error.
 func (c *conn) answers(ctx context.Context, to ...int32) (first error) {
+	if c.silent != nil {
+		defer time.AfterFunc(silence, func() { c.silent(c.info.Name) }).Stop()
+	}
 	for _, id := range to {
 		_, err := c.answer(ctx, id)
 		first = cmp.Or(first, err)

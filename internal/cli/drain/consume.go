@@ -157,12 +157,16 @@ func (tx *transaction) ack(x *message.MessageDispatch) {
 	tx.requests = append(tx.requests, tx.c.request(ack))
 }
 
-// commit commits if the broker has accepted every command, and otherwise rolls back.
+// commit commits if the broker has accepted every command, and otherwise rolls back. Only after a
+// rollback is the error a refusal, because only then is it certain that nothing has changed.
 func (tx *transaction) commit(ctx context.Context) error {
-	end, failed := message.CommitOnePhase, tx.c.answers(ctx, tx.requests...)
-	if failed != nil {
+	end, refusal := message.CommitOnePhase, tx.c.answers(ctx, tx.requests...)
+	if refusal != nil {
 		end = message.Rollback
 	}
 	_, err := tx.c.ask(ctx, tx.command(end))
-	return cmp.Or(failed, err)
+	if IsRefusal(err) {
+		return errors.New("a transaction has not ended as asked: " + err.Error())
+	}
+	return cmp.Or(err, refusal)
 }

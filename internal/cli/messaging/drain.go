@@ -68,7 +68,7 @@ func (c *Drain) Run(ctx context.Context, s *command.Streams) error {
 	}
 	defer d.Close()
 	if d.ToActiveMQ() {
-		return c.goBack(ctx, s, d, queues)
+		return c.goBack(ctx, s, d, conn, queues)
 	}
 	left := 0
 	if c.Check {

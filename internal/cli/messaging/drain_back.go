@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/client"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/message"
@@ -31,8 +32,12 @@ type wayBack struct {
 // messages would feed the queues of virtual topics again, if these existed already. The jobs go
 // last, because ActiveMQ may fire them at once.
 func (c *Drain) goBack(ctx context.Context, s *command.Streams, d *drain.Drain,
-	queues policy.List) error {
+	conn *client.Conn, queues policy.List) error {
 	w := &wayBack{Streams: s, drain: d, topics: &drain.Topics{}}
+	d.WhenSilent(func(broker string) {
+		terminal.Fprintf(s.Err, "waiting for %s to take a batch; if it is full, raise its memoryLimit"+
+			" or storeUsage, and drain again\n", broker)
+	})
 	defer func() { w.topics.Close() }()
 	if len(c.Queues) == 0 {
 		if err := w.survey(ctx); err != nil {
@@ -45,7 +50,7 @@ func (c *Drain) goBack(ctx context.Context, s *command.Streams, d *drain.Drain,
 	if err := w.moveSubscriptions(ctx); err != nil {
 		return resumable(ctx, err)
 	}
-	left, err := c.moveAll(ctx, s, d, queues)
+	left, err := c.moveUntilEmpty(ctx, s, d, conn, queues)
 	if err != nil {
 		return err
 	}
@@ -63,6 +68,38 @@ func (c *Drain) goBack(ctx context.Context, s *command.Streams, d *drain.Drain,
 		err = fmt.Errorf("%s not emptied", strings.Join(w.unfinished, " and "))
 	}
 	return resumable(ctx, err)
+}
+
+// maxPasses limits how often the queues are drained, in case something keeps filling them.
+const maxPasses = 5
+
+// moveUntilEmpty is moveAll, repeated for the queues that have filled meanwhile: a message that
+// expires during the drain goes to a dead letter queue, which may be new or already done.
+func (c *Drain) moveUntilEmpty(ctx context.Context, s *command.Streams, d *drain.Drain,
+	conn *client.Conn, queues policy.List) (left int, err error) {
+	for range maxPasses {
+		if left, err = c.moveAll(ctx, s, d, queues); left > 0 || err != nil {
+			return left, err
+		}
+		all, err := c.queues(ctx, conn)
+		if err != nil {
+			return 0, err
+		}
+		queues = nil
+		for _, q := range all {
+			some, err := d.Holds(ctx, q)
+			if err != nil {
+				return 0, resumable(ctx, fmt.Errorf("%s: %w", q, err))
+			}
+			if some {
+				queues = append(queues, q)
+			}
+		}
+		if queues == nil {
+			break
+		}
+	}
+	return len(queues), nil
 }
 
 func resumable(ctx context.Context, err error) error {
@@ -180,7 +217,7 @@ func (w *wayBack) printSubscriptions(first, last []*drain.Subscription) {
 		x = counted[x.String()]
 		terminal.Fprintf(w.Out, "subscription %s: %d moved%s\n", x, x.Messages,
 			command.TextIf(x.Surplus > 0, fmt.Sprintf("; it gets up to %d more that it has already had,"+
-				" because ActiveMQ's store cannot keep a gap in a backlog", x.Surplus)))
+				" because ActiveMQ could not skip them", x.Surplus)))
 	}
 	if left > 0 {
 		w.unfinished = append(w.unfinished, plural.Of(left, "subscription"))
