@@ -125,7 +125,7 @@ func drainWithCuts(t *testing.T, from, to *broker.Broker) string {
 		cmd.Stderr = cmd.Stdout
 		must(t, errors.Join(err, cmd.Start()))
 		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if strings.HasSuffix(lines.Text(), "from hub to hub") && !atJobs {
+			if strings.HasSuffix(lines.Text(), "to hub (ActiveMQ)") && !atJobs {
 				atJobs = true
 				link.Heal()
 				source.CutAfterBytes(proxy.Up, 20_000)
@@ -255,7 +255,8 @@ func TestADrainBackMovesASubscriptionThatWasInUseLaterAndNeverFiresAJobEarly(t *
 		`.*\nstays on Hopwire: subscription busy of other on topic://T: its subscriber .* connected\n`+
 		`subscription again of app on topic://T: 3 moved\n`)
 	must(t, c.Close())
-	wantDrain(t, from, to, 1, `subscription busy of other on topic://T: 1 moved\n(?s:.*)1 message got`)
+	wantDrain(t, from, to, 1, `warning: ActiveMQ already has (?s:.*)`+
+		`subscription busy of other on topic://T: 1 moved\n(?s:.*)1 message got`)
 	to.Restart()
 	wantBacklogs(t, d, to, map[string]string{"all": "t0 t1 t2 t3 t4 end", "again": "t0 t2 t4 end"})
 	busy := dialAs(t, d, to, "other", false).Session(jms.Auto).Consumer(

@@ -21,8 +21,8 @@ const workPrefix = "xa/"
 const maxWorkNames = 64
 
 // work says which users have taken part in an XA branch under authorization, and which destinations
-// they have used. Transaction managers may recover under another login, so a prepared branch is also
-// open to a user who could have done the same work. It is stored as JSON.
+// they have used. Transaction managers may recover under another login, so a prepared branch is
+// also open to a user who could have done the same work. It is stored as JSON.
 type work struct {
 	Users []string              `json:"users"`
 	Sends []message.Destination `json:"sends"`
@@ -64,8 +64,8 @@ func (w *work) add(list *[]message.Destination, name message.Destination) {
 	}
 }
 
-// isOpenTo reports whether a user may see, join and complete a transaction. An open branch is listed
-// nowhere, and its transaction manager may join connections of several users into it.
+// isOpenTo reports whether a user may see, join and complete a transaction. An open branch is
+// listed nowhere, and its transaction manager may join connections of several users into it.
 func (tx *Tx) isOpenTo(r *access.Rights) bool {
 	w := tx.work()
 	return w == nil || r == nil || tx.IsOpen() || slices.ContainsFunc(w.Users, r.IsUser) ||

@@ -20,7 +20,7 @@ const (
 	// receiptPrefix is followed by the name of the Hopwire broker.
 	receiptPrefix = "Hopwire.Drain."
 	// batchBytes limits a transaction of several messages. ActiveMQ holds them in memory, and would
-	// block the drain for good if they exceeded the 30 % that its cursor leaves of a memoryLimit="1mb".
+	// block the drain for good beyond the 30 % that its cursor leaves of a memoryLimit="1mb".
 	batchBytes = 256 << 10
 	// messageOverhead is the least size that ActiveMQ counts for a message.
 	messageOverhead = 1 << 10
@@ -67,7 +67,7 @@ func (d *Drain) ToActiveMQ() bool { return d.back != nil }
 // Renamed returns how many messages got a new id, because ActiveMQ might have had theirs.
 func (d *Drain) Renamed() int { return d.back.renamed }
 
-// WhenSilent has f called, on another goroutine, for each batch that the new broker is slow to take.
+// WhenSilent calls f, on another goroutine, whenever the new broker is slow to take a batch.
 func (d *Drain) WhenSilent(f func(broker string)) { d.to.silent = f }
 
 // openBack logs in to ActiveMQ. The client id keeps a second drain of the same broker out.

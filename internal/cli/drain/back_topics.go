@@ -50,6 +50,8 @@ type Topics struct {
 	Subscriptions []*Subscription
 	// Restarted means that an interrupted move cannot be continued, so its messages are copied again.
 	Restarted bool
+	// Mixed means that a new plan adds messages to subscriptions that ActiveMQ already has.
+	Mixed bool
 	// More means that newer messages are left for another plan.
 	More bool
 
@@ -168,7 +170,7 @@ func (t *Topics) plan(prepared []message.TransactionID) error {
 			return fmt.Errorf("the interrupted drain cannot go on with %s: %s", s, s.Stays)
 		}
 	}
-	t.at, t.Restarted = at, earlier != nil
+	t.at, t.Restarted, t.Mixed = at, earlier != nil, at.Mixed && at.Until > 0
 	return nil
 }
 

@@ -1,10 +1,10 @@
 // Package drain moves the messages of a running broker into another one.
 //
-// Into Hopwire it moves queues, and acts as a bridge outside both brokers: a consumer on the old one
-// and a peer of the new one. It acknowledges a message once the new broker has stored it. The new
-// broker keeps dedup records as for any peer, so a drain can be interrupted at any point and run
-// again. Unlike an ActiveMQ bridge, it adds no hop to a message from ActiveMQ, and it also takes
-// messages whose broker path would keep them from being forwarded.
+// Into Hopwire it moves queues, and acts as a bridge outside both brokers: a consumer on the old
+// one and a peer of the new one. It acknowledges a message once the new broker has stored it. The
+// new broker keeps dedup records as for any peer, so a drain can be interrupted at any point and
+// run again. Unlike an ActiveMQ bridge, it adds no hop to a message from ActiveMQ, and it also
+// takes messages whose broker path would keep them from being forwarded.
 //
 // From Hopwire back into ActiveMQ it is a client of both, and also moves durable subscriptions and
 // scheduled messages. The files back*.go explain how each can be interrupted.
@@ -122,8 +122,15 @@ func asPeer(of, properties string) *message.BrokerInfo {
 		NetworkConnection: true, NetworkProperties: "name=drain\n" + properties}
 }
 
-// Names returns the names of the old and the new broker.
-func (d *Drain) Names() (from, to string) { return d.from.info.Name, d.to.info.Name }
+// Names returns the names of the old and the new broker. Equal ones are followed by the product.
+func (d *Drain) Names() (from, to string) {
+	from, to = d.from.info.Name, d.to.info.Name
+	if from != to {
+		return from, to
+	}
+	product := map[bool]string{false: " (Hopwire)", true: " (ActiveMQ)"}
+	return from + product[d.ofActiveMQ()], to + product[d.ToActiveMQ()]
+}
 
 // Close disconnects from both brokers. Unacknowledged messages stay on the old one.
 func (d *Drain) Close() {

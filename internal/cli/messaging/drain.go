@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/client"
@@ -20,7 +21,7 @@ import (
 type Drain struct {
 	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port or ssl://..."`
 	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or wildcards. Default: all."`
-	To         string   `default:"${brokerURL}" help:"The new broker: Hopwire, or ActiveMQ to go back."`
+	To         string   `default:"${brokerURL}" help:"The new broker: Hopwire or ActiveMQ."`
 	User       string   `placeholder:"NAME" help:"User name on the old broker."`
 	Password   string   `placeholder:"PASSWORD" help:"Password on the old broker."`
 	ToUser     string   `placeholder:"NAME" help:"User name on the new broker. Default: --user."`
@@ -101,6 +102,9 @@ func (c *Drain) release(ctx context.Context, s *command.Streams, queues policy.L
 func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, error) {
 	var meant, found policy.List
 	for _, text := range c.Queues {
+		if strings.HasPrefix(text, "tcp://") || strings.HasPrefix(text, "ssl://") {
+			return nil, command.UsageError("there are two addresses; put --to before the new broker's")
+		}
 		name, err := command.ParseSingleName(text)
 		if err != nil {
 			return nil, err

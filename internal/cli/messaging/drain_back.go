@@ -145,6 +145,10 @@ func (w *wayBack) survey(ctx context.Context) (err error) {
 			stays("subscription %s: %s", x, x.Stays)
 		}
 	}
+	if w.topics.Mixed {
+		terminal.Fprintln(w.Out, "warning: ActiveMQ already has subscriptions to these topics; if it"+
+			" runs on its files from before the import, messages arrive twice: give it empty directories")
+	}
 	return nil
 }
 
