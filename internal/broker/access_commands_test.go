@@ -30,7 +30,9 @@ func startWithAnnsState(t *testing.T, evesRights []string) *testBroker {
 	change := withScheduler(rights, func(o *Options) { o.Statistics = true })
 	h := startBroker(t, nil, change)
 	ann := &durableClient{testClient: h.connect("a", "c", "ann", nil)}
-	ann.subscribe("s", annsTopic.Name, nil)
+	if e := ann.subscribe("s", annsTopic.Name, nil); e != nil {
+		t.Fatal(e)
+	}
 	ann.mustDo(ann.scheduled(annsTopic, 1, "ActiveMQ.Retain", true))
 	ann.mustDo(ann.scheduled(annsQueue, 2))
 	ann.mustDo(ann.scheduled(annsQueue, 3, delayKey, 1_000_000))
