@@ -188,6 +188,22 @@ func TestASubscriptionWithoutARecordedUser(t *testing.T) {
 	}
 }
 
+func TestADrainBrowsesOnlyWhatItsUserMayRead(t *testing.T) {
+	n := startNewsroom(t)
+	n.want("ann", "s", "news.*", "", 0)
+	n.forgetUsers()
+	n.send("news.ann", "news.all")
+	for _, c := range [][2]string{{"bob", "2"}, {"ann", "1 2"}} {
+		user, want := c[0], c[1]
+		drain := &durableClient{testClient: n.connect(network.DrainPrefix+user, "c", user, nil)}
+		e := drain.subscribe("s", "news.*", func(c *message.ConsumerInfo) { c.Browser = true })
+		if got := drain.sequences(); e != nil || got != want {
+			t.Errorf("%s has browsed %q, want %q: %v", user, got, want, e)
+		}
+		drain.Gone()
+	}
+}
+
 func TestTheStoredFormOfAnOwner(t *testing.T) {
 	const stored = `{"user":"ann","reads":["news.all","news.ann"]}`
 	n := startNewsroom(t)

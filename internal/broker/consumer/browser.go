@@ -235,7 +235,11 @@ func (b *browser) putBack() {
 }
 
 // wants hides expired entries and those that an unfinished transaction has sent or acknowledged.
+// A durable subscription with a wildcard may also have messages that the user may not read.
 func (b *browser) wants(e *queue.Entry) bool {
+	if b.queues[0].Durable != nil && !b.c.mayRead(e) {
+		return false
+	}
 	_, inTransaction := e.Owner.(dest.Transaction)
 	return !inTransaction && e.Tx == nil && !e.Message.Expired(b.c.m.rt.Wall()) &&
 		b.c.Decide(e.Message, e.RedeliveryCount()).Outcome == message.Deliver
