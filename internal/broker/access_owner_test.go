@@ -279,6 +279,48 @@ func TestAnMQTTSessionThatKeepsNoMessagesHasAUserToo(t *testing.T) {
 	}
 }
 
+// Ann's session is from an older version, and has a filter that she may no longer read.
+func TestAnMQTTSessionWithoutARecordedUser(t *testing.T) {
+	n := startNewsroom(t)
+	n.restart()
+	c, s, _ := n.openSession("ann", "c", false)
+	for _, topic := range []string{"ann.p", "retired"} {
+		name := mqttsession.DurableName(mqttsession.TopicName(topic), 1)
+		c.subscribe(name, topic, nil)
+		s.Subscribe(&mqttsession.Subscription{Filter: mqttsession.TopicName(topic), QoS: 1,
+			Topic: topic, Durable: name})
+	}
+	c.leave()
+	n.restart(newsRules...)
+	n.send("ann.p")
+	for _, user := range []string{"bob", "bob", "ann"} {
+		c, s, err := n.openSession(user, "c", false)
+		if err != nil {
+			t.Fatalf("%s is locked out: %v", user, err)
+		}
+		if s.SubscriptionCount() != 2 {
+			t.Fatalf("%s finds the subscriptions %v", user, s.Subscriptions())
+		}
+		if user == "bob" {
+			s.Unsubscribe("ann/p")
+			s.SetExpiry(0)
+		}
+		c.Gone()
+		n.restart(newsRules...)
+		c, _, err = n.openSession("bob", "c", true)
+		if message.KindOf(err) != message.Denied {
+			t.Fatalf("Bob's clean connect: %v", err)
+		}
+		c.Gone()
+	}
+	n.want("ann", mqttsession.DurableName("ann/p", 1), "ann.p", "1", 0)
+	c, _, _ = n.openSession("boss", "c", false)
+	c.Gone()
+	if _, _, err := n.openSession("bob", "c", false); message.KindOf(err) != message.Denied {
+		t.Errorf("it has not become the operator's: %v", err)
+	}
+}
+
 func TestASharedSubscriptionKeepsWhatAnyOfItsSessionsMayRead(t *testing.T) {
 	const filter = "$share/g/news/+"
 	n := startNewsroom(t)

@@ -9,8 +9,9 @@ import (
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
 // it. A user other than the session's must be allowed to read all that it subscribes to.
+// Anybody may resume a session that has no user, but only provisionally without that right.
 func (s *Session) checkUser(r *access.Rights, ends bool) error {
-	if r == nil || r.IsUser(s.header.User) {
+	if r == nil || s.hasUser() && r.IsUser(s.header.User) || !s.hasUser() && !ends {
 		return nil
 	}
 	for _, sub := range s.Subscriptions() {
@@ -23,6 +24,8 @@ func (s *Session) checkUser(r *access.Rights, ends bool) error {
 	return nil
 }
 
+func (s *Session) hasUser() bool { return s.header.User != "" && !s.header.Provisional }
+
 func (s *Session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
 	switch d := s.t.dests.FindDurable(s.header.ClientID, sub.Durable); {
 	case sub.Queue != "":
@@ -31,7 +34,7 @@ func (s *Session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
 		return d.MayDelete(r)
 	case d != nil && !sub.Shared:
 		return d.MayResume(r)
-	case s.header.User == "": // nobody knows which part of a wildcard its user could read
+	case !s.hasUser(): // nobody knows which part of a wildcard its user could read
 		return r.Has(access.Read, sub.topic())
 	}
 	return r.HasAll(access.Read, sub.reads())
@@ -74,12 +77,15 @@ func (s *Subscription) withRights(r *access.Rights) *Subscription {
 
 // applyRights records the rights of a user who connects to an offline session.
 func (s *Session) applyRights(r *access.Rights) {
-	s.rights = r
+	provisional := false
 	for _, old := range s.Subscriptions() {
-		if sub := old.withRights(r); sub != old {
+		if r != nil && !s.hasUser() && !s.mayTake(r, old, false) {
+			provisional = true
+		} else if sub := old.withRights(r); sub != old {
 			s.Subscribe(sub)
 		}
 	}
+	s.rights, s.header.Provisional = r, provisional
 }
 
 // group is the sessions that have one shared subscription.

@@ -41,6 +41,9 @@ type header struct {
 	OfflineSince int64  `json:"offlineSince,omitempty"` // ms since the epoch; 0 while connected
 	// User is that of the latest connection. It is recorded only on a broker with an authorizer.
 	User string `json:"user,omitempty"`
+	// Provisional means that the session had no user, and has a subscription that User may not read.
+	// Either the right was withdrawn, or the session is somebody else's.
+	Provisional bool `json:"provisional,omitempty"`
 }
 
 // Subscription is one topic filter of a session. At most one of Durable and Queue is set; without
@@ -85,8 +88,13 @@ type Flight struct {
 // Expiry returns for how many seconds the session outlives its connection.
 func (s *Session) Expiry() uint32 { return s.header.Expiry }
 
-// SetExpiry sets for how many seconds the session outlives its connection.
-func (s *Session) SetExpiry(seconds uint32) { s.header.Expiry = seconds }
+// SetExpiry sets for how many seconds the session outlives its connection. A provisional user
+// cannot shorten that time.
+func (s *Session) SetExpiry(seconds uint32) {
+	if !s.header.Provisional || seconds > s.header.Expiry {
+		s.header.Expiry = seconds
+	}
+}
 
 // Stored reports whether the session is in the store.
 func (s *Session) Stored() bool { return s.key != "" }
@@ -141,11 +149,14 @@ func (s *Session) add(sub *Subscription) {
 // Unlike the other methods, it must not be called while the broker is calling the front.
 func (s *Session) Unsubscribe(filter string) {
 	sub := s.subscriptions[filter]
-	if sub == nil {
-		return
+	if sub != nil && (!s.header.Provisional || s.mayTake(s.rights, sub, true)) {
+		s.remove(sub)
 	}
-	delete(s.subscriptions, filter)
-	s.delete(subscriptionKey + filter)
+}
+
+func (s *Session) remove(sub *Subscription) {
+	delete(s.subscriptions, sub.Filter)
+	s.delete(subscriptionKey + sub.Filter)
 	s.deleteMessages(sub)
 }
 

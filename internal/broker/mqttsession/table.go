@@ -110,7 +110,8 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 		s = t.create(c.ClientID)
 	}
 	s.conn, s.detached, s.rights = c, r.Detached, c.Rights
-	s.header.Expiry, s.header.OfflineSince, s.header.User = r.Expiry, 0, c.Rights.User()
+	s.header.OfflineSince, s.header.User = 0, c.Rights.User()
+	s.SetExpiry(r.Expiry)
 	if r.Will != nil {
 		s.will = &pendingWill{Will: r.Will, send: send}
 	}
@@ -160,6 +161,9 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 	}
 	s.detached()
 	s.conn, s.detached = nil, nil
+	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
+		s.rights = nil
+	}
 	if w := s.will; w != nil {
 		t.limitDelay(w)
 		w.timer = t.rt.After(w.Delay, s.publishWill)
@@ -202,7 +206,7 @@ func (t *Table) end(s *Session) {
 	stopTimer(&s.expiry)
 	delete(t.byClientID, s.header.ClientID)
 	for _, sub := range s.Subscriptions() {
-		s.Unsubscribe(sub.Filter)
+		s.remove(sub)
 	}
 	s.erase()
 	s.publishWill()
