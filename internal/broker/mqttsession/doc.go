@@ -20,7 +20,7 @@
 //
 //	mqtt/N           client id, user, expiry interval, time of the disconnect
 //	mqtt/N/s/FILTER  a Subscription
-//	mqtt/N/i/ID      no value: a PUBLISH of QoS 2 has arrived, and its PUBREL has not
+//	mqtt/N/i/ID      the user, as plain text, of a PUBLISH of QoS 2 whose PUBREL has not arrived
 //	mqtt/N/o/ID      a Flight of QoS 2
 //
 // Packet ids of QoS 1 and wills are kept only in memory.

@@ -132,9 +132,9 @@ func (s *Session) restore(key string, value []byte) error {
 			return errMalformed
 		}
 		if s.received == nil {
-			s.received = map[uint16]struct{}{}
+			s.received = map[uint16]string{}
 		}
-		s.received[uint16(id)] = struct{}{}
+		s.received[uint16(id)] = string(value)
 	}
 	return nil
 }

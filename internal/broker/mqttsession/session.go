@@ -29,7 +29,7 @@ type Session struct {
 	expiry   loop.Timer
 
 	subscriptions map[string]*Subscription // by filter
-	received      map[uint16]struct{}
+	received      map[uint16]string        // the sender's user, as in header.User
 	flights       map[uint16]*Flight
 	lastID        uint16
 	lastOrder     uint64
@@ -174,13 +174,21 @@ func (s *Session) Receive(id uint16) bool {
 		return false
 	}
 	if s.received == nil {
-		s.received = map[uint16]struct{}{}
+		s.received = map[uint16]string{}
 	}
-	s.received[id] = struct{}{}
+	s.received[id] = s.header.User
 	if s.Stored() {
-		s.t.journal.PutRecord(s.key+idKey(receivedKey, id), nil, nil)
+		s.t.journal.PutRecord(s.key+idKey(receivedKey, id), []byte(s.header.User), nil)
 	}
 	return true
+}
+
+// Reuse frees a packet id that another user has left unreleased. It is for a PUBLISH without the
+// DUP flag, which cannot repeat that user's, and would be confirmed and dropped as a duplicate.
+func (s *Session) Reuse(id uint16) {
+	if user := s.received[id]; user != "" && user != s.header.User {
+		s.Forget(id)
+	}
 }
 
 // Forget handles a PUBREL by removing the packet id. The client may reuse the id as soon as it

@@ -651,6 +651,27 @@ func TestARefusedRepetitionOfQoS2IsStillConfirmed(t *testing.T) {
 	b.resume(login).Publish(raw.QoS2|raw.Dup, "secret", "x")
 }
 
+func TestAnotherUsersPacketIDDoesNotSwallowAPublish(t *testing.T) {
+	b := start(t, "", users)
+	login := raw.Login{ID: "c", Resume: true, User: "app", Password: "b"}
+	c := b.open(login)
+	c.Send(c.Message(raw.QoS2, 1, "open/a", "never released"))
+	c.Expect(raw.Ack(raw.PubRec, 1))
+	c.Leave()
+	b.restart()
+	watcher := b.open(raw.Login{User: "admin", Password: "a"})
+	watcher.Subscribe("secret", 0)
+	login.User, login.Password = "admin", "a"
+	c = b.resume(login)
+	for range 2 { // the second is a repetition, although it lacks the flag
+		c.Send(c.Message(raw.QoS2, 1, "secret", "x"))
+		c.Expect(raw.Ack(raw.PubRec, 1))
+	}
+	c.Send(c.Message(raw.QoS0, 0, "secret", "last"))
+	watcher.Expect(watcher.Message(raw.QoS0, 0, "secret", "x"),
+		watcher.Message(raw.QoS0, 0, "secret", "last"))
+}
+
 func TestAJMSRequestIsAnsweredOnItsQueue(t *testing.T) {
 	b := start(t, "", "")
 	c, j := b.open(raw.Login{Version: 5}), b.jms()

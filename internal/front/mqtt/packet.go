@@ -164,6 +164,7 @@ type (
 		message.Header
 		id      uint16
 		qos     uint8
+		dup     bool
 		message *message.Message
 		refused *refusal
 	}

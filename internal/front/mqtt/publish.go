@@ -74,6 +74,9 @@ func (c *connection) publish(p *publishPacket) {
 		return
 	}
 	state, id := c.state, p.id
+	if !p.dup {
+		state.Reuse(id)
+	}
 	c.client.Execute(message.ConditionalSend{Message: p.message,
 		Accept: func() bool { return state.Receive(id) }}, done)
 }

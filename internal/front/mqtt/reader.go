@@ -274,7 +274,7 @@ func (r *reader) publish(flags byte, f *fields) message.Command {
 	m, refused := r.message(to, qos, flags&retainFlag != 0, props, f.take(len(f.rest)))
 	switch {
 	case qos > 0:
-		return &publishPacket{id: id, qos: qos, message: m, refused: refused}
+		return &publishPacket{id: id, qos: qos, dup: flags&dupFlag != 0, message: m, refused: refused}
 	case refused == nil:
 		return m
 	case refused == errDollarTopic:
