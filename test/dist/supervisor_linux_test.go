@@ -32,6 +32,6 @@ func TestASupervisorCanSeeTheStartAndTellACrashFromAMistake(t *testing.T) {
 	must(t, err)
 	if text := string(unit); strings.Contains(text, "RestartPrevent") ||
 		!strings.Contains(text, "\nStartLimitIntervalSec=0\n") {
-		t.Error("systemd gives up on a failure that a late mount would mend")
+		t.Error("systemd gives up on a failure that a late mount would end")
 	}
 }

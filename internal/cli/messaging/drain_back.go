@@ -179,7 +179,8 @@ func (w *wayBack) moveSubscriptions(ctx context.Context) (err error) {
 	}
 	copied, reported := 0, time.Now()
 	progress := func(n int) {
-		if copied += n; time.Since(reported) >= silenceWarning {
+		copied += n
+		if time.Since(reported) >= silenceWarning {
 			reported = time.Now()
 			terminal.Fprintf(w.Err, "subscriptions: %d copied so far\n", copied)
 		}
