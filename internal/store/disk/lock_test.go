@@ -179,7 +179,7 @@ func TestAForeignDirectoryIsRefused(t *testing.T) {
 
 func TestTheFormatFileIsChecked(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
-		{"hopwire store 9\n", "it has format 9, but this version reads formats up to 8: use a newer" +
+		{"hopwire store 10\n", "it has format 10, but this version reads formats up to 9: use a newer" +
 			" Hopwire"},
 		{"KahaDB", `the file format contains "KahaDB", which is not a store format: run hopwire repair` +
 			` FILE to recreate it`},
