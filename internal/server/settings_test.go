@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
@@ -107,6 +108,7 @@ type effect struct {
 	mqtt   mqtt.Settings
 	amqp   amqp.Settings
 	sites  websocket.Origins
+	logins [2]time.Duration // of STOMP and MQTT, and of AMQP
 }
 
 func effectOf(t *testing.T, place, text string) (e effect) {
@@ -125,7 +127,11 @@ func effectOf(t *testing.T, place, text string) (e effect) {
 	if err := errors.Join(errs[:]...); err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
+	if place != "client" {
+		e.logins = [...]time.Duration{o.LoginTimeout("STOMP"), o.LoginTimeout("AMQP")}
+	}
+	o.WireFormat, o.Protocol, o.AMQPWireFormat = nil, nil, nil
+	if place == "client" { // each side reads only its own fields
 		o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
 	} else {
 		o.TLS.SkipServerName = false
@@ -148,7 +154,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
-			value := cmp.Or(values[name], other(&a))
+			value := cmp.Or(values[strings.TrimPrefix(name, "wireFormat.")], other(&a))
 			set := of(place, "ssl://h:1?"+prefix+name+"="+value)
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
@@ -161,7 +167,11 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 			if a.Status != schema.Supported || a.Default == "" || a.Name == "maximumConnections" {
 				continue
 			}
-			if def := of(place, "ssl://h:1?"+prefix+name+"="+a.Default); !reflect.DeepEqual(base, def) {
+			def := of(place, "ssl://h:1?"+prefix+name+"="+a.Default)
+			if name == "maxFrameSize" { // unless it is set, STOMP limits the body to that, as ActiveMQ does
+				def.stomp = base.stomp
+			}
+			if !reflect.DeepEqual(base, def) {
 				t.Errorf("%s%s (%s): %s is called its default and is not", prefix, name, place, a.Default)
 			}
 		}
