@@ -127,7 +127,8 @@ func effectOf(t *testing.T, place, text string) (e effect) {
 	if err := errors.Join(errs[:]...); err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	if place != "client" {
+	e.logins = [...]time.Duration{o.ConnectionTimeout, o.ConnectionTimeout}
+	if place != "client" { // only a listener serves these protocols
 		e.logins = [...]time.Duration{o.LoginTimeout("STOMP"), o.LoginTimeout("AMQP")}
 	}
 	o.WireFormat, o.Protocol, o.AMQPWireFormat = nil, nil, nil
