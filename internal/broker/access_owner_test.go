@@ -286,7 +286,9 @@ func TestAnMQTTSessionWithoutARecordedUser(t *testing.T) {
 	c, s, _ := n.openSession("ann", "c", false)
 	for _, topic := range []string{"ann.p", "retired"} {
 		name := mqttsession.DurableName(mqttsession.TopicName(topic), 1)
-		c.subscribe(name, topic, nil)
+		if e := c.subscribe(name, topic, nil); e != nil {
+			t.Fatal(e)
+		}
 		s.Subscribe(&mqttsession.Subscription{Filter: mqttsession.TopicName(topic), QoS: 1,
 			Topic: topic, Durable: name})
 	}
