@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/Azure/go-amqp"
+	"github.com/eclipse/paho.golang/packets"
 	paho5 "github.com/eclipse/paho.golang/paho"
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 	"github.com/go-stomp/stomp/v3"
@@ -221,7 +222,9 @@ type mqtt5Client struct {
 
 func connectMQTT5(t *testing.T, at site, id string) client {
 	c := &mqtt5Client{t: t, received: make(chan content, 100)}
-	c.conn = paho5.NewClient(paho5.ClientConfig{Conn: at.dial(t, "mqtt"), PacketTimeout: maxWait,
+	// Paho writes a packet in parts, and those of two packets would mix on a WebSocket.
+	socket := packets.NewThreadSafeConn(at.dial(t, "mqtt"))
+	c.conn = paho5.NewClient(paho5.ClientConfig{Conn: socket, PacketTimeout: maxWait,
 		OnPublishReceived: []func(paho5.PublishReceived) (bool, error){c.receive}})
 	_, err := c.conn.Connect(deadline(t), &paho5.Connect{ClientID: id,
 		Properties: &paho5.ConnectProperties{SessionExpiryInterval: new(uint32(3600))}})
