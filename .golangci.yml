@@ -43,8 +43,8 @@ linters:
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
-            "${config-path}/internal/{address,archtest,memlimit,plural,properties}/**",
-            "${config-path}/internal/{jasypt,platform,rungroup,terminal}/**"]
+            "${config-path}/internal/{address,archtest,base/memlimit,base/plural,properties}/**",
+            "${config-path}/internal/{jasypt,base/platform,base/rungroup,base/terminal}/**"]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -52,37 +52,37 @@ linters:
         client:
           <<: *layer
           files: ["!$test", "${config-path}/client/**"]
-          allow: [hopwire/openwire, hopwire/internal/address, hopwire/internal/rungroup,
+          allow: [hopwire/openwire, hopwire/internal/address, hopwire/internal/base/rungroup,
             hopwire/internal/tlsconfig$, hopwire/internal/transport]
         tls:
           <<: *layer
           files: ["!$test", "${config-path}/internal/tlsconfig/**"]
-          allow: [hopwire/internal/tlsconfig, hopwire/internal/plural]
+          allow: [hopwire/internal/tlsconfig, hopwire/internal/base/plural]
         message:
           <<: *layer
           files: ["!$test", "${config-path}/internal/message/**"]
           allow: [hopwire/openwire/primitive]
         values:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{loop,network,policy,selector}/**"]
+          files: ["!$test", "${config-path}/internal/{base/loop,network,policy,selector}/**"]
           allow: [hopwire/internal/message, hopwire/internal/selector/xpath]
         store:
           <<: *layer
           files: ["!$test", "${config-path}/internal/store/**"]
-          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/rungroup,
-            hopwire/internal/platform]
+          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/base/rungroup,
+            hopwire/internal/base/platform]
         # The core. A broker and its bridges do not import each other: they share package network.
         broker:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/**"]
-          allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/loop,
-            hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
+          allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/base/loop,
+            hopwire/internal/message, hopwire/internal/network, hopwire/internal/base/plural,
             hopwire/internal/policy, hopwire/internal/selector]
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
             "${config-path}/internal/broker/{nameindex,recovery,trace,usage,virtual}/**"]
-          allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/policy,
+          allow: [hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/policy,
             hopwire/internal/selector, hopwire/internal/broker/lists,
             hopwire/internal/broker/nameindex]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
@@ -112,57 +112,57 @@ linters:
         bridge:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
-          allow: [hopwire/internal/bridge, hopwire/internal/loop, hopwire/internal/message,
+          allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/message,
             hopwire/internal/network, hopwire/internal/policy, hopwire/internal/properties,
             hopwire/internal/selector]
         sockets:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
-          allow: [hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/platform,
-            hopwire/internal/rungroup, hopwire/internal/tlsconfig$]
+          allow: [hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/message,
+            hopwire/internal/base/platform,
+            hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
           files: ["!$test", "${config-path}/internal/session/**"]
-          allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+          allow: [hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
             hopwire/internal/transport]
         wire:
           <<: *layer
           files: ["!$test", "${config-path}/internal/wire/**"]
           allow: [hopwire/openwire, hopwire/internal/wire, hopwire/internal/session,
-            hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
             hopwire/internal/transport]
         fronts:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
-            hopwire/internal/platform,
+            hopwire/internal/base/platform,
             hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
             hopwire/internal/wire, hopwire/internal/session,
-            hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
             hopwire/internal/tlsconfig$, hopwire/internal/transport]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
           allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
-            hopwire/internal/platform,
-            hopwire/internal/session, hopwire/internal/address, hopwire/internal/loop,
-            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/tlsconfig$,
+            hopwire/internal/base/platform,
+            hopwire/internal/session, hopwire/internal/address, hopwire/internal/base/loop,
+            hopwire/internal/message, hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$,
             hopwire/internal/transport]
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
-          allow: [hopwire/internal/broker, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/policy, hopwire/internal/rungroup, hopwire/internal/security,
+          allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/message,
+            hopwire/internal/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
             hopwire/internal/jasypt, hopwire/internal/properties]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
-            hopwire/internal/platform,
-            hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/network, hopwire/internal/plural, hopwire/internal/rungroup,
+            hopwire/internal/base/platform,
+            hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/message,
+            hopwire/internal/network, hopwire/internal/base/plural, hopwire/internal/base/rungroup,
             hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
         jetty:
           <<: *layer
@@ -173,7 +173,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
-            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/rungroup,
+            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/base/rungroup,
             hopwire/internal/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
         monitoring:
           <<: *layer
@@ -201,7 +201,7 @@ linters:
           files: ["!$test", "${config-path}/internal/{persistence,registry,settings}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
-            hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
+            hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
             hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
             hopwire/internal/kahadb, hopwire/internal/jdbc]
@@ -209,23 +209,23 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/kahadb/**"]
           allow: [hopwire/internal/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
-            hopwire/internal/broker/plugin/scheduler, hopwire/internal/memlimit,
-            hopwire/internal/message, hopwire/internal/plural, hopwire/internal/policy,
+            hopwire/internal/broker/plugin/scheduler, hopwire/internal/base/memlimit,
+            hopwire/internal/message, hopwire/internal/base/plural, hopwire/internal/policy,
             hopwire/internal/selector, hopwire/internal/wire$, hopwire/openwire$]
         backup:
           <<: *layer
           files: ["!$test", "${config-path}/internal/backup/**"]
           allow: [hopwire/internal/store$, hopwire/internal/store/record,
-            hopwire/internal/broker/journal, hopwire/internal/message, hopwire/internal/plural]
+            hopwire/internal/broker/journal, hopwire/internal/message, hopwire/internal/base/plural]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
-            hopwire/internal/platform,
+            hopwire/internal/base/platform,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
             hopwire/internal/tlsconfig, hopwire/internal/kahadb,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
-            hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
+            hopwire/internal/message, hopwire/internal/network, hopwire/internal/base/plural,
             hopwire/internal/policy]
         # The wiring may import everything except the tools above it.
         wiring:
@@ -243,8 +243,8 @@ linters:
     errcheck:
       # Closing something that was only read, or is abandoned anyway, has nothing to report.
       exclude-functions:
-        - hopwire/internal/terminal.Fprintf  # as those of fmt
-        - hopwire/internal/terminal.Fprintln
+        - hopwire/internal/base/terminal.Fprintf  # as those of fmt
+        - hopwire/internal/base/terminal.Fprintln
         - (io.Closer).Close
         - (net.Conn).Close
         - (net.Listener).Close
@@ -268,7 +268,7 @@ linters:
     forbidigo:
       forbid:
         - pattern: ^(fmt\.(Print|Fprint)(f|ln)?|io\.WriteString)$
-          msg: commands print through internal/terminal, which escapes control characters
+          msg: commands print through internal/base/terminal, which escapes control characters
     funlen:
       lines: 68 # 70 with the signature and the closing brace
       statements: -1

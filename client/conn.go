@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/openwire"
 )
 

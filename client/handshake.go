@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"
 	"hopwire/openwire"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/openwire"
 )
 

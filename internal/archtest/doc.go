@@ -3,7 +3,7 @@
 //
 //   - The core (internal/broker, internal/bridge, internal/network and all packages below them)
 //     does no I/O, reads no clock, and has no locks, channels or global random numbers.
-//   - Goroutines are started through internal/rungroup, which names and stops them.
+//   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.
 //   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a
 //     depguard rule.

@@ -14,7 +14,7 @@ import (
 var core = []string{"internal/broker/...", "internal/bridge/...", "internal/network/..."}
 
 // mayStartGoroutines lists the packages that may contain a go statement.
-var mayStartGoroutines = []string{"internal/rungroup", "internal/loop", "test/..."}
+var mayStartGoroutines = []string{"internal/base/rungroup", "internal/base/loop", "test/..."}
 
 // loopNames are the names of package loop that the packages below internal/broker may use.
 var loopNames = []string{"Env", "Timer"}
@@ -75,7 +75,7 @@ func (c *checker) checkCoreName(p *pkg, n *ast.SelectorExpr, from string) {
 	case slices.Contains(coreNames[from], name):
 		c.found(n.Pos(), "the core may not use %s.%s; it has one owner and takes time from loop.Env",
 			from, name)
-	case from == "hopwire/internal/loop" && strings.HasPrefix(p.path, "internal/broker/"):
+	case from == "hopwire/internal/base/loop" && strings.HasPrefix(p.path, "internal/broker/"):
 		if !slices.Contains(loopNames, name) {
 			c.found(n.Pos(), "a part of the broker may use only %s of package loop, not %s",
 				strings.Join(loopNames, ", "), name)
@@ -95,7 +95,7 @@ func (c *checker) checkGo(p *pkg, f *file) {
 	}
 	ast.Inspect(f.ast, func(n ast.Node) bool {
 		if g, ok := n.(*ast.GoStmt); ok {
-			c.found(g.Pos(), "a naked go statement; start it by name through internal/rungroup")
+			c.found(g.Pos(), "a naked go statement; start it by name through internal/base/rungroup")
 		}
 		return true
 	})

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -1,8 +1,8 @@
 package bridge
 
 import (
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

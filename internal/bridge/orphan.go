@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

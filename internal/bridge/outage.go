@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/advisory"
@@ -22,7 +23,6 @@ import (
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"

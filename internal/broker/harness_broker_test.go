@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"

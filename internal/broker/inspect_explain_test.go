@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )

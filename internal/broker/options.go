@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
@@ -14,7 +15,6 @@ import (
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"

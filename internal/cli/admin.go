@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // forceFlag is the option of destructive commands that skips the confirmation.

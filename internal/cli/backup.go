@@ -12,13 +12,13 @@ import (
 	"path/filepath"
 
 	"hopwire/internal/backup"
+	"hopwire/internal/base/platform"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/server"
-	"hopwire/internal/terminal"
 )
 
 // standardStream is the file name of standard input and standard output.

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 )
 
 // brokerFlag has the options that select running brokers.

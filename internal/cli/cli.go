@@ -18,14 +18,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire"
+	"hopwire/internal/base/platform"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/demo"
 	"hopwire/internal/cli/messaging"
 	"hopwire/internal/cli/process"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // Exit codes of every command.

@@ -3,9 +3,9 @@ package cli
 import (
 	"github.com/alecthomas/kong"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/completion"
-	"hopwire/internal/terminal"
 )
 
 // completionCommand is hopwire completion.

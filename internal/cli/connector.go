@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
-	"hopwire/internal/terminal"
 )
 
 // maxElementBytes limits the XML of a connector to add.

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/container"
 	"hopwire/internal/cli/handover"
 	"hopwire/internal/cli/kubernetes"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // containerCommand is hopwire container, the entry point of the container image.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/jasypt"
-	"hopwire/internal/terminal"
 )
 
 // maxSecretBytes limits a text or password that is read from a file or the standard input.

@@ -10,14 +10,14 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
-	"hopwire/internal/terminal"
 )
 
 // explainCommand is hopwire explain.

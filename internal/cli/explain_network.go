@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // This file is the part of hopwire explain that concerns the other brokers of the network.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/terminal"
 )
 
 // healthCommand is hopwire health.

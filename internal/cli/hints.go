@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/message"
-	"hopwire/internal/terminal"
 )
 
 const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ encrypted if" +

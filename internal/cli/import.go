@@ -9,12 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/kahadb"
 	"hopwire/internal/kahadb/importer"
-	"hopwire/internal/plural"
 	"hopwire/internal/server"
-	"hopwire/internal/terminal"
 )
 
 // importCommand is hopwire import.

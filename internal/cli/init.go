@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
-	"hopwire/internal/terminal"
 )
 
 // initCommand is hopwire init.

@@ -11,12 +11,12 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
-	"hopwire/internal/terminal"
 )
 
 // jsonFlag is the option of commands that have output for programs.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/rungroup"
 )
 
 // readTime limits the reading of a configuration, which may be a pipe without a writer.

@@ -6,13 +6,13 @@ import (
 	"io"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	jms "hopwire/internal/selector"
-	"hopwire/internal/terminal"
 )
 
 // messageFlags select some of a queue's messages.

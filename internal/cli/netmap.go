@@ -10,12 +10,12 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // mapCommand is hopwire map.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // repairCommand is hopwire repair.

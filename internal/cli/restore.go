@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"hopwire/internal/backup"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/plural"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/server"
-	"hopwire/internal/terminal"
 )
 
 // restoreCommand is hopwire restore.

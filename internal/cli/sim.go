@@ -13,16 +13,16 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/settings"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/terminal"
 )
 
 // simCommand is hopwire sim.

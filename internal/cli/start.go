@@ -17,12 +17,12 @@ import (
 
 	"hopwire"
 	"hopwire/internal/address"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/heap"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // startCommand is hopwire start.

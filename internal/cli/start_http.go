@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/terminal"
 )
 
 // httpFlags are the flags of hopwire start for the console, the API and the metrics.

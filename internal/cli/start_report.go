@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/configcheck"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // printChecked describes the brokers as a start would, with its warnings.

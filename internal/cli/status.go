@@ -12,13 +12,13 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // statusCommand is hopwire status.

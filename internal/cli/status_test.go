@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage"
-	"hopwire/internal/terminal"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/wait"

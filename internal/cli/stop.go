@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/terminal"
 )
 
 // stopCommand is hopwire stop.

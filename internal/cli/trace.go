@@ -10,10 +10,10 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/terminal"
 )
 
 // traceCommand is hopwire trace.

@@ -6,11 +6,11 @@ import (
 	"regexp"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // transactionsCommand is hopwire transactions.

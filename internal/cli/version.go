@@ -4,8 +4,8 @@ import (
 	"runtime/debug"
 
 	"hopwire"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/terminal"
 )
 
 // versionCommand is hopwire version.

@@ -3,10 +3,10 @@ package configcheck
 import (
 	"fmt"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/config"
 	"hopwire/internal/kahadb"
 	"hopwire/internal/kahadb/importer"
-	"hopwire/internal/plural"
 	"hopwire/internal/settings"
 )
 

@@ -3,8 +3,8 @@ package configcheck
 import (
 	"fmt"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/config"
-	"hopwire/internal/plural"
 	"hopwire/internal/settings"
 )
 

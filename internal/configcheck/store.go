@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/config"
-	"hopwire/internal/platform"
 	"hopwire/internal/store/disk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/net/ipv4"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 )
 

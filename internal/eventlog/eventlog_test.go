@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

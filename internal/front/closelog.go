@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 )

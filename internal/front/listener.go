@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"

@@ -9,8 +9,8 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Options configure Read.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hopwire/internal/address"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/openwire"

@@ -11,13 +11,13 @@ import (
 
 	"go.uber.org/goleak"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/front"
 	owfront "hopwire/internal/front/openwire"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"

@@ -5,9 +5,9 @@ import (
 	"io"
 	"log/slog"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 	"hopwire/internal/session"
 	"hopwire/openwire"
 )

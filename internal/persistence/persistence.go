@@ -7,9 +7,9 @@ import (
 	"context"
 	"log/slog"
 
+	"hopwire/internal/base/memlimit"
 	"hopwire/internal/config"
 	"hopwire/internal/kahadb"
-	"hopwire/internal/memlimit"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 	"hopwire/internal/settings"
 	"hopwire/internal/web"
 )

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/loop"
 	"hopwire/internal/session"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/broker"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 	"hopwire/internal/store/disk/repair"
 )
 

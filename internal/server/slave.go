@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"sync"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 )
 
 // ErrStopped is wrapped by the error of Open if hopwire stop ended the broker while it waited as a

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/config"
-	"hopwire/internal/loop"
-	"hopwire/internal/rungroup"
 )
 
 func TestTheProbesFailForAStalledLoopButNotForABusyOrIdleOne(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 )
 
 // Hub is the state that all sessions of one loop share. At the end of each loop iteration it passes

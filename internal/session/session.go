@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/transport"
 )
 

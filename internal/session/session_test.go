@@ -13,9 +13,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"

@@ -7,12 +7,12 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"hopwire/internal/base/memlimit"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
-	"hopwire/internal/memlimit"
 	"hopwire/internal/message"
 	"hopwire/internal/registry"
 	"hopwire/internal/store/disk"

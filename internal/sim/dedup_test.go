@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/store"

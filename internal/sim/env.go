@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 )
 
 // iterationCost is the time that one loop iteration takes, so that the clock advances even if two

@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
-	"hopwire/internal/loop"
 	"hopwire/internal/store"
 )
 

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/store"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 )
 
 // Batches are merged into one Apply until one of these limits is reached.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/tlsconfig"
 )
 

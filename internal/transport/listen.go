@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
+	"hopwire/internal/base/platform"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/tlsconfig"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 )
 
 // On one CPU only the scheduler's monitor thread preempts a goroutine that never waits, and that

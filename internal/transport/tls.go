@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 	"hopwire/internal/tlsconfig"
 )
 

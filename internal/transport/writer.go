@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 )
 
 const (

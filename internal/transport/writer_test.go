@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 )
 
 // pair is two ends of a TCP connection.

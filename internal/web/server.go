@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/web/api"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 )

@@ -37,7 +37,7 @@ func pprofNumber(t *testing.T, file, pattern string, flags ...string) float64 {
 func loopShare(t *testing.T, dir, name string) float64 {
 	t.Helper()
 	return pprofNumber(t, filepath.Join(dir, name+".cpu"),
-		`([\d.]+)% +hopwire/internal/loop\.\(\*Loop\)\.iterate\n`) / 100
+		`([\d.]+)% +hopwire/internal/base/loop\.\(\*Loop\)\.iterate\n`) / 100
 }
 
 // liveBytes returns the size of the live heap in a heap profile.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 )
 

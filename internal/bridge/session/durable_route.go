@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/selectorset"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

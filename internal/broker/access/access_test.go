@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
@@ -19,7 +20,6 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/plural"
 )
 
 // Admin executes the commands for one broker.

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )

@@ -3,10 +3,10 @@ package admin
 import (
 	"fmt"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/selector"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

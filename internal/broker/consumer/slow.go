@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 )
 

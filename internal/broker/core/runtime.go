@@ -6,9 +6,9 @@ package core
 import (
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

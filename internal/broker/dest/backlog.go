@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -3,10 +3,10 @@ package dest
 import (
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Remove deletes a destination with its messages at a client's request. Unless force is set, it

@@ -1,10 +1,10 @@
 package ingress
 
 import (
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // This file decides whether there is space for a send. flow_blocked.go keeps the sends for which

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Limits of waiting sends, in bytes of their messages. Beyond them a send is refused.

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Explanation says why the messages of a destination are where they are.

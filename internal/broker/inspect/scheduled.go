@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // withJobs adds a destination's scheduled messages to its status.

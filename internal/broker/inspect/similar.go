@@ -3,8 +3,8 @@ package inspect
 import (
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/plural"
 )
 
 // maxSimilar limits the destinations that similarWithConsumers names.

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

@@ -3,11 +3,11 @@ package mqttsession
 import (
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 

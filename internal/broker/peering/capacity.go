@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
@@ -17,7 +18,6 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
@@ -12,7 +13,6 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 )
 

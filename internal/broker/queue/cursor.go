@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 )
 

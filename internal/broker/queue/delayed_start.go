@@ -3,7 +3,7 @@ package queue
 import (
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 )
 

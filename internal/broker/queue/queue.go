@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )

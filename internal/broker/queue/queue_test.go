@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
 	"hopwire/internal/message"
 )
 

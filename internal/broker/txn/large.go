@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
@@ -13,7 +14,6 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -3,11 +3,11 @@ package txn
 import (
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // A commit cannot be refused once it is being written, and the store retries a refused batch as a

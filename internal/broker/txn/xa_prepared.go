@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/terminal"
 )
 
 // The types below are the output of --json. Their keys are a promise to programs; docs/check.md

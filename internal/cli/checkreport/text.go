@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 )
 
 // Options choose the form of a report.

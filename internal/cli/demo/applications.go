@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 )
 
 // stream is a destination of the shop with a steady flow of messages.

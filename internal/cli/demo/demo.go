@@ -18,7 +18,7 @@ import (
 
 	"hopwire"
 	"hopwire/client"
-	"hopwire/internal/terminal"
+	"hopwire/internal/base/terminal"
 )
 
 var errFailed = errors.New("a scenario failed; see the output above")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/test/wait"
 )
 

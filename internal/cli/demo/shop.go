@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	"hopwire"
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/server"
-	"hopwire/internal/terminal"
 )
 
 // The brokers of the network that --stay runs: a shop with a hub and three spokes.

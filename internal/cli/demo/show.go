@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // show prints the demo's lines and, on a terminal, a refreshing picture below them.

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )

@@ -16,11 +16,11 @@ import (
 	"fmt"
 	"time"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/link"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig/keystore"
 	"hopwire/internal/transport"

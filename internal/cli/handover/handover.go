@@ -16,12 +16,12 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/server"
-	"hopwire/internal/terminal"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/memlimit"
-	"hopwire/internal/plural"
+	"hopwire/internal/base/memlimit"
+	"hopwire/internal/base/plural"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/memlimit"
+	"hopwire/internal/base/memlimit"
 )
 
 func TestMemoryIsReturnedWhenIdleAfterABurst(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"hopwire/client"
-	"hopwire/internal/terminal"
+	"hopwire/internal/base/terminal"
 )
 
 // browsed is one line of hopwire browse --json. Property values are text, so that a long keeps all

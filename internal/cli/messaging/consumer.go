@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/terminal"
 	"hopwire/openwire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/message"
-	"hopwire/internal/terminal"
 )
 
 // closeTimeout is how long a command waits for a broker when it disconnects.

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
-	"hopwire/internal/terminal"
 )
 
 // wayBack is one drain from Hopwire into ActiveMQ.

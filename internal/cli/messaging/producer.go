@@ -16,11 +16,11 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/address"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // payloadLimit is the largest body. It leaves space for the headers within the default frame limit

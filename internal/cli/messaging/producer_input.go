@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"hopwire/client"
+	"hopwire/internal/base/plural"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/plural"
 )
 
 // maxInputBytes limits what --stdin reads. It is all read before the first send, so that a bad

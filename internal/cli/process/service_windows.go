@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/windows/svc"
 	"golang.org/x/sys/windows/svc/eventlog"
 
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/rungroup"
-	"hopwire/internal/terminal"
 )
 
 // source is the source of the events in the Application log.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/front"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/session"
 )

@@ -14,11 +14,11 @@ import (
 
 	"go.uber.org/goleak"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
 	"hopwire/internal/front"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strconv"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/kahadb"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/selector"
 	"hopwire/internal/store"

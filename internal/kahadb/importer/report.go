@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Report says what an import has stored, or what a dry run has found.

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"hopwire/internal/base/memlimit"
+	"hopwire/internal/base/plural"
 	"hopwire/internal/kahadb"
-	"hopwire/internal/memlimit"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 )
 
 // Client sends requests to one broker's control socket or HTTP port.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 )
 
 // Other is a broker that another user runs on this machine, or stands for all of that user's

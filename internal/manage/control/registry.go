@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 )
 
 // RegistryVariable names the environment variable that moves the registry. The systemd unit sets it

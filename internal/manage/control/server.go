@@ -18,11 +18,11 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/base/platform"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
-	"hopwire/internal/rungroup"
 )
 
 // Server serves the control socket of one broker.

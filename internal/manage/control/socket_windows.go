@@ -14,8 +14,8 @@ import (
 	"github.com/Microsoft/go-winio"
 	"golang.org/x/sys/windows"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/message"
-	"hopwire/internal/platform"
 )
 
 // On Windows the control channel is a named pipe, because its access list is set when it is

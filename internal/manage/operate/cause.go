@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // normalDelayMs is how long a message may be in flight, or wait for capacity, without being stuck.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 )
 
 // Health says whether a broker can do its work.

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hopwire/internal/loop"
+	"hopwire/internal/base/loop"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/rungroup"
 )
 
 // world is a network of surveyors that share a loop and have links in memory. The tests with real

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/sim"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/script"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/message"
-	"hopwire/internal/rungroup"
 	"hopwire/internal/store"
 )
 

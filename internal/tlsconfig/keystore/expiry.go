@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"hopwire/internal/plural"
+	"hopwire/internal/base/plural"
 	"hopwire/internal/tlsconfig"
 )
 

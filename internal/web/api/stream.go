@@ -13,8 +13,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/rungroup"
 )
 
 const (

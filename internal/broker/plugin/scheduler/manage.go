@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
-	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
 

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/message"
-	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )

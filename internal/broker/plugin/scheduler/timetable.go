@@ -4,9 +4,9 @@ import (
 	"math"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )

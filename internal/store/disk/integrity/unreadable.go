@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 )
 
 // sectorBytes is the smallest unit in which a disk fails.

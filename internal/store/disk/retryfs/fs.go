@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 	"hopwire/internal/store/disk/integrity"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"hopwire/internal/rungroup"
+	"hopwire/internal/base/rungroup"
 )
 
 // A compaction that meets damage fails, and pebble immediately picks the same one again: always in

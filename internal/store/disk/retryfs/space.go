@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"hopwire/internal/platform"
+	"hopwire/internal/base/platform"
 )
 
 // ballastName is a file that occupies space only to release it when the disk is full.
