@@ -43,8 +43,8 @@ linters:
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
-            "${config-path}/internal/{address,archtest,base/memlimit,base/plural,properties}/**",
-            "${config-path}/internal/{jasypt,base/platform,base/rungroup,base/terminal}/**"]
+            "${config-path}/internal/{address,archtest,base/memlimit,base/plural,java/properties}/**",
+            "${config-path}/internal/{java/jasypt,base/platform,base/rungroup,base/terminal}/**"]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -113,7 +113,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
           allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/message,
-            hopwire/internal/network, hopwire/internal/policy, hopwire/internal/properties,
+            hopwire/internal/network, hopwire/internal/policy, hopwire/internal/java/properties,
             hopwire/internal/selector]
         sockets:
           <<: *layer
@@ -155,7 +155,7 @@ linters:
           files: ["!$test", "${config-path}/internal/security/**"]
           allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
-            hopwire/internal/jasypt, hopwire/internal/properties]
+            hopwire/internal/java/jasypt, hopwire/internal/java/properties]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
@@ -166,15 +166,15 @@ linters:
             hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
         jetty:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/jetty/**"]
-          allow: [hopwire/internal/properties]
+          files: ["!$test", "${config-path}/internal/java/jetty/**"]
+          allow: [hopwire/internal/java/properties]
         # The HTTP server and its views see a broker only through the management model.
         web:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/base/rungroup,
-            hopwire/internal/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
+            hopwire/internal/java/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
@@ -188,8 +188,8 @@ linters:
           files: ["!$test", "${config-path}/internal/config/**"]
           allow: [hopwire/internal/config/, hopwire/internal/tlsconfig,
             hopwire/internal/address, hopwire/internal/discovery,
-            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
-            hopwire/internal/jasypt, hopwire/internal/jetty, hopwire/internal/selector]
+            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/java/properties,
+            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/selector]
         jdbc:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jdbc/**"]
@@ -203,7 +203,7 @@ linters:
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
-            hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
+            hopwire/internal/java/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
             hopwire/internal/kahadb, hopwire/internal/jdbc]
         kahadb:
           <<: *layer

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 )
 
 // maxSecretBytes limits a text or password that is read from a file or the standard input.

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"hopwire/internal/address"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )

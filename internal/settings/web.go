@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
-	"hopwire/internal/jetty"
+	"hopwire/internal/java/jetty"
 	"hopwire/internal/message"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/jetty"
+	"hopwire/internal/java/jetty"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
 	"hopwire/internal/security/throttle"

@@ -16,7 +16,7 @@ import (
 	"regexp"
 
 	"hopwire/internal/config/startscript"
-	"hopwire/internal/jetty"
+	"hopwire/internal/java/jetty"
 )
 
 // DefaultBroker is the configuration of a container without a mounted file.

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/spring"
-	"hopwire/internal/properties"
+	"hopwire/internal/java/properties"
 )
 
 // configuration reads files in Jetty's own format, whose root is <Configure>.

@@ -18,7 +18,7 @@ import (
 
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/spring"
-	"hopwire/internal/jetty"
+	"hopwire/internal/java/jetty"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/tlsconfig/keystore"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/finding"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 )
 
 // maxIterations bounds the work for one encrypted value.

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/address"
 	"hopwire/internal/config/finding"
-	"hopwire/internal/properties"
+	"hopwire/internal/java/properties"
 )
 
 // source reads the properties of one bean: a configurer, <util:properties> or a

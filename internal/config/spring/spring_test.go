@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/finding"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 )
 
 const (

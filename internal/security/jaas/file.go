@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/jasypt"
-	"hopwire/internal/properties"
+	"hopwire/internal/java/jasypt"
+	"hopwire/internal/java/properties"
 )
 
 // polled is a file of any content.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 	"hopwire/internal/message"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 	"hopwire/test/slapd"
 )
 

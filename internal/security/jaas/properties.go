@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/jasypt"
+	"hopwire/internal/java/jasypt"
 	"hopwire/internal/security"
 )
 

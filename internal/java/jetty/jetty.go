@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/properties"
+	"hopwire/internal/java/properties"
 )
 
 // Realm is the content of a jetty-realm.properties, whose lines are NAME: PASSWORD[, ROLE...].
