@@ -42,7 +42,7 @@ linters:
         leaves: &layer
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
-          files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
+          files: ["!$test", "${config-path}/{openwire/primitive,internal/domain/selector/xpath}/**",
             "${config-path}/internal/{address,archtest,base/memlimit,base/plural,java/properties}/**",
             "${config-path}/internal/{java/jasypt,base/platform,base/rungroup,base/terminal}/**"]
         codec:
@@ -60,30 +60,30 @@ linters:
           allow: [hopwire/internal/tlsconfig, hopwire/internal/base/plural]
         message:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/message/**"]
+          files: ["!$test", "${config-path}/internal/domain/message/**"]
           allow: [hopwire/openwire/primitive]
         values:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{base/loop,network,policy,selector}/**"]
-          allow: [hopwire/internal/message, hopwire/internal/selector/xpath]
+          files: ["!$test", "${config-path}/internal/{base/loop,domain/network,domain/policy,domain/selector}/**"]
+          allow: [hopwire/internal/domain/message, hopwire/internal/domain/selector/xpath]
         store:
           <<: *layer
           files: ["!$test", "${config-path}/internal/store/**"]
-          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/base/rungroup,
+          allow: [hopwire/internal/store, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
             hopwire/internal/base/platform]
         # The core. A broker and its bridges do not import each other: they share package network.
         broker:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/**"]
           allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/base/loop,
-            hopwire/internal/message, hopwire/internal/network, hopwire/internal/base/plural,
-            hopwire/internal/policy, hopwire/internal/selector]
+            hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
+            hopwire/internal/domain/policy, hopwire/internal/domain/selector]
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
             "${config-path}/internal/broker/{nameindex,recovery,trace,usage,virtual}/**"]
-          allow: [hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/policy,
-            hopwire/internal/selector, hopwire/internal/broker/lists,
+          allow: [hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector, hopwire/internal/broker/lists,
             hopwire/internal/broker/nameindex]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
         # to all layers below it.
@@ -112,26 +112,26 @@ linters:
         bridge:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
-          allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/message,
-            hopwire/internal/network, hopwire/internal/policy, hopwire/internal/java/properties,
-            hopwire/internal/selector]
+          allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/domain/message,
+            hopwire/internal/domain/network, hopwire/internal/domain/policy, hopwire/internal/java/properties,
+            hopwire/internal/domain/selector]
         sockets:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
-          allow: [hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/message,
+          allow: [hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/base/platform,
             hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
           files: ["!$test", "${config-path}/internal/session/**"]
-          allow: [hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
+          allow: [hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
             hopwire/internal/transport]
         wire:
           <<: *layer
           files: ["!$test", "${config-path}/internal/wire/**"]
           allow: [hopwire/openwire, hopwire/internal/wire, hopwire/internal/session,
-            hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
+            hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
             hopwire/internal/transport]
         fronts:
           <<: *layer
@@ -140,7 +140,7 @@ linters:
             hopwire/internal/base/platform,
             hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
             hopwire/internal/wire, hopwire/internal/session,
-            hopwire/internal/base/loop, hopwire/internal/message, hopwire/internal/base/rungroup,
+            hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
             hopwire/internal/tlsconfig$, hopwire/internal/transport]
         link:
           <<: *layer
@@ -148,21 +148,21 @@ linters:
           allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
             hopwire/internal/base/platform,
             hopwire/internal/session, hopwire/internal/address, hopwire/internal/base/loop,
-            hopwire/internal/message, hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$,
+            hopwire/internal/domain/message, hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$,
             hopwire/internal/transport]
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
-          allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/message,
-            hopwire/internal/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
+          allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/domain/message,
+            hopwire/internal/domain/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
             hopwire/internal/java/jasypt, hopwire/internal/java/properties]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/base/platform,
-            hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/message,
-            hopwire/internal/network, hopwire/internal/base/plural, hopwire/internal/base/rungroup,
+            hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
+            hopwire/internal/domain/network, hopwire/internal/base/plural, hopwire/internal/base/rungroup,
             hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
         jetty:
           <<: *layer
@@ -173,13 +173,13 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
-            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/base/rungroup,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/base/rungroup,
             hopwire/internal/java/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
-          allow: [hopwire/internal/manage, hopwire/internal/bridge$, hopwire/internal/message,
-            hopwire/internal/policy, hopwire/client, hopwire/openwire/primitive]
+          allow: [hopwire/internal/manage, hopwire/internal/bridge$, hopwire/internal/domain/message,
+            hopwire/internal/domain/policy, hopwire/client, hopwire/openwire/primitive]
         console:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/console/**"]
@@ -188,8 +188,8 @@ linters:
           files: ["!$test", "${config-path}/internal/config/**"]
           allow: [hopwire/internal/config/, hopwire/internal/tlsconfig,
             hopwire/internal/address, hopwire/internal/discovery,
-            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/java/properties,
-            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/selector]
+            hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/java/properties,
+            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector]
         jdbc:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jdbc/**"]
@@ -201,8 +201,8 @@ linters:
           files: ["!$test", "${config-path}/internal/{persistence,registry,settings}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
-            hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/message,
-            hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
+            hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
+            hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/transport,
             hopwire/internal/java/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
             hopwire/internal/kahadb, hopwire/internal/jdbc]
         kahadb:
@@ -210,13 +210,13 @@ linters:
           files: ["!$test", "${config-path}/internal/kahadb/**"]
           allow: [hopwire/internal/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
             hopwire/internal/broker/plugin/scheduler, hopwire/internal/base/memlimit,
-            hopwire/internal/message, hopwire/internal/base/plural, hopwire/internal/policy,
-            hopwire/internal/selector, hopwire/internal/wire$, hopwire/openwire$]
+            hopwire/internal/domain/message, hopwire/internal/base/plural, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector, hopwire/internal/wire$, hopwire/openwire$]
         backup:
           <<: *layer
           files: ["!$test", "${config-path}/internal/backup/**"]
           allow: [hopwire/internal/store$, hopwire/internal/store/record,
-            hopwire/internal/broker/journal, hopwire/internal/message, hopwire/internal/base/plural]
+            hopwire/internal/broker/journal, hopwire/internal/domain/message, hopwire/internal/base/plural]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
@@ -225,8 +225,8 @@ linters:
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
             hopwire/internal/tlsconfig, hopwire/internal/kahadb,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
-            hopwire/internal/message, hopwire/internal/network, hopwire/internal/base/plural,
-            hopwire/internal/policy]
+            hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
+            hopwire/internal/domain/policy]
         # The wiring may import everything except the tools above it.
         wiring:
           list-mode: lax

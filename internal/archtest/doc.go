@@ -1,7 +1,7 @@
 // Package archtest checks the rules of the repository that neither the compiler nor a linter can.
 // Its test parses every Go file of the module, whatever its build constraints.
 //
-//   - The core (internal/broker, internal/bridge, internal/network and all packages below them)
+//   - The core (internal/broker, internal/bridge, internal/domain/network and all packages below them)
 //     does no I/O, reads no clock, and has no locks, channels or global random numbers.
 //   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.

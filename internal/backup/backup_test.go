@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"

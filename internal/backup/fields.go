@@ -3,7 +3,7 @@ package backup
 import (
 	"encoding/binary"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store/record"
 )
 

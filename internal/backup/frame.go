@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Format is the version of the format that Write produces, and the highest that can be read.

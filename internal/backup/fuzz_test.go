@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store/mem"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

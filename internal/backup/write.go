@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

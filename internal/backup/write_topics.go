@@ -6,7 +6,7 @@ import (
 	"hash/maphash"
 	"math"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

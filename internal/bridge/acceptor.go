@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Acceptor is the accepting half of a duplex bridge. It lives as long as its connection; the

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The initiator's side of a duplex bridge, as captured between two ActiveMQ 5.17.2.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A peer may abort the bridge's advisory consumer as slow.

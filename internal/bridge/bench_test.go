@@ -3,8 +3,8 @@ package bridge
 import (
 	"testing"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // BenchmarkForward measures the bridge's own cost for a persistent message: the decision, the send,

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 const tenMinutes = 600_000

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // dialTimeout limits connecting and the exchange of WireFormatInfo.

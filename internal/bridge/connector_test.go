@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func (w *world) waitOf() time.Duration { return w.c.Status().NextTry - w.env.Mono() }

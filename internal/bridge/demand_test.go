@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func (w *world) demands(want ...string) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The timeouts and limits that the tests expect of a session.

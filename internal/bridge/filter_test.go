@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // candidate implements network.Candidate.

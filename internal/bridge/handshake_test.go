@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The commands of a one-way bridge as captured from ActiveMQ 5.17.2, followed by the advisory

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // advertiseRoute simulates a route of the peer, with nonsensical TTLs.

@@ -1,7 +1,7 @@
 package bridge
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // LocalLogin logs a bridge in to its own broker, as ActiveMQ does for each new link. It calls done

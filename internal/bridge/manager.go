@@ -3,8 +3,8 @@ package bridge
 import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Config holds the arguments of NewManager.

@@ -9,8 +9,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The check for orphans runs orphanWait after the broker or a link starts, which gives other links

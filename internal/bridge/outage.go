@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // outage tracks a peer toward which messages are in doubt. It lasts from the end of the link that

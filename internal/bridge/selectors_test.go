@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // behind advertises subscription n of a bridge on the peer, which represents more distant consumers

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/session"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // State is the state of a connector or of an inbound bridge.

@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Prefixes of the error texts for the test users.

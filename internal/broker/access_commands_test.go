@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The state that startWithAnnsState leaves.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

@@ -8,9 +8,9 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 func TestAdvisoryBacklogIsChargedAndBounded(t *testing.T) {

@@ -23,8 +23,8 @@ import (
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"hopwire/internal/broker/cluster"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 func TestOnlySameClientAndUserReplaceConnection(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store/mem"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // onePassword authenticates every user whose password is "secret".

@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func TestDispatchStopsWhileClientDoesNotRead(t *testing.T) {

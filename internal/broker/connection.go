@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Connection executes the commands of one client or peer by passing each to the package that owns

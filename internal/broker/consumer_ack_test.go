@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/internal/broker/consumer"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // An acknowledgement of an unknown type consumes nothing and fails its transaction.

@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // startMixedConsumer opens one consumer of queue q and topic t, and sends four messages.

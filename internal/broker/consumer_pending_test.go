@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // sendKeyed sends a non-persistent message with a priority and, unless k is nil, a property "k".

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

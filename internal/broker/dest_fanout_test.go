@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // comparisons returns the work of f; see dest.Stats.

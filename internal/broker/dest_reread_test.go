@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestMessagesThatADatabaseShowsLateAreReadAgainForAWhile(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/recovery"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func retainedMessage(t *testing.T, g *testClient, n int64, persistent bool) *message.Message {

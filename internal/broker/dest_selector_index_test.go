@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestManySelectorsOfATopicGetExactlyTheirMessages(t *testing.T) {

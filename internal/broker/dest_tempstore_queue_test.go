@@ -11,9 +11,9 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

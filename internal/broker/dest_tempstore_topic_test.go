@@ -12,9 +12,9 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // modelSubscriber is a slow topic subscriber of a spillTopicModel.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // repeater is a client that repeats one operation. It asks for no responses, so that the harness

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/test/wait"
 )
 

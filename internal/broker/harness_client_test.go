@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // testClient is one connection and the output that it has received. It implements Outbox.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

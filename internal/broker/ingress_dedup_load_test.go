@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A send that waits for the duplicate-detection records cannot be confirmed once its connection is

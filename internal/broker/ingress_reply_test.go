@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func (h *testBroker) advertiseTemp(op message.DestinationOp) {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 func startLingering(t *testing.T) *testBroker {

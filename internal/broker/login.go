@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

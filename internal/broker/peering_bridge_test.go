@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/peering"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // windowedBridge is a testBridge whose own window is smaller than the prefetch, as during ramp-up.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/internal/broker/peering"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // inDoubtPage requests one page of in-doubt messages. It returns nil if there is no answer.

@@ -8,9 +8,9 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/peering"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

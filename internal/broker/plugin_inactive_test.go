@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin/inactive"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // queueAndTopicExist reports whether the queue and the topic with that name exist.

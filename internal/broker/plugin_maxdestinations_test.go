@@ -3,8 +3,8 @@ package broker
 import (
 	"testing"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // withMaxDestinations limits the queues that match a pattern, or by default everything.

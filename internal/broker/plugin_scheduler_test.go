@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/plugin/scheduler"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // ReplaceAuthorizer changes the rights of a broker that has an authorizer. All further checks use

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The time limits of a clean stop.

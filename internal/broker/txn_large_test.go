@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestTransactionKeepsAcksOfClosedConsumer(t *testing.T) {

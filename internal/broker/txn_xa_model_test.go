@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // modelBranch records the commands of one branch and their results.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -14,10 +14,10 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // forceFlag is the option of destructive commands that skips the confirmation.

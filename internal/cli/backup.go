@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/server"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/message"
 )
 
 // brokerFlag has the options that select running brokers.

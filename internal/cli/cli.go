@@ -25,7 +25,7 @@ import (
 	"hopwire/internal/cli/demo"
 	"hopwire/internal/cli/messaging"
 	"hopwire/internal/cli/process"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Exit codes of every command.

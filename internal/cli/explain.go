@@ -14,10 +14,10 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
 )
 
 // explainCommand is hopwire explain.

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"hopwire"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/wait"

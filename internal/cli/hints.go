@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/terminal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ encrypted if" +

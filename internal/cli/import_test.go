@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	jt "hopwire/internal/kahadb/journaltest"
-	"hopwire/internal/message"
 )
 
 func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
 )
 
 // jsonFlag is the option of commands that have output for programs.

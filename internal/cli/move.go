@@ -9,10 +9,10 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
+	jms "hopwire/internal/domain/selector"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	jms "hopwire/internal/selector"
 )
 
 // messageFlags select some of a queue's messages.

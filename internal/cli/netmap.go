@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // mapCommand is hopwire map.

@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/settings"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"

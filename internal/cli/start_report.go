@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // printChecked describes the brokers as a start would, with its warnings.

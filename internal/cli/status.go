@@ -16,9 +16,9 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/message"
 )
 
 // statusCommand is hopwire status.

@@ -12,8 +12,8 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // traceCommand is hopwire trace.

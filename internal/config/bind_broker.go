@@ -7,9 +7,9 @@ import (
 	"unicode"
 
 	"hopwire/internal/address"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/java/jasypt"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
 )
 
 // broker binds <broker>.

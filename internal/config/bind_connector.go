@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/schema"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // scheme returns the scheme of a transport URI, or nil after a problem.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"hopwire/internal/discovery"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 // The address of multicast://default, and the default port of a peer found by DNS.

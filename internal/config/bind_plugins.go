@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 // messagePlugin reads an element of <plugins> if it is one of those in policy.Plugins.

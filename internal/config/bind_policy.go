@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/address"
 	"hopwire/internal/config/schema"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // policyMap binds <policyMap>; nil is no map.

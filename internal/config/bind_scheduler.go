@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 // scheduler binds schedulerSupport and the redeliveryPlugin. It returns nil without a scheduler.

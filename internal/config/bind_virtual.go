@@ -1,9 +1,9 @@
 package config
 
 import (
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // virtual binds a broker's destinationInterceptors. If there are any, they replace the built-in

@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/tlsconfig/keystore"
 )
 

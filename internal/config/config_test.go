@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/spring"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/transport"
 )
 

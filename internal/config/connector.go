@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/internal/discovery"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/tlsconfig/keystore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

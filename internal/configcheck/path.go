@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/topology"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/topology"
 )
 

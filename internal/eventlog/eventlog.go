@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Limits on repeated lines.

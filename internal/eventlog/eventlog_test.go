@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // fakeClock runs timers when the test moves it.

@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/address"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // brokerEvents gives the level and text of each event of the core.

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/conn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 )

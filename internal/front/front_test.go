@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"

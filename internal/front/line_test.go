@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 )

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"

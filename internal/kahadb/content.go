@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Options configure Read.

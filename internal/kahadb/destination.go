@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Destination is a queue or a topic of one store.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/wire"
 	"hopwire/openwire"
 )

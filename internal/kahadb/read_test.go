@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	jt "hopwire/internal/kahadb/journaltest"
-	"hopwire/internal/message"
 )
 
 var (

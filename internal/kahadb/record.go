@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // kind is the type of a journal record, its first byte.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // store is the state of one KahaDB while it is read.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/address"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"

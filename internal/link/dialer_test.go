@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/openwire"

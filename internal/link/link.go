@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/openwire"
 )

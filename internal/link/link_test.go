@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestMessagesCrossALinkToWhereTheConsumerIs(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 type operatorKey struct{}

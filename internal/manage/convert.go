@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // FromBroker fills in the core's status. others are the reason counters kept outside the core.

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Counters from outside the core are merged with the core's, largest first. The core's own counters

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/kahadb"
 	jt "hopwire/internal/kahadb/journaltest"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/jdbc"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/postgres"
 )

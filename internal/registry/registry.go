@@ -4,6 +4,7 @@ package registry
 
 import (
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/amqp"
 	"hopwire/internal/front/auto"
@@ -11,7 +12,6 @@ import (
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
-	"hopwire/internal/message"
 	"hopwire/internal/persistence"
 )
 

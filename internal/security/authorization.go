@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Roles lists the groups that have a permission. The entry "*" matches every user who is in at

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func groups(names ...string) Roles { return names }

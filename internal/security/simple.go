@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // User is an <authenticationUser>.

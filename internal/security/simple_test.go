@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func simple(t *testing.T, anonymous bool) *Simple {

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // outcome is the result of an operation on the loop.

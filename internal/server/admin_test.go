@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/test/need"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/message"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )

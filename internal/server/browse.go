@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/consumer"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // maxReadWait is how long an operator's request waits for the memory of a page.

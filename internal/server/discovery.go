@@ -10,9 +10,9 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/discovery"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
 )
 
 // maxDiscovered limits the bridges of one discovery agent, including those that are still connected

@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // This file adds the facts that only the configuration has to the explanation of a bridge.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // maxBridgeQuestions limits the pairs of a destination and a bridge that one list of destinations

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 func TestOfSeveralBridgesThatAreDownTheCauseIsTheOneThatHadTheQueue(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/base/platform"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/internal/settings"
 	"hopwire/internal/web"
 )

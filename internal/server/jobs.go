@@ -6,9 +6,9 @@ import (
 
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin/scheduler"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
 

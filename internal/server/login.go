@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/security/throttle"

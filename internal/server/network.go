@@ -4,10 +4,10 @@ import (
 	"context"
 	"math"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // networkView is what a Broker needs to implement operate.Network.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/manage/survey"
-	"hopwire/internal/message"
 )
 
 // Limits of the lists in a broker's report.

@@ -6,10 +6,10 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/selector"
 )
 
 // progressInterval is how often Apply reports its progress.

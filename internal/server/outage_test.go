@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/test/need"
 	"hopwire/test/postgres"
 	"hopwire/test/wait"

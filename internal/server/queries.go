@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // operated starts a broker that logs, and returns it as its operators see it.

@@ -10,7 +10,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // virtualSettings are the parts of <broker> that define virtual destinations.

@@ -10,7 +10,7 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store/disk/repair"
 )
 

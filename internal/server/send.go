@@ -9,9 +9,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // sendTimeout is how long an operator's message may wait for space.

@@ -8,7 +8,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/security"
 	"hopwire/test/need"
 )

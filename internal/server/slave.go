@@ -7,10 +7,10 @@ import (
 	"sync"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // ErrStopped is wrapped by the error of Open if hopwire stop ended the broker while it waited as a

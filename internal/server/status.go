@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // phaseTimeout limits each phase of a clean stop.

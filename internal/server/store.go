@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/persistence"
 	"hopwire/internal/registry"
 	"hopwire/internal/settings"

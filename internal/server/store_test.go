@@ -16,7 +16,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/test/wait"

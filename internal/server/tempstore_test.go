@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/test/wait"

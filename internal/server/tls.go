@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/internal/tlsconfig/keystore"
 	"hopwire/internal/transport"
 )

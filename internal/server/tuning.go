@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/internal/settings"
 )
 

@@ -3,7 +3,7 @@ package session
 import (
 	"sync"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // maxKeptCommands is the largest capacity that a batch keeps for its next use.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The tests that need a codec use OpenWire's. Package wire imports this one, so they are external,

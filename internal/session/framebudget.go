@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

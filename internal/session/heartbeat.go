@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Watch is Agreement.Inactivity for a protocol that negotiates it after the handshake, and for each

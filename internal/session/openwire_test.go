@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/openwire"
 )

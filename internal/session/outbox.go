@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // item is one queued command, response or delivery. Responses and deliveries are stored by their

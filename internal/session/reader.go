@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"

@@ -13,7 +13,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 // sources parses the Go files in the directory trees below internal, without tests.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/config"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store/disk"
 )
 

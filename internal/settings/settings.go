@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/registry"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"

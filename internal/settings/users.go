@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/security/ldap"

@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jetty"
-	"hopwire/internal/message"
 )
 
 // UsersFile is the path of a jetty-realm.properties. It is read for each login, so a change needs

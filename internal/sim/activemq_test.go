@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestAFirstForwardToAHopwireBrokerIsNoResend(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // cable is the network path between two brokers, or between a client and a broker. All its sockets

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Client is a JMS-like application: one connection at a time, to one broker, with consumers and a

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // dialTimeout is the longest time that a dial waits for an unreachable peer.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // AckMode is how an application acknowledges.

@@ -1,6 +1,6 @@
 package sim
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // Grant lets a consumer with ConsumerSpec.Credit receive n more messages, in place of the credit
 // that it had. With drain, the broker withdraws what it cannot use at once.

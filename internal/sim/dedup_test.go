@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )

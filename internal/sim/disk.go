@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Rights lists the grants of restricted users on a broker. Users that are not listed may do

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 var queueQ = message.Destination{Kind: message.Queue, Name: "Q"}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // delayOf returns the AMQ_SCHEDULED_DELAY of a message, or 0.

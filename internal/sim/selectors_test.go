@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 var colors = []string{"red", "green", "blue", "grey"}

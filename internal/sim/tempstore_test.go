@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 // playTempStore forwards mostly non-persistent messages between two brokers with little memory,

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // txManager is the XA transaction manager of all clients. It logs its decisions, and completes the

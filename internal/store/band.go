@@ -3,7 +3,7 @@ package store
 import (
 	"iter"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Band is the stored state of the messages of one priority, in a queue or a subscription that has

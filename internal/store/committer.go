@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Batches are merged into one Apply until one of these limits is reached.

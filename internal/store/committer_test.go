@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

@@ -3,7 +3,7 @@ package store
 import (
 	"cmp"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // JobID identifies a job within a store. It is never 0.

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

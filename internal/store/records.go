@@ -1,6 +1,6 @@
 package store
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // Record is a value or a message, or both, under a key that the broker chooses. The broker keeps
 // all records in memory and reads them only at its start. Unlike metadata, there can be many, and

@@ -3,7 +3,7 @@ package store
 import (
 	"iter"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // DestID identifies a destination within a store. It is never reused, except that a restore starts

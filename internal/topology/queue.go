@@ -8,9 +8,9 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/settings"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Conn is a connection with its options. It counts reads and writes for the inactivity monitor.

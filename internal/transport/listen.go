@@ -15,7 +15,7 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/tlsconfig"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/tlsconfig"
 )
 

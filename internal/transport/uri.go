@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"hopwire/internal/address"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/tlsconfig"
 )
 

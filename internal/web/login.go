@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jetty"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 	"hopwire/internal/security/throttle"
 	"hopwire/internal/web/api"
 )

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/internal/web/api"
 	"hopwire/internal/web/classic"
 	"hopwire/internal/web/console"

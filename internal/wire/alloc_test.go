@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/openwire"
 )

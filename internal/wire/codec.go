@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/openwire"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 )
 

@@ -1,7 +1,7 @@
 package wire
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/internal/wire/fastpath"
 	"hopwire/openwire"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire/fastpath"
 	"hopwire/openwire"

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/wire/fastpath"
 	"hopwire/openwire"
 )

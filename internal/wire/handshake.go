@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"

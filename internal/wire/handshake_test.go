@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 )
 

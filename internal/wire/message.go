@@ -1,7 +1,7 @@
 package wire
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 )
 

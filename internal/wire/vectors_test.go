@@ -10,7 +10,7 @@ import (
 	"os"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // The broker is killed while an operator moves messages back and forth between two queues.

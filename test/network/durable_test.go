@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim/script"
 )
 

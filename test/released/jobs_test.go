@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 )
 

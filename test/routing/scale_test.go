@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 	"hopwire/test/need"
 )

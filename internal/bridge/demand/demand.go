@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"hopwire/internal/bridge/selectorset"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // State is the stage of a demand's life. The session makes the transitions:

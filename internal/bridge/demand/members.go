@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Member is one remote consumer in a demand.

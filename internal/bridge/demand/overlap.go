@@ -3,8 +3,8 @@ package demand
 import (
 	"iter"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Overlapping returns the demands that have a topic name in common with a topic or topic pattern.

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/selectorset"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // MaxDistance is the largest number of hops in a route.

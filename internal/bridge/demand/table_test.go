@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func queue(name string) message.Destination {

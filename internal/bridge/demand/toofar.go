@@ -3,8 +3,8 @@ package demand
 import (
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // maxTooFar limits the consumers that are remembered as too far away.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 func farConsumer(n int64, dest message.Destination,

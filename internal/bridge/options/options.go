@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // Options are the settings of one network connector, named as in activemq.xml. Start from Default,

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/java/properties"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // Set assigns an attribute by its name in activemq.xml, and reports whether the name is known.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestPropertiesOfARealBroker(t *testing.T) {

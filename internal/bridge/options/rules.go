@@ -3,8 +3,8 @@ package options
 import (
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Rules decide which destinations a bridge may carry. The lists contain no composite destinations.

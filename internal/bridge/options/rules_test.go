@@ -3,7 +3,7 @@ package options
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func queue(name string) message.Destination {

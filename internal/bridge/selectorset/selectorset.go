@@ -5,7 +5,7 @@ package selectorset
 import (
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Selector is a parsed JMS selector.

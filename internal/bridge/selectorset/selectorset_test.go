@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // color matches messages by CorrelationID, and counts its evaluations.

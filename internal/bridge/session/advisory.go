@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // advisoryConsumer is the session's consumer of advisories on the peer, with its unacknowledged

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // connectionTopic is the advisory topic that the probe reads.

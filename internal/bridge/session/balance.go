@@ -1,8 +1,8 @@
 package session
 
 import (
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The local broker does the balancing (package peering). A session tells it which subscriptions can

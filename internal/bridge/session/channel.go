@@ -1,9 +1,9 @@
 package session
 
 import (
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // openChannel offers the link to surveys, if the peer is a Hopwire broker.

@@ -3,8 +3,8 @@ package session
 import (
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The client id of a bridge's local subscriptions is part of the identity of its network durables,

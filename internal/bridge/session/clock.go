@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 const (

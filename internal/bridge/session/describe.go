@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // describeDelayStep delays the next update of a subscription's selectors, per byte of the last

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // handover forwards a client's durable subscription on the local broker to its successor on the

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A route ends with its link, so it cannot say for whom messages must be kept during an outage. A

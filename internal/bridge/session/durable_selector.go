@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // A network durable keeps every message, because a subscriber can change its selector while the

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // initialWindow is the number of messages that a new subscription may have in flight. Each response

@@ -4,8 +4,8 @@ import (
 	"sort"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // The first and the longest delay before retrying something that was refused.

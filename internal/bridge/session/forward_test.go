@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // settleLog is a local broker that records settlements and runs onFirst during the first one.

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/selectorset"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // GroupConfig holds the arguments of NewGroup.

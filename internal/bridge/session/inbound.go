@@ -1,8 +1,8 @@
 package session
 
 import (
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // onMessage handles a message sent by the peer. On a duplex link, both forwarded messages and

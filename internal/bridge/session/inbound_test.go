@@ -3,7 +3,7 @@ package session
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestRefusedArrivalIsAnsweredWithItsKind(t *testing.T) {

@@ -3,8 +3,8 @@ package session
 import (
 	"crypto/x509"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Local is the local broker as a session sees it. All methods are called on the broker's loop and

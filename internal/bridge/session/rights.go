@@ -3,7 +3,7 @@ package session
 import (
 	"slices"
 
-	"hopwire/internal/network"
+	"hopwire/internal/domain/network"
 )
 
 // Nothing proves a peer's name, its id or the name of its connector. So a session changes what the

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // holdDown is how long after a route ends no worse route may replace it. When a consumer leaves,

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // usesTargets reports whether the subscription is for a topic on a routed link, where each message

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Timeouts and intervals.

@@ -8,9 +8,9 @@ import (
 
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/bridge/options"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // EventKind is the kind of an Event.

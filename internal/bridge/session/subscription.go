@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // demandSub is a demand together with the network subscription that serves it on the local broker.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // isDuplicate reports whether every consumer behind d is already served by another subscription, of

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge/demand"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // advisorySubject returns the command that an advisory carries. ActiveMQ advertises a consumer of a

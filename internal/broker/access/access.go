@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/core"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Right is a permission on a destination.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // emptyBroker is the surroundings of a Control: no destinations, no rights and a stopped clock.

@@ -4,8 +4,8 @@ import (
 	"container/list"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // MaxDenials is the number of distinct recent denials that a broker remembers.

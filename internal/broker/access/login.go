@@ -4,7 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Login is what a client or a peer presents to an Authenticator.

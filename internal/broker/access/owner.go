@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Owner is the user that a durable subscription keeps messages for. It is stored as JSON.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Action is an operation that needs a right.

@@ -18,8 +18,8 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Admin executes the commands for one broker.

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

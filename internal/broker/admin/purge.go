@@ -3,7 +3,7 @@ package admin
 import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Purged is the result of a purge.

@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 // Action is what a Request does with each selected message.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

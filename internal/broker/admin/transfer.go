@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Limit is a limit that an operator can change. Its value is the name in activemq.xml.

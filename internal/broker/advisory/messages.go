@@ -4,7 +4,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // This file has the advisories about single messages and about slow or fast clients. Most need a

@@ -21,8 +21,8 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Config configures a Publisher.

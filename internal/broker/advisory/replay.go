@@ -7,9 +7,9 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // replayToConsumer sends a new subscriber of advisory topics what exists already.

@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // Bridge is a subscription to advisory topics by one of this broker's bridges: on behalf of a

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // With useVirtualDestSubs, a consumer of a virtual destination's target is advertised a second

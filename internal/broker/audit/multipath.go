@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A message can be in the network twice: after an in-doubt timeout, with forwardAhead, behind an

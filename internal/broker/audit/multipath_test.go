@@ -3,7 +3,7 @@ package audit
 import (
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"iter"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Producers detects resends by local producers. For each producer it keeps a window of the most

@@ -1,6 +1,6 @@
 package audit
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // recentRuns is the size at which Recent starts a new generation. It keeps two generations.
 const recentRuns = 4096

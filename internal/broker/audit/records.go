@@ -3,7 +3,7 @@ package audit
 import (
 	"cmp"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // State is the state of a dedup record.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // These limits keep the list within one OpenWire string, whose length has 16 bits.

@@ -5,9 +5,9 @@ import (
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // SettleTime is how long clients are not told of a new peer. Peers that come together then move

@@ -12,8 +12,8 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/core"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Outbox takes everything that the core sends to one connection. A protocol front implements it.

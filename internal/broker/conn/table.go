@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Table holds the connections that have logged in.

@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Transactions gives access to the transactions that one connection's commands may name. Package

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The end-of-browse marker reports in its RedeliveryCounter whether maxBrowsePageSize has cut the

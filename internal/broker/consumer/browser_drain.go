@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // hopwire drain must see a whole backlog before it moves any of it; see network.DrainPrefix.

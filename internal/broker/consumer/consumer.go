@@ -14,9 +14,9 @@ import (
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 // delivery is an unacknowledged message in a consumer's window. Its Ref is nil for a topic message.

@@ -2,7 +2,7 @@ package consumer
 
 import (
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // credit is the state of a consumer under link credit, as AMQP has it. Such a consumer has prefetch

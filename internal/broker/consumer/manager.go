@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Events are the listeners for what happens to consumers.

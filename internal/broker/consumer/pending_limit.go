@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/usage"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // pendingLimit bounds a consumer's backlog (pendingMessageLimitStrategy, messageEvictionStrategy).

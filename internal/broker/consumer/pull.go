@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // pull is the open request of a consumer with prefetch 0 for one message, or the drain of a

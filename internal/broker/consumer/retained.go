@@ -2,7 +2,7 @@ package consumer
 
 import (
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // SendRetained executes a message.SendRetained.

@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 // Set holds the consumers of one connection and executes its consumer commands.

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // slowState tracks whether a consumer is slow: its prefetch is full while more messages wait.

@@ -5,9 +5,9 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 // Backlog implements dest.Subscriber.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Runtime is shared by all parts of one broker. Like them, it is used only on the broker's loop.

@@ -10,9 +10,9 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // Strategy moves dead letters to dead letter queues.

@@ -3,8 +3,8 @@ package dest
 import (
 	"reflect"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // The methods of this file implement messageEvictionStrategy. A backlog with a pending limit is

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/usage"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // supersededByFullScan returns the broker sequences of the messages that removeSuperseded must

@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // newSpillingBacklog returns an empty backlog, a topic whose messages may be spilled, and one whose

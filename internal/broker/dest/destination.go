@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/usage"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Destination is a queue, a topic, or the queue of a durable subscription.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Dispatch runs a dispatch pass for each queue that has asked for one, until the iteration's budget

@@ -11,9 +11,9 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 	"hopwire/internal/store"
 )
 

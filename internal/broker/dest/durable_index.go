@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Share links a durable subscription to one of its topics.

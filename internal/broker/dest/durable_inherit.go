@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // inheritance copies into a new retroactive subscription the persistent messages that its topics

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

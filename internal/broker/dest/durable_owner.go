@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A shared subscription is a durable subscription of message.SharedClientID. Any number of

@@ -3,7 +3,7 @@ package dest
 import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Deposit is one topic message on its way into durable subscriptions. All subscriptions that Add is

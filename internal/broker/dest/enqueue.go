@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Put adds a message to a queue or publishes it to a topic. If the message is stored, w waits for

@@ -4,7 +4,7 @@ import (
 	"hash/crc32"
 
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // All brokers of a network must choose the same exclusive consumer, whichever they heard of first.

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // DeadLetterHandler returns the first handler that wants a dead letter, or nil.

@@ -7,9 +7,9 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 // Hooks are the calls from destinations to the packages above them.

@@ -3,7 +3,7 @@ package dest
 import (
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Limits of destination names. The name of an advisory topic contains that of another destination.

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

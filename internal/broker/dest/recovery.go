@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/recovery"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // recoveryPercent is the share of a memory limit that topics may use for retroactive consumers.

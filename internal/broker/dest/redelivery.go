@@ -2,7 +2,7 @@ package dest
 
 import (
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Reject is Poison for an entry that a client's consumer has given up on. Only such a message may

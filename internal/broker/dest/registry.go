@@ -15,9 +15,9 @@ import (
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/usage"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

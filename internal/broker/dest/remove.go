@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Remove deletes a destination with its messages at a client's request. Unless force is set, it

@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/recovery"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -3,9 +3,9 @@ package dest
 import (
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // minIndexed is the number of consumers, or of durable subscriptions, from which a topic looks

@@ -4,7 +4,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Ownership says where the owner of a temporary destination is connected. If only Peer is set, the

@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A virtual topic's queue that bridges carry is one queue across the network, and must get one copy

@@ -3,8 +3,8 @@ package dest
 import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/virtual"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // MetaSelectors is the metadata record of the virtualSelectorCacheBrokerPlugin.

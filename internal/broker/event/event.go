@@ -2,7 +2,7 @@
 package event
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Kind classifies an Event.

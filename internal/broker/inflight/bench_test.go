@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // BenchmarkWindow measures one message in a full window: it is added, acknowledged as part of a

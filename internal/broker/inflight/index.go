@@ -1,6 +1,6 @@
 package inflight
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // idIndex finds entries by their message's id. It is built only when a client acknowledges out of
 // order, and is dropped when the entries move.

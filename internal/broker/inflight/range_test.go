@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestADeliveredAckIsMatchedByItsLastMessage(t *testing.T) {

@@ -3,7 +3,7 @@ package inflight
 import (
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Entry is one message in flight. Ref is the caller's handle for it.

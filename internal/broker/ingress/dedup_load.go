@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

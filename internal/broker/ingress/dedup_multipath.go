@@ -3,8 +3,8 @@ package ingress
 import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A message can travel on two paths at once: after an in-doubt timeout, with forwardAhead, through

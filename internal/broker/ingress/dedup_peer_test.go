@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/network"
 )
 
 func TestRecordLimitIsCapped(t *testing.T) {

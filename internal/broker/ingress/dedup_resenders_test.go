@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestResendersOfManyDestinationsTakeLinearTime(t *testing.T) {

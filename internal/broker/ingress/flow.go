@@ -4,7 +4,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // This file decides whether there is space for a send. flow_blocked.go keeps the sends for which

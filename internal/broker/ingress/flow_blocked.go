@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Limits of waiting sends, in bytes of their messages. Beyond them a send is refused.

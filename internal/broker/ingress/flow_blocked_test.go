@@ -12,9 +12,9 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // WaitKind says what sends wait for.

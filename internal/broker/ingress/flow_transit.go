@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Two brokers can deadlock when each one's memory is full of topic messages for the other. A peer's

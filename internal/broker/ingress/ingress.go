@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Config configures an Ingress.

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/peers"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A request from a peer may arrive before the advisory of its temporary ReplyTo destination, if the

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A scheduled message passes all steps of a send, so that its sender's rights are checked and a

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Send is one message on its way into the broker, until its sender has been answered.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // This file exposes the package's bookkeeping, so that tests can check that it does not leak.

@@ -3,7 +3,7 @@ package ingress
 import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

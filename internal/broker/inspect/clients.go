@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Client is a snapshot of a connection with its consumers and producers.

@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Gauges gives the figures of a destination by which a list can be filtered and sorted. It is valid

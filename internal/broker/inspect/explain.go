@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Explanation says why the messages of a destination are where they are.

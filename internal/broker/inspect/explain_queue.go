@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

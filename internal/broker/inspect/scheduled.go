@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // withJobs adds a destination's scheduled messages to its status.

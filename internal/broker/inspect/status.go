@@ -24,7 +24,7 @@ import (
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Inspector reads the parts of one broker.

@@ -2,7 +2,7 @@ package journal
 
 import (
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -2,7 +2,7 @@ package journal
 
 import (
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The delivered mark advances by the consumer's prefetch, clamped to the first two values. It

@@ -1,7 +1,7 @@
 package journal
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

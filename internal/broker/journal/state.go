@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

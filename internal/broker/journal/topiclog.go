@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

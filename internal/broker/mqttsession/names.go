@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // swapped exchanges the separators and wildcards of MQTT and ActiveMQ, in either direction.

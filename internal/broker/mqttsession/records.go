@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Never is the expiry interval of a session that does not expire.

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // MaxSessions is the session limit of a broker. All sessions count towards it, but only new

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // maxDepth limits the nodes that one name adds. Later elements count as ">".

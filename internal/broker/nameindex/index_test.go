@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 type number int

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Exit identifies one of this broker's bridges to Backlogs.

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file is the sending side of load balancing between brokers; capacity.go answers its queries.

@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file relays capacity queries to the consumers' broker, and the reports back. A broker keeps

@@ -3,7 +3,7 @@ package peering
 import (
 	"strings"
 
-	"hopwire/internal/network"
+	"hopwire/internal/domain/network"
 )
 
 // openChannel offers the connection to surveys, if it is the one-way bridge of a Hopwire broker.

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Until hopwire drain has emptied an ActiveMQ queue, a message may be on both brokers. If it went

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

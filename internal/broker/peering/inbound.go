@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Inbound is the peering state of one accepted connection. It has a use only if the connection

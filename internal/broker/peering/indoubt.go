@@ -16,8 +16,8 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

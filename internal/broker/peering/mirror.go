@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Mirror implements bridge.Local.

@@ -3,8 +3,8 @@ package peering
 import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/advisory"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Control implements bridge.Local.

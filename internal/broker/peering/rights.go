@@ -1,8 +1,8 @@
 package peering
 
 import (
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // MayResumeDurable implements bridge.Durables.

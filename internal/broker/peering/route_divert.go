@@ -7,9 +7,9 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // diversion reads a network durable subscription whose link is down. It moves each message that has

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // With networkGroupLease, all brokers send a message group to the same broker, its owner, whose

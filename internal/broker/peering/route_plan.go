@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // plan divides the target brokers of a topic message among the topic's network durable

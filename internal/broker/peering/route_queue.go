@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // decideRouted is a route's dispatch decision for a queue message that has come from a peer. A

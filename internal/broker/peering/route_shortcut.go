@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Under a network TTL, a topic message that first arrives by a detour has fewer hops left than it

@@ -11,9 +11,9 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // subscription is a bridge's subscription: a consumer whose deliveries go to a peer. It implements

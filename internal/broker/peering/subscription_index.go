@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // index finds bridges' subscriptions, so that a new destination need not examine all of them. Its

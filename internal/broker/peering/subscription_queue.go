@@ -8,9 +8,9 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // This file is the path of a queue message to a peer: the window, the dispatch decision, the

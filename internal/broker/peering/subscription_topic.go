@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/broker/advisory"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file forwards topic messages and advisories for which there is no durable subscription. They

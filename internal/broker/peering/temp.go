@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // RemoteTempTimeout is how long a remote temporary destination may stay unconfirmed: while there is

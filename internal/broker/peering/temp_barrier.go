@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // If two one-way bridges connect this broker and ActiveMQ, a request crosses ours while the

@@ -17,8 +17,8 @@ import (
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Limits of the directory.

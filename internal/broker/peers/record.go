@@ -3,8 +3,8 @@ package peers
 import (
 	"fmt"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Record is the text of a metadata record with lines of a number and a peer's quoted id. A peer's

@@ -27,7 +27,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Plugin is an optional feature of one broker.

@@ -1,7 +1,7 @@
 package queue
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // band has the entries in memory whose sequences are in one band (see message.Bands).

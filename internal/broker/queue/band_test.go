@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 func newPrioritizedWorld() *world {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // eager takes or refuses every entry, and is never full.

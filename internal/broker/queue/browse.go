@@ -1,6 +1,6 @@
 package queue
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // following returns the first entry in memory, pending or held, with a sequence of at least seq.
 func (q *Queue) following(seq uint64) *Entry {

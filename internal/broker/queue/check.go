@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Check verifies the queue's counters, and that no pending entry is stuck. An entry is stuck if a

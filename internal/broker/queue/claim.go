@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Claimer is the Subscriber of a bridge, which may take a stored entry only when that is durable

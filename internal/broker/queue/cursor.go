@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Subscriber is the interface through which a queue dispatches to a subscription.

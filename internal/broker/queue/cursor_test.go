@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A full subscription that takes even sequences is asked whether an entry is pending for it.

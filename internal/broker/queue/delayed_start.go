@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // defaultStartDelay applies if only consumersBeforeDispatchStarts is set.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Dispatch offers pending entries to the ready subscriptions until none takes more or the budget is

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // pondering is a subscription whose refusals are slow.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Entry is one message in one queue. The message is shared and immutable, and Entry has the state

@@ -3,7 +3,7 @@ package queue
 import (
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Exclusive describes an exclusive consumer. Of several, the one with the highest priority owns the

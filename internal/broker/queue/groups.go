@@ -4,8 +4,8 @@ import (
 	"container/list"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // groups maps message groups (JMSXGroupID) to their owners. A group belongs to the subscription

@@ -1,6 +1,6 @@
 package queue
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // Pacer limits how many entries a bridge's subscription takes, beyond its own Gate. Its decision
 // may depend on the other subscriptions: the queue asks again whenever Changes has grown. After any

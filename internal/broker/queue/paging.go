@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // PageEntries and PageBytes are the size of a page. A queue with a ready subscription may keep one

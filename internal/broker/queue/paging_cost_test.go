@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/test/wait"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Host is the part of the broker that a queue depends on.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // clock is an Env whose time the test moves.

@@ -7,8 +7,8 @@ import (
 	"iter"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Buffer holds the messages that a topic's recovery policy keeps and, under any policy, the latest

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // mail returns message number n with a body of the given size. Its Size is 1024 more.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The properties of retained messages. A producer sets Retain to true. A later consumer receives

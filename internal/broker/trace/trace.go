@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Limits of a Recorder.

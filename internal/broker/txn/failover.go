@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // After a failover the client begins its open transactions again and resends their messages, but

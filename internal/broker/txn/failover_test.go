@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // reconnected drives the transactions of a client that has failed over. Its commands have any ids

@@ -5,7 +5,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Config configures a Manager.

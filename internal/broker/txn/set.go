@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Set holds the transactions of one connection and executes its transaction commands. It implements

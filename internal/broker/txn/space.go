@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // A commit cannot be refused once it is being written, and the store retries a refused batch as a

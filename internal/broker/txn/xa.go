@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func TestRememberedMessageIDsAreBounded(t *testing.T) {

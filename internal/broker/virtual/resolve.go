@@ -3,8 +3,8 @@ package virtual
 import (
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Target is one destination that receives a message.

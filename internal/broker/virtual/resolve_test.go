@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // name is a queue, or a topic if it begins with #.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // Cache implements virtualSelectorCacheBrokerPlugin. It remembers the selectors of past consumers

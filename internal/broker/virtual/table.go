@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // Table holds the virtual destination rules of one broker, and the consumer queues of its virtual

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/nameindex"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // topicRule is a virtual topic rule with its consumer queues.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hopwire/client"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // ParseName parses a destination, pattern or list. It rejects consumer options.

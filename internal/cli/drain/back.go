@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // ActiveMQ keeps no record by which it would recognise a resent message, and its audit drops or

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // ActiveMQ stores a job only after the transaction that has sent it, so a receipt could list a job

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Count returns the number of messages in a queue of the Hopwire broker.

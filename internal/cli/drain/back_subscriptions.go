@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 )
 
 // Subscription is a durable subscription as ActiveMQ is to have it.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // A message reaches a durable subscription of ActiveMQ only by being published to its topic, and

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // trim acknowledges the unwanted messages of a subscription on ActiveMQ. Without Gaps it stops at

@@ -14,8 +14,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // conn is a blocking interface to a bridge link.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func (c *conn) consume(ctx context.Context, x *message.ConsumerInfo) (message.ConsumerID, error) {

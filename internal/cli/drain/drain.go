@@ -18,9 +18,9 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/link"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig/keystore"
 	"hopwire/internal/transport"

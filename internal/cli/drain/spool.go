@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store/record"
 )
 

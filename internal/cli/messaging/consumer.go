@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 	"hopwire/openwire"
 )
 

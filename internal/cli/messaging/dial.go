@@ -12,7 +12,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // closeTimeout is how long a command waits for a broker when it disconnects.

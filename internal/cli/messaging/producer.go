@@ -20,7 +20,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // payloadLimit is the largest body. It leaves space for the headers within the default frame limit

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/openwire"
 )
 

@@ -18,11 +18,11 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 )

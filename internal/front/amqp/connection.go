@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // The limits of one connection.

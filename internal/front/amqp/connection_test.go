@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 const guarded = `<plugins><simpleAuthenticationPlugin><users>

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // consumer is a link on which the client receives.

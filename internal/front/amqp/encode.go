@@ -3,9 +3,9 @@ package amqp
 import (
 	"encoding/binary"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/message"
 	"hopwire/internal/transport"
 )
 

@@ -3,8 +3,8 @@ package amqp
 import (
 	"errors"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 )
 
 // conditions maps the broker's error kinds to AMQP conditions. Other kinds are internal errors.

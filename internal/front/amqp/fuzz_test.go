@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
 

@@ -3,9 +3,9 @@ package amqp
 import (
 	"slices"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/message"
 )
 
 // role is the broker's part in a link: a *producer or a *consumer.

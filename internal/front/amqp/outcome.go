@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // maxKeptBytes limits the size of a connection's unsettled messages from non-durable topic

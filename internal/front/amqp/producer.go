@@ -1,8 +1,8 @@
 package amqp
 
 import (
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 )
 
 // producer is a link on which the client sends: to a destination, to the destinations that its

@@ -7,9 +7,9 @@ import (
 	"math"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
 

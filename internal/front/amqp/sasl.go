@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/message"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // window is the broker's incoming and outgoing session window. It is effectively unlimited, because

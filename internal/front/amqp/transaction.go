@@ -3,8 +3,8 @@ package amqp
 import (
 	"encoding/binary"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 )
 
 // transaction is a local transaction. Any session of the connection may use it.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/message"
 	"hopwire/internal/transport"
 )
 

@@ -1,6 +1,6 @@
 package converter
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 var messageClasses = map[message.Body]string{message.PlainBody: "ActiveMQMessage",
 	message.BytesBody: "ActiveMQBytesMessage", message.MapBody: "ActiveMQMapMessage",

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
 

@@ -3,7 +3,7 @@ package converter
 import (
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 )
 

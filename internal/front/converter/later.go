@@ -1,6 +1,6 @@
 package converter
 
-import "hopwire/internal/message"
+import "hopwire/internal/domain/message"
 
 // task is a function among a Client's deferred commands.
 type task struct {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

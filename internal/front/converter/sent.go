@@ -3,7 +3,7 @@ package converter
 import (
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // connection is the converter.Protocol of MQTT.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 const (

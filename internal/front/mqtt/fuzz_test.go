@@ -7,8 +7,8 @@ import (
 	"testing/iotest"
 
 	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 	raw "hopwire/test/mqttraw"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // version is a protocol level.

@@ -3,7 +3,7 @@ package mqtt
 import (
 	"math"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // inbound is the state of the client's PUBLISH packets of QoS 1 and 2.

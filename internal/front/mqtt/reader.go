@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 	"hopwire/openwire/primitive"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // ActiveMQ's prefetch sizes.

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // maxName limits client ids and the names of destinations, in bytes.

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 )
 

@@ -18,8 +18,8 @@ package openwire
 import (
 	"log/slog"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"

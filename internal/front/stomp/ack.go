@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // maxUnacked limits what a subscription remembers for open transactions. The prefetch size does

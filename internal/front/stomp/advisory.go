@@ -1,8 +1,8 @@
 package stomp
 
 import (
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 const (

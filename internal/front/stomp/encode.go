@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/internal/transport"
 	"hopwire/openwire/primitive"
 )

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/session"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

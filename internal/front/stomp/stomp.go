@@ -18,9 +18,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/internal/session"
 	"hopwire/internal/transport"
 )

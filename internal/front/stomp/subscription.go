@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 )
 
 // ActiveMQ's default prefetch sizes.

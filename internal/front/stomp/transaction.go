@@ -3,7 +3,7 @@ package stomp
 import (
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // transaction is an open transaction, with the deliveries that were acknowledged in it.

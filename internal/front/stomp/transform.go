@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/transport"
 )
 

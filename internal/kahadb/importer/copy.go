@@ -11,10 +11,10 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/plugin/scheduler"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 	"hopwire/internal/kahadb"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
-	"hopwire/internal/selector"
 	"hopwire/internal/store"
 )
 

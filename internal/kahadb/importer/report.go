@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Report says what an import has stored, or what a dry run has found.

@@ -10,8 +10,8 @@ import (
 
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/kahadb"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/kahadb"
 	jt "hopwire/internal/kahadb/journaltest"
-	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"

@@ -3,7 +3,7 @@ package importer
 import (
 	"context"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/wire"
 	"hopwire/openwire"
 )

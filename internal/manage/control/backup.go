@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // backupStall is how long a client may leave a backup unread. Meanwhile no space is freed.

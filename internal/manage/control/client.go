@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // Client sends requests to one broker's control socket or HTTP port.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 	"hopwire/test/need"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strconv"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // handleNetwork serves operate.Network.

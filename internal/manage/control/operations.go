@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"strconv"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // maxRequestBytes limits the body of a request.

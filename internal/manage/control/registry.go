@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // RegistryVariable names the environment variable that moves the registry. The systemd unit sets it

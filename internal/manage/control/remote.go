@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // Prefix is the path at which a broker's HTTP port serves the protocol of the control socket.

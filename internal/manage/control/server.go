@@ -20,9 +20,9 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // Server serves the control socket of one broker.

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // socketType is the type of the file at a socket's path.

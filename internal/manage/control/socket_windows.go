@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/windows"
 
 	"hopwire/internal/base/platform"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // On Windows the control channel is a named pipe, because its access list is set when it is

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // normalDelayMs is how long a message may be in flight, or wait for capacity, without being stuck.

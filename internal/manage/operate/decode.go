@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire/primitive"
 )
 

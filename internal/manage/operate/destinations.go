@@ -3,8 +3,8 @@ package operate
 import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // Overview is the state of a broker without its long lists. It is cheap enough to be asked for

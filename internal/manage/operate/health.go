@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // Health says whether a broker can do its work.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Selection finds the destinations of one page in two steps, so that the broker's loop only has to

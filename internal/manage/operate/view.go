@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/message"
 )
 
 // View is what one broker contributes to a map.

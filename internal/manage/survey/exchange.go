@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file is the part of a Surveyor that runs on the loop.

@@ -7,9 +7,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // Limits of a survey. docs/networks.md lists them for operators.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // Result holds the reports of a survey.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // gate is the topic that a link's user must be allowed to read for any survey. Its advisories

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // Host is the broker that a Surveyor works for.

@@ -10,9 +10,9 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // world is a network of surveyors that share a loop and have links in memory. The tests with real

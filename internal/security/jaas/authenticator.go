@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/security/ldap"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jasypt"
-	"hopwire/internal/message"
 )
 
 // files are the contents of a configuration directory. In them, @ stands for ActiveMQ's package.

@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The tests run on synctest's clock, so their durations are exact and take no real time.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
 

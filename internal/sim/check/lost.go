@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
 

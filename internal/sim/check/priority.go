@@ -3,7 +3,7 @@ package check
 import (
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/plural"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
 

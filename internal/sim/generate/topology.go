@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/script"

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 	"hopwire/openwire/primitive"
 )

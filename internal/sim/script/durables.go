@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/sim"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"hopwire/internal/config"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/check"
 )

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/disk/retryfs"
 )

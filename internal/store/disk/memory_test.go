@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/test/need"
 )

@@ -3,7 +3,7 @@ package disk
 import (
 	"github.com/cockroachdb/pebble/v2"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
 )

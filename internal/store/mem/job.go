@@ -6,7 +6,7 @@ import (
 
 	"github.com/RaduBerinde/btreemap"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

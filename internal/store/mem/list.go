@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

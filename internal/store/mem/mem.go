@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/postgres"
 	"hopwire/test/wait"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // PostgreSQL's error codes.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

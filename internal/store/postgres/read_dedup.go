@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

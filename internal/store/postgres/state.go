@@ -3,7 +3,7 @@ package postgres
 import (
 	"fmt"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/record"
 )

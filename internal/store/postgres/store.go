@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func boolByte(v bool) byte {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

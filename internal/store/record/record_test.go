@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/storetest"
 )

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -3,7 +3,7 @@ package storetest
 import (
 	"math/rand/v2"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Message returns a random message in which any stored field may be set. large allows bodies of

@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

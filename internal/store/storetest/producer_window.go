@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // statuses are the HTTP statuses of the model's errors. Any other kind is a 500.

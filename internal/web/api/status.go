@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // Session describes the login of a request.

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // The paths of the handler.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // MaxBodyBytes limits the body of a request.

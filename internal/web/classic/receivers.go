@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // The limits of the consumers that are kept between requests with a clientId.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // The pages keep ActiveMQ's line breaks, because scripts read them with grep and awk too. For the

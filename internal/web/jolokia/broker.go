@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 const jmxPackage = "org.apache.activemq.broker.jmx."

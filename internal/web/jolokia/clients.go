@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // subscription is the state of a consumer's MBean, or of a durable subscription's.

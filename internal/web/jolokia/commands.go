@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // The versions of Jolokia whose responses this package is compared with.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 // destination is the state of a queue's or topic's MBean.

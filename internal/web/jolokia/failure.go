@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // failure is an error as Jolokia reports it: with a status and the class of a Java exception.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
 )
 
 // view is the broker as one HTTP request sees it. It asks the broker only for what the request

@@ -5,7 +5,7 @@ import (
 	"hash/maphash"
 	"strings"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 )

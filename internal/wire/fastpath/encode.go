@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 )

@@ -3,7 +3,7 @@ package fastpath
 import (
 	"bytes"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Most of a frame's header, such as its producer and destination, is the same as in the previous

@@ -6,7 +6,7 @@ package brokerpath
 import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Plugin stamps messages.

@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // ForceMode gives every message the same delivery mode.

@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

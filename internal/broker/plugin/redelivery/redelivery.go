@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/broker/trace"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // delayProperty holds the delay in ms that a message has waited before this delivery.

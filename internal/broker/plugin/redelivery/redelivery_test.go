@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/plugin/scheduler"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/policy"
 )
 
 func TestDelaysFollowThePolicy(t *testing.T) {

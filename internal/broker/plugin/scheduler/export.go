@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

@@ -3,7 +3,7 @@ package scheduler
 import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 

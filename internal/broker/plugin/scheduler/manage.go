@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 // Further properties of scheduled messages; see also ingress.DelayProperty.

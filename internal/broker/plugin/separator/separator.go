@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Plugin converts names.

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
 

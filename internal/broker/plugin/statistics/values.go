@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 )
 
 func enqueueTimes(t core.Summary) []message.Property {

@@ -5,8 +5,8 @@ package timestamp
 import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/message"
-	"hopwire/internal/policy"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // Plugin implements plugin.Plugin and ingress.Interceptor.

@@ -1,7 +1,7 @@
 package mapping
 
 import (
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire/primitive"
 )
 

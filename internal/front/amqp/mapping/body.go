@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

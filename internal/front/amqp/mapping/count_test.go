@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"hopwire/internal/message"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
 	"hopwire/internal/store/record"

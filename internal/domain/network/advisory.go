@@ -1,0 +1,195 @@
+package network
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/domain/message"
+)
+
+// The advisory topics that bridges act on; the first two are prefixes.
+const (
+	ConsumerAdvisory  = message.AdvisoryPrefix + "Consumer."
+	VirtualAdvisory   = message.AdvisoryPrefix + "VirtualDestination.Consumer."
+	TempQueueAdvisory = message.AdvisoryPrefix + "TempQueue"
+	TempTopicAdvisory = message.AdvisoryPrefix + "TempTopic"
+)
+
+// HubLinks is the number of links above which a broker saves the work that only small networks can
+// afford; see docs/sizing.md.
+const HubLinks = 16
+
+// IsDemandAdvisory reports whether an advisory topic is about consumers.
+func IsDemandAdvisory(topic message.Destination) bool {
+	return strings.HasPrefix(topic.Name, ConsumerAdvisory) ||
+		strings.HasPrefix(topic.Name, VirtualAdvisory)
+}
+
+// IsBridgeAdvisory reports whether bridges act on a topic's advisories themselves. Such advisories
+// describe one broker only and are never forwarded.
+func IsBridgeAdvisory(topic message.Destination) bool {
+	return IsDemandAdvisory(topic) ||
+		topic.Name == TempQueueAdvisory || topic.Name == TempTopicAdvisory
+}
+
+// Properties of a consumer advisory that carry RemoteDemand, in addition to SelectorsProperty.
+const (
+	consumersProperty  = "hopwireConsumers"
+	routedProperty     = "hopwireRouted"
+	ownVirtualProperty = "hopwireRuled"
+	groupsProperty     = "hopwireGroups"
+	sinceProperty      = "hopwireExclusiveSince"
+	prefetchProperty   = "hopwirePrefetch"
+)
+
+// RetainedOnlyProperty in a consumer advisory carries ConsumerInfo.RetainedOnly to Hopwire peers.
+const RetainedOnlyProperty = "hopwireRetainedOnly"
+
+// InactiveProperty marks the advisory of a destination that gcInactiveDestinations has removed.
+const InactiveProperty = "hopwireInactive"
+
+// MaxConsumers caps the number of consumers that one subscription may claim to represent.
+const MaxConsumers = 10_000
+
+// maxSince caps RemoteDemand.Since, so that a broker can always increment it.
+const maxSince = 1 << 62
+
+// RemoteDemand describes the consumers behind a subscription. Hopwire peers receive it with the
+// subscription's advisory. The zero value is one consumer without a selector, which is what
+// advisories of other brokers amount to.
+type RemoteDemand struct {
+	Selectors Selectors
+	// Others is the number of consumers besides the first.
+	Others int
+	// Routed means that the subscription is its broker's route to the consumers of the first broker in
+	// its path, and takes messages for them from any distance.
+	Routed bool
+	// OwnVirtual means that the consumers' broker feeds them through virtual destinations of its own,
+	// so other brokers need not.
+	OwnVirtual bool
+	// Groups holds the buckets in which the consumers own message groups (networkGroupLease).
+	Groups Buckets
+	// Since orders the exclusive consumers of a network: lower is older. It is 0 for other consumers.
+	Since int64
+	// Prefetch is the sum of the prefetch sizes of a queue's consumers, if all are on the first broker
+	// of the path and every link to it balances. Otherwise it is 0. A client's consumer has it only if
+	// its ConsumerInfo says something else.
+	Prefetch int
+}
+
+// Properties returns the advisory properties that encode the value.
+func (b RemoteDemand) Properties() []message.Property {
+	props := b.Selectors.Properties()
+	if b.Others > 0 {
+		props = append(props, message.Property{Name: consumersProperty, Value: int32(b.Others + 1)})
+	}
+	if b.Routed {
+		props = append(props, message.Property{Name: routedProperty, Value: true})
+	}
+	if b.OwnVirtual {
+		props = append(props, message.Property{Name: ownVirtualProperty, Value: true})
+	}
+	if b.Groups != (Buckets{}) {
+		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
+	}
+	if b.Since != 0 {
+		props = append(props, message.Property{Name: sinceProperty, Value: b.Since})
+	}
+	if b.Prefetch > 0 {
+		props = append(props, message.Property{Name: prefetchProperty,
+			Value: int32(min(b.Prefetch, MaxRoom))})
+	}
+	return props
+}
+
+// RemoteDemandOf decodes the properties of an advisory. Invalid values count as absent.
+func RemoteDemandOf(advisory *message.Message) RemoteDemand {
+	var groups Buckets
+	copy(groups[:], property[[]byte](advisory, groupsProperty))
+	since := property[int64](advisory, sinceProperty)
+	if since < 0 || since > maxSince {
+		since = 0
+	}
+	return RemoteDemand{
+		Since:      since,
+		Prefetch:   min(max(0, int(property[int32](advisory, prefetchProperty))), MaxRoom),
+		Groups:     groups,
+		Selectors:  Selectors(property[string](advisory, SelectorsProperty)),
+		Others:     min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
+		OwnVirtual: property[bool](advisory, ownVirtualProperty),
+		Routed:     property[bool](advisory, routedProperty),
+	}
+}
+
+func property[T any](m *message.Message, name string) T {
+	v, _ := m.Property(name)
+	t, _ := v.(T)
+	return t
+}
+
+// SelectorsProperty is the property of a consumer advisory that carries the Selectors behind a
+// network subscription to a Hopwire peer. ActiveMQ ignores it.
+const SelectorsProperty = "hopwireSelectors"
+
+// Limits of Selectors. A subscription that exceeds them advertises no selectors, and so accepts
+// every message.
+const (
+	MaxSelectors      = 1000
+	maxSelectorsBytes = 64 << 10
+)
+
+// Selectors is a set of JMS selectors as text, one quoted selector per line. A message is wanted if
+// any of them matches. The empty text means that every message is wanted.
+type Selectors string
+
+// JoinSelectors encodes selectors given in any order. It returns "" if they exceed the limits.
+func JoinSelectors(texts []string) Selectors {
+	texts = slices.Compact(slices.Sorted(slices.Values(texts)))
+	if len(texts) > MaxSelectors {
+		return ""
+	}
+	var b strings.Builder
+	for i, t := range texts {
+		if i > 0 {
+			b.WriteByte('\n')
+		}
+		b.WriteString(strconv.QuoteToASCII(t))
+		if b.Len() > maxSelectorsBytes {
+			return ""
+		}
+	}
+	return Selectors(b.String())
+}
+
+// Properties returns the advisory properties that encode the set.
+func (s Selectors) Properties() []message.Property {
+	if s == "" {
+		return nil
+	}
+	return []message.Property{{Name: SelectorsProperty, Value: string(s)}}
+}
+
+// Split returns the selectors of the set, or nil for the empty text. Errors have kind
+// message.Protocol.
+func (s Selectors) Split() ([]string, error) {
+	if s == "" {
+		return nil, nil
+	}
+	if len(s) > maxSelectorsBytes || strings.Count(string(s), "\n") >= MaxSelectors {
+		return nil, message.Errorf(message.Protocol, "%s has %d bytes in %d lines; the limits are %d"+
+			" bytes and %d lines",
+			SelectorsProperty, len(s), strings.Count(string(s), "\n")+1, maxSelectorsBytes,
+			MaxSelectors)
+	}
+	var out []string
+	for line := range strings.SplitSeq(string(s), "\n") {
+		t, err := strconv.Unquote(line)
+		if err != nil {
+			return nil, message.Errorf(message.Protocol, "%s: invalid line %.40q",
+				SelectorsProperty, line)
+		}
+		out = append(out, t)
+	}
+	return out, nil
+}

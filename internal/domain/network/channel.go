@@ -1,0 +1,60 @@
+package network
+
+import (
+	"strings"
+
+	"hopwire/internal/domain/message"
+)
+
+// SurveyLevel is the protocol level from which brokers survey their network for an operator.
+const SurveyLevel = 2
+
+// SurveyPrefix begins the text of the ControlCommands of a survey. The core passes them on without
+// reading further; package manage/survey defines the rest.
+const SurveyPrefix = controlPrefix + "2 "
+
+// IsSurvey reports whether the text of a ControlCommand belongs to a survey.
+func IsSurvey(text string) bool { return strings.HasPrefix(text, SurveyPrefix) }
+
+// Channel is a link to a Hopwire peer as surveys use it. It works in both directions, also on a
+// one-way bridge. Only Closed ever changes.
+type Channel struct {
+	Peer     message.BrokerID
+	PeerName string
+	Level    int  // the lower of both brokers' protocol levels
+	Dialled  bool // by this broker
+	// As is the local user whose rights limit the link; nil means all rights.
+	As *message.Principal
+	// Carries reports whether the network connector's included and excluded destinations permit a
+	// destination. It is nil if the connector has no such lists, or belongs to the peer.
+	Carries func(message.Destination) bool
+	Out     Output
+	Closed  bool
+}
+
+// Output is the sending side of a Channel.
+type Output interface {
+	Send(c message.Command)
+	// Room is false while much data waits for the peer to read it.
+	Room() bool
+}
+
+// SurveyReceiver is called on the loop with each survey command that arrives on a channel.
+type SurveyReceiver func(from *Channel, text string)
+
+// RemoteConsumer is a client's consumer on another broker, as a bridge knows it from advisories.
+type RemoteConsumer struct {
+	Broker      message.BrokerID
+	ID          message.ConsumerID
+	Destination message.Destination
+	Selector    string
+}
+
+// Traffic describes a link that is compressed or limited in bandwidth. The counts are bytes since
+// the link started; those on the wire are after compression, without TCP and TLS.
+type Traffic struct {
+	Compressed               bool
+	MaxBytesPerSecond        int64 // in each direction; 0 is no limit
+	Sent, SentOnWire         int64
+	Received, ReceivedOnWire int64
+}

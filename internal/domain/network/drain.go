@@ -1,0 +1,33 @@
+package network
+
+import "hopwire/internal/domain/message"
+
+// DrainPrefix begins the broker id and the connection ids of hopwire drain. In the broker id it is
+// followed by the name of the broker being drained; an id without a name stands for all brokers.
+// Such a peer opens a producer on a queue to keep the drained messages away from bridges, and
+// closes it when the old broker has none of them left. Such a connection may browse a durable
+// subscription that its user could resume, and maxBrowsePageSize does not limit it.
+const DrainPrefix = "ID:drain-of-"
+
+// ExportAction is the AMQ_SCHEDULER_ACTION with which hopwire drain reads a broker's jobs. It is
+// like BROWSE, but each reply has ExportProperty, and the jobs do not fire while the temporary
+// reply destination exists.
+const ExportAction = "EXPORT"
+
+// ExportProperty holds an ExportedJob as JSON.
+const ExportProperty = "hopwireJob"
+
+// ExportedJob describes the job of a reply to ExportAction. The reply has the job's message, with
+// the schedule that is left of it. The last reply has a zero ExportedJob.
+type ExportedJob struct {
+	ID string `json:"id"` // its scheduledJobId
+	// Due is when it fires next, in ms since the epoch. It is 0 if a cron entry decides that.
+	Due int64 `json:"due"`
+	// ForSubscription marks the redelivery to one durable subscription.
+	ForSubscription bool `json:"forSubscription"`
+
+	// The headers of the message that the reply cannot keep.
+	Destination message.Destination `json:"destination"`
+	Persistent  bool                `json:"persistent"`
+	Expiration  int64               `json:"expiration"`
+}

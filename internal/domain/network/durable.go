@@ -1,0 +1,185 @@
+package network
+
+import (
+	"encoding/json"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/domain/message"
+)
+
+// DurablePrefix begins the name of every network durable subscription: NC-DS_BROKER_TOPIC, as in
+// ActiveMQ.
+const DurablePrefix = "NC-DS_"
+
+// Offline is the connection id of a consumer that represents an offline durable subscriber, as in
+// ActiveMQ.
+const Offline message.ConnectionID = "OFFLINE"
+
+// OfflineConsumer returns the id of the consumer that represents a broker's n-th durable
+// subscription while it is offline. The session number differs between brokers, because ActiveMQ
+// drops demand with a known id as a duplicate, whichever peer advertises it.
+func OfflineConsumer(of message.BrokerID, n int64) message.ConsumerID {
+	return message.ConsumerID{Connection: Offline, Session: int64(crc32.ChecksumIEEE([]byte(of))),
+		Value: n}
+}
+
+// SuccessorProperty in a consumer advisory is the number of a durable subscription that takes
+// over the messages its subscriber left on other brokers (followDurable).
+const SuccessorProperty = "hopwireSuccessor"
+
+// DurableKey identifies a durable subscription.
+type DurableKey struct {
+	ClientID string `json:"clientId"`
+	Name     string `json:"name"`
+}
+
+// IsProxy reports whether the subscription has the name of a network durable.
+func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePrefix) }
+
+// String describes the subscription for operators.
+func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
+
+// BridgeClientID is the client id of a network durable, CONNECTOR_PEER_inbound_BROKER, in parts.
+type BridgeClientID struct {
+	Head   string // CONNECTOR_PEER, which cannot be split because both may contain the token
+	Token  string // the connector's clientIdToken
+	Broker string
+}
+
+// ParseBridgeClientID splits the client id of the network durable k for a topic. It also accepts
+// CONNECTOR_PEER_inbound_duplex_BROKER.
+func ParseBridgeClientID(k DurableKey, topic message.Destination) (id BridgeClientID, ok bool) {
+	id.Broker = strings.TrimSuffix(strings.TrimPrefix(k.Name, DurablePrefix), "_"+topic.Name)
+	rest, ok := strings.CutSuffix(k.ClientID, id.Broker)
+	i := strings.LastIndex(rest, "inbound")
+	if !ok || i < 0 || !k.IsProxy() {
+		return id, false
+	}
+	id.Token, _, _ = strings.Cut(rest[i+len("inbound"):], "duplex")
+	id.Head, ok = strings.CutSuffix(rest[:i], id.Token)
+	return id, ok
+}
+
+// Key returns the name and the client id that ActiveMQ gives the network durable for a topic.
+func (id BridgeClientID) Key(topic message.Destination) DurableKey {
+	return DurableKey{ClientID: id.Head + id.Token + "inbound" + id.Token + id.Broker,
+		Name: DurablePrefix + id.Broker + "_" + topic.Name}
+}
+
+// NetworkDurable is a durable subscription that a bridge holds on the local broker for the durable
+// subscribers of a topic at or beyond its peer. It keeps their messages while the link is down.
+type NetworkDurable struct {
+	DurableKey
+	Terms
+	Topic  message.Destination
+	Size   int64         // messages waiting or in flight
+	Linked bool          // a bridge is consuming it now
+	Since  time.Duration // when Linked last changed, or the broker started; monotonic
+}
+
+// Terms is the name under which NetworkDurable embeds its metadata. The public API reaches the
+// types of this file through bridge.Orphan, so their exported fields and methods keep their
+// released names.
+type Terms = DurableMetadata
+
+// DurableMetadata is the stored information that a network durable needs while it has no link. It
+// is zero for a subscription that was imported from ActiveMQ, or that a client created under a
+// network durable's name, until a bridge claims it.
+type DurableMetadata struct {
+	Connector string `json:"connector"`
+	// Unlisted means that no local connector names the peer: it connected to us or was discovered.
+	Unlisted bool             `json:"unlisted,omitempty"`
+	Peer     message.BrokerID `json:"peer"`
+	PeerName string           `json:"peerName"`
+	// Path leads from the nearest subscriber to the peer, excluding the peer.
+	Path       []message.BrokerID `json:"path,omitempty"`
+	MessageTTL int32              `json:"messageTTL"`
+	Excluded   []string           `json:"excluded,omitempty"` // topic names and patterns
+	// Subscribers lists the subscribers on a peer that does not advertise all of them on each new
+	// link.
+	Subscribers []DurableKey `json:"subscribers,omitempty"`
+	// Routed means that a message's targets apply instead of MessageTTL.
+	Routed bool `json:"routed,omitempty"`
+	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
+	// paths exclude the peer.
+	Ways []DurableRoute `json:"ways,omitempty"`
+	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
+	Relays bool `json:"relays,omitempty"`
+	// Ruled is RemoteDemand.OwnVirtual for the peer's own subscribers.
+	Ruled bool `json:"ruled,omitempty"`
+	// Bypassed means that messages for the peer itself take another route if there is one.
+	Bypassed bool `json:"bypassed,omitempty"`
+	// Unaddressed is the last sequence that was kept under a TTL, without targets. The broker sets it.
+	Unaddressed uint64 `json:"unaddressed,omitempty"`
+	// Closed means that the subscription takes no new messages and is removed when it is empty.
+	Closed bool `json:"closed,omitempty"`
+	// Selective means that all subscribers had selectors, so a new link waits to learn them.
+	Selective bool `json:"selective,omitempty"`
+	// Heir is the client id of the adopting bridge.
+	Heir string `json:"heir,omitempty"`
+}
+
+// Claimed reports whether a bridge has ever had the subscription.
+func (t *DurableMetadata) Claimed() bool { return t.Peer != "" }
+
+// Direct reports whether the peer has subscribers of its own.
+func (t *DurableMetadata) Direct() bool { return len(t.Path) == 0 }
+
+// durableRoutesProperty carries the durable routes in a network durable's advisory, as JSON.
+const durableRoutesProperty = "hopwireWays"
+
+// DurableRoute is a path to a broker with durable subscribers. Unlike a live route, it is stored
+// and outlives links.
+type DurableRoute struct {
+	// Path begins with the subscribers' broker and is never empty.
+	Path []message.BrokerID `json:"path"`
+	// Ruled is RemoteDemand.OwnVirtual for that broker.
+	Ruled bool `json:"ruled,omitempty"`
+}
+
+// Origin returns the subscribers' broker.
+func (w DurableRoute) Origin() message.BrokerID { return w.Path[0] }
+
+// Equal reports whether two routes are the same.
+func (w DurableRoute) Equal(o DurableRoute) bool {
+	return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path)
+}
+
+// AllWays returns the durable routes of a routed network durable, both to its peer and beyond.
+// Each path ends with the peer.
+func (t *DurableMetadata) AllWays() (all []DurableRoute) {
+	if !t.Routed || t.Closed {
+		return nil
+	}
+	if t.Direct() {
+		all = append(all, DurableRoute{[]message.BrokerID{t.Peer}, t.Ruled})
+	}
+	for _, w := range t.Ways {
+		all = append(all, DurableRoute{message.AppendPath(w.Path, t.Peer), w.Ruled})
+	}
+	return all
+}
+
+// Properties returns the advisory properties that carry the durable routes.
+func (t *DurableMetadata) Properties() []message.Property {
+	if !t.Routed {
+		return nil
+	}
+	text, _ := json.Marshal(t.AllWays()) // cannot fail
+	return []message.Property{{Name: durableRoutesProperty, Value: text}}
+}
+
+// DurableRoutesOf decodes the advisory of a network durable, and reports whether that uses routing.
+// Invalid values count as absent.
+func DurableRoutesOf(advisory *message.Message) (routes []DurableRoute, routed bool) {
+	if json.Unmarshal(property[[]byte](advisory, durableRoutesProperty), &routes) != nil {
+		return nil, false
+	}
+	return slices.DeleteFunc(routes, func(w DurableRoute) bool { return len(w.Path) == 0 }), true
+}
+
+// DurableMatcher selects network durables. It must not change or keep its arguments.
+type DurableMatcher func(*DurableKey, *DurableMetadata) bool

@@ -1,0 +1,202 @@
+package network
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/domain/message"
+)
+
+// Markers among the targets of a topic message. They are not broker ids.
+const (
+	// TransitOnly means that the message is not meant for the broker that receives it.
+	TransitOnly message.BrokerID = "<passing"
+	// AllBrokers stands for every broker with durable subscribers that the message has not visited.
+	AllBrokers message.BrokerID = "<everybody"
+	// Relayed replaces targets that have been handled. It is never sent.
+	Relayed message.BrokerID = "<relayed"
+	// storedMarker begins the targets that a network durable stores with a message. It is never sent.
+	storedMarker message.BrokerID = "<consigned"
+)
+
+// shortcutPrefix begins the marker that Shortcut returns.
+const shortcutPrefix = "<shortcut "
+
+// Shortcut returns the first target of a topic message that the peer has already received over a
+// path of the given length. This copy took a shorter path, and is meant for the brokers that the
+// first could not reach within its TTL.
+func Shortcut(hops int) message.BrokerID {
+	return message.BrokerID(shortcutPrefix + strconv.Itoa(hops))
+}
+
+// ShortcutOf returns the path length in a message's Shortcut marker, or 0.
+func ShortcutOf(m *message.Message) int {
+	targets := Targets(m)
+	if len(targets) == 0 {
+		return 0
+	}
+	number, is := strings.CutPrefix(string(targets[0]), shortcutPrefix)
+	if !is {
+		return 0
+	}
+	hops, _ := strconv.ParseUint(number, 10, 15) // 0 if invalid, the maximum if too large
+	return int(hops)
+}
+
+// SetStoredTargets sets the targets with which a stored message will leave this broker. The message
+// must not be shared.
+func SetStoredTargets(m *message.Message, to []message.BrokerID) {
+	SetTargets(m, append([]message.BrokerID{storedMarker}, to...))
+}
+
+// StoredTargets returns the targets set by SetStoredTargets, or nil.
+func StoredTargets(m *message.Message) []message.BrokerID {
+	targets, _ := cluster(m)
+	if len(targets) < 2 || targets[0] != storedMarker {
+		return nil
+	}
+	return targets[1:]
+}
+
+// Targets returns the brokers beyond this one for whose consumers a peer forwarded a message: one
+// for a queue, any number for a topic, and none once the message has arrived. Targets are sent and
+// stored in the cluster field, which ActiveMQ does not use. A value written there by a client is
+// ignored.
+func Targets(m *message.Message) []message.BrokerID {
+	if m.Extra == nil || len(m.BrokerPath) == 0 {
+		return nil
+	}
+	targets, _ := cluster(m)
+	return targets
+}
+
+// SetTargets replaces the targets of a message, which must not be shared.
+func SetTargets(m *message.Message, to []message.BrokerID) {
+	if m.Extra != nil || to != nil {
+		r := m.Extras()
+		_, fed := cluster(m)
+		r.Cluster = append(slices.Clip(to), fed...)
+		m.SetExtra(r)
+	}
+}
+
+// Addresser divides the targets of a topic message among links.
+type Addresser interface {
+	// Targets returns the targets beyond the peer that the subscription's link leads to, plus
+	// TransitOnly unless the peer itself is a target. It is called together with Filter.Decide,
+	// because routes may change while the message waits for the window.
+	Targets(m *message.Message, arrived time.Duration) []message.BrokerID
+}
+
+// FedQueue records, in a virtual topic's message, that a broker on its path has already put a copy
+// into a queue, and that bridges carry that copy to the queue's consumers. Feeding the queue again
+// would duplicate the message.
+type FedQueue struct {
+	Queue message.Destination
+	Reach Reach
+	// Detour is how many more hops that copy has made than this message, which is its Shortcut.
+	Detour int
+}
+
+// Reach is the number of hops beyond a broker within which a copy reaches consumers.
+type Reach int
+
+// The reaches that are not a number of hops.
+const (
+	Nowhere  Reach = -1 // not even on the broker itself
+	ByRoutes Reach = -2 // as far as routes lead
+	Anywhere Reach = -3
+)
+
+// Over returns the reach that remains after crossing a link that has the given reach.
+func (r Reach) Over(link Reach) Reach {
+	switch {
+	case r == Anywhere:
+		return link
+	case r == ByRoutes && link == ByRoutes:
+		return ByRoutes
+	case r <= 0 || link == Nowhere:
+		return Nowhere
+	case link == Anywhere:
+		return r - 1
+	}
+	return min(r-1, max(link, 0))
+}
+
+// Covers reports whether the consumers behind a subscription are within the reach.
+func (r Reach) Covers(s *Subscription) bool {
+	return r == Anywhere || r == ByRoutes && s.Routed || len(s.Info.BrokerPath) <= int(r)
+}
+
+// A FedQueue is sent after the Targets as "fed REACH QUEUE" or "fed REACH+DETOUR QUEUE". An older
+// broker reads that as an unknown target. fedBytes limits the total size per message.
+const (
+	fedPrefix = "fed "
+	fedBytes  = 64 << 10
+)
+
+// cluster splits the message's cluster field into targets and fed queues.
+func cluster(m *message.Message) (targets, fed []message.BrokerID) {
+	if m.Extra == nil {
+		return nil, nil
+	}
+	all := m.Extra.Cluster
+	switch i := slices.IndexFunc(all, func(id message.BrokerID) bool {
+		return strings.HasPrefix(string(id), fedPrefix)
+	}); i {
+	case -1:
+		return all, nil
+	case 0:
+		return nil, all
+	default:
+		return all[:i:i], all[i:]
+	}
+}
+
+// HasFedQueues reports whether a message lists fed queues.
+func HasFedQueues(m *message.Message) bool {
+	_, fed := cluster(m)
+	return fed != nil
+}
+
+// FedQueues returns the fed queues of a message, skipping invalid entries.
+func FedQueues(m *message.Message) (all []FedQueue) {
+	_, fed := cluster(m)
+	for _, text := range fed {
+		number, name, _ := strings.Cut(strings.TrimPrefix(string(text), fedPrefix), " ")
+		number, more, _ := strings.Cut(number, "+")
+		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
+		if n, err := strconv.Atoi(number); err == nil && name != "" {
+			all = append(all, FedQueue{message.Destination{Kind: message.Queue, Name: name}, Reach(n),
+				int(detour)})
+		}
+	}
+	return all
+}
+
+// SetFedQueues replaces the fed queues of a message, which must not be shared.
+func SetFedQueues(m *message.Message, all []FedQueue) {
+	if len(all) == 0 && !HasFedQueues(m) {
+		return
+	}
+	r, size := m.Extras(), 0
+	targets, _ := cluster(m)
+	r.Cluster = slices.Clip(targets)
+	for _, f := range all {
+		if f.Reach == Nowhere {
+			continue
+		}
+		text := fedPrefix + strconv.Itoa(int(f.Reach))
+		if f.Detour > 0 {
+			text += "+" + strconv.Itoa(f.Detour)
+		}
+		text += " " + f.Queue.Name
+		if size += len(text); size > fedBytes {
+			break
+		}
+		r.Cluster = append(r.Cluster, message.BrokerID(text))
+	}
+	m.SetExtra(r)
+}
