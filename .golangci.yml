@@ -43,7 +43,7 @@ linters:
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/domain/selector/xpath}/**",
-            "${config-path}/internal/{address,archtest,base/memlimit,base/plural,java/properties}/**",
+            "${config-path}/internal/{netio/address,archtest,base/memlimit,base/plural,java/properties}/**",
             "${config-path}/internal/{java/jasypt,base/platform,base/rungroup,base/terminal}/**"]
         codec:
           <<: *layer
@@ -52,12 +52,12 @@ linters:
         client:
           <<: *layer
           files: ["!$test", "${config-path}/client/**"]
-          allow: [hopwire/openwire, hopwire/internal/address, hopwire/internal/base/rungroup,
-            hopwire/internal/tlsconfig$, hopwire/internal/transport]
+          allow: [hopwire/openwire, hopwire/internal/netio/address, hopwire/internal/base/rungroup,
+            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport]
         tls:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/tlsconfig/**"]
-          allow: [hopwire/internal/tlsconfig, hopwire/internal/base/plural]
+          files: ["!$test", "${config-path}/internal/netio/tlsconfig/**"]
+          allow: [hopwire/internal/netio/tlsconfig, hopwire/internal/base/plural]
         message:
           <<: *layer
           files: ["!$test", "${config-path}/internal/domain/message/**"]
@@ -117,39 +117,39 @@ linters:
             hopwire/internal/domain/selector]
         sockets:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
-          allow: [hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
+          files: ["!$test", "${config-path}/internal/{netio/transport,netio/discovery}/**"]
+          allow: [hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/base/platform,
-            hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$]
+            hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/session/**"]
+          files: ["!$test", "${config-path}/internal/netio/session/**"]
           allow: [hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/transport]
+            hopwire/internal/netio/transport]
         wire:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/wire/**"]
-          allow: [hopwire/openwire, hopwire/internal/wire, hopwire/internal/session,
+          files: ["!$test", "${config-path}/internal/netio/wire/**"]
+          allow: [hopwire/openwire, hopwire/internal/netio/wire, hopwire/internal/netio/session,
             hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/transport]
+            hopwire/internal/netio/transport]
         fronts:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
             hopwire/internal/base/platform,
             hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
-            hopwire/internal/wire, hopwire/internal/session,
+            hopwire/internal/netio/wire, hopwire/internal/netio/session,
             hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/tlsconfig$, hopwire/internal/transport]
+            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
-          allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
+          allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/netio/wire,
             hopwire/internal/base/platform,
-            hopwire/internal/session, hopwire/internal/address, hopwire/internal/base/loop,
-            hopwire/internal/domain/message, hopwire/internal/base/rungroup, hopwire/internal/tlsconfig$,
-            hopwire/internal/transport]
+            hopwire/internal/netio/session, hopwire/internal/netio/address, hopwire/internal/base/loop,
+            hopwire/internal/domain/message, hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$,
+            hopwire/internal/netio/transport]
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
@@ -161,7 +161,7 @@ linters:
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/base/platform,
-            hopwire/internal/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
+            hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/base/plural, hopwire/internal/base/rungroup,
             hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
         jetty:
@@ -174,7 +174,7 @@ linters:
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
             hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/base/rungroup,
-            hopwire/internal/java/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
+            hopwire/internal/java/jetty, hopwire/internal/security/throttle, hopwire/internal/netio/tlsconfig$]
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
@@ -186,15 +186,15 @@ linters:
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
-          allow: [hopwire/internal/config/, hopwire/internal/tlsconfig,
-            hopwire/internal/address, hopwire/internal/discovery,
+          allow: [hopwire/internal/config/, hopwire/internal/netio/tlsconfig,
+            hopwire/internal/netio/address, hopwire/internal/netio/discovery,
             hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/java/properties,
             hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector]
         jdbc:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jdbc/**"]
           allow: [hopwire/internal/config$, hopwire/internal/config/datasource,
-            hopwire/internal/tlsconfig]
+            hopwire/internal/netio/tlsconfig]
         # These turn a configuration into the options, stores and fronts of one broker.
         settings:
           <<: *layer
@@ -202,8 +202,8 @@ linters:
           allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/transport,
-            hopwire/internal/java/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
+            hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/netio/transport,
+            hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig, hopwire/internal/netio/wire,
             hopwire/internal/kahadb, hopwire/internal/jdbc]
         kahadb:
           <<: *layer
@@ -211,7 +211,7 @@ linters:
           allow: [hopwire/internal/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
             hopwire/internal/broker/plugin/scheduler, hopwire/internal/base/memlimit,
             hopwire/internal/domain/message, hopwire/internal/base/plural, hopwire/internal/domain/policy,
-            hopwire/internal/domain/selector, hopwire/internal/wire$, hopwire/openwire$]
+            hopwire/internal/domain/selector, hopwire/internal/netio/wire$, hopwire/openwire$]
         backup:
           <<: *layer
           files: ["!$test", "${config-path}/internal/backup/**"]
@@ -223,8 +223,8 @@ linters:
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
             hopwire/internal/base/platform,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
-            hopwire/internal/tlsconfig, hopwire/internal/kahadb,
-            hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
+            hopwire/internal/netio/tlsconfig, hopwire/internal/kahadb,
+            hopwire/internal/store/disk, hopwire/internal/netio/address, hopwire/internal/netio/discovery,
             hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
             hopwire/internal/domain/policy]
         # The wiring may import everything except the tools above it.
@@ -251,7 +251,7 @@ linters:
         - (*net.conn).Close
         - (*os.File).Close
         - (*net/http.Server).Close
-        - (*hopwire/internal/transport.Conn).Close
+        - (*hopwire/internal/netio/transport.Conn).Close
         - (*github.com/cockroachdb/pebble/v2.Iterator).Close
         - (*github.com/cockroachdb/pebble/v2.Snapshot).Close
         # Best-effort clean-up.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/address"
-	"hopwire/internal/tlsconfig"
+	"hopwire/internal/netio/address"
+	"hopwire/internal/netio/tlsconfig"
 	"hopwire/openwire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"strings"
 
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/address"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/address"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
 )
 

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/config/spring"
 	"hopwire/internal/config/startscript"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // remoteFlags are the options that select brokers by the URL of their HTTP port.

@@ -16,13 +16,13 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire"
-	"hopwire/internal/address"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/heap"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
+	"hopwire/internal/netio/address"
 )
 
 // startCommand is hopwire start.

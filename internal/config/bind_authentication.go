@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/spring"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // loginConfigProperty is the system property that names login.config.

@@ -6,10 +6,10 @@ import (
 	"time"
 	"unicode"
 
-	"hopwire/internal/address"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/java/jasypt"
+	"hopwire/internal/netio/address"
 )
 
 // broker binds <broker>.

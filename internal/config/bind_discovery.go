@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/discovery"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/netio/discovery"
 )
 
 // The address of multicast://default, and the default port of a peer found by DNS.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hopwire/internal/config/schema"
-	"hopwire/internal/discovery"
+	"hopwire/internal/netio/discovery"
 )
 
 // Two add-ons of ActiveMQ ask the API of Kubernetes for their peers:

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/discovery"
+	"hopwire/internal/netio/discovery"
 )
 
 func TestKubernetesURIsUseTheDNSOrSayWhyNot(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/netio/address"
 )
 
 // policyMap binds <policyMap>; nil is no map.

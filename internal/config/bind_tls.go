@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/discovery"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/discovery"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // Encrypted reports whether the URI's scheme has TLS.

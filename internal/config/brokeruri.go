@@ -4,8 +4,8 @@ import (
 	"os"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config/spring"
+	"hopwire/internal/netio/address"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // DefaultCompat is the compatibility level without --compat: ActiveMQ 5.17.

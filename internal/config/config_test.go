@@ -13,7 +13,7 @@ import (
 
 	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // parse reads the inside of a broker element.

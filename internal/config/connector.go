@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/discovery"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/discovery"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // Transport is one transportConnector: a listener.

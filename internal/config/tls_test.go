@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 func TestTheFilesForTLSAreFoundInEveryForm(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/netio/address"
 )
 
 // Limits on composite URIs: how deep they nest, and how many members one has.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hopwire/internal/config"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // databaseStore is Store for a broker whose messages are in a database. It does not connect.

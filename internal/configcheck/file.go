@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config"
+	"hopwire/internal/netio/address"
 	"hopwire/internal/settings"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"hopwire/internal/config"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/topology"
 )
 

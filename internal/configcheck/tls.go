@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/internal/config"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/topology"
 )
 

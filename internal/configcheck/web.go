@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/settings"
-	"hopwire/internal/tlsconfig/keystore"
 )
 
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be

@@ -3,10 +3,10 @@ package eventlog
 import (
 	"log/slog"
 
-	"hopwire/internal/address"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/address"
 )
 
 // brokerEvents gives the level and text of each event of the core.

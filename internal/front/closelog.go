@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
-	"hopwire/internal/session"
-	"hopwire/internal/tlsconfig"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/tlsconfig"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 )
 
 // Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs

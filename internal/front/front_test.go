@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )

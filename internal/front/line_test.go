@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 )
 
 // lineProtocol is a complete protocol that shares nothing with OpenWire. The client opens with the

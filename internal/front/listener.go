@@ -7,9 +7,9 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/transport"
 )
 
 // Protocol is a wire protocol that a transport connector can serve.

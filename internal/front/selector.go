@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // Selector finds the protocol of a new connection, and returns the connection to speak it on. It

@@ -15,8 +15,8 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/config/datasource"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // neutral overrides each PG* variable that pgx would act on while it parses. The user and the

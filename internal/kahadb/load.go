@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/wire"
+	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
 )
 

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/address"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/transport"
-	"hopwire/internal/wire"
+	"hopwire/internal/netio/address"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/transport"
+	"hopwire/internal/netio/wire"
 )
 
 // Options configure a Dialer.

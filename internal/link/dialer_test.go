@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
 )
 

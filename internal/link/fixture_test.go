@@ -18,11 +18,11 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	owfront "hopwire/internal/front/openwire"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
+	"hopwire/internal/netio/wire"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
-	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/base/platform"
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 	"hopwire/openwire"
 )
 

@@ -19,10 +19,10 @@ import (
 	"hopwire/internal/eventlog"
 	"hopwire/internal/link"
 	"hopwire/internal/manage/control"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 	"hopwire/internal/settings"
 	"hopwire/internal/store"
-	"hopwire/internal/transport"
 )
 
 // Broker is a running broker. Its methods may be called from any goroutine.

@@ -9,10 +9,10 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
-	"hopwire/internal/discovery"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
+	"hopwire/internal/netio/discovery"
 )
 
 // maxDiscovered limits the bridges of one discovery agent, including those that are still connected

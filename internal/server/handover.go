@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // InProcessURI is the address at which Broker.Connect reaches the broker itself.

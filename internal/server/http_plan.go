@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/address"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/web"
 )
 

@@ -9,10 +9,10 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
-	"hopwire/internal/transport"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/front"
 	"hopwire/internal/link"
 	"hopwire/internal/manage"
+	"hopwire/internal/netio/transport"
 	"hopwire/internal/registry"
-	"hopwire/internal/transport"
 )
 
 // listener is the open port of a transportConnector.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // detailSlice is how many destinations are described in one event of the loop.

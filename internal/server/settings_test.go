@@ -18,10 +18,10 @@ import (
 	"hopwire/internal/front/mqtt"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
+	"hopwire/internal/netio/transport"
+	"hopwire/internal/netio/wire"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
-	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 )
 
 // bridgeOptions returns the options of a networkConnector's only bridge.

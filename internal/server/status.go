@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // Bridges returns the state of the bridges.

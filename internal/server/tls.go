@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/internal/tlsconfig/keystore"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/tlsconfig/keystore"
+	"hopwire/internal/netio/transport"
 )
 
 const (

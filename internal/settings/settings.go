@@ -14,10 +14,10 @@ import (
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/transport"
+	"hopwire/internal/netio/wire"
 	"hopwire/internal/registry"
 	"hopwire/internal/store/disk"
-	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 )
 
 // A memory limit may be a percentage of the Java heap. That is the heap of ActiveMQ's Java options,

@@ -8,11 +8,11 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/security/ldap"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
 )
 
 // Authorizer returns the authorizer for an authorizationPlugin.

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"hopwire/internal/config"
-	"hopwire/internal/discovery"
+	"hopwire/internal/netio/discovery"
 )
 
 // Network is a set of brokers and the bridges between them.

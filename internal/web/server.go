@@ -18,7 +18,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/tlsconfig"
+	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/web/api"
 )
 

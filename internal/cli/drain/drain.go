@@ -21,9 +21,9 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/link"
-	"hopwire/internal/session"
-	"hopwire/internal/tlsconfig/keystore"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/tlsconfig/keystore"
+	"hopwire/internal/netio/transport"
 )
 
 const (

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/address"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/address"
 )
 
 // payloadLimit is the largest body. It leaves space for the headers within the default frame limit

@@ -9,7 +9,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config/startscript"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // tlsFlags are the options of commands that can connect to an ssl:// address.

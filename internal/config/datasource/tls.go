@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // Mode is an sslmode.

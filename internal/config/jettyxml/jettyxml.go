@@ -19,8 +19,8 @@ import (
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/java/jetty"
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // Server is what the files say about the web server.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config/finding"
+	"hopwire/internal/netio/address"
 )
 
 // Limits on the files that a configuration imports or takes properties from.

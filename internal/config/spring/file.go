@@ -14,7 +14,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"hopwire/internal/address"
+	"hopwire/internal/netio/address"
 )
 
 // unfitError says why a file that exists is not read.

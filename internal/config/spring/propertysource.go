@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"hopwire/internal/address"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/java/properties"
+	"hopwire/internal/netio/address"
 )
 
 // source reads the properties of one bean: a configurer, <util:properties> or a

@@ -23,8 +23,8 @@ import (
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 )
 
 // Protocol is AMQP 1.0.

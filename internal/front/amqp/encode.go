@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // encoded is a protocol header, or a frame to the client that carries no message.

@@ -10,7 +10,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // trusted is a session.Source of a client that has logged in.

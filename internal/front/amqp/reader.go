@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/front/amqp/mapping"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 const (

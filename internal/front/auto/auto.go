@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // Candidate is a protocol that can be detected.

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // Protocol is the state of one connection. Its methods run on the loop, and may call any method of

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // Delivery is a message that the broker has dispatched to a consumer. The message is shared, and

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // Windowed is a Protocol whose client can make it keep deliveries outside the session's queue.

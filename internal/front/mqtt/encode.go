@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // reply is a packet to the client other than PUBLISH.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 	raw "hopwire/test/mqttraw"
 )
 

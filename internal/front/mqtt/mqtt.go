@@ -24,8 +24,8 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
 )
 
 // Protocol is MQTT.

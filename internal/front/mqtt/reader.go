@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 	"hopwire/openwire/primitive"
 )
 

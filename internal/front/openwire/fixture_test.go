@@ -19,7 +19,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/openwire"

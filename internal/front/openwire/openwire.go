@@ -20,9 +20,9 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/session"
-	"hopwire/internal/transport"
-	"hopwire/internal/wire"
+	"hopwire/internal/netio/session"
+	"hopwire/internal/netio/transport"
+	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 	"hopwire/openwire/primitive"
 )
 

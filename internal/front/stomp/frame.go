@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // The limits of the command and headers of one frame.

@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 
 	"hopwire/internal/front/converter"
-	"hopwire/internal/session"
+	"hopwire/internal/netio/session"
 )
 
 // source is a session.Source of a client that has logged in.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 const originsOption = "websocket.allowedOrigins"

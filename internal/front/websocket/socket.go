@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // socket is the connection as the library sees it. It writes many messages with one system call,

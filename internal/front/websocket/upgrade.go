@@ -13,7 +13,7 @@ import (
 	ws "github.com/coder/websocket"
 
 	"hopwire/internal/front"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 const (

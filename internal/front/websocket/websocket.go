@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hopwire/internal/front"
-	"hopwire/internal/transport"
+	"hopwire/internal/netio/transport"
 )
 
 // Framing is how a protocol's frames are put into WebSocket messages.

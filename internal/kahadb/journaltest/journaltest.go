@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/wire"
+	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/address"
+	"hopwire/internal/netio/address"
 )
 
 // line is one command. Its arguments are words, and options of the form name=value.

@@ -1,0 +1,182 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/base/platform"
+	"hopwire/internal/netio/tlsconfig"
+)
+
+// secured is TLS on top of a socket.
+type secured struct {
+	*tls.Conn
+	records   *recordSocket
+	handshake *tlsconfig.Handshake
+	confirmed bool // data has arrived, so the peer has accepted the handshake; owned by the reader
+}
+
+// recordSocket is the socket as crypto/tls sees it. It keeps the raw system calls, and applies
+// soWriteTimeout itself, because a TLS connection does not survive a write that has timed out.
+type recordSocket struct {
+	*Conn
+	armed    time.Time // see Conn.writeBlocking; crypto/tls serializes the writes
+	buffered bool      // Read must not touch the socket; owned by the reader
+	// pending is set during the handshake of an accepted connection.
+	pending atomic.Pointer[pendingHandshake]
+	// Close sets closing, after which no write begins to block; blocked is set while one may.
+	closing, blocked atomic.Bool
+}
+
+func (r *recordSocket) Read(p []byte) (int, error) {
+	if r.buffered {
+		return 0, os.ErrDeadlineExceeded // crypto/tls carries on after this error
+	}
+	if h := r.pending.Load(); h != nil {
+		return h.read(p)
+	}
+	return r.Conn.Read(p)
+}
+
+func (r *recordSocket) Write(p []byte) (int, error) {
+	rest := p[r.writeNow(p):]
+	if len(rest) == 0 {
+		return len(p), nil
+	}
+	r.blocked.Store(true)
+	defer r.blocked.Store(false)
+	if r.closing.Load() {
+		return 0, net.ErrClosed
+	}
+	if h := r.pending.Load(); h != nil {
+		defer h.awaitPeer()()
+	}
+	if err := r.writeBlocking(rest, &r.armed); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// SetWriteDeadline has no effect, because Write sets its own.
+func (*recordSocket) SetWriteDeadline(time.Time) error { return nil }
+
+// newSecured puts TLS on top of a socket, before the handshake.
+func newSecured(socket *Conn, h *tlsconfig.Handshake) *secured {
+	s := &secured{records: &recordSocket{Conn: socket}, handshake: h}
+	if h.Server {
+		s.Conn = tls.Server(s.records, h.Config)
+	} else {
+		s.Conn = tls.Client(s.records, h.Config)
+	}
+	return s
+}
+
+// conn returns the connection for the protocol above, which takes over the read timeout.
+func (s *secured) conn() *Conn {
+	socket := s.records.Conn
+	c := &Conn{Conn: s, opt: socket.opt, tls: s}
+	socket.opt.SoTimeout = 0
+	return c
+}
+
+// Read returns all records that have arrived. crypto/tls returns one at a time, which would make a
+// batch of each small command.
+func (s *secured) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	if err != nil {
+		if n == 0 && !s.confirmed && tlsconfig.Alert(err) != "" {
+			err = s.handshake.Explain(err)
+		}
+		return n, err
+	}
+	s.confirmed, s.records.buffered = true, true
+	for more := 0; err == nil && n < len(p); n += more {
+		more, err = s.Conn.Read(p[n:]) // a real error is returned again by the next call
+	}
+	s.records.buffered = false
+	return n, nil
+}
+
+// Close never blocks. It sends close_notify if the socket takes it at once, because ActiveMQ logs a
+// warning without it.
+func (s *secured) Close() error {
+	if s.records.closing.Store(true); !s.records.blocked.Load() {
+		_ = s.Conn.Close() // it fails if close_notify does not fit
+	}
+	_ = s.records.Close() // it may be closed already
+	return nil
+}
+
+// CloseWrite sends close_notify, and half-closes the socket.
+func (s *secured) CloseWrite() error {
+	err := s.Conn.CloseWrite()
+	if err == nil {
+		s.records.CloseWrite()
+	}
+	return err
+}
+
+// explain returns the cause of a failed handshake.
+func (s *secured) explain(err error) *tlsconfig.Failure {
+	f := s.handshake.Explain(err)
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
+		errors.Is(err, platform.ConnectionReset), errors.Is(err, platform.BrokenPipe):
+		f.Reason = "the peer closed the connection; its log may say why"
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
+		f.Reason = "not finished within " + s.records.opt.handshakeTimeout().String() +
+			" (connectionTimeout)"
+	}
+	return f
+}
+
+// Secure runs the client's side of a TLS handshake. If that fails, it closes the socket and returns
+// a *tlsconfig.Failure.
+func Secure(ctx context.Context, socket *Conn, h *tlsconfig.Handshake) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, socket.opt.handshakeTimeout())
+	defer cancel()
+	s := newSecured(socket, h)
+	if err := s.HandshakeContext(ctx); err != nil {
+		socket.Close()
+		return nil, s.explain(err)
+	}
+	return s.conn(), nil
+}
+
+// Encrypted reports whether the connection has TLS.
+func (c *Conn) Encrypted() bool { return c.tls != nil }
+
+// PeerCertificates returns the peer's verified chain, leaf first, or nil if it has presented none.
+func (c *Conn) PeerCertificates() []*x509.Certificate {
+	if c.tls == nil {
+		return nil
+	}
+	return c.tls.handshake.Chain()
+}
+
+// socket returns the lowest connection: that below a MessageConn and TLS.
+func (c *Conn) socket() *Conn {
+	if c.below != nil {
+		c = c.below
+	}
+	if c.tls != nil {
+		return c.tls.records.Conn
+	}
+	return c
+}
+
+// host returns the peer's IP address.
+func (c *Conn) host() string {
+	host, _, err := net.SplitHostPort(c.RemoteAddr().String())
+	if err != nil {
+		return c.RemoteAddr().String()
+	}
+	return host
+}
