@@ -192,29 +192,30 @@ linters:
             hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector]
         jdbc:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/jdbc/**"]
+          files: ["!$test", "${config-path}/internal/persistence/jdbc/**"]
           allow: [hopwire/internal/config$, hopwire/internal/config/datasource,
             hopwire/internal/netio/tlsconfig]
         # These turn a configuration into the options, stores and fronts of one broker.
         settings:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{persistence,registry,settings}/**"]
+          files: ["!$test", "${config-path}/internal/persistence/*.go",
+            "${config-path}/internal/{registry,settings}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
             hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/netio/transport,
             hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig, hopwire/internal/netio/wire,
-            hopwire/internal/kahadb, hopwire/internal/jdbc]
+            hopwire/internal/persistence/kahadb, hopwire/internal/persistence/jdbc]
         kahadb:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/kahadb/**"]
-          allow: [hopwire/internal/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
+          files: ["!$test", "${config-path}/internal/persistence/kahadb/**"]
+          allow: [hopwire/internal/persistence/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
             hopwire/internal/broker/plugin/scheduler, hopwire/internal/base/memlimit,
             hopwire/internal/domain/message, hopwire/internal/base/plural, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/netio/wire$, hopwire/openwire$]
         backup:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/backup/**"]
+          files: ["!$test", "${config-path}/internal/persistence/backup/**"]
           allow: [hopwire/internal/store$, hopwire/internal/store/record,
             hopwire/internal/broker/journal, hopwire/internal/domain/message, hopwire/internal/base/plural]
         check:
@@ -223,7 +224,7 @@ linters:
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
             hopwire/internal/base/platform,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
-            hopwire/internal/netio/tlsconfig, hopwire/internal/kahadb,
+            hopwire/internal/netio/tlsconfig, hopwire/internal/persistence/kahadb,
             hopwire/internal/store/disk, hopwire/internal/netio/address, hopwire/internal/netio/discovery,
             hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
             hopwire/internal/domain/policy]

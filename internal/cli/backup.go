@@ -11,13 +11,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"hopwire/internal/backup"
 	"hopwire/internal/base/platform"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/persistence/backup"
 	"hopwire/internal/server"
 )
 

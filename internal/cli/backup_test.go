@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	jt "hopwire/internal/kahadb/journaltest"
+	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/postgres"
@@ -139,7 +139,7 @@ func TestABrokerMovesToPostgreSQLAndBack(t *testing.T) {
 }
 
 func TestARestoreDoesNotHideActiveMQsMessagesFromTheImport(t *testing.T) {
-	sample, err := filepath.Abs("../backup/testdata/format1.backup")
+	sample, err := filepath.Abs("../persistence/backup/testdata/format1.backup")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/kahadb"
-	"hopwire/internal/kahadb/importer"
+	"hopwire/internal/persistence/kahadb"
+	"hopwire/internal/persistence/kahadb/importer"
 	"hopwire/internal/server"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	jt "hopwire/internal/kahadb/journaltest"
+	jt "hopwire/internal/persistence/kahadb/journaltest"
 )
 
 func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"os"
 	"time"
 
-	"hopwire/internal/backup"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/persistence/backup"
 	"hopwire/internal/server"
 )
 

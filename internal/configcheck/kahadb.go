@@ -5,8 +5,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/config"
-	"hopwire/internal/kahadb"
-	"hopwire/internal/kahadb/importer"
+	"hopwire/internal/persistence/kahadb"
+	"hopwire/internal/persistence/kahadb/importer"
 	"hopwire/internal/settings"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"hopwire/internal/kahadb"
-	"hopwire/internal/kahadb/importer"
+	"hopwire/internal/persistence/kahadb"
+	"hopwire/internal/persistence/kahadb/importer"
 )
 
 // importKahaDB imports ActiveMQ's data if the store's directory has some, and no store. It runs

@@ -7,8 +7,8 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/kahadb"
-	jt "hopwire/internal/kahadb/journaltest"
+	"hopwire/internal/persistence/kahadb"
+	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/internal/store"
 )
 

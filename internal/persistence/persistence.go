@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/config"
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/jdbc"
+	"hopwire/internal/persistence/jdbc"
 	"hopwire/internal/store"
 	"hopwire/internal/store/postgres"
 )

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"hopwire/internal/backup"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/persistence"
+	"hopwire/internal/persistence/backup"
 	"hopwire/internal/registry"
 	"hopwire/internal/settings"
 	"hopwire/internal/store"

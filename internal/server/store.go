@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/backup"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/persistence"
+	"hopwire/internal/persistence/backup"
 	"hopwire/internal/registry"
 	"hopwire/internal/settings"
 	"hopwire/internal/store"

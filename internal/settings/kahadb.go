@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 
 	"hopwire/internal/config"
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 )
 
 // KahaDB returns where ActiveMQ has the data of a broker, as absolute paths.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/backup"
+	"hopwire/internal/persistence/backup"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"
 )

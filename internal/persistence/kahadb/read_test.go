@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	jt "hopwire/internal/kahadb/journaltest"
+	jt "hopwire/internal/persistence/kahadb/journaltest"
 )
 
 var (

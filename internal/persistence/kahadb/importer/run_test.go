@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	"hopwire/internal/kahadb"
-	jt "hopwire/internal/kahadb/journaltest"
+	"hopwire/internal/persistence/kahadb"
+	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 )
 
 // ErrNotImported is wrapped by the error of a CleanUp that might delete the only copy of a message.

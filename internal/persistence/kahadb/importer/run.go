@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"
 )

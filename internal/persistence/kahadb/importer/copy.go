@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/domain/selector"
-	"hopwire/internal/kahadb"
+	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/store"
 )
 
