@@ -199,10 +199,10 @@ linters:
         settings:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/*.go",
-            "${config-path}/internal/{registry,settings}/**"]
+            "${config-path}/internal/{setup/registry,setup/settings}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
-            hopwire/internal/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
+            hopwire/internal/setup/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
             hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/netio/transport,
             hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig, hopwire/internal/netio/wire,
             hopwire/internal/persistence/kahadb, hopwire/internal/persistence/jdbc]
@@ -220,8 +220,8 @@ linters:
             hopwire/internal/broker/journal, hopwire/internal/domain/message, hopwire/internal/base/plural]
         check:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
-          allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
+          files: ["!$test", "${config-path}/internal/{setup/configcheck,setup/topology}/**"]
+          allow: [hopwire/internal/config$, hopwire/internal/setup/settings, hopwire/internal/setup/topology,
             hopwire/internal/base/platform,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
             hopwire/internal/netio/tlsconfig, hopwire/internal/persistence/kahadb,

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/cli/checkreport"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
+	"hopwire/internal/setup/configcheck"
 )
 
 // checkCommand is hopwire check.

@@ -19,7 +19,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"

@@ -8,8 +8,8 @@ import (
 	"hopwire"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/setup/configcheck"
 )
 
 // printChecked describes the brokers as a start would, with its warnings.

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
-	"hopwire/internal/registry"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/setup/registry"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )

@@ -21,7 +21,7 @@ import (
 	"hopwire/internal/manage/control"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // networkConnector is a <networkConnector> at run time. It belongs to the loop.

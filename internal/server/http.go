@@ -10,10 +10,10 @@ import (
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/web"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/netio/address"
 	"hopwire/internal/netio/tlsconfig/keystore"
+	"hopwire/internal/setup/configcheck"
 	"hopwire/internal/web"
 )
 

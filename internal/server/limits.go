@@ -8,10 +8,10 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
 )
 

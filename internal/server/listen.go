@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/front"
 	"hopwire/internal/link"
 	"hopwire/internal/manage"
 	"hopwire/internal/netio/transport"
-	"hopwire/internal/registry"
+	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/setup/registry"
 )
 
 // listener is the open port of a transportConnector.

@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/security/throttle"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // loginFilePeriod is how often the files of login modules with reload=true are checked for users

@@ -20,7 +20,7 @@ import (
 	"hopwire/internal/front/websocket"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
 )
 

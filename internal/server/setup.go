@@ -12,9 +12,9 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
 	"hopwire/internal/manage"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/configcheck"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
 )
 

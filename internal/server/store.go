@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
-	"hopwire/internal/registry"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/registry"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )

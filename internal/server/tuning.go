@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // Settings implements operate.Tuning.

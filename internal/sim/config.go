@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/security"
-	"hopwire/internal/settings"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/settings"
+	"hopwire/internal/setup/topology"
 )
 
 // options returns the core's options that are the same at every start.

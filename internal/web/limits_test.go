@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 func TestOnlyAReaderThatFallsBehindIsCutOff(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/base/terminal"
-	"hopwire/internal/configcheck"
+	"hopwire/internal/setup/configcheck"
 )
 
 // The types below are the output of --json. Their keys are a promise to programs; docs/check.md

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/config"
-	"hopwire/internal/configcheck"
+	"hopwire/internal/setup/configcheck"
 )
 
 // Options choose the form of a report.

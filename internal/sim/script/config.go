@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // fileOf returns the configuration for a broker line. An unsupported setting is an error, because

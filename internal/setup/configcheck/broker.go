@@ -10,7 +10,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // Broker returns the warnings that follow from several settings of a broker together. A start logs

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/tlsconfig/keystore"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/topology"
 )
 
 // KeyStores reads the files that a broker needs for TLS.

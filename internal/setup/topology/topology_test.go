@@ -8,10 +8,10 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/setup/topology"
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/topology"
 )
 
 // randomTree writes the files of a tree of brokers with random connector settings. A tree has one

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security/jaas"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be

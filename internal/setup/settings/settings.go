@@ -16,7 +16,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
-	"hopwire/internal/registry"
+	"hopwire/internal/setup/registry"
 	"hopwire/internal/store/disk"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/topology"
 )
 
 // Path answers whether messages of a queue that are sent to one broker reach a consumer on another.

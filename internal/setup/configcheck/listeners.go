@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // Opened returns the transport connectors that get a port.

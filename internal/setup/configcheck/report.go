@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/tlsconfig/keystore"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/topology"
 )
 
 // MaxFiles is how many files one check takes.

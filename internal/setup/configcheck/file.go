@@ -8,7 +8,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/netio/address"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // Options are the options of `hopwire start` that change a verdict.

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/persistence/kahadb/importer"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // ImportPending reports whether the next start would import ActiveMQ's data.

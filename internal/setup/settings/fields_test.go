@@ -21,7 +21,7 @@ func sources(t *testing.T, dirs ...string) []*ast.File {
 	t.Helper()
 	var out []*ast.File
 	for _, dir := range dirs {
-		err := filepath.WalkDir(filepath.Join("..", dir), func(path string, _ fs.DirEntry, err error,
+		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, _ fs.DirEntry, err error,
 		) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // Block is the reason why a bridge does not carry a queue, whatever the TTLs are.

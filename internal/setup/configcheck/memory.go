@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // memoryLimit finds a memoryUsage that is not what ActiveMQ makes of it with its Java heap.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hopwire/internal/config"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/topology"
 )
 
 // checkNetwork adds the findings that take several files to see.

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/topology"
+	"hopwire/internal/setup/topology"
 )
 
 // sample is a queue that stands for a name or pattern of the files.

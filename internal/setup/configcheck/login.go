@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/security/jaas"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 // loginFiles finds the mistakes of login.config and of the files that it names. None of them stops

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config"
-	"hopwire/internal/settings"
+	"hopwire/internal/setup/settings"
 )
 
 func TestMemoryUsageFollowsJavasHeapOrIsReported(t *testing.T) {
