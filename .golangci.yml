@@ -158,7 +158,7 @@ linters:
             hopwire/internal/java/jasypt, hopwire/internal/java/properties]
         observers:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
+          files: ["!$test", "${config-path}/internal/manage/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/base/platform,
             hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
