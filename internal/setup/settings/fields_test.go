@@ -132,7 +132,7 @@ func TestFieldsOfSupportedSettingsAreRead(t *testing.T) {
 				config.SimpleAuth{}, config.User{}, config.Transport{}, config.Network{}, config.Link{},
 				config.Peer{}, config.BackOff{},
 			},
-			[]string{"server", "persistence", "settings", "configcheck"},
+			[]string{"server", "persistence", "setup/settings", "setup/configcheck"},
 			[]string{"config"},
 		},
 		{
@@ -142,7 +142,7 @@ func TestFieldsOfSupportedSettingsAreRead(t *testing.T) {
 				policy.DeadLetter{}, policy.PendingLimit{}, policy.Eviction{}, policy.SlowConsumer{},
 				policy.Cursors{}, policy.BridgeFilter{}, policy.Groups{}, policy.HeaderRule{},
 			},
-			[]string{"broker", "policy"},
+			[]string{"broker", "domain/policy"},
 			[]string{"config"},
 		},
 	} {
