@@ -1,4 +1,4 @@
-# The container image: docs/container.md. `make dist` builds the same one without a Docker engine,
+# The container image: docs/start/container.md. `make dist` builds the same one without a Docker engine,
 # and reads the last stage of this file for its settings (tools/image).
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src

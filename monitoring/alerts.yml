@@ -1,5 +1,5 @@
 # Prometheus alert rules for Hopwire. They expect a scrape job named hopwire.
-# docs/monitoring.md describes the metrics.
+# docs/operating/monitoring.md describes the metrics.
 groups:
   - name: hopwire
     rules:

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- The hub of a secured network. Bridges connect over TLS and log in with their certificate.
-     Applications on this machine log in with a password. docs/security.md explains it. -->
+     Applications on this machine log in with a password. docs/security/security.md explains it. -->
 <beans xmlns="http://www.springframework.org/schema/beans">
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="hub"

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- A broker with a duplex bridge to hub.xml. The bridge needs no password: each end knows the
-     other by its certificate. docs/security.md explains it. -->
+     other by its certificate. docs/security/security.md explains it. -->
 <beans xmlns="http://www.springframework.org/schema/beans">
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="shop"

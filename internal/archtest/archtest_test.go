@@ -29,7 +29,8 @@ var broken = []struct {
 }{
 	{
 		"a part of the broker uses the loop itself", "internal/broker/queue/a.go",
-		"import \"hopwire/internal/base/loop\"\nvar _ loop.Loop", "only Env, Timer of package loop, not Loop",
+		"import \"hopwire/internal/base/loop\"\nvar _ loop.Loop",
+		"only Env, Timer of package loop, not Loop",
 	},
 	{"a package without a rule", "internal/new/a.go", "", "no depguard rule"},
 	{"a new package in a covered tree", "internal/broker/new/a.go", "", ""},

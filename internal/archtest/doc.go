@@ -1,8 +1,8 @@
 // Package archtest checks the rules of the repository that neither the compiler nor a linter can.
 // Its test parses every Go file of the module, whatever its build constraints.
 //
-//   - The core (internal/broker, internal/bridge, internal/domain/network and all packages below them)
-//     does no I/O, reads no clock, and has no locks, channels or global random numbers.
+//   - The core (internal/broker, internal/bridge, internal/domain/network and all packages below
+//     them) does no I/O, reads no clock, and has no locks, channels or global random numbers.
 //   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.
 //   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a

@@ -29,9 +29,9 @@ const commandsPageHead = `# Commands
 Commands that take '--broker' manage the running brokers of the current user on this machine.
 They find them in a registry: '$HOPWIRE_RUNTIME_DIR' if set, otherwise 'hopwire-UID' in the
 temporary directory. If neither 'HOPWIRE_RUNTIME_DIR' nor 'TMPDIR' is set, root and the service
-user also find the [packaged service](../install.md). '--data-dir' needs no registry, but does not
-find slaves or brokers without a store. With '--url' they manage a
-[remote broker](../http.md#remote-commands).
+user also find the [packaged service](../start/install.md). '--data-dir' needs no registry, but
+does not find slaves or brokers without a store. With '--url' they manage a
+[remote broker](../operating/http.md#remote-commands).
 
 | Command | Purpose |
 |---|---|

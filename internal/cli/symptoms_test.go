@@ -10,7 +10,7 @@ import (
 	"hopwire/test/need"
 )
 
-// troubled is a network with the mistakes of docs/troubleshooting.md:
+// troubled is a network with the mistakes of docs/operating/troubleshooting.md:
 //
 //	a <-> b -> c    with networkTTL="1"
 //	a -> quiet      which has no advisories

@@ -156,7 +156,7 @@ func (b *builder) checkTLSOptions(u *URI, at Pos) {
 	if u.Encrypted() {
 		for _, d := range u.TLS().Deviations() {
 			b.Notice(at, Warning, Differs, "%s: %s", u, d.What).So("%s", d.Instead).
-				Fix("list only what docs/tls.md names")
+				Fix("list only what docs/security/tls.md names")
 		}
 		return
 	}

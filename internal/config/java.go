@@ -110,11 +110,12 @@ type javaGap struct {
 const (
 	noJMX = "there is no JMX port, so JConsole, JMX exporters and the activemq command cannot " +
 		"connect"
-	useJolokia = "use /api/jolokia or /metrics on the HTTP port (docs/jolokia.md)"
+	useJolokia = "use /api/jolokia or /metrics on the HTTP port (docs/operating/monitoring.md)"
 	ownTLS     = "Hopwire's own rules for TLS apply"
-	seeTLS     = "set enabledProtocols and enabledCipherSuites on the connectors (docs/tls.md)"
-	onlyCRL    = "revoked certificates are refused only if a file lists them"
-	useCRL     = "set crlPath in <sslContext>"
+	seeTLS     = "set enabledProtocols and enabledCipherSuites on the connectors " +
+		"(docs/security/tls.md)"
+	onlyCRL = "revoked certificates are refused only if a file lists them"
+	useCRL  = "set crlPath in <sslContext>"
 )
 
 // javaGaps are the options that change ActiveMQ's behaviour, and not Hopwire's.

@@ -38,7 +38,7 @@ func hasAnchor(text, anchor string) bool {
 
 func TestEveryLinkHasATargetAndEveryPageIsLinked(t *testing.T) {
 	var pages []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/reference/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*/*.md"} {
 		found, err := filepath.Glob(filepath.Join("..", "..", pattern))
 		if err != nil || len(found) == 0 {
 			t.Fatalf("no pages match %s: %v", pattern, err)

@@ -12,7 +12,7 @@ import (
 	"hopwire/test/postgres"
 )
 
-// These are the steps of docs/postgresql.md, with one file for both kinds of broker.
+// These are the steps of docs/storage/postgresql.md, with one file for both kinds of broker.
 func TestMessagesInActiveMQsTablesAreReportedAndCanBeDrained(t *testing.T) {
 	t.Parallel()
 	kind := broker.ActiveMQ

@@ -208,7 +208,7 @@ func (m *migration) step(b, away *broker.Broker, change func(*broker.Broker)) {
 func (m *migration) service(b *broker.Broker) (start, env []string, dir string) {
 	unit, err := os.ReadFile("../../packaging/hopwire.service")
 	must(m.t, err)
-	guide, err := os.ReadFile("../../docs/migrating.md")
+	guide, err := os.ReadFile("../../docs/start/migrating.md")
 	must(m.t, err)
 	dropIn := regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1]
 	paths := strings.NewReplacer("/opt/activemq", b.Dir(), "/var/lib/hopwire",
@@ -278,7 +278,7 @@ func (m *migration) goBack(b *broker.Broker) {
 	b.Restart()
 }
 
-// This follows docs/migrating.md.
+// This follows docs/start/migrating.md.
 func TestANetworkMovesToHopwireAndBackWithoutLosingOrStrandingAMessage(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t)

@@ -214,7 +214,7 @@ func TestN191N207ABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
 	a.shows("down")
 }
 
-// The example of docs/security.md runs as it is, apart from its ports.
+// The example of docs/security/security.md runs as it is, apart from its ports.
 func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 	need.OpenSSL(t)
 	dir := t.TempDir()

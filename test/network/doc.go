@@ -146,7 +146,7 @@
 //
 // # Commands of generated scripts
 //
-// The scripts that hopwire sim generates (docs/simulation.md) also use these:
+// The scripts that hopwire sim generates (docs/networks/simulation.md) also use these:
 //
 //	world [seed=7] [jitter=20ms] [diskJitter=5ms] [turn=3] [flying=40] [xa] [trusted]
 //	    Must come first. jitter and diskJitter are the largest random delays of commands and

@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/sim"
 )
 
-// hubCosts connects shops to a hub as docs/sizing.md recommends, with or without the list of
-// destinations, and restarts the hub. It returns, for each shop, the bytes that all brokers have
+// hubCosts connects shops to a hub as docs/operating/sizing.md recommends, with or without the list
+// of destinations, and restarts the hub. It returns, for each shop, the bytes that all brokers have
 // allocated for that, and the advisories that the shop has received in vain.
 func hubCosts(t *testing.T, shops int, listed bool) (bytes, ignored float64) {
 	m := &mesh{World: sim.New(1, sim.Options{}), t: t}

@@ -28,7 +28,7 @@ const (
 	MaxTextBytes = 256
 )
 
-// Kind is what has happened in a step. docs/tracing.md describes the kinds.
+// Kind is what has happened in a step. docs/operating/troubleshooting.md describes the kinds.
 type Kind string
 
 // The kinds of steps.

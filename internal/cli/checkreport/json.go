@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/setup/configcheck"
 )
 
-// The types below are the output of --json. Their keys are a promise to programs; docs/check.md
-// lists them. Lists are never null.
+// The types below are the output of --json. Their keys are a promise to programs;
+// docs/start/configuration.md lists them. Lists are never null.
 
 type report struct {
 	Verdict        configcheck.Verdict `json:"verdict"`

@@ -32,7 +32,8 @@ var brokerElements = []*Element{
 		}},
 	{Name: "memoryUsage", Doc: "the memory limit", Attributes: slices.Concat([]Attribute{
 		attr("percentOfJvmHeap", Percent, "", Supported, "the limit as a share of the -Xmx in "+
-			"ActiveMQ's Java options, or else of 1 GiB; see memory.md for small machines. 0 means no limit"),
+			"ActiveMQ's Java options, or else of 1 GiB; see docs/operating/sizing.md for small "+
+			"machines. 0 means no limit"),
 	}, usageAttributes("1 gb"), tolerated(Text, "portion usage"))},
 	{Name: "storeUsage", Doc: "the limit of the store", Attributes: diskUsage("100 gb")},
 	{Name: "tempUsage", Doc: "the limit of the temp store", Attributes: diskUsage("50 gb")},

@@ -55,7 +55,7 @@ var consumerReasons = []ReasonText{
 	{SelectorNoMatch, "no selector matches",
 		"connect a consumer whose selector matches the message",
 		"For a bridge, the selectors of all remote consumers reject the message. At a" +
-			" [virtual destination](../virtual-destinations.md), the message was not passed on."},
+			" [virtual destination](../messaging/virtual-destinations.md), the message was not passed on."},
 	{NoLocal, "the consumer excludes its own connection's messages (noLocal)",
 		"connect a consumer on another connection", ""},
 	{NotTarget, "addressed to another consumer",
@@ -145,7 +145,7 @@ var capacityReasons = []ReasonText{
 			" unreadable duplicate-detection records (a resend is then accepted twice), and two stored" +
 			" destinations with one name (the newer one is used). Each damaged place is counted once," +
 			" and the log describes it. On a topic, `hopwire purge` deletes only the damaged messages." +
-			" It never repairs the store. See [the store](../store.md)."},
+			" It never repairs the store. See [the store](../storage/store.md)."},
 	{FrameMemory, "large frames are waiting for memory", "",
 		"Frames above 32 KiB have used up the memory set aside for reading them. Their connections" +
 			" pause until other frames have arrived in full. `status` shows this under `frames`."},
@@ -186,7 +186,7 @@ var connectionReasons = []ReasonText{
 			" the log names both. Two applications with one client id keep disconnecting each other."},
 	{NotReloaded, "the changed configuration file is invalid or needs a restart",
 		"correct the file or restart the broker; the log says which",
-		"See [discovery](../discovery.md) for the changes that a running broker applies."},
+		"See [discovery](../networks/discovery.md) for the changes that a running broker applies."},
 }
 
 var discardReasons = []ReasonText{

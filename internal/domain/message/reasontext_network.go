@@ -35,7 +35,8 @@ var forwardingReasons = []ReasonText{
 		"The limit is set in the destination's policy."},
 	{OtherRoute, "the messages take another route",
 		"free capacity on their route; they take another one if that route closes",
-		"The message stays on another [route](../routing.md), or this bridge is not the best route" +
+		"The message stays on another [route](../networks/routing.md), or this bridge is not" +
+			" the best route" +
 			" to the consumers. On a topic it counts messages that were not sent here for the brokers" +
 			" behind this bridge, which is normal in a mesh. On a network durable subscription," +
 			" another one keeps the message."},
@@ -44,7 +45,8 @@ var forwardingReasons = []ReasonText{
 	{GroupElsewhere, "the message group may belong to another broker",
 		"free capacity on the route to that broker, close the group's consumer, or wait for" +
 			" networkGroupLease to pass",
-		"With [`networkGroupLease`](../routing.md), the group's owner is not behind this consumer or" +
+		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind" +
+			" this consumer or" +
 			" bridge, or this broker has just started and does not know the owner yet."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
@@ -70,7 +72,7 @@ var forwardingReasons = []ReasonText{
 	{InDoubt, "in doubt: forwarded, but not confirmed by the peer",
 		"restore the bridge so that the peer can confirm them, or wait for inDoubtTimeout",
 		"The link closed while the messages were being forwarded, so the peer may have stored them." +
-			" `inDoubtTimeout` is 5 minutes by default. See [guarantees](../guarantees.md)."},
+			" `inDoubtTimeout` is 5 minutes by default. See [guarantees](../about/guarantees.md)."},
 	{TakenBack, "the peer took back a blocked message", "",
 		"A forwarded message was blocked by flow control here until its link closed or the consumers" +
 			" here left. The peer still has the message and delivers it to another consumer."},
@@ -86,13 +88,14 @@ var forwardingReasons = []ReasonText{
 		"The counter includes rejected replies, and requests that were forwarded after waiting 1 s" +
 			" for an ActiveMQ peer to learn of their temporary destination."},
 	{FedElsewhere, "an earlier broker has already delivered the message to this queue", "",
-		"A [virtual topic](../virtual-destinations.md) message from a peer is not added to the" +
+		"A [virtual topic](../messaging/virtual-destinations.md) message from a peer is not" +
+			" added to the" +
 			" consumer queue again, because bridges carry that queue."},
 	{Draining, "a drain of the messages has not finished",
 		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
 			" is gone",
 		"Until then no bridge forwards the messages that it has brought, and the scheduled messages" +
-			" that it takes away do not fire. See [migrating](../migrating.md)."},
+			" that it takes away do not fire. See [migrating](../start/migrating.md)."},
 }
 
 var bridgeReasons = []ReasonText{
@@ -121,7 +124,7 @@ var bridgeReasons = []ReasonText{
 	{ClockSkew, "the clock of a peer or producer differs from this broker's",
 		"synchronise the clocks",
 		"A bridge counts each difference that it detects. The broker counts each message that" +
-			" arrives expired and at least 5 s old. See [networks](../networks.md)."},
+			" arrives expired and at least 5 s old. See [networks](../networks/bridges.md)."},
 	{DiscoveryFailed, "discovery cannot find peers or advertise this broker",
 		"check DNS, or the network interface and route for multicast",
 		"The code is counted when the failure begins. Discovery retries at each interval."},
@@ -130,11 +133,12 @@ var bridgeReasons = []ReasonText{
 		"The announcement was malformed, was not sent to the group, had a scheme other than `tcp` or" +
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
-		"With [`followDurable`](../durable-subscribers.md), the empty subscription here is deleted" +
+		"With [`followDurable`](../networks/durable-subscribers.md), the empty subscription here" +
+			" is deleted" +
 			" after the handover. The counter counts subscriptions."},
 	{Orphaned, "no bridge forwards this network durable subscription",
 		"run hopwire adopt-durable to forward its messages",
 		"Its bridge was renamed or removed or no longer carries the topic, or its peer is not listed" +
 			" and has been away for an hour. `hopwire remove-durable` deletes the subscription and its" +
-			" messages instead. See [durable subscribers](../durable-subscribers.md)."},
+			" messages instead. See [durable subscribers](../networks/durable-subscribers.md)."},
 }

@@ -57,7 +57,7 @@ func TestEveryReasonHasExactlyOneText(t *testing.T) {
 
 const reasonPageHead = `# Reason codes
 
-<!-- Generated from internal/domain/message/reasontext*.go: go test ./internal/domain/message -update -->
+<!-- Generated from reasontext*.go: go test ./internal/domain/message -update -->
 
 A reason code says why a message is waiting, or why something was refused or discarded. The same
 codes appear in 'hopwire explain', 'hopwire status', the [status JSON](status-json.md) and the log

@@ -17,7 +17,7 @@ const (
 )
 
 // HubLinks is the number of links above which a broker saves the work that only small networks can
-// afford; see docs/sizing.md.
+// afford; see docs/operating/sizing.md.
 const HubLinks = 16
 
 // IsDemandAdvisory reports whether an advisory topic is about consumers.

@@ -7,7 +7,7 @@
 //	outcome.go, transaction.go         what clients do with their deliveries
 //	encode.go                          the encoder
 //
-// docs/amqp.md lists the addresses, the limits, and the differences from ActiveMQ.
+// docs/protocols/amqp.md lists the addresses, the limits, and the differences from ActiveMQ.
 package amqp
 
 import (

@@ -142,7 +142,7 @@ type TraceStep struct {
 	Broker    string `json:"broker"`
 	MessageID string `json:"messageId"`
 	// Step is "received", "forwarded", "refused", "delivered", "acknowledged", "deadLettered" or
-	// another word of docs/tracing.md.
+	// another word of docs/operating/troubleshooting.md.
 	Step        string `json:"step"`
 	Destination string `json:"destination"`
 	Party       string `json:"party,omitempty"` // the client or the peer

@@ -118,7 +118,7 @@ func (c subscriptionChecker) crossed(x sim.Crossing) {
 }
 
 // detoured reports whether a message ran out of hops after reaching an ActiveMQ broker on path by a
-// longer route. That broker lets no shorter copy pass (docs/guarantees.md).
+// longer route. That broker lets no shorter copy pass (docs/about/guarantees.md).
 func (c subscriptionChecker) detoured(f *sim.History, path []message.BrokerID) bool {
 	for hops, id := range path {
 		if c.spent[f] && c.hops[visit{f, id}] > hops {

@@ -150,11 +150,12 @@ func (p *Plan) KeepOrder() {
 func (p *Plan) has(f Feature) bool { return p.Features&f != 0 }
 
 // reconcile removes the combinations of features for which nothing is guaranteed
-// (docs/guarantees.md).
+// (docs/about/guarantees.md).
 func (p *Plan) reconcile() {
 	for _, x := range []struct{ with, not Feature }{
-		{Selectors, Groups},      // a group's owner may not select the group's next message
-		{ActiveMQ, Unsubscribes}, // an unsubscribe during a cut is lost (docs/durable-subscribers.md)
+		{Selectors, Groups}, // a group's owner may not select the group's next message
+		// An unsubscribe during a cut is lost (docs/networks/durable-subscribers.md).
+		{ActiveMQ, Unsubscribes},
 		// A recreated destination has forgotten its producers, and received no copies while it was gone.
 		{Resend | VirtualTopics | VirtualDemand, Sweeps},
 	} {

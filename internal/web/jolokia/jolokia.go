@@ -1,5 +1,6 @@
 // Package jolokia serves ActiveMQ's MBeans over Jolokia's HTTP protocol, so that monitoring tools
-// and scripts that were written for ActiveMQ work unchanged. docs/jolokia.md lists the differences.
+// and scripts that were written for ActiveMQ work unchanged. docs/operating/monitoring.md lists the
+// differences.
 //
 // There is no registry of MBeans. Each HTTP request has a view, which finds the families of MBeans
 // that a name can match and builds their members from the management model. A class is a table of

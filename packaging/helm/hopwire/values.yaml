@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/start/kubernetes.md explains these values.
 
 # mesh: every pod serves clients, has its own volume, and bridges to all others.
 # failover: one pod serves clients from PostgreSQL, and the others stand by.
