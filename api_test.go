@@ -52,7 +52,8 @@ func TestThePublicAPINamesNoInternalType(t *testing.T) {
 					if !ok || d.Tok != token.TYPE || !x.Name.IsExported() {
 						continue
 					}
-					if aliases[x.Name.Name] = x.Assign != 0; x.Assign != 0 {
+					aliases[x.Name.Name] = x.Assign != 0
+					if x.Assign != 0 {
 						continue
 					}
 					if st, ok := x.Type.(*ast.StructType); ok {

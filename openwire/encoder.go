@@ -91,7 +91,8 @@ func (e *Encoder) AppendApart(dst []byte, x DataStructure, from int) ([]byte, []
 	e.apart = max(from, 1)
 	dst, err := e.Append(dst, x)
 	cuts := e.cuts
-	if e.apart, e.cuts = 0, nil; err != nil {
+	e.apart, e.cuts = 0, nil
+	if err != nil {
 		return dst, nil, err
 	}
 	return dst, cuts, nil

@@ -223,7 +223,8 @@ func TestShrinkGivesUpTheBufferButNoBytes(t *testing.T) {
 	f.SetLimit(0)
 	for _, wantBuffer := range []int{smallBuffer, idleBuffer} {
 		frames, err := f.ReadBatch()
-		if f.Shrink(); err != nil || len(frames) != 1 || !bytes.Equal(frames[0], frame[4:]) ||
+		f.Shrink()
+		if err != nil || len(frames) != 1 || !bytes.Equal(frames[0], frame[4:]) ||
 			len(f.buf) != wantBuffer {
 			t.Errorf("%d frames, a buffer of %d bytes, %v", len(frames), len(f.buf), err)
 		}

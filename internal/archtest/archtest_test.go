@@ -85,6 +85,12 @@ var broken = []struct {
 		"an edge starts a goroutine itself", "internal/netio/transport/a.go", "func f() { go f() }",
 		"a naked go statement",
 	},
+	{"an if hides a call", "client/a.go", "func f() { if f(); true {} }", "give it its own line"},
+	{
+		"an if hides an assignment", "client/a.go", "func f(a, b int) { if a = 1; b > 0 {} }",
+		"give it its own line",
+	},
+	{"an if tests what it assigns", "client/a.go", "func f(a int) { if a = 1; a > 0 {} }", ""},
 	{"the run group may", "internal/base/rungroup/a.go", "func f() { go f() }", ""},
 	{
 		"a test sleeps", "internal/base/loop/a_test.go",

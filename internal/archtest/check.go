@@ -78,6 +78,7 @@ func (c *checker) checkFile(p *pkg, f *file) {
 	c.checkGo(p, f)
 	c.checkCore(p, f)
 	c.checkSleep(p, f)
+	c.checkConditions(f)
 }
 
 // load parses all Go files below the root, except in nested modules and testdata.

@@ -5,6 +5,7 @@
 //     them) does no I/O, reads no clock, and has no locks, channels or global random numbers.
 //   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.
+//   - The header of an if statement hides no action.
 //   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a
 //     depguard rule.
 //   - Every direct dependency is listed in DEPENDENCIES.md.

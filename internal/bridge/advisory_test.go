@@ -22,7 +22,8 @@ func TestAnAbortedAdvisoryConsumerIsReopened(t *testing.T) {
 		for _, c := range w.link.take() {
 			switch c := c.(type) {
 			case *message.ConsumerInfo:
-				if opened = c.ID; removed != (message.ConsumerID{}) {
+				opened = c.ID
+				if removed != (message.ConsumerID{}) {
 					t.Error("advisories may be missed")
 				}
 			case *message.RemoveInfo:

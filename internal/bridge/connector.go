@@ -234,7 +234,8 @@ func (c *Connector) onEnd(id int, s *session.Session, err error) {
 	if id != c.dialID {
 		return
 	}
-	if c.redundant = s.Redundant(); s.WasSetUp() {
+	c.redundant = s.Redundant()
+	if s.WasSetUp() {
 		c.manager.dialStandbys(s)
 	}
 	if s.Peer().ID != "" {
@@ -395,7 +396,8 @@ func (c *Connector) Remove(done func()) {
 // Retire removes a connector whose address is no longer announced, as soon as it has no link. A
 // working link is better evidence of the peer than missing announcements.
 func (c *Connector) Retire(done func()) {
-	if c.retired = done; c.session == nil {
+	c.retired = done
+	if c.session == nil {
 		c.Remove(done)
 	}
 }

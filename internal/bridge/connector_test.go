@@ -468,7 +468,8 @@ func TestASecondAddressOfAPeerStandsByForTheFirst(t *testing.T) {
 	first.down(nil)
 	w.state(Connecting)
 	w.connect(Hello{})
-	if w.state(Running); w.c.Redundant() {
+	w.state(Running)
+	if w.c.Redundant() {
 		t.Error("the only link is called needless")
 	}
 }

@@ -240,7 +240,8 @@ func TestTheInDoubtTimeoutCountsFromThePeersLastAnswer(t *testing.T) {
 		})
 		w.lose()
 		w.env.advance(2 * time.Second)
-		if w.local.inDoubt = inDoubtEntries(1); c.answer {
+		w.local.inDoubt = inDoubtEntries(1)
+		if c.answer {
 			w.local.inDoubt = inDoubtEntries(network.MaxControlKeys + 1)
 		}
 		w.connect(Hello{HopwireLevel: 1})
@@ -265,7 +266,8 @@ func TestTheInDoubtTimeoutCountsFromThePeersLastAnswer(t *testing.T) {
 				t.Errorf("%s: released too early", c.name)
 			}
 		}
-		if w.env.advance(time.Millisecond); !released() {
+		w.env.advance(time.Millisecond)
+		if !released() {
 			t.Errorf("%s: not released in time", c.name)
 		}
 	}
@@ -301,7 +303,8 @@ func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(10 * time.Millisecond)
 		w.refuse()
-		if w.local.take(); len(w.local.inDoubt) == 0 {
+		w.local.take()
+		if len(w.local.inDoubt) == 0 {
 			break
 		}
 	}

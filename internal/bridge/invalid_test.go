@@ -86,7 +86,8 @@ func TestRoutesOfAPeerAreBoundedInWeightAndGoWithItsLink(t *testing.T) {
 		t.Errorf("%d subscriptions, one is %+v", len(w.local.subs), s)
 	}
 	w.dial.receive(&message.ShutdownInfo{})
-	if w.env.advance(250 * time.Millisecond); w.manager.sessions.RouteCount() != 0 {
+	w.env.advance(250 * time.Millisecond)
+	if w.manager.sessions.RouteCount() != 0 {
 		t.Errorf("%d routes are left", w.manager.sessions.RouteCount())
 	}
 }

@@ -86,7 +86,8 @@ func TestSendsAreAuthorizedOnlyWithAuthorizer(t *testing.T) {
 	for _, transacted := range []bool{false, true} {
 		for _, enabled := range []bool{false, true} {
 			h := startBroker(t, nil, func(o *Options) {
-				if change(o); !enabled {
+				change(o)
+				if !enabled {
 					o.Authorizer = nil
 				}
 			})

@@ -240,7 +240,8 @@ func TestOnlyAnOperatorConsumesFromABridgesSubscription(t *testing.T) {
 		if err := link("amy"); err != nil {
 			t.Fatal(err)
 		}
-		if n.send("ann.p"); imported {
+		n.send("ann.p")
+		if imported {
 			n.forgetUsers()
 		}
 		if !isDenied(n.unsubscribe("bob", name)) || !isDenied(n.unsubscribe("boss", name)) ||
@@ -272,7 +273,8 @@ func TestAnMQTTSessionThatKeepsNoMessagesHasAUserToo(t *testing.T) {
 	for _, user := range []string{"bob", "amy"} {
 		for _, clean := range []bool{false, true} {
 			c, _, err := n.openSession(user, "c", clean)
-			if c.Gone(); (message.KindOf(err) == message.Denied) != (user == "bob") {
+			c.Gone()
+			if (message.KindOf(err) == message.Denied) != (user == "bob") {
 				t.Errorf("%s, clean: %v: %v", user, clean, err)
 			}
 		}
@@ -349,7 +351,8 @@ func TestASharedSubscriptionKeepsWhatAnyOfItsSessionsMayRead(t *testing.T) {
 		t.Errorf("Bob got %q, and %d are kept", bob.sequences(), size())
 	}
 	_, _, _ = n.openSession("ann", "ann", true)
-	if n.run(); size() != 0 {
+	n.run()
+	if size() != 0 {
 		t.Errorf("%d are kept after Ann has left the group", size())
 	}
 }

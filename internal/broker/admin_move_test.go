@@ -89,7 +89,8 @@ func TestASenderIsConfirmedOnlyWhenItsMovedMessageIsDurable(t *testing.T) {
 	if p.answered(sent) {
 		t.Fatal("the send was confirmed while its message was nowhere on disk")
 	}
-	if h.run(); !p.answered(sent) {
+	h.run()
+	if !p.answered(sent) {
 		t.Fatal("the send was not confirmed")
 	}
 	h.crashAndRestart().wantQueueSize(queueTo, 2)
@@ -182,7 +183,8 @@ func TestACopyGivesUpAtAFullTarget(t *testing.T) {
 	if got.ended {
 		t.Fatalf("it did not wait for space: %+v", got)
 	}
-	if h.advance(time.Minute); message.KindOf(got.err) != message.Limit || got.Done >= 7 {
+	h.advance(time.Minute)
+	if message.KindOf(got.err) != message.Limit || got.Done >= 7 {
 		t.Errorf("got %+v", got)
 	}
 	// Broker memory is full now, and a move needs none.
@@ -228,7 +230,8 @@ func TestAPausedQueueDeliversNothingAndSaysSo(t *testing.T) {
 	if err := h.b.Pause(queueQ, false, ""); err != nil {
 		t.Fatal(err)
 	}
-	if h.run(); len(c.delivered) != 2 {
+	h.run()
+	if len(c.delivered) != 2 {
 		t.Errorf("after resuming it delivered %v", c.delivered)
 	}
 }
@@ -249,7 +252,8 @@ func TestAMoveStopsBeforeAVirtualTargetWouldDropMessages(t *testing.T) {
 		}
 	}
 	w := h.watch("w", queueNamed("Consumer.A.VirtualTopic.T"))
-	if h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: virtual}); len(w.got) != 1 {
+	h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: virtual})
+	if len(w.got) != 1 {
 		t.Errorf("the virtual topic's queue got %v", w.trace)
 	}
 }

@@ -16,7 +16,8 @@ type onePassword struct{ calls int }
 
 func (a *onePassword) Authenticate(l access.Login) (message.Principal, error) {
 	user, password := l.UserName, l.Password
-	if a.calls++; password != "secret" {
+	a.calls++
+	if password != "secret" {
 		return message.Principal{}, message.Errorf(message.Denied, "the password of %s is wrong", user)
 	}
 	return message.Principal{User: user, Groups: []string{"users"}}, nil
@@ -121,7 +122,8 @@ func (h *loginBroker) beginLogin(info *message.ConnectionInfo, from Remote) *gat
 	g := &gatedClient{testClient: &testClient{h: h.testBroker}}
 	g.Connection = h.b.Connect(g, from, nil)
 	before := len(h.jobs)
-	if g.pipeline(info); len(h.jobs) > before {
+	g.pipeline(info)
+	if len(h.jobs) > before {
 		g.job = h.jobs[before]
 	}
 	return g
@@ -142,7 +144,8 @@ func TestPendingLoginDoesNotDelayOtherConnections(t *testing.T) {
 	h := startLoginBroker(t)
 	slow := h.beginLogin(credentials("slow", "slow", "secret"), Remote{})
 	other := h.beginLogin(credentials("other", "other", "secret"), Remote{})
-	if h.run(); h.authenticator.calls != 0 {
+	h.run()
+	if h.authenticator.calls != 0 {
 		t.Fatal("the Authenticator ran on the loop")
 	}
 	other.finishCheck()
@@ -157,7 +160,8 @@ func TestPendingLoginDoesNotDelayOtherConnections(t *testing.T) {
 	if slow.Opened() || slow.loginOutcome() != "nothing" {
 		t.Errorf("the pending login returned %s", slow.loginOutcome())
 	}
-	if slow.finishCheck(); slow.loginOutcome() != "ok" {
+	slow.finishCheck()
+	if slow.loginOutcome() != "ok" {
 		t.Errorf("the slow login returned %s", slow.loginOutcome())
 	}
 	h.wantLogins(2, 0)
@@ -169,7 +173,8 @@ func TestConnectionIsSuspendedUntilItsLoginIsAnswered(t *testing.T) {
 	g.pipelineSend("c")
 	h.advance(time.Minute)
 	g.job.work() // runs outside the loop, so it must not touch the connection
-	if g.wantCalls("suspend"); g.Opened() {
+	g.wantCalls("suspend")
+	if g.Opened() {
 		t.Error("the connection is open before the result has reached the loop")
 	}
 	g.job.done()
@@ -198,10 +203,12 @@ func TestWrongPasswordIsRefusedWithItsPipelinedCommands(t *testing.T) {
 	if r := g.response(sent); r == nil || r.Exception == nil || h.b.dests.Exists(queueQ) {
 		t.Errorf("the send returned %+v; its queue exists: %v", r, h.b.dests.Exists(queueQ))
 	}
-	if h.advance(refusedDelay - 1); g.gone {
+	h.advance(refusedDelay - 1)
+	if g.gone {
 		t.Error("the connection was closed before its client could read the reason")
 	}
-	if h.advance(1); !strings.Contains(g.closeReason, "the password of amy is wrong") {
+	h.advance(1)
+	if !strings.Contains(g.closeReason, "the password of amy is wrong") {
 		t.Errorf("the close reason is %q", g.closeReason)
 	}
 	h.wantLogins(0, 1)
@@ -250,7 +257,8 @@ func TestConnectionLostDuringLoginLeavesNothing(t *testing.T) {
 		}
 		h.wantLogins(0, 0)
 		next := h.beginLogin(credentials("c2", "c", "secret"), Remote{})
-		if next.finishCheck(); next.loginOutcome() != "ok" {
+		next.finishCheck()
+		if next.loginOutcome() != "ok" {
 			t.Errorf("%s: the next login of the client returned %s", password, next.loginOutcome())
 		}
 	}
@@ -274,7 +282,8 @@ func TestLoginPendingAtStopIsNotAnswered(t *testing.T) {
 			g.finishCheck()
 		}
 		idle.Gone()
-		if h.run(); !*stopped {
+		h.run()
+		if !*stopped {
 			t.Fatalf("%s: the stop waits for the login", when)
 		}
 		if when == "after the stop" {
@@ -357,7 +366,8 @@ func TestPendingLoginsAreLimited(t *testing.T) {
 		t.Fatalf("the login above the limit returned %+v", r)
 	}
 	over.wantCalls()
-	if h.advance(refusedDelay); !over.gone || h.authenticator.calls != 0 {
+	h.advance(refusedDelay)
+	if !over.gone || h.authenticator.calls != 0 {
 		t.Errorf("it is closed: %v; %d checks ran on the loop", over.gone, h.authenticator.calls)
 	}
 	last.finishCheck()

@@ -31,7 +31,8 @@ func TestStopWithIdleClientsTakesOneTick(t *testing.T) {
 	c.consume("c", queueNamed("q"))
 	h.advance(time.Second)
 	stopped := h.beginStop()
-	if h.advance(settleTick); !*stopped || !c.sawEOF {
+	h.advance(settleTick)
+	if !*stopped || !c.sawEOF {
 		t.Errorf("stopped: %v, EOF: %v", *stopped, c.sawEOF)
 	}
 }
@@ -110,7 +111,8 @@ func TestCommitAfterEOFIsNotExecuted(t *testing.T) {
 	n := c.submit(commitOf(tx))
 	h.run()
 	c.Gone()
-	if h.run(); !*stopped || c.response(n) != nil {
+	h.run()
+	if !*stopped || c.response(n) != nil {
 		t.Errorf("stopped: %v, answered: %v", *stopped, c.response(n))
 	}
 	h = h.crashAndRestart()
@@ -138,7 +140,8 @@ func TestAcksAfterEOFAreExecuted(t *testing.T) {
 		t.Fatalf("stopped: %v, EOF: %v", *stopped, c.sawEOF)
 	}
 	c.Gone()
-	if h.run(); !*stopped || c.answered(late) {
+	h.run()
+	if !*stopped || c.answered(late) {
 		t.Errorf("stopped after the client closed: %v; a command after EOF is answered: %v", *stopped,
 			c.answered(late))
 	}
@@ -217,7 +220,8 @@ func TestBlockedSendIsNotResumedAfterEOF(t *testing.T) {
 		h.advance(2 * time.Second)
 		c.Gone()
 		p.Gone()
-		if h.run(); !*stopped || p.answered(sent) {
+		h.run()
+		if !*stopped || p.answered(sent) {
 			t.Errorf("%s: stopped %v, answered %v", full, *stopped, p.answered(sent))
 		}
 		if d := h.b.dests.Find(out); d != nil && d.Queue.Len() > 0 && full != "store" {
@@ -327,7 +331,8 @@ func TestStopChecksWindowsOncePerTick(t *testing.T) {
 	if n := c.writtenCalls - was; n != 0 {
 		t.Errorf("100 loop iterations between two ticks checked the windows %d times", n)
 	}
-	if h.advance(10 * settleTick); c.writtenCalls-was > 10 {
+	h.advance(10 * settleTick)
+	if c.writtenCalls-was > 10 {
 		t.Errorf("10 ticks checked the windows %d times", c.writtenCalls-was)
 	}
 	if c.sawEOF {
@@ -391,7 +396,8 @@ func TestStopAnswersSendBeingWritten(t *testing.T) {
 		HasLast: true, Count: 1, Type: message.StandardAck})
 	p.Gone()
 	h.run()
-	if h.advance(settleTick); !*stopped || !p.answered(sent) || !p.sawEOF {
+	h.advance(settleTick)
+	if !*stopped || !p.answered(sent) || !p.sawEOF {
 		t.Errorf("stopped: %v, answered: %v, EOF: %v", *stopped, p.answered(sent), p.sawEOF)
 	}
 	if n := len(h.storedMessages(queueNamed("q"))); n != 1 {
@@ -460,7 +466,8 @@ func TestStopAnswersCommitInFlight(t *testing.T) {
 	n := g.submit(&message.TransactionInfo{ID: tx, Type: message.CommitOnePhase})
 	h.b.EndIteration()
 	o.submit(m)
-	if h.stop(); g.response(n) == nil {
+	h.stop()
+	if g.response(n) == nil {
 		t.Error("the commit was written but not answered")
 	}
 }

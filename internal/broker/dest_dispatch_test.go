@@ -38,7 +38,8 @@ func TestDispatchPolicyOrdersTopicConsumers(t *testing.T) {
 				ID: message.ConsumerID{Connection: "g", Session: 1, Value: int64(n)}})
 		}
 		g.produce("g", topic, 1)
-		if g.produce("g", topic, 2); g.order != want {
+		g.produce("g", topic, 2)
+		if g.order != want {
 			t.Errorf("policy %d: %s, want %s", kind, g.order, want)
 		}
 	}
@@ -213,7 +214,8 @@ func TestSequenceReservationsOfBusyQueueDouble(t *testing.T) {
 	b, pass := startPassThrough(t, queueQ)
 	blocks, d := map[uint64]bool{}, b.dests.Find(queueQ)
 	for range 30 * sequenceBlock / passBatch {
-		if pass(); d.Reserved() < d.Queue.NextSeq(0) {
+		pass()
+		if d.Reserved() < d.Queue.NextSeq(0) {
 			t.Fatalf("sequences below %d are reserved, but %d is next", d.Reserved(), d.Queue.NextSeq(0))
 		}
 		blocks[d.Reserved()] = true
@@ -244,11 +246,13 @@ func TestDispatchedIsCalledBeforeStoreCommit(t *testing.T) {
 	m, written, commits := g.newMessage("g", queueQ, 1), 0, 0
 	h.b.dispatched = func() { written = len(g.delivered) }
 	h.onCommit = func(*store.Batch) {
-		if commits++; written != 1 {
+		commits++
+		if written != 1 {
 			t.Errorf("%d deliveries were written before batch %d", written, commits)
 		}
 	}
-	if g.do(m); commits == 0 {
+	g.do(m)
+	if commits == 0 {
 		t.Error("nothing was stored")
 	}
 }

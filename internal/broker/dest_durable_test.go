@@ -453,7 +453,8 @@ func TestPublishToManyDurablesHoldsLoopBriefly(t *testing.T) {
 		var subscribers []*durableClient
 		for n := range many {
 			r := h.subscribe(fmt.Sprint("c", n), "s", "T", nil)
-			if subscribers = append(subscribers, r); !active {
+			subscribers = append(subscribers, r)
+			if !active {
 				r.leave()
 			}
 		}

@@ -93,7 +93,8 @@ func TestSendToVirtualTopicIsBlockedByFullStore(t *testing.T) {
 	g := h.connect("g", "g", "", nil)
 	h.disk.SetCapacity(1, 1000)
 	sent := g.submit(g.newMessage("g", virtualT, 1))
-	if h.run(); g.answered(sent) || h.blockedAt(virtualT) != 1 {
+	h.run()
+	if g.answered(sent) || h.blockedAt(virtualT) != 1 {
 		t.Fatal("the send is not blocked")
 	}
 	h.disk.SetCapacity(1<<30, 1000)
@@ -120,7 +121,8 @@ func TestFanOutThatCanNeverFitIsRefused(t *testing.T) {
 	var reported error
 	h.b.Receive(g.newLargeMessage("g", queueQ, 3, 1<<20, true),
 		network.Peer{ID: "ID:p", Hopwire: true}, func(err error) { reported = err })
-	if h.run(); reported == nil || message.Exception(reported).Class != message.FrameTooBig.Class() {
+	h.run()
+	if reported == nil || message.Exception(reported).Class != message.FrameTooBig.Class() {
 		t.Errorf("the peer is answered with %v", reported)
 	}
 	g.produce("g", virtualT, 2)
@@ -163,7 +165,8 @@ func TestLargeFanOutCommitsAreWrittenSeparatelyAndDropNothing(t *testing.T) {
 	for _, l := range all {
 		l.submit(&message.TransactionInfo{Connection: l.conn.ID, ID: l.tx, Type: message.CommitOnePhase})
 	}
-	if h.run(); most > h.b.ingress.MaxBatchBytes() {
+	h.run()
+	if most > h.b.ingress.MaxBatchBytes() {
 		t.Errorf("a batch has %d bytes", most)
 	}
 	h.wantQueueSize(groupA, 3)
@@ -222,7 +225,8 @@ func TestWildcardConsumerQueueSurvivesRestartAndNeedsExactName(t *testing.T) {
 	all.consume("all", queueNamed(">"))
 	all.produce("all", virtualT, 1)
 	w := h.connect("w", "w", "", nil)
-	if w.consume("w", wild); len(w.delivered) != 1 || len(all.delivered) != 2 {
+	w.consume("w", wild)
+	if len(w.delivered) != 1 || len(all.delivered) != 2 {
 		t.Errorf("the queue's own consumer got %d, the consumer of all queues %d; want 1 and 2",
 			len(w.delivered), len(all.delivered))
 	}
@@ -299,7 +303,8 @@ func TestMirrorTopicIsRemovedWithItsQueue(t *testing.T) {
 	g, mirror := h.connect("g", "g", "", nil), topicNamed("M."+queueQ.Name)
 	g.produce("g", queueQ, 1)
 	was := h.b.dests.Find(mirror) != nil
-	if g.remove(queueQ); !was || h.b.dests.Find(mirror) != nil {
+	g.remove(queueQ)
+	if !was || h.b.dests.Find(mirror) != nil {
 		t.Errorf("the mirror existed before: %t; it exists now: %t", was, h.b.dests.Find(mirror) != nil)
 	}
 }

@@ -36,11 +36,13 @@ func TestAPersistentRetainedMessageIsConfirmedWhenItIsStored(t *testing.T) {
 	sent := p.submit(retainedMessage(t, p, 1, true))
 	h.b.EndIteration()
 	goOn := h.stallStore()
-	if h.run(); p.answered(sent) {
+	h.run()
+	if p.answered(sent) {
 		t.Error("it is confirmed before it is stored")
 	}
 	goOn()
-	if h.run(); !p.answered(sent) || storedRetained(t, h) != 1 {
+	h.run()
+	if !p.answered(sent) || storedRetained(t, h) != 1 {
 		t.Error("it is not stored and confirmed")
 	}
 }

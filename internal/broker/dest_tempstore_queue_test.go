@@ -58,7 +58,8 @@ func TestSpilledMessagesAreRedelivered(t *testing.T) {
 			t.Fatalf("%d messages were delivered", len(r.delivered))
 		}
 		n := len(r.delivered)
-		if r.unsent = uint64(n); seen {
+		r.unsent = uint64(n)
+		if seen {
 			r.unsent = 0
 		}
 		r.Gone()
@@ -384,7 +385,8 @@ func TestSpilledQueueDeliversEachMessageOnce(t1 *testing.T) {
 		x.finish(t)
 		used += x.b.dests.Temp.Status().Total
 	})
-	if t1.Logf("%d messages were spilled", used); used == 0 && !testing.Short() {
+	t1.Logf("%d messages were spilled", used)
+	if used == 0 && !testing.Short() {
 		t1.Error("nothing was ever spilled")
 	}
 }
@@ -428,7 +430,8 @@ func (x *spillQueueModel) finish(t *rapid.T) {
 	x.open(1000, "")
 	last := x.readers[len(x.readers)-1]
 	for range 10_000 {
-		if x.run(); len(last.delivered) == 0 {
+		x.run()
+		if len(last.delivered) == 0 {
 			break
 		}
 		x.acknowledge(t, last, len(last.delivered))

@@ -197,7 +197,8 @@ func TestSendsAreBlockedWhileTempStoreIsFull(t *testing.T) {
 		},
 	} {
 		h, q := startBroker(t, nil, func(o *Options) {
-			if withTempStore(o); name == "tempUsage" {
+			withTempStore(o)
+			if name == "tempUsage" {
 				o.TempLimitBytes = tempLimit
 			}
 		}), queueNamed("q")
@@ -548,7 +549,8 @@ func TestPageOfOrdinaryMessagesIsLimitedByBytes(t *testing.T) {
 			size += c.Message.Size()
 		}
 	})
-	if h.run(); size != queue.PageBytes {
+	h.run()
+	if size != queue.PageBytes {
 		t.Errorf("a page has %d bytes", size)
 	}
 }

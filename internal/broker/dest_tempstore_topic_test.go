@@ -183,7 +183,8 @@ func TestTopicSubscribersGetSpilledMessagesInOrder(t1 *testing.T) {
 		x.finish(t)
 		used += x.b.dests.Temp.Status().Total
 	})
-	if t1.Logf("%d messages were spilled", used); used == 0 && !testing.Short() {
+	t1.Logf("%d messages were spilled", used)
+	if used == 0 && !testing.Short() {
 		t1.Error("nothing was ever spilled")
 	}
 }
@@ -341,7 +342,8 @@ func TestPullWaitsForSpilledPage(t *testing.T) {
 		t.Error("no pull waited")
 	}
 	r.Handle(&message.MessagePull{Consumer: r.id, Destination: topicNamed("t"), Timeout: -1})
-	if h.run(); r.emptyPulls() != 1 {
+	h.run()
+	if r.emptyPulls() != 1 {
 		t.Errorf("%d empty answers, want 1", r.emptyPulls())
 	}
 	r.Gone()
@@ -413,7 +415,8 @@ func TestPullGetsEmptyAnswerWhenSpilledBacklogIsLost(t *testing.T) {
 		if len(r.delivered) == n {
 			continue // a page is being read if that was the last message in memory
 		}
-		if h.run(); len(r.delivered)+r.emptyPulls() != n {
+		h.run()
+		if len(r.delivered)+r.emptyPulls() != n {
 			t.Fatalf("pull %d: %d messages and %d empty answers", n, len(r.delivered), r.emptyPulls())
 		}
 	}
@@ -488,7 +491,8 @@ func withMixedCursors(all policy.CursorKind, other message.Destination) func(o *
 		kept.Destination, kept.Cursors.Subscriber = topicNamed("A.>"), all
 		e := policy.NewEntry()
 		e.Destination = other
-		if e.Cursors.Subscriber = policy.CursorVM; all == policy.CursorVM {
+		e.Cursors.Subscriber = policy.CursorVM
+		if all == policy.CursorVM {
 			e.Cursors.Subscriber = policy.CursorStore
 		}
 		o.Policies = &policy.Map{Default: policy.NewEntry(), Entries: []*policy.Entry{kept, e}}

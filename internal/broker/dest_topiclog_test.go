@@ -211,7 +211,8 @@ func TestBrowseExplainAndExpirySkipUnreadableMessage(t *testing.T) {
 	h = startBroker(t, h.disk, nil)
 	h.now, h.unreadableSeqs = now, map[store.Seq]bool{h.storedMessages(q)[2].Seq: true}
 	c := h.connect("c", "c", "", nil)
-	if c.browse("c", q, 100); len(c.delivered) != 4 {
+	c.browse("c", q, 100)
+	if len(c.delivered) != 4 {
 		t.Errorf("a browser sees %v", c.delivered)
 	}
 	id := h.storedMessages(q)[3].Message.ID
@@ -233,7 +234,8 @@ func (h *testBroker) occupyJournal() (release func()) {
 	h.t.Helper()
 	h.b.journal.Add(journal.PutNextID(h.b.journal.NextID()))
 	h.b.journal.Hurry()
-	if h.b.journal.Flush(); !h.b.journal.Busy() {
+	h.b.journal.Flush()
+	if !h.b.journal.Busy() {
 		h.t.Fatal("no batch is in flight")
 	}
 	jobs := h.storeJobs
@@ -434,13 +436,15 @@ func TestOneOldDurableMessageDoesNotFillStore(t *testing.T) {
 				m.Expiration = h.Wall() + 1000
 			}
 			p.Handle(m)
-			if h.run(); h.b.ingress.AnyBlocked() {
+			h.run()
+			if h.b.ingress.AnyBlocked() {
 				t.Fatalf("%s: message %d is blocked; %d are stored", how, n, h.topicLogLen("T"))
 			}
 			afterEach()
 		}
 		h.advance(time.Minute)
-		if h.wantStoreIntact(how); h.topicLogLen("T") != 1 {
+		h.wantStoreIntact(how)
+		if h.topicLogLen("T") != 1 {
 			t.Errorf("%s: %d messages are stored, want 1", how, h.topicLogLen("T"))
 		}
 		again := startBroker(t, h.disk.CrashClone(0), limit)
@@ -459,7 +463,8 @@ func withRareSelector(c *message.ConsumerInfo) { c.Selector = "JMSPriority = 9" 
 func TestTopicMessageAckedByPreparedBranchStaysStored(t *testing.T) {
 	h, s := startWithPreparedBranch(t) // the branch has acknowledged 21
 	s.ack(s.id, topicNamed("T"), s.delivered[1], message.IndividualAck, noTx)
-	if h.advance(time.Second); h.topicLogLen("T") != 1 {
+	h.advance(time.Second)
+	if h.topicLogLen("T") != 1 {
 		t.Errorf("%d messages are stored, want 1", h.topicLogLen("T"))
 	}
 	h = startBroker(t, h.disk.CrashClone(0), nil)

@@ -175,7 +175,8 @@ func (h *testBroker) stop() {
 	h.t.Helper()
 	ended := 0
 	h.b.Stop(func() {}, func() { ended++ })
-	if h.advance(settleSilence + settleTick); ended != 1 {
+	h.advance(settleSilence + settleTick)
+	if ended != 1 {
 		h.t.Fatalf("the broker stopped %d times", ended)
 	}
 }
@@ -186,7 +187,8 @@ func (h *testBroker) purge(d message.Destination) (out admin.Purged) {
 	answers := 0
 	h.b.Purge(d, "root", func(p admin.Purged, err error) {
 		out = p
-		if answers++; err != nil {
+		answers++
+		if err != nil {
 			h.t.Error(err)
 		}
 	})

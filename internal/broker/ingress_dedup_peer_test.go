@@ -217,7 +217,8 @@ func TestPeerResendToTopicIsConfirmedWhenOriginalIsDurable(t *testing.T) {
 		if wire == "T" && len(late.delivered) != 1 {
 			t.Errorf("the late subscriber got %d messages, want 1", len(late.delivered))
 		}
-		if h.run(); !answered[0] || !answered[1] || h.b.dests.Durables()[0].Dest.Queue.Len() != 1 {
+		h.run()
+		if !answered[0] || !answered[1] || h.b.dests.Durables()[0].Dest.Queue.Len() != 1 {
 			t.Errorf("%s: after the write, the original is answered: %v, the resend: %v", wire, answered[0],
 				answered[1])
 		}

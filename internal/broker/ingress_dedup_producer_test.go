@@ -410,7 +410,8 @@ func TestClientResendIsConfirmedWhenOriginalIsDurable(t *testing.T) {
 		t.Errorf("%d duplicates, want 1; the resend is answered: %v", h.b.rt.Counts.Duplicates,
 			again.answered(n))
 	}
-	if h.run(); !again.answered(n) || len(h.storedMessages(queueQ)) != 2 {
+	h.run()
+	if !again.answered(n) || len(h.storedMessages(queueQ)) != 2 {
 		t.Errorf("the resend is answered: %v; %d messages are stored", again.answered(n),
 			len(h.storedMessages(queueQ)))
 	}
@@ -583,7 +584,8 @@ func TestFinishedXABranchesEvictNoWindow(t *testing.T) {
 				for i := range 5 {
 					h.commitBranchOfNewClient(i, failover, closeWhen)
 				}
-				if h.run(); h.b.ingress.Stats().ResendingConnections != 1 {
+				h.run()
+				if h.b.ingress.Stats().ResendingConnections != 1 {
 					t.Errorf("failover %v, closed %s: want one resending connection: %+v", failover, closeWhen,
 						h.b.ingress.Stats())
 				}

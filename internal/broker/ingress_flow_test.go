@@ -198,7 +198,8 @@ func TestConnectionThatMayFreeSpaceIsNotPaused(t *testing.T) {
 	} {
 		h := startBroker(t, nil, func(o *Options) { o.MemoryLimitBytes = 8 << 20 })
 		g := h.connect("g", "g", "", nil)
-		if c.hold(g); g.paused {
+		c.hold(g)
+		if g.paused {
 			t.Errorf("%s: the connection is paused", name)
 		}
 		if c.release == nil {
@@ -531,7 +532,8 @@ func TestClientFasterThanDiskIsPausedUntilStoreAnswers(t *testing.T) {
 		if c.full {
 			h.disk.SetCapacity(1, 1000)
 		}
-		if h.run(); g.paused {
+		h.run()
+		if g.paused {
 			t.Errorf("%s: the client is still paused after the store has answered", name)
 		}
 	}

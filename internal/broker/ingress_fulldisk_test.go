@@ -25,7 +25,8 @@ type resendFixture struct {
 func newResendFixture(h *testBroker, peer, again bool) *resendFixture {
 	k := &resendFixture{testBroker: h, peer: peer, restarted: again, forwards: map[int64]*bool{},
 		commands: map[int64]int32{}}
-	if k.c = h.connect("c", "c", "", nil); !peer {
+	k.c = h.connect("c", "c", "", nil)
+	if !peer {
 		k.p = h.connectFailover("p", again)
 		k.p.do(&message.ProducerInfo{ID: producerP})
 	}

@@ -45,12 +45,14 @@ func TestTheDeletionOfAForwardedMessageWaitsOnlyIfThePeerCanBeAsked(t *testing.T
 			if err := h.b.Subscribe(&s); err != nil {
 				t.Fatal(err)
 			}
-			if h.run(); len(e.forwarded) != 1 {
+			h.run()
+			if len(e.forwarded) != 1 {
 				t.Fatalf("%d messages are forwarded", len(e.forwarded))
 			}
 			h.advance(journal.DefaultLinger)
 			h.b.Settle(s.Info.ID, e.forwarded, network.Acked)
-			if h.run(); c.then != nil {
+			h.run()
+			if c.then != nil {
 				c.then(h)
 			}
 			if left := len(h.storedMessages(queueQ)); left != c.left {
@@ -94,7 +96,8 @@ func TestAPeersMessageThatIsConsumedAtOnceCostsOneSync(t *testing.T) {
 	l.forward(peerP)
 	l.consumer.Handle(&message.MessageAck{Consumer: l.id, Destination: queueQ, Count: 1,
 		Type: message.IndividualAck, Last: l.consumer.delivered[1], HasLast: true})
-	if l.run(); l.confirmed != 0 {
+	l.run()
+	if l.confirmed != 0 {
 		t.Fatal("the message is confirmed before its duplicate-detection record is written")
 	}
 	l.advance(journal.DefaultLinger)
@@ -147,7 +150,8 @@ func TestAPolicyLeavesRoomForASecondMessageToAPeerThatLingers(t *testing.T) {
 				Destination: queueQ, PrefetchSize: c.prefetch}}); err != nil {
 			t.Fatal(err)
 		}
-		if h.run(); len(e.forwarded) != c.want {
+		h.run()
+		if len(e.forwarded) != c.want {
 			t.Errorf("%s: %d messages are in flight, want %d", name, len(e.forwarded), c.want)
 		}
 	}

@@ -221,7 +221,8 @@ func TestPeerWithEmptyOrOwnBrokerIDIsRefused(t *testing.T) {
 		if e == nil || len(h.b.conns.All()) != 0 {
 			t.Errorf("broker id %q: the refused peer can still log in", id)
 		}
-		if h.advance(2 * refusedDelay); g.closeReason == "" {
+		h.advance(2 * refusedDelay)
+		if g.closeReason == "" {
 			t.Errorf("broker id %q: the connection stays open", id)
 		}
 	}

@@ -80,7 +80,8 @@ func TestSendCreatesTempDestinationIfAllowed(t *testing.T) {
 	owner := h.connect("ID:o", "o", "", nil)
 	owner.do(&message.DestinationInfo{Connection: "ID:o", Destination: claimed})
 	g.Gone()
-	if owner.consume("ID:o", claimed); len(owner.delivered) != 1 || h.b.dests.Find(left) != nil {
+	owner.consume("ID:o", claimed)
+	if len(owner.delivered) != 1 || h.b.dests.Find(left) != nil {
 		t.Errorf("the owner got %d messages; the unclaimed queue is %v", len(owner.delivered),
 			h.b.dests.Find(left))
 	}
@@ -421,7 +422,8 @@ func TestManyRemoteTempsAreRemovedWithTheirPeer(t *testing.T) {
 	link.Started = false
 	h.b.Advise(link)
 	h.advance(2 * peering.RemoteTempTimeout)
-	if h.wantQueueSize(queueQ, 1); h.b.dests.Stats().Named != 1 || h.b.TempPeerCount() > 0 {
+	h.wantQueueSize(queueQ, 1)
+	if h.b.dests.Stats().Named != 1 || h.b.TempPeerCount() > 0 {
 		t.Errorf("%d destinations are left, and %d peers", h.b.dests.Stats().Named, h.b.TempPeerCount())
 	}
 }
@@ -441,7 +443,8 @@ func TestTempAdvisoriesPrecedeConsumerResponse(t *testing.T) {
 		asked := g.submit(&message.ConsumerInfo{PrefetchSize: 1000,
 			ID:          message.ConsumerID{Connection: g.cid(id), Session: -1, Value: 1},
 			Destination: topicNamed(network.TempQueueAdvisory + "," + network.TempTopicAdvisory)})
-		if h.run(); g.full {
+		h.run()
+		if g.full {
 			if g.response(asked) != nil {
 				t.Error("the consumer is answered before its advisories are sent")
 			}

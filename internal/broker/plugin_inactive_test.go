@@ -177,7 +177,8 @@ func TestExpiredPeerDoesNotPreventSweep(t *testing.T) {
 		h.b.Purge(queueQ, "", func(admin.Purged, error) {})
 		h.run()
 		h.now += c.away // no sweep runs meanwhile
-		if h.advance(time.Minute); (h.b.dests.Find(queueQ) != nil) != c.want {
+		h.advance(time.Minute)
+		if (h.b.dests.Find(queueQ) != nil) != c.want {
 			t.Errorf("after %v the queue exists: %t", c.away, !c.want)
 		}
 	}
@@ -191,7 +192,8 @@ func TestIdleTempQueueIsNotSwept(t *testing.T) {
 	if err := g.do(&message.DestinationInfo{Connection: "g", Destination: q}); err != nil {
 		t.Fatal(err)
 	}
-	if h.advance(time.Hour); h.b.dests.Find(q) == nil {
+	h.advance(time.Hour)
+	if h.b.dests.Find(q) == nil {
 		t.Error("the temporary queue was removed")
 	}
 }
@@ -222,7 +224,8 @@ func TestStopEndsSweep(t *testing.T) {
 	h.fireDueTimers()
 	left := len(h.b.dests.All()) // the first slice is done
 	h.b.Stop(func() {}, func() {})
-	if h.advance(10 * time.Second); len(h.b.dests.All()) != left || left < 2*inactive.SweepRemovals {
+	h.advance(10 * time.Second)
+	if len(h.b.dests.All()) != left || left < 2*inactive.SweepRemovals {
 		t.Errorf("%d of %d destinations are left", len(h.b.dests.All()), left)
 	}
 }
@@ -252,11 +255,13 @@ func TestActivityBetweenSweepsKeepsDestination(t *testing.T) {
 		for n := range int64(20) {
 			use(g, n+1)
 			h.run()
-			if h.advance(2500 * time.Millisecond); h.b.dests.Find(queueQ) == nil {
+			h.advance(2500 * time.Millisecond)
+			if h.b.dests.Find(queueQ) == nil {
 				t.Fatalf("%s: the queue was removed after %v", name, h.now)
 			}
 		}
-		if h.advance(5 * time.Second); h.b.dests.Find(queueQ) != nil {
+		h.advance(5 * time.Second)
+		if h.b.dests.Find(queueQ) != nil {
 			t.Errorf("%s: the idle queue was not removed", name)
 		}
 	}
@@ -270,11 +275,13 @@ func TestBridgeReattachesToRecreatedDestination(t *testing.T) {
 	}))
 	e := &testBridge{}
 	h.subscribeBridge("ID:p", queueQ, e)
-	if h.advance(10 * time.Second); h.b.dests.Find(queueQ) != nil {
+	h.advance(10 * time.Second)
+	if h.b.dests.Find(queueQ) != nil {
 		t.Fatal("the idle queue was not removed")
 	}
 	h.connect("g", "g", "", nil).produce("g", queueQ, 1)
-	if h.run(); len(e.forwarded) != 1 {
+	h.run()
+	if len(e.forwarded) != 1 {
 		t.Errorf("%d messages were forwarded, want 1", len(e.forwarded))
 	}
 }
@@ -322,7 +329,8 @@ func TestSweepKeepsDedupRecordsOfDisconnectedPeer(t *testing.T) {
 	}
 	link := network.Event{Peer: message.BrokerInfo{ID: p.ID}, Link: "x", Started: true}
 	h.b.Advise(link)
-	if h.advance(time.Hour); h.b.dests.Find(queueQ) == nil {
+	h.advance(time.Hour)
+	if h.b.dests.Find(queueQ) == nil {
 		t.Error("the queue was removed, although the peer has no link to ask over")
 	}
 	link.Duplex = true
@@ -331,7 +339,8 @@ func TestSweepKeepsDedupRecordsOfDisconnectedPeer(t *testing.T) {
 	if h.b.dests.Find(queueQ) == nil {
 		t.Error("the queue was removed before the link had settled")
 	}
-	if h.advance(inactive.LinkSettleTime); h.b.dests.Find(queueQ) != nil {
+	h.advance(inactive.LinkSettleTime)
+	if h.b.dests.Find(queueQ) != nil {
 		t.Error("the queue was not removed, although the link has settled")
 	}
 }
@@ -343,16 +352,19 @@ func TestSweepResumesWhenInboundBridgeHasSettled(t *testing.T) {
 	h.receive(p, 1, true)
 	h.b.Purge(queueQ, "", func(admin.Purged, error) {})
 	h.connect("x", "x", "", &message.BrokerInfo{ID: p.ID, Name: "p", NetworkConnection: true})
-	if h.advance(inactive.LinkSettleTime / 2); h.b.dests.Find(queueQ) == nil {
+	h.advance(inactive.LinkSettleTime / 2)
+	if h.b.dests.Find(queueQ) == nil {
 		t.Error("the queue was removed before the link had settled")
 	}
 	for n := range 10 {
 		h.receive(p, 1, true)
-		if h.advance(inactive.LinkSettleTime / 2); h.b.dests.Find(queueQ) == nil {
+		h.advance(inactive.LinkSettleTime / 2)
+		if h.b.dests.Find(queueQ) == nil {
 			t.Fatalf("the queue was removed after the message had arrived %d times", n+2)
 		}
 	}
-	if h.advance(2 * inactive.LinkSettleTime); h.b.dests.Find(queueQ) != nil {
+	h.advance(2 * inactive.LinkSettleTime)
+	if h.b.dests.Find(queueQ) != nil {
 		t.Error("the queue was not removed, although the link has settled")
 	}
 }
@@ -387,7 +399,8 @@ func TestSweepKeepsDestinationWhileDedupRecordsLoad(t *testing.T) {
 			h.queueAndTopicExist("other"))
 	}
 	h.failingReads = 0
-	if h.advance(time.Minute); len(answers) != 1 || !answers[0] {
+	h.advance(time.Minute)
+	if len(answers) != 1 || !answers[0] {
 		t.Errorf("the peer's answer is %v, want [true]", answers)
 	}
 }
@@ -402,10 +415,12 @@ func TestSweepWaitsAfterLastForward(t *testing.T) {
 	h.receive(p, 1, true)
 	h.b.Purge(queueQ, "", func(admin.Purged, error) {})
 	h.run()
-	if h.advance(inactive.LinkSettleTime / 2); h.b.dests.Find(queueQ) == nil {
+	h.advance(inactive.LinkSettleTime / 2)
+	if h.b.dests.Find(queueQ) == nil {
 		t.Error("the queue was removed too soon after the forward")
 	}
-	if h.advance(inactive.LinkSettleTime); h.b.dests.Find(queueQ) != nil {
+	h.advance(inactive.LinkSettleTime)
+	if h.b.dests.Find(queueQ) != nil {
 		t.Error("the idle queue was not removed")
 	}
 }
@@ -457,7 +472,8 @@ func TestSweepKeepsNoDedupRecordsInMemory(t *testing.T) {
 		}
 		h.b.Advise(network.Event{Peer: message.BrokerInfo{ID: "ID:p"}, Link: "y", Started: true,
 			Duplex: true})
-		if h.advance(time.Hour); h.b.dests.Find(queueQ) != nil {
+		h.advance(time.Hour)
+		if h.b.dests.Find(queueQ) != nil {
 			t.Errorf("damaged %t: the queue was not removed, although both peers have links", damaged)
 		}
 	}

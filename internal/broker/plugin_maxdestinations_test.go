@@ -12,7 +12,8 @@ func withMaxDestinations(pattern string, limit int) func(*Options) {
 	return func(o *Options) {
 		e := policy.NewEntry()
 		e.MaxDestinations = limit
-		if o.Policies = (&policy.Map{Default: e}); pattern != "" {
+		o.Policies = (&policy.Map{Default: e})
+		if pattern != "" {
 			e.Destination = queueNamed(pattern)
 			o.Policies = &policy.Map{Entries: []*policy.Entry{e}}
 		}

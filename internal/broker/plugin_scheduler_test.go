@@ -213,7 +213,8 @@ func TestAJobFiresOnceWhereverTheBrokerIsKilled(t *testing.T) {
 		}
 		h.advance(time.Minute)
 		after := h.watch("w", q)
-		if after.want("1@61 2@61 2@61 2@61"); len(after.from) != 4 {
+		after.want("1@61 2@61 2@61 2@61")
+		if len(after.from) != 4 {
 			t.Fatalf("after %d steps the ids are %v", steps, after.delivered)
 		}
 		h.wantJobs(q, 0)
@@ -248,7 +249,8 @@ func TestTransactionsScheduleAtTheirCommit(t *testing.T) {
 		}
 		m := p.scheduled(q, int64(i+1), delayKey, 5000)
 		m.Transaction = tx
-		if p.mustDo(m); tx.XA {
+		p.mustDo(m)
+		if tx.XA {
 			p.mustDo(&message.TransactionInfo{ID: tx, Type: message.Prepare})
 		}
 	}
@@ -366,7 +368,8 @@ func TestAFullDestinationDelaysOnlyItsOwnJobs(t *testing.T) {
 	c := h.watch("c", full)
 	c.ackFirst(c.id, full)
 	h.advance(time.Second)
-	if h.wantJobs(full, 0); h.b.ingress.BlockedCount(h.b.dests.Find(full)) == 0 {
+	h.wantJobs(full, 0)
+	if h.b.ingress.BlockedCount(h.b.dests.Find(full)) == 0 {
 		t.Error("the producer is no longer blocked")
 	}
 }
@@ -423,7 +426,8 @@ func TestJobsOutlastFailedReadsAndAFullDisk(t *testing.T) {
 	w.want("")
 	h.disk.SetCapacity(0, 0)
 	h.advance(time.Minute)
-	if h.wantJobs(q, 0); len(w.got) != 1 {
+	h.wantJobs(q, 0)
+	if len(w.got) != 1 {
 		t.Errorf("deliveries: %v", w.trace)
 	}
 }
@@ -442,7 +446,8 @@ func TestJobsOutlastPurgeDeleteAndARunWithoutScheduler(t *testing.T) {
 	}
 	h = h.restartWith(nil)
 	h.advance(time.Minute)
-	if h.wantJobs(q, 1); !slices.Contains(h.waitsOf(q), message.SchedulerOff) ||
+	h.wantJobs(q, 1)
+	if !slices.Contains(h.waitsOf(q), message.SchedulerOff) ||
 		h.events[0].Reason != message.SchedulerOff {
 		t.Errorf("it waits for %v, and the log has %v", h.waitsOf(q), h.events)
 	}
@@ -532,11 +537,13 @@ func TestABrowseWaitsForSpaceAtItsReplyQueue(t *testing.T) {
 	m := p.scheduled(management, 3, actionKey, "BROWSE")
 	m.ReplyTo = reply
 	p.mustDo(m)
-	if h.advance(time.Second); len(h.listed(reply)) != 1 {
+	h.advance(time.Second)
+	if len(h.listed(reply)) != 1 {
 		t.Fatal("the answer was put into a full queue")
 	}
 	h.purge(reply)
-	if h.advance(time.Second); !slices.Equal(bodiesOf(h.listed(reply)), []string{"1"}) {
+	h.advance(time.Second)
+	if !slices.Equal(bodiesOf(h.listed(reply)), []string{"1"}) {
 		t.Errorf("the answers are %q", bodiesOf(h.listed(reply)))
 	}
 }
@@ -618,14 +625,16 @@ func TestARedeliveryIsStoredWithTheAcknowledgementAndIsForItsSubscriptionOnly(t 
 	batches := 0
 	h.onCommit = func(*store.Batch) { batches++ }
 	failing.ack(failing.id, topic, failing.delivered[0], message.PoisonAck, message.TransactionID{})
-	if h.wantJobs(topic, 1); batches != 1 {
+	h.wantJobs(topic, 1)
+	if batches != 1 {
 		t.Errorf("%d batches", batches)
 	}
 	h = h.restartWith(options)
 	failing, other = h.subscribe("a", "s", "t", nil), h.subscribe("b", "s", "t", nil)
 	w := h.watch("w", topic)
 	h.advance(time.Minute)
-	if w.want(""); deliveredSequences(failing.testClient) != "1*" || len(other.delivered) > 0 {
+	w.want("")
+	if deliveredSequences(failing.testClient) != "1*" || len(other.delivered) > 0 {
 		t.Errorf("they got %v and %v", deliveredSequences(failing.testClient), other.delivered)
 	}
 }

@@ -80,7 +80,8 @@ func TestSlowConsumerIsAbortedOnTime(t *testing.T) {
 		h.run()
 		began := h.now
 		for range 40 {
-			if h.advance(500 * time.Millisecond); g.findConsumer(id) == nil || g.closeRequests(id) > 0 {
+			h.advance(500 * time.Millisecond)
+			if g.findConsumer(id) == nil || g.closeRequests(id) > 0 {
 				break
 			}
 			if c.action == "acknowledges" {
@@ -143,7 +144,8 @@ func TestSlowCountResetsWhenConsumerCatchesUp(t *testing.T) {
 		for n := range int64(5) {
 			p.produce("p", queueQ, 2*n+1)
 			p.produce("p", queueQ, 2*n+2)
-			if h.advance(time.Second); kind == policy.AbortSlowAck {
+			h.advance(time.Second)
+			if kind == policy.AbortSlowAck {
 				h.advance(11 * time.Second)
 			}
 			for range 2 {
@@ -344,18 +346,21 @@ func TestConsumerIsNotAbortedForMessagesOthersTook(t *testing.T) {
 	h.advance(3 * time.Second)
 	other := h.connect("o", "o", "", nil)
 	other.consumeWith("o", queueQ, 10, "")
-	if h.advance(20 * time.Second); len(other.delivered) != 1 || l.slowAdvisories(id) != 1 ||
+	h.advance(20 * time.Second)
+	if len(other.delivered) != 1 || l.slowAdvisories(id) != 1 ||
 		g.closeRequests(id) != 0 {
 		t.Errorf("the other consumer got %d; %d slow advisories, %d close requests; want 1, 1, 0",
 			len(other.delivered),
 			l.slowAdvisories(id), g.closeRequests(id))
 	}
 	other.Gone() // its message is pending again
-	if h.advance(3 * time.Second); l.slowAdvisories(id) != 2 || g.closeRequests(id) != 0 {
+	h.advance(3 * time.Second)
+	if l.slowAdvisories(id) != 2 || g.closeRequests(id) != 0 {
 		t.Errorf("%d slow advisories, %d close requests; want 2 and 0", l.slowAdvisories(id),
 			g.closeRequests(id))
 	}
-	if h.advance(5 * time.Second); g.closeRequests(id) != 1 {
+	h.advance(5 * time.Second)
+	if g.closeRequests(id) != 1 {
 		t.Errorf("%d close requests, want 1", g.closeRequests(id))
 	}
 }
@@ -463,7 +468,8 @@ func TestPagedOutMessagesMakeOnlyUnfilteredConsumersSlow(t *testing.T) {
 		p, g := h.connect("q", "q", "", nil), h.connect("g", "g", "", nil)
 		id := message.ConsumerID{Connection: g.conn.ID, Session: 1, Value: 1}
 		info := &message.ConsumerInfo{ID: id, Destination: queueQ, PrefetchSize: 1}
-		if c.change(info); g.do(info) != nil {
+		c.change(info)
+		if g.do(info) != nil {
 			t.Fatal(name)
 		}
 		for n := range int64(7) {
@@ -515,7 +521,8 @@ func TestSlowDurableConsumerIsAborted(t *testing.T) {
 	if n := l.slowAdvisories(r.id); n != 1 {
 		t.Errorf("%d slow advisories, want 1", n)
 	}
-	if h.advance(20 * time.Second); r.closeRequests(r.id) != 1 {
+	h.advance(20 * time.Second)
+	if r.closeRequests(r.id) != 1 {
 		t.Errorf("%d close requests, want 1", r.closeRequests(r.id))
 	}
 }
@@ -533,7 +540,8 @@ func TestSlowConsumerCheckIsRateLimited(t *testing.T) {
 	if n := l.slowAdvisories(id); n != 0 {
 		t.Errorf("%d slow advisories during the pause", n)
 	}
-	if h.advance(consumer.SlowCheckPause); l.slowAdvisories(id) != 1 {
+	h.advance(consumer.SlowCheckPause)
+	if l.slowAdvisories(id) != 1 {
 		t.Errorf("%d slow advisories after the pause, want 1", l.slowAdvisories(id))
 	}
 }

@@ -32,7 +32,8 @@ func (g *testClient) sendPriorities(d message.Destination, count int64,
 	first := g.newLargeMessage(string(g.conn.ID), d, 0, 1000, true)
 	for n := int64(1); n <= count; n++ {
 		m := first.Clone()
-		if m.ID.Sequence, m.Priority = n, priorityOf(n); change != nil {
+		m.ID.Sequence, m.Priority = n, priorityOf(n)
+		if change != nil {
 			change(m)
 		}
 		if e := g.do(m); e != nil {

@@ -21,7 +21,8 @@ func (b *Broker) SetTracing(oneIn uint32, by string) {
 }
 
 func (b *Broker) sample(oneIn uint32) {
-	if b.rt.Trace = nil; oneIn == 0 {
+	b.rt.Trace = nil
+	if oneIn == 0 {
 		return
 	}
 	if b.traced == nil {

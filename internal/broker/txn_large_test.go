@@ -109,7 +109,8 @@ func TestLargeTransactionCommitsInBoundedMemory(t *testing.T) {
 		const all = 5 * largeCount
 		l := begin()
 		h := l.h
-		if l.sendLarge(queueQ, largeCount+1, all); !l.paused {
+		l.sendLarge(queueQ, largeCount+1, all)
+		if !l.paused {
 			t.Error("a client that is faster than the disk is not paused")
 		}
 		n, peak := l.submitCommit(), int64(0)
@@ -220,7 +221,8 @@ func TestFailedLargeTransactionLeavesNothing(t *testing.T) {
 				}
 			})
 			end(l)
-			if l.h.advance(time.Minute); l.h.tookEffect(largeCount) {
+			l.h.advance(time.Minute)
+			if l.h.tookEffect(largeCount) {
 				t.Errorf("%s: the transaction is committed", name)
 			}
 		}
@@ -232,7 +234,8 @@ func TestLargeCommitResumesWhenDiskHasSpace(t *testing.T) {
 		l.h.disk.SetCapacity(1, 1000)
 		l.h.run()
 		l.h.disk.SetCapacity(0, 0)
-		if l.h.advance(time.Minute); !l.h.tookEffect(largeCount) || l.xaOutcome(n, nil) != "ok" {
+		l.h.advance(time.Minute)
+		if !l.h.tookEffect(largeCount) || l.xaOutcome(n, nil) != "ok" {
 			t.Errorf("full after %d steps: the command returned %s", steps, l.xaOutcome(n, nil))
 		}
 	})
@@ -266,7 +269,8 @@ func TestFirstSpilledSendIsNotOvertaken(t *testing.T) {
 	// Other clients' messages wait for a slow disk. A group without changes is never written.
 	const others = 128 << 20
 	j := h.b.journal
-	if j.Separately(func() { j.AddPending(others) }); !j.Backlogged() {
+	j.Separately(func() { j.AddPending(others) })
+	if !j.Backlogged() {
 		t.Fatal("the journal is not backlogged")
 	}
 	for n, size := range []int{ingress.MaxTransactionBytes, 1} {
@@ -290,7 +294,8 @@ func TestLargeTransactionReplayedByFailoverIsDeliveredOnce(t *testing.T) {
 		l.xaSteps(l.tx, message.CommitOnePhase, "ok")
 		g.conn.Info.FailoverReconnect = true
 	}
-	if h.tookEffect(largeCount); len(c.delivered) != 3 {
+	h.tookEffect(largeCount)
+	if len(c.delivered) != 3 {
 		t.Errorf("received %d messages from the topic, want 3", len(c.delivered))
 	}
 }
@@ -303,11 +308,13 @@ func TestLargeTransactionPausesDuringDedupReadUnlessReadFails(t *testing.T) {
 		g := h.connectFailover("g", false)
 		l := largeTx{g, g.begin("g", 1)}
 		g.sendTx(l.tx, queueNamed("other"), 1)
-		if l.sendLarge(queueQ, 1, largeCount); !l.paused {
+		l.sendLarge(queueQ, 1, largeCount)
+		if !l.paused {
 			t.Error("the connection is not paused")
 		}
 		h.failingReads = failures
-		if h.run(); l.paused {
+		h.run()
+		if l.paused {
 			t.Errorf("with %d failing reads the connection stays paused", failures)
 		}
 	}
@@ -319,7 +326,8 @@ func TestFirstSendAwaitingDedupReadCanPauseClient(t *testing.T) {
 	g.sendTx(tx, queueNamed("other"), 1)
 	m := g.newMessage("g", queueQ, 2)
 	m.Content, m.Transaction = make([]byte, ingress.PauseBytes), tx
-	if g.Handle(m); !g.paused {
+	g.Handle(m)
+	if !g.paused {
 		t.Error("the connection is not paused")
 	}
 }
@@ -386,7 +394,8 @@ func TestLargeCommitDoesNotWaitForUnstoredMessages(t *testing.T) {
 			k := l.submit(&message.TransactionInfo{ID: l.tx, Type: message.CommitOnePhase})
 			l.h.run()
 			waits := l.response(k) == nil
-			if c.Gone(); waits || l.h.tookEffect(largeCount) != fits {
+			c.Gone()
+			if waits || l.h.tookEffect(largeCount) != fits {
 				t.Errorf("with %d messages for the topic the commit returned %s", n, l.xaOutcome(k, nil))
 			}
 		}
@@ -495,7 +504,8 @@ func TestLargeTransactionIsRefusedOrHasSpaceToCommit(t *testing.T) {
 			h.run()
 		}
 		n := l.submitCommit()
-		if h.run(); l.response(n) == nil || mib == 62 && l.xaOutcome(n, nil) != "ok" {
+		h.run()
+		if l.response(n) == nil || mib == 62 && l.xaOutcome(n, nil) != "ok" {
 			t.Errorf("with %d MiB: %s", mib, l.xaOutcome(n, nil))
 		}
 	}
@@ -602,7 +612,8 @@ func TestOversizedBatchIsRetriedAfterDelay(t *testing.T) {
 	h.smallDisk(10 << 20)
 	l.xaSteps(l.tx, commit1, "nothing")
 	h.smallDisk(20 << 20)
-	if h.advance(journal.MaxRetryDelay); l.xaOutcome(l.lastCommand, nil) != "ok" {
+	h.advance(journal.MaxRetryDelay)
+	if l.xaOutcome(l.lastCommand, nil) != "ok" {
 		t.Errorf("with space the commit returned %s", l.xaOutcome(l.lastCommand, nil))
 	}
 }
@@ -654,7 +665,8 @@ func TestStoredSendDoesNotOvertakeQueuedCommit(t *testing.T) {
 	}) {
 		t.Error("the queueing of commits is not logged")
 	}
-	if h.run(); h.b.dests.Find(queueQ).StoredCount() != 62 {
+	h.run()
+	if h.b.dests.Find(queueQ).StoredCount() != 62 {
 		t.Errorf("%d of 62 messages are stored", h.b.dests.Find(queueQ).StoredCount())
 	}
 }

@@ -236,7 +236,8 @@ func TestHeldCommitReachesItsTopic(t *testing.T) {
 		h.disk.SetCapacity(1, 1000)
 		n := g.submit(commit)
 		h.run()
-		if c.meanwhile(h, owner); g.answered(n) {
+		c.meanwhile(h, owner)
+		if g.answered(n) {
 			t.Fatalf("%s: the commit did not wait", c.name)
 		}
 		if n := h.b.rt.Counts.Reasons[message.Inactive]; n != 0 {
@@ -255,7 +256,8 @@ func TestHeldCommitReachesItsTopic(t *testing.T) {
 				c.got, h.b.rt.Counts.Reasons)
 		}
 		r.Gone()
-		if h.advance(10 * time.Second); h.b.dests.Find(topicNamed("t")) != nil {
+		h.advance(10 * time.Second)
+		if h.b.dests.Find(topicNamed("t")) != nil {
 			t.Errorf("%s: the inactive topic is not removed", c.name)
 		}
 	}
@@ -276,7 +278,8 @@ func TestMessageExpiredDuringHeldCommitIsDeadLetteredOnce(t *testing.T) {
 		g.sendTx(tx, queueQ, 2)
 		h.disk.SetCapacity(1, 1000)
 		n := g.submit(&message.TransactionInfo{Connection: "g", ID: tx, Type: message.CommitOnePhase})
-		if h.advance(time.Hour); g.answered(n) {
+		h.advance(time.Hour)
+		if g.answered(n) {
 			t.Fatal("the commit did not wait")
 		}
 		h.disk.SetCapacity(0, 0)
@@ -347,7 +350,8 @@ func TestMessageExpiredInOpenTransactionIsNotDelivered(t *testing.T) {
 		}
 		for _, c := range all {
 			for _, id := range c.delivered {
-				if copies--; id.Sequence != 2 {
+				copies--
+				if id.Sequence != 2 {
 					t.Errorf("%s: %s got message %d", to, c.conn.ID, id.Sequence)
 				}
 			}
@@ -576,7 +580,8 @@ func TestCommitWaitsOnlyForItsOwnBatch(t *testing.T) {
 	n := g.submit(&message.TransactionInfo{ID: first, Type: message.CommitOnePhase})
 	h.b.EndIteration()
 	g.submit(&message.TransactionInfo{ID: second, Type: message.CommitOnePhase})
-	if h.runOne(); g.response(n) == nil {
+	h.runOne()
+	if g.response(n) == nil {
 		t.Error("the first commit is durable, but waits for the later one")
 	}
 }

@@ -384,11 +384,13 @@ func TestMessageOfPreparedBranchIsForwardedOnlyAfterDurableRollback(t *testing.T
 	h.subscribeBridge("ID:peer", queueQ, e)
 	g.produce("g", queueQ, 2) // also makes the forwarding mark for the peer durable
 	g.submit(&message.TransactionInfo{ID: xid(1), Type: message.Rollback})
-	if h.b.EndIteration(); len(e.forwarded) != 1 {
+	h.b.EndIteration()
+	if len(e.forwarded) != 1 {
 		t.Errorf("%d forwards while the rollback is being written, want only the other message",
 			len(e.forwarded))
 	}
-	if h.run(); len(e.forwarded) != 2 {
+	h.run()
+	if len(e.forwarded) != 2 {
 		t.Errorf("%d forwards after the rollback, want both", len(e.forwarded))
 	}
 }
@@ -600,7 +602,8 @@ func TestRollbackFromConsumersProcessDoesNotRedeliver(t *testing.T) {
 			m.xaSteps(xid(1), rollback, "ok")
 		}
 		m.Gone()
-		if h.run(); deliveredSequences(c) != x.got {
+		h.run()
+		if deliveredSequences(c) != x.got {
 			t.Errorf("%+v: the consumer gets %s", x, deliveredSequences(c))
 		}
 	}
@@ -635,7 +638,8 @@ func TestRefusedCommandOfNonParticipantLeavesBranchIntact(t *testing.T) {
 		for _, part := range []string{"none", "joined", "sent"} {
 			_, change := withRules("amy all >", "eve all in", "eve all out", "eve all more")
 			h := startBroker(t, nil, func(o *Options) {
-				if change(o); what == "a send above the limit" { // the sends below use it up
+				change(o)
+				if what == "a send above the limit" { // the sends below use it up
 					o.MaxUncommitted = map[string]int{"none": 1, "joined": 1, "sent": 2}[part]
 				}
 			})
@@ -739,7 +743,8 @@ func TestBranchReplayedByFailoverIsDeliveredOnce(t *testing.T) {
 			h.addSlowSubscriber(topicNamed("t"))
 			for _, again := range []bool{false, true} {
 				h = h.crashAndRestart()
-				if prepareSends(h.connectFailover("g", again), d, c.sends); c.crashed {
+				prepareSends(h.connectFailover("g", again), d, c.sends)
+				if c.crashed {
 					h = h.crashAndRestart()
 				}
 				h.connect("m", "m", "", nil).xaSteps(xid(1), commit2, "ok")

@@ -37,7 +37,8 @@ func TestTheMapOfAHubListsTheSpokesThatDiffer(t *testing.T) {
 	contains(t, out.String(), 20, "shop-700 ", "shop-800 -> hub", "hub -> shop-900 is blocked",
 		"and 996 more brokers without messages; see hopwire map --all",
 		"and 995 more bridges in state RUNNING")
-	if printMap(&all, m, true); strings.Count(all.String(), "shop-") != 2001 {
+	printMap(&all, m, true)
+	if strings.Count(all.String(), "shop-") != 2001 {
 		t.Errorf("--all names %d shops", strings.Count(all.String(), "shop-"))
 	}
 }

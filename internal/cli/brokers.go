@@ -117,7 +117,8 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Ping(ctx)
-		if a.err = err; err == nil {
+		a.err = err
+		if err == nil {
 			a.waits, a.notReady, a.notLive = p.Waits, p.NotReady, p.NotLive
 		}
 	})

@@ -143,7 +143,8 @@ func (c *explainCommand) explainAll(ctx context.Context, s *command.Streams, bro
 		shown, more := firstFew(statusView{All: c.All}, t.dests, maxListed)
 		for _, d := range shown {
 			found, failed := fetchExplanations(ctx, []*localBroker{t.of}, d.Name, "")
-			if err = errors.Join(err, failed); failed != nil {
+			err = errors.Join(err, failed)
+			if failed != nil {
 				break // continue with the other brokers
 			}
 			for _, x := range found {

@@ -59,7 +59,8 @@ func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroke
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Identify(ctx)
-		if a.err = err; err == nil {
+		a.err = err
+		if err == nil {
 			a.waits, a.notReady, a.notLive = p.Waits, p.NotReady, p.NotLive
 		}
 	})

@@ -70,7 +70,8 @@ func (c *restoreCommand) run(ctx context.Context, s *command.Streams, in, again 
 		if summary, err = backup.Verify(ctx, in, nil); err != nil {
 			return fmt.Errorf("%s: %w", c.name(), err)
 		}
-		if in = again; setup != nil {
+		in = again
+		if setup != nil {
 			err = setup.AcceptsBackup(summary)
 		}
 	}

@@ -151,7 +151,8 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 		if search.Given, err = generate.NewTopology(c.Files, c.Host, search.Options); err != nil {
 			return command.FileError{Err: err}
 		}
-		if search.Given.Strands = c.AllowStranded; len(c.Queue) > 0 {
+		search.Given.Strands = c.AllowStranded
+		if len(c.Queue) > 0 {
 			search.Given.Queues = c.Queue
 		}
 		if len(search.Given.Queues) == 0 {

@@ -45,7 +45,8 @@ func TestSimPrintsAndReplaysAScriptThatStrandsMessages(t *testing.T) {
 	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
 		"queue any: every broker can", "queue local.any: no route from hub to shop; from shop to hub")
 	_, story, _ := strings.Cut(out, "\n\n")
-	if t.Log(out); strings.Count(story, "\n") > 25 {
+	t.Log(out)
+	if strings.Count(story, "\n") > 25 {
 		t.Error("the story is not short")
 	}
 	simulate(t, simFile(t, "story.txt", story), exitFailed, "stranded at", "REPLAY_OFF")

@@ -100,7 +100,8 @@ func (b *builder) loginConfig(at Pos) *JAAS {
 	if location := b.doc.JVMProperty(loginConfigProperty); location != "" {
 		// In Java a leading = means that this file replaces all others.
 		path, _, err := spring.FilePath(strings.TrimPrefix(location, "="))
-		if j.File = path; err != nil {
+		j.File = path
+		if err != nil {
 			b.Problem(at, "%s is not a valid location: %v", loginConfigProperty, err).
 				Fix("give the path of login.config")
 		}

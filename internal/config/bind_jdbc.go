@@ -99,7 +99,8 @@ func (b *builder) tableNames(n *bean, d *Database) {
 	}
 	d.Schema, d.ActiveMQTable = cmp.Or(m[1], d.Schema), m[2]
 	prefix, usual := strings.CutSuffix(d.ActiveMQTable, standard)
-	if d.TablePrefix = prefix; !usual {
+	d.TablePrefix = prefix
+	if !usual {
 		d.TablePrefix += "_"
 	}
 	if len(d.TablePrefix) > maxPrefixBytes {

@@ -40,7 +40,8 @@ func (b *builder) kahaDBPaths(broker *bean, brokerDir string) *KahaDBPaths {
 			p.Default = "KahaDB"
 		}
 	case adapter.el.Name == "mKahaDB":
-		if p.Multi = true; !adapter.has("directory") {
+		p.Multi = true
+		if !adapter.has("directory") {
 			p.Default = filepath.Join("activemq-data", "mKahaDB")
 		}
 		p.Others = slices.DeleteFunc(b.directoriesIn(adapter.node, map[*spring.Node]bool{}),

@@ -283,7 +283,8 @@ func (b *builder) dropUndialable(c *Network, at Pos) {
 			links = append(links, l)
 		}
 	}
-	if c.Links = links; links == nil {
+	c.Links = links
+	if links == nil {
 		return
 	}
 	for _, u := range dropped {

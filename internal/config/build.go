@@ -258,7 +258,8 @@ func (b *builder) child(to *bean, c *spring.Node) {
 		b.property(to, c, p)
 	case el.Attribute(c.Name) != nil:
 		s := spring.SettingOf(c)
-		if s.Name = c.Name; len(c.Children) == 0 {
+		s.Name = c.Name
+		if len(c.Children) == 0 {
 			s.Value, s.HasValue = strings.TrimSpace(c.Text), true
 		}
 		b.springSetting(to, s)

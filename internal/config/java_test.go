@@ -99,7 +99,8 @@ func TestJavaOptionsThatChangeBehaviourAreReportedWithoutTheirValues(t *testing.
 			`"`}, nil)
 		got := ""
 		for _, n := range c.Notices {
-			if got += n.Impact.String() + ": " + n.Text; n.Pos.Line != 2 || n.Pos.File != c.EnvFile {
+			got += n.Impact.String() + ": " + n.Text
+			if n.Pos.Line != 2 || n.Pos.File != c.EnvFile {
 				t.Errorf("%s: reported at %s", options, n.Pos)
 			}
 		}

@@ -78,9 +78,11 @@ func (b *builder) web(n *spring.Node, broker *Broker) *Web {
 	if !s.Authenticates && w.IsLoopback() {
 		return w
 	}
-	if w.Users = s.Users; s.Realm != "" {
+	w.Users = s.Users
+	if s.Realm != "" {
 		apart := &builder{Log: new(finding.Log), doc: b.doc, opts: b.opts}
-		if w.JAAS = apart.loginConfig(n.Pos); len(apart.Problems) > 0 {
+		w.JAAS = apart.loginConfig(n.Pos)
+		if len(apart.Problems) > 0 {
 			return unserved(n.Pos, apart.Problems[0].Text, apart.Problems[0].Fix)
 		}
 		w.JAAS.PasswordRealm = s.Realm

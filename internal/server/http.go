@@ -81,7 +81,8 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 
 func (h *httpPort) setUpLogin() {
 	ctx, cancel := context.WithCancel(context.Background())
-	if h.cancel = cancel; !h.plan.HasLogin() {
+	h.cancel = cancel
+	if !h.plan.HasLogin() {
 		return
 	}
 	h.options.Login = &web.Login{Users: settings.UsersFile(h.plan.Users), Admins: h.plan.Admins,
@@ -162,7 +163,8 @@ func (h *httpPort) close() {
 	if h == nil {
 		return
 	}
-	if h.cancel(); h.server != nil {
+	h.cancel()
+	if h.server != nil {
 		h.server.Close()
 	}
 }

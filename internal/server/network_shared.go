@@ -40,7 +40,8 @@ func (s *shared[T]) get(ctx context.Context, b *Broker, compute func(context.Con
 		c = &computation[T]{done: make(chan struct{})}
 		s.latest = c
 		surveyHost{b}.Go(func(ctx context.Context) {
-			if c.value, c.err = compute(ctx); ctx.Err() != nil {
+			c.value, c.err = compute(ctx)
+			if ctx.Err() != nil {
 				c.err = b.errStopped()
 			}
 			c.ended = time.Now()

@@ -73,7 +73,8 @@ func (r *reloader) check(ctx context.Context) {
 func (r *reloader) apply(ctx context.Context, s *Setup) {
 	b, old, now := r.b, r.last, s.config.Broker()
 	changed, fixed := old.Differences(now), r.lastError != ""
-	if r.last, r.lastError = now, ""; len(changed) == 0 && !fixed {
+	r.last, r.lastError = now, ""
+	if len(changed) == 0 && !fixed {
 		return
 	}
 	b.log.Info("configuration reloaded", "file", b.file, "changed", strings.Join(changed, ","))

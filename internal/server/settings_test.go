@@ -192,7 +192,8 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 		}
 		uris := settings.DialOrder(l, []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"})
 		first[uris[0]] = true
-		if slices.Sort(uris); strings.Join(uris, " ") != "tcp://a:1 tcp://b:1 tcp://c:1" {
+		slices.Sort(uris)
+		if strings.Join(uris, " ") != "tcp://a:1 tcp://b:1 tcp://c:1" {
 			t.Fatalf("the list became %q", uris)
 		}
 	}

@@ -141,7 +141,8 @@ func TestAResentMessageIsConsumedOnce(t *testing.T) {
 				shown = seed
 			}
 		}
-		if t.Logf("%s: seed %d", name, shown); shown == 0 {
+		t.Logf("%s: seed %d", name, shown)
+		if shown == 0 {
 			t.Errorf("%s: %d seeds do not show it", name, plantedSeeds)
 		}
 	}

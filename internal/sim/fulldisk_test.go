@@ -90,7 +90,8 @@ func TestAFullDiskLosesAndDuplicatesNothing(t *testing.T) {
 			shown = seed
 		}
 	}
-	if t.Logf("dedup records ahead of their messages: seed %d", shown); shown == 0 {
+	t.Logf("dedup records ahead of their messages: seed %d", shown)
+	if shown == 0 {
 		t.Errorf("%d seeds do not show dedup records that are durable before their messages",
 			plantedSeeds)
 	}

@@ -146,7 +146,8 @@ func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
 	long, v := find(t, fault)
 	faulty := script.Options{Fault: sim.Planted[fault]}
 	short := generate.Shrink(t.Context(), long, v, faulty)
-	if t.Logf("of %d commands:\n%s", len(long), short); len(short) > 20 {
+	t.Logf("of %d commands:\n%s", len(long), short)
+	if len(short) > 20 {
 		t.Errorf("%d commands are left", len(short))
 	}
 	for want, o := range map[string]script.Options{"lost at": faulty, "the guarantees hold": {}} {

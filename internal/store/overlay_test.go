@@ -92,7 +92,8 @@ func (p *pair) readAll(t *rapid.T, r store.PageRequest) (out []string) {
 		r.From = from
 		var page []store.Stored
 		p.Page(r, func(got []store.Stored, err error) {
-			if page = got; err != nil {
+			page = got
+			if err != nil {
 				t.Fatal(err)
 			}
 		})

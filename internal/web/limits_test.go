@@ -53,7 +53,8 @@ func TestOneAddressCannotTakeAllConnections(t *testing.T) {
 	if open.add(address.Next()) {
 		t.Error("there are too many connections")
 	}
-	if open.remove(first); !open.add(first) {
+	open.remove(first)
+	if !open.add(first) {
 		t.Error("a closed connection still counts")
 	}
 }
@@ -86,7 +87,8 @@ func TestARemovedUserIsLockedOutWhenTheCacheExpires(t *testing.T) {
 		if !accepts("ann: a", "a") || !accepts("bob: b", "a") || accepts("bob: b", "b") {
 			t.Error("the cache does not hold exactly the successful login")
 		}
-		if time.Sleep(cacheTime); accepts("bob: b", "a") {
+		time.Sleep(cacheTime)
+		if accepts("bob: b", "a") {
 			t.Error("the removed user is accepted")
 		}
 		begin := time.Now()

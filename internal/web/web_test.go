@@ -263,7 +263,8 @@ func TestStalledClientsHoldUpNeitherTheBrokerNorItsStop(t *testing.T) {
 	if _, text, _ := s.do("/api/v1/destination?name=q", ""); !strings.Contains(text, `"size":17,`) {
 		t.Errorf("the queue is %s", text)
 	}
-	if s.Stop(); s.Wait() != nil {
+	s.Stop()
+	if s.Wait() != nil {
 		t.Error(s.Wait())
 	}
 }

@@ -16,7 +16,8 @@ func scheduledBacklog(l *lab, k broker.Kind) figures {
 	l.start(b)
 	defer discard(b)
 	o, n, f := l.aim(persistent, b), l.backlog, figures{}
-	if o.Delay = 24 * time.Hour; k.Real() {
+	o.Delay = 24 * time.Hour
+	if k.Real() {
 		n = max(1, n/50)
 	}
 	cost := l.meter(b)

@@ -102,7 +102,8 @@ func expectHTTP(t *testing.T, code int, path, user, password string) {
 		nil)
 	must(t, err)
 	r.Header.Set("X-Forwarded-For", "127.0.0.3")
-	if r.Close = true; user != "" {
+	r.Close = true
+	if user != "" {
 		r.SetBasicAuth(user, password)
 	}
 	response, err := http.DefaultClient.Do(r)
@@ -189,7 +190,8 @@ func (i *image) testMistakes(t *testing.T) {
 		s := i.spec(t, x.env)
 		s.Args = slices.Concat(i.Config.Entrypoint, strings.Fields(x.args))
 		c := sandbox.Start(t, s)
-		if c.Await(x.want); c.Wait() != 2 {
+		c.Await(x.want)
+		if c.Wait() != 2 {
 			t.Errorf("%q %q: exit %d, want 2", x.env, x.args, c.Wait())
 		}
 	}

@@ -122,7 +122,8 @@ func (l *ledger) check(t *testing.T, got map[string]int) {
 	}
 	back, confirmedAndGone := 0, 0
 	for key := range l.doubtful.keys {
-		if back += got[key]; got[key] == 0 && l.confirmed.keys[key] {
+		back += got[key]
+		if got[key] == 0 && l.confirmed.keys[key] {
 			confirmedAndGone++
 		}
 	}

@@ -106,7 +106,8 @@ func (c *crowd) command(most int, args ...string) {
 		cmd := exec.Command(path, args...)
 		cmd.Env = append(os.Environ(), "TMPDIR="+c.p.dir)
 		out, err := cmd.CombinedOutput()
-		if c.Logf("%d bytes", len(out)); err != nil || len(out) > most {
+		c.Logf("%d bytes", len(out))
+		if err != nil || len(out) > most {
 			c.Errorf("it prints %d bytes: %v", len(out), err)
 		}
 	})

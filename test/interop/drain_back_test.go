@@ -81,7 +81,8 @@ func backlogs(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]jms.Ms
 	consumers, marked := map[string]*jms.Consumer{}, map[string]bool{}
 	for name := range wayBackSizes {
 		o, isDurable := importedDurables[name]
-		if o.Durable = name; !isDurable {
+		o.Durable = name
+		if !isDurable {
 			o = jms.ConsumerOptions{Dest: name}
 		}
 		consumers[name] = c.Session(jms.DupsOK).Consumer(o)

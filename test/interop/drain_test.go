@@ -18,7 +18,8 @@ func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
 	s := xa.Session(jms.XA)
 	for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
 		_, err := s.Branch(op, "x")
-		if must(t, err); op == jms.XAStart {
+		must(t, err)
+		if op == jms.XAStart {
 			s.Send(jms.SendOptions{Dest: "queue://empty"})
 		}
 	}

@@ -245,7 +245,8 @@ func fillWithHeaders(c *jms.Conn) {
 		{Body: "high{}", Priority: 8}} {
 		p.Dest, p.N = "queue://PRIORITY", 2
 		c.Put(p)
-		if p.Dest, p.N = "topic://PRIORITY", 1; p.Priority != 0 {
+		p.Dest, p.N = "topic://PRIORITY", 1
+		if p.Priority != 0 {
 			c.Put(p)
 		}
 	}
@@ -328,7 +329,8 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 		c.Put(jms.SendOptions{Dest: strings.Replace(dest, ">", "A", 1), Body: end, Props: red,
 			Priority: jms.LowestPriority})
 		for m := takeAll(t, from, 1)[0]; m.Body != end; m = takeAll(t, from, 1)[0] {
-			if m.At = (time.Time{}); !strings.HasPrefix(m.Body, "end") {
+			m.At = (time.Time{})
+			if !strings.HasPrefix(m.Body, "end") {
 				delete(m.Props, "scheduledJobId")
 				got = append(got, m)
 			}

@@ -50,7 +50,8 @@ func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 		}
 		a := broker.Start(t, p.a, o)
 		jms.Start(t, jms.V5).Connect(b.URL()).Consumer("queue://Q").Silent(time.Minute)
-		if a.WaitConsumers("Q", 2, maxWait); link.Connections() != 2 {
+		a.WaitConsumers("Q", 2, maxWait)
+		if link.Connections() != 2 {
 			t.Errorf("two bridges have made %d connections", link.Connections())
 		}
 	})

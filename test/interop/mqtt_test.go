@@ -186,7 +186,8 @@ func (w *qos2Writer) run(c *raw.Client) {
 		}
 		_, _ = c.Write([]byte(out)) // the read fails too
 		first, body, err := c.TryNext()
-		if out = ""; err != nil {
+		out = ""
+		if err != nil {
 			return
 		}
 		if id := int(body[1]); first == raw.PubRec {

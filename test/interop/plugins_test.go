@@ -64,7 +64,8 @@ func checkDiscardedDeadLetters(t *testing.T, conn *jms.Conn) {
 	}
 	conn.Put(jms.SendOptions{Dest: "queue://keep.a", Body: "keep.a", TTL: time.Second})
 	got := jms.Bodies(dlq.Wait(2, maxWait))
-	if slices.Sort(got); !slices.Equal(got, []string{"keep.a", "otherwise"}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{"keep.a", "otherwise"}) {
 		t.Errorf("the dead letter queue got %q", got)
 	}
 }

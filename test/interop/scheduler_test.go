@@ -75,7 +75,8 @@ func delayAndRepeats(t *testing.T, c *jms.Conn) {
 	}
 	wantFired(t, virtual.Wait(1, maxWait), 1)
 	got := repeated.Wait(3, maxWait)
-	if wantFired(t, got, 3); got[0].Persistent {
+	wantFired(t, got, 3)
+	if got[0].Persistent {
 		t.Error("the message has become persistent")
 	}
 	_, err := c.Session(jms.Auto).TrySend(jms.SendOptions{Dest: "queue://once",

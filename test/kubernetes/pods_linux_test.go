@@ -71,7 +71,8 @@ type load struct {
 func (l *load) record(err error, change func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.err = errors.Join(l.err, err); err == nil {
+	l.err = errors.Join(l.err, err)
+	if err == nil {
 		change()
 	}
 	return err == nil
@@ -243,7 +244,8 @@ func TestWhatIsNotHandedOverStaysOnTheVolume(t *testing.T) {
 			"/opt/apache-activemq/conf/activemq.xml"}
 		again := sandbox.Start(t, job)
 		again.Await("queue://q: 10 moved")
-		if again.Await("stays   queue://q: 1 scheduled message"); again.Wait() != 1 {
+		again.Await("stays   queue://q: 1 scheduled message")
+		if again.Wait() != 1 {
 			t.Errorf("exit %d although a scheduled message stays", again.Wait())
 		}
 		expect(t, c.session(0, generated), client.Queue("q"), texts)

@@ -98,7 +98,8 @@ func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 		crosses(t, b.url, a.url)
 		a.shows("b")
 		b.shows("a")
-		if n.stop(); n == b {
+		n.stop()
+		if n == b {
 			a.shows("down")
 		}
 		n.start()

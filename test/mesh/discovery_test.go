@@ -85,7 +85,8 @@ func TestAConnectorThatFindsNobodyExplainsIt(t *testing.T) {
 	a.logs("cannot be announced")
 	dial(t, a.url).send("queue://Q", 1)
 	x, err := a.Explain(t.Context(), "Q", "")
-	if ok(t, err); len(x.Ways) != 1 || !strings.Contains(x.Ways[0].Error, "no network interface") {
+	ok(t, err)
+	if len(x.Ways) != 1 || !strings.Contains(x.Ways[0].Error, "no network interface") {
 		t.Errorf("the ways are %+v", x.Ways)
 	}
 }

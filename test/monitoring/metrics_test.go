@@ -46,7 +46,8 @@ func (s *site) scrape() scrape {
 		if _, twice := out.values[series]; twice {
 			s.t.Fatalf("%s has two samples", series)
 		}
-		if out.values[series] = float64(sample.Value); out.labels[name] == nil {
+		out.values[series] = float64(sample.Value)
+		if out.labels[name] == nil {
 			out.labels[name] = map[string]bool{}
 		}
 		for label := range sample.Metric {

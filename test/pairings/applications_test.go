@@ -141,7 +141,8 @@ func (p *play) consume(c command, a *application, v *connection, from *client.De
 			if c.has("reply") && m.ReplyTo != nil {
 				_ = v.producer.Reply(ctx, m, client.NewEmpty()) // a failure shows in the requester's count
 			}
-			if p.note(a, m); c.Options["ack"] != "manual" && m.Ack() != nil {
+			p.note(a, m)
+			if c.Options["ack"] != "manual" && m.Ack() != nil {
 				return
 			}
 		}
@@ -241,7 +242,8 @@ func (p *play) converse(c command) {
 			if m, err := k.Receive(bounded); err == nil && m.Ack() == nil {
 				p.note(a, m)
 			}
-			if stop(); k.Close() != nil || v.conn.DeleteTemp(ctx, temp) != nil {
+			stop()
+			if k.Close() != nil || v.conn.DeleteTemp(ctx, temp) != nil {
 				return
 			}
 		}

@@ -112,7 +112,8 @@ func (p *play) link(c command) {
 		`)?initialReconnectDelay=200&amp;maxReconnectDelay=200"` +
 		attributes + ">" + lists + "</networkConnector>"
 	n := p.nodes[c.Words[0]]
-	if n.connectors = append(n.connectors, element); n.up {
+	n.connectors = append(n.connectors, element)
+	if n.up {
 		p.ask(n, "link", element)
 	}
 }

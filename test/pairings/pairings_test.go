@@ -149,7 +149,8 @@ func (h host) playAll(t *testing.T, pairings []string, commands []script.Command
 		plays[pairing] = p
 		all.Go(func() { t.Run(pairing, func(t *testing.T) { p.play(t, commands) }) })
 	}
-	if all.Wait(); t.Failed() {
+	all.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 	return plays
@@ -164,7 +165,8 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 		for name := range p.watched {
 			p.watched[name] += strings.Count("\n"+out, "\n"+name+": ")
 		}
-		if p.place = i + 1; verbs[c.Verb] != nil {
+		p.place = i + 1
+		if verbs[c.Verb] != nil {
 			verbs[c.Verb](p, command(c))
 		}
 	}

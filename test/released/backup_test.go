@@ -34,7 +34,8 @@ func TestEveryStoredFormatIsBackedUpWithoutLoss(t *testing.T) {
 			check(t, err)
 			check(t, backup.Write(t.Context(), &second, to, backup.Info{}))
 			again, err := backup.Verify(t.Context(), &second, nil)
-			if check(t, err); s.LossCount+again.LossCount > 0 || again.String() != s.String() {
+			check(t, err)
+			if s.LossCount+again.LossCount > 0 || again.String() != s.String() {
 				t.Errorf("%s has %s and the losses %v; restored, it has %s", format, s, s.Losses, again)
 			}
 		}

@@ -140,7 +140,8 @@ func TestAHundredIdleBridgesCostLittle(t *testing.T) {
 	before := used()
 	<-time.After(idle)
 	percent := 100 * float64(used()-before) / float64(idle)
-	if t.Logf("100 idle bridges, both ends: %.2f %% of a core", percent); percent > 1 {
+	t.Logf("100 idle bridges, both ends: %.2f %% of a core", percent)
+	if percent > 1 {
 		t.Error("want less than 1 %")
 	}
 }

@@ -59,7 +59,8 @@ func TestAGroupKeepsOneOwnerWhileThatLives(t *testing.T) {
 		leaves.Close()
 		g.send()
 		m.Run(lease + 10*time.Second)
-		if m.wantEachOnce(); g.split > 0 {
+		m.wantEachOnce()
+		if g.split > 0 {
 			m.t.Errorf("%d messages went past their group's owner", g.split)
 		}
 	})
@@ -89,7 +90,8 @@ func TestGroupsAreSpreadAndHaveOneOwnerAgainAfterALongCut(t *testing.T) {
 	for _, c := range g.owners {
 		busy[c] = true
 	}
-	if g.wantEachOnce(); len(busy) != 2 {
+	g.wantEachOnce()
+	if len(busy) != 2 {
 		t.Errorf("%d of 2 consumers have groups", len(busy))
 	}
 }

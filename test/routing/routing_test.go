@@ -130,7 +130,8 @@ func TestTopicsReachEachBrokerByOnePath(t *testing.T) {
 			}
 		})
 		for _, f := range m.sendWithoutFaults(topic) {
-			if m.wantShortest(f); len(f.Deliveries) != len(homes) {
+			m.wantShortest(f)
+			if len(f.Deliveries) != len(homes) {
 				m.t.Errorf("%v came to %d of %d subscribers", f.ID, len(f.Deliveries), len(homes))
 			}
 		}
@@ -165,7 +166,8 @@ func TestRepliesAreRoutedAndLeaveNoRemoteTempDestination(t *testing.T) {
 		replies := asker.Consume(sim.ConsumerSpec{From: temp})
 		for want := 1; want <= 2; want++ {
 			asker.Send(sim.MessageSpec{To: queue, ReplyTo: temp}, func(error) {})
-			if m.Run(2 * time.Second); replies.Got != want {
+			m.Run(2 * time.Second)
+			if replies.Got != want {
 				m.t.Fatalf("%d replies to %d requests", replies.Got, want)
 			}
 			m.injectFaults(ends, func() {})

@@ -26,7 +26,8 @@ func plainMesh(t *testing.T, n int, attributes ...string) *mesh {
 	for j := range n {
 		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", j), Policies: &policy.Map{Default: p}})
 		for _, a := range m.Nodes()[:j] {
-			if connect(a, b, o); !o.Duplex {
+			connect(a, b, o)
+			if !o.Duplex {
 				connect(b, a, o)
 			}
 		}
@@ -81,7 +82,8 @@ func TestN147RelaysKeepMovingAndInOrder(t *testing.T) {
 			producer.Send(sim.MessageSpec{To: numbered(0), Volatile: true, Body: make([]byte, 2048),
 				Type: fmt.Sprint(sent)}, nil)
 		}
-		if m.Run(5 * time.Second); got != sent {
+		m.Run(5 * time.Second)
+		if got != sent {
 			t.Fatalf("sample %d: %d of %d came", sample, got, sent)
 		}
 	}
@@ -93,7 +95,8 @@ func TestN161SubscribersLeaveNoDemand(t *testing.T) {
 	for i := range 100 {
 		c := m.client(m.Nodes()[1])
 		s := c.Consume(sim.ConsumerSpec{From: topic})
-		if m.Run(10 * time.Millisecond); i == 50 {
+		m.Run(10 * time.Millisecond)
+		if i == 50 {
 			stays = c
 			continue
 		}

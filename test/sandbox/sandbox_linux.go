@@ -40,7 +40,8 @@ func Repeat(t *testing.T, arg string) {
 		GidMappingsEnableSetgroups: true,
 		Cloneflags:                 unix.CLONE_NEWUSER | unix.CLONE_NEWNET | unix.CLONE_NEWNS}
 	out, err := cmd.CombinedOutput()
-	if t.Logf("in the sandbox:\n%s", out); err != nil {
+	t.Logf("in the sandbox:\n%s", out)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(out), "--- PASS: "+name+" ") {
@@ -132,7 +133,8 @@ func Start(t testing.TB, s Spec) *Container {
 	}()
 	t.Cleanup(func() {
 		c.Signal(syscall.SIGKILL)
-		if <-c.exited; t.Failed() {
+		<-c.exited
+		if t.Failed() {
 			t.Logf("container %q:\n%s", s.Args, c.Log.String())
 		}
 	})

@@ -51,7 +51,8 @@ func (l *ledger) receiver(name string) client.Handler {
 		d := delivery{number, name}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.received++; !l.due[d] {
+		l.received++
+		if !l.due[d] {
 			l.wrong = append(l.wrong, d)
 		}
 		delete(l.due, d)

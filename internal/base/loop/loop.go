@@ -193,7 +193,8 @@ func (l *Loop) iterate() bool {
 			break
 		}
 		f()
-		if n++; l.Look()-began >= maxIterationTime {
+		n++
+		if l.Look()-began >= maxIterationTime {
 			break
 		}
 	}

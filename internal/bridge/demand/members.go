@@ -93,7 +93,8 @@ func (s *memberSet) remove(id message.ConsumerID) {
 // count adds a member to the totals (by is 1) or subtracts it (by is -1).
 func (s *memberSet) count(m *Member, by int) {
 	s.others += by * m.others
-	if s.prefetch += by * m.prefetch; m.prefetch == 0 {
+	s.prefetch += by * m.prefetch
+	if m.prefetch == 0 {
 		s.unbalanced += by
 	}
 	if m.groups != (network.Buckets{}) {

@@ -467,7 +467,8 @@ func (t *Table[E]) Drop(e E) {
 	}
 	t.byDestination[d.Dest] = without(t.byDestination[d.Dest], e)
 	if len(t.byDestination[d.Dest]) == 0 {
-		if delete(t.byDestination, d.Dest); t.OnDestination != nil {
+		delete(t.byDestination, d.Dest)
+		if t.OnDestination != nil {
 			t.OnDestination(d.Dest, false)
 		}
 	}

@@ -57,7 +57,8 @@ func (f *tooFar) add(c *message.ConsumerInfo, dests []message.Destination) {
 
 func (f *tooFar) remove(k consumerKey) {
 	for _, d := range f.destinations[k] {
-		if delete(f.hops[d], k); len(f.hops[d]) == 0 {
+		delete(f.hops[d], k)
+		if len(f.hops[d]) == 0 {
 			delete(f.hops, d)
 			f.patterns = slices.DeleteFunc(f.patterns, func(x message.Destination) bool { return x == d })
 		}

@@ -28,7 +28,8 @@ func (d *demandSub) widenWindow(n int) {
 		return
 	}
 	wasFull := d.inFlight >= d.window
-	if d.window = n; wasFull {
+	d.window = n
+	if wasFull {
 		s.group.env.Soon(func() { s.group.local.Ready(d.id) })
 	}
 }

@@ -99,7 +99,8 @@ func (s *Session) countLater(d *demandSub) {
 	}
 	d.countPending = true
 	s.group.env.After(countDelay, func() {
-		if d.countPending = false; s.phase != Ended && d.State == demand.Active {
+		d.countPending = false
+		if s.phase != Ended && d.State == demand.Active {
 			now, current := d.described, d.description()
 			now.Others, now.Prefetch = current.Others, current.Prefetch
 			s.describe(d, now)

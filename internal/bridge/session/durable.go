@@ -242,7 +242,8 @@ func (s *Session) updateDurableSoon(d *demandSub) {
 	}
 	p.updatePending = true
 	s.group.env.After(metadataDelayStep*time.Duration(len(d.Members)-1), func() {
-		if p.updatePending = false; s.phase != Ended && d.State != demand.Gone && !p.closed {
+		p.updatePending = false
+		if s.phase != Ended && d.State != demand.Gone && !p.closed {
 			s.updateDurable(d)
 		}
 	})

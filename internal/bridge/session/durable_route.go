@@ -72,7 +72,8 @@ func (s *Session) onDurableRoutes(c *message.ConsumerInfo,
 func (s *Session) forgetDurableRoutes(k network.DurableKey) {
 	h := &s.durables.advertised
 	for _, topic := range h.topics[k] {
-		if delete(h.by[topic], k); len(h.by[topic]) == 0 {
+		delete(h.by[topic], k)
+		if len(h.by[topic]) == 0 {
 			delete(h.by, topic)
 		}
 		s.group.updateRoutesSoon(topic)
@@ -137,7 +138,8 @@ func (g *Group) updateRoutes() {
 	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
 		c := g.planFor(topic, topics[topic])
 		c.followRoutes()
-		if c.apply(); c.unsettled {
+		c.apply()
+		if c.unsettled {
 			updates.later[topic] = true
 		}
 	}
@@ -198,7 +200,8 @@ func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDura
 			x = &exit{}
 			c.exits = append(c.exits, x)
 		}
-		if x.stored = p; p.Direct() && !p.Closed {
+		x.stored = p
+		if p.Direct() && !p.Closed {
 			c.near[p.Peer] = append(c.near[p.Peer], x)
 		}
 		for _, w := range p.Ways {
@@ -241,7 +244,8 @@ func (c *routePlan) followRoutes() {
 		old, known := c.far[d.Origin]
 		switch w, offered := x.offered[d.Origin]; {
 		case len(c.near[d.Origin]) > 0:
-			if c.unsettled = true; c.bypass(d) {
+			c.unsettled = true
+			if c.bypass(d) {
 				x.detour = d.path
 			}
 		case old.routed:
@@ -289,7 +293,8 @@ func (c *routePlan) apply() {
 	}
 	for _, x := range c.exits {
 		p := &x.stored
-		if c.assign(x, routes[x]); x.session != nil || p.Direct() || len(p.Ways) > 0 {
+		c.assign(x, routes[x])
+		if x.session != nil || p.Direct() || len(p.Ways) > 0 {
 			continue
 		}
 		if p.Size > 0 {
@@ -336,7 +341,8 @@ func (s *Session) setDurableRoutes(topic message.Destination, routes []network.D
 		s.table.MarkChanged(d)
 		empty = nil
 	}
-	if s.onMemberAdded(empty, id); len(empty) == 0 {
+	s.onMemberAdded(empty, id)
+	if len(empty) == 0 {
 		s.updateDurable(d)
 	}
 }

@@ -117,7 +117,8 @@ func (d *demandSub) mayCarryForOthers() bool {
 
 func (s *Session) onSkipAnswer(a network.SkipAnswer) {
 	d := s.skipQueries[a.ID]
-	if delete(s.skipQueries, a.ID); d != nil && d.skipping.query == a.ID {
+	delete(s.skipQueries, a.ID)
+	if d != nil && d.skipping.query == a.ID {
 		d.onSkipVerdict(a.Verdict)
 	}
 }
@@ -135,7 +136,8 @@ func (d *demandSub) onSkipVerdict(v network.SkipVerdict) {
 		k.off, k.asked = true, len(k.held)
 	}
 	for _, x := range k.held[:k.asked] {
-		if k.bytes -= x.msg.Size(); k.off || d.isSelected(x.msg) {
+		k.bytes -= x.msg.Size()
+		if k.off || d.isSelected(x.msg) {
 			s.settle(d, x.ref, network.Returned)
 		} else {
 			s.counters.Add(message.SelectorNoMatch)

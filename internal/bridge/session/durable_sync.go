@@ -119,7 +119,8 @@ func (s *Session) onSubscriberList(list *message.BrokerSubscriptionInfo) {
 			s.onConsumer(c, network.RemoteDemand{})
 		case !strings.Contains(c.ClientID, t+s.self.Name+t+"inbound"+t): // skip those that lead to us
 			far := *c
-			if far.NetworkSubscription = true; len(far.BrokerPath) == 0 {
+			far.NetworkSubscription = true
+			if len(far.BrokerPath) == 0 {
 				far.BrokerPath = []message.BrokerID{unknownBroker}
 			}
 			s.onDurableSubscriber(&far, network.RemoteDemand{})

@@ -10,7 +10,8 @@ import (
 func (s *Session) onMessage(m *message.Message) {
 	if m.Destination.IsAdvisory() && m.Data != nil {
 		if m.Destination.Name == connectionTopic {
-			if s.probe.onConnection(s, m); !s.table.Rules.Static.Matches(m.Destination) {
+			s.probe.onConnection(s, m)
+			if !s.table.Rules.Static.Matches(m.Destination) {
 				return
 			}
 		}

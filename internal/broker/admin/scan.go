@@ -61,7 +61,8 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 	d := a.dests.Find(r.Queue)
 	s := &Scan{Request: r, a: a, d: d, view: d.Queue.Browse(), done: done}
 	s.wholeQueue = r.selectsAll()
-	if s.out.Total = d.Queue.Len(); s.wholeQueue {
+	s.out.Total = d.Queue.Len()
+	if s.wholeQueue {
 		s.out.Transacted = d.Queue.Withheld()
 	}
 	a.scans = append(a.scans, s)
@@ -115,7 +116,8 @@ func (s *Scan) run() {
 			s.leavePage()
 		case s.endRead != nil:
 			e, taken := s.page[0], &stored
-			if s.page = s.page[1:]; e.Spilled {
+			s.page = s.page[1:]
+			if e.Spilled {
 				taken = &spilled
 			}
 			if s.visitStored(e) {

@@ -245,7 +245,8 @@ func TestRestoredNumbersAreMergedWithNewOnes(t *testing.T) {
 			t.Errorf("it was awaited before: %v, and is from here on: %v", mayResend, isNew)
 		}
 		for n := range int64(8) {
-			if id.Sequence = n; p.Has(id) != (n == 3 || n == 5) {
+			id.Sequence = n
+			if p.Has(id) != (n == 3 || n == 5) {
 				t.Errorf("awaited before: %v; %d is known: %v", mayResend, n, p.Has(id))
 			}
 		}
@@ -270,7 +271,8 @@ func (l *lists) use(n int, list *[]int, at int) (gone []string) {
 		return nil
 	}
 	first := (*list)[0]
-	if *list = (*list)[1:]; list == &l.others {
+	*list = (*list)[1:]
+	if list == &l.others {
 		return nil
 	}
 	was := fmt.Sprint(first)
@@ -303,14 +305,16 @@ func TestTheLastOfEachListAreKnown(t *testing.T) {
 				gone, wantNews = l.use(n, &l.awaited, -1), !is
 				_, isNew = p.Seen(id, true)
 			case "keep":
-				if p.MarkStored(id.Producer); is {
+				p.MarkStored(id.Producer)
+				if is {
 					l.stored[n] = true
 				}
 			case "release":
 				if got := p.Release(id.Producer); got != l.stored[n] {
 					t.Fatalf("Release(%d) says %v", n, got)
 				}
-				if delete(l.stored, n); is {
+				delete(l.stored, n)
+				if is {
 					l.use(n, &l.others, -1)
 				}
 			default:

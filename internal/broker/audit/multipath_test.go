@@ -98,7 +98,8 @@ func TestOneKeyKeepsOnlyItsLatestRecords(t *testing.T) {
 			t.Errorf("way %d of %d: known=%t", i, n, known)
 		}
 	}
-	if r.prune(&r.of("b").memory, n); r.Len() != 0 {
+	r.prune(&r.of("b").memory, n)
+	if r.Len() != 0 {
 		t.Error("some outlive their pruning")
 	}
 }

@@ -43,7 +43,8 @@ func (u *Updates) LinkChanged(e network.Event) {
 	}
 	shrunk := map[*List]bool{}
 	for _, l := range u.lists {
-		if shrunk[l] = l.Unlink(e.Link); e.Started {
+		shrunk[l] = l.Unlink(e.Link)
+		if e.Started {
 			l.Link(Peer{Link: e.Link, Name: e.Peer.Name, URL: e.Peer.URL})
 		}
 	}

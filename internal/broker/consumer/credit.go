@@ -28,9 +28,11 @@ func (s *Set) Credit(cmd *message.ConsumerCredit) {
 		c.pull.finish()
 	}
 	n := int(max(0, int64(c.unusedCredit())+cmd.Limit-c.credit.limit))
-	if c.setCredit(n); n > 0 {
+	c.setCredit(n)
+	if n > 0 {
 		first := c.credit.granted == 0
-		if c.credit.granted = n; first && c.Demand().Prefetch > 1 {
+		c.credit.granted = n
+		if first && c.Demand().Prefetch > 1 {
 			s.m.Events.DemandChanged.Notify(c)
 		}
 	}
@@ -42,7 +44,8 @@ func (s *Set) Credit(cmd *message.ConsumerCredit) {
 		}
 		return
 	}
-	if c.resume(); cmd.Drain {
+	c.resume()
+	if cmd.Drain {
 		c.pull = &pull{c: c}
 		c.pull.answerEmpty()
 	}

@@ -134,7 +134,8 @@ func (c *Consumer) discard(it dest.BacklogItem) {
 }
 
 func (c *Consumer) notifyDiscarded(it dest.BacklogItem) {
-	if c.discarded++; it.Dest != nil {
+	c.discarded++
+	if it.Dest != nil {
 		c.m.Events.Discarded.Notify(
 			Discarded{dest.Target{Dest: it.Dest, Message: it.Message}, c, c.discarded})
 	}

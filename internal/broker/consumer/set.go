@@ -276,7 +276,8 @@ func (s *Set) Resume() {
 		if c.credit != nil {
 			c.credit.choked = false
 		}
-		if c.resumeOrBrowse(); c.credit != nil && c.pull != nil {
+		c.resumeOrBrowse()
+		if c.credit != nil && c.pull != nil {
 			c.pull.answerEmpty()
 		}
 	}

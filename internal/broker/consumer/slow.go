@@ -101,7 +101,8 @@ func (c *Consumer) underPolicy(p *policy.Entry) (d *dest.Destination, pending bo
 		if x.dest.Policy != p {
 			continue
 		}
-		if d = x.dest; full && c.hasPending(x) {
+		d = x.dest
+		if full && c.hasPending(x) {
 			return d, true
 		}
 	}

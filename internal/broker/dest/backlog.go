@@ -153,7 +153,8 @@ func (q *Backlog) charge(it BacklogItem, sign int64) {
 		q.r.Memory.Add(size)
 		return
 	}
-	if q.bytes += size; !it.Dest.Gone {
+	q.bytes += size
+	if !it.Dest.Gone {
 		it.Dest.Usage.Add(size)
 	}
 }

@@ -81,7 +81,8 @@ func TestIncrementalScanFindsAllSupersededMessages(t *testing.T) {
 					want, len(known.newest))
 			}
 		}
-		if q.Clear(); r.Memory.Used() != 0 || d.Usage.Used() != 0 {
+		q.Clear()
+		if r.Memory.Used() != 0 || d.Usage.Used() != 0 {
 			t.Fatalf("seed %d: %d bytes stay charged", seed, r.Memory.Used())
 		}
 	}

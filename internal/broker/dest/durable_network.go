@@ -68,7 +68,8 @@ func (s *Durable) SetMetadata(t *network.DurableMetadata) {
 	}
 	before, _ := json.Marshal(old) // strings and numbers cannot fail
 	after, _ := json.Marshal(t)
-	if s.Metadata = *t; !slices.Equal(before, after) {
+	s.Metadata = *t
+	if !slices.Equal(before, after) {
 		r.journal.PutMeta(networkDurableMetaName(s.Dest.ID), after)
 		r.hooks.Router.RoutesChanged(s.Dest.Name)
 	}

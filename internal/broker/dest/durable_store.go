@@ -58,7 +58,8 @@ func (k *Deposit) Add(h *Share) {
 		return
 	}
 	if k.seq == 0 {
-		if k.seq = r.logSequence(m); stored {
+		k.seq = r.logSequence(m)
+		if stored {
 			k.log = h.Topic.putLogged(k.seq, m)
 		}
 	}

@@ -128,7 +128,8 @@ func (s *expiryScan) readIndex() {
 				s.fail(err)
 				return
 			}
-			if s.last = len(refs) < scanRefs; len(refs) > 0 {
+			s.last = len(refs) < scanRefs
+			if len(refs) > 0 {
 				s.after = new(refs[len(refs)-1])
 			}
 			slices.SortFunc(refs, func(a, b store.ExpiredRef) int {

@@ -112,7 +112,8 @@ func (d *Destination) leaveOwner() {
 		return
 	}
 	list := owned[c]
-	if lists.Remove(&list, d); len(list) > 0 {
+	lists.Remove(&list, d)
+	if len(list) > 0 {
 		owned[c] = list
 	} else {
 		delete(owned, c)

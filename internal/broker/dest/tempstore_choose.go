@@ -69,7 +69,8 @@ func (t *TempStore) choose() (b tempBatch) {
 			t.relieveQueue(d, &b)
 		}
 	}
-	if t.nearLimit = left; short && !b.full() {
+	t.nearLimit = left
+	if short && !b.full() {
 		t.relieveBroker(&b)
 	}
 	return b

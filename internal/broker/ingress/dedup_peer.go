@@ -258,7 +258,8 @@ func (in *Ingress) dropAskedForwards(peer message.BrokerID, keys []network.InDou
 			}
 			k := network.InDoubtKey{Destination: s.Name, Key: s.DedupKey()}
 			byAnyPath := asked[k]
-			if k.PathHash = pathHash(s.Message.BrokerPath, s.Peer); byAnyPath || asked[k] {
+			k.PathHash = pathHash(s.Message.BrokerPath, s.Peer)
+			if byAnyPath || asked[k] {
 				q.remove(s)
 				s.Abandon()
 				q.dest.CountReason(message.TakenBack, 1)

@@ -517,7 +517,8 @@ func (q *blockedSends) anyHasSpace(space *[classes]bool) bool {
 type lastStaying struct{ any, stored *Send }
 
 func (l lastStaying) with(s *Send) lastStaying {
-	if l.any = s; s.wait.stored {
+	l.any = s
+	if s.wait.stored {
 		l.stored = s
 	}
 	return l

@@ -75,7 +75,8 @@ func (in *Ingress) classify(s *Send) (err error) {
 func (in *Ingress) deliverToScheduler(s *Send) {
 	s.unsafe++
 	safe := func(err error) {
-		if s.unsafe--; err != nil && s.Peer == nil {
+		s.unsafe--
+		if err != nil && s.Peer == nil {
 			s.Answer(err)
 		}
 		s.ConfirmWhenSafe()
@@ -125,7 +126,8 @@ func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
 	if s.internal || s.Peer != nil && in.scheduler == nil || !HasSchedule(s.Message) {
 		return
 	}
-	if d.CountReason(message.NotScheduled, 1); d.Reasons[message.NotScheduled] > 1 {
+	d.CountReason(message.NotScheduled, 1)
+	if d.Reasons[message.NotScheduled] > 1 {
 		return
 	}
 	why := `the broker has no schedulerSupport="true"`

@@ -65,7 +65,8 @@ func init() {
 
 func (in *Ingress) newSend(m *message.Message) *Send {
 	s := in.spare
-	if in.spare = nil; s == nil {
+	in.spare = nil
+	if s == nil {
 		s = new(Send)
 	}
 	s.in, s.Message, s.Name = in, m, m.Destination
@@ -75,7 +76,8 @@ func (in *Ingress) newSend(m *message.Message) *Send {
 // start runs a new send outside a transaction. If it is delivered and answered at once, nothing
 // refers to it any more and its memory is reused.
 func (in *Ingress) start(s *Send) {
-	if in.run(s); s.answered && s.step == len(directSteps)-1 {
+	in.run(s)
+	if s.answered && s.step == len(directSteps)-1 {
 		*s = Send{}
 		in.spare = s
 	}

@@ -170,7 +170,8 @@ func (sd *Sender) CloseAll() {
 }
 
 func (sd *Sender) remove(p *Producer) {
-	if delete(sd.producers, p.Info.ID); len(sd.producers) == 0 {
+	delete(sd.producers, p.Info.ID)
+	if len(sd.producers) == 0 {
 		delete(sd.in.senders, sd.conn)
 	}
 	sd.last = nil

@@ -159,7 +159,8 @@ func (s *Sums) add(d *dest.Destination) {
 		return
 	}
 	size := d.Queue.Len()
-	if s.Messages += size; size > 0 && !subscribed(d) {
+	s.Messages += size
+	if size > 0 && !subscribed(d) {
 		s.Unconsumed++
 	}
 }

@@ -68,7 +68,8 @@ func (j *Journal) DeleteJob(job *store.Job) {
 
 func (j *Journal) countJob(job *store.Job, sign int64) {
 	l := j.jobList(job.Message.Destination)
-	if l.Add(job, sign); l.Count <= 0 {
+	l.Add(job, sign)
+	if l.Count <= 0 {
 		delete(j.jobs.lists, l.Destination)
 	}
 	j.jobs.bytes += sign * job.Bytes()

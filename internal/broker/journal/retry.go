@@ -113,7 +113,8 @@ func (r *retry) queueHead(d *State) (head store.Seq, nonEmpty bool) {
 	head, nonEmpty = store.Seq(q.NextPosition()), d.count > 0
 	for b := range q.Bands() {
 		first, deleting := r.bandHead(d, b)
-		if nonEmpty = nonEmpty || deleting; uint64(first) < min(d.bandEnd(b), q.NextSeq(b)) {
+		nonEmpty = nonEmpty || deleting
+		if uint64(first) < min(d.bandEnd(b), q.NextSeq(b)) {
 			head = min(head, first.Position())
 		}
 	}

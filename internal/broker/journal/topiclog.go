@@ -88,7 +88,8 @@ func (r *LogRef) Unlink() {
 // Retain records that the subscription needs messages of the log up to seq.
 func (r *LogRef) Retain(seq uint64) {
 	already := r.last > 0
-	if r.last = max(r.last, seq); already || seq == 0 {
+	r.last = max(r.last, seq)
+	if already || seq == 0 {
 		return
 	}
 	log := &r.topic.log

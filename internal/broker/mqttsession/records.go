@@ -90,7 +90,8 @@ func (t *Table) Restore(records []store.Record) {
 				continue
 			}
 		}
-		if t.journal.DeleteRecord(r.Key); err != nil {
+		t.journal.DeleteRecord(r.Key)
+		if err != nil {
 			t.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable,
 				Text: "a part of an MQTT session is lost: " + err.Error()})
 		}

@@ -136,7 +136,8 @@ func (s *Session) DropWill() {
 
 func (s *Session) publishWill() {
 	w, rt := s.will, s.t.rt
-	if s.DropWill(); w == nil || rt.Stopping() {
+	s.DropWill()
+	if w == nil || rt.Stopping() {
 		return
 	}
 	m := w.Message

@@ -96,7 +96,8 @@ func (n *subscription) leaveShare(c cursor) {
 		return
 	}
 	s.subs = slices.DeleteFunc(s.subs, func(x sharer) bool { return x.subscription == n })
-	if s.updatePrefetch(); len(s.subs) == 0 {
+	s.updatePrefetch()
+	if len(s.subs) == 0 {
 		delete(n.p.state.Get(s.dest).shares, s.broker)
 	}
 	c.SetPacer(nil)
@@ -116,7 +117,8 @@ func (s *share) Admit() message.Decision {
 	if !s.isContested() {
 		return message.Decision{}
 	}
-	if s.queryIfLow(); s.credit > 0 {
+	s.queryIfLow()
+	if s.credit > 0 {
 		return message.Decision{}
 	}
 	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
@@ -228,7 +230,8 @@ func (s *share) query() {
 		return
 	}
 	asked := s.p.rt.Mono()
-	if s.pause = min(max(2*s.pause, minQueryPause), maxQueryPause); s.taken > 0 {
+	s.pause = min(max(2*s.pause, minQueryPause), maxQueryPause)
+	if s.taken > 0 {
 		s.pause = minQueryPause
 	}
 	s.taken = s.claims()

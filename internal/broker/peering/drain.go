@@ -69,7 +69,8 @@ func (p *Peering) setDrains(d *dest.Destination, open []message.BrokerID) {
 	if p.drains == nil {
 		p.drains = Drains{}
 	}
-	if p.drains[d.Name.Name] = open; len(open) == 0 {
+	p.drains[d.Name.Name] = open
+	if len(open) == 0 {
 		delete(p.drains, d.Name.Name)
 	}
 	text, _ := json.Marshal(p.drains) // strings cannot fail

@@ -94,7 +94,8 @@ func (p *Peering) recordExit(d *dest.Destination, to *network.Subscription) {
 		exit = journal.ExitAhead
 	}
 	if exit > d.Forwarding.Exit && d.IsPlainQueue() {
-		if d.Forwarding.Exit = exit; d.HasHeader() {
+		d.Forwarding.Exit = exit
+		if d.HasHeader() {
 			p.journal.Touch(&d.State)
 		}
 	}

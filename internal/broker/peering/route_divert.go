@@ -112,7 +112,8 @@ func (v *diversion) Take(e *queue.Entry) bool {
 		return true
 	}
 	j.WhenDurable(func() {
-		if v.unsynced = 0; v.from.Diversion == v.cursor {
+		v.unsynced = 0
+		if v.from.Diversion == v.cursor {
 			v.cursor.Ready()
 		}
 	})

@@ -73,7 +73,8 @@ func (l *leg) makeShortcut(earlierHops int) {
 	if t.Routed || !l.forPeer || ttl > -1 && ttl <= earlierHops {
 		return
 	}
-	if l.forPeer = false; !t.Relays {
+	l.forPeer = false
+	if !t.Relays {
 		return
 	}
 	l.beyond = []message.BrokerID{network.Shortcut(earlierHops + 1)}

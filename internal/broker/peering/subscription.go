@@ -224,7 +224,8 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		p.dests.CacheSelectors(n.sub.Info, demand.Selectors)
 	}
 	union := old.Groups
-	if union.Join(demand.Groups); !demand.Routed || union != demand.Groups {
+	union.Join(demand.Groups)
+	if !demand.Routed || union != demand.Groups {
 		n.leaseGroups()
 	}
 	n.sub.RemoteDemand = demand

@@ -166,7 +166,8 @@ func (p *Peering) tempAdvertised(name message.Destination, path []message.Broker
 		return
 	}
 	changed := d.Temp.Owner == nil && !slices.Equal(d.Temp.Path, path)
-	if d.SetOwnerPath(path); changed {
+	d.SetOwnerPath(path)
+	if changed {
 		p.dests.Events.OwnerChanged.Notify(d)
 	}
 }

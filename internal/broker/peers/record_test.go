@@ -18,7 +18,8 @@ func TestARecordOfManyPeersIsRarelyRewrittenAndReadsBack(t *testing.T) {
 	const changes = 2000
 	for i := range int64(changes) {
 		peer := message.BrokerID(fmt.Sprint("ID:", i%900))
-		if days[peer] = i; !r.Append(peer, i) {
+		days[peer] = i
+		if !r.Append(peer, i) {
 			r.Rewrite(slices.Sorted(maps.Keys(days)), func(p message.BrokerID) int64 { return days[p] })
 			lines += len(days)
 		}

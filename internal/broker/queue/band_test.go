@@ -131,7 +131,8 @@ func TestAPagedOutBacklogNeedsOneRangePerPriority(t *testing.T) {
 	for _, step := range []uint64{0, 1, 7} {
 		w := newPrioritizedWorld()
 		for i := range uint64(3000) {
-			if w.addDurable(uint8(i%10), step*(i+1)); i%70 == 0 {
+			w.addDurable(uint8(i%10), step*(i+1))
+			if i%70 == 0 {
 				w.evictAll()
 			}
 		}

@@ -18,7 +18,8 @@ func (q *Queue) Check() error {
 			q.Destination, q.pagedOutCount, q.resident)
 	}
 	out := 0
-	if q.EachHeld(func(*Entry) { out++ }); out != q.heldCount {
+	q.EachHeld(func(*Entry) { out++ })
+	if out != q.heldCount {
 		return fmt.Errorf("%s: the held count is %d, but %d entries are held", q.Destination,
 			q.heldCount, out)
 	}

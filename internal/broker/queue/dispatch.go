@@ -56,7 +56,8 @@ func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 
 // Suspend stops or resumes all deliveries, for an operator who pauses the queue.
 func (q *Queue) Suspend(on bool) {
-	if q.suspended = on; !on {
+	q.suspended = on
+	if !on {
 		for _, cursor := range q.cursors {
 			cursor.Ready()
 		}

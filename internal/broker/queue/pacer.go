@@ -18,7 +18,8 @@ func (c *Cursor) Pacer() Pacer { return c.pacer }
 
 // SetPacer sets or removes the cursor's pacer. It counts as a change, also if p is the same.
 func (c *Cursor) SetPacer(p Pacer) {
-	if c.pacer = p; c.queue != nil {
+	c.pacer = p
+	if c.queue != nil {
 		c.Ready()
 		c.queue.countChange()
 	}

@@ -101,7 +101,8 @@ func TestEntriesEvictedDuringAReadAreReadLater(t *testing.T) {
 	s := newShelf(0)
 	for n := range 3 {
 		c := s.q.Add(s.m, 0)
-		if c.Stored = true; n != 1 {
+		c.Stored = true
+		if n != 1 {
 			s.q.Committed(c)
 		}
 	}

@@ -163,7 +163,8 @@ func (w *world) rescan(t *rapid.T) {
 // arrives completes the writes to the temp store.
 func (w *world) arrives() {
 	for _, c := range w.spilling {
-		if c.PendingWrite = nil; !c.Removed() {
+		c.PendingWrite = nil
+		if !c.Removed() {
 			w.q.MarkSpilled(c)
 			w.stored[c.Seq] = c
 			w.spooled++

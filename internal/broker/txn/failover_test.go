@@ -48,7 +48,8 @@ func TestTransactionCountsCommandsSinceItsBegin(t *testing.T) {
 		open := map[message.TransactionID]*begin{}
 		for n, next := int64(1), int32(1); n < 400; n++ {
 			commandID := next
-			if next++; rnd.IntN(3) == 0 {
+			next++
+			if rnd.IntN(3) == 0 {
 				commandID = rnd.Int32N(next) // a replayed command, or one without an id
 			}
 			for _, b := range open {
@@ -59,7 +60,8 @@ func TestTransactionCountsCommandsSinceItsBegin(t *testing.T) {
 			tx := message.TransactionID{Connection: "c", Value: rnd.Int64N(n) + 1}
 			switch rnd.IntN(5) {
 			case 0:
-				if tx.Value = n; commandID > 0 {
+				tx.Value = n
+				if commandID > 0 {
 					r.transact(message.Begin, n, commandID)
 					open[tx] = &begin{commandID: commandID}
 				}

@@ -193,7 +193,8 @@ func (tx *Tx) awaitSends(retry func(error)) bool {
 	if tx.failure != nil {
 		return false
 	}
-	if tx.writeChunk(); len(tx.waiting) == 0 && !tx.spill.writing() {
+	tx.writeChunk()
+	if len(tx.waiting) == 0 && !tx.spill.writing() {
 		return false
 	}
 	tx.pending = retry

@@ -113,7 +113,8 @@ func (m *Manager) Holding(d *dest.Destination) (first message.TransactionID, n i
 	}
 	d.Queue.EachHeld(func(e *queue.Entry) {
 		if tx, ok := e.Tx.(*Tx); ok && !tx.IsOpen() {
-			if n++; oldest == nil || tx.number < oldest.number {
+			n++
+			if oldest == nil || tx.number < oldest.number {
 				oldest = tx
 			}
 		}

@@ -22,7 +22,8 @@ func TestRememberedMessageIDsAreBounded(t *testing.T) {
 		}
 	}
 	tx.branch, tx.sends, m.knownIDs = &branch{}, tx.sends[:1], maxKnownIDsOverall
-	if tx.rememberSent(); tx.branch.sent != nil {
+	tx.rememberSent()
+	if tx.branch.sent != nil {
 		t.Error("more ids are remembered than the broker's limit allows")
 	}
 }

@@ -172,7 +172,8 @@ func (d *Drain) MoveJobs(ctx context.Context, moved func(to message.Destination)
 	var refusal error
 	flush := func() error {
 		err := d.removeJobs(ctx, batch, moved)
-		if batch = nil; IsRefusal(err) {
+		batch = nil
+		if IsRefusal(err) {
 			refusal, err = err, nil
 		}
 		return err

@@ -229,7 +229,8 @@ func (d *Drain) empty(ctx context.Context, queue message.Destination, timeout ti
 			continue
 		}
 		n, err := d.forward(ctx, batch)
-		if moved(n); err != nil {
+		moved(n)
+		if err != nil {
 			return err
 		}
 		last = time.Now()

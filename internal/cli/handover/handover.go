@@ -184,7 +184,8 @@ func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
 		d.Enough = func() bool { return ctx.Err() != nil || int64(n) >= q.Size }
 		name := message.Destination{Kind: message.Queue, Name: strings.TrimPrefix(q.Name, queuePrefix)}
 		err := d.Move(long, name, heldTime, func(more int) { n += more })
-		if h.moved += n; n > 0 {
+		h.moved += n
+		if n > 0 {
 			terminal.Fprintf(h.out, "%s: %d moved to %s\n", q.Name, n, to.Name)
 		}
 		switch {

@@ -176,7 +176,8 @@ type trimmer struct {
 
 // due takes the current heapFigures and reports whether to trim now.
 func (t *trimmer) due(allocated, held uint64) bool {
-	if t.calm++; allocated-t.last >= calmBytes {
+	t.calm++
+	if allocated-t.last >= calmBytes {
 		t.calm = 0
 	}
 	t.last = allocated

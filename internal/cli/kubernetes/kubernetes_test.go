@@ -77,7 +77,8 @@ func TestALabelThatFailedIsSetAgain(t *testing.T) {
 		if err != nil {
 			role = "failed"
 		}
-		if reports = append(reports, role); role == "master" {
+		reports = append(reports, role)
+		if role == "master" {
 			cancel()
 		}
 	})

@@ -76,7 +76,8 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 			continue
 		}
 		n, cut, unsure, err := c.browse(ctx, session, q, s.Out)
-		if shown += n; ctx.Err() != nil {
+		shown += n
+		if ctx.Err() != nil {
 			return command.InterruptedError("browsed " + plural.Of(shown, "message"))
 		}
 		if err != nil {

@@ -159,7 +159,8 @@ func (c *Drain) moveAll(ctx context.Context, s *command.Streams, d *drain.Drain,
 	for _, q := range queues {
 		n, reported := 0, time.Now()
 		err := d.Move(ctx, q, c.Wait, func(more int) {
-			if n += more; time.Since(reported) >= silenceWarning {
+			n += more
+			if time.Since(reported) >= silenceWarning {
 				reported = time.Now()
 				terminal.Fprintf(s.Err, "%s: %d moved so far\n", q, n)
 			}

@@ -207,7 +207,8 @@ func simpleName(class string) string {
 func (r *reader) addPort(connector object, ssl *object) {
 	p := Port{Host: strings.Trim(connector.get("host"), "[]")}
 	port, err := strconv.ParseUint(connector.get("port"), 10, 16)
-	if p.Port = int(port); err != nil {
+	p.Port = int(port)
+	if err != nil {
 		r.log.Problem(connector.pos, "the port of the web server's connector is %.40q",
 			connector.get("port")).Fix("give a number up to 65535")
 	}

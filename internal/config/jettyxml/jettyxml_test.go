@@ -29,11 +29,13 @@ func describe(t *testing.T, file, options string, replace ...string) string {
 	var out []string
 	if w := c.Web; w != nil {
 		for _, p := range w.ServedPorts() {
-			if out = append(out, p.URL()); p.Keys != nil {
+			out = append(out, p.URL())
+			if p.Keys != nil {
 				out = append(out, p.Keys.KeyStore, p.Keys.KeyStorePassword, fmt.Sprint(p.TLS.NeedClientAuth))
 			}
 		}
-		if out = append(out, "users="+w.Users); w.JAAS != nil {
+		out = append(out, "users="+w.Users)
+		if w.JAAS != nil {
 			out = append(out, "realm="+w.JAAS.PasswordRealm)
 		}
 		out = append(out, fmt.Sprint(w.Admins, w.Readers))

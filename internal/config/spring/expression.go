@@ -66,7 +66,8 @@ func tokenize(text string) (tokens []string, rest string, err error) {
 		if m == nil {
 			return nil, "", errUnclosed
 		}
-		if text = text[len(m[0]):]; m[1] == "}" {
+		text = text[len(m[0]):]
+		if m[1] == "}" {
 			return tokens, text, nil
 		}
 		tokens = append(tokens, m[1])

@@ -118,7 +118,8 @@ func TestTheLastSizeOfTheHeapWinsOverAnyPercentage(t *testing.T) {
 		got, invalid := FromEnvironment(func(name string) (string, bool) {
 			return map[string]string{"ACTIVEMQ_OPTS": options}[name], true
 		}).Heap()
-		if got.Pos = (finding.Pos{}); got != want || (len(invalid) == 4) != (want == Heap{}) {
+		got.Pos = (finding.Pos{})
+		if got != want || (len(invalid) == 4) != (want == Heap{}) {
 			t.Errorf("%s: %+v and %d invalid options, want %+v", options, got, len(invalid), want)
 		}
 	}

@@ -134,7 +134,8 @@ func TestSetExtraDoesNotAffectClones(t *testing.T) {
 	if got := m.Extras(); !got.OriginalTransaction.IsZero() || got.TargetConsumer.Connection != "c" {
 		t.Errorf("the first has %+v", got)
 	}
-	if m.SetExtra(Extra{}); m.Extra != nil {
+	m.SetExtra(Extra{})
+	if m.Extra != nil {
 		t.Errorf("of nothing there is %+v", m.Extra)
 	}
 }

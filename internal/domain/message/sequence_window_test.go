@@ -102,7 +102,8 @@ func TestNumbersThatFallFarBeginANewCount(t *testing.T) {
 		if err != nil || !read.Has(1) || !read.Has(7) || !read.Has(9) || read.Has(5) || read.Has(high) {
 			t.Errorf("behind %d: it is read as %v, %v", high, read, err)
 		}
-		if w.Join(before); !w.Has(1) || w.Has(5) || w.Has(high) {
+		w.Join(before)
+		if !w.Has(1) || w.Has(5) || w.Has(high) {
 			t.Errorf("joined to what was before it is %v", w)
 		}
 		if w.Add(high) || !w.Has(high) || w.Has(1) {

@@ -34,7 +34,8 @@ func (t *TimeStamping) Stamp(m *message.Message, now int64) {
 	if t.FutureOnly && now+ttl <= m.Expiration {
 		return
 	}
-	if m.Timestamp = now; ttl > 0 {
+	m.Timestamp = now
+	if ttl > 0 {
 		m.Expiration = now + ttl
 	}
 }

@@ -27,7 +27,8 @@ func churn(p *peer, from codec.Attach, rnd *rand.Rand) (consumed []string) {
 			break // drained
 		}
 		p.send(&codec.Flow{NextIncomingID: codec.Some(p.framesIn), IncomingWindow: p.window})
-		if payload = append(payload, p.payload...); t.More {
+		payload = append(payload, p.payload...)
+		if t.More {
 			continue
 		}
 		body, id := string(codec.SimpleBody(payload).Bytes()), t.DeliveryID.N
@@ -86,7 +87,8 @@ func TestEveryMessageIsConsumedOnceWhileClientsComeAndGo(t *testing.T) {
 		last.send(&codec.Close{})
 		expect[*codec.Close](last)
 		slices.Sort(sent)
-		if slices.Sort(consumed); !slices.Equal(consumed, sent) {
+		slices.Sort(consumed)
+		if !slices.Equal(consumed, sent) {
 			t.Errorf("%s: %d messages were sent, and these %d consumed: %.4q", from.Name, len(sent),
 				len(consumed), consumed)
 		}

@@ -229,7 +229,8 @@ func (c *connection) leave() {
 func (c *connection) abort(err error) {
 	c.closing = true
 	c.client.Session.Cut()
-	if c.client.WhenAnswered(func() { c.closeWith(err) }); !c.closed {
+	c.client.WhenAnswered(func() { c.closeWith(err) })
+	if !c.closed {
 		c.client.Loop().After(answerDelay, func() { c.closeWith(err) })
 	}
 }
@@ -273,7 +274,8 @@ func (c *connection) Fail(err *message.Throwable) {
 // if the client did not wait for the answer, so its sends that are blocked by flow control are
 // still delivered.
 func (c *connection) Down(error) {
-	if c.closed = true; c.leaving {
+	c.closed = true
+	if c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)
 	}
 }
@@ -331,14 +333,16 @@ func (o *outstanding) runThen() {
 
 // whenDone calls f as soon as nothing is outstanding.
 func (o *outstanding) whenDone(f func()) {
-	if o.then = f; o.count == 0 {
+	o.then = f
+	if o.count == 0 {
 		o.runThen()
 	}
 }
 
 // soonAfter calls f as soon as nothing is outstanding, or after answerDelay at the latest.
 func (c *connection) soonAfter(o *outstanding, f func()) {
-	if o.whenDone(f); o.then != nil {
+	o.whenDone(f)
+	if o.then != nil {
 		c.client.Loop().After(answerDelay, o.runThen)
 	}
 }

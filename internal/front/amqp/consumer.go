@@ -69,7 +69,8 @@ func (k *consumer) subscribe(source *codec.Terminus) error {
 	if err != nil {
 		return err
 	}
-	if info.Destination = from; from.IsZero() {
+	info.Destination = from
+	if from.IsZero() {
 		return codec.Errorf(codec.InvalidField, "the source needs an address, such as queue://orders")
 	}
 	if err := setConsumerOptions(info, options); err != nil {
@@ -77,7 +78,8 @@ func (k *consumer) subscribe(source *codec.Terminus) error {
 	}
 	info.Browser = source.DistributionMode == "copy" && from.IsQueue()
 	if source.Durable > 0 && from.Kind == message.Topic {
-		if info.SubscriptionName = k.name; k.name == "" || k.s.c.containerID == "" {
+		info.SubscriptionName = k.name
+		if k.name == "" || k.s.c.containerID == "" {
 			return codec.Errorf(codec.InvalidField, "a durable subscription needs a container-id and a"+
 				" link name")
 		}
@@ -98,7 +100,8 @@ func applyFilters(info *message.ConsumerInfo, filters codec.Value) (codec.Value,
 		case !v.IsText() || !mapping.IsShort(string(v.Bytes())):
 			return codec.Errorf(codec.InvalidField, "a selector must be a string of less than 32 KiB")
 		default:
-			if hasSelector = true; strings.TrimSpace(string(v.Bytes())) != "" {
+			hasSelector = true
+			if strings.TrimSpace(string(v.Bytes())) != "" {
 				info.Selector = string(v.Bytes())
 			}
 		}
@@ -148,7 +151,8 @@ func setConsumerOptions(info *message.ConsumerInfo, options string) error {
 // resume fills in the ConsumerInfo for a link without a source, which names a durable subscription.
 func (k *consumer) resume() (*codec.Terminus, error) {
 	info, exists := k.s.c.client.Core.DurableSubscription(k.name)
-	if k.info = info; !exists {
+	k.info = info
+	if !exists {
 		return nil, codec.Errorf(codec.NotFound, "the link has no source, and its container has no"+
 			" durable subscription %.80q", k.name)
 	}
@@ -189,7 +193,8 @@ func (k *consumer) close(closed bool) {
 		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset},
 			done)
 	}
-	if k.keep(-k.keptBytes); closed && k.info.SubscriptionName != "" {
+	k.keep(-k.keptBytes)
+	if closed && k.info.SubscriptionName != "" {
 		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID,
 			ClientID: c.containerID, SubscriptionName: k.name}, k.await(func(err error) { k.failure = err }))
 	}

@@ -74,7 +74,8 @@ func (e *encoder) appendTransfer(dst []byte, t *transfer) []byte {
 	for i := t.first; i < t.first+t.frames; i++ {
 		from := i * t.perFrame
 		to := min(from+t.perFrame, t.payload.Len())
-		if p.More, p.Aborted = i < last, t.aborted && i == last; t.aborted {
+		p.More, p.Aborted = i < last, t.aborted && i == last
+		if t.aborted {
 			to = from
 		}
 		dst = codec.AppendFrame(dst, t.channel, p, to-from)

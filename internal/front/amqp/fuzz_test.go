@@ -41,7 +41,8 @@ func readAll(t *testing.T, from io.Reader) (text []string) {
 				text = append(text, string(c.message.Content))
 			}
 		case *frame:
-			if text = append(text, fmt.Sprint(c.protocol, c.err)); c.body == nil {
+			text = append(text, fmt.Sprint(c.protocol, c.err))
+			if c.body == nil {
 				return
 			}
 			if d, ok := c.body.(*codec.Disposition); ok && d.State.Outcome == codec.Accepted {
@@ -53,7 +54,8 @@ func readAll(t *testing.T, from io.Reader) (text []string) {
 			if err == nil {
 				_, _, err = f.Parse()
 			}
-			if text = append(text, string(again)); err != nil {
+			text = append(text, string(again))
+			if err != nil {
 				t.Fatalf("%+v is written as %q: %v", c.body, again, err)
 			}
 		}

@@ -117,7 +117,8 @@ func (l *link) detachedByClient(p *codec.Detach) {
 	l.detachCame = true
 	delete(l.s.links, l.peerHandle)
 	l.s.c.links--
-	if l.freeHandle(); !l.released {
+	l.freeHandle()
+	if !l.released {
 		l.release(p.Closed)
 		l.s.c.soonAfter(&l.pending, func() { l.sendDetach(p.Closed) })
 	}
@@ -128,7 +129,8 @@ func (l *link) release(closed bool) {
 		return
 	}
 	l.released = true
-	if l.role.close(closed); !l.dynamic.IsZero() {
+	l.role.close(closed)
+	if !l.dynamic.IsZero() {
 		// A temporary destination that still has consumers stays until the connection ends.
 		client := l.s.c.client
 		client.Execute(&message.DestinationInfo{Connection: client.ID, Destination: l.dynamic,

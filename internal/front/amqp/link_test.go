@@ -151,7 +151,8 @@ func TestQueuedSettledDeliveriesAreNotLost(t *testing.T) {
 		"end": &codec.End{}, "close": &codec.Close{}, "window": &codec.Close{}} {
 		publish(t, b, name, bodies...)
 		p, a := dial(t, b), source(name)
-		if a.SenderMode = codec.Settled; name == "window" {
+		a.SenderMode = codec.Settled
+		if name == "window" {
 			p.window = 1
 		}
 		link := p.open("user", container("")).receiver(a, count)
@@ -211,7 +212,8 @@ func TestAMessageOfManyFramesObeysFrameSizeAndWindow(t *testing.T) {
 	var received []byte
 	for more := true; more; {
 		more = expect[*codec.Transfer](p).More
-		if received = append(received, p.payload...); len(p.payload) > codec.MinMaxFrameSize {
+		received = append(received, p.payload...)
+		if len(p.payload) > codec.MinMaxFrameSize {
 			t.Fatalf("a frame has %d bytes", len(p.payload))
 		}
 		if p.framesIn == p.window { // with its window closed, the link takes nothing more

@@ -31,7 +31,8 @@ type delivery struct {
 
 func (k *consumer) track(from *converter.Delivery) *delivery {
 	d := &delivery{Receipt: from.Receipt(), to: k}
-	if k.unsettled++; from.From.IsTopic() && k.info.SubscriptionName == "" {
+	k.unsettled++
+	if from.From.IsTopic() && k.info.SubscriptionName == "" {
 		d.published = from.Message
 		k.keep(int(d.published.Size()))
 	}
@@ -130,7 +131,8 @@ func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
 		d.settled = d.settled || p.Settled
 	case tx != nil:
 		d.settled = p.Settled
-		if tx.enlist(d, outcome); !p.Settled {
+		tx.enlist(d, outcome)
+		if !p.Settled {
 			d.to.s.send(&codec.Disposition{First: d.id, Last: d.id, State: p.State})
 		}
 	case undecided && p.Settled && (d.published != nil || d.to.info.Browser):
@@ -161,7 +163,8 @@ func (d *delivery) settle(outcome codec.State, settled bool) {
 }
 
 func (d *delivery) sendSettled(outcome codec.State) {
-	if outcome.Transaction, outcome.Error = "", nil; !d.to.detachSent {
+	outcome.Transaction, outcome.Error = "", nil
+	if !d.to.detachSent {
 		d.to.s.send(&codec.Disposition{First: d.id, Last: d.id, Settled: true, State: outcome})
 	}
 }
@@ -175,7 +178,8 @@ func (d *delivery) apply(outcome codec.State, done func(*message.Throwable)) {
 		d.forget()
 		return
 	case outcome.Outcome == codec.Rejected:
-		if cause = "AMQP outcome rejected"; outcome.Error != nil {
+		cause = "AMQP outcome rejected"
+		if outcome.Error != nil {
 			cause += strings.ToValidUTF8(fmt.Sprintf(": %.1000s", outcome.Error), "\uFFFD")
 		}
 	case !outcome.UndeliverableHere:

@@ -168,14 +168,16 @@ func (p *peer) read() codec.Performative {
 	_, err = io.ReadFull(p.in, buf)
 	must(p.t, err)
 	f, _, err := codec.SplitFrame(buf, len(buf))
-	if must(p.t, err); len(f.Body) == 0 {
+	must(p.t, err)
+	if len(f.Body) == 0 {
 		return nil
 	}
 	body, payload, err := f.Parse()
 	must(p.t, err)
 	p.payload = payload
 	if t, ok := body.(*codec.Transfer); ok {
-		if p.framesIn++; t.DeliveryID.N != p.expectedDelivery {
+		p.framesIn++
+		if t.DeliveryID.N != p.expectedDelivery {
 			p.t.Fatalf("got delivery %d, want %d", t.DeliveryID.N, p.expectedDelivery)
 		}
 		if !t.More {
@@ -310,7 +312,8 @@ func publish(t *testing.T, b *server.Broker, address string, bodies ...string) {
 	}
 	for accepted := 0; accepted < len(bodies); {
 		d := skipTo[*codec.Disposition](p)
-		if accepted += int(d.Last-d.First) + 1; d.State.Outcome != codec.Accepted {
+		accepted += int(d.Last-d.First) + 1
+		if d.State.Outcome != codec.Accepted {
 			t.Fatalf("outcome %s: %v", d.State.Outcome, d.State.Error)
 		}
 	}
@@ -335,7 +338,8 @@ func (p *peer) receive(first *codec.Transfer) got {
 	s, err := codec.SplitMessage(m.payload)
 	must(p.t, err)
 	m.header, err = codec.ParseHeader(s.Header)
-	if must(p.t, err); s.Body.IsText() || s.Body.Type() == codec.Binary {
+	must(p.t, err)
+	if s.Body.IsText() || s.Body.Type() == codec.Binary {
 		m.body = string(s.Body.Bytes())
 	}
 	return m

@@ -102,7 +102,8 @@ func (p *producer) arrive(a *arrival) {
 // send passes a message to the broker. tx may be nil.
 func (p *producer) send(a *arrival, tx *transaction) {
 	m, err := a.message, a.err
-	if a.message = nil; err == nil && !p.destination.IsZero() {
+	a.message = nil
+	if err == nil && !p.destination.IsZero() {
 		m.Destination = p.destination
 	}
 	if err == nil && m.Destination.IsZero() {
@@ -128,7 +129,8 @@ func (p *producer) sent(a *arrival, tx *transaction, err error) {
 	if tx != nil && tx.failure == nil {
 		tx.failure = err
 	}
-	if p.finish(a, codec.State{Outcome: codec.Accepted, Transaction: a.transaction}, err); tx != nil {
+	p.finish(a, codec.State{Outcome: codec.Accepted, Transaction: a.transaction}, err)
+	if tx != nil {
 		tx.sends.done()
 	}
 }

@@ -99,11 +99,13 @@ func (r *reader) read(add func(message.Command)) error {
 	err := r.reserve(0)
 	for err == nil && r.last == nil {
 		r.nowMS = 0
-		if err = r.input.ReadFrames(r.parse); len(r.unfinished) == 0 {
+		err = r.input.ReadFrames(r.parse)
+		if len(r.unfinished) == 0 {
 			break
 		}
 	}
-	if r.last = nil; r.failed {
+	r.last = nil
+	if r.failed {
 		r.unfinished = nil
 		return nil
 	}
@@ -230,7 +232,8 @@ func (r *reader) transfer(key linkKey, t *codec.Transfer, payload []byte) error 
 		}
 		payload = a.payload
 	}
-	if r.forget(key); !t.Aborted && a.err == nil {
+	r.forget(key)
+	if !t.Aborted && a.err == nil {
 		if r.nowMS == 0 {
 			r.nowMS = time.Now().UnixMilli()
 		}

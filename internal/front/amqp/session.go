@@ -166,7 +166,8 @@ func (s *amqpSession) release() {
 
 // send queues a frame other than a transfer.
 func (s *amqpSession) send(p codec.Performative) {
-	if s.flushAccepted(); !s.endSent {
+	s.flushAccepted()
+	if !s.endSent {
 		s.c.send(s.channel, p)
 	}
 }
@@ -209,7 +210,8 @@ func (s *amqpSession) flow(p *codec.Flow) {
 	} else if p.Echo {
 		s.sendFlow(&codec.Flow{})
 	}
-	if s.sendWaiting(); wasBlocked != s.blocked() {
+	s.sendWaiting()
+	if wasBlocked != s.blocked() {
 		s.grantAll()
 	}
 }
@@ -238,7 +240,8 @@ func (s *amqpSession) grantAll() {
 func (s *amqpSession) transmit(t *transfer, d *delivery) {
 	if t.first == 0 {
 		t.id = s.nextDeliveryID
-		if s.nextDeliveryID++; !t.settled {
+		s.nextDeliveryID++
+		if !t.settled {
 			d.id, s.unsettled[t.id] = t.id, d
 		}
 	}
@@ -296,7 +299,8 @@ func (s *amqpSession) dropWaiting(k *consumer) {
 		d.giveBack(false, nil)
 	}
 	if !s.ending {
-		if s.sendWaiting(); wasBlocked != s.blocked() {
+		s.sendWaiting()
+		if wasBlocked != s.blocked() {
 			s.grantAll()
 		}
 	}

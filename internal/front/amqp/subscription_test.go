@@ -16,7 +16,8 @@ func filters(selector string, noLocal bool) codec.Value {
 		l.Symbol(name)
 		l.Set(codec.AppendString(codec.AppendDescriptor(l.Next(), kind), value))
 	}
-	if add("unknown", 0x12345, ""); selector != "" {
+	add("unknown", 0x12345, "")
+	if selector != "" {
 		add("jms-selector", codec.SelectorFilter, selector)
 	}
 	if noLocal {
@@ -112,7 +113,8 @@ func TestAnAnnotationSchedulesAMessage(t *testing.T) {
 	p.receiver(source("q"), 2)
 	p.message("soon", 0)
 	jobs, err := b.Jobs(t.Context(), "")
-	if must(t, err); len(jobs) == 0 {
+	must(t, err)
+	if len(jobs) == 0 {
 		t.Error("no message is scheduled")
 	}
 }

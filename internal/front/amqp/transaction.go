@@ -91,7 +91,8 @@ func (d *delivery) isStored() bool {
 // enlist gives a delivery an outcome that takes effect with the commit.
 func (tx *transaction) enlist(d *delivery, outcome codec.State) {
 	d.tx, d.outcome = tx, outcome
-	if tx.deliveries = append(tx.deliveries, d); d.isStored() {
+	tx.deliveries = append(tx.deliveries, d)
+	if d.isStored() {
 		ack := d.Ack(message.IndividualAck)
 		ack.Transaction = tx.id
 		tx.c.client.Execute(ack, nil)
@@ -146,11 +147,13 @@ func (c *connection) rollBackAll(of *producer) {
 
 func (tx *transaction) applyOutcomes() {
 	for _, d := range tx.deliveries {
-		if d.tx = nil; !d.isStored() {
+		d.tx = nil
+		if !d.isStored() {
 			d.settle(d.outcome, d.settled)
 			continue
 		}
-		if d.forget(); !d.settled {
+		d.forget()
+		if !d.settled {
 			d.sendSettled(d.outcome)
 		}
 	}
@@ -160,7 +163,8 @@ func (tx *transaction) applyOutcomes() {
 // and may give them another outcome. Settled deliveries are redelivered.
 func (tx *transaction) undoOutcomes() {
 	for _, d := range tx.deliveries {
-		if d.tx = nil; d.settled {
+		d.tx = nil
+		if d.settled {
 			d.giveBack(true, nil)
 		}
 	}

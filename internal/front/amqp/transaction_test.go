@@ -47,7 +47,8 @@ func TestATransactionTakesEffectAsAWholeOrNotAtAll(t *testing.T) {
 		publish(t, b, from, "1", "2", "3")
 		for attempt, fail := range []bool{true, false} {
 			tx, messages := p.declare(coordinator), p.drain(link)
-			if p.wantBodies(messages, "1 2 3"); messages[0].header.DeliveryCount != uint32(attempt) {
+			p.wantBodies(messages, "1 2 3")
+			if messages[0].header.DeliveryCount != uint32(attempt) {
 				t.Errorf("attempt %d has %+v", attempt, messages[0].header)
 			}
 			p.send(settle(messages[0].id, in(tx, codec.Accepted)),
@@ -61,7 +62,8 @@ func TestATransactionTakesEffectAsAWholeOrNotAtAll(t *testing.T) {
 			p.wantError(p.deliver(out, tx, text("late")).Error, codec.UnknownTransaction, "")
 		}
 		p.wantBodies(p.drain(link), "3")
-		if holds(t, b, "out", "result"); from == "queue://in" {
+		holds(t, b, "out", "result")
+		if from == "queue://in" {
 			holds(t, b, "ActiveMQ.DLQ", "2")
 		}
 	}

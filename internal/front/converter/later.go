@@ -16,7 +16,8 @@ func (c *Client) Later(f func()) { c.Execute(&task{run: f}, nil) }
 // that keeps deliveries back, where the Session's limit does not count them.
 func (c *Client) HoldDeliveries(on bool) {
 	if c.holding != on {
-		if c.holding = on; !on {
+		c.holding = on
+		if !on {
 			c.Later(c.onRoom)
 		}
 	}

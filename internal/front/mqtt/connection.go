@@ -176,7 +176,8 @@ func originOf(clientID string) int64 {
 
 // number assigns a message id to a message from the client.
 func (c *connection) number(m *message.Message) {
-	if c.client.Number(m); c.origin != 0 {
+	c.client.Number(m)
+	if c.origin != 0 {
 		m.ID.Producer.Value = c.origin
 	}
 }
@@ -234,7 +235,8 @@ func (c *connection) Notify(cmd message.Command) {
 // even if the client closed the socket early, so its sends that are blocked by flow control are
 // still delivered.
 func (c *connection) Down(error) {
-	if c.closing = true; c.leaving {
+	c.closing = true
+	if c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)
 	}
 }

@@ -91,7 +91,8 @@ func (c *connection) pump() {
 	o.pumping = true
 	for !c.closing && o.holds == 0 && len(o.queue) > 0 {
 		if f := o.queue[0]; o.admitted > 0 && !f.storing {
-			if o.queue[0] = nil; len(o.queue) == 1 && cap(o.queue) > 1 {
+			o.queue[0] = nil
+			if len(o.queue) == 1 && cap(o.queue) > 1 {
 				o.queue = nil // an idle connection keeps no memory
 			} else {
 				o.queue = o.queue[1:]
@@ -131,7 +132,8 @@ func (c *connection) admit(f *delivery) bool {
 		return true
 	}
 	state := resumed
-	if delete(o.resumable, key); state == nil {
+	delete(o.resumable, key)
+	if state == nil {
 		state = c.state.Begin(key.filter, f.qos, m)
 	}
 	o.open++
@@ -241,7 +243,8 @@ func (c *connection) acknowledged(p *ackPacket) {
 	default:
 		delete(c.out.sent, p.id)
 		c.out.open--
-		if c.state.Finish(f.state); !released {
+		c.state.Finish(f.state)
+		if !released {
 			c.client.Acknowledge(f.receipt, nil)
 		}
 		c.pump()

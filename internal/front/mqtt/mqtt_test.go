@@ -634,7 +634,8 @@ func TestASharedSubscriptionGetsEachMessageOfAnotherBrokerOnce(t *testing.T) {
 	for !slices.Contains(got, "last") {
 		got = append(got, two.ExpectStart(raw.QoS1, raw.Text("t"))[2:])
 	}
-	if slices.Sort(got); strings.Join(got, "") != "0123456789last" {
+	slices.Sort(got)
+	if strings.Join(got, "") != "0123456789last" {
 		t.Errorf("got %v", got)
 	}
 }

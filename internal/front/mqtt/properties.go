@@ -47,7 +47,8 @@ func (f *fields) number(n int) (value uint32) {
 func varint(b []byte) (value, n int) {
 	const maxBytes = 4
 	for i, c := range b[:min(len(b), maxBytes)] {
-		if value |= int(c&0x7f) << (7 * i); c < 0x80 {
+		value |= int(c&0x7f) << (7 * i)
+		if c < 0x80 {
 			return value, i + 1
 		}
 	}

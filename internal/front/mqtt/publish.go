@@ -69,7 +69,8 @@ func (c *connection) publish(p *publishPacket) {
 			c.answer(a, refusalOf(err, publishCodes))
 		}
 	}
-	if c.number(p.message); p.qos == 1 {
+	c.number(p.message)
+	if p.qos == 1 {
 		c.client.Execute(p.message, done)
 		return
 	}
@@ -103,7 +104,8 @@ func (c *connection) answer(a *answer, refused *refusal) {
 			return
 		}
 		if next.kind == pubRec {
-			if in.unreleased[next.id] = false; next.code != success {
+			in.unreleased[next.id] = false
+			if next.code != success {
 				delete(in.unreleased, next.id)
 			}
 		}

@@ -311,7 +311,8 @@ func (r *reader) subscribe(k kind, f *fields) message.Command {
 	identifier := f.properties(r.version, allowed).numbers[subscriptionID]
 	for len(f.rest) > 0 {
 		var q request
-		if q.Filter, q.Identifier = f.printable(), identifier; k == subscribe {
+		q.Filter, q.Identifier = f.printable(), identifier
+		if k == subscribe {
 			r.options(&q, f)
 		}
 		if p.requests = append(p.requests, q); len(p.requests) > maxFilters {

@@ -114,7 +114,8 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 			due.tick()
 		})
 		if failure != nil { // a refusal is reported before open returns
-			if c.forget(open); replaced != nil {
+			c.forget(open)
+			if replaced != nil {
 				c.subscriptions[q.Filter] = replaced
 			}
 			return 0, refusalOf(failure, subscribeCodes)
@@ -127,7 +128,8 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 		return 0, nil
 	}
 	open.options = sub
-	if c.state.Subscribe(sub); retained {
+	c.state.Subscribe(sub)
+	if retained {
 		c.client.Execute(&message.SendRetained{Consumer: open.consumer, Topic: topicOf(sub)}, nil)
 	}
 	return code(sub.QoS), nil
@@ -175,7 +177,8 @@ func (c *connection) restore(sub *mqttsession.Subscription) {
 		if err == nil {
 			return
 		}
-		if c.forget(s); err.Kind != message.Denied { // the broker logs a denial itself
+		c.forget(s)
+		if err.Kind != message.Denied { // the broker logs a denial itself
 			c.client.Options.Log.Warn("cannot resume an MQTT subscription", slog.String("client",
 				c.clientID), slog.String("filter", sub.Filter), slog.String("error", err.Error()))
 		}

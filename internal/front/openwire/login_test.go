@@ -46,7 +46,8 @@ func startSlowLogin(t *testing.T, options string) (*testBroker, *client, chan<- 
 func (h *testBroker) wantQueueSize(name string, want int64) {
 	h.t.Helper()
 	var n int64
-	if h.ask(func() { n = h.queueSize(name) }); n != want {
+	h.ask(func() { n = h.queueSize(name) })
+	if n != want {
 		h.t.Errorf("queue %s has %d messages, want %d", name, n, want)
 	}
 }

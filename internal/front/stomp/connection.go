@@ -206,7 +206,8 @@ func (c *connection) abort(err error, receipt string) {
 			c.client.Session.Close(err.Error())
 		}
 	}
-	if c.client.WhenAnswered(send); !sent {
+	c.client.WhenAnswered(send)
+	if !sent {
 		c.client.Loop().After(errorDelay, send)
 	}
 }

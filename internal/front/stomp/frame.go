@@ -125,7 +125,8 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 			return n, 0, nil // heart-beats
 		}
 		r.headBytes = endOfHeaders(buf[:min(len(buf), headerLimit)], r.searched)
-		if r.searched = len(buf); r.headBytes == 0 && len(buf) >= headerLimit {
+		r.searched = len(buf)
+		if r.headBytes == 0 && len(buf) >= headerLimit {
 			return 0, 0, refuse("the headers of a frame exceed %d bytes", headerLimit)
 		}
 		if r.headBytes == 0 {
@@ -144,7 +145,8 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 		if i := bytes.IndexByte(buf[r.searched:], 0); i >= 0 {
 			end = r.searched + i
 		}
-		if r.searched = end; end-r.headBytes > r.bodyLimit {
+		r.searched = end
+		if end-r.headBytes > r.bodyLimit {
 			return 0, 0, r.tooLarge()
 		}
 		size = r.headBytes + r.bodyLimit

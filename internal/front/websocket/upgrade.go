@@ -104,7 +104,8 @@ func (w *response) finish() {
 
 // answer responds to a request that does not ask for a WebSocket.
 func (w *response) answer(r *http.Request) {
-	if w.status = http.StatusOK; r.Method != http.MethodGet && r.Method != http.MethodHead {
+	w.status = http.StatusOK
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.header.Set("Allow", "GET, HEAD")
 		w.status = http.StatusMethodNotAllowed
 	}

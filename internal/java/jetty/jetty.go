@@ -78,7 +78,8 @@ func parseUser(line string) (u user, err error) {
 		err = errors.New("the password is empty; set one")
 	case found && kind == "MD5":
 		digest, invalid := hex.DecodeString(rest)
-		if password, u.md5 = string(digest), true; invalid != nil || len(digest) != md5.Size {
+		password, u.md5 = string(digest), true
+		if invalid != nil || len(digest) != md5.Size {
 			err = errors.New("the password is invalid; MD5: takes 32 hexadecimal digits")
 		}
 	case found && (kind == "CRYPT" || kind == "MD"):

@@ -145,7 +145,8 @@ func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
 		case line.End:
 			return &line.Applied, nil
 		}
-		if last = line.Applied; progress != nil {
+		last = line.Applied
+		if progress != nil {
 			progress(last)
 		}
 	}

@@ -280,7 +280,8 @@ func TestOperatorActionsAreNeverHeldBack(t *testing.T) {
 	if got := lines(); len(got) != 3 || got[2] != want {
 		t.Errorf("told as %q", got)
 	}
-	if clock.advance(time.Hour); len(lines()) > 0 {
+	clock.advance(time.Hour)
+	if len(lines()) > 0 {
 		t.Error("it is told again")
 	}
 }

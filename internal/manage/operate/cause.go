@@ -42,7 +42,8 @@ func weightOf(r *manage.ExplanationRow) int {
 		message.RemoteBusy:
 		weight = consequence
 	case message.InFlight, message.InTransaction, message.LinkFull, message.NoCredit:
-		if weight = slow; r.Reason == string(message.InFlight) && r.Address == "" {
+		weight = slow
+		if r.Reason == string(message.InFlight) && r.Address == "" {
 			weight = consequence // a bridge has them
 		}
 	default:
@@ -61,7 +62,8 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	weight := normal
 	for i := range brokers {
 		w := &brokers[i]
-		if d.byName[w.Broker] = w; w.ConsumerCount > 0 {
+		d.byName[w.Broker] = w
+		if w.ConsumerCount > 0 {
 			d.consuming = append(d.consuming, w.Broker)
 		}
 		if w.Explanation == nil {

@@ -69,7 +69,8 @@ func amqpBody(m *message.Message, properties primitive.Map) codec.Value {
 
 func (b *Body) setAMQP(v codec.Value, limit int) {
 	data := v.Bytes()
-	if b.Length = len(data); v.Type() == codec.Binary {
+	b.Length = len(data)
+	if v.Type() == codec.Binary {
 		b.Bytes, b.Truncated = data[:min(limit, len(data))], len(data) > limit
 		return
 	}

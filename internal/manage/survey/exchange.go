@@ -178,7 +178,8 @@ func (g *gathering) receive(l *link, c command) {
 	case c.verb == done, a.pieces.Len()+len(c.body) > maxReportBytes, g.bytes > maxSurveyBytes,
 		g.count == maxReports:
 		g.cut = g.cut || c.verb != done && (g.bytes > maxSurveyBytes || g.count == maxReports)
-		if delete(g.asked, l); a.awaited {
+		delete(g.asked, l)
+		if a.awaited {
 			g.awaited--
 		}
 	case c.verb == part:
@@ -240,7 +241,8 @@ func (g *gathering) ask(l *link, text string) (why string) {
 		l.silentSince = time.Now()
 	}
 	a := &answer{awaited: time.Since(l.silentSince) < Timeout}
-	if g.asked[l] = a; a.awaited {
+	g.asked[l] = a
+	if a.awaited {
 		g.awaited++
 	}
 	return ""

@@ -91,7 +91,8 @@ func (r *Result) Location(destination string) *operate.Location {
 			continue
 		}
 		w := x.Location.Whereabouts
-		if w.Broker, listed[x.ID] = x.Name, true; w.Explanation != nil {
+		w.Broker, listed[x.ID] = x.Name, true
+		if w.Explanation != nil {
 			w.Explanation = new(*w.Explanation)
 			w.Explanation.Broker = x.Name
 		}

@@ -200,7 +200,8 @@ func (r *round) gather(ctx context.Context, take func(reports []string)) error {
 		if err != nil {
 			return err
 		}
-		if take(reports); awaited == 0 || late {
+		take(reports)
+		if awaited == 0 || late {
 			return nil
 		}
 		select {

@@ -183,7 +183,8 @@ func TestEachBrokerReportsOnceAndTheTrafficIsLinear(t *testing.T) {
 				if waited := time.Since(began); waited > 0 {
 					t.Errorf("the survey waited for %v", waited)
 				}
-				if synctest.Wait(); w.commands > 7*links {
+				synctest.Wait()
+				if w.commands > 7*links {
 					t.Errorf("%d commands on %d links", w.commands, links)
 				}
 				for _, n := range all {
@@ -336,7 +337,8 @@ func TestLittleIsAddedToACongestedLink(t *testing.T) {
 				t.Errorf("survey %d has answers from %v", i, asked)
 			}
 		}
-		if synctest.Wait(); back.bytes > congestedBytes {
+		synctest.Wait()
+		if back.bytes > congestedBytes {
 			t.Errorf("%d bytes were sent", back.bytes)
 		}
 	})

@@ -85,7 +85,8 @@ func (b *Batch) execute() bool {
 			s.Send(answer)
 			continue
 		}
-		if s.cfg.Handler.Receive(c); s.suspended {
+		s.cfg.Handler.Receive(c)
+		if s.suspended {
 			return false
 		}
 	}

@@ -100,7 +100,8 @@ func (r *frameBudget) request(l *reservation, n, size int64) <-chan struct{} {
 	granted := make(chan struct{})
 	l.granted = granted
 	r.waiting = append(r.waiting, l)
-	if r.advance(); l.granted != nil && !l.waited {
+	r.advance()
+	if l.granted != nil && !l.waited {
 		l.waited = true
 		r.waits++
 	}
@@ -258,7 +259,8 @@ func (b *frameReserver) Came(n int) { b.current.received.Add(int64(n)) }
 // detach returns the reservation of the frame just read, if any. The caller must release it.
 func (b *frameReserver) detach() *reservation {
 	l := b.current
-	if b.current = nil; l != nil {
+	b.current = nil
+	if l != nil {
 		b.budget.arrived(l)
 	}
 	return l

@@ -245,7 +245,8 @@ func TestASlowSmallFrameIsClosedOnlyIfSmallFramesWait(t *testing.T) {
 		}
 		close(stop)
 		synctest.Wait() // each that gets its memory ends at once
-		if r.mu.Lock(); r.used != 0 || r.smallUsed != 0 || r.slow != 1 {
+		r.mu.Lock()
+		if r.used != 0 || r.smallUsed != 0 || r.slow != 1 {
 			t.Errorf("left: %+v", r)
 		}
 		r.mu.Unlock()

@@ -47,7 +47,8 @@ func (in *Input) ReadFrames(parse Parser) error {
 		size := 0
 		if in.end > in.start {
 			used, n, err := parse(in.buf[in.start:in.end])
-			if size = n; err != nil {
+			size = n
+			if err != nil {
 				return err
 			}
 			if used > 0 {
@@ -55,7 +56,8 @@ func (in *Input) ReadFrames(parse Parser) error {
 				if len(in.buf) > maxInput {
 					in.resize(maxInput)
 				}
-				if frames++; in.from.Trusted() {
+				frames++
+				if in.from.Trusted() {
 					continue
 				}
 			}
@@ -98,10 +100,12 @@ func (in *Input) fill(size int) error {
 	}
 	// What follows a large frame must fit into a buffer of maxInput.
 	n, err := in.from.Read(in.buf[in.end:min(len(in.buf), in.end+maxInput)])
-	if in.end += n; len(in.buf) > maxInput {
+	in.end += n
+	if len(in.buf) > maxInput {
 		in.from.FrameBudget().Came(n)
 	}
-	if in.quiet++; in.end > len(in.buf)/8 {
+	in.quiet++
+	if in.end > len(in.buf)/8 {
 		in.quiet = 0
 	}
 	if n > 0 {

@@ -68,7 +68,8 @@ func TestOneLargeSubscriberListIsKeptUntilTheLogin(t *testing.T) {
 			for _, cmd := range c.sends {
 				_, _ = b.far.Write(f.frame(cmd)) // it fails when the session ends
 			}
-			if synctest.Wait(); len(b.got) != 1 {
+			synctest.Wait()
+			if len(b.got) != 1 {
 				t.Errorf("%d commands came before the login", len(b.got))
 			}
 			if c.end != "" {

@@ -205,7 +205,8 @@ func (r *Revocable) Revoke() bool { return !r.taken.Swap(true) }
 // the first delivery.
 func (s *Session) OnWritten(f func()) {
 	s.onWritten = func() {
-		if s.writtenDue.Store(false); !s.closed {
+		s.writtenDue.Store(false)
+		if !s.closed {
 			f()
 		}
 	}
@@ -341,7 +342,8 @@ func (s *Session) stopWriter() {
 	if s.heartbeat != nil {
 		s.heartbeat.Stop()
 	}
-	if s.writerDone = true; s.awaited {
+	s.writerDone = true
+	if s.awaited {
 		s.awaited = false
 		s.cfg.Hub.addClosing(-1)
 	}

@@ -104,7 +104,8 @@ func client(config *tls.Config, trust *Credentials, o Options, host string) *Han
 	if config.InsecureSkipVerify {
 		return h
 	}
-	if host = config.ServerName; o.SkipServerName {
+	host = config.ServerName
+	if o.SkipServerName {
 		host = ""
 	}
 	onChain, onState := config.VerifyPeerCertificate, config.VerifyConnection
@@ -160,7 +161,8 @@ func (h *Handshake) verify(trust *Credentials, presented []*x509.Certificate, us
 	if err == nil && host != "" {
 		err = CheckHostName(chain[0], host)
 	}
-	if h.refusal = err; err == nil {
+	h.refusal = err
+	if err == nil {
 		h.chain = chain
 	}
 	return err

@@ -55,7 +55,8 @@ func verifyAll(t *testing.T, cases map[string]ruleCase) {
 	for name, c := range cases {
 		trust := &Credentials{Trusted: c.trusted.ClientConfig().RootCAs, Anchors: c.trusted.Chain()[:1]}
 		chain, err := trust.verify(c.peer.Chain(), x509.ExtKeyUsageClientAuth, time.Now())
-		if says(t, name, err, c.want); err == nil && chain[0] != c.peer.Certificate {
+		says(t, name, err, c.want)
+		if err == nil && chain[0] != c.peer.Certificate {
 			t.Errorf("%s: the chain begins with a copy", name)
 		}
 	}

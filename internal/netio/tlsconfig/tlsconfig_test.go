@@ -154,7 +154,8 @@ func TestAListenerWithoutATrustStoreTrustsNoPublicAuthority(t *testing.T) {
 		t.Error("it has authorities")
 	}
 	state := tls.ConnectionState{PeerCertificates: certs.NewCA(t, "ca").Issue("CN=a").Chain()}
-	if says(t, "a client", h.Config.VerifyConnection(state), "unknown issuer"); h.Chain() != nil {
+	says(t, "a client", h.Config.VerifyConnection(state), "unknown issuer")
+	if h.Chain() != nil {
 		t.Error("a chain that was refused is passed on")
 	}
 }

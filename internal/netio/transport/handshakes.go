@@ -198,7 +198,8 @@ func (h *pendingHandshake) read(p []byte) (int, error) {
 	}
 	resume := h.awaitPeer()
 	n, err := h.socket.Read(p[:min(len(p), room)])
-	if h.received += n; n > 0 {
+	h.received += n
+	if n > 0 {
 		resume()
 	}
 	return n, err
@@ -229,7 +230,8 @@ func (h *pendingHandshake) setWaiting(on bool) {
 	if !h.waitingSince.IsZero() {
 		h.waited += now.Sub(h.waitingSince)
 	}
-	if h.waitingSince = (time.Time{}); on {
+	h.waitingSince = (time.Time{})
+	if on {
 		h.waitingSince = now
 	}
 }

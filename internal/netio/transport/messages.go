@@ -37,7 +37,8 @@ func (w *Writer) writeMessages(to MessageConn, b []byte, pieces []piece) error {
 		if start != nil {
 			message = append(start, message...)
 		}
-		if start, done = nil, end; len(message) == 0 {
+		start, done = nil, end
+		if len(message) == 0 {
 			return nil
 		}
 		w.conn.writes.Add(1)

@@ -86,7 +86,8 @@ func ParseOptions(u URI) (Options, error) {
 		}
 		known, allowed := o.set(short, value)
 		if slices.Contains(tlsconfig.OptionNames, short) { // without TLS, package config reports it
-			if known = true; u.Encrypted() && !o.TLS.Set(short, value) {
+			known = true
+			if u.Encrypted() && !o.TLS.Set(short, value) {
 				allowed = "true or false"
 			}
 		}

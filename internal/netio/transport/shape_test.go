@@ -75,7 +75,8 @@ func TestALimitedConnectionWritesSteadilyAndSavesNothingUp(t *testing.T) {
 		start, p := time.Now(), make([]byte, 4096)
 		for left, last := 100_000, start; left > 0; last = time.Now() {
 			n, err := r.Read(p)
-			if left -= n; err != nil || time.Since(last) > time.Second/slicesPerSecond {
+			left -= n
+			if err != nil || time.Since(last) > time.Second/slicesPerSecond {
 				t.Fatalf("after a silence of %v: %v", time.Since(last), err)
 			}
 		}

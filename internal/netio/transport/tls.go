@@ -107,7 +107,8 @@ func (s *secured) Read(p []byte) (int, error) {
 // Close never blocks. It sends close_notify if the socket takes it at once, because ActiveMQ logs a
 // warning without it.
 func (s *secured) Close() error {
-	if s.records.closing.Store(true); !s.records.blocked.Load() {
+	s.records.closing.Store(true)
+	if !s.records.blocked.Load() {
 		_ = s.Conn.Close() // it fails if close_notify does not fit
 	}
 	_ = s.records.Close() // it may be closed already

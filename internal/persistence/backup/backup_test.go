@@ -85,7 +85,8 @@ func sample(t testing.TB) *mem.Store {
 	bands := []store.Band{{Head: urgent + 1, Reserved: urgent + 100}}
 	size := text(orders, 1).Size()
 	header := func(h store.Header) store.Op {
-		if h.Head = 1; h.Reserved == 0 {
+		h.Head = 1
+		if h.Reserved == 0 {
 			h.Reserved = 100
 		}
 		h.Bytes = h.Count * size
@@ -158,7 +159,8 @@ func dump(t testing.TB, st store.Store) (lines []string) {
 	must(t, errors.Join(err, v.Close()))
 	for _, name := range names {
 		value, err := st.Meta(name)
-		if must(t, err); name != journal.MetaNextSequence {
+		must(t, err)
+		if name != journal.MetaNextSequence {
 			add("meta %s %q", name, value)
 		}
 	}
@@ -413,7 +415,8 @@ func TestEachRestoreContinuesAboveTheSequencesThatWereUsedBefore(t *testing.T) {
 			RestoreOptions{Now: made.Add(hour * time.Hour)})
 		must(t, err)
 		next, err := journal.ReadNextSequence(st)
-		if must(t, err); next <= used || store.Seq(next).Band() != 0 {
+		must(t, err)
+		if next <= used || store.Seq(next).Band() != 0 {
 			t.Fatalf("restore %d continues at %d, and %d was used", hour, next, used)
 		}
 		used = next + 3600*1_000_000 // an hour at a million messages a second

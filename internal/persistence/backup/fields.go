@@ -64,7 +64,8 @@ func (p *parser) rest() []byte  { return p.take(uint64(len(p.b))) }
 func (p *parser) message(rec []byte) *message.Message {
 	m, err := record.DecodeMessage(rec,
 		func(uint64) ([]byte, error) { return nil, record.ErrMalformed })
-	if p.fail(err); err != nil {
+	p.fail(err)
+	if err != nil {
 		return &message.Message{}
 	}
 	return m

@@ -142,7 +142,8 @@ func (f *frameReader) damaged(why error) error {
 
 func (f *frameReader) read(p []byte) error {
 	n, err := io.ReadFull(f.r, p)
-	if f.offset += int64(n); err != nil {
+	f.offset += int64(n)
+	if err != nil {
 		return f.readError(err)
 	}
 	f.sum = crc32.Update(f.sum, castagnoli, p)
@@ -154,7 +155,8 @@ func (f *frameReader) checkSum() error {
 	if err := f.read(f.word[:]); err != nil {
 		return err
 	}
-	if f.sum = want; binary.BigEndian.Uint32(f.word[:]) != want {
+	f.sum = want
+	if binary.BigEndian.Uint32(f.word[:]) != want {
 		return f.damaged(errors.New("a checksum is wrong"))
 	}
 	return nil

@@ -109,7 +109,8 @@ func (x *reader) readFrame(k kind, p *parser) error {
 	switch k {
 	case kindMeta:
 		name := p.text()
-		if x.meta[name] = append([]byte{}, p.rest()...); len(x.meta) > maxItems {
+		x.meta[name] = append([]byte{}, p.rest()...)
+		if len(x.meta) > maxItems {
 			p.fail(fmt.Errorf("there are more than %d metadata entries", maxItems))
 		}
 	case kindHeader:
@@ -149,7 +150,8 @@ func (x *reader) readFrame(k kind, p *parser) error {
 
 func (x *reader) readHeader(p *parser, prepared bool) *dest {
 	h, err := record.DecodeHeader(store.DestID(p.number()), p.bytes())
-	if p.fail(err); h.Subscription != nil {
+	p.fail(err)
+	if h.Subscription != nil {
 		definition, err := record.DecodeDefinition(p.rest())
 		p.fail(err)
 		h.Destination, *h.Subscription = definition.Destination, definition.Subscription
@@ -240,13 +242,15 @@ func (x *reader) readPeer(p *parser) error {
 	}
 	for last := uint64(0); p.more(); {
 		r := store.DedupRecord{N: p.number()}
-		if copy(r.Key[:], p.take(uint64(len(r.Key)))); r.N <= last || r.N >= next {
+		copy(r.Key[:], p.take(uint64(len(r.Key))))
+		if r.N <= last || r.N >= next {
 			p.fail(fmt.Errorf("record %d is out of order", r.N))
 		}
 		if p.failed() {
 			break
 		}
-		if add(store.PutDedup, r); last == 0 && r.N > 1 {
+		add(store.PutDedup, r)
+		if last == 0 && r.N > 1 {
 			add(store.DropDedup, r)
 		}
 		last = r.N
@@ -264,7 +268,8 @@ func (x *reader) readWindow(p *parser) error {
 		Value: p.signed()}
 	window, err := message.ParseSequenceWindow(p.rest())
 	x.summary.Dedup++
-	if p.fail(err); p.err != nil || x.out.to == nil {
+	p.fail(err)
+	if p.err != nil || x.out.to == nil {
 		return nil
 	}
 	for n := range window.Used() {
@@ -279,7 +284,8 @@ func (x *reader) readWindow(p *parser) error {
 
 func (x *reader) readJob(p *parser) {
 	j, err := record.DecodeJob(store.JobID(p.number()), p.rest())
-	if p.fail(err); p.err != nil {
+	p.fail(err)
+	if p.err != nil {
 		return
 	}
 	to, last := j.Message.Destination, x.lastJob.Message
@@ -300,7 +306,8 @@ func (x *reader) readJob(p *parser) {
 
 func (x *reader) readLoss(p *parser) error {
 	l := Loss{What: p.text(), Messages: p.signed(), Why: p.text()}
-	if x.summary.LossCount++; len(x.summary.Losses) < maxLosses {
+	x.summary.LossCount++
+	if len(x.summary.Losses) < maxLosses {
 		x.summary.Losses = append(x.summary.Losses, l)
 	}
 	if p.failed() || x.onLoss == nil {

@@ -183,7 +183,8 @@ func (x *writer) page(r *store.PageRequest) ([]store.Stored, error) {
 		return nil, err
 	}
 	page, err := x.from.Page(*r)
-	if r.From = r.To; len(page) > 0 {
+	r.From = r.To
+	if len(page) > 0 {
 		r.From = page[len(page)-1].Next()
 	}
 	return page, err
@@ -256,7 +257,8 @@ func (x *writer) writeDedup() error {
 			err = cmp.Or(err, x.out.frame(x.buf))
 		}
 		for _, p := range state.Producers {
-			if state.Damage = cmp.Or(state.Damage, p.Damage); p.Damage == nil {
+			state.Damage = cmp.Or(state.Damage, p.Damage)
+			if p.Damage == nil {
 				x.buf = x.buf.begin(kindWindow).number(uint64(h.ID)).text(string(p.Producer.Connection)).
 					signed(p.Producer.Session).signed(p.Producer.Value)
 				err = cmp.Or(err, x.out.frame(p.Window.Append(x.buf)))

@@ -73,7 +73,8 @@ const localFormat = 61616
 func Read(ctx context.Context, f *Files, o Options) (*Content, error) {
 	c, done := &Content{acceptLoss: o.AcceptLoss, jobs: f.jobs}, int64(0)
 	progress := func(bytes int64) error {
-		if done += bytes; o.Progress != nil {
+		done += bytes
+		if o.Progress != nil {
 			o.Progress(done)
 		}
 		return context.Cause(ctx)
@@ -94,7 +95,8 @@ func Read(ctx context.Context, f *Files, o Options) (*Content, error) {
 		s.resolve(decided, f.Source.Multi)
 		s.collectBranches(branches)
 		for _, d := range s.destinations {
-			if d.finish(); d.matters() {
+			d.finish()
+			if d.matters() {
 				c.Destinations = append(c.Destinations, d)
 			}
 		}
@@ -215,7 +217,8 @@ func (c *Content) tolerate(err error) error {
 	if !ok || !c.acceptLoss {
 		return err
 	}
-	if c.SkippedCount++; len(c.Skipped) < maxSkipped {
+	c.SkippedCount++
+	if len(c.Skipped) < maxSkipped {
 		c.Skipped = append(c.Skipped, damage)
 	}
 	return nil

@@ -77,7 +77,8 @@ func (x *indexReader) destination(key string, c *cursor) {
 	if topic := c.bool(); topic {
 		subscriptions = c.int64()
 		c.int64() // skip the root of the last acknowledgements
-		if pending = c.int64(); x.version >= indexSubLocations {
+		pending = c.int64()
+		if x.version >= indexSubLocations {
 			since = c.int64()
 		}
 	}

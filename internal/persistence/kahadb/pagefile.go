@@ -167,7 +167,8 @@ func (p *pageFile) value(id int64) *cursor {
 	var b []byte
 	for p.err == nil {
 		start := len(b)
-		if b = p.page(id, b); p.err != nil {
+		b = p.page(id, b)
+		if p.err != nil {
 			break
 		}
 		pageType, number := b[start], int64(binary.BigEndian.Uint64(b[start+9:]))

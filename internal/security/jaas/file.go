@@ -98,7 +98,8 @@ func (f *file[T]) refresh() *version[T] {
 	if good && err == nil && f.stat != nil && unchanged(f.stat, stat) {
 		return old
 	}
-	if f.stat = nil; err == nil && time.Since(stat.ModTime()).Abs() > timestampResolution {
+	f.stat = nil
+	if err == nil && time.Since(stat.ModTime()).Abs() > timestampResolution {
 		f.stat = stat
 	}
 	v := new(version[T])

@@ -208,7 +208,8 @@ func TestEncryptedPasswordsNeedTheOptionDecrypt(t *testing.T) {
 	all := files{"users": "u=ENC(" + text + ")", "groups": ""}
 	setUp(t, byPassword+"decrypt=true", all).expect("u", "p", "u []")
 	f := setUp(t, byPassword, all)
-	if f.expect("u", "p", "is wrong"); !strings.Contains(f.problems(), "add decrypt=true") {
+	f.expect("u", "p", "is wrong")
+	if !strings.Contains(f.problems(), "add decrypt=true") {
 		t.Error(f.problems())
 	}
 }
@@ -249,7 +250,8 @@ func TestAFileThatCannotBeDecryptedIsNotReloadedAgainAndAgain(t *testing.T) {
 
 func TestAMisspeltOptionIsReported(t *testing.T) {
 	f := setUp(t, byPassword+"relaod=true debug=true", files{"users": "u=p", "groups": ""})
-	if f.expect("u", "p", "u []"); len(f.Check()) != 1 ||
+	f.expect("u", "p", "u []")
+	if len(f.Check()) != 1 ||
 		!strings.Contains(f.problems(), `login.config:2: the login module has no option "relaod"`) {
 		t.Error(f.problems())
 	}

@@ -117,7 +117,8 @@ func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
 			continue
 		}
 		if err == nil {
-			if identities = append(identities, id); s.Flag == loginconfig.Sufficient && !failed {
+			identities = append(identities, id)
+			if s.Flag == loginconfig.Sufficient && !failed {
 				break
 			}
 			continue

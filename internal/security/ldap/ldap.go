@@ -202,7 +202,8 @@ func (c *connection) findRoles(dn, user string) (names []string, err error) {
 			if seen[e.DN] {
 				continue
 			}
-			if seen[e.DN] = true; len(seen) > maxGroups {
+			seen[e.DN] = true
+			if len(seen) > maxGroups {
 				return nil, fmt.Errorf("the user is in more than %d groups", maxGroups)
 			}
 			names = append(names, e.GetEqualFoldAttributeValues(c.roleName)...)

@@ -133,7 +133,8 @@ func originOf(l access.Login) string {
 		host = after
 	}
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
-		if host = ip.Unmap().String(); ip.Unmap().Is6() {
+		host = ip.Unmap().String()
+		if ip.Unmap().Is6() {
 			host = netip.PrefixFrom(ip, 64).Masked().String()
 		}
 	}

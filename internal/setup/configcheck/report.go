@@ -84,7 +84,8 @@ func findMember(members []topology.Member, name string) (int, error) {
 		if m.File == name {
 			return i, nil
 		}
-		if names = append(names, m.Broker.Name); m.Broker.Name == name {
+		names = append(names, m.Broker.Name)
+		if m.Broker.Name == name {
 			found = append(found, i)
 		}
 	}

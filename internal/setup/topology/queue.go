@@ -121,7 +121,8 @@ func (n *Network) For(queue message.Destination) *Flow {
 	for _, b := range n.Bridges {
 		c := b.Carries(queue)
 		f.key = strconv.AppendBool(strconv.AppendBool(f.key, c.Static), c.Dynamic)
-		if f.carriage[b] = c; c.Block == Open {
+		f.carriage[b] = c
+		if c.Block == Open {
 			f.in[b.To] = append(f.in[b.To], b)
 		}
 	}

@@ -127,7 +127,8 @@ func (m *Monitor) violate(k Kind, format string, args ...any) {
 
 func (m *Monitor) add(v Violation) {
 	reported := slices.ContainsFunc(m.found, func(o Violation) bool { return o.Kind == v.Kind })
-	if v.At = m.w.Now(); !reported && len(m.found) < maxViolations {
+	v.At = m.w.Now()
+	if !reported && len(m.found) < maxViolations {
 		m.found = append(m.found, v)
 	}
 }

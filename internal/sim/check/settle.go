@@ -53,7 +53,8 @@ func (m *Monitor) Settle(e SettleOptions) {
 		m.await(g.complaint)
 	}
 	for done := false; !done; done = m.undrained() == nil { // a slow disk admits sends late
-		if m.await(m.undrained); len(m.found) > 0 {
+		m.await(m.undrained)
+		if len(m.found) > 0 {
 			return
 		}
 		m.w.Run(time.Second)

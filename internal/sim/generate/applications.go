@@ -124,7 +124,8 @@ func (t *generator) visits(name string, sub func() string) {
 		if t.has(Flap) && t.some(70) {
 			stay = 30 * time.Millisecond
 		}
-		if at += t.within(stay); t.has(Kills) && t.some(33) {
+		at += t.within(stay)
+		if t.has(Kills) && t.some(33) {
 			t.at(at, "kill %s noticed=%v", name, t.Noticed)
 		} else {
 			t.at(at, "close %s", name)
@@ -140,7 +141,8 @@ func (t *generator) producer(name, broker string) {
 		n := min(left, 1+t.IntN(pick(t.dice, 3, 3, 8, 8, 40)))
 		t.at(at, "send %s %s as %s n=%d body=%d%s", broker, pick(t.dice, t.targets...), name, n,
 			t.IntN(pick(t.dice, 200, 200, 3000)), t.messageOptions())
-		if left -= n; t.some(60) {
+		left -= n
+		if t.some(60) {
 			at += t.within(min(t.Length/2, t.Length*12/time.Duration(t.Messages)))
 		}
 	}

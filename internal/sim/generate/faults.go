@@ -64,7 +64,8 @@ func (t *generator) brokerFault(kind Feature, name string, at, over time.Duratio
 	case PileUps:
 		t.at(max(0, at-t.within(time.Second/2)), "disk %s slow=6s", name)
 		t.resetAll(name, at, 0)
-		if over += time.Second; t.some(60) {
+		over += time.Second
+		if t.some(60) {
 			t.at(over, "restart %s", name)
 		}
 		t.at(over, "disk %s slow=0s", name)

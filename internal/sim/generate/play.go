@@ -43,7 +43,8 @@ func Play(story Story, o script.Options) (out Outcome) {
 	}()
 	for _, command := range story {
 		printed, err := s.Play(command)
-		if out.Printed += printed; err == nil {
+		out.Printed += printed
+		if err == nil {
 			out.played = append(out.played, command)
 		} else if out.Mistake == nil {
 			out.Mistake = err

@@ -70,7 +70,8 @@ func (s *Script) sub(l line) error {
 	if l.option("durable", "") != "" {
 		x.c.WithFixedID()
 	}
-	if x.leave(); !l.has("stays") && !x.c.Connect(n) {
+	x.leave()
+	if !l.has("stays") && !x.c.Connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
 	}
 	count, replies := 0, l.has("reply")
@@ -99,7 +100,8 @@ func (s *Script) sub(l line) error {
 			s.w.After(0, x.s.Stall)
 		}
 	}
-	if x.at, x.spec = n, spec; l.has("stays") {
+	x.at, x.spec = n, spec
+	if l.has("stays") {
 		s.stay(x)
 	} else {
 		x.s = x.c.Consume(spec)

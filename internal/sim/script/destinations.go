@@ -17,7 +17,8 @@ func (s *Script) newClient(l line, name string) (*sim.Client, error) {
 		return nil, err
 	}
 	c := s.w.Client(name)
-	if logIn(c, l); !c.Connect(n) {
+	logIn(c, l)
+	if !c.Connect(n) {
 		return nil, fmt.Errorf("broker %s is down", n.Name())
 	}
 	return c, nil
@@ -53,7 +54,8 @@ func (s *Script) reconfigure(l line) error {
 	if err != nil {
 		return err
 	}
-	if n.Reconfigure(file); l.has("live") {
+	n.Reconfigure(file)
+	if l.has("live") {
 		n.Operate(func() { n.Core().ChangeVirtual(file.Broker().Virtual) })
 		return nil
 	}

@@ -120,7 +120,8 @@ func value[T any](l line, name string, otherwise T, read func(string) (T, error)
 	for i := range l.args {
 		if a := &l.args[i]; a.option && a.name == name {
 			v, err := read(a.value)
-			if a.read, a.err = true, err; err == nil {
+			a.read, a.err = true, err
+			if err == nil {
 				return v
 			}
 		}

@@ -181,7 +181,8 @@ func (s *Script) browse(l line) error {
 		ids = append(ids, m.ID)
 	})
 	for range 100 {
-		if s.w.Run(10 * time.Millisecond); done {
+		s.w.Run(10 * time.Millisecond)
+		if done {
 			break
 		}
 	}

@@ -158,7 +158,8 @@ func New(o Options) *Script {
 
 func (s *Script) begin(seed uint64, o sim.Options) {
 	o.Trace = s.opt.Trace
-	if s.w = sim.New(seed, o); !s.opt.Capture {
+	s.w = sim.New(seed, o)
+	if !s.opt.Capture {
 		return
 	}
 	s.w.Tap(func(from, to string, cmd any) {

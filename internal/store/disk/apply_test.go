@@ -19,7 +19,8 @@ func TestABatchReusesTheMemoryOfTheLast(t *testing.T) {
 		if l.Apply([]*store.Batch{b}) == nil {
 			t.Fatal("an unknown operation is taken")
 		}
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc < 1<<20 {
+		runtime.ReadMemStats(&after)
+		if after.TotalAlloc-before.TotalAlloc < 1<<20 {
 			return
 		}
 	}

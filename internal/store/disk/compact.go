@@ -151,7 +151,8 @@ func (s *Store) compactOrFlush(ctx context.Context) {
 	if worth && !t.backoff.blocks(t.since, t.live.Load(), s.space.Free()) {
 		s.compactAll(ctx)
 		t.garbageLeft, t.since = s.garbage(), 0
-		if t.pause = min(2*t.pause+maxWaitTicks, 64*maxWaitTicks); s.usedBytes() < used/10*9 {
+		t.pause = min(2*t.pause+maxWaitTicks, 64*maxWaitTicks)
+		if s.usedBytes() < used/10*9 {
 			t.pause = maxWaitTicks
 		}
 		return

@@ -58,7 +58,8 @@ func (s *Store) reclaimBesideDamage(ctx context.Context) {
 	}
 	freed := s.dropEmptyTables(ctx) + zombies - int64(s.db.Metrics().Table.ZombieSize)
 	t.since, t.deletedTotal = 0, gone
-	if t.pause = min(2*t.pause+damagedTicks, 64*maxWaitTicks); freed > used/10 {
+	t.pause = min(2*t.pause+damagedTicks, 64*maxWaitTicks)
+	if freed > used/10 {
 		t.pause = damagedTicks
 	}
 }

@@ -44,7 +44,8 @@ type destState struct {
 // updateSize takes the sizes from a header and returns the growth in bytes.
 func (d *destState) updateSize(h *store.Header) (more int64) {
 	more = h.Bytes - d.bytes
-	if d.bytes = h.Bytes; h.Count > 0 {
+	d.bytes = h.Bytes
+	if h.Count > 0 {
 		d.meanBytes = h.Bytes / h.Count
 	}
 	return more

@@ -20,7 +20,8 @@ func TestOnlyALastingReadErrorStopsTheStore(t *testing.T) {
 			t.Fatalf("a burst of failures stopped the store: %v", s.failure)
 		}
 		<-time.After(unreadableTime)
-		if s.onUnreadable(bad); !s.hasFailed() {
+		s.onUnreadable(bad)
+		if !s.hasFailed() {
 			t.Error("the store goes on")
 		}
 	})

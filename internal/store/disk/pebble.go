@@ -62,7 +62,8 @@ func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
-			if s.splitter.flushed(i); s.opts.Volatile {
+			s.splitter.flushed(i)
+			if s.opts.Volatile {
 				s.space.RefreshSoon() // a volatile store's writes count as used only now
 			}
 		},

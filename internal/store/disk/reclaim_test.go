@@ -116,7 +116,8 @@ func TestATopicMessageIsDeletedWithItsLastReference(t *testing.T) {
 			var all, kept []store.Seq
 			for i := range store.Seq(count) {
 				seq, to := 1+i*c.step, []store.DestID{fastOne}
-				if all = append(all, seq); i == 0 || i == 5 || i == 200 {
+				all = append(all, seq)
+				if i == 0 || i == 5 || i == 200 {
 					kept, to = append(kept, seq), append(to, slowOne)
 				}
 				ops = append(ops, published(seq, c.size, to...)...)

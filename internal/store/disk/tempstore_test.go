@@ -400,7 +400,8 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 				synced.Add(1)
 			}
 		case errorfs.OpFileWrite:
-			if written.Add(1); strings.HasSuffix(op.Path, ".log") && opened.Load() {
+			written.Add(1)
+			if strings.HasSuffix(op.Path, ".log") && opened.Load() {
 				logged.Add(1)
 			}
 		}

@@ -71,7 +71,8 @@ func (s *Store) page(r store.PageRequest) (out []store.Stored) {
 		if bad.from < bad.to {
 			out = append(out, unreadable(r.Dest, bad.from, bad.to))
 		}
-		if r.From = bad.to; r.Count > 0 && len(out) >= r.Count {
+		r.From = bad.to
+		if r.Count > 0 && len(out) >= r.Count {
 			break
 		}
 	}

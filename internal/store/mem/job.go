@@ -55,7 +55,8 @@ func (s *state) deleteJob(j *store.Job) error {
 	l := all.lists[to]
 	delete(all.byID, j.ID)
 	l.byTime.Delete(j.JobKey)
-	if l.total.Add(j, -1); l.total.Count == 0 {
+	l.total.Add(j, -1)
+	if l.total.Count == 0 {
 		delete(all.lists, to)
 	}
 	s.used -= j.Bytes()

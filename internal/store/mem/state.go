@@ -382,7 +382,8 @@ func (s *state) expired(after *store.ExpiredRef, before int64, limit int) []stor
 	first := 0
 	if after != nil {
 		i, found := slices.BinarySearchFunc(s.expiring, *after, compareExpiring)
-		if first = i; found {
+		first = i
+		if found {
 			first++
 		}
 	}

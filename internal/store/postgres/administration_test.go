@@ -65,7 +65,8 @@ func TestAPoolerInTransactionModeChangesNothing(t *testing.T) {
 	_ = old.Close() // it never fails
 	pooled.Schema = `none, "It's"`
 	b = open(t, pooled)
-	if b.awaitLog("are in schema public"); !slices.Equal(b.seqs(1), []store.Seq{5}) {
+	b.awaitLog("are in schema public")
+	if !slices.Equal(b.seqs(1), []store.Seq{5}) {
 		t.Errorf("the queue has %v", b.seqs(1))
 	}
 	pooled.Holder = "another"

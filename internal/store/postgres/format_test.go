@@ -95,7 +95,8 @@ func TestTablesOfFormat1OpenWhole(t *testing.T) {
 	if got := describe(b); got != sampleContent {
 		t.Errorf("got\n%s\nwant\n%s", got, sampleContent)
 	}
-	if b.apply(remove(3, 5), put(1, 3, 10)); len(b.seqs(2)) != 0 || len(b.seqs(1)) != 3 {
+	b.apply(remove(3, 5), put(1, 3, 10))
+	if len(b.seqs(2)) != 0 || len(b.seqs(1)) != 3 {
 		t.Errorf("after a write the log has %v and the queue %v", b.seqs(2), b.seqs(1))
 	}
 }

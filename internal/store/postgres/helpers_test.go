@@ -39,7 +39,8 @@ func begin(t testing.TB, o postgres.Options) (*broker, chan error) {
 		opened <- err
 	}()
 	t.Cleanup(func() {
-		if cancel(); receive(t, ended) == struct{}{} && b.Store != nil {
+		cancel()
+		if receive(t, ended) == struct{}{} && b.Store != nil {
 			_ = b.Close() // it never fails
 		}
 	})

@@ -34,7 +34,8 @@ type outage struct {
 func (o *outage) report(p part, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.byPart[p] = ""; err != nil {
+	o.byPart[p] = ""
+	if err != nil {
 		o.byPart[p] = oneLine(err)
 	}
 	o.update(false)

@@ -117,7 +117,8 @@ func (p *plan) addOp(op *store.Op) error {
 		p.entries[entryKey{kind: metaEntry, name: op.Name}] = op.Value
 	case store.PutRecord:
 		var rec []byte
-		if rec, p.scratch = record.AppendKeyed(nil, p.scratch, op.Value, op.Message); op.Message != nil {
+		rec, p.scratch = record.AppendKeyed(nil, p.scratch, op.Value, op.Message)
+		if op.Message != nil {
 			rec = appendBody(rec, op.Message)
 		}
 		p.entries[entryKey{kind: recordEntry, name: op.Name}] = rec
@@ -150,7 +151,8 @@ func (d *destPlan) put(op *store.Op) error {
 	}
 	r := row{log: op.Source, expiration: op.Expiration}
 	if op.Kind == store.PutMessage {
-		if r = (row{message: op.Message}); d.role == record.RoleQueue && !op.NoExpiry {
+		r = (row{message: op.Message})
+		if d.role == record.RoleQueue && !op.NoExpiry {
 			r.expiration = op.Message.Expiration
 		}
 	}

@@ -120,7 +120,8 @@ func (st *state) update(p *plan) {
 	}
 	for to, t := range p.jobTotals {
 		st.bytes += t.Bytes - st.jobs[to].Bytes
-		if st.jobs[to] = t; t.Count == 0 {
+		st.jobs[to] = t
+		if t.Count == 0 {
 			delete(st.jobs, to)
 		}
 	}

@@ -114,7 +114,8 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 
 	stop := context.AfterFunc(ctx, func() { s.cancel(context.Cause(ctx)) })
 	err := s.start()
-	if stop(); err == nil {
+	stop()
+	if err == nil {
 		s.open.Store(true)
 		err = context.Cause(s.ctx) // it may have failed before OnFatal was to be called
 	}

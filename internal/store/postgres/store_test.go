@@ -70,7 +70,8 @@ func TestAFullDatabaseRefusesPutsAndTakesDeletes(t *testing.T) {
 	b.apply(remove(1, 1))
 	db.exec("DROP TRIGGER refuse ON hopwire_message")
 	b.SetFull(false)
-	if b.apply(put(1, 2, 10)); !slices.Equal(b.seqs(1), []store.Seq{2}) {
+	b.apply(put(1, 2, 10))
+	if !slices.Equal(b.seqs(1), []store.Seq{2}) {
 		t.Errorf("the queue has %v", b.seqs(1))
 	}
 }

@@ -274,7 +274,8 @@ func (k *generator) putDedup(b *store.Batch, id store.DestID, n int) {
 			rc.N = left[i]
 			k.skipped[key] = slices.Delete(left, i, i+1)
 		} else {
-			if k.lastDedup[key]++; k.r.IntN(2) == 0 {
+			k.lastDedup[key]++
+			if k.r.IntN(2) == 0 {
 				k.skipped[key] = append(left, k.lastDedup[key])
 				k.lastDedup[key]++
 			}

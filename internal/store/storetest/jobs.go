@@ -32,7 +32,8 @@ func (m *jobModel) batch() *store.Batch {
 			i := m.r.IntN(len(m.jobs))
 			j = *m.jobs[i]
 			b.Ops = append(b.Ops, store.Op{Kind: store.DeleteJob, Job: m.jobs[i]})
-			if m.jobs = slices.Delete(m.jobs, i, i+1); m.r.IntN(2) == 0 {
+			m.jobs = slices.Delete(m.jobs, i, i+1)
+			if m.r.IntN(2) == 0 {
 				continue
 			}
 			j.Fired++
@@ -69,7 +70,8 @@ func (m *jobModel) verify(t *rapid.T, s store.JobReader) {
 			if len(totals) == 0 || totals[0].LastID < want.LastID {
 				t.Fatalf("totals %+v, want first %+v", totals, want)
 			}
-			if want.LastID = totals[0].LastID; totals[0] != want {
+			want.LastID = totals[0].LastID
+			if totals[0] != want {
 				t.Fatalf("total %+v, want %+v", totals[0], want)
 			}
 			totals = totals[1:]
@@ -108,7 +110,8 @@ func (m *jobModel) verifyPage(t *rapid.T, s store.JobReader, r store.JobRequest)
 		if err := SameMessage(got.Message, want[i].Message); err != nil {
 			t.Fatalf("%+v: job %d: %v", r, got.ID, err)
 		}
-		if got.Message = want[i].Message; got != *want[i] {
+		got.Message = want[i].Message
+		if got != *want[i] {
 			t.Fatalf("%+v: job %+v, want %+v", r, got, want[i])
 		}
 	}

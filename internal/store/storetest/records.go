@@ -19,7 +19,8 @@ func recordOp(r *rand.Rand) store.Op {
 	if r.IntN(3) == 0 {
 		return op
 	}
-	if op.Kind = store.PutRecord; r.IntN(2) == 0 {
+	op.Kind = store.PutRecord
+	if r.IntN(2) == 0 {
 		op.Value = fmt.Append(nil, r.Uint32())
 	}
 	if r.IntN(2) == 0 {

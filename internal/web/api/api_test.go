@@ -186,7 +186,8 @@ func TestOnlyTheListsOfBridgesAreCompressed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Body.Close(); resp.Uncompressed != want {
+		resp.Body.Close()
+		if resp.Uncompressed != want {
 			t.Errorf("%s was compressed: %t", path, resp.Uncompressed)
 		}
 	}

@@ -145,7 +145,8 @@ func jobTable(v *view, fromMs, toMs int64) table {
 		row := object{"jobId": j.ID, "next": v.jobTime(j.DueMs), "start": v.jobTime(j.ArrivedMs),
 			"cronEntry": j.Cron, "delay": number(j.Delay), "period": number(j.Period), "repeat": repeat,
 			"destinationName": parseDestination(j.Destination).Name}
-		if out[j.ID] = row; !v.spend(len(row)) {
+		out[j.ID] = row
+		if !v.spend(len(row)) {
 			break
 		}
 	}

@@ -74,7 +74,8 @@ func (v *view) query(q operate.DestinationQuery) []operate.Destination {
 	}
 	q.Advisories = true
 	page, err := v.ops.Destinations(v.ctx, q)
-	if v.err = err; err != nil {
+	v.err = err
+	if err != nil {
 		return nil
 	}
 	return page.Items
@@ -85,7 +86,8 @@ func (v *view) destinations(kind operate.Kind) []operate.Destination {
 	if known {
 		return list
 	}
-	if list = v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}}); v.err == nil {
+	list = v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}})
+	if v.err == nil {
 		if v.destinationLists == nil {
 			v.destinationLists = map[operate.Kind][]operate.Destination{}
 		}

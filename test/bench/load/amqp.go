@@ -51,7 +51,8 @@ func (c *amqp) read() (codec.Performative, []byte, error) {
 			c.limit = p.DeliveryCount.N + p.Credit.N
 		}
 	case *codec.Disposition:
-		if c.confirmed += p.Last - p.First + 1; p.State.Outcome != codec.Accepted {
+		c.confirmed += p.Last - p.First + 1
+		if p.State.Outcome != codec.Accepted {
 			err = fmt.Errorf("the broker refused a message: %+v", p.State)
 		}
 	case *codec.Detach, *codec.End, *codec.Close:
@@ -163,7 +164,8 @@ func (c *amqp) receive() ([]byte, error) {
 			return nil, err
 		}
 	}
-	if c.framesIn++; len(c.parts) > 0 {
+	c.framesIn++
+	if len(c.parts) > 0 {
 		c.parts = append(c.parts, payload...)
 		payload = c.parts
 	}

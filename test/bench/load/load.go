@@ -114,7 +114,8 @@ func Greeted(ctx context.Context, o Options) (at time.Time, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
 		for began := time.Now(); ; {
 			_, _, err := dial(ctx, o.ProducerAddr, r.lanes[0].o)
-			if at = time.Now(); !errors.Is(err, syscall.ECONNREFUSED) {
+			at = time.Now()
+			if !errors.Is(err, syscall.ECONNREFUSED) {
 				return err
 			}
 			napUntil(at.Add(max(200*time.Microsecond, at.Sub(began)/100)))

@@ -132,7 +132,8 @@ func (s *Scheduler) messageOf(job *store.Job) *message.Message {
 	clearTransaction(m)
 	// As in ActiveMQ, the time to live starts with the delivery.
 	if ttl := m.Expiration - m.Timestamp; m.Timestamp > 0 && m.Expiration > 0 && now > m.Timestamp {
-		if m.Timestamp = now; ttl > 0 && now+ttl > 0 {
+		m.Timestamp = now
+		if ttl > 0 && now+ttl > 0 {
 			m.Expiration = now + ttl
 		}
 	}

@@ -39,7 +39,8 @@ func SplitMessage(b []byte) (s Sections, err error) {
 		if want := sectionTypes[d-HeaderSection]; want != Invalid && v.Type() != want && !v.IsNull() {
 			return s, malformed("the section %s is %s, not %s", d, v.Type(), want)
 		}
-		if last = d; d == HeaderSection {
+		last = d
+		if d == HeaderSection {
 			s.AfterHeader = b
 		}
 		s.set(d, v)

@@ -22,7 +22,8 @@ func (f *Fields) state() (s State) {
 	if d == descTransactional {
 		s.Transaction = in.transactionID()
 		v = in.Value()
-		if f.adopt(&in); v.IsNull() {
+		f.adopt(&in)
+		if v.IsNull() {
 			return s
 		}
 		d, list = v.Described()

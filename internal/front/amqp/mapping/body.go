@@ -69,7 +69,8 @@ func (in *Inbound) setData(data []byte, isText bool) {
 		converter.SetText(in.m, data)
 		return
 	}
-	if in.m.Body, in.m.Content = message.BytesBody, bytes.Clone(data); in.contentType ==
+	in.m.Body, in.m.Content = message.BytesBody, bytes.Clone(data)
+	if in.contentType ==
 		serializedObject {
 		in.m.Body = message.ObjectBody
 	}

@@ -82,7 +82,8 @@ func (in *Inbound) reset(nowMS int64) {
 
 // release drops the message and any large buffer, so that an idle connection retains little memory.
 func (in *Inbound) release() {
-	if in.m, in.declaredType = nil, nil; cap(in.properties) > keptBuffer {
+	in.m, in.declaredType = nil, nil
+	if cap(in.properties) > keptBuffer {
 		in.properties = nil
 	}
 }

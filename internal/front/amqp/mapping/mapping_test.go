@@ -146,7 +146,8 @@ func TestIDsOfAllTypesSurviveAsText(t *testing.T) {
 	} {
 		text, _ := formatID(codec.Value(id))
 		l := codec.BeginList(nil)
-		if addID(&l, text); text != want || !strings.HasSuffix(string(l.End()), id) {
+		addID(&l, text)
+		if text != want || !strings.HasSuffix(string(l.End()), id) {
 			t.Errorf("%q has the text %q, want %q", id, text, want)
 		}
 	}

@@ -353,7 +353,8 @@ func (d *Decoder) originalTransaction(id message.TransactionID) *message.Extra {
 // brokerPath returns a shared path. It has no spare capacity, so appending to it copies it.
 func (d *Decoder) brokerPath() []message.BrokerID {
 	n := d.uint16()
-	if d.require(n > 0 && n <= keptPath); d.declined {
+	d.require(n > 0 && n <= keptPath)
+	if d.declined {
 		return nil
 	}
 	var path [keptPath]message.BrokerID

@@ -117,7 +117,8 @@ func TestDeletingKahaDBsFilesByPatternSparesTheStore(t *testing.T) {
 		"repaired": func(dir string) {
 			must(t, os.Remove(filepath.Join(dir, "hopwire-db", "known")))
 			report, err := repair.Run(t.Context(), repair.Options{Dir: dir})
-			if must(t, err); report.Kept == "" {
+			must(t, err)
+			if report.Kept == "" {
 				t.Error("the repair has not replaced the database")
 			}
 		},
@@ -158,7 +159,8 @@ func BenchmarkImport(b *testing.B) {
 	_, before := cpu()
 	for b.Loop() {
 		report, err := Run(b.Context(), find(b, dir), Options{Dir: b.TempDir()})
-		if must(b, err); report.Messages != files*perFile {
+		must(b, err)
+		if report.Messages != files*perFile {
 			b.Fatal(report.Summary())
 		}
 	}

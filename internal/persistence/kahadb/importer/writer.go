@@ -105,7 +105,8 @@ func (w *writer) flush(ctx context.Context) error {
 				h.Bands = append(h.Bands, b)
 			}
 		}
-		if l.touched = false; h.IsLog() {
+		l.touched = false
+		if h.IsLog() {
 			h.Count, h.Bytes = 0, 0
 		}
 		w.add(store.Op{Kind: store.PutHeader, Dest: h.ID, Header: &h}, 0)

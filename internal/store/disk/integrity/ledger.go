@@ -158,7 +158,8 @@ func parseTail(b []byte) (l tailRecord, bad bool) {
 	}
 	l.num = uint32(binary.BigEndian.Uint64(b[4:]))
 	l.size = int64(binary.BigEndian.Uint64(b[12:]))
-	if l.summed = intact; intact {
+	l.summed = intact
+	if intact {
 		l.generation, l.sum = binary.BigEndian.Uint64(b[20:]), binary.BigEndian.Uint32(b[28:])
 	}
 	return l, false

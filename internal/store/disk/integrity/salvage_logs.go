@@ -318,7 +318,8 @@ func (m *logFixer) fixBits() {
 
 // setIntact records whether the durable prefix is readable, and if so its checksum.
 func (m *logFixer) setIntact(intact bool) {
-	if m.intact = intact; intact {
+	m.intact = intact
+	if intact {
 		m.sum = extent{}.with(m.data[:m.durable.size])
 	}
 }
@@ -377,7 +378,8 @@ func (m *logFixer) rewrite(strict bool) {
 		m.changed = true
 	}
 	m.changed = m.changed || strict && inside
-	if _ = w.Close(); m.changed {
+	_ = w.Close()
+	if m.changed {
 		m.data = out.Bytes()
 	}
 }

@@ -139,7 +139,8 @@ func records(data []byte, num uint32) (out [][]byte) {
 			if c.first {
 				rec = nil
 			}
-			if rec = append(rec, c.bytes...); c.last {
+			rec = append(rec, c.bytes...)
+			if c.last {
 				out = append(out, rec)
 			}
 		case chunkEnd, chunkBad:

@@ -284,7 +284,8 @@ func (r *repairer) reconcileDest(h store.Header) error {
 	if role == record.RolePrepared { // its header is written only once, so it cannot be stale
 		d.Made = false
 	}
-	if d.Lost = max(0, h.Count-d.Copied); d.Made {
+	d.Lost = max(0, h.Count-d.Copied)
+	if d.Made {
 		d.Lost = -1
 	}
 	if role != record.RoleLog && (d.Lost != 0 || d.Copied > 0) {
@@ -301,7 +302,8 @@ func (r *repairer) reconcileDest(h store.Header) error {
 		if err := r.dropAcks(&d.Header); err != nil {
 			return err
 		}
-		if d.Header.Prepared.Lost = d.Lost; d.Lost > 0 && !h.Prepared.ID.XA {
+		d.Header.Prepared.Lost = d.Lost
+		if d.Lost > 0 && !h.Prepared.ID.XA {
 			r.report.Others = append(r.report.Others,
 				fmt.Sprintf("%s is part of a large transaction and has"+
 					" lost messages: %d; if the transaction was committed they are missing, and if it is"+

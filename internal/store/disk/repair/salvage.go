@@ -173,7 +173,8 @@ func (r *repairer) rebuildTail(t integrity.Table) error {
 		whole: tail.Complete}
 	r.tailless = append(r.tailless, lost)
 	// any of its keys may be lost
-	if r.report.Cut = r.report.Cut || !lost.whole; !lost.whole && t.Lo != nil {
+	r.report.Cut = r.report.Cut || !lost.whole
+	if !lost.whole && t.Lo != nil {
 		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
 	}
 	r.old.ShowTail(t.Path, tail.Bytes)
