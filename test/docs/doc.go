@@ -1,3 +1,3 @@
-// Package docs tests the manual: every link between its pages leads to a file and heading that
-// exist.
+// Package docs tests the manual: its links lead somewhere, its index lists every page, the pages
+// that the sources name exist, and the tutorial works as it is written.
 package docs
