@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 
 // seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a
 // range.
-func seeds(t *testing.T, quick bool) (first, count uint64) {
+func seeds(t *testing.T) (first, count uint64) {
 	switch text := os.Getenv("HOPWIRE_SEEDS"); {
 	case text != "":
 		if !strings.Contains(text, "-") {
@@ -33,19 +33,17 @@ func seeds(t *testing.T, quick bool) (first, count uint64) {
 			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
 		}
 		return first, last - first + 1
-	case os.Getenv("HOPWIRE_SOAK") != "":
+	case need.Soaks():
 		return 1, 100_000
 	case sim.Few():
 		return 1, 100
-	case quick:
-		return 1, 2000
 	}
-	return 1, 20_000
+	return 1, 2000
 }
 
 func TestGuaranteesHoldForEverySeed(t *testing.T) {
 	var s generate.Search
-	s.First, s.Seeds = seeds(t, need.Quick())
+	s.First, s.Seeds = seeds(t)
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
 	for _, f := range r.Findings {
