@@ -28,6 +28,7 @@ func guarded(t *testing.T, k broker.Kind, name string, peer *broker.Broker,
 }
 
 func TestABridgeLogsInAsItsUser(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue = "queue://Q.SAFE"
 		b := guarded(t, p.b, "b", nil, "")
@@ -45,6 +46,7 @@ func TestABridgeLogsInAsItsUser(t *testing.T) {
 }
 
 func TestAWrongPasswordOfABridgeIsShownAndTriedAgain(t *testing.T) {
+	t.Parallel()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire, broker.ActiveMQ6} {
 		t.Run(k.String(), func(t *testing.T) {
 			b := guarded(t, k, "b", nil, "")

@@ -66,6 +66,7 @@ const (
 )
 
 func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := ruled(t, p.b, "b", fmt.Sprintf(bridgeRights, "bridges"), nil, "", "")
 		a := ruled(t, p.a, "a", "", b, `remoteUserName="net" remotePassword="p"`, "")
@@ -99,6 +100,7 @@ func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 }
 
 func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := ruled(t, p.b, "b", "", nil, "", "")
 		a := ruled(t, p.a, "a", fmt.Sprintf(bridgeRights, "nobody"), b,
@@ -129,6 +131,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 }
 
 func TestABridgeThatMayNotHearOfDemandIsDegradedAndSaysWhy(t *testing.T) {
+	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := ruled(t, k, "b", fmt.Sprintf(bridgeRights, "bridges"), nil, "", "")
 		a := ruled(t, broker.Hopwire, "a", "", b, `remoteUserName="mute" remotePassword="p"`,

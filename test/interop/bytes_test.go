@@ -137,6 +137,7 @@ var kinds = []jms.SendOptions{
 }
 
 func TestMessagesCrossBridgesByteByByte(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, p pair) {
 		a, b := linked(t, p, oneWay, broker.Options{Persistent: true}, "")
 		for _, v := range []jms.Version{jms.V5, jms.V6} {

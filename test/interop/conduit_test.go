@@ -21,12 +21,14 @@ type split struct {
 }
 
 func TestN001AConduitSharesWithTheLocalConsumerByHalves(t *testing.T) {
+	t.Parallel()
 	eachPair(t, split{
 		conduit: true, consumers: 2, first: []int{0, 2, 4}, local: 15, remote: []int{7, 8},
 	}.play)
 }
 
 func TestN002WithoutConduitEachRemoteConsumerCounts(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, split{
 		conduit: false, consumers: 3, first: []int{0, 3, 6}, local: 10, remote: []int{10, 10},
 	}.play)

@@ -148,6 +148,7 @@ func drainWithCuts(t *testing.T, from, to *broker.Broker) string {
 }
 
 func TestADrainBackThatIsBrokenOffGivesActiveMQWhatHopwireHad(t *testing.T) {
+	t.Parallel()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(k.String(), func(t *testing.T) {
 			t.Parallel()

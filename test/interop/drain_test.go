@@ -28,6 +28,7 @@ func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
 }
 
 func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testing.T) {
+	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true,
 			Attributes: schedulerSupport})
@@ -103,6 +104,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 }
 
 func TestADrainLosesNothingToABridgeBack(t *testing.T) {
+	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		old, fresh := drainedInPart(t, k)
 		for round := 1; round <= 2; round++ {
@@ -121,6 +123,7 @@ func TestADrainLosesNothingToABridgeBack(t *testing.T) {
 
 func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
 	need.Soak(t)
+	t.Parallel()
 	_, fresh := drainedInPart(t, broker.ActiveMQ)
 	kept := fresh.Queue("Q").Size
 	must(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
@@ -128,6 +131,7 @@ func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
 }
 
 func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	must(t, broker.Command(t, "producer", "Q", "--messageCount=5", "--brokerUrl", a.URL()).Run())

@@ -16,6 +16,7 @@ import (
 // TestTheExamplesStartOnBothKindsOfBroker starts the files in examples/pair, with other ports and
 // data directories, and sends a message from a to b.
 func TestTheExamplesStartOnBothKindsOfBroker(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, p pair) {
 		b := example(t, p.b, "b", 0)
 		a := example(t, p.a, "a", b.Port())
@@ -62,6 +63,7 @@ func adapt(text string, peer int) string {
 // TestTheExampleOfRightsIsEnoughForABridge checks that a bridge logged in as the example's user
 // "link" can deliver messages to its user "shop", from either kind of broker.
 func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "rights", "hub.xml"))
 	must(t, err)
 	config := folder.ReplaceAllString(listens.ReplaceAllString(string(text), "${1}{port}"),

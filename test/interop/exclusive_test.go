@@ -10,6 +10,7 @@ import (
 // In both queues the preferred consumer is on b, and a consumer that must get nothing is on a. The
 // second round swaps the brokers, so each kind of broker forwards for an exclusive consumer.
 func TestExclusiveAndPriorityOfAConsumerCrossABridge(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{

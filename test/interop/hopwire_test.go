@@ -7,6 +7,7 @@ import (
 )
 
 func TestTheBinaryGreetsStopsAndComesBack(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "h", Persistent: true})
 	b.Stop()
 	b.Restart()

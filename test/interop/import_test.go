@@ -57,6 +57,7 @@ const (
 // TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles fills a real broker, ends it, and
 // compares Hopwire on a copy of its files with the restarted broker.
 func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name                string
 		kind                broker.Kind

@@ -60,6 +60,7 @@ func probe(d *jms.Driver, o jms.ConnectOptions) string {
 
 func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	directory := slapd.New(t, nil).Start()
 	const invalid = "] or password is invalid."
 	eachKind(t, func(t *testing.T, k broker.Kind) {
@@ -108,6 +109,7 @@ func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
 
 func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		d := jms.Start(t, jms.V5)
 		start := func(k broker.Kind, o broker.Options) *broker.Broker {
@@ -145,6 +147,7 @@ const shellLoop = `public class Loop {
 
 func TestEncryptAndDecryptAreInterchangeableWithActiveMQs(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	const plain = "sixteen-bytes-ä"
 	jars, source := need.ActiveMQ6(t), filepath.Join(t.TempDir(), "Loop.java")
 	must(t, os.WriteFile(source, []byte(shellLoop), 0o600))
@@ -215,6 +218,7 @@ func secured(t *testing.T, k broker.Kind, name string, ca *certs.Identity,
 
 func TestBridgesLogInByCertificate(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	ca := certs.NewCA(t, "ca")
 	mostPairs(t, func(t *testing.T, p pair) {
 		d := jms.Start(t, jms.V5)

@@ -10,6 +10,7 @@ import (
 // TestWhatAClientHadBeforeAKillComesAsRedelivered runs on both brokers. ActiveMQ needs
 // persistJMSRedelivered for this behaviour.
 func TestWhatAClientHadBeforeAKillComesAsRedelivered(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		kind   broker.Kind
 		policy string

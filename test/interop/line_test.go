@@ -30,6 +30,7 @@ var lines = []struct {
 // TestSelectorsAtTheEndOfALine opens and closes consumers with selectors two hops from the
 // producer. Matching messages must arrive with every combination of brokers.
 func TestSelectorsAtTheEndOfALine(t *testing.T) {
+	t.Parallel()
 	for _, l := range lines {
 		for _, conduit := range []bool{true, false} {
 			t.Run(fmt.Sprint(l.brokers, " conduit ", conduit), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
+	t.Parallel()
 	onePair(t, pair{broker.Hopwire, broker.Hopwire}, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		link := proxy.Start(t, b.Addr())

@@ -12,6 +12,7 @@ import (
 // The peer and the consumer's connection have both seen the message's id, and would drop the
 // message as a duplicate if the move had kept its producer and sequence.
 func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
+	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Name: "b", Persistent: true})
 		a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,

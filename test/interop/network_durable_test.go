@@ -66,6 +66,7 @@ func waitSubscribed(t *testing.T, b *broker.Broker, topic string, n int) {
 }
 
 func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *testing.T) {
+	t.Parallel()
 	eachMixedWay(t, "hopwire to activemq one-way", broker.Connector{},
 		func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy) {
 			d := jms.Start(t, jms.V5)
@@ -95,6 +96,7 @@ func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *tes
 }
 
 func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
+	t.Parallel()
 	eachMixedWay(t, "activemq to hopwire duplex", broker.Connector{
 		Attributes: `syncDurableSubs="true"`,
 		Elements: `<dynamicallyIncludedDestinations><topic physicalName="T.&gt;"/>` +
@@ -123,6 +125,7 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 }
 
 func TestALongListOfSubscribersIsSynced(t *testing.T) {
+	t.Parallel()
 	eachMixedWay(t, "", broker.Connector{Attributes: `syncDurableSubs="true"`,
 		Elements: `<dynamicallyIncludedDestinations><topic physicalName="T"/>` +
 			`</dynamicallyIncludedDestinations>`,
@@ -147,6 +150,7 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 
 func TestN089AProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
 	need.Soak(t)
+	t.Parallel()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(k.String(), func(t *testing.T) {
 			to := func(name string, peer *broker.Broker) broker.Options {

@@ -86,9 +86,10 @@ func replaying(delay time.Duration) string {
 }
 
 func TestN030MessagesFollowTheirConsumerBack(t *testing.T) {
+	t.Parallel()
 	eachWay(t, []way{duplexA, duplexB, twoOneWay}, func(t *testing.T, p pair, w way) {
 		if p.a.Real() && p.b.Real() {
-			t.Skip("two real brokers lose some of them: a late acknowledgement meets the returned copy")
+			need.NotApplicable(t, "two ActiveMQs lose some: a late acknowledgement meets the returned copy")
 		}
 		if p.newer() && w == twoOneWay {
 			need.Soak(t)
@@ -103,7 +104,7 @@ func TestN033ReplayDelayEndsByItself(t *testing.T) {
 	const delay = 3 * time.Second
 	eachWay(t, []way{duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		if p.b.Real() {
-			t.Skip("a real holder looks at a refused message only when something else happens")
+			need.NotApplicable(t, "ActiveMQ looks at a refused message only when something else happens")
 		}
 		if p.newer() {
 			need.Soak(t)
@@ -183,6 +184,7 @@ func tally(t *testing.T, n int, consumers ...*jms.Consumer) (lost, twice []int) 
 func few(list []int) []int { return list[:min(len(list), 20)] }
 
 func TestN001DuplexBridgesShareAsOneWayOnes(t *testing.T) {
+	t.Parallel()
 	eachWay(t, []way{duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		const queue, n = "Q.TEST", 30
 		a, b := linked(t, p, w, broker.Options{}, `decreaseNetworkConsumerPriority="false"`)
@@ -207,6 +209,7 @@ func TestN001DuplexBridgesShareAsOneWayOnes(t *testing.T) {
 }
 
 func TestN070RepliesCrossTheBridge(t *testing.T) {
+	t.Parallel()
 	eachWay(t, []way{twoOneWay, duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		a, b := linked(t, p, w, broker.Options{}, "")
 		if w == twoOneWay && p.b != broker.Hopwire {
@@ -218,6 +221,7 @@ func TestN070RepliesCrossTheBridge(t *testing.T) {
 }
 
 func TestN070RepliesCrossThreeBrokers(t *testing.T) {
+	t.Parallel()
 	c := broker.Start(t, broker.Hopwire, broker.Options{Name: "c"})
 	to := func(peer *broker.Broker) []broker.Connector {
 		return []broker.Connector{{Name: "link", URI: broker.Static(peer) + quick,

@@ -116,6 +116,7 @@ func checkEventLog(t *testing.T, log string) {
 }
 
 func TestTheBrokerPathPropertyListsTheRoute(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const plugin = `<traceBrokerPathPlugin stampProperty="route"/>`
 		b := broker.Start(t, p.b, broker.Options{Name: "b", Plugins: plugin})

@@ -12,6 +12,7 @@ import (
 )
 
 func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
+	t.Parallel()
 	eachPair(t, func(t *testing.T, p pair) {
 		const queue, batch, cuts, maxWait = "Q.CUT", 200, 3, 30 * time.Second
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
@@ -50,6 +51,7 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 }
 
 func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, maxWait = "Q.BACK", 30 * time.Second
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})

@@ -282,6 +282,7 @@ func sorted(messages []jms.Msg) []string {
 // each time that b gets its first consumer. This holds even if the message has crossed before, and
 // whether or not b keeps it too.
 func TestARetroactiveConsumerRecoversOverABridge(t *testing.T) {
+	t.Parallel()
 	for _, both := range []bool{false, true} {
 		name := "a keeps"
 		o := broker.Options{Name: "b"}

@@ -11,6 +11,7 @@ import (
 
 // TestRoutesEndAtActiveMQ uses a line of duplex bridges without TTLs, a=b=c=x, where x is ActiveMQ.
 func TestRoutesEndAtActiveMQ(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
 			if kind == broker.ActiveMQ6 {

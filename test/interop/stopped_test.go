@@ -15,6 +15,7 @@ import (
 // receiving. If an acknowledged message is redelivered, the client sends it to the dead letter
 // queue as a duplicate. ActiveMQ gives no such guarantee.
 func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
+	t.Parallel()
 	const stops, each = 5, 400
 	for _, x := range []struct {
 		kind   broker.Kind
@@ -52,6 +53,7 @@ func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 // TestACleanStopExecutesACommitOrNot uses a transacted producer that repeats every transaction
 // reported as rolled back. ActiveMQ commits some transactions that its client sees as rolled back.
 func TestACleanStopExecutesACommitOrNot(t *testing.T) {
+	t.Parallel()
 	const stops, each = 5, 100
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
 	d := jms.Start(t, jms.V5)
@@ -106,6 +108,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 // TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles stops the Hopwire end of a bridge while
 // messages cross it. If both ends are Hopwire, it stops them alternately.
 func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, stops, each, maxWait = "Q.ON", 4, 300, time.Minute
 		const n = (stops + 1) * each

@@ -39,6 +39,7 @@ const (
 // first the link, then the sender, then the receiver. Consumers start receiving only afterwards, so
 // only the receiving broker can have removed duplicates.
 func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
+	t.Parallel()
 	for _, p := range pairs {
 		if p.a.Real() && p.b.Real() {
 			continue // Hopwire makes no guarantee about two ActiveMQ brokers
@@ -66,6 +67,7 @@ func faults(t *testing.T, p pair, w way) {
 }
 
 func TestN066ACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
+	t.Parallel()
 	s := startStorm(t, pair{broker.Hopwire, broker.Hopwire}, oneWay)
 	s.cross("Q.SENDER", 2000, 0, func() { s.midst(); s.a.Restart() })
 	s.cross("Q.RECEIVER", 2000, 0, func() { s.midst(); s.b.Restart() })

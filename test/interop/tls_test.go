@@ -31,6 +31,7 @@ func keytoolStores(t *testing.T) (a, b string) {
 
 func TestBridgesOverTLSWorkWithKeytoolsSelfSignedCertificates(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	ofA, ofB := keytoolStores(t)
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b", Compat: p.compat(), Elements: ofB,
@@ -61,6 +62,7 @@ func TestBridgesOverTLSWorkWithKeytoolsSelfSignedCertificates(t *testing.T) {
 
 func TestBothBrokersAdmitTheSameClientsOverTLS(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	ca, unlisted := certs.NewCA(t, "ca"), certs.NewCA(t, "unlisted")
 	revoked, pinned := ca.Issue("CN=revoked"), certs.SelfSigned(t, "CN=p", certs.ExpiresIn(-time.Hour))
 	trust := certs.File(t, "trust", certs.JKS(nil, ca, unlisted, pinned))

@@ -126,6 +126,7 @@ func TestVirtualDestinationsAreAsDeclared(t *testing.T) {
 }
 
 func TestAVirtualTopicReachesARemoteConsumerOfItsQueueOnce(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue = "Consumer.A.VirtualTopic.T"
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})

@@ -12,6 +12,7 @@ import (
 )
 
 func TestN021ConsumersBehindVirtualDestinationsAreDemand(t *testing.T) {
+	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		for _, w := range []way{oneWay, duplexB} {
 			t.Run(w.String(), func(t *testing.T) {
@@ -68,6 +69,7 @@ func virtualDemand(t *testing.T, p pair, w way) {
 
 // ActiveMQ 5.17 cannot create the queue "Consumer.typo.", and its bridge would fail on the demand.
 func TestAMistypedVirtualTopicQueueDoesNotBreakTheBridgeOfActiveMQ(t *testing.T) {
+	t.Parallel()
 	const rule = `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
 		<virtualTopic name="&gt;" prefix="Consumer.*."/>
 		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`

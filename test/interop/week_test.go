@@ -17,7 +17,7 @@ func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 	const cuts, each, queue = 10_000, 5, "Q.WEEK"
 	eachPair(t, func(t *testing.T, p pair) {
 		if p.a.Real() && p.b.Real() {
-			t.Skip("what two real brokers do to each other is not ours to promise")
+			need.NotApplicable(t, "what two real brokers do to each other is not ours to promise")
 		}
 		b := broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true})
 		link := proxy.Start(t, b.Addr())

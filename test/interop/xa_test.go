@@ -315,6 +315,7 @@ var xaScenarios = []scenario{
 // TestAPreparedBranchOutlivesItsBroker compares ActiveMQ and Hopwire after a stop, and after a kill
 // -9, between the prepare and the outcome.
 func TestAPreparedBranchOutlivesItsBroker(t *testing.T) {
+	t.Parallel()
 	for _, kill := range []bool{true, false} {
 		var said []string
 		for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire} {

@@ -1,6 +1,9 @@
 // Package need declares a test's prerequisites, such as a JDK, a real ActiveMQ, root or a long run.
 // If one is missing the test is skipped with its name. With CI=true it fails instead, so that CI
 // cannot skip tests unnoticed. `make deps` installs the prerequisites.
+//
+// Other functions say in which runs a test takes part, such as Slow and Soak. Only this package may
+// skip a test, which internal/archtest checks.
 package need
 
 import (
@@ -8,8 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
-	"time"
 )
 
 // home is where Debian's package activemq puts its jars.
@@ -314,6 +317,24 @@ func Root(t testing.TB) {
 	require(t, "Root", root())
 }
 
+// Linux requires that operating system.
+func Linux(t testing.TB) {
+	t.Helper()
+	Feature(t, runtime.GOOS == "linux", "Linux")
+}
+
+// Feature requires something of the operating system that CI's has, such as the right to mount.
+func Feature(t testing.TB, present bool, what string) {
+	t.Helper()
+	switch {
+	case present:
+	case os.Getenv("CI") == "true":
+		t.Fatalf("need.Feature: %s; with CI=true its absence is a failure", what)
+	default:
+		t.Skipf("need.Feature: %s", what)
+	}
+}
+
 // ShortDir returns a directory with a short path, regardless of TMPDIR. Paths of Unix sockets are
 // limited to about 100 bytes.
 func ShortDir(t testing.TB) string {
@@ -324,44 +345,6 @@ func ShortDir(t testing.TB) string {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
-}
-
-// Quick reports whether slow tests are left out: HOPWIRE_QUICK is set, as `make test` does.
-func Quick() bool { return os.Getenv("HOPWIRE_QUICK") != "" }
-
-// Slow marks a test that takes several seconds. `make test` skips it; `make test-all` and a plain
-// `go test` run it.
-func Slow(t testing.TB) {
-	t.Helper()
-	if Quick() {
-		t.Skipf("need.Slow: a slow test; to run it: make test-all")
-	}
-}
-
-// Soaks reports whether this is a long run: HOPWIRE_SOAK is set, as `make soak` does.
-func Soaks() bool { return os.Getenv("HOPWIRE_SOAK") != "" }
-
-// Soak skips the test, even in CI, unless HOPWIRE_SOAK is set, as by `make soak`.
-func Soak(t testing.TB) {
-	t.Helper()
-	if !Soaks() {
-		t.Skip("need.Soak: a long test; run it by: make soak")
-	}
-}
-
-// SoakTime returns how long an open-ended test should run: 0, or in a soak run HOPWIRE_SOAK_TIME,
-// as set by `make soak TIME=8h`.
-func SoakTime(t testing.TB) time.Duration {
-	t.Helper()
-	text := os.Getenv("HOPWIRE_SOAK_TIME")
-	if text == "" {
-		return 0
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		t.Fatalf("HOPWIRE_SOAK_TIME: %v", err)
-	}
-	return d
 }
 
 // Cache returns the download directory of scripts/deps.sh: $HOPWIRE_CACHE, or hopwire in the user's

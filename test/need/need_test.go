@@ -44,7 +44,7 @@ func TestWhatIsMissingIsSkippedByNameAndFailsInCI(t *testing.T) {
 	}{
 		{"Java", Java, func(t *testing.T) { t.Setenv("PATH", t.TempDir()) }},
 		{"ActiveMQ", func(t testing.TB) { ActiveMQ(t) }, func(t *testing.T) {
-			skipWithoutJava(t)
+			Java(t)
 			t.Setenv("ACTIVEMQ_HOME", t.TempDir())
 		}},
 		{"OpenSSL", OpenSSL, func(t *testing.T) { t.Setenv("PATH", t.TempDir()) }},
@@ -53,6 +53,7 @@ func TestWhatIsMissingIsSkippedByNameAndFailsInCI(t *testing.T) {
 		{"Slapd", func(t testing.TB) { Slapd(t) }, func(t *testing.T) {
 			t.Setenv("HOPWIRE_SLAPD", t.TempDir()+"/slapd")
 		}},
+		{"Feature", func(t testing.TB) { Feature(t, false, "mounting") }, func(*testing.T) {}},
 		{"JMS6", func(t testing.TB) { JMS6(t) }, noCache},
 		{"ActiveMQ6", func(t testing.TB) { ActiveMQ6(t) }, noCache},
 		{"Joram", func(t testing.TB) { Joram(t) }, noCache},
@@ -92,15 +93,8 @@ func TestSourcesAreSkippedInCITooButNotWhereTheyShouldBe(t *testing.T) {
 // noCache takes away what scripts/deps.sh fetched.
 func noCache(t *testing.T) {
 	t.Helper()
-	skipWithoutJava(t)
+	Java(t)
 	t.Setenv("HOPWIRE_CACHE", t.TempDir())
-}
-
-func skipWithoutJava(t *testing.T) {
-	t.Helper()
-	if r := ask(Java); r.skipped+r.failed != "" {
-		t.Skip("this case needs Java to get as far")
-	}
 }
 
 func TestOnlyAQuickRunSkipsSlowTests(t *testing.T) {

@@ -72,8 +72,12 @@ func (b *Broker) java(more ...string) *exec.Cmd {
 		"-Djava.security.auth.login.config="+filepath.Join(b.dir, "login.config"), // as its script does
 		"-Dactivemq.base="+b.dir, "-Djava.io.tmpdir="+b.dir)
 	jvm = append(jvm, b.o.JVM...)
+	file := "xbean:file:" + filepath.Join(b.dir, "activemq.xml")
+	if b.o.Config == "" && !b.o.Bench && b.dump == "" {
+		file += "?validate=false" // reading the schema is a quarter of the start; the file is generated
+	}
 	return exec.Command("java", append(append(jvm, more...), "org.apache.activemq.console.Main",
-		"start", "xbean:file:"+filepath.Join(b.dir, "activemq.xml"))...)
+		"start", file)...)
 }
 
 // classes returns the JVM option for class data sharing, which nearly halves the start-up time. The

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"hopwire/test/need"
 )
 
 // hopwire returns the command for a Hopwire broker.
@@ -32,6 +34,9 @@ func (b *Broker) hopwire() *exec.Cmd {
 	return cmd
 }
 
+// Binary returns the path of the hopwire binary as `make build` builds it.
+func Binary() (string, error) { return buildPlain() }
+
 // Command returns a command that runs the hopwire binary under test. The caller starts it.
 func Command(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
@@ -46,10 +51,13 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 // assertions, and one as `make build` builds it.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
+		if !need.Assertions() {
+			return buildPlain()
+		}
 		return build("test", "invariants")
 	})
 	buildPlain = sync.OnceValues(func() (string, error) {
-		return build("bench", "")
+		return build("plain", "")
 	})
 )
 

@@ -19,9 +19,7 @@ import (
 func TestCandidatesDifferNowhere(t *testing.T) {
 	sources := need.Sources(t)
 	file := os.Getenv("ACTIVEMQ_CANDIDATES")
-	if file == "" {
-		t.Skip("ACTIVEMQ_CANDIDATES names no file of classes")
-	}
+	need.Request(t, file != "", "ACTIVEMQ_CANDIDATES names a file of classes")
 	names, err := os.ReadFile(file)
 	must(t, err)
 	ours := standIns(t)

@@ -1,0 +1,103 @@
+package need
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+)
+
+// Quick reports whether slow tests are left out: HOPWIRE_QUICK is set, as `make test` does.
+func Quick() bool { return os.Getenv("HOPWIRE_QUICK") != "" }
+
+// Assertions reports whether the brokers that tests start are built with -tags invariants. A quick
+// run does without, because that build compiles the store and its libraries a second time.
+func Assertions() bool { return !Quick() }
+
+// Slow marks a test that takes several seconds. `make test` skips it; `make test-slow` and a plain
+// `go test` run it.
+func Slow(t testing.TB) {
+	t.Helper()
+	if Quick() {
+		t.Skipf("need.Slow: a slow test; to run it: make test-all")
+	}
+}
+
+// Long marks a test that is too long to repeat with the race detector or the assertions. It is
+// skipped by -short, which `make race` sets.
+func Long(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("need.Long: -short leaves it out; to run it: make test-all")
+	}
+}
+
+// NoRace marks a test that would take the race detector minutes, such as one that rewrites a closed
+// store. `make race` runs it with the assertions but without the detector.
+func NoRace(t testing.TB) {
+	t.Helper()
+	if raced {
+		t.Skipf("need.NoRace: make race runs it without the detector")
+	}
+}
+
+// Sequential is the TestMain of a package with long tests that starts no goroutine. The race
+// detector would make them ten times slower and find nothing, so under it they do not run.
+func Sequential(m *testing.M) {
+	if raced {
+		fmt.Println("need.Sequential: the package starts no goroutine; make test runs its tests")
+		return
+	}
+	m.Run()
+}
+
+// Idle marks a test that limits how long something may take. It is skipped if HOPWIRE_BUSY is set,
+// as `make test-system` does, and `make test-timed` runs it.
+func Idle(t testing.TB) {
+	t.Helper()
+	if os.Getenv("HOPWIRE_BUSY") != "" {
+		t.Skipf("need.Idle: a timed test; to run it: make test-timed")
+	}
+}
+
+// Soaks reports whether this is a long run: HOPWIRE_SOAK is set, as `make soak` does.
+func Soaks() bool { return os.Getenv("HOPWIRE_SOAK") != "" }
+
+// Soak skips the test, even in CI, unless HOPWIRE_SOAK is set, as by `make soak`.
+func Soak(t testing.TB) {
+	t.Helper()
+	if !Soaks() {
+		t.Skipf("need.Soak: a long test; to run it: make soak")
+	}
+}
+
+// SoakTime returns how long an open-ended test should run: 0, or in a soak run HOPWIRE_SOAK_TIME,
+// as set by `make soak TIME=8h`.
+func SoakTime(t testing.TB) time.Duration {
+	t.Helper()
+	text := os.Getenv("HOPWIRE_SOAK_TIME")
+	if text == "" {
+		return 0
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("HOPWIRE_SOAK_TIME: %v", err)
+	}
+	return d
+}
+
+// Request marks a measurement or a tool in the form of a test. It is skipped, even in CI, unless
+// it was requested; how names the command or variable that does so.
+func Request(t testing.TB, requested bool, how string) {
+	t.Helper()
+	if !requested {
+		t.Skipf("need.Request: it runs only on request: %s", how)
+	}
+}
+
+// NotApplicable skips a case of a table for which the rule under test does not hold, such as one
+// about two ActiveMQ brokers. The reason must not depend on the machine.
+func NotApplicable(t testing.TB, why string) {
+	t.Helper()
+	t.Skipf("need.NotApplicable: %s", why)
+}
