@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -71,9 +70,6 @@ func durable(t *testing.T, uri, name string) {
 	c := open(t, uri, WithClientID(name))
 	s := session(t, c, AutoAck)
 	k, err := s.Consumer(bound(t), Topic(name), WithDurable("sub"))
-	if err != nil && strings.Contains(err.Error(), "not supported") {
-		t.Skip(err)
-	}
 	ok(t, err)
 	ok(t, k.Close())
 	send(t, producer(t, s, Topic(name)), "while away")

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/test/need"
 )
 
 // An acknowledgement of an unknown type consumes nothing and fails its transaction.
@@ -289,9 +290,7 @@ func TestEndMarkerReportsTruncatedBrowse(t *testing.T) {
 
 // At its limit, a browser looks for one more match, but does not scan the whole queue for it.
 func TestBrowserLookaheadIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute under the race detector; make test runs it")
-	}
+	need.Long(t)
 	for _, c := range []struct {
 		between int64 // messages after the limit that do not match
 		more    bool  // a matching message follows them

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
+	"hopwire/test/need"
 )
 
 // topicLogLen counts the messages in a topic's stored log.
@@ -334,9 +335,8 @@ func TestInvalidDurableSubscriptionsAreRefused(t *testing.T) {
 // with the wrong quantity.
 
 func TestWildcardDurableAckCostIsIndependentOfTopicCount(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute under the race detector; make test runs it")
-	}
+	need.Long(t)
+	need.Slow(t)
 	few, many := ackTime(t, 200), ackTime(t, 20_000)
 	t.Logf("100 acknowledgements: %v with 200 topics, %v with 20,000", few, many)
 	if many > 20*few {
@@ -393,6 +393,7 @@ func durableStoreHeaders(subs, topics int, of func(n int) string,
 }
 
 func TestStartupIsLinearInDurableSubscriptions(t *testing.T) {
+	need.Slow(t)
 	one := func(int) string { return "T.0" }
 	own := func(n int) string { return fmt.Sprint("T.", n) }
 	all := func(int) string { return ">" }
@@ -445,6 +446,7 @@ func (h *testBroker) runTimed() (most time.Duration) {
 }
 
 func TestPublishToManyDurablesHoldsLoopBriefly(t *testing.T) {
+	need.Slow(t)
 	for _, active := range []bool{false, true} {
 		h := startUnchecked(t, nil)
 		began := time.Now()

@@ -172,11 +172,13 @@ func TestExpiredPeerDoesNotPreventSweep(t *testing.T) {
 		away time.Duration
 		want bool
 	}{{peers.RetentionDays * day, true}, {(peers.RetentionDays + 2) * day, false}} {
-		h := startBroker(t, nil, withInactiveGC(nil))
+		h := startBroker(t, nil, withInactiveGC(func(o *Options, _ *policy.Entry) {
+			o.PurgePeriod = 30 * time.Second // advance makes up for every sweep of those days
+		}))
 		h.receive(network.Peer{ID: "ID:p", Hopwire: true, Prefetch: 1000}, 1, true)
 		h.b.Purge(queueQ, "", func(admin.Purged, error) {})
 		h.run()
-		h.now += c.away // no sweep runs meanwhile
+		h.now += c.away
 		h.advance(time.Minute)
 		if (h.b.dests.Find(queueQ) != nil) != c.want {
 			t.Errorf("after %v the queue exists: %t", c.away, !c.want)

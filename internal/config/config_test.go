@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/netio/transport"
+	"hopwire/test/need"
 )
 
 // parse reads the inside of a broker element.
@@ -27,9 +28,8 @@ func parse(t *testing.T, attributes, inside string, opts Options) (*Config, erro
 func TestExamplesOfActiveMQLoad(t *testing.T) {
 	files, _ := filepath.Glob("/usr/share/doc/activemq/examples/conf/activemq-*.xml")
 	files = append(files, "/etc/activemq/instances-available/main/activemq.xml")
-	if _, err := os.Stat(files[0]); err != nil {
-		t.Skip("Debian's package activemq is not installed")
-	}
+	_, err := os.Stat(files[0])
+	need.Feature(t, err == nil, "the configuration files of the Debian package activemq")
 	opts := Options{LookupEnv: func(name string) (string, bool) {
 		return "activemq", name == "ACTIVEMQ_ENCRYPTION_PASSWORD"
 	}}

@@ -13,9 +13,7 @@ import (
 // A file of one line, or with very many mistakes, is read in about the time that others take.
 func TestNoFileIsReadForLong(t *testing.T) {
 	need.Slow(t)
-	if testing.Short() {
-		t.Skip("large files; -short leaves them out")
-	}
+	need.Long(t)
 	const users = `<plugins><simpleAuthenticationPlugin><users>%s</users>` +
 		`</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap>` +
 		`<authorizationEntries>%s</authorizationEntries></authorizationMap></map></authorizationPlugin>` +

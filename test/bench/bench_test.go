@@ -25,9 +25,7 @@ var (
 // the test.
 func measuring(t *testing.T) *lab {
 	t.Helper()
-	if *outFlag == "" {
-		t.Skip("a measurement; make bench and its like run it")
-	}
+	need.Request(t, *outFlag != "", "make bench, or another target that measures")
 	if *roundsFlag < 1 || *measureFlag <= 0 || *backlogFlag < 1 {
 		t.Fatal("ROUNDS, MEASURE and BACKLOG have to be above 0")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/test/bench/load"
+	"hopwire/test/need"
 )
 
 // Limits for a broker with a backlog.
@@ -19,10 +20,9 @@ const (
 )
 
 func TestABacklogIsReopenedAtOnceAndDrainedInLittleMemory(t *testing.T) {
+	need.Idle(t)
 	count, err := strconv.Atoi(os.Getenv("BACKLOG"))
-	if err != nil || count <= 0 {
-		t.Skip("a long test; BACKLOG=1000000 runs it, as make bench-backlog does")
-	}
+	need.Request(t, err == nil && count > 0, "BACKLOG=1000000, as make bench-backlog sets it")
 	ctx, cancel := context.WithTimeout(context.Background(), backlogWait)
 	defer cancel()
 	p := newProcess(t, setup{})

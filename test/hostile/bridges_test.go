@@ -14,6 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/openwire"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -121,6 +122,7 @@ func brokerInfo(t *testing.T) (hello, half []byte) {
 }
 
 func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
+	need.Idle(t)
 	hello, half := brokerInfo(t)
 	for _, c := range []struct {
 		name    string
@@ -275,6 +277,7 @@ func way(x *manage.Explanation) string {
 }
 
 func TestABridgeWithoutADemandSignalSaysSoWithinFiveSeconds(t *testing.T) {
+	need.Idle(t)
 	b := newProcess(t, setup{name: "b", attrs: `advisorySupport="false"`})
 	a := newProcess(t, setup{name: "a", body: connector("n", "", b.url(), quick)})
 	began := time.Now()

@@ -29,7 +29,7 @@ func smallDisk(t *testing.T, size int) string {
 	}
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", size)); err != nil {
 		os.Remove(dir)
-		t.Skipf("a small file system cannot be mounted here: %v", err)
+		need.Feature(t, false, "mounting a small file system: "+err.Error())
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
@@ -144,6 +144,7 @@ func take(t *testing.T, addr string, n int, seen map[string]bool) int {
 }
 
 func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
+	need.Idle(t)
 	dir := smallDisk(t, 64)
 	p := newProcess(t, setup{data: dir})
 	mark := p.log.mark()

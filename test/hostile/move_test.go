@@ -54,11 +54,11 @@ func TestAMoveThatIsKilledLeavesEachMessageInOneQueue(t *testing.T) {
 
 func killWhileMoving(t *testing.T, p *process, after time.Duration) {
 	t.Helper()
-	broker, ended := p.control(), make(chan error, 1)
+	control, ended := p.control(), make(chan error, 1)
 	go func() {
 		var err error
 		for from, to := "A", "B"; err == nil; from, to = to, from {
-			_, err = broker.Apply(t.Context(),
+			_, err = control.Apply(t.Context(),
 				operate.MessageRequest{Action: operate.Move, Queue: from, To: to}, nil)
 		}
 		ended <- err

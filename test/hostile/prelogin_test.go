@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -40,6 +41,7 @@ type strange struct {
 }
 
 func TestStrangersAreToldOnceAnHourAndNoLouderThanInfo(t *testing.T) {
+	need.Idle(t)
 	for _, s := range []strange{
 		{"connect and close", nil, true, ""},
 		{"half a hello", unhex(t, "00000012014163"), true, ""},

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,37 +18,13 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 // maxWait is the timeout for events that should happen promptly.
 const maxWait = 20 * time.Second
-
-// program builds the hopwire binary once and returns its path.
-var program = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "hostile-bin-")
-	if err != nil {
-		return "", err
-	}
-	built = dir
-	path := filepath.Join(dir, "hopwire")
-	cmd := exec.Command("go", "build", "-o", path, "hopwire/cmd/hopwire")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return path, nil
-})
-
-// built is the directory of the binary.
-var built string
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if built != "" {
-		os.RemoveAll(built)
-	}
-	os.Exit(code)
-}
 
 // process is a broker run with "hopwire start". It can be restarted on the same directory.
 type process struct {
@@ -90,7 +65,7 @@ func newProcess(t testing.TB, s setup) *process {
 		s.name = "x"
 	}
 	if s.port == 0 {
-		s.port = freePort(t)
+		s.port = broker.FreePort(t)
 	}
 	if s.data == "" {
 		s.data = filepath.Join(dir, "d")
@@ -135,7 +110,7 @@ func (p *process) write(s setup) {
 // command returns the command that starts the broker from its configuration file.
 func (p *process) command() *exec.Cmd {
 	p.t.Helper()
-	path, err := program()
+	path, err := broker.Binary()
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -168,7 +143,7 @@ func (p *process) launch() {
 func (p *process) start() time.Duration {
 	p.t.Helper()
 	at := p.log.mark()
-	if _, err := program(); err != nil {
+	if _, err := broker.Binary(); err != nil {
 		p.t.Fatal(err)
 	}
 	began := time.Now()
@@ -301,9 +276,7 @@ func (p *process) peakRSS() int64 {
 func procStatus(t testing.TB, pid int, field string) int64 {
 	t.Helper()
 	f, err := os.Open(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Skipf("this system does not tell the memory of processes: %v", err)
-	}
+	need.Feature(t, err == nil, fmt.Sprint("the memory of a process in /proc: ", err))
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		if part := strings.Fields(lines.Text()); len(part) > 1 && part[0] == field {
@@ -366,15 +339,4 @@ func (l *logged) count(mark int, text string) int {
 		}
 	}
 	return n
-}
-
-// freePort returns an unused TCP port.
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 )
 
 // Limits on the cost per queue. They are at least ten times the actual cost, and are meant to catch
@@ -102,7 +104,7 @@ func (c *crowd) fill() {
 // command runs hopwire with args and checks that it prints at most the given number of bytes.
 func (c *crowd) command(most int, args ...string) {
 	c.timed(fmt.Sprint("hopwire ", args), func() {
-		path, _ := program()
+		path, _ := broker.Binary()
 		cmd := exec.Command(path, args...)
 		cmd.Env = append(os.Environ(), "TMPDIR="+c.p.dir)
 		out, err := cmd.CombinedOutput()
@@ -136,6 +138,7 @@ func (c *crowd) restart(what string) {
 }
 
 func TestManyQueuesCostEachTheSame(t *testing.T) {
+	need.Idle(t)
 	c := &crowd{T: t, many: manyQueues}
 	if n, err := strconv.Atoi(os.Getenv("QUEUES")); err == nil {
 		c.many = n

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/interop/broker"
 	"hopwire/test/wait"
 )
 
@@ -72,7 +73,7 @@ func TestADamagedStoreIsRepaired(t *testing.T) {
 // repair runs hopwire repair on the broker's configuration file.
 func (p *process) repair() (out string, code int) {
 	p.t.Helper()
-	path, err := program()
+	path, err := broker.Binary()
 	if err != nil {
 		p.t.Fatal(err)
 	}

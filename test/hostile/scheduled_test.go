@@ -11,6 +11,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/bench/load"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -81,10 +82,9 @@ func (l *jobs) told() (string, int) {
 const scheduledRSS = 300e6
 
 func TestABacklogOfScheduledMessagesIsReopenedAtOnceInLittleMemory(t *testing.T) {
+	need.Idle(t)
 	count, err := strconv.Atoi(os.Getenv("BACKLOG"))
-	if err != nil || count <= 0 {
-		t.Skip("a long test; BACKLOG=1000000 runs it, as make bench-backlog does")
-	}
+	need.Request(t, err == nil && count > 0, "BACKLOG=1000000, as make bench-backlog sets it")
 	ctx, cancel := context.WithTimeout(context.Background(), backlogWait)
 	defer cancel()
 	p := newProcess(t, setup{attrs: withScheduler})

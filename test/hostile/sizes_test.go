@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -56,6 +57,7 @@ func (k *raw) idleDurables(from, to int64) {
 }
 
 func TestManyDurablesShareOneCopyAndStartAtOnce(t *testing.T) {
+	need.Idle(t)
 	const size, many = 4 << 20, 10_000
 	p := newProcess(t, setup{})
 	k := login(t, p.addr(), "many")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/test/interop/broker"
 	"hopwire/test/wait"
 )
 
@@ -154,7 +155,7 @@ func TestLeftoversOfAKilledBrokerAreNoHindrance(t *testing.T) {
 	}
 	p.start()
 	p.status()
-	path, err := program()
+	path, err := broker.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -65,6 +66,7 @@ const unspooled = `<destinationPolicy><policyMap><policyEntries><policyEntry que
 </destinationPolicy>`
 
 func TestAStopDoesNotWaitForSendsThatHaveNoRoom(t *testing.T) {
+	need.Idle(t)
 	for _, c := range []struct {
 		name, body string
 		how        []client.SendOption
@@ -81,6 +83,7 @@ func TestAStopDoesNotWaitForSendsThatHaveNoRoom(t *testing.T) {
 }
 
 func TestAStopOnAFullDiskKeepsWhatItConfirmedAndEnds(t *testing.T) {
+	need.Idle(t)
 	dir := smallDisk(t, 64)
 	p := newProcess(t, setup{data: dir})
 	mark := p.log.mark()

@@ -13,7 +13,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/certs"
-	"hopwire/test/need"
+	"hopwire/test/interop/broker"
 	"hopwire/test/wait"
 )
 
@@ -26,9 +26,8 @@ type tlsProcess struct {
 }
 
 func newTLSProcess(t *testing.T) *tlsProcess {
-	need.Slow(t)
 	ca := certs.NewCA(t, "ca")
-	p := &tlsProcess{address: fmt.Sprint("127.0.0.1:", freePort(t)), config: ca.ClientConfig()}
+	p := &tlsProcess{address: fmt.Sprint("127.0.0.1:", broker.FreePort(t)), config: ca.ClientConfig()}
 	p.process = newProcess(t, setup{attrs: `persistent="false" transportConnectorURIs="ssl://` +
 		p.address + `?connectionTimeout=600000"`,
 		body: certs.SSLContext(t, ca.Issue("CN=b", certs.Loopback), ca)})

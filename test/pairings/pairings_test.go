@@ -95,7 +95,7 @@ func playScripts(t *testing.T, pairings []string) {
 			name := strings.TrimSuffix(filepath.Base(file), ".txt")
 			t.Run(name, func(t *testing.T) {
 				if why := cmp.Or(unplayed[name], needsSimulation(commands)); why != "" {
-					t.Skip(why)
+					need.NotApplicable(t, why)
 				}
 				t.Parallel()
 				judge(t, pairings, h.playAll(t, pairings, commands))
@@ -179,7 +179,7 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 func judge(t *testing.T, pairings []string, plays map[string]*play) {
 	theirs := plays[pairings[len(pairings)-1]].answers
 	if len(theirs) == 0 {
-		t.Skip("it asks nothing that both brokers answer")
+		need.NotApplicable(t, "it asks nothing that both brokers answer")
 	}
 	for i, both := range theirs {
 		report, off := t.Logf, ""

@@ -44,9 +44,7 @@ func Repeat(t *testing.T, arg string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(out), "--- PASS: "+name+" ") {
-		t.Skip("it was skipped in the sandbox")
-	}
+	need.Feature(t, strings.Contains(string(out), "--- PASS: "+name+" "), "what the sandbox lacked")
 }
 
 // Entered reports whether the test runs in a sandbox, and if so prepares that.

@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"hopwire/test/need"
 )
 
 // The runtime zeroes reused pages, which must not leave them resident.
@@ -24,7 +26,7 @@ func TestTheBallastIsNotResident(t *testing.T) {
 	pages := make([]byte, len(c)/unix.Getpagesize())
 	if _, _, err := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&c[0])), uintptr(len(c)),
 		uintptr(unsafe.Pointer(&pages[0]))); err != 0 {
-		t.Skip("the system does not tell: ", err)
+		need.Feature(t, false, "mincore: "+err.Error())
 	}
 	resident := 0
 	for _, p := range pages {

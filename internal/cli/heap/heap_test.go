@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/base/memlimit"
+	"hopwire/test/need"
 )
 
 func TestMemoryIsReturnedWhenIdleAfterABurst(t *testing.T) {
@@ -79,9 +80,7 @@ func TestGCSettingsInTheEnvironmentDisableTheBallast(t *testing.T) {
 }
 
 func TestReleasedPagesAreNotResident(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("memory is given back on Linux alone")
-	}
+	need.Linux(t)
 	b := make([]byte, ballastBytes)
 	for i := range b {
 		b[i] = 1

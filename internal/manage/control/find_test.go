@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -121,9 +120,7 @@ func TestTheServiceIsIncludedUnlessTheEnvironmentNamesAnotherRegistry(t *testing
 
 func TestRootUsesAnotherUsersEntryOnlyIfThatUserServesTheSocket(t *testing.T) {
 	need.Root(t)
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux reports who serves a socket")
-	}
+	need.Linux(t)
 	dir := need.ShortDir(t)
 	socket := filepath.Join(need.ShortDir(t), "roots.sock")
 	l, err := net.Listen("unix", socket)

@@ -128,7 +128,7 @@ func TestADatagramThatIsTooLongOrNotSentToTheGroupIsRefused(t *testing.T) {
 	defer socket.Close()
 	conn := ipv4.NewPacketConn(socket)
 	if err := conn.SetControlMessage(ipv4.FlagDst, true); err != nil {
-		t.Skipf("this system tells no destinations: %v", err)
+		need.Feature(t, false, "the destination of a datagram: "+err.Error())
 	}
 	for _, c := range []struct{ group, text, want string }{
 		{"239.255.2.3", head + "tcp://a:1", "not sent to the multicast group"},

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"hopwire/test/need"
 )
 
 // inside serves an in-process listener and returns the connections that it accepts.
@@ -79,9 +81,7 @@ func TestInProcessConnectionsSupportHalfClose(t *testing.T) {
 	defer c.Close()
 	s := <-accepted
 	defer s.Close()
-	if !s.CloseWrite() {
-		t.Skip("this system has no socket pairs")
-	}
+	need.Feature(t, s.CloseWrite(), "socket pairs")
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the other end reads %v, not the end", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/test/need"
 )
 
 // pair is two ends of a TCP connection.
@@ -108,9 +109,7 @@ func begin(t *testing.T, w *Writer, far net.Conn) {
 
 func TestAFlushWritesWithoutTheWriter(t *testing.T) {
 	c, far := pair(t)
-	if !c.raw.available() {
-		t.Skip("this system does not write directly")
-	}
+	need.Feature(t, c.raw.available(), "writing to a socket without blocking")
 	n := &numbers{}
 	w := newWriter(t, c, n.fill)
 	w.begun = true // and no worker runs it
@@ -147,9 +146,7 @@ func TestAFlushToAFullSocketLeavesTheRestToTheWriter(t *testing.T) {
 
 func TestAFlushDoesNotOvertakeTheRest(t *testing.T) {
 	c, far := pair(t)
-	if !c.raw.available() {
-		t.Skip("this system does not write directly")
-	}
+	need.Feature(t, c.raw.available(), "writing to a socket without blocking")
 	n := &numbers{}
 	w := newWriter(t, c, n.fill)
 	w.begun = true // and no worker runs it

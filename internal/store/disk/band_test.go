@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
+	"hopwire/test/need"
 )
 
 func inBand(band int, position store.Seq) store.Seq {
@@ -68,6 +69,7 @@ func TestATopicMessageStaysExactlyWhileAnyBandRefersToIt(t *testing.T) {
 }
 
 func TestABacklogOfTenPrioritiesIsNotWrittenAgainAndAgain(t *testing.T) {
+	need.NoRace(t)
 	l := newBacklogs(t, 1, 1<<20)
 	for range 96 {
 		b := l.batch(256, 1<<10)

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // body returns bytes that compress to about half.
@@ -198,9 +199,7 @@ func BenchmarkDrain(b *testing.B) {
 // and a gigabyte in the temp directory. It fails if a reopen takes a second.
 func TestBacklogOfAMillion(t *testing.T) {
 	v := os.Getenv("HOPWIRE_BACKLOG")
-	if v == "" {
-		t.Skip("HOPWIRE_BACKLOG is not set")
-	}
+	need.Request(t, v != "", "HOPWIRE_BACKLOG is the number of messages")
 	total, _ := strconv.Atoi(v)
 	if total < 1000 {
 		total = 1_000_000

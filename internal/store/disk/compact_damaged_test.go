@@ -68,7 +68,7 @@ func left(head, count store.Seq, n int) store.Op {
 // compaction holds all tables. The store then becomes idle and accepts more writes.
 func TestAnEmptiedStoreWithDamageFreesItsSpace(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	const count = 20_000
 	for _, c := range []struct {
 		name  string
@@ -374,6 +374,7 @@ func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
 // loop, and new writes are compacted.
 func TestDamagedTablesStopNoWrites(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	s, warnings := twoTables(t)
 	end := make(chan error, 1)
 	go func() { end <- putAndDelete(s, 100<<20) }()

@@ -16,6 +16,7 @@ import (
 // written before that all of pebble's write-ahead logs are waiting to be reused.
 func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	const count, size, limit = 1000, 100_000, 8 << 20
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: limit,
 		Poll: 5 * time.Millisecond, ReserveBytes: -1, MemTableBytes: 4 << 20})

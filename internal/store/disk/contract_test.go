@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/need"
 )
 
 // world is a disk in memory that loses unsynced bytes in a crash.
@@ -71,6 +72,7 @@ func (w *world) SetFull(full bool) {
 }
 
 func TestStoreKeepsTheContract(t *testing.T) {
+	need.Slow(t)
 	storetest.Run(t, func() storetest.World { return newWorld(vfs.NewCrashableMem()) })
 }
 

@@ -40,7 +40,7 @@ func (fs *reusing) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs
 // logs, new manifests, and an interrupted Open.
 func TestNoCrashLooksLikeDamage(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	mem, l := roomy(vfs.NewCrashableMem()), newLoader(nil)
 	for range 2 { // a new store, and a start with logs
 		mem = crashEverywhere(t, mem, l)

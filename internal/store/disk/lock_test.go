@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 func TestASecondOpenIsRefusedWithTheHolder(t *testing.T) {
@@ -38,9 +39,7 @@ func TestASecondOpenIsRefusedWithTheHolder(t *testing.T) {
 
 // Deleting the lock file of a running broker, as if it were stale, does not free the directory.
 func TestALockOutlivesItsFile(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the folder itself is locked on linux")
-	}
+	need.Linux(t) // only there is the directory itself locked
 	dir := t.TempDir()
 	s := openIn(t, dir, 0)
 	for _, name := range []string{"lock", "db/LOCK"} {
@@ -126,10 +125,8 @@ except OSError:
 `
 
 func TestAJavaLockAndOursExcludeEachOther(t *testing.T) {
-	python, err := exec.LookPath("python3")
-	if err != nil || runtime.GOOS != "linux" {
-		t.Skip("python3 on linux is needed to lock as Java does")
-	}
+	need.Linux(t)
+	python := need.Python(t, "fcntl") // it locks as Java does
 	dir := t.TempDir()
 	pid := 0
 	lock := func(extra ...string) (line string, release func()) {
@@ -149,7 +146,7 @@ func TestAJavaLockAndOursExcludeEachOther(t *testing.T) {
 	if got != "locked" {
 		t.Fatal("the other process says", got)
 	}
-	_, err = disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
+	_, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
 	if message.KindOf(err) != message.Unavailable || !strings.Contains(err.Error(),
 		fmt.Sprintf("in use by pid %d, which is not Hopwire (if it is ActiveMQ, stop it first)", pid)) {
 		t.Errorf("open of a folder that Java holds as pid %d: %v", pid, err)

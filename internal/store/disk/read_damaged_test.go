@@ -53,7 +53,7 @@ func puts(id store.DestID, from, to store.Seq, step store.Seq, change func(*mess
 // Exactly the messages in damaged blocks are unreadable, also with gaps in the sequences and with
 // damage at either end. They are readable again once the table is restored.
 func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
-	notShort(t)
+	need.Long(t)
 	const to = 2001
 	for _, c := range []struct {
 		name   string
@@ -102,7 +102,7 @@ func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 // A body in pieces shares no block with another, whatever the size of its last piece.
 func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	for _, size := range []int{196_700, 200_000} {
 		for _, place := range []int{50, 335, 400} {
 			f := newTestStore(t)
@@ -215,7 +215,7 @@ func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
 
 // A sequence number can be put even if the producer's stored window is unreadable.
 func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
-	notShort(t)
+	need.Long(t)
 	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	const producers = 10_000

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/store/disk/keys"
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -180,6 +181,7 @@ func TestAMessagePutAmongGarbageDuringAPassStays(t *testing.T) {
 }
 
 func TestReclaimingLeavesExactlyTheReferencedMessages(t *testing.T) {
+	need.Slow(t)
 	references := 0
 	for seed := range rounds(12, 3) {
 		s := openMem(t, vfs.NewMem())

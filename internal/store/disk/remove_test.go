@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/store/disk/keys"
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/need"
 )
 
 // keys returns all visible keys of the database.
@@ -67,6 +68,7 @@ func openMem(t *testing.T, fs vfs.FS) *Store {
 }
 
 func TestNoRecordOutlivesItsMessage(t *testing.T) {
+	need.Slow(t)
 	looked, kinds := 0, map[byte]int{}
 	for seed := range rounds(20, 4) {
 		fs := vfs.NewMem()
@@ -138,6 +140,7 @@ func TestNoRecordOutlivesItsMessage(t *testing.T) {
 // The head of a topic log advances one message at a time. Few messages remain below it, whatever
 // their size, also after a reopen.
 func TestALogsMessagesAreRemovedBelowItsHead(t *testing.T) {
+	need.NoRace(t)
 	for _, c := range []struct {
 		name        string
 		size, holes int

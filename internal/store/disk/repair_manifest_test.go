@@ -21,6 +21,7 @@ import (
 // reports this.
 func TestARepairNeedsNoManifest(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:n] } }
 	for _, c := range []struct {
 		name, file  string
@@ -304,6 +305,7 @@ func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
 // A repair handles the damage that Open refuses, and keeps the writes before and after it.
 func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	flip := func(at int, by byte) func(b []byte) []byte {
 		return func(b []byte) []byte { b[disk.ChunkBytes(b)*at/1000] ^= by; return b }
 	}

@@ -76,6 +76,7 @@ func inspect(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 // After a power failure at any moment of a repair, the store is either unchanged or repaired, and
 // no partial files remain.
 func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
+	need.NoRace(t)
 	mem, readable := small(t)
 	var clones []*vfs.MemFS
 	ops := 0
@@ -125,6 +126,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 // A repair that fails at any step of the swap reports it, and leaves a store that can be repaired.
 func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	base, readable := small(t)
 	clone := func(mem *vfs.MemFS) *vfs.MemFS {
 		return roomy(mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100,
@@ -206,6 +208,7 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 // files of a killed repair are deleted.
 func TestForeignFilesInARepairDirectoryAreKept(t *testing.T) {
 	need.Slow(t)
+	need.NoRace(t)
 	write := func(dir string, names ...string) {
 		t.Helper()
 		for _, name := range names {

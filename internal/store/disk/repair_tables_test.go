@@ -43,15 +43,6 @@ func layered(t *testing.T) (dir, large, small string, before *contents) {
 	return f.dir, large, small, before
 }
 
-// notShort skips a long single-goroutine test in a short run, where the race detector would spend a
-// minute and find nothing.
-func notShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it takes a minute under the race detector; make test-all runs it")
-	}
-}
-
 // damaged copies a store, corrupts bytes of one table, and repairs the copy.
 func damaged(t *testing.T, dir, table string, places ...int) (*repair.Report, *contents) {
 	t.Helper()
@@ -89,7 +80,7 @@ func same(a, b *contents) bool {
 // blocks of the small one are recovered. A store that is reported as complete is complete.
 func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	dir, _, small, before := layered(t)
 	info, err := os.Stat(filepath.Join(dir, "db", small))
 	if err != nil {
@@ -136,7 +127,7 @@ func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 
 // The blocks of a large table are found without its index and footer.
 func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
-	notShort(t)
+	need.Long(t)
 	dir, large, _, before := layered(t)
 	for _, at := range []int{-1, -30, -60, -300, -700, -1500} {
 		r, after := damaged(t, dir, large, at)
@@ -158,7 +149,7 @@ func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 // messages.
 func TestARepairRecoversATableWithoutItsTail(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	dir, before := everything(t)
 	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -65,6 +66,7 @@ func (l *backlogs) commit(b *store.Batch) {
 }
 
 func TestABacklogIsNotWrittenAgainAndAgain(t *testing.T) {
+	need.NoRace(t)
 	for _, queues := range []store.DestID{1, 4} {
 		l := newBacklogs(t, queues, 1<<20)
 		for range 96 {

@@ -434,7 +434,7 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 // A temp store can be read and emptied on a full disk, whoever filled it.
 func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	const count, each = 500_000, 10
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})

@@ -109,7 +109,7 @@ func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]sto
 // the length in the manifest. A repair puts the swapped ones back and skips the foreign one.
 func TestAnExchangedTableIsDetected(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	swap := func(a, b string) error {
 		return errors.Join(os.Rename(a, a+".t"), os.Rename(b, a), os.Rename(a+".t", b))
 	}

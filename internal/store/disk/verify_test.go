@@ -371,7 +371,7 @@ func TestAFlushedLogMayBeDamaged(t *testing.T) {
 // repair keeps everything else.
 func TestAnIrregularFileCountsAsMissing(t *testing.T) {
 	need.Slow(t)
-	notShort(t)
+	need.Long(t)
 	pipe := func(name string) error {
 		return errors.Join(os.Remove(name), syscall.Mkfifo(name, 0o600))
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/postgres"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -108,9 +108,7 @@ func TestTablesOfAnyAgeWorkUnderLogicalReplication(t *testing.T) {
 }
 
 func TestOnlyTheLeaseOfAProcessThatHasEndedIsTakenAtOnce(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux gives the proof")
-	}
+	need.Linux(t)
 	t.Parallel()
 	db := startDatabase(t)
 	o, copied := db.options(), db.options()

@@ -1,0 +1,9 @@
+package queue
+
+import (
+	"testing"
+
+	"hopwire/test/need"
+)
+
+func TestMain(m *testing.M) { need.Sequential(m) }
