@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  timeout: 20m # in CI it gives way to the tests
+  timeout: 40m # in CI it gives way to the tests
   build-tags: [invariants]
 
 issues:

@@ -3,17 +3,19 @@ cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 
 # Each package with tests is in one of unit, scripted and system, so a new one cannot be forgotten.
 # The slowest come first, so that the rest runs beside them.
-tested   = $(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
-# $(call below,NAMES) selects the packages with these names, and those below them.
-below    = $(filter $(foreach name,$(1),hopwire/$(name) hopwire/$(name)/%),$(tested))
-unit     = hopwire/internal/store/disk hopwire/internal/cli $(filter-out $(call below,test),$(tested)) hopwire/test/mesh
-scripted = $(call below,$(addprefix test/,routing network monitoring released docs need proxy wait))
-system   = hopwire/test/interop $(filter-out $(unit) $(scripted) hopwire/test/hostile,$(tested))
+tested   = $(patsubst hopwire%,.%,$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+# $(call below,DIRS) selects the packages in these directories, and those below them.
+below    = $(filter $(foreach dir,$(1),./$(dir) ./$(dir)/%),$(tested))
+# $(call first,SOME,ALL) moves some packages to the front.
+first    = $(1) $(filter-out $(1),$(2))
+unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mesh,$(filter-out ./test/%,$(tested)))
+scripted = $(call below,$(addprefix test/,mainjob routing network monitoring released docs need proxy wait))
+system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
-# Their code starts no goroutine, so the race detector would make them ten times slower and find nothing.
-sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config selector store/disk/integrity))
-# These tests of the store write up to 100 MB, or repair a closed store, which takes the race detector minutes.
-bulky = TestDamagedTablesStopNoWrites|TestDeletedMessagesAreFreedNearTheLimit|TestALogsMessagesAreRemovedBelowItsHead|Test.*IsNotWrittenAgainAndAgain|Test.*(Repair|Verif).*
+# A higher GOGC saves the compiler and the linker a tenth of their time. The script resets it for the tests.
+gotest = GOGC=400 HOPWIRE_STEP=$@ go test -exec "'$(CURDIR)/scripts/run-test.sh'"
+# $(call marked,MARK,PACKAGES,FLAGS) runs the tests of these packages that call need.MARK.
+marked = set -f; tests=$$(scripts/marked-tests.sh $(1) $(2)) && $(gotest) $(3) $$tests
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -21,7 +23,7 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover scale sizing deps deps-bench
+.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover scale sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -32,34 +34,35 @@ dist:
 	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-slow test-system test-hostile interop sim lint api: export CGO_ENABLED = 0
-test test-slow test-system test-hostile race interop sim lint api: export GOFLAGS += -trimpath -vet=off
+test test-slow test-system test-timed interop sim lint api: export CGO_ENABLED = 0
+test test-slow test-system test-timed race interop sim lint api: export GOFLAGS += -trimpath -vet=off
 
-# Leaves out the tests that call need.Slow. A random order defeats go's cache, so only CI asks for it.
+# Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
+# order defeats go's cache, so only CI asks for it.
 test:
 	@go run ./test/need/missing
-	@HOPWIRE_QUICK=1 go test -timeout 20m $(if $(CI),-shuffle on) $(unit)
-	@HOPWIRE_QUICK=1 go test $(scripted)
-	go test -run '^TestMainJob' ./test/interop
+	@HOPWIRE_QUICK=1 $(gotest) -timeout 20m \
+		$(if $(CI),-shuffle on,-p $$((2 * $$(getconf _NPROCESSORS_ONLN)))) $(unit) $(scripted)
+	@echo "the slow tests and the system tests were left out; to run them too: make test-all"
 
 # These three run everything that test leaves out.
 test-slow:
-	@set -f; slow=$$(scripts/slow-tests.sh $(patsubst hopwire%,.%,$(sort $(unit) $(scripted)))) && \
-		go test -timeout 20m $$slow
+	@$(call marked,Slow,$(unit) $(scripted),-timeout 20m)
 
 test-system:
-	@go test -timeout 60m -skip '^TestMainJob' $(system)
+	@HOPWIRE_BUSY=1 $(gotest) -timeout 40m $(system)
 
-# Some of its tests limit how long a command may take, so it does not run beside the others.
-test-hostile:
-	@go test -timeout 30m ./test/hostile
+test-timed:
+	@$(call marked,Idle,$(system),-p 1 -timeout 20m)
 
-test-all: test test-slow test-system test-hostile
+test-all: test test-slow test-system test-timed
 
+# The tests that the detector skips, and the cases of the contract that it leaves out, follow with the
+# assertions alone.
 race:
-	@GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 30m \
-		-skip '^($(bulky))$$' $(filter-out $(sequential),$(unit))
-	CGO_ENABLED=0 go test -tags invariants -short -run '^($(bulky))$$|KeepsTheContract' ./internal/store/disk
+	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags invariants -short -shuffle on -timeout 30m $(unit)
+	@export CGO_ENABLED=0; $(call marked,NoRace,$(unit),-tags invariants -short -timeout 20m)
+	@CGO_ENABLED=0 $(gotest) -tags invariants -short -run KeepsTheContract ./internal/store/disk
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
@@ -95,7 +98,7 @@ vuln:
 
 # SEEDS is a number or a range: 20000, 20001-40000.
 sim:
-	HOPWIRE_SEEDS=$(SEEDS) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
+	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings
@@ -104,7 +107,7 @@ mutants:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/mutants -update
 
 interop:
-	go test -count 1 -timeout 20m ./test/interop/...
+	go test -count 1 -timeout 30m ./test/mainjob ./test/interop/...
 
 # ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/reference/activemq-tests.md.
 unittests:

@@ -11,7 +11,6 @@
 # and the NATS server.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-root=$PWD
 cache=${HOPWIRE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hopwire}
 bin=$cache/bin
 mkdir -p "$bin"
@@ -25,6 +24,10 @@ stamp() { { go env GOVERSION; cat "$@"; } | sha256sum | cut -c1-32; }
 current() { [ -f "$1/.stamp" ] && [ "$(cat "$1/.stamp")" = "$2" ]; }
 
 apt_install() {
+  if [ "$(id -u)" != 0 ]; then
+    say "missing packages: $*; run as root, or: apt-get install $*" >&2
+    exit 1
+  fi
   say "apt-get install $*"
   local log=$cache/apt.log
   { apt-get update -q && DEBIAN_FRONTEND=noninteractive \
@@ -32,8 +35,9 @@ apt_install() {
     { tail -20 "$log" >&2; exit 1; }
 }
 
+# packages installs whichever of Debian's packages are missing, in one call.
 packages() {
-  local need=()
+  local need=() services=() service
   [ -f /usr/share/activemq/bin/activemq.jar ] || need+=(activemq)
   command -v javac >/dev/null || need+=(default-jdk-headless)
   command -v mvn >/dev/null || need+=(maven)
@@ -45,50 +49,19 @@ packages() {
   /usr/bin/python3 -c 'import proton' 2>/dev/null || need+=(python3-qpid-proton)
   command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
   command -v npm >/dev/null || need+=(nodejs npm)
-  [ ${#need[@]} -eq 0 ] && return
-  if [ "$(id -u)" != 0 ]; then
-    say "missing packages: ${need[*]}; run as root, or: apt-get install ${need[*]}" >&2
-    exit 1
+  [ -x /usr/sbin/slapd ] || services+=(slapd)
+  [ -x /usr/sbin/mosquitto ] || services+=(mosquitto)
+  [ -x /usr/sbin/pgbouncer ] || services+=(pgbouncer)
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || services+=(postgresql)
+  need+=("${services[@]}")
+  [ ${#need[@]} -gt 0 ] || return 0
+  if [ ! -x /usr/sbin/slapd ] && [ "$(id -u)" = 0 ]; then
+    echo 'slapd slapd/no_configuration boolean true' | debconf-set-selections
   fi
   apt_install "${need[@]}"
-}
-
-# The LDAP tests run their own slapd. Without a configuration the system's service cannot start.
-slapd() {
-  [ -x /usr/sbin/slapd ] && return
-  if [ "$(id -u)" != 0 ]; then
-    say "missing package: slapd; run as root" >&2
-    exit 1
-  fi
-  echo 'slapd slapd/no_configuration boolean true' | debconf-set-selections
-  apt_install slapd
-  update-rc.d slapd disable >/dev/null 2>&1 || true # a container may have no init system
-}
-
-# The benchmarks run their own mosquitto, so the system's service is stopped.
-mosquitto() {
-  [ -x /usr/sbin/mosquitto ] && return
-  if [ "$(id -u)" != 0 ]; then
-    say "missing package: mosquitto; run as root" >&2
-    exit 1
-  fi
-  apt_install mosquitto
-  { service mosquitto stop; update-rc.d mosquitto disable; } >/dev/null 2>&1 || true
-}
-
-# The tests run their own PostgreSQL and PgBouncer, so the system's services are stopped.
-postgresql() {
-  local need=() package
-  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need+=(postgresql)
-  [ -x /usr/sbin/pgbouncer ] || need+=(pgbouncer)
-  [ ${#need[@]} -eq 0 ] && return
-  if [ "$(id -u)" != 0 ]; then
-    say "missing packages: ${need[*]}; run as root" >&2
-    exit 1
-  fi
-  apt_install "${need[@]}"
-  for package in "${need[@]}"; do
-    { service "$package" stop; update-rc.d "$package" disable; } >/dev/null 2>&1 || true
+  # The tests run their own servers. A container may have no init system.
+  for service in "${services[@]}"; do
+    { service "$service" stop; update-rc.d "$service" disable; } >/dev/null 2>&1 || true
   done
 }
 
@@ -108,7 +81,7 @@ tools() {
   want=$(stamp tools/go.mod tools/go.sum)
   current "$bin" "$want" && return
   say "golangci-lint, govulncheck, benchstat to $bin (about two minutes)"
-  (cd tools && GOBIN=$bin go install tool)
+  (cd tools && GOBIN=$bin GOGC=400 go install tool)
   echo "$want" >"$bin/.stamp"
 }
 
@@ -155,10 +128,6 @@ helm() {
 artemis() {
   local to=$cache/artemis
   if ! /sbin/ldconfig -p | grep 'libaio\.so' >/dev/null; then
-    if [ "$(id -u)" != 0 ]; then
-      say "missing package: libaio-dev; run as root" >&2
-      exit 1
-    fi
     apt_install libaio-dev # the name of the library's own package differs between releases
   fi
   jars artemis "ActiveMQ Artemis"
@@ -175,29 +144,38 @@ nats() {
 
 if [ "${1:-}" = bench ]; then
   packages
-  mosquitto
   artemis
   nats
   say "ready"
   exit
 fi
 
-packages
-slapd
-mosquitto
-postgresql
-helm
-console
-jars jms6 "the Jakarta JMS client"
-jars activemq6 "ActiveMQ 6.3"
-jars jdbc "PostgreSQL's JDBC driver"
-jars joram "the JMS conformance tests"
-jars qpid "Qpid JMS"
-jars jolokia "Jolokia's agent and client"
-tools
-vulndb
-go -C tools/nfpm mod download # scripts/dist.sh builds nfpm when it needs it
-go -C tools/image mod download # likewise
-go -C tools/apicheck mod download # make api builds it
-cd "$root"
+from_debian_and_maven() {
+  packages
+  helm
+  console
+  jars jms6 "the Jakarta JMS client"
+  jars activemq6 "ActiveMQ 6.3"
+  jars jdbc "PostgreSQL's JDBC driver"
+  jars joram "the JMS conformance tests"
+  jars qpid "Qpid JMS"
+  jars jolokia "Jolokia's agent and client"
+}
+
+# These are built when they are needed, by scripts/dist.sh and make api.
+modules() {
+  go -C tools/nfpm mod download
+  go -C tools/image mod download
+  go -C tools/apicheck mod download
+}
+
+# The downloads run while the linters compile.
+jobs=()
+for job in from_debian_and_maven tools vulndb modules; do
+  "$job" &
+  jobs+=($!)
+done
+status=0
+for job in "${jobs[@]}"; do wait "$job" || status=$?; done
+[ $status = 0 ] || exit $status
 say "ready"
