@@ -37,7 +37,8 @@ func Reference() string {
 	}{
 		{"Broker and limits", brokerElements}, {"Transport connectors", transportElements},
 		{"Network connectors", networkElements}, {"Destination policies", policyElements},
-		{"Destinations", destinationElements}, {"Stores", storeElements},
+		{"Destinations", destinationElements},
+		{"Stores", slices.Concat(storeElements, jdbcElements)},
 		{"Plugins", slices.Concat(pluginElements, messagePluginElements, schedulerElements)},
 		{"URI options", uriOptions},
 	} {
