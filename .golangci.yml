@@ -43,8 +43,12 @@ linters:
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/domain/selector/xpath}/**",
-            "${config-path}/internal/{netio/address,archtest,base/memlimit,base/plural,java/properties}/**",
-            "${config-path}/internal/{java/jasypt,base/platform,base/rungroup,base/terminal}/**"]
+            "${config-path}/internal/{base/advice,archtest,base/memlimit,base/plural,java/properties}/**",
+            "${config-path}/internal/{base/platform,base/rungroup,base/terminal}/**"]
+        leaves-with-advice:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{netio/address,java/jasypt}/**"]
+          allow: [hopwire/internal/base/advice]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -57,7 +61,8 @@ linters:
         tls:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/tlsconfig/**"]
-          allow: [hopwire/internal/netio/tlsconfig, hopwire/internal/base/plural]
+          allow: [hopwire/internal/netio/tlsconfig, hopwire/internal/base/plural,
+            hopwire/internal/base/advice]
         message:
           <<: *layer
           files: ["!$test", "${config-path}/internal/domain/message/**"]
@@ -77,7 +82,8 @@ linters:
           files: ["!$test", "${config-path}/internal/broker/**"]
           allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/base/loop,
             hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
-            hopwire/internal/domain/policy, hopwire/internal/domain/selector]
+            hopwire/internal/domain/policy, hopwire/internal/domain/selector,
+            hopwire/internal/base/advice]
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
@@ -114,13 +120,14 @@ linters:
           files: ["!$test", "${config-path}/internal/bridge/**"]
           allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/domain/policy, hopwire/internal/java/properties,
-            hopwire/internal/domain/selector]
+            hopwire/internal/domain/selector, hopwire/internal/base/advice]
         sockets:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{netio/transport,netio/discovery}/**"]
           allow: [hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/base/platform,
-            hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$]
+            hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$,
+            hopwire/internal/base/advice]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
@@ -132,7 +139,7 @@ linters:
           files: ["!$test", "${config-path}/internal/netio/wire/**"]
           allow: [hopwire/openwire, hopwire/internal/netio/wire, hopwire/internal/netio/session,
             hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/netio/transport]
+            hopwire/internal/netio/transport, hopwire/internal/base/advice]
         fronts:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
@@ -141,7 +148,8 @@ linters:
             hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
             hopwire/internal/netio/wire, hopwire/internal/netio/session,
             hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport]
+            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport,
+            hopwire/internal/base/advice]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
@@ -155,7 +163,8 @@ linters:
           files: ["!$test", "${config-path}/internal/security/**"]
           allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/domain/message,
             hopwire/internal/domain/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
-            hopwire/internal/java/jasypt, hopwire/internal/java/properties]
+            hopwire/internal/java/jasypt, hopwire/internal/java/properties,
+            hopwire/internal/base/advice]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/manage/**"]
@@ -167,7 +176,7 @@ linters:
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/java/jetty/**"]
-          allow: [hopwire/internal/java/properties]
+          allow: [hopwire/internal/java/properties, hopwire/internal/base/advice]
         # The HTTP server and its views see a broker only through the management model.
         web:
           <<: *layer
@@ -189,7 +198,8 @@ linters:
           allow: [hopwire/internal/config/, hopwire/internal/netio/tlsconfig,
             hopwire/internal/netio/address, hopwire/internal/netio/discovery,
             hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/java/properties,
-            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector]
+            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector,
+            hopwire/internal/base/advice]
         jdbc:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/jdbc/**"]
@@ -205,7 +215,8 @@ linters:
             hopwire/internal/setup/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
             hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/netio/transport,
             hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig, hopwire/internal/netio/wire,
-            hopwire/internal/persistence/kahadb, hopwire/internal/persistence/jdbc]
+            hopwire/internal/persistence/kahadb, hopwire/internal/persistence/jdbc,
+            hopwire/internal/base/advice]
         kahadb:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/kahadb/**"]
@@ -227,7 +238,7 @@ linters:
             hopwire/internal/netio/tlsconfig, hopwire/internal/persistence/kahadb,
             hopwire/internal/store/disk, hopwire/internal/netio/address, hopwire/internal/netio/discovery,
             hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
-            hopwire/internal/domain/policy]
+            hopwire/internal/domain/policy, hopwire/internal/base/advice]
         # The wiring may import everything except the tools above it.
         wiring:
           list-mode: lax

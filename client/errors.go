@@ -61,6 +61,7 @@ func (e *BrokerError) Error() string {
 
 // Is recognizes ErrRolledBack and ErrCommittedInPart in the broker's exception. ActiveMQ refuses
 // even a local commit with an XAException, whose text ends with its code; 100 is XA_RBROLLBACK.
+// OpenWire carries only a class and a text, so these texts are part of the protocol.
 func (e *BrokerError) Is(target error) bool {
 	if target == ErrCommittedInPart {
 		id, _, found := strings.Cut(e.Message, " is committed in part: ")

@@ -85,6 +85,15 @@ var broken = []struct {
 		"an edge starts a goroutine itself", "internal/netio/transport/a.go", "func f() { go f() }",
 		"a naked go statement",
 	},
+	{
+		"an error is recognised by its text", "client/a.go",
+		`func f(e error) { _ = strings.Contains(e.Error(), "x") }`, "the text of an error",
+	},
+	{
+		"an error is cut apart", "client/a.go",
+		`func f(e error) { _ = re.FindStringSubmatch("a" + e.Error()) }`, "the text of an error",
+	},
+	{"an error is printed", "client/a.go", `func f(e error) { _ = strings.ToUpper(e.Error()) }`, ""},
 	{"an if hides a call", "client/a.go", "func f() { if f(); true {} }", "give it its own line"},
 	{
 		"an if hides an assignment", "client/a.go", "func f(a, b int) { if a = 1; b > 0 {} }",

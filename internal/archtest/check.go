@@ -79,6 +79,7 @@ func (c *checker) checkFile(p *pkg, f *file) {
 	c.checkCore(p, f)
 	c.checkSleep(p, f)
 	c.checkConditions(f)
+	c.checkErrorText(f)
 }
 
 // load parses all Go files below the root, except in nested modules and testdata.

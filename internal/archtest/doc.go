@@ -6,6 +6,7 @@
 //   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.
 //   - The header of an if statement hides no action.
+//   - The product decides nothing by the wording of its own errors.
 //   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a
 //     depguard rule.
 //   - Every direct dependency is listed in DEPENDENCIES.md.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/domain/message"
@@ -144,8 +145,8 @@ func (a *Acceptor) Explain(d message.Destination) message.Reason {
 // Accepted returns the live acceptors, oldest first.
 func (m *Manager) Accepted() []*Acceptor { return slices.Clone(m.accepted) }
 
-// Detail returns an error text that supplements the reason code of Explain, or "".
-func (a *Acceptor) Detail(d message.Destination) string { return a.session.Detail(d) }
+// Detail returns an error text that supplements the reason code of Explain. It may be empty.
+func (a *Acceptor) Detail(d message.Destination) advice.Advice { return a.session.Detail(d) }
 
 // Limits on the number and age of remembered Away bridges.
 const (

@@ -85,7 +85,7 @@ func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 		filter) {
 		t.Errorf("status says %q", got)
 	}
-	if r, said := w.c.Explain(queue("Q")), w.c.Detail(queue("Q")); r != message.DemandUnseen ||
+	if r, said := w.c.Explain(queue("Q")), w.c.Detail(queue("Q")).Text; r != message.DemandUnseen ||
 		!strings.Contains(said, "User b") {
 		t.Errorf("explained as %s %q", r, said)
 	}
@@ -144,7 +144,7 @@ func TestALocallyDeniedSubscriptionIsRetriedAndExplained(t *testing.T) {
 	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Reason != message.AccessDenied {
 		t.Errorf("event %+v", e)
 	}
-	if r, said := w.c.Explain(queue("S")), w.c.Detail(queue("S")); r != message.AccessDenied ||
+	if r, said := w.c.Explain(queue("S")), w.c.Detail(queue("S")).Text; r != message.AccessDenied ||
 		said != w.local.refuse.Error() {
 		t.Errorf("explained as %s %q", r, said)
 	}

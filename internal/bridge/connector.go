@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/session"
@@ -371,12 +372,12 @@ func (c *Connector) Explain(d message.Destination) message.Reason {
 	return message.BridgeDown
 }
 
-// Detail returns an error text that supplements the reason code of Explain, or "".
-func (c *Connector) Detail(d message.Destination) string {
+// Detail returns an error text that supplements the reason code of Explain. It may be empty.
+func (c *Connector) Detail(d message.Destination) advice.Advice {
 	if c.session != nil {
 		return c.session.Detail(d)
 	}
-	return c.lastErrors()
+	return advice.Advice{Text: c.lastErrors()}
 }
 
 // Remove stops the connector like Stop and removes it from the manager. Any other link to the same

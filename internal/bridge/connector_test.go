@@ -79,8 +79,7 @@ func TestStatusShowsTheLastErrorOfEachAddress(t *testing.T) {
 	if got := w.c.Status().Error; got != "m: bad password; s: refused" {
 		t.Errorf("status says %q", got)
 	}
-	if got := w.c.Detail(message.Destination{Kind: message.Queue, Name: "Q"}); !strings.Contains(got,
-		"m: bad password") {
+	if got := w.c.Detail(queue("Q")).Text; !strings.Contains(got, "m: bad password") {
 		t.Errorf("explain says %q", got)
 	}
 	w.connect(Hello{})

@@ -284,7 +284,7 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 	remark := func(r message.Reason, silent time.Duration, want string) {
 		t.Helper()
 		d := w.local.sub(t, "queue://Q").Sink.(network.Remarker)
-		if got := d.Remark(r, network.Replay{}, w.env.Mono()); got != want {
+		if got, _ := d.Remark(r, network.Replay{}, w.env.Mono()); got != want {
 			t.Errorf("%s: %q, want %q", r, got, want)
 		}
 		if got := w.c.Status().Silent; got != silent {

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
@@ -75,8 +74,7 @@ func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
 // slaveOf reports whether a broker waits for the lock of one that is running. A broker that waits
 // for anything else, such as a database that it cannot reach, could not take over.
 func slaveOf(slave, master *manage.Status) bool {
-	if !strings.Contains(slave.Waits, "waiting as slave") || master.Waits != "" ||
-		slave.Database != master.Database {
+	if !operate.WaitsForMaster(slave) || master.Waits != "" || slave.Database != master.Database {
 		return false
 	}
 	return slave.Database != "" || slave.DataFolder != "" && slave.DataFolder == master.DataFolder

@@ -27,8 +27,8 @@ func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
 	slave := broker.New(t, broker.Hopwire, broker.Options{Name: "m", Config: string(file)})
 	slave.Launch()
 	wait.For(t, maxWait, "the slave", func() (string, bool) {
-		out, _ := play(t, "status")
-		return out, strings.Contains(out, "waiting: ")
+		out, _ := play(t, "status", "--json")
+		return out, strings.Contains(out, `"waitKind": "master"`)
 	})
 	expect(t, exitDone, `^broker m is healthy\nbroker m is healthy\n$`, "health")
 	expect(t, exitFailed, `it has not started`, "health", "--pid", fmt.Sprint(slave.PID()))
@@ -36,13 +36,18 @@ func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
 
 func TestABrokerThatCannotReachItsDatabaseIsNoSlave(t *testing.T) {
 	master := &manage.Status{Database: "db"}
-	for waits, want := range map[string]bool{
-		"db is in use by m; waiting as slave":                    true,
-		"db is unavailable (connection refused); waiting for it": false,
-		"the store is being opened":                              false,
+	type state struct{ kind, text string }
+	for waits, want := range map[state]bool{
+		{manage.WaitsForMaster, "any words"}:          true,
+		{manage.WaitsForDatabase, "waiting as slave"}: false,
+		// Hopwire 0.2.0 reports no kind.
+		{"", "db is in use by m; waiting as slave"}:                    true,
+		{"", "db is unavailable (connection refused); waiting for it"}: false,
+		{"", "the store is being opened"}:                              false,
 	} {
-		if got := slaveOf(&manage.Status{Database: "db", Waits: waits}, master); got != want {
-			t.Errorf("%s: %t", waits, got)
+		slave := &manage.Status{Database: "db", WaitKind: waits.kind, Waits: waits.text}
+		if got := slaveOf(slave, master); got != want {
+			t.Errorf("%v: %t", waits, got)
 		}
 	}
 }
@@ -59,8 +64,8 @@ func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
 		<transportConnector uri="stomp://` + taken.Addr().String() + `"/>
 		</transportConnectors></broker>`}).Launch()
 	wait.For(t, maxWait, "the start", func() (string, bool) {
-		out, _ := play(t, "status")
-		return out, strings.Contains(out, " up ")
+		out, _ := play(t, "status", "--json")
+		return out, strings.Contains(out, `"pid"`) && !strings.Contains(out, `"waitKind"`)
 	})
 	expect(t, exitFailed, `not ready: no transport connector is open`, "health", "--probe", "ready")
 	expect(t, exitDone, `is healthy`, "health", "--probe", "live")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/domain/message"
 )
@@ -56,11 +57,9 @@ func (u *URI) DialScheme() string {
 func (b *builder) uri(n *bean, attribute string) *URI {
 	u, err := ParseURI(n.text(attribute))
 	if err != nil {
-		text, fix, found := strings.Cut(err.Error(), "; ")
-		if !found {
-			fix = "correct the URI"
-		}
-		b.Problem(n.at(attribute), "%s on <%s>: %s", attribute, n.el.Name, text).Fix("%s", fix)
+		a := advice.Of(err)
+		b.Problem(n.at(attribute), "%s on <%s>: %s", attribute, n.el.Name, a.Text).
+			Fix("%s", cmp.Or(a.Fix, "correct the URI"))
 	}
 	return u
 }

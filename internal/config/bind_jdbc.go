@@ -2,13 +2,16 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config/datasource"
+	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
 // Database is a jdbcPersistenceAdapter. Its String method names the database without a secret.
@@ -40,7 +43,10 @@ func (d *Database) SameStore(other *Database) bool {
 
 // KeyError words an error of package keystore about the files of the data source.
 func (d *Database) KeyError(err error) error {
-	text, _, _ := strings.Cut(err.Error(), "; set keyStoreKeyPassword") // that is for <sslContext>
+	text := err.Error()
+	if errors.Is(err, keystore.ErrKeyPassword) {
+		text = advice.Of(err).Text // its fix is for <sslContext>
+	}
 	return fmt.Errorf("TLS to %s with sslmode %s: %s", d, d.TLS.Mode, text)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/netio/address"
 )
@@ -133,8 +134,8 @@ func (u *URI) plain(text string) error {
 	}
 	s := schema.SchemeNamed(a.Scheme)
 	if a.Bare && s != nil && s.Status == schema.Supported {
-		return u.wrap(text, fmt.Errorf("// is missing after %s:; use %s://host:port", a.Scheme,
-			a.Scheme))
+		return u.wrap(text, advice.New("// is missing after "+a.Scheme+":",
+			"use "+a.Scheme+"://host:port"))
 	}
 	u.Host, u.Port, u.Path, u.User = a.Host, a.Port, a.Path, a.User
 	u.Options, err = address.Options(a.Query)

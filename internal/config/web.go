@@ -49,11 +49,14 @@ func (w *Web) ServedPorts() []WebPort {
 	return ports
 }
 
+// WebPortClosed is the Consequence of every notice about a web server that cannot be served.
+const WebPortClosed = "the web server's port is not opened"
+
 // web binds the web server, whose first import or bean is n. It returns nil, and never a problem,
 // for one that cannot be served.
 func (b *builder) web(n *spring.Node, broker *Broker) *Web {
 	unserved := func(at Pos, text, fix string) *Web {
-		b.Unserved(at, "%s", text).So("the web server's port is not opened").
+		b.Unserved(at, "%s", text).So(WebPortClosed).
 			Fix("%s, or start with --http ADDRESS", fix)
 		return nil
 	}

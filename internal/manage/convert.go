@@ -99,15 +99,21 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 	return out
 }
 
+var rightNames = [...]string{access.Read: ReadRight, access.Write: "write", access.Admin: "admin"}
+
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	x := &Explanation{Broker: name, Destination: FromDestination(&e.Status), StoredOnly: e.Stored,
-		Spooled: e.Spilled, Remark: e.Remark, Hints: e.Hints, Policy: e.Policy}
+		Spooled: e.Spilled, Remark: e.Remark, Policy: e.Policy}
+	for _, h := range e.Hints {
+		x.Hints, x.Advice = append(x.Hints, h.String()), append(x.Advice, Advice(h))
+	}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
 			Address: r.Address, Selector: r.Selector, Count: r.Count,
-			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy,
-			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown})
+			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
+			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,
+			FlowControl: r.FlowControl})
 	}
 	if o := e.StoredOldest; e.Stored > 0 {
 		x.StoredOldest = &Oldest{SinceMs: o.Age.Milliseconds(), Example: example(o.ID),
@@ -116,7 +122,7 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	for _, r := range e.Refused {
 		x.Refused = append(x.Refused, Refusal{User: r.User, What: r.What, Who: r.Who,
 			Count: r.Count, AgoMs: r.Ago.Milliseconds(), Releases: rightFor(&r),
-			Groups: r.Groups, Given: r.Given})
+			Groups: r.Groups, Given: r.Given, Right: rightNames[r.Right], IsBridge: r.IsBridge})
 	}
 	return x
 }
@@ -146,10 +152,7 @@ func example(id message.MessageID) string {
 
 func sortReasons(list []ReasonCount) {
 	slices.SortFunc(list, func(a, b ReasonCount) int {
-		if c := cmp.Compare(b.Count, a.Count); c != 0 {
-			return c
-		}
-		return cmp.Compare(a.Reason, b.Reason)
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason))
 	})
 }
 
@@ -161,7 +164,7 @@ func rightFor(r *access.Refusal) string {
 		return "add a simpleAuthenticationPlugin; without authentication no client has any permission"
 	case r.User != "":
 		return message.AccessDenied.Releases() + groupsFor(r)
-	case strings.HasPrefix(r.Who, "bridge "):
+	case r.IsBridge:
 		return "set userName on the networkConnector to a user that has the permission" + groupsFor(r)
 	}
 	return "connect with the name and password of a user that has the permission" + groupsFor(r)

@@ -59,8 +59,9 @@ type Status struct {
 	Position     int               `json:"position"` // among the brokers of the process, from 0
 	Compat       int               `json:"compat"`
 	DataFolder   string            `json:"dataFolder,omitempty"`
-	UptimeMs     int64             `json:"uptimeMs"`        // since the store was opened
-	Waits        string            `json:"waits,omitempty"` // why a slave waits; the rest is empty
+	UptimeMs     int64             `json:"uptimeMs"`           // since the store was opened
+	Waits        string            `json:"waits,omitempty"`    // why a slave waits; the rest is empty
+	WaitKind     string            `json:"waitKind,omitempty"` // Waits as a word, such as "master"
 	Connectors   List[Connector]   `json:"connectors"`
 	Bridges      List[Bridge]      `json:"bridges"`
 	Incoming     List[Incoming]    `json:"incoming"`
@@ -112,6 +113,14 @@ type Status struct {
 	// ConnectorErrors has a line for each transport connector whose port could not be opened.
 	ConnectorErrors List[string] `json:"connectorErrors"`
 }
+
+// The values of Status.WaitKind.
+const (
+	WaitsForStore    = "store"    // it is being opened
+	WaitsForMaster   = "master"   // another broker has the store's lock or lease
+	WaitsForDatabase = "database" // it cannot be reached
+	WaitsForSpace    = "space"    // the disk is full
+)
 
 // Connector is a transport connector.
 type Connector struct {
@@ -287,17 +296,30 @@ type Explanation struct {
 	Ways         List[ExplanationOfWay] `json:"ways"`
 	Remark       string                 `json:"remark,omitempty"` // about the destination as a whole
 	Hints        List[string]           `json:"hints"`            // probable mistakes of applications
+	// Advice has each of Hints in its two parts.
+	Advice List[Advice] `json:"advice"`
 	// Refused lists the accesses to this destination that were denied since the start, latest first.
 	Refused List[Refusal] `json:"refused"`
 	// Policy names the policyEntry that applies, and the memory limit that is in force.
 	Policy string `json:"policy,omitempty"`
 }
 
+// Advice is a probable fault and what to do about it. Both are clauses without a full stop.
+type Advice struct {
+	Text string `json:"text"`
+	Fix  string `json:"fix"`
+}
+
+// ReadRight is the Right of a Refusal to consume or browse.
+const ReadRight = "read"
+
 // Refusal is an access that was denied to a user.
 type Refusal struct {
 	User     string `json:"user"`
-	What     string `json:"what"` // the denied operation
-	Who      string `json:"who"`  // the client or bridge that was refused last
+	What     string `json:"what"`               // the denied operation
+	Who      string `json:"who"`                // the client or bridge that was refused last
+	Right    string `json:"right,omitempty"`    // "read", "write" or "admin"
+	IsBridge bool   `json:"isBridge,omitempty"` // Who is a bridge
 	Count    int64  `json:"count"`
 	AgoMs    int64  `json:"agoMs"` // since the last refusal
 	Releases string `json:"releases"`
@@ -318,6 +340,10 @@ type ExplanationRow struct {
 	Remark   string `json:"remark,omitempty"`  // further details
 	Example  string `json:"example"`           // id of the oldest message; "" if unknown
 	Unknown  bool   `json:"unknown,omitempty"` // an older one may be in the store, unread
+	// Fix is the instruction in Remark, if it has one. It is more exact than Releases.
+	Fix string `json:"fix,omitempty"`
+	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.
+	FlowControl bool `json:"flowControl,omitempty"`
 }
 
 // Oldest is the oldest of a group of messages.
@@ -333,6 +359,8 @@ type ExplanationOfWay struct {
 	Peer   string `json:"peer,omitempty"` // its name, if the bridge has ever been connected
 	Reason string `json:"reason"`
 	Text   string `json:"text,omitempty"` // details from the peer or this broker
+	// Advice is Text in its two parts, if Text ends with a fix.
+	Advice *Advice `json:"advice,omitempty"`
 	// State, SinceMs, Error, Attempt and NextTryMs describe a bridge that is down or in BACKOFF.
 	State     string `json:"state,omitempty"`
 	SinceMs   int64  `json:"sinceMs,omitempty"` // in that state

@@ -34,7 +34,7 @@ func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
 		"net": {"bridge to hub": "grant the permission", "client c": "grant the permission"},
 	} {
 		for who, want := range of {
-			of := []access.Refusal{{User: user, Who: who}}
+			of := []access.Refusal{{User: user, Who: who, IsBridge: who == "bridge to hub"}}
 			x := FromExplanation("b", &inspect.Explanation{Refused: of})
 			if got := x.Refused[0].Releases; !strings.HasPrefix(got, want) {
 				t.Errorf("user %q, %s: the fix is %q, want %q", user, who, got, want)

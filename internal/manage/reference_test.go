@@ -30,15 +30,17 @@ empty, 0 or false.
 // statusKeys describes each key of the JSON, by the name of its Go type.
 var statusKeys = map[string]map[string]string{
 	"Status": {
-		"broker":           "The broker's name.",
-		"id":               "The broker id by which its network knows it.",
-		"version":          "Hopwire's version.",
-		"pid":              "The process id.",
-		"position":         "The broker's index in its process, in the order of the files, from 0.",
-		"compat":           "The ActiveMQ generation whose defaults apply: 5 or 6.",
-		"dataFolder":       "The store's directory, if there is a store.",
-		"uptimeMs":         "Time since the broker opened its store.",
-		"waits":            "What a slave is waiting for. All keys below are then empty or 0.",
+		"broker":     "The broker's name.",
+		"id":         "The broker id by which its network knows it.",
+		"version":    "Hopwire's version.",
+		"pid":        "The process id.",
+		"position":   "The broker's index in its process, in the order of the files, from 0.",
+		"compat":     "The ActiveMQ generation whose defaults apply: 5 or 6.",
+		"dataFolder": "The store's directory, if there is a store.",
+		"uptimeMs":   "Time since the broker opened its store.",
+		"waits":      "What a slave is waiting for. All keys below 'waitKind' are then empty or 0.",
+		"waitKind": "'waits' as a word: 'master', 'database' (unreachable), 'space' (the disk is full)" +
+			" or 'store' (being opened).",
 		"connectors":       "The transport connectors whose ports are open.",
 		"bridges":          "The bridges over which this broker forwards.",
 		"incoming":         "The one-way bridges from peers to this broker.",

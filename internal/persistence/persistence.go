@@ -35,6 +35,8 @@ type Params struct {
 
 	// OnWait reports that the broker waits as a slave. line names the store and its holder.
 	OnWait func(line string)
+	// OnUnreachable reports that the broker waits for its database. It may be nil.
+	OnUnreachable func(line string)
 	// OnFull reports that the store has run out of space, while it opens or later.
 	OnFull func(line string)
 	// OnFatal reports a failure after which the store cannot continue. It stops the broker.

@@ -31,7 +31,7 @@ func PostgreSQL(ctx context.Context, p Params) (store.Store, error) {
 		TablePrefix: d.TablePrefix, ActiveMQTable: d.ActiveMQTable, CreateTables: d.CreateTables,
 		Holder: fmt.Sprintf("%s (host %s, pid %d)", d.LeaseHolderID, host, os.Getpid()),
 		Lease:  d.Lease, Renewal: p.Config.LockKeepAlive, NoWait: p.NoWait,
-		OnWait: p.OnWait, OnLease: p.OnLease, OnFatal: p.OnFatal,
+		OnWait: p.OnWait, OnUnreachable: p.OnUnreachable, OnLease: p.OnLease, OnFatal: p.OnFatal,
 		OnWarning: func(line string) { log.Warn(line) },
 		OnOutage: func(why string) {
 			if why == "" {

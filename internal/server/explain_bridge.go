@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
@@ -17,24 +18,26 @@ import (
 const maxListedPatterns = 10
 
 // refineByConfig returns the reason why a connector does not forward a destination. If one of its
-// lists is the cause, it also returns a text that quotes the list and says where it is.
+// lists is the cause, it also returns advice that quotes the list and says where it is.
 func refineByConfig(n *config.Network, name message.Destination,
-	r message.Reason) (message.Reason, string) {
+	r message.Reason) (message.Reason, advice.Advice) {
 	where := fmt.Sprintf("<networkConnector> at %s:%d", n.Pos.File, n.Pos.Line)
 	unlisted := n.StaticBridge && !name.IsTemp() && !config.Patterns(n.Static).Matches(name)
 	switch {
 	case r == message.Excluded:
-		return r, fmt.Sprintf("excludedDestinations of the %s has %s; remove the entry that matches",
-			where, patternList(n.Excluded))
+		return r, advice.Advice{Text: "excludedDestinations of the " + where + " has " +
+			patternList(n.Excluded), Fix: "remove the entry that matches"}
 	case unlisted && (r == message.NoDemand || r == message.NotIncluded):
-		return message.NotIncluded, fmt.Sprintf("the %s has staticBridge=\"true\", so it ignores"+
-			" consumers and forwards only its staticallyIncludedDestinations: %s; add %s", where,
-			patternList(n.Static), name)
+		return message.NotIncluded, advice.Advice{
+			Text: "the " + where + ` has staticBridge="true", so it ignores consumers and forwards only` +
+				" its staticallyIncludedDestinations: " + patternList(n.Static),
+			Fix: "add " + name.String()}
 	case r == message.NotIncluded:
-		return r, fmt.Sprintf("the %s includes only %s; add %s to dynamicallyIncludedDestinations",
-			where, patternList(slices.Concat(n.Dynamic, n.Static)), name)
+		return r, advice.Advice{
+			Text: "the " + where + " includes only " + patternList(slices.Concat(n.Dynamic, n.Static)),
+			Fix:  "add " + name.String() + " to dynamicallyIncludedDestinations"}
 	}
-	return r, ""
+	return r, advice.Advice{}
 }
 
 func patternList(list []config.NetworkDestination) string {

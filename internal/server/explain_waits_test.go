@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -27,6 +28,24 @@ func TestOfSeveralBridgesThatAreDownTheCauseIsTheOneThatHadTheQueue(t *testing.T
 	for _, name := range []string{"a", "b"} {
 		hub.send(operate.SendRequest{Destination: name + ".orders"})
 		hub.shows("the bridge from hub to "+name+" is stopped", hub.locate(name+".orders"))
+	}
+}
+
+// Without these fields, Diagnose would fall back on the wording.
+func TestAnExplanationHasItsFixesAsFields(t *testing.T) {
+	a, b := startMember(t, "a", "", Options{}), startMember(t, "b", "", Options{})
+	a.bridgeTo(b, "", `<excludedDestinations><queue physicalName="Q"/></excludedDestinations>`)
+	a.consume("q")
+	a.send(operate.SendRequest{Destination: "Q"})
+	x, err := a.Explain(t.Context(), "Q", "")
+	if err != nil || len(x.Ways) != 1 || x.Ways[0].Advice == nil || len(x.Advice) != 1 {
+		t.Fatalf("%+v, %v", x, err)
+	}
+	for text, parts := range map[string]manage.Advice{x.Hints[0]: x.Advice[0],
+		x.Ways[0].Text: *x.Ways[0].Advice} {
+		if parts.Fix == "" || text != parts.Text+"; "+parts.Fix {
+			t.Errorf("%q has the parts %+v", text, parts)
+		}
 	}
 }
 

@@ -41,7 +41,10 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 	more, err := configcheck.WebFiles(plan, s.options.HTTP.StockPasswords)
 	switch o := &s.options.HTTP; {
 	case err == nil:
-		return append(warnings, more...), nil
+		for _, a := range more {
+			warnings = append(warnings, a.String())
+		}
+		return warnings, nil
 	case o.Address != "" || o.Users != "" || o.KeyStore != "":
 		return nil, fmt.Errorf("%w: HTTP: %w", ErrRefused, err)
 	}

@@ -53,7 +53,7 @@ const (
 func (o HTTPOptions) correctNotices(c *config.Config) {
 	for i := range c.Notices {
 		n := &c.Notices[i]
-		if o.Address != "" && n.Consequence == "the web server's port is not opened" {
+		if o.Address != "" && n.Consequence == config.WebPortClosed {
 			n.Impact, n.Fix = config.Differs, ""
 			n.Consequence = "the web server has the address " + address.Shown(o.Address) +
 				", and none of that file's settings or users"

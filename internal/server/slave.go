@@ -29,13 +29,14 @@ type slave struct {
 
 	mu    sync.Mutex
 	line  string // describes the wait
+	kind  string // of the wait; see manage.Status.WaitKind
 	waits bool   // it waits for the lock
 	over  bool   // opening the store has succeeded or failed
 }
 
 func newSlave(ctx context.Context, s *Setup) *slave {
 	x := &slave{setup: s, log: s.options.Log.With("broker", s.Name()),
-		line: "the store is being opened"}
+		kind: manage.WaitsForStore, line: "the store is being opened"}
 	x.ctx, x.cancel = context.WithCancelCause(ctx)
 	return x
 }
@@ -48,9 +49,10 @@ func (x *slave) storeLog() *slog.Logger {
 	return x.log.With("folder", x.setup.StoreDirectory())
 }
 
-// wait begins the wait for the lock. line names the store and its holder.
-func (x *slave) wait(line string) {
-	x.note(line, true) // before logging, because a reader of the log may ask at once
+// wait begins the wait for the lock, or for the database that has it. line names the store and its
+// holder.
+func (x *slave) wait(kind, line string) {
+	x.note(kind, line) // before logging, because a reader of the log may ask at once
 	x.storeLog().Info("waiting as slave", "what", line)
 	x.setup.options.OnWait(line)
 }
@@ -58,18 +60,18 @@ func (x *slave) wait(line string) {
 // full records that the disk is full, which makes a store wait while it opens. It may be called on
 // any goroutine.
 func (x *slave) full(line string) {
-	x.note(line, false)
+	x.note(manage.WaitsForSpace, line)
 	x.log.Error(line)
 }
 
 // note records the reason for waiting and opens the control socket, unless the wait is over.
-func (x *slave) note(line string, forLock bool) {
+func (x *slave) note(kind, line string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.over {
 		return
 	}
-	x.line, x.waits = line, x.waits || forLock
+	x.kind, x.line, x.waits = kind, line, x.waits || kind != manage.WaitsForSpace
 	if x.server == nil {
 		x.listen()
 	}
@@ -134,9 +136,11 @@ func (x *slave) Presence() *manage.Presence {
 
 // Status implements manage.Subject.
 func (x *slave) Status(context.Context) (*manage.Status, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
 		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
-		Database: x.setup.Database(), Waits: x.waitsFor()}, nil
+		Database: x.setup.Database(), Waits: x.line, WaitKind: x.kind}, nil
 }
 
 // Explain implements manage.Subject.

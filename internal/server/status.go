@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/peering"
@@ -154,14 +155,14 @@ func (b *Broker) explain(ctx context.Context, name message.Destination, id strin
 func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOfWay {
 	out := b.explainDiscovery()
 	last, lastAt := b.core.LastBridge(name), 0
-	add := func(which string, r message.Reason, said string, st bridge.Status) {
+	add := func(which string, r message.Reason, detail advice.Advice, st bridge.Status) {
 		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r),
 			Peer: cmp.Or(st.Peer.Name, st.LastPeerName)}
 		switch r {
 		case "":
 			return
 		case message.AccessDenied, message.RemoteDenied, message.DemandUnseen, message.TTLConsumer:
-			w.Text = said
+			describeWay(&w, detail)
 		}
 		if x := manage.FromBridge(st, b.loop.Mono()); r == message.BridgeDown ||
 			st.State == bridge.Backoff {
@@ -177,8 +178,8 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 		s := c.Status()
 		reason, cause := refineByConfig(c.config.Network, name, c.Explain(name))
 		add(s.Name+" to "+s.URI, reason, c.Detail(name), s)
-		if cause != "" {
-			out[len(out)-1].Text = cause
+		if cause.Text != "" {
+			describeWay(&out[len(out)-1], cause)
 		}
 	}
 	for _, a := range b.bridgeManager.Accepted() {
@@ -187,7 +188,7 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 	}
 	for _, a := range b.bridgeManager.Away() {
 		s := a.Status()
-		add(s.Name+" of "+s.Peer.Name, a.Explain(name), "", s)
+		add(s.Name+" of "+s.Peer.Name, a.Explain(name), advice.Advice{}, s)
 	}
 	// Of the bridges that are down, the one that last took the queue's messages is the likely cause.
 	if lastAt > 0 {
@@ -195,6 +196,13 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 		out = slices.Insert(slices.Delete(out, lastAt, lastAt+1), 0, w)
 	}
 	return out
+}
+
+func describeWay(w *manage.ExplanationOfWay, a advice.Advice) {
+	w.Text = a.String()
+	if a.Fix != "" {
+		w.Advice = new(manage.Advice(a))
+	}
 }
 
 // serverReasons returns the counters of reason codes that arise outside the core.

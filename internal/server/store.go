@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/setup/registry"
@@ -41,8 +42,9 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, fatal func(error),
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
-		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal,
-		OnLease: renewed})
+		Log: s.options.Log, OnFull: slave.full, OnFatal: fatal, OnLease: renewed,
+		OnWait:        func(line string) { slave.wait(manage.WaitsForMaster, line) },
+		OnUnreachable: func(line string) { slave.wait(manage.WaitsForDatabase, line) }})
 	err = slave.end(err)
 	if err != nil {
 		return nil, "", err

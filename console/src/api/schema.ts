@@ -126,6 +126,11 @@ export interface Changes {
   };
 }
 
+export interface Advice {
+  fix: string;
+  text: string;
+}
+
 export interface Applied {
   done: number;
   examined: number;
@@ -186,8 +191,10 @@ export interface Bridge {
 export interface Cause {
   broker: string;
   count: number;
+  details?: string;
   fix: string;
   reason: string;
+  summary: string;
   text: string;
 }
 
@@ -367,6 +374,7 @@ export interface Event {
 }
 
 export interface Explanation {
+  advice: Advice[];
   broker: string;
   destination: Destination;
   hints: string[];
@@ -381,6 +389,7 @@ export interface Explanation {
 }
 
 export interface ExplanationOfWay {
+  advice?: Advice;
   attempt?: number;
   bridge: string;
   error?: string;
@@ -396,6 +405,8 @@ export interface ExplanationRow {
   address?: string;
   count: number;
   example: string;
+  fix?: string;
+  flowControl?: boolean;
   reason: string;
   releases: string;
   remark?: string;
@@ -642,7 +653,9 @@ export interface Refusal {
   count: number;
   given: string[];
   groups: string[];
+  isBridge?: boolean;
   releases: string;
+  right?: string;
   user: string;
   what: string;
   who: string;
@@ -725,6 +738,7 @@ export interface Status {
   transactions: Transaction[];
   uptimeMs: number;
   version: string;
+  waitKind?: string;
   waits?: string;
   warnings: string[];
 }

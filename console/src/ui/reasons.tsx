@@ -113,10 +113,9 @@ export function MainCause({ cause, destination }: { cause: Verdict; destination:
       </div>
     );
   }
-  const [, title = cause.text, details] = /^([^(]*?)[:;] (.*)$/s.exec(cause.text) ?? [];
   return (
-    <Cause code={cause.reason} subject={subject} title={sentence(title)} fix={cause.fix}>
-      {details && <Name text={sentence(details)} />}
+    <Cause code={cause.reason} subject={subject} title={sentence(cause.summary)} fix={cause.fix}>
+      {cause.details && <Name text={sentence(cause.details)} />}
     </Cause>
   );
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -161,7 +162,7 @@ func (o *Options) Validate() error {
 	}
 	switch {
 	case o.Name == "":
-		return bad("name", "is empty; give each network connector its own name")
+		return advice.Add(bad("name", "is empty"), "give each network connector its own name")
 	case o.PrefetchSize < 1:
 		return bad("prefetchSize", "must be at least 1")
 	case o.AdvisoryPrefetchSize < 0:

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/domain/message"
@@ -220,26 +221,27 @@ func (s *Session) silence(now time.Duration) time.Duration {
 }
 
 // Remark implements network.Remarker.
-func (d *demandSub) Remark(r message.Reason, p network.Replay, now time.Duration) string {
+func (d *demandSub) Remark(r message.Reason, p network.Replay, now time.Duration,
+) (remark, fix string) {
 	switch r {
 	case message.ReplayOff:
 		switch {
 		case !d.HasConsumers():
-			return "replayWhenNoConsumers needs a consumer on the peer, and there is none"
+			return "replayWhenNoConsumers needs a consumer on the peer, and there is none", ""
 		case !p.WhenNoConsumers:
-			return "the peer has a consumer; to let messages return to it, add" +
-				` <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/> to the` +
+			fix = `add <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/> to the` +
 				" <networkBridgeFilterFactory> of the queue's policyEntry, on this broker and on each" +
 				" broker of the path"
+			return "the peer has a consumer; to let messages return to it, " + fix, fix
 		}
 	case message.SelectorNoMatch:
-		return d.DescribeSelectors()
+		return d.DescribeSelectors(), ""
 	case message.RemoteWindowFull, message.RemoteSilent, message.LinkFull, message.InFlight:
 		if silent := d.session.silence(now); silent > 0 {
-			return "the peer has not responded for " + silent.Round(time.Second).String()
+			return "the peer has not responded for " + silent.Round(time.Second).String(), ""
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // Explain returns the reason why messages of d cannot cross this link, or "" if they can.
@@ -289,34 +291,31 @@ func (s *Session) refusedLocally(d message.Destination) bool {
 }
 
 // Detail returns the error text, from the peer or the local broker, that explains why messages of d
-// do not cross, or "".
-func (s *Session) Detail(d message.Destination) string {
+// do not cross. It may be empty, and has a fix only if a TTL is the cause.
+func (s *Session) Detail(d message.Destination) advice.Advice {
 	if k := s.suspended[d]; k != nil {
-		return k.text
+		return advice.Advice{Text: k.text}
 	}
 	for _, x := range s.table.All() {
 		if x.State == demand.Refused && policy.Covers(x.Dest, d) {
-			return x.refusal.text
+			return advice.Advice{Text: x.refusal.text}
 		}
 	}
-	if text := s.ttlHint(d); text != "" {
-		return text
+	if hops := s.table.NearestTooFar(d); hops > 0 {
+		return s.ttlAdvice(hops)
 	}
-	return s.degraded
+	return advice.Advice{Text: s.degraded}
 }
 
-// ttlHint suggests a fix if consumerTTL blocks demand for d, and otherwise returns "".
-func (s *Session) ttlHint(d message.Destination) string {
-	hops := s.table.NearestTooFar(d)
-	if hops == 0 {
-		return ""
-	}
+// ttlAdvice explains why consumerTTL blocks the demand of a consumer at that distance.
+func (s *Session) ttlAdvice(hops int) advice.Advice {
 	if s.table.Routed {
-		return fmt.Sprintf("the demand is %d brokers away, behind a bridge that does not route (to"+
-			` ActiveMQ, with a TTL, or for a static list); set networkTTL="%[1]d" on each network`+
-			" connector of the path", hops)
+		return advice.Advice{Text: fmt.Sprintf("the demand is %d brokers away, behind a bridge that"+
+			" does not route (to ActiveMQ, with a TTL, or for a static list)", hops),
+			Fix: fmt.Sprintf(`set networkTTL="%d" on each network connector of the path`, hops)}
 	}
-	return fmt.Sprintf("a consumer is %d brokers away, but consumerTTL of network connector %s is"+
-		` %d; set networkTTL="%[1]d" (consumerTTL and messageTTL) on each network connector of the`+
-		" path", hops, s.opts.Name, s.opts.ConsumerTTL)
+	return advice.Advice{Text: fmt.Sprintf("a consumer is %d brokers away, but consumerTTL of network"+
+		" connector %s is %d", hops, s.opts.Name, s.opts.ConsumerTTL),
+		Fix: fmt.Sprintf(`set networkTTL="%d" (consumerTTL and messageTTL) on each network connector`+
+			" of the path", hops)}
 }

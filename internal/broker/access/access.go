@@ -125,6 +125,7 @@ func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID, names 
 			clear(c.bridges)
 		}
 		c.bridges[k] = c.For(*as, "bridge to "+names.Label(peer))
+		c.bridges[k].isBridge = true
 	}
 	return c.bridges[k]
 }

@@ -32,11 +32,13 @@ type denial struct {
 
 // Refusal sums up the denials of one action to one user since the broker's start.
 type Refusal struct {
-	User  string
-	What  string // the action and its destination
-	Who   string // the client or bridge that was denied last
-	Count int64
-	Ago   time.Duration // since the last denial
+	User     string
+	What     string // the action and its destination
+	Who      string // the client or bridge that was denied last
+	Right    Right  // that the action needs
+	IsBridge bool   // Who is a bridge
+	Count    int64
+	Ago      time.Duration // since the last denial
 	// Groups are the user's groups. Given are the groups that have the right; "*" stands for any
 	// group.
 	Groups, Given   []string
@@ -69,6 +71,7 @@ func (c *Control) Refusals(d message.Destination) (out []Refusal) {
 	for e := c.denials.order.Front(); e != nil; e = e.Next() {
 		if x := e.Value.(*denial); policy.Matches(x.dest, d) {
 			out = append(out, Refusal{User: x.user, What: x.action.verb + " " + x.dest.String(),
+				Right: x.action.right, IsBridge: x.rights.isBridge,
 				Who: x.rights.label, Count: x.count, Ago: now - x.last, Groups: x.rights.user.Groups,
 				NoAuthenticator: !c.authenticated, Given: c.authorizer.Groups(x.action.right, x.dest)})
 		}

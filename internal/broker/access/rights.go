@@ -34,6 +34,7 @@ type Rights struct {
 	control  *Control
 	user     message.Principal
 	label    string
+	isBridge bool
 	cache    map[message.Destination]cached
 	lastSend message.Destination // the latest destination that passed CheckSend
 

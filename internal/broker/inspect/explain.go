@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
@@ -22,11 +23,11 @@ type Explanation struct {
 	// examined. It is 0 when a single message is explained, which is also searched for in the store.
 	Stored       int64
 	StoredOldest Oldest
-	Spilled      int64    // messages that are only in the temp store, whether in a row or not
-	Found        bool     // the single message is here
-	Remark       string   // about the destination as a whole; may be ""
-	Policy       string   // its policyEntry and memory limit, in words
-	Hints        []string // probable mistakes of applications
+	Spilled      int64           // messages that are only in the temp store, whether in a row or not
+	Found        bool            // the single message is here
+	Remark       string          // about the destination as a whole; may be ""
+	Policy       string          // its policyEntry and memory limit, in words
+	Hints        []advice.Advice // probable mistakes of applications
 	// Refused lists the recent access denials for the destination.
 	Refused []access.Refusal
 }
@@ -41,6 +42,9 @@ type ExplainRow struct {
 	Oldest   Oldest // without an ID, Age is a lower bound
 	Remedy   string // what to do about it
 	Remark   string // may be ""
+	Fix      string // the instruction in Remark, if it has one
+	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.
+	FlowControl bool
 
 	last *queue.Entry // keeps an entry from counting twice if a bridge has several subscriptions
 }
@@ -158,6 +162,7 @@ func (x *explainer) explainWaitingSends() {
 			row, x.found = x.row(w.Reason, "sends waiting for duplicate-detection records"), true
 		default:
 			row, x.found = x.row(w.Reason, "sends blocked by flow control"), x.found || x.id != nil
+			row.FlowControl = true
 			if row.Remark == "" && (w.Reason == message.MemoryFull || w.Reason == message.TempFull) {
 				row.Remark = x.memoryUsers(x.named)
 			}

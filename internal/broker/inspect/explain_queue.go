@@ -255,7 +255,7 @@ func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
 		row.Address, row.Selector = s.Conn().Remote.Address, s.Info().Selector
 	case dest.Bridge:
 		if r, ok := s.Subscription().Sink.(network.Remarker); ok && row.Remark == "" {
-			row.Remark = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
+			row.Remark, row.Fix = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
 		}
 	}
 }

@@ -3,6 +3,7 @@ package inspect
 import (
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 )
@@ -12,7 +13,7 @@ const maxSimilar = 3
 
 // similarWithConsumers points out consumers that probably meant a destination without any: their
 // destination differs only in case, or in being a queue or a topic.
-func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []string) {
+func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []advice.Advice) {
 	if len(d.Consumers)+len(d.Bridges)+len(d.Shares) > 0 {
 		return nil
 	}
@@ -29,8 +30,8 @@ func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []string) 
 		if other.Name.Kind != d.Name.Kind {
 			why = "a queue and a topic are different destinations"
 		}
-		hints = append(hints, other.Name.String()+" has "+has+", but "+why+
-			"; use the same destination in producers and consumers")
+		hints = append(hints, advice.Advice{Text: other.Name.String() + " has " + has + ", but " + why,
+			Fix: "use the same destination in producers and consumers"})
 		if len(hints) == maxSimilar {
 			break
 		}

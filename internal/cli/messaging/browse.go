@@ -87,7 +87,8 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 		if unsure != "" {
 			bound = "about "
 		}
-		terminal.Fprintf(summaries, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"), cut, unsure)
+		terminal.Fprintf(summaries, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"),
+			command.TextIf(cut != "", "; "+cut), unsure)
 	}
 	return nil
 }
@@ -133,7 +134,7 @@ func (c *Browse) browse(ctx context.Context, session *client.Session,
 			return 0, "", "", err
 		}
 		if part != "" {
-			unsure = "; --xmsgsel may have hidden too few, because" + strings.TrimPrefix(part, ";")
+			unsure = "; --xmsgsel may have hidden too few, because " + part
 		}
 	}
 	cut, err = eachMessage(ctx, session, queue, selector(c.Select), func(m *client.Message) error {
@@ -152,7 +153,7 @@ func (c *Browse) browse(ctx context.Context, session *client.Session,
 		return c.show(out, m)
 	})
 	if errors.Is(err, errLimit) {
-		return n, "; there are more than --limit", unsure, nil
+		return n, "there are more than --limit", unsure, nil
 	}
 	return n, cut, unsure, err
 }
@@ -172,9 +173,9 @@ func eachMessage(ctx context.Context, session *client.Session, queue *client.Des
 		if errors.Is(err, io.EOF) {
 			switch more, known := b.Cut(); {
 			case more:
-				cut = "; the queue's policy limits browsing (maxBrowsePageSize)"
+				cut = "the queue's policy limits browsing (maxBrowsePageSize)"
 			case b.MayBeCut(), !known && seen >= pageSize:
-				cut = "; the broker may limit browsing (maxBrowsePageSize)"
+				cut = "the broker may limit browsing (maxBrowsePageSize)"
 			}
 			return cut, b.Close()
 		}

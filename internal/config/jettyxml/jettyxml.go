@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/java/jetty"
@@ -253,8 +254,8 @@ func (r *reader) locate(o object, names ...string) string {
 func (r *reader) password(o object, names ...string) string {
 	password, err := jetty.Deobfuscate(o.get(names...))
 	if err != nil {
-		text, fix, _ := strings.Cut(err.Error(), "; ")
-		r.log.Problem(o.pos, "%s: %s", names[0], text).Fix("%s", fix)
+		a := advice.Of(err)
+		r.log.Problem(o.pos, "%s: %s", names[0], a.Text).Fix("%s", a.Fix)
 	}
 	return password
 }

@@ -76,9 +76,10 @@ type ConsumerSet interface {
 }
 
 // Remarker is an optional interface of a Sink. Remark returns a sentence for operators about the
-// reason why messages are waiting or in flight, or "". p is the destination's policy.
+// reason why messages are waiting or in flight, or "". If the sentence ends with an instruction,
+// fix repeats that. p is the destination's policy.
 type Remarker interface {
-	Remark(r message.Reason, p Replay, now time.Duration) string
+	Remark(r message.Reason, p Replay, now time.Duration) (remark, fix string)
 }
 
 // Delivery is one message being forwarded to a peer. It belongs to the subscription until it is

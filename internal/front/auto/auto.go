@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/netio/transport"
@@ -39,8 +40,9 @@ func Protocol(all ...Candidate) front.Protocol {
 			d.choices[i] = front.Choice{Name: c.Protocol.Name, Accept: accept}
 		}
 		if !slices.ContainsFunc(all, func(c Candidate) bool { return enabled(c.Key) }) {
-			return nil, message.Errorf(message.Protocol, "option auto.protocols names no protocol;"+
-				" list some of default, stomp, mqtt and amqp")
+			return nil, advice.Add(
+				message.Errorf(message.Protocol, "option auto.protocols names no protocol"),
+				"list some of default, stomp, mqtt and amqp")
 		}
 		return d.detect, nil
 	}}

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/transport"
 )
@@ -40,8 +41,8 @@ func OriginsOf(o transport.Options) (Origins, error) {
 		}
 		site, ok := parseOrigin(text)
 		if !ok || strings.ContainsAny(strings.TrimPrefix(site.host, "*."), "*;") {
-			return out, message.Errorf(message.Protocol, "option %s: %.80q is not a web site; write"+
-				" it like https://shop.example.com or *.example.com", originsOption, text)
+			return out, advice.Add(message.Errorf(message.Protocol, "option %s: %.80q is not a web site",
+				originsOption, text), "write it like https://shop.example.com or *.example.com")
 		}
 		out.listed = append(out.listed, site)
 	}

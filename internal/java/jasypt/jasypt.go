@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"hopwire/internal/base/advice"
 )
 
 // ActiveMQ's defaults.
@@ -25,8 +27,8 @@ const (
 var (
 	ErrAlgorithm  = errors.New("is not supported")
 	ErrNoPassword = errors.New("there is no encryption password")
-	ErrDecrypt    = errors.New("the text cannot be decrypted; check it, the encryption password" +
-		" and the algorithm")
+	ErrDecrypt    = advice.New("the text cannot be decrypted",
+		"check it, the encryption password and the algorithm")
 )
 
 // Cipher is an algorithm with its password.
@@ -49,7 +51,8 @@ func (c Cipher) algorithm() (algorithm, error) {
 	a, known := algorithms[strings.ToUpper(cmp.Or(c.Algorithm, DefaultAlgorithm))]
 	switch {
 	case !known:
-		return a, fmt.Errorf("algorithm %q %w; use one of %s", c.Algorithm, ErrAlgorithm, Algorithms)
+		return a, advice.Add(fmt.Errorf("algorithm %q %w", c.Algorithm, ErrAlgorithm),
+			"use one of "+Algorithms)
 	case c.Password == "":
 		return a, ErrNoPassword
 	}

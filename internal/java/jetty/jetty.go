@@ -8,21 +8,21 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/java/properties"
 )
 
 // Realm is the content of a jetty-realm.properties, whose lines are NAME: PASSWORD[, ROLE...].
 type Realm struct {
 	users map[string]user
-	// Problems has a line for each user who cannot log in. None contains a password.
-	Problems []string
+	// Problems has an error for each user who cannot log in. None contains a password.
+	Problems []error
 }
 
 type user struct {
@@ -37,7 +37,7 @@ const maxProblems = 10
 // ParseRealm parses a jetty-realm.properties file. It fails if no user in it could log in.
 func ParseRealm(data []byte) (*Realm, error) {
 	if bytes.IndexByte(data, 0) >= 0 {
-		return nil, errors.New("the file has NUL bytes, as in UTF-16; save it as UTF-8")
+		return nil, advice.New("the file has NUL bytes, as in UTF-16", "save it as UTF-8")
 	}
 	r := &Realm{users: map[string]user{}}
 	lines := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
@@ -47,24 +47,25 @@ func ParseRealm(data []byte) (*Realm, error) {
 			r.users[name] = u
 		case len(r.Problems) == maxProblems:
 		case strings.TrimSpace(lines[name]) == "": // the name may be a line with a password in it
-			r.Problems = append(r.Problems, "a line has no password; write NAME: PASSWORD, ROLE")
+			r.Problems = append(r.Problems,
+				advice.New("a line has no password", "write NAME: PASSWORD, ROLE"))
 		default:
-			r.Problems = append(r.Problems, fmt.Sprintf("user %.100q cannot log in: %v", name, err))
+			r.Problems = append(r.Problems, fmt.Errorf("user %.100q cannot log in: %w", name, err))
 		}
 	}
 	switch {
 	case len(r.users) > 0:
 		return r, nil
 	case len(r.Problems) > 0:
-		return nil, errors.New(r.Problems[0])
+		return nil, r.Problems[0]
 	}
-	return nil, errors.New("the file has no user; write NAME: PASSWORD, ROLE")
+	return nil, advice.New("the file has no user", "write NAME: PASSWORD, ROLE")
 }
 
 func parseUser(line string) (u user, err error) {
 	line = strings.TrimSpace(line)
 	if len(line) > 1 && line[0] == '"' && line[len(line)-1] == '"' && strings.Contains(line, ",") {
-		return u, errors.New("the quotes would be part of the password and the role; remove them")
+		return u, advice.New("the quotes would be part of the password and the role", "remove them")
 	}
 	password, roles, _ := strings.Cut(line, ",")
 	for role := range strings.SplitSeq(roles, ",") {
@@ -75,15 +76,15 @@ func parseUser(line string) (u user, err error) {
 	password = strings.TrimSpace(password)
 	switch kind, rest, found := strings.Cut(password, ":"); {
 	case password == "":
-		err = errors.New("the password is empty; set one")
+		err = advice.New("the password is empty", "set one")
 	case found && kind == "MD5":
 		digest, invalid := hex.DecodeString(rest)
 		password, u.md5 = string(digest), true
 		if invalid != nil || len(digest) != md5.Size {
-			err = errors.New("the password is invalid; MD5: takes 32 hexadecimal digits")
+			err = advice.New("the password is invalid", "MD5: takes 32 hexadecimal digits")
 		}
 	case found && (kind == "CRYPT" || kind == "MD"):
-		err = fmt.Errorf("%s: passwords are not supported; use MD5:, OBF: or plain text", kind)
+		err = advice.New(kind+": passwords are not supported", "use MD5:, OBF: or plain text")
 	default:
 		password, err = Deobfuscate(password)
 	}
@@ -136,7 +137,7 @@ func Deobfuscate(password string) (string, error) {
 		n, err := strconv.ParseUint(rest[:min(4, len(rest))], 36, 32)
 		switch {
 		case err != nil || len(rest) < 4:
-			return "", errors.New("the OBF: password is damaged; generate it again")
+			return "", advice.New("the OBF: password is damaged", "generate it again")
 		case wide:
 			out = append(out, byte(n>>8))
 		default:

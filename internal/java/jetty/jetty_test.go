@@ -1,6 +1,7 @@
 package jetty
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 			t.Errorf("%s with %q: %v, %v", c.user, c.password, roles, ok)
 		}
 	}
-	if text := strings.Join(realm.Problems, "\n"); len(realm.Problems) != 3 ||
+	if text := errors.Join(realm.Problems...).Error(); len(realm.Problems) != 3 ||
 		strings.Contains(text, "adpexzg") || !strings.Contains(text, `"des" cannot log in: CRYPT:`) {
 		t.Errorf("the problems are\n%s", text)
 	}

@@ -82,7 +82,8 @@ func (c *Client) errNotHopwire(why string) error {
 		" the console's address, which hopwire start prints", c.URL, why)
 }
 
-// errUnreachable explains why a request to a URL got no response.
+// errUnreachable explains why a request to a URL got no response. It matches on the text of the
+// errors for which crypto/tls and net/http have no value.
 func (c *Client) errUnreachable(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err

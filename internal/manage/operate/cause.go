@@ -30,8 +30,7 @@ func weightOf(r *manage.ExplanationRow) int {
 	switch message.Reason(r.Reason) {
 	case message.MemoryFull, message.StoreFull, message.StoreUnavailable, message.TempFull,
 		message.SchedulerFull:
-		if strings.HasPrefix(r.Who, "sends blocked") && r.Reason == string(message.MemoryFull) &&
-			r.SinceMs < normalDelayMs {
+		if r.FlowControl && r.Reason == string(message.MemoryFull) && r.SinceMs < normalDelayMs {
 			return consequence // flow control in a busy queue
 		}
 		return blocking
@@ -61,7 +60,7 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	d := diagnosis{byName: map[string]*Whereabouts{}}
 	weight := normal
 	for i := range brokers {
-		w := &brokers[i]
+		w := new(brokers[i])
 		d.byName[w.Broker] = w
 		if w.ConsumerCount > 0 {
 			d.consuming = append(d.consuming, w.Broker)
@@ -69,6 +68,7 @@ func Diagnose(brokers []Whereabouts) *Cause {
 		if w.Explanation == nil {
 			continue
 		}
+		w.Explanation = withValues(w.Explanation)
 		for j := range w.Explanation.Rows {
 			row := &w.Explanation.Rows[j]
 			x := weightOf(row)
@@ -83,23 +83,35 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	if weight == normal {
 		return nil
 	}
-	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason,
-		Text: cmp.Or(message.Reason(d.row.Reason).Words(), d.row.Reason), Fix: d.row.Releases}
+	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases}
+	summary := cmp.Or(message.Reason(d.row.Reason).Words(), d.row.Reason) + holderOf(d.row)
 	switch reason := message.Reason(d.row.Reason); {
 	case reason == message.NoConsumer && d.row.Who == "":
 		d.withoutSubscriber(c)
 	case reason == message.InFlight && weight == slow:
-		d.unacknowledged(c)
+		d.unacknowledged(c, summary)
 	case reason == message.ReplayOff && d.row.Remark != "":
-		c.Text = d.consumersAre() + "the messages came from there and may not go back"
-		_, fix, found := strings.Cut(d.row.Remark, "to let messages return to it, ")
-		if found {
-			c.Fix = fix
-		}
+		c.summarize(d.consumersAre() + "the messages came from there and may not go back")
+		c.Fix = cmp.Or(d.row.Fix, c.Fix)
 	default:
-		c.Text += details(d.row)
+		c.summarize(summary)
+		c.addDetails("; ", d.row.Remark)
 	}
 	return c
+}
+
+// summarize begins the text.
+func (c *Cause) summarize(summary string) { c.Text, c.Summary = summary, summary }
+
+// addDetails appends a clause to the text, unless it is empty.
+func (c *Cause) addDetails(separator, clause string) {
+	if clause == "" {
+		return
+	}
+	if c.Details != "" {
+		c.Details += separator
+	}
+	c.Text, c.Details = c.Text+separator+clause, c.Details+clause
 }
 
 func takesAll(k Consumer) bool { return k.Selector == "" && !k.Browser && k.Subscription == "" }
@@ -111,7 +123,8 @@ type diagnosis struct {
 	row       *manage.ExplanationRow
 }
 
-func details(row *manage.ExplanationRow) (text string) {
+// holderOf returns the subscriber of a row in parentheses, after a space, or "".
+func holderOf(row *manage.ExplanationRow) string {
 	who := row.Who
 	if row.Address != "" {
 		who += " at " + row.Address
@@ -119,13 +132,10 @@ func details(row *manage.ExplanationRow) (text string) {
 	if row.Selector != "" {
 		who += fmt.Sprintf(", selector %.200q", row.Selector)
 	}
-	if who != "" {
-		text = " (" + who + ")"
+	if who == "" {
+		return ""
 	}
-	if row.Remark != "" {
-		text += "; " + row.Remark
-	}
-	return text
+	return " (" + who + ")"
 }
 
 // consumersAre returns the beginning of a sentence that says where else consumers are, or "".
@@ -144,61 +154,66 @@ func (d *diagnosis) consumersAre() string {
 }
 
 // unacknowledged describes a consumer that holds messages.
-func (d *diagnosis) unacknowledged(c *Cause) {
-	c.Text += details(d.row)
+func (d *diagnosis) unacknowledged(c *Cause, summary string) {
 	idle := slices.IndexFunc(d.at.Consumers, func(k Consumer) bool {
 		return k.Unacknowledged == 0 && takesAll(k)
 	})
 	if idle >= 0 && d.row.Count > 1 && strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:") {
-		c.Text += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
+		summary += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
 		c.Fix += "; to share the messages, lower its prefetch (jms.prefetchPolicy.queuePrefetch=1)"
 	}
+	c.summarize(summary)
 }
 
 // withoutSubscriber finds out why a queue has neither a consumer nor a bridge that subscribes.
 func (d *diagnosis) withoutSubscriber(c *Cause) {
 	x := d.at.Explanation
 	denied := slices.IndexFunc(x.Refused, func(r manage.Refusal) bool {
-		return strings.HasPrefix(r.What, "read") && !strings.HasPrefix(r.Who, "bridge ")
+		return r.Right == manage.ReadRight && !r.IsBridge
 	})
 	at, way, reached := d.obstacle()
 	switch name := x.Destination.Name; {
 	case len(d.consuming) == 0 && isDeadLetterQueue(name):
-		c.Text = "they are dead letters, and there is no consumer"
+		c.summarize("they are dead letters, and there is no consumer")
 		c.Fix = "their property dlqDeliveryFailureCause says why they failed; hopwire retry sends them" +
 			" back, and hopwire purge deletes them"
 	case way != nil && way.Reason == string(message.NotIncluded) && len(d.consuming) == 0 &&
 		d.othersLike(at, way) > 0:
 		// The lists divide the destinations among the peers, so this one may belong to an absent peer.
 		c.Reason = way.Reason
-		c.Text = fmt.Sprintf("there is no consumer, and the lists of %d bridges of %s do not include it",
-			d.othersLike(at, way)+1, at)
+		c.summarize(fmt.Sprintf("there is no consumer, and the lists of %d bridges of %s do not"+
+			" include it", d.othersLike(at, way)+1, at))
 		c.Fix = "if the consumer's broker is stopped, start it; otherwise add the destination to" +
 			" dynamicallyIncludedDestinations of the connector to that broker"
 	case way != nil:
-		c.Reason = way.Reason
-		c.Text, c.Fix = describeWay(at, way)
-		c.Text = d.consumersAre() + c.Text + d.equallyLikely(at, way)
+		summary, why, fix := describeWay(at, way)
+		c.Reason, c.Fix = way.Reason, fix
+		c.summarize(d.consumersAre() + summary)
+		c.addDetails(": ", why)
+		c.addDetails("; ", d.equallyLikely(at, way))
 	case d.consumersAre() != "":
-		c.Reason, c.Text = string(message.OneWay), d.consumersAre()+"no bridge leads there from "+c.Broker
+		c.Reason = string(message.OneWay)
+		c.summarize(d.consumersAre() + "no bridge leads there from " + c.Broker)
 		c.Fix = `add a <networkConnector> in that direction, or set duplex="true"; see hopwire map`
 		if slices.ContainsFunc(d.consuming, func(name string) bool { return reached[name] }) {
-			c.Reason, c.Text = string(message.NoDemand), d.consumersAre()+"their demand does not reach "+
-				c.Broker
+			c.Reason = string(message.NoDemand)
+			c.summarize(d.consumersAre() + "their demand does not reach " + c.Broker)
 			c.Fix = "raise networkTTL on each network connector of the path, and check its lists"
 		}
 	case denied >= 0:
 		r := &x.Refused[denied]
 		c.Reason, c.Fix = string(message.AccessDenied), r.Releases
-		c.Text = "there is no consumer, and user " + cmp.Or(r.User, "(anonymous)") + " may not " + r.What
-	case len(x.Hints) > 0:
-		hint, fix, _ := strings.Cut(x.Hints[0], "; ")
-		c.Text, c.Fix = "there is no consumer: "+hint, cmp.Or(fix, c.Fix)
+		c.summarize("there is no consumer, and user " + cmp.Or(r.User, "(anonymous)") + " may not " +
+			r.What)
+	case len(x.Advice) > 0:
+		c.summarize("there is no consumer")
+		c.addDetails(": ", x.Advice[0].Text)
+		c.Fix = cmp.Or(x.Advice[0].Fix, c.Fix)
 	case len(d.byName) > 1:
-		c.Text = "there is no consumer on any of the " + plural.Of(len(d.byName), "broker") +
-			" that answered"
+		c.summarize("there is no consumer on any of the " + plural.Of(len(d.byName), "broker") +
+			" that answered")
 	default:
-		c.Text = "there is no consumer"
+		c.summarize("there is no consumer")
 	}
 }
 
@@ -241,7 +256,7 @@ func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached
 func (d *diagnosis) equallyLikely(at string, chosen *manage.ExplanationOfWay) string {
 	const few = 3
 	if others := d.othersLike(at, chosen); others > few {
-		return "; the same holds for " + plural.Of(others, "other bridge")
+		return "the same holds for " + plural.Of(others, "other bridge")
 	}
 	return ""
 }
@@ -280,8 +295,9 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 	return 3
 }
 
-// describeWay says why a bridge of a broker forwards nothing, and how to fix that.
-func describeWay(at string, w *manage.ExplanationOfWay) (text, fix string) {
+// describeWay says that a bridge of a broker forwards nothing, why if there is more to say, and how
+// to fix that.
+func describeWay(at string, w *manage.ExplanationOfWay) (text, why, fix string) {
 	reason := message.Reason(w.Reason)
 	text, fix = "the bridge from "+at+" to "+w.Peer, reason.Releases()
 	if w.Peer == "" {
@@ -289,20 +305,17 @@ func describeWay(at string, w *manage.ExplanationOfWay) (text, fix string) {
 	}
 	switch {
 	case reason == message.OneWay:
-		return "the bridge between " + at + " and " + w.Peer + " only brings messages to " + at,
+		return "the bridge between " + at + " and " + w.Peer + " only brings messages to " + at, "",
 			"add a <networkConnector> to " + w.Peer + " on " + at + `, or set duplex="true" on that of ` +
 				w.Peer
 	case reason == message.BridgeDown && w.State == bridge.Stopped.String():
-		return text + " is stopped", "run hopwire connector start on " + at
+		return text + " is stopped", "", "run hopwire connector start on " + at
 	case reason == message.BridgeDown && w.Error != "":
-		return text + " is down (" + w.Error + ")", fix
+		return text + " is down (" + w.Error + ")", "", fix
 	case reason == message.BridgeDown:
-		return text + " is down", fix
+		return text + " is down", "", fix
+	case w.Advice != nil:
+		return text + " does not forward them", w.Advice.Text, w.Advice.Fix
 	}
-	why := cmp.Or(w.Text, reason.Words())
-	if i := strings.LastIndex(why, "; "); i >= 0 && (reason == message.Excluded ||
-		reason == message.NotIncluded || reason == message.TTLConsumer) {
-		why, fix = why[:i], why[i+2:] // these texts end with their fix
-	}
-	return text + " does not forward them: " + why, fix
+	return text + " does not forward them", cmp.Or(w.Text, reason.Words()), fix
 }

@@ -38,6 +38,9 @@ type Cause struct {
 	Reason string `json:"reason"` // the reason code
 	Text   string `json:"text"`   // a clause, without a full stop
 	Fix    string `json:"fix"`    // likewise; "" if nothing needs to be done
+	// Summary is the beginning of Text, and Details the rest, without the punctuation between them.
+	Summary string `json:"summary"`
+	Details string `json:"details,omitempty"`
 }
 
 // Whereabouts is the state of a destination on one broker.

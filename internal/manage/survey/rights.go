@@ -153,11 +153,11 @@ func redactView(v *operate.View, permitted map[string]bool) {
 }
 
 func redactExplanation(x *manage.Explanation) {
-	x.Remark, x.Hints, x.Refused, x.Policy = "", nil, nil, ""
+	x.Remark, x.Hints, x.Advice, x.Refused, x.Policy = "", nil, nil, nil, ""
 	for i := range x.Rows {
 		if row := &x.Rows[i]; row.Reason != string(message.SelectorNoMatch) &&
 			row.Reason != string(message.ReplayOff) {
-			row.Remark = ""
+			row.Remark, row.Fix = "", ""
 		}
 	}
 	for i := range x.Ways {
@@ -167,7 +167,7 @@ func redactExplanation(x *manage.Explanation) {
 			w.Bridge = "that has never been connected"
 		}
 		if w.Reason != string(message.TTLConsumer) {
-			w.Text = ""
+			w.Text, w.Advice = "", nil
 		}
 	}
 }

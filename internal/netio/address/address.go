@@ -7,7 +7,6 @@
 package address
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -15,6 +14,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"hopwire/internal/base/advice"
 )
 
 // Address is one URI.
@@ -28,8 +29,8 @@ type Address struct {
 	User   bool   // user information precedes the host; it is ignored
 }
 
-var errSeveral = errors.New("only one address is allowed here; put several in a list, as in" +
-	" failover:(tcp://a:61616,tcp://b:61616)")
+var errSeveral = advice.New("only one address is allowed here",
+	"put several in a list, as in failover:(tcp://a:61616,tcp://b:61616)")
 
 // Split parses a URI that is not a list. The error says what is wrong and how to fix it, but does
 // not contain the URI: use Shown for that.
@@ -135,7 +136,7 @@ func shownPort(text string) string {
 func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" }
 
 func syntaxError(format string, args ...any) error {
-	return fmt.Errorf(format+"; use tcp://host:port", args...)
+	return advice.Add(fmt.Errorf(format, args...), "use tcp://host:port")
 }
 
 // IsScheme reports whether s is a valid URI scheme, in any letter case.
@@ -205,8 +206,8 @@ func Closing(s string) int {
 	return -1
 }
 
-var errPercent = errors.New("% must be followed by two hexadecimal digits; write %25 for a " +
-	"percent sign")
+var errPercent = advice.New("% must be followed by two hexadecimal digits",
+	"write %25 for a percent sign")
 
 // Path decodes the path of a URI. As in Java, "+" stays a plus sign.
 func Path(text string) (string, error) {

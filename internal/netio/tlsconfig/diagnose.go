@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"hopwire/internal/base/advice"
 )
 
 // explainUntrusted turns the error of x509's Verify into one that names the certificate which must
@@ -85,46 +87,47 @@ func flawOf(path []*x509.Certificate, anchored bool, use x509.ExtKeyUsage) error
 		if i > 0 {
 			role = "authority"
 		}
-		var flaw string
+		var flaw error
 		switch isAnchor := anchored && i == len(path)-1; {
 		case i > 0 && c.BasicConstraintsValid && c.MaxPathLen >= 0 && i-1 > c.MaxPathLen:
-			flaw = fmt.Sprintf("allows %d authorities below it, and the chain has %d; issue it with a"+
+			flaw = fmt.Errorf("allows %d authorities below it, and the chain has %d; issue it with a"+
 				" greater pathlen, or trust the authority below it", c.MaxPathLen, i-1)
 		case isAnchor:
 			flaw = ownFlaw(c, use)
 		default:
 			flaw = cmp.Or(ownFlaw(c, use), signatureFlaw(c))
 		}
-		if flaw != "" {
-			return fmt.Errorf("%s %s %s", role, Subject(c), flaw)
+		if flaw != nil {
+			return fmt.Errorf("%s %s %w", role, Subject(c), flaw)
 		}
 	}
 	return nil
 }
 
-// ownFlaw says why no chain with a certificate is accepted for a use, or returns "".
-func ownFlaw(c *x509.Certificate, use x509.ExtKeyUsage) string {
+// ownFlaw says why no chain with a certificate is accepted for a use, or returns nil.
+func ownFlaw(c *x509.Certificate, use x509.ExtKeyUsage) error {
 	var key struct{ Algorithm pkix.AlgorithmIdentifier }
 	switch unknown := unknownCritical(c); {
 	case len(unknown) > 0:
-		return fmt.Sprintf("has the unknown critical extension %s; issue it without, or with the"+
-			" extension not critical", clip(unknown[0].String()))
+		return advice.New("has the unknown critical extension "+clip(unknown[0].String()),
+			"issue it without, or with the extension not critical")
 	case !allowsUse(c, use):
-		return "has an extended key usage that does not allow this side of a connection; issue it for" +
-			" serverAuth and clientAuth"
+		return advice.New("has an extended key usage that does not allow this side of a connection",
+			"issue it for serverAuth and clientAuth")
 	case c.PublicKeyAlgorithm == x509.UnknownPublicKeyAlgorithm, c.PublicKeyAlgorithm == x509.DSA:
 		_, _ = asn1.Unmarshal(c.RawSubjectPublicKeyInfo, &key) // x509 has parsed it
-		return "has a key for " + algorithmName(key.Algorithm) + ", which is not supported; " + keyFix
+		return advice.New("has a key for "+algorithmName(key.Algorithm)+", which is not supported",
+			keyFix)
 	}
-	return ""
+	return nil
 }
 
 const keyFix = "issue it with an RSA, EC or Ed25519 key"
 
-// signatureFlaw names a signature algorithm that x509 does not have, or returns "".
-func signatureFlaw(c *x509.Certificate) string {
+// signatureFlaw names a signature algorithm that x509 does not have, or returns nil.
+func signatureFlaw(c *x509.Certificate) error {
 	if c.SignatureAlgorithm != x509.UnknownSignatureAlgorithm {
-		return ""
+		return nil
 	}
 	var signed struct {
 		Content   asn1.RawValue
@@ -136,7 +139,7 @@ func signatureFlaw(c *x509.Certificate) string {
 		name += " with an unusual salt or hash"
 		fix += ", or with -sigopt rsa_pss_saltlen:digest"
 	}
-	return "is signed with " + name + ", which is not supported; " + fix
+	return advice.New("is signed with "+name+", which is not supported", fix)
 }
 
 const pss = "RSASSA-PSS"
@@ -162,9 +165,9 @@ type Concern struct {
 // Review returns the concern about a trusted certificate, or nil. use is what peers present their
 // certificates for.
 func Review(anchor *x509.Certificate, use x509.ExtKeyUsage) *Concern {
-	differs := func(flaw, consequence string) *Concern {
-		text, fix, _ := strings.Cut(flaw, "; ")
-		return &Concern{"authority " + Subject(anchor) + " " + text, consequence, fix, true}
+	differs := func(flaw error, consequence string) *Concern {
+		a := advice.Of(flaw)
+		return &Concern{"authority " + Subject(anchor) + " " + a.Text, consequence, a.Fix, true}
 	}
 	const beyond = "certificates beyond it are refused, while ActiveMQ accepts them"
 	switch isRoot := NamesIssuer(anchor, anchor); {
@@ -174,16 +177,17 @@ func Review(anchor *x509.Certificate, use x509.ExtKeyUsage) *Concern {
 				" as anyone",
 			Fix: "unless it is an authority, issue it again with basicConstraints=CA:FALSE"}
 	case !anchor.IsCA:
-	case ownFlaw(anchor, use) != "":
+	case ownFlaw(anchor, use) != nil:
 		return differs(ownFlaw(anchor, use),
 			"the certificates that it has issued are refused, while ActiveMQ accepts them")
-	case signatureFlaw(anchor) != "":
+	case signatureFlaw(anchor) != nil:
 		return differs(signatureFlaw(anchor),
 			"the certificates that it has signed in the same way are refused, while ActiveMQ accepts them")
 	case extension(anchor, oidNameConstraints) != nil:
-		return differs("has a name constraint; check the names that it has issued", beyond)
+		return differs(advice.New("has a name constraint", "check the names that it has issued"), beyond)
 	case isRoot && anchor.MaxPathLenZero:
-		return differs("has a path length of 0; trust the authorities below it, if there are any", beyond)
+		return differs(advice.New("has a path length of 0",
+			"trust the authorities below it, if there are any"), beyond)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/address"
 	"hopwire/internal/netio/tlsconfig"
@@ -59,8 +60,8 @@ func parseURI(text string, known func(scheme string) bool) (URI, error) {
 	switch {
 	case err != nil:
 	case !known(a.Scheme):
-		return URI{}, message.Errorf(message.Unavailable,
-			"uri %q: the transport %q is not known; use tcp:// or ssl://", shown, a.Scheme)
+		return URI{}, advice.Add(message.Errorf(message.Unavailable,
+			"uri %q: the transport %q is not known", shown, a.Scheme), "use tcp:// or ssl://")
 	default:
 		err = a.Reachable()
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
@@ -73,8 +74,8 @@ func OfferOf(options map[string]string) (Offer, error) {
 		o.FrameLimit = 0
 	}
 	if o.Options.CacheEnabled && o.Options.CacheSize > 0 && o.Options.CacheSize < 100 {
-		return o, message.Errorf(message.Limit,
-			"wireFormat.cacheSize=%d would hang a Java peer; use 0 or at least 100", o.Options.CacheSize)
+		return o, advice.Add(message.Errorf(message.Limit,
+			"wireFormat.cacheSize=%d would hang a Java peer", o.Options.CacheSize), "use 0 or at least 100")
 	}
 	return o, nil
 }

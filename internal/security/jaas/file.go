@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/java/properties"
 )
@@ -139,8 +140,8 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 	values := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
 	if f.cipher != nil {
 		if err := decrypt(values, jasypt.PasswordVariable, *f.cipher); err != nil {
-			text, fix, _ := strings.Cut(err.Error(), "; ")
-			v.failure = &Problem{Unreadable, f.path, 0, text, moduleFails, fix}
+			a := advice.Of(err)
+			v.failure = &Problem{Unreadable, f.path, 0, a.Text, moduleFails, a.Fix}
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/security/ldap"
 )
@@ -27,7 +28,7 @@ type builder struct {
 	realm   *realm
 }
 
-// module creates a module. The error has the form "what is wrong; what to do".
+// module creates a module. The error carries a fix; see package advice.
 func (b builder) module(class string) (module, error) {
 	switch class {
 	case activeMQ + "PropertiesLoginModule":
@@ -37,7 +38,7 @@ func (b builder) module(class string) (module, error) {
 	case activeMQ + "TextFileCertificateLoginModule":
 		for _, name := range []string{"textfiledn.user", "textfiledn.group"} {
 			if b.options[activeMQ+name] == "" {
-				return nil, fmt.Errorf("option %s is missing; set it to a file name", activeMQ+name)
+				return nil, advice.New("option "+activeMQ+name+" is missing", "set it to a file name")
 			}
 		}
 		return certificateModule{
@@ -63,8 +64,8 @@ func (b builder) module(class string) (module, error) {
 		users.reload = true // Karaf reads it at each login
 		return karafModule{users}, nil
 	}
-	return nil, fmt.Errorf("login module %.200q is not supported; use %sPropertiesLoginModule,"+
-		" GuestLoginModule, TextFileCertificateLoginModule or LDAPLoginModule", class, activeMQ)
+	return nil, advice.Add(fmt.Errorf("login module %.200q is not supported", class), "use "+activeMQ+
+		"PropertiesLoginModule, GuestLoginModule, TextFileCertificateLoginModule or LDAPLoginModule")
 }
 
 func (b builder) isTrue(option string) bool { return strings.EqualFold(b.options[option], "true") }
@@ -94,8 +95,8 @@ func decrypt(values map[string]string, variable string, c jasypt.Cipher) (err er
 			continue
 		}
 		if values[key], err = c.Decrypt(text); errors.Is(err, jasypt.ErrNoPassword) {
-			return fmt.Errorf("there are encrypted values; put the encryption password into the"+
-				" environment variable %s", variable)
+			return advice.New("there are encrypted values",
+				"put the encryption password into the environment variable "+variable)
 		} else if err != nil {
 			return fmt.Errorf("%.100q: %w", key, err)
 		}

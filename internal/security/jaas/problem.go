@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	"hopwire/internal/base/advice"
 )
 
 // Severity says how much a Problem matters.
@@ -24,12 +26,15 @@ type Problem struct {
 	Text, Consequence, Fix string
 }
 
-func (p *Problem) Error() string {
+func (p *Problem) Error() string { return p.Advice().String() }
+
+// Advice returns the position and the text, and the fix.
+func (p *Problem) Advice() advice.Advice {
 	at := p.File
 	if p.Line > 0 {
 		at = fmt.Sprintf("%s:%d", p.File, p.Line)
 	}
-	return at + ": " + p.Text + "; " + p.Fix
+	return advice.Advice{Text: at + ": " + p.Text, Fix: p.Fix}
 }
 
 func unreadable(path string, err error, consequence string) *Problem {

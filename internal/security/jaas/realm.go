@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/security/loginconfig"
 )
 
@@ -61,8 +62,8 @@ func buildRealm(o *Options, name string) (realm, error) {
 		b := builder{o, e.Options, &r}
 		m, err := b.module(e.Class)
 		if err != nil {
-			text, fix, _ := strings.Cut(err.Error(), "; ")
-			return realm{}, &Problem{Broken, o.File, e.Line, text, nobodyLogsIn, fix}
+			a := advice.Of(err)
+			return realm{}, &Problem{Broken, o.File, e.Line, a.Text, nobodyLogsIn, a.Fix}
 		}
 		r.steps = append(r.steps, step{e, m})
 	}

@@ -2,13 +2,14 @@ package ldap
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"strings"
 
 	goldap "github.com/go-ldap/ldap/v3"
+
+	"hopwire/internal/base/advice"
 )
 
 // server is one URL of connectionURL.
@@ -49,11 +50,12 @@ func parseOptions(o map[string]string) (s settings, err error) {
 	case "simple":
 		s.account, s.password = o["connectionUsername"], o["connectionPassword"]
 		if s.account == "" || s.password == "" {
-			return s, errors.New("connectionUsername or connectionPassword is empty; set both, or " +
-				"search anonymously with authentication=none")
+			return s, advice.New("connectionUsername or connectionPassword is empty",
+				"set both, or search anonymously with authentication=none")
 		}
 	default:
-		return s, fmt.Errorf("authentication %q is not supported; use simple over ldaps", mechanism)
+		return s, advice.Add(fmt.Errorf("authentication %q is not supported", mechanism),
+			"use simple over ldaps")
 	}
 	if s.users.filter, err = parseFilter(o, "userSearchMatching", 1); err != nil {
 		return s, err
@@ -75,7 +77,8 @@ func parseServers(list, protocol string) (servers []server, err error) {
 	for text := range strings.FieldsSeq(list) {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "ldap" && u.Scheme != "ldaps" || u.Opaque != "" {
-			return nil, errors.New("connectionURL is not valid; write ldap://host:389 or ldaps://host:636")
+			return nil, advice.New("connectionURL is not valid",
+				"write ldap://host:389 or ldaps://host:636")
 		}
 		s := server{host: cmp.Or(u.Hostname(), "localhost"), port: cmp.Or(u.Port(), "389"),
 			root: strings.TrimPrefix(u.Path, "/")}
@@ -85,7 +88,7 @@ func parseServers(list, protocol string) (servers []server, err error) {
 		servers = append(servers, s)
 	}
 	if len(servers) == 0 {
-		return nil, errors.New("connectionURL is missing; set it to ldaps://host:636")
+		return nil, advice.New("connectionURL is missing", "set it to ldaps://host:636")
 	}
 	return servers, nil
 }
@@ -106,7 +109,7 @@ func parseFilter(options map[string]string, name string, arguments int) (filter,
 	var text strings.Builder
 	rest, quoted := strings.TrimSpace(options[name]), false
 	if rest == "" {
-		return nil, fmt.Errorf("%s is missing; set it to a search filter with {0}", name)
+		return nil, advice.New(name+" is missing", "set it to a search filter with {0}")
 	}
 	if rest[0] != '(' {
 		rest = "(" + rest + ")"
@@ -125,13 +128,13 @@ func parseFilter(options map[string]string, name string, arguments int) (filter,
 			text.Reset()
 			rest = rest[2:]
 		default:
-			return nil, fmt.Errorf("%s has an unknown placeholder; the last one that it may use is {%d}",
-				name, arguments-1)
+			return nil, advice.New(name+" has an unknown placeholder",
+				fmt.Sprintf("the last one that it may use is {%d}", arguments-1))
 		}
 	}
 	f = append(f, filterPart{text.String(), -1})
 	if _, err := goldap.CompileFilter(f.with("x", "x")); err != nil {
-		return nil, fmt.Errorf("%s is not a valid search filter; check its parentheses", name)
+		return nil, advice.New(name+" is not a valid search filter", "check its parentheses")
 	}
 	return f, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config"
 	"hopwire/internal/setup/settings"
 )
@@ -31,10 +32,10 @@ func Listeners(b *config.Broker) []Finding {
 	found := checkPorts(b)
 	for _, t := range Opened(b) {
 		if err := settings.CheckListener(t.URI); err != nil && !Essential(t) {
-			text, fix, _ := strings.Cut(err.Error(), "; ")
+			a := advice.Of(err)
 			found = append(found, Finding{Level: NotServed, Rule: ListenerOption, Pos: t.Pos,
-				Text: "connector " + t.Name + ": " + text, Consequence: "it is not opened",
-				Fix: cmp.Or(fix, "correct the value")})
+				Text: "connector " + t.Name + ": " + a.Text, Consequence: "it is not opened",
+				Fix: cmp.Or(a.Fix, "correct the value")})
 		}
 	}
 	return found

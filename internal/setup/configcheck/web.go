@@ -3,8 +3,10 @@ package configcheck
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/config"
 	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security/jaas"
@@ -14,7 +16,7 @@ import (
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be
 // served, and each warning why some users cannot log in.
 // allowStock is --http-allow-stock-passwords.
-func WebFiles(w *config.Web, allowStock bool) (warnings []string, err error) {
+func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err error) {
 	for _, p := range w.Ports {
 		if p.Keys == nil {
 			continue
@@ -27,22 +29,25 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []string, err error) {
 	case w.JAAS != nil:
 		for _, p := range settings.JAAS(context.Background(), w.JAAS).Check() {
 			if p.Severity != jaas.Suspect {
-				return nil, p
+				a := p.Advice()
+				return nil, advice.New(a.Text, a.Fix)
 			}
-			warnings = append(warnings, p.Error())
+			warnings = append(warnings, p.Advice())
 		}
 	case w.Users != "":
 		realm, err := settings.UsersFile(w.Users).Read()
 		if err != nil {
 			return nil, err
 		}
-		for _, line := range realm.Problems {
-			warnings = append(warnings, w.Users+": "+line)
+		for _, problem := range realm.Problems {
+			warnings = append(warnings, advice.Of(fmt.Errorf("%s: %w", w.Users, problem)))
 		}
 		if stock := realm.StockUsers(); len(stock) > 0 && !allowStock && !w.IsLoopback() &&
 			!w.Clients.AreLocal() {
-			warnings = append(warnings, w.Users+": stock passwords ("+strings.Join(stock, ", ")+") work"+
-				" from this machine only; change them, or add --http-allow-stock-passwords")
+			warnings = append(warnings, advice.Advice{
+				Text: w.Users + ": stock passwords (" + strings.Join(stock, ", ") +
+					") work from this machine only",
+				Fix: "change them, or add --http-allow-stock-passwords"})
 		}
 	}
 	return warnings, nil
@@ -53,21 +58,20 @@ func webServer(w *config.Web) (out []Finding) {
 	if w == nil {
 		return nil
 	}
-	add := func(level Level, line, consequence string) {
-		text, fix, _ := strings.Cut(line, "; ")
-		out = append(out, Finding{Level: level, Rule: WebServer, Pos: w.Pos, Text: text,
-			Consequence: consequence, Fix: cmp.Or(fix, "correct the file, or its path or password")})
+	add := func(level Level, a advice.Advice, consequence string) {
+		out = append(out, Finding{Level: level, Rule: WebServer, Pos: w.Pos, Text: a.Text,
+			Consequence: consequence, Fix: cmp.Or(a.Fix, "correct the file, or its path or password")})
 	}
 	warnings, err := WebFiles(w, false)
 	if err != nil {
-		add(NotServed, err.Error(), "on this machine, the web server's port is not opened")
+		add(NotServed, advice.Of(err), "on this machine, the web server's port is not opened")
 	}
-	for _, line := range warnings {
-		add(Risk, line, "some logins to the web server fail")
+	for _, a := range warnings {
+		add(Risk, a, "some logins to the web server fail")
 	}
 	if !w.IsLoopback() && !w.HasLogin() {
-		add(Differs, "the web server is open to the network without a login; start with --http-users"+
-			" FILE", "Hopwire serves it on 127.0.0.1 only")
+		add(Differs, advice.Advice{Text: "the web server is open to the network without a login",
+			Fix: "start with --http-users FILE"}, "Hopwire serves it on 127.0.0.1 only")
 	}
 	return out
 }

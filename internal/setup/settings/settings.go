@@ -5,8 +5,8 @@ package settings
 import (
 	"cmp"
 	"math/rand/v2"
-	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
@@ -218,9 +218,9 @@ func Check(c *config.Broker, compat int) error {
 	var problems config.Problems
 	add := func(at config.Pos, subject string, err error) {
 		if err != nil {
-			text, fix, _ := strings.Cut(subject+err.Error(), "; ")
+			a := advice.Of(err)
 			problems = append(problems,
-				config.Problem{Pos: at, Text: text, Fix: cmp.Or(fix, "correct the value")})
+				config.Problem{Pos: at, Text: subject + a.Text, Fix: cmp.Or(a.Fix, "correct the value")})
 		}
 	}
 	for _, t := range c.Transports {

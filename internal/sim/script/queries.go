@@ -240,7 +240,7 @@ func (s *Script) explain(l line) error {
 func detail(c *bridge.Connector, d message.Destination, why message.Reason) string {
 	switch why {
 	case message.RemoteDenied, message.AccessDenied, message.TTLConsumer:
-		return "; " + c.Detail(d)
+		return "; " + c.Detail(d).String()
 	}
 	return ""
 }

@@ -179,7 +179,7 @@ func TestACleanCloseHandsOverAtOnce(t *testing.T) {
 	master := open(t, o)
 	master.apply(header(1, message.Queue), put(1, 1, 10))
 	slave, opened := begin(t, o)
-	slave.awaitLog("waiting as slave")
+	slave.awaitLog("wait: ")
 	o.NoWait = true
 	if _, refused := begin(t, o); !strings.Contains(fmt.Sprint(receive(t, refused)), "in use by a") {
 		t.Error("NoWait does not name the master")
@@ -200,13 +200,13 @@ func TestASlaveSaysAgainThatItIsOneAfterAnOutage(t *testing.T) {
 	open(t, o)
 	viaProxy, link := db.through(t, o)
 	slave, _ := begin(t, viaProxy)
-	slave.awaitLog("waiting as slave")
+	slave.awaitLog("wait: ")
 	link.Cut()
-	slave.awaitLog("waiting for it")
+	slave.awaitLog("unreachable: ")
 	link.Heal()
 	wait.For(t, maxWait, "the slave", func() (string, bool) {
 		log := slave.log.String()
-		return log, strings.HasSuffix(log, "waiting as slave\n")
+		return log, strings.LastIndex(log, "wait: ") > strings.LastIndex(log, "unreachable: ")
 	})
 }
 

@@ -29,6 +29,7 @@ func begin(t testing.TB, o postgres.Options) (*broker, chan error) {
 		return func(line string) { fmt.Fprintf(b.log, "%s: %s\n", kind, line) }
 	}
 	o.OnWait, o.OnOutage, o.OnWarning = say("wait"), say("outage"), say("warning")
+	o.OnUnreachable = say("unreachable")
 	o.OnFatal = func(err error) { b.fatal <- err }
 	ctx, cancel := context.WithCancel(context.Background())
 	opened, ended := make(chan error, 1), make(chan struct{})

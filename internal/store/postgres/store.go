@@ -36,8 +36,8 @@ type Options struct {
 	LockFile string
 	NoWait   bool // fail instead of waiting for the database or the lease
 
-	// OnWait reports that Open waits for the lease or for the database.
-	OnWait func(line string)
+	// OnWait reports that Open waits for the lease, and OnUnreachable that it waits for the database.
+	OnWait, OnUnreachable func(line string)
 	// OnOutage reports why the open store has become unavailable, and "" when that is over.
 	OnOutage func(why string)
 	// OnLease is called after each renewal of the lease.
@@ -49,7 +49,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.Lease = cmp.Or(o.Lease, 10*time.Second)
-	for _, f := range []*func(string){&o.OnWait, &o.OnOutage, &o.OnWarning} {
+	for _, f := range []*func(string){&o.OnWait, &o.OnUnreachable, &o.OnOutage, &o.OnWarning} {
 		if *f == nil {
 			*f = func(string) {}
 		}
@@ -170,7 +170,7 @@ func (s *Store) outageChanged(why string) {
 		s.opts.OnOutage(why)
 	case why != "":
 		s.lease.interrupted.Store(true)
-		s.opts.OnWait(fmt.Sprintf("%s is unavailable (%s); waiting for it", s.name, why))
+		s.opts.OnUnreachable(fmt.Sprintf("%s is unavailable (%s); waiting for it", s.name, why))
 	}
 }
 

@@ -30,7 +30,7 @@ func parseJKS(data []byte, password string) (*store, error) {
 		entry := keyEntry{open: func(password string) ([]byte, error) {
 			e, err := file.GetPrivateKeyEntry(alias, latin1(password))
 			if err != nil {
-				return nil, errKeyPassword
+				return nil, ErrKeyPassword
 			}
 			return e.PrivateKey, nil
 		}}

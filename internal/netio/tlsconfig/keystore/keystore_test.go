@@ -121,7 +121,7 @@ func TestStoresOfKeytoolAreRead(t *testing.T) {
 	for _, c := range []struct{ file, keyPassword, want string }{
 		{"p12", certs.Password, "keys [new old], trusts [ca new old]"},
 		{"jks", "another", "keys [a], trusts [a]"},
-		{"jks", certs.Password, errKeyPassword.Error()},
+		{"jks", certs.Password, ErrKeyPassword.Error()},
 		{"dsa", certs.Password, errKeyType.Error()},
 	} {
 		data := must(os.ReadFile(filepath.Join(dir, c.file)))
@@ -140,7 +140,7 @@ func TestAnEncryptedKeyInPEMNeedsItsPassword(t *testing.T) {
 	data := append(id.CertificatePEM(),
 		pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: key})...)
 	for password, want := range map[string]string{certs.Password: "keys [a], trusts [a]",
-		"wrong": errKeyPassword.Error()} {
+		"wrong": ErrKeyPassword.Error()} {
 		if got := content(data, "", password); got != want {
 			t.Errorf("with %s: %s, want %s", password, got, want)
 		}

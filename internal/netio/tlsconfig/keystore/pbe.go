@@ -18,6 +18,8 @@ import (
 	"hash"
 	"slices"
 	"unicode/utf16"
+
+	"hopwire/internal/base/advice"
 )
 
 // The parameters of password-based encryption (RFC 8018, and appendix C of RFC 7292).
@@ -77,8 +79,8 @@ var (
 )
 
 func unsupported(a pkix.AlgorithmIdentifier) error {
-	return fmt.Errorf("the algorithm %s is not supported; rewrite the file with keytool"+
-		" -importkeystore or openssl", a.Algorithm)
+	return advice.Add(fmt.Errorf("the algorithm %s is not supported", a.Algorithm),
+		"rewrite the file with keytool -importkeystore or openssl")
 }
 
 // maxIterations limits the work of deriving one key. It is Java's limit too.
@@ -99,7 +101,7 @@ func decryptKey(der []byte, password string) ([]byte, error) {
 	}
 	plain, err := decrypt(key.Algorithm, key.Content, password)
 	if errors.Is(err, errPassword) {
-		err = errKeyPassword
+		err = ErrKeyPassword
 	}
 	return plain, err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/netio/tlsconfig"
 )
 
@@ -64,7 +65,7 @@ func parsePEM(data []byte) (*store, error) {
 			certificates = append(certificates, b.Bytes)
 		case !strings.HasSuffix(b.Type, "PRIVATE KEY"):
 		case key != nil:
-			return nil, errors.New("there is more than one private key in PEM; keep one")
+			return nil, advice.New("there is more than one private key in PEM", "keep one")
 		default:
 			key = b
 		}
@@ -75,8 +76,8 @@ func parsePEM(data []byte) (*store, error) {
 	open := func(password string) ([]byte, error) {
 		switch {
 		case key.Headers["DEK-Info"] != "":
-			return nil, errors.New("the private key has OpenSSL's old encryption; convert it with" +
-				" openssl pkcs8 -topk8")
+			return nil, advice.New("the private key has OpenSSL's old encryption",
+				"convert it with openssl pkcs8 -topk8")
 		case key.Type == "ENCRYPTED PRIVATE KEY":
 			return decryptKey(key.Bytes, password)
 		}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/netio/tlsconfig"
 )
 
@@ -75,8 +76,8 @@ func decode[T any](der []byte) (value T, err error) {
 
 func parsePKCS12(data []byte, password string) (*store, error) {
 	if len(data) > 1 && data[1] == 0x80 {
-		return nil, errors.New("PKCS#12 with BER's indefinite lengths is not supported; rewrite the" +
-			" file with keytool -importkeystore")
+		return nil, advice.New("PKCS#12 with BER's indefinite lengths is not supported",
+			"rewrite the file with keytool -importkeystore")
 	}
 	file, err := decode[pfx](data)
 	if err != nil {

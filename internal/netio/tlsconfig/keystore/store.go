@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/netio/tlsconfig"
 )
 
@@ -28,13 +29,17 @@ type keyEntry struct {
 	open func(password string) ([]byte, error)
 }
 
+// ErrKeyPassword means that a store opens but its private key does not. The fix names the attribute
+// of <sslContext>.
+var ErrKeyPassword = advice.New("the password of the private key is wrong",
+	"set keyStoreKeyPassword")
+
 var (
-	errPassword    = errors.New("the password is wrong, or the file is damaged")
-	errNoPassword  = errors.New("the file needs a password")
-	errKeyPassword = errors.New("the password of the private key is wrong; set keyStoreKeyPassword")
-	errDamaged     = errors.New("the file is incomplete or damaged")
-	errKeyType     = errors.New("the private key is not RSA, ECDSA or Ed25519; create one with" +
-		" keytool -genkeypair -keyalg RSA")
+	errPassword   = errors.New("the password is wrong, or the file is damaged")
+	errNoPassword = errors.New("the file needs a password")
+	errDamaged    = errors.New("the file is incomplete or damaged")
+	errKeyType    = advice.New("the private key is not RSA, ECDSA or Ed25519",
+		"create one with keytool -genkeypair -keyalg RSA")
 )
 
 // parseStore reads a store in the format that its first bytes show.
@@ -45,8 +50,8 @@ func parseStore(data []byte, password string) (*store, error) {
 	case bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")):
 		return parseJKS(data, password)
 	case bytes.HasPrefix(data, []byte("\xce\xce\xce\xce")):
-		return nil, errors.New("JCEKS is not supported; convert the file with keytool" +
-			" -importkeystore -deststoretype pkcs12")
+		return nil, advice.New("JCEKS is not supported",
+			"convert the file with keytool -importkeystore -deststoretype pkcs12")
 	case isPEM(data):
 		return parsePEM(data)
 	case data[0] != derSequence:
@@ -65,7 +70,8 @@ const derSequence = 0x30
 // was added beside the old one is used.
 func (s *store) certificates(keyPassword string, now time.Time) ([]tls.Certificate, error) {
 	var current, expired []tls.Certificate
-	none := errors.New("the file has no private key; if that is in a PEM file of its own, set keyFile")
+	none := advice.New("the file has no private key",
+		"if that is in a PEM file of its own, set keyFile")
 	for _, e := range s.entries {
 		switch c, err := e.certificate(keyPassword); {
 		case errors.Is(err, errKeyType):
@@ -98,7 +104,7 @@ func (e keyEntry) certificate(password string) (c tls.Certificate, err error) {
 	}
 	leaf, err := x509.ParseCertificate(e.chain[0])
 	if err != nil {
-		return c, fmt.Errorf("%w; %s", err, tlsconfig.ParseFix)
+		return c, advice.Add(err, tlsconfig.ParseFix)
 	}
 	if !key.Public().(publicKey).Equal(leaf.PublicKey) {
 		return c, errors.New("the private key does not belong to the certificate")
@@ -140,7 +146,7 @@ func (s *store) anchors() (out []*x509.Certificate, skipped []tlsconfig.Concern,
 		if c, err := x509.ParseCertificate(der); err == nil {
 			out = append(out, c)
 		} else {
-			none = fmt.Errorf("%w; %s", err, tlsconfig.ParseFix)
+			none = advice.Add(err, tlsconfig.ParseFix)
 			skipped = append(skipped, tlsconfig.Concern{Differs: true, Fix: tlsconfig.ParseFix,
 				Text: fmt.Sprintf("certificate %d (SHA-256 fingerprint %X) is skipped: %.200v", i+1,
 					sha256.Sum256(der), err),
