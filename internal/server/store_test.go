@@ -103,8 +103,11 @@ func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 		go flood(t.Context(), b, c.folder == "data", sent)
 		gone := filepath.Join(dir, filepath.FromSlash(c.folder))
 		wait.For(t, 30*time.Second, "messages, and their folder", func() (string, bool) {
-			_, err := os.Stat(filepath.Join(gone, "db")) // the temp store creates it on demand
-			return fmt.Sprint(sent.Load(), " sent; ", err), sent.Load() > 300 && err == nil
+			// The temp store opens on demand, and an open that fails is merely repeated. A table
+			// shows that it is open.
+			tables, _ := filepath.Glob(filepath.Join(gone, "db", "*.sst")) // the pattern is valid
+			open := c.folder == "data" || len(tables) > 0
+			return fmt.Sprint(sent.Load(), " sent; ", tables), sent.Load() > 300 && open
 		})
 		if err := os.RemoveAll(gone); err != nil {
 			t.Fatal(err)
