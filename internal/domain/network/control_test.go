@@ -83,18 +83,18 @@ func TestInvalidControlIsAProtocolError(t *testing.T) {
 	}
 }
 
-func FuzzParseTalk(f *testing.F) {
+func FuzzParseControl(f *testing.F) {
 	f.Add("hopwire/1 known 7 0110")
 	f.Add(Control{Kind: Ask, ID: 7, Keys: []InDoubtKey{{Destination: message.Destination{
 		Kind: message.Queue, Name: "a b\n\"é"}}}}.Encode())
 	f.Fuzz(func(t *testing.T, text string) {
-		talk, err := ParseControl(text)
+		control, err := ParseControl(text)
 		if err != nil {
 			return
 		}
-		again, err := ParseControl(talk.Encode())
-		if err != nil || !reflect.DeepEqual(again, talk) {
-			t.Fatalf("%+v came back as %+v %v", talk, again, err)
+		again, err := ParseControl(control.Encode())
+		if err != nil || !reflect.DeepEqual(again, control) {
+			t.Fatalf("%+v came back as %+v %v", control, again, err)
 		}
 	})
 }
