@@ -43,8 +43,8 @@ linters:
           list-mode: lax
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/domain/selector/xpath}/**",
-            "${config-path}/internal/{base/advice,archtest,base/memlimit,base/plural,java/properties}/**",
-            "${config-path}/internal/{base/platform,base/rungroup,base/terminal}/**"]
+            "${config-path}/internal/{archtest,java/properties}/**",
+            "${config-path}/internal/base/{advice,memlimit,platform,plural,rungroup,terminal}/**"]
         leaves-with-advice:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{netio/address,java/jasypt}/**"]
@@ -56,41 +56,42 @@ linters:
         client:
           <<: *layer
           files: ["!$test", "${config-path}/client/**"]
-          allow: [hopwire/openwire, hopwire/internal/netio/address, hopwire/internal/base/rungroup,
-            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport]
+          allow: [hopwire/internal/base/rungroup, hopwire/internal/netio/address,
+            hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport, hopwire/openwire]
         tls:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/tlsconfig/**"]
-          allow: [hopwire/internal/netio/tlsconfig, hopwire/internal/base/plural,
-            hopwire/internal/base/advice]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/plural,
+            hopwire/internal/netio/tlsconfig]
         message:
           <<: *layer
           files: ["!$test", "${config-path}/internal/domain/message/**"]
           allow: [hopwire/openwire/primitive]
         values:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{base/loop,domain/network,domain/policy,domain/selector}/**"]
+          files: ["!$test", "${config-path}/internal/base/loop/**",
+            "${config-path}/internal/domain/{network,policy,selector}/**"]
           allow: [hopwire/internal/domain/message, hopwire/internal/domain/selector/xpath]
         store:
           <<: *layer
           files: ["!$test", "${config-path}/internal/store/**"]
-          allow: [hopwire/internal/store, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/base/platform]
+          allow: [hopwire/internal/base/platform, hopwire/internal/base/rungroup,
+            hopwire/internal/domain/message, hopwire/internal/store]
         # The core. A broker and its bridges do not import each other: they share package network.
         broker:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/**"]
-          allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/base/loop,
-            hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
-            hopwire/internal/domain/policy, hopwire/internal/domain/selector,
-            hopwire/internal/base/advice]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+            hopwire/internal/base/plural, hopwire/internal/broker, hopwire/internal/domain/message,
+            hopwire/internal/domain/network, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector, hopwire/internal/store$]
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
             "${config-path}/internal/broker/{nameindex,recovery,trace,usage,virtual}/**"]
-          allow: [hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/domain/policy,
-            hopwire/internal/domain/selector, hopwire/internal/broker/lists,
-            hopwire/internal/broker/nameindex]
+          allow: [hopwire/internal/base/loop, hopwire/internal/broker/lists,
+            hopwire/internal/broker/nameindex, hopwire/internal/domain/message,
+            hopwire/internal/domain/policy, hopwire/internal/domain/selector]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
         # to all layers below it.
         broker-below-destinations:
@@ -118,88 +119,93 @@ linters:
         bridge:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
-          allow: [hopwire/internal/bridge, hopwire/internal/base/loop, hopwire/internal/domain/message,
-            hopwire/internal/domain/network, hopwire/internal/domain/policy, hopwire/internal/java/properties,
-            hopwire/internal/domain/selector, hopwire/internal/base/advice]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop, hopwire/internal/bridge,
+            hopwire/internal/domain/message, hopwire/internal/domain/network,
+            hopwire/internal/domain/policy, hopwire/internal/domain/selector,
+            hopwire/internal/java/properties]
         sockets:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{netio/transport,netio/discovery}/**"]
-          allow: [hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
-            hopwire/internal/base/platform,
-            hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$,
-            hopwire/internal/base/advice]
+          files: ["!$test", "${config-path}/internal/netio/{transport,discovery}/**"]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+            hopwire/internal/base/platform, hopwire/internal/base/rungroup,
+            hopwire/internal/domain/message, hopwire/internal/netio/address,
+            hopwire/internal/netio/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/session/**"]
-          allow: [hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/netio/transport]
+          allow: [hopwire/internal/base/loop, hopwire/internal/base/rungroup,
+            hopwire/internal/domain/message, hopwire/internal/netio/transport]
         wire:
           <<: *layer
           files: ["!$test", "${config-path}/internal/netio/wire/**"]
-          allow: [hopwire/openwire, hopwire/internal/netio/wire, hopwire/internal/netio/session,
-            hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
-            hopwire/internal/netio/transport, hopwire/internal/base/advice]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+            hopwire/internal/base/rungroup, hopwire/internal/domain/message,
+            hopwire/internal/netio/session, hopwire/internal/netio/transport,
+            hopwire/internal/netio/wire, hopwire/openwire]
         fronts:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
-          allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
-            hopwire/internal/base/platform,
-            hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
-            hopwire/internal/netio/wire, hopwire/internal/netio/session,
-            hopwire/internal/base/loop, hopwire/internal/domain/message, hopwire/internal/base/rungroup,
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+            hopwire/internal/base/platform, hopwire/internal/base/rungroup,
+            hopwire/internal/broker$, hopwire/internal/broker/conn,
+            hopwire/internal/broker/mqttsession, hopwire/internal/domain/message,
+            hopwire/internal/front, hopwire/internal/netio/session,
             hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport,
-            hopwire/internal/base/advice]
+            hopwire/internal/netio/wire, hopwire/openwire]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
-          allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/netio/wire,
-            hopwire/internal/base/platform,
-            hopwire/internal/netio/session, hopwire/internal/netio/address, hopwire/internal/base/loop,
-            hopwire/internal/domain/message, hopwire/internal/base/rungroup, hopwire/internal/netio/tlsconfig$,
-            hopwire/internal/netio/transport]
+          allow: [hopwire/internal/base/loop, hopwire/internal/base/platform,
+            hopwire/internal/base/rungroup, hopwire/internal/bridge,
+            hopwire/internal/domain/message, hopwire/internal/netio/address,
+            hopwire/internal/netio/session, hopwire/internal/netio/tlsconfig$,
+            hopwire/internal/netio/transport, hopwire/internal/netio/wire, hopwire/openwire]
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
-          allow: [hopwire/internal/broker, hopwire/internal/base/loop, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/internal/base/rungroup, hopwire/internal/security,
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
+            hopwire/internal/base/rungroup, hopwire/internal/broker,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/java/jasypt, hopwire/internal/java/properties,
-            hopwire/internal/base/advice]
+            hopwire/internal/security]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/manage/**"]
-          allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
-            hopwire/internal/base/platform,
-            hopwire/internal/netio/address, hopwire/internal/base/loop, hopwire/internal/domain/message,
-            hopwire/internal/domain/network, hopwire/internal/base/plural, hopwire/internal/base/rungroup,
-            hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
+          allow: [hopwire/client, hopwire/internal/base/loop, hopwire/internal/base/platform,
+            hopwire/internal/base/plural, hopwire/internal/base/rungroup, hopwire/internal/bridge,
+            hopwire/internal/broker, hopwire/internal/domain/message,
+            hopwire/internal/domain/network, hopwire/internal/front/amqp/codec,
+            hopwire/internal/manage, hopwire/internal/netio/address, hopwire/openwire/primitive]
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/java/jetty/**"]
-          allow: [hopwire/internal/java/properties, hopwire/internal/base/advice]
+          allow: [hopwire/internal/base/advice, hopwire/internal/java/properties]
         # The HTTP server and its views see a broker only through the management model.
         web:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
-          allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
-            hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/base/rungroup,
-            hopwire/internal/java/jetty, hopwire/internal/security/throttle, hopwire/internal/netio/tlsconfig$]
+          allow: [hopwire/internal/base/rungroup, hopwire/internal/broker/access,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/java/jetty, hopwire/internal/manage, hopwire/internal/netio/tlsconfig$,
+            hopwire/internal/security/throttle, hopwire/internal/web]
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
-          allow: [hopwire/internal/manage, hopwire/internal/bridge$, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/client, hopwire/openwire/primitive]
+          allow: [hopwire/client, hopwire/internal/bridge$, hopwire/internal/domain/message,
+            hopwire/internal/domain/policy, hopwire/internal/manage, hopwire/openwire/primitive]
         console:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/console/**"]
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
-          allow: [hopwire/internal/config/, hopwire/internal/netio/tlsconfig,
+          allow: [hopwire/internal/base/advice, hopwire/internal/config/,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector, hopwire/internal/java/jasypt,
+            hopwire/internal/java/jetty, hopwire/internal/java/properties,
             hopwire/internal/netio/address, hopwire/internal/netio/discovery,
-            hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/java/properties,
-            hopwire/internal/java/jasypt, hopwire/internal/java/jetty, hopwire/internal/domain/selector,
-            hopwire/internal/base/advice]
+            hopwire/internal/netio/tlsconfig]
         jdbc:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/jdbc/**"]
@@ -209,36 +215,39 @@ linters:
         settings:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/*.go",
-            "${config-path}/internal/{setup/registry,setup/settings}/**"]
-          allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
-            hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
-            hopwire/internal/setup/registry, hopwire/internal/base/memlimit, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/internal/security, hopwire/internal/netio/transport,
-            hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig, hopwire/internal/netio/wire,
-            hopwire/internal/persistence/kahadb, hopwire/internal/persistence/jdbc,
-            hopwire/internal/base/advice]
+            "${config-path}/internal/setup/{registry,settings}/**"]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/memlimit,
+            hopwire/internal/bridge, hopwire/internal/broker, hopwire/internal/config$,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy, hopwire/internal/front,
+            hopwire/internal/java/jetty, hopwire/internal/netio/tlsconfig,
+            hopwire/internal/netio/transport, hopwire/internal/netio/wire,
+            hopwire/internal/persistence, hopwire/internal/persistence/jdbc,
+            hopwire/internal/persistence/kahadb, hopwire/internal/security,
+            hopwire/internal/setup/registry, hopwire/internal/store]
         kahadb:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/kahadb/**"]
-          allow: [hopwire/internal/persistence/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
-            hopwire/internal/broker/plugin/scheduler, hopwire/internal/base/memlimit,
-            hopwire/internal/domain/message, hopwire/internal/base/plural, hopwire/internal/domain/policy,
-            hopwire/internal/domain/selector, hopwire/internal/netio/wire$, hopwire/openwire$]
+          allow: [hopwire/internal/base/memlimit, hopwire/internal/base/plural,
+            hopwire/internal/broker/journal, hopwire/internal/broker/plugin/scheduler,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector, hopwire/internal/netio/wire$,
+            hopwire/internal/persistence/kahadb, hopwire/internal/store, hopwire/openwire$]
         backup:
           <<: *layer
           files: ["!$test", "${config-path}/internal/persistence/backup/**"]
-          allow: [hopwire/internal/store$, hopwire/internal/store/record,
-            hopwire/internal/broker/journal, hopwire/internal/domain/message, hopwire/internal/base/plural]
+          allow: [hopwire/internal/base/plural, hopwire/internal/broker/journal,
+            hopwire/internal/domain/message, hopwire/internal/store$, hopwire/internal/store/record]
         check:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/{setup/configcheck,setup/topology}/**"]
-          allow: [hopwire/internal/config$, hopwire/internal/setup/settings, hopwire/internal/setup/topology,
-            hopwire/internal/base/platform,
-            hopwire/internal/broker/access, hopwire/internal/security/jaas,
-            hopwire/internal/netio/tlsconfig, hopwire/internal/persistence/kahadb,
-            hopwire/internal/store/disk, hopwire/internal/netio/address, hopwire/internal/netio/discovery,
-            hopwire/internal/domain/message, hopwire/internal/domain/network, hopwire/internal/base/plural,
-            hopwire/internal/domain/policy, hopwire/internal/base/advice]
+          files: ["!$test", "${config-path}/internal/setup/{configcheck,topology}/**"]
+          allow: [hopwire/internal/base/advice, hopwire/internal/base/platform,
+            hopwire/internal/base/plural, hopwire/internal/broker/access, hopwire/internal/config$,
+            hopwire/internal/domain/message, hopwire/internal/domain/network,
+            hopwire/internal/domain/policy, hopwire/internal/netio/address,
+            hopwire/internal/netio/discovery, hopwire/internal/netio/tlsconfig,
+            hopwire/internal/persistence/kahadb, hopwire/internal/security/jaas,
+            hopwire/internal/setup/settings, hopwire/internal/setup/topology,
+            hopwire/internal/store/disk]
         # The wiring may import everything except the tools above it.
         wiring:
           list-mode: lax

@@ -33,6 +33,11 @@ var broken = []struct {
 		"only Env, Timer of package loop, not Loop",
 	},
 	{"a package without a rule", "internal/new/a.go", "", "no depguard rule"},
+	{"an unknown folder", "internal/new/a.go", "", "add it to archtest"},
+	{
+		"an import goes upwards", "internal/broker/a.go", `import _ "hopwire/internal/bridge/session"`,
+		"broker may not import bridge",
+	},
 	{"a new package in a covered tree", "internal/broker/new/a.go", "", ""},
 	{"a new package below a single one", "client/new/a.go", "", "no depguard rule"},
 	{"the root package", "a.go", "", ""},

@@ -76,6 +76,7 @@ func (c *checker) checkFile(p *pkg, f *file) {
 		return
 	}
 	c.checkGo(p, f)
+	c.checkFolders(p, f)
 	c.checkCore(p, f)
 	c.checkSleep(p, f)
 	c.checkConditions(f)

@@ -3,6 +3,7 @@
 //
 //   - The core (internal/broker, internal/bridge, internal/domain/network and all packages below
 //     them) does no I/O, reads no clock, and has no locks, channels or global random numbers.
+//   - A folder of internal imports only those below it in the table of ARCHITECTURE.md.
 //   - Goroutines are started through internal/base/rungroup, which names and stops them.
 //   - Tests do not sleep.
 //   - The header of an if statement hides no action.
