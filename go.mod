@@ -2,6 +2,9 @@ module hopwire
 
 go 1.26.0
 
+// make dist builds with this release, and make vuln checks it.
+toolchain go1.26.12
+
 // Java accepts certificates with a negative serial number, and older tools have issued many.
 godebug x509negativeserial=1
 

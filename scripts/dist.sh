@@ -1,13 +1,15 @@
 #!/bin/bash
-# dist.sh OUT [OS/ARCH...] builds an archive for each target, a Debian package and a container
-# image for each Linux target, the Helm chart, and SHA256SUMS for everything in OUT. It needs Go, GNU
-# tar and sha256sum.
+# dist.sh OUT [OS/ARCH...] builds an archive and an SBOM for each target; a Debian package, an RPM and
+# a container image for each Linux target; the Helm chart; and SHA256SUMS for everything in OUT. It
+# needs Go, GNU tar and sha256sum. The program is compiled by the toolchain that go.mod names, or by
+# $HOPWIRE_TOOLCHAIN (such as "local").
 set -euo pipefail
 umask 022
 mkdir -p "${1:?usage: dist.sh OUT [OS/ARCH...]}"
 out=$(cd "$1" && pwd)
 shift
 targets="linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 windows/amd64 windows/arm64"
+# shellcheck disable=SC2086 # one argument for each target
 [ $# -gt 0 ] || set -- $targets
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -19,6 +21,19 @@ for target; do
   fi
 done
 
+version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' internal/server/setup.go)
+for tag in $(git tag --points-at HEAD --list 'v[0-9]*' '[0-9]*' 2>/dev/null); do
+  if [ "$tag" != "v$version" ]; then
+    echo "dist: this commit has the tag $tag, but its version is $version;" \
+      "tag it v$version, or change Version in internal/server/setup.go" >&2
+    exit 2
+  elif [ -n "$(git status --porcelain)" ]; then
+    echo "dist: the files differ from the tag $tag; commit or remove what git status lists" >&2
+    exit 2
+  fi
+done
+
+toolchain=${HOPWIRE_TOOLCHAIN:-$(sed -n 's/^toolchain //p' go.mod)}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export CGO_ENABLED=0
@@ -28,7 +43,9 @@ export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/n
 ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/null || true)"
 
 # build OS ARCH FILE
-build() { GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire; }
+build() {
+  GOTOOLCHAIN=$toolchain GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire
+}
 
 # archive DIR FILE packs the content of DIR.
 archive() {
@@ -43,7 +60,6 @@ archive() {
 host=$work/host-hopwire
 common=$work/common
 build "$(go env GOHOSTOS)" "$(go env GOHOSTARCH)" "$host"
-version=$("$host" version | cut -d' ' -f2)
 "$host" init "$common" >/dev/null
 mkdir "$common/completions" "$common/systemd"
 "$host" completion bash >"$common/completions/hopwire.bash"
@@ -64,14 +80,17 @@ for target; do
     rm -r "$dir/systemd" "$dir/completions"
   fi
   build "$os" "$arch" "$dir/$program"
-  GOOS=$os GOARCH=$arch scripts/licenses.sh >"$dir/THIRD-PARTY-LICENSES"
+  GOTOOLCHAIN=$toolchain GOOS=$os GOARCH=$arch scripts/licenses.sh >"$dir/THIRD-PARTY-LICENSES"
+  go -C tools/sbom run -trimpath . -version "$version" -npm "$root/console/package-lock.json" \
+    "$dir/$program" >"$out/$name.cdx.json"
   archive "$work/$os-$arch" "$out/$name.$format"
   if [ "$os" = linux ]; then
-    [ "$arch" = arm ] && deb_arch=armhf || deb_arch=$arch
     nfpm=$(go -C tools/nfpm tool -n nfpm) # built on first use, then cached by Go
-    cp -R packaging/debian "$dir/.."
-    (cd "$dir" && VERSION=$version DEB_ARCH=$deb_arch "$nfpm" package --packager deb \
-      --config "$root/packaging/nfpm.yaml" --target "$out/hopwire_${version}_$deb_arch.deb" >/dev/null)
+    cp -R packaging/debian packaging/rpm "$dir/.."
+    for packager in deb rpm; do # nfpm translates Go's architecture, and names the file
+      (cd "$dir" && VERSION=$version ARCH=${arch/%arm/arm7} "$nfpm" package --packager $packager \
+        --config "$root/packaging/nfpm.yaml" --target "$out" >/dev/null)
+    done
     packaging/image/root.sh "$work/image-$arch" "$dir/hopwire" "$dir/THIRD-PARTY-LICENSES"
     go -C tools/image run -trimpath . -dockerfile "$root/Dockerfile" -root "$work/image-$arch" \
       -arch "$arch" -tag "hopwire:$version" -out "$out/$name.image.tar"
@@ -83,5 +102,6 @@ archive "$work/helm" "$out/hopwire-chart-$version.tgz"
 
 cd "$out"
 shopt -s nullglob
-sha256sum hopwire-*.tar.gz hopwire-*.zip hopwire_*.deb hopwire-*.image.tar hopwire-*.tgz >SHA256SUMS
+sha256sum hopwire-*.tar.gz hopwire-*.zip hopwire_*.deb hopwire-*.rpm hopwire-*.image.tar hopwire-*.tgz \
+  hopwire-*.cdx.json >SHA256SUMS
 echo "dist: wrote $(wc -l <SHA256SUMS) files and SHA256SUMS to $out"

@@ -18,8 +18,9 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// Version is Hopwire's version.
-const Version = "0.1.0"
+// Version is Hopwire's version. The chart and the changelog repeat it, and a release's tag must
+// agree with it.
+const Version = "0.3.0"
 
 // ErrRefused is wrapped by the error for a configuration that would be unsafe to run, for example
 // because a security setting is not supported.

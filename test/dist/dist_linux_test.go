@@ -22,6 +22,9 @@ import (
 
 const timeout = time.Minute
 
+// demoPassed matches the output of hopwire demo if its three scenarios pass.
+const demoPassed = `(^  passed$.*){3}`
+
 // The users that run the artifacts when the test runs as root.
 const (
 	brokerUser = 65534
@@ -144,15 +147,17 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 	out := need.ShortDir(t)
 	must(t, os.Chmod(out, 0o755))
 	build := exec.Command("../../scripts/dist.sh", out, "linux/"+runtime.GOARCH)
+	build.Env = append(os.Environ(), "HOPWIRE_TOOLCHAIN=local") // another would compile all again
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("dist.sh: %v\n%s", err, text)
 	}
 	user := newShell(t, brokerUser)
-	user.expect(0, `\.tar\.gz: OK\n.*\.deb: OK\n.*\.image\.tar: OK\n.*\.tgz: OK\n`, "sh", "-c",
-		"cd "+out+"; sha256sum -c SHA256SUMS")
+	user.expect(0, `\.tar\.gz: OK\n.*\.deb: OK\n.*\.rpm: OK\n.*\.image\.tar: OK\n.*\.tgz: OK\n`+
+		`.*\.cdx\.json: OK\n`, "sh", "-c", "cd "+out+"; sha256sum -c SHA256SUMS")
 
 	t.Run("archive", func(t *testing.T) { testArchive(t, out) })
 	t.Run("deb", func(t *testing.T) { testPackage(t, out) })
+	t.Run("rpm", func(t *testing.T) { testRPM(t, out) })
 	t.Run("image", func(t *testing.T) { sandbox.Repeat(t, out) })
 }
 
@@ -168,6 +173,8 @@ func testArchive(t *testing.T, out string) {
 	}
 	s.expect(0, version, program, "version")
 	s.expect(0, "cockroachdb/pebble/v2: LICENSE", "cat", filepath.Join(dir, "THIRD-PARTY-LICENSES"))
+	testSBOM(t, filepath.Join(out, name+".cdx.json"), program)
+	s.expect(0, demoPassed, program, "demo")
 
 	file, address := filepath.Join(dir, "conf/activemq.xml"), freeAddress(t)
 	edit(t, file, "127.0.0.1:61616", address)
@@ -188,9 +195,7 @@ func unitValues(unit []byte, key, root string) (values []string) {
 
 // testPackage unpacks the package without installing it, and runs its unit's command line.
 func testPackage(t *testing.T, out string) {
-	if _, err := exec.LookPath("dpkg-deb"); err != nil && os.Getenv("CI") != "true" {
-		t.Skip("dpkg-deb is not in the PATH")
-	}
+	need.PackageTool(t, "dpkg-deb")
 	s := newShell(t, brokerUser)
 	debs, err := filepath.Glob(filepath.Join(out, "*.deb"))
 	must(t, err)
@@ -199,7 +204,9 @@ func testPackage(t *testing.T, out string) {
 	s.expect(0, `useradd --system`, "dpkg-deb", "--info", debs[0], "postinst")
 	s.expect(0, "", "dpkg-deb", "--extract", debs[0], ".")
 	s.expect(0, "", "ls", "usr/share/bash-completion/completions/hopwire",
-		"usr/share/zsh/vendor-completions/_hopwire", "usr/share/fish/vendor_completions.d/hopwire.fish")
+		"usr/share/zsh/vendor-completions/_hopwire", "usr/share/fish/vendor_completions.d/hopwire.fish",
+		"usr/share/doc/hopwire/CHANGELOG.md")
+	s.expect(0, demoPassed, filepath.Join(s.home, "usr/bin/hopwire"), "demo")
 	unit, err := os.ReadFile(filepath.Join(s.home, "usr/lib/systemd/system/hopwire.service"))
 	must(t, err)
 	args := strings.Fields(unitValues(unit, "ExecStart", s.home)[0])
@@ -227,4 +234,21 @@ func testPackage(t *testing.T, out string) {
 	admin.expect(0, `^broker localhost .* up `, program, "status")
 	admin.expect(0, `^broker localhost stopped$`, program, "stop")
 	exited()
+}
+
+// testRPM installs the package below a directory. Its scripts would need a whole system there.
+func testRPM(t *testing.T, out string) {
+	need.PackageTool(t, "rpm")
+	need.Root(t)
+	s := newShell(t, brokerUser)
+	admin := s
+	admin.uid = 0
+	rpms, err := filepath.Glob(filepath.Join(out, "hopwire-"+hopwire.Version+"-1.*.rpm"))
+	must(t, err)
+	admin.expect(0, `^preinstall.*useradd --system`, "rpm", "--query", "--scripts", "-p", rpms[0])
+	admin.expect(0, `^drwxr-x--- root hopwire  /etc/hopwire\n.* cn /etc/hopwire/activemq.xml$`, "rpm",
+		"--query", "-p", rpms[0], "--queryformat",
+		`[%{FILEMODES:perms} %{FILEUSERNAME} %{FILEGROUPNAME} %{FILEFLAGS:fflags} %{FILENAMES}\n]`)
+	admin.expect(0, "", "rpm", "--root", s.home, "--install", "--nodeps", "--noscripts", rpms[0])
+	s.expect(0, demoPassed, filepath.Join(s.home, "usr/bin/hopwire"), "demo")
 }

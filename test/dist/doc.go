@@ -1,4 +1,4 @@
-// Package dist tests the release artifacts as a user gets them: it builds the archive, the Debian
-// package and the container image for this machine, unpacks them outside the checkout, and runs
-// brokers from them.
+// Package dist tests the release artifacts as a user gets them: it builds the archive, the
+// packages and the container image for this machine, unpacks them outside the checkout, and runs
+// the demo and brokers from them.
 package dist

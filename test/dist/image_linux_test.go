@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -127,9 +128,22 @@ func stop(t *testing.T, c *sandbox.Container) {
 func testImage(t *testing.T, out string) {
 	i := unpack(t, out)
 	t.Run("defaults", i.testDefaults)
+	t.Run("demo", i.testDemo)
 	t.Run("logins", i.testLogins)
 	t.Run("mistakes", i.testMistakes)
 	t.Run("mounted file", i.testMountedFile)
+}
+
+// This is docker run IMAGE hopwire demo, where /tmp can be written.
+func (i *image) testDemo(t *testing.T) {
+	s := i.spec(t)
+	s.Args = slices.Concat(i.Config.Entrypoint, []string{"hopwire", "demo"})
+	s.Mounts = append(s.Mounts, sandbox.Mount{From: sandbox.Volume(t), Path: "/tmp", Writable: true})
+	c := sandbox.Start(t, s)
+	if code := c.Wait(); code != 0 || !regexp.MustCompile(`(?ms)`+demoPassed).MatchString(
+		c.Log.String()) {
+		t.Errorf("exit %d", code)
+	}
 }
 
 func (i *image) testDefaults(t *testing.T) {

@@ -32,6 +32,9 @@ import (
 // publicPackages are the packages whose API is promised, relative to the module's root.
 var publicPackages = []string{".", "./client", "./openwire", "./openwire/primitive"}
 
+// newVersion is how apidiff reports the one change of a constant that every release makes.
+const newVersion = "_Version: value changed from \""
+
 func main() {
 	root := flag.String("root", "../..", "the root `directory` of the module")
 	write := flag.String("write", "", "write the listing of the release with this `name`")
@@ -103,7 +106,7 @@ func incompatibleChanges(root, released, current string) ([]string, error) {
 	}
 	var broken []string
 	for _, change := range apidiff.Changes(versions[0], versions[1]).Changes {
-		if !change.Compatible {
+		if !change.Compatible && !strings.Contains(change.Message, newVersion) {
 			broken = append(broken, change.Message)
 		}
 	}

@@ -23,6 +23,8 @@ type Started = core.Started
 
 const Limit = core.Limit
 
+const Version = "1.0"
+
 func Open(name string) (*Status, error) { return nil, nil }
 -- internal/core/core.go
 package core
@@ -89,6 +91,8 @@ func TestOnlyChangesThatBreakACallerAreReported(t *testing.T) {
 		{"method removed", []string{"Age()", "age()"}, "Age: removed"},
 		{"parameter changed", []string{"name string", "name []byte"}, "M_Open: changed"},
 		{"constant changed", []string{"= 10", "= 11"}, "M_Limit: value changed"},
+		{"a new version", []string{`"1.0"`, `"1.1"`}, ""},
+		{"the version is no constant", []string{"const Version", "var Version"}, "M_Version: changed"},
 		{"no longer comparable", []string{"secret int", "secret []int"}, "comparable"},
 		{"no longer an event", []string{"(Started) isEvent", "(Started) other"}, "no longer implements"},
 	} {
