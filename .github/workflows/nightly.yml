@@ -1,0 +1,27 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  long-runs:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [soak, fuzz]
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: make deps ${{ matrix.target }}
+      - if: failure() && matrix.target == 'fuzz'
+        uses: actions/upload-artifact@v4
+        with:
+          name: failing-inputs
+          path: "**/testdata/fuzz"

@@ -1,0 +1,34 @@
+name: Release
+on:
+  push:
+    tags: ["v[0-9]*"]
+permissions:
+  contents: read
+jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+  release:
+    needs: ci
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache: false
+      - name: Check against the current vulnerability database
+        run: |
+          GOBIN=~/.cache/hopwire/bin go -C tools install golang.org/x/vuln/cmd/govulncheck
+          make vuln VULNDB=https://vuln.go.dev
+      - run: make dist
+      - name: Draft the release, with its section of the changelog
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { on = $2 == version; next } on' CHANGELOG.md |
+            gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file - out/dist/*
