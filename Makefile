@@ -23,10 +23,11 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover scale sizing deps deps-bench
+.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover scale sizing deps deps-bench
 
 build:
-	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
+	CGO_ENABLED=0 go build -trimpath -o bin/ \
+		-ldflags "-X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)" ./cmd/...
 
 # TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all of them.
 dist:
@@ -34,8 +35,8 @@ dist:
 	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-slow test-system test-timed interop sim lint api: export CGO_ENABLED = 0
-test test-slow test-system test-timed race interop sim lint api: export GOFLAGS += -trimpath -vet=off
+test test-slow test-system test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
+test test-slow test-system test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
 
 # Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
 # order defeats go's cache, so only CI asks for it.
@@ -66,6 +67,7 @@ race:
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
+	go -C tools/actionlint tool actionlint
 	go vet ./...
 	$(cache)/bin/golangci-lint run ./...
 	@# The files for other systems, with the linters that need no compilation.
@@ -95,6 +97,10 @@ fmt:
 
 vuln:
 	scripts/vuln.sh
+
+# TIME is for each fuzz function. FUZZ selects some by a part of their directory or name.
+fuzz:
+	@scripts/fuzz.sh $(or $(TIME),1m) '$(FUZZ)'
 
 # SEEDS is a number or a range: 20000, 20001-40000.
 sim:

@@ -42,6 +42,7 @@ packages() {
   command -v javac >/dev/null || need+=(default-jdk-headless)
   command -v mvn >/dev/null || need+=(maven)
   command -v strace >/dev/null || need+=(strace)
+  command -v rpm >/dev/null || need+=(rpm)
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
   /usr/bin/python3 -c 'import stomp' 2>/dev/null || need+=(python3-stomp)
@@ -164,9 +165,7 @@ from_debian_and_maven() {
 
 # These are built when they are needed, by scripts/dist.sh and make api.
 modules() {
-  go -C tools/nfpm mod download
-  go -C tools/image mod download
-  go -C tools/apicheck mod download
+  for tool in nfpm image sbom apicheck actionlint; do go -C "tools/$tool" mod download; done
 }
 
 # The downloads run while the linters compile.

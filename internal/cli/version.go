@@ -17,8 +17,8 @@ func (versionCommand) Run(s *command.Streams) error {
 	return err
 }
 
-// releaseCommit is set by scripts/dist.sh, because the go command records no commit in a linked
-// git worktree.
+// releaseCommit is set by make build and make dist, because the go command records no commit in a
+// linked git worktree or with -buildvcs=false.
 var releaseCommit string
 
 // about returns the version line, with the commit if the binary was built in a git checkout.
