@@ -77,11 +77,9 @@ func (b *builder) memory(n *bean) policy.Memory {
 	m := policy.Memory{
 		ProducerFlowControl:    n.bool("producerFlowControl"),
 		LimitBytes:             n.size("memoryLimit"),
-		BlockedProducerWarning: n.millis("blockedProducerWarningInterval"),
 		SendFailIfNoSpaceAfter: n.millis("sendFailIfNoSpaceAfterTimeout"),
 		CursorHighWaterPercent: n.int("cursorMemoryHighWaterMark"),
 		StoreHighWaterPercent:  n.int("storeUsageHighWaterMark"),
-		MinimumMessageBytes:    n.size("minimumMessageSize"),
 	}
 	if n.has("sendFailIfNoSpace") {
 		fail := n.bool("sendFailIfNoSpace")
@@ -129,10 +127,6 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 	e.Source = n.pos.String()
 	e.Memory = b.memory(n)
 	e.Dispatch = policy.Dispatch{
-		MaxPageSize:           n.int("maxPageSize"),
-		UseCache:              n.bool("useCache"),
-		Lazy:                  n.bool("lazyDispatch"),
-		Optimized:             n.bool("optimizedDispatch"),
 		StrictOrder:           n.bool("strictOrderDispatch"),
 		UseConsumerPriority:   n.bool("useConsumerPriority"),
 		TimeBeforeStart:       n.millis("timeBeforeDispatchStarts"),
@@ -141,7 +135,6 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 		Prioritized:           n.bool("prioritizedMessages"),
 	}
 	e.Expiry.Period = max(0, n.millis("expireMessagesPeriod"))
-	e.Expiry.MaxPageSize = n.int("maxExpirePageSize")
 	e.Prefetch = policy.Prefetch{
 		Queue:        n.int("queuePrefetch"),
 		QueueBrowser: n.int("queueBrowserPrefetch"),
@@ -177,13 +170,10 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.MaxQueueAuditDepth = n.int("maxQueueAuditDepth")
 	e.MaxAuditDepth = n.int("maxAuditDepth")
 	e.SendDuplicateFromStoreToDLQ = n.bool("sendDuplicateFromStoreToDLQ")
-	e.PersistJMSRedelivered = n.bool("persistJMSRedelivered")
 	e.MaxDestinations = n.int("maxDestinations")
 	e.MaxBrowsePageSize = n.int("maxBrowsePageSize")
 	e.AlwaysRetroactive = n.bool("alwaysRetroactive")
 	e.AllowTempDestinationStealing = n.bool("allowTempDestinationStealing")
-	e.AdvancedNetworkStatistics = n.bool("advancedNetworkStatisticsEnabled")
-	e.AdvancedMessageStatistics = n.bool("advancedMessageStatisticsEnabled")
 	e.DispatchPolicy = dispatchPolicy(n.one("dispatchPolicy"))
 	e.Recovery = b.recovery(n.one("subscriptionRecoveryPolicy"))
 	e.DeadLetter = b.deadLetter(n.one("deadLetterStrategy"))
@@ -229,7 +219,7 @@ func (b *builder) recovery(n *bean) policy.Recovery {
 	case policy.RecoverFixedCount:
 		r.MaxMessages = n.int("maximumSize")
 	case policy.RecoverFixedSize:
-		r.MaxBytes, r.SharedBuffer = n.int("maximumSize"), n.bool("useSharedBuffer")
+		r.MaxBytes = n.int("maximumSize")
 	case policy.RecoverTimed:
 		r.Duration = n.millis("recoverDuration")
 	case policy.RecoverRetained:
@@ -276,9 +266,6 @@ func (b *builder) deadLetter(n *bean) policy.DeadLetter {
 	}
 	l.ProcessExpired = n.bool("processExpired")
 	l.ProcessNonPersistent = n.bool("processNonPersistent")
-	l.EnableAudit = n.bool("enableAudit")
-	l.MaxProducersToAudit = n.int("maxProducersToAudit")
-	l.MaxAuditDepth = n.int("maxAuditDepth")
 	l.Expiration = max(0, n.millis("expiration"))
 	return l
 }
@@ -316,7 +303,6 @@ func slowConsumer(n *bean) policy.SlowConsumer {
 		return policy.SlowConsumer{}
 	}
 	s := policy.NewSlowConsumer(policy.AbortSlow)
-	s.Name = n.text("name")
 	s.MaxSlowCount = n.int("maxSlowCount")
 	s.MaxSlowDuration = n.millis("maxSlowDuration")
 	s.CheckPeriod = n.millis("checkPeriod")
@@ -343,16 +329,8 @@ func cursors(n *bean) policy.Cursors {
 		}
 		return policy.CursorStore
 	}
-	out := policy.NewCursors()
-	out.Queue = kind("pendingQueuePolicy")
-	out.Durable = kind("pendingDurableSubscriberPolicy")
-	out.Subscriber = kind("pendingSubscriberPolicy")
-	if out.Durable == policy.CursorStore {
-		c := n.one("pendingDurableSubscriberPolicy")
-		out.ImmediatePriorityDispatch = c.bool("immediatePriorityDispatch")
-		out.UseCache = c.bool("useCache")
-	}
-	return out
+	return policy.Cursors{Queue: kind("pendingQueuePolicy"),
+		Durable: kind("pendingDurableSubscriberPolicy"), Subscriber: kind("pendingSubscriberPolicy")}
 }
 
 func bridgeFilter(n *bean) policy.BridgeFilter {

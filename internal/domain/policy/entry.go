@@ -39,9 +39,6 @@ type Entry struct {
 	// SendDuplicateFromStoreToDLQ dead-letters duplicates in a queue instead of only counting them;
 	// default false.
 	SendDuplicateFromStoreToDLQ bool
-	// PersistJMSRedelivered marks messages as redelivered if clients may have received them before a
-	// crash; default false. Hopwire always does this.
-	PersistJMSRedelivered bool
 	// MaxDestinations caps the destinations that match this entry, advisory topics exempt; default
 	// -1, no cap.
 	MaxDestinations int
@@ -53,11 +50,6 @@ type Entry struct {
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;
 	// default false, live (ActiveMQ 5.19.9, 6.2.7).
 	AllowTempDestinationStealing bool
-	// AdvancedNetworkStatistics counts network traffic separately; default false, live (6.x).
-	AdvancedNetworkStatistics bool
-	// AdvancedMessageStatistics keeps data of the last message enqueued and dequeued; default
-	// false, live (6.x).
-	AdvancedMessageStatistics bool
 
 	DispatchPolicy DispatchPolicy
 	Recovery       Recovery
@@ -78,9 +70,6 @@ type Memory struct {
 	ProducerFlowControl bool
 	// LimitBytes is memoryLimit; default 0, the broker's limit alone. Live.
 	LimitBytes int64
-	// BlockedProducerWarning is the time between warnings about blocked producers; default 30 s,
-	// negative never. Live.
-	BlockedProducerWarning time.Duration
 	// SendFailIfNoSpace overrides systemUsage when it is set; default nil.
 	SendFailIfNoSpace *bool
 	// SendFailIfNoSpaceAfter overrides systemUsage's timeout; default -1 ms, unset.
@@ -89,20 +78,10 @@ type Memory struct {
 	CursorHighWaterPercent int
 	// StoreHighWaterPercent is the store use at which persistent sends block; default 100, live.
 	StoreHighWaterPercent int
-	// MinimumMessageBytes is the smallest size accounted for a message; default 1024, live.
-	MinimumMessageBytes int64
 }
 
 // Dispatch has the settings for how a queue delivers messages.
 type Dispatch struct {
-	// MaxPageSize is how many messages are paged in at a time; default 200, live.
-	MaxPageSize int
-	// UseCache keeps fresh persistent messages in memory; default true.
-	UseCache bool
-	// Lazy pages in only what consumers can take now; default false, live.
-	Lazy bool
-	// Optimized dispatches on the sender's thread; default false, live.
-	Optimized bool
 	// StrictOrder never rotates consumers and puts redelivered messages to the very front;
 	// default false, live.
 	StrictOrder bool
@@ -119,8 +98,7 @@ type Dispatch struct {
 
 // Expiry has the settings of the periodic scan for expired messages.
 type Expiry struct {
-	Period      time.Duration // expireMessagesPeriod; default 30 s, 0 off
-	MaxPageSize int           // maxExpirePageSize; default 400, live
+	Period time.Duration // expireMessagesPeriod; default 30 s, 0 off
 }
 
 // Default prefetch windows of ActiveMQ's policy entries and clients, in messages.
@@ -170,14 +148,12 @@ func NewEntry() *Entry {
 		Configured: true,
 		Memory: Memory{
 			ProducerFlowControl:    true,
-			BlockedProducerWarning: 30 * time.Second,
 			SendFailIfNoSpaceAfter: -time.Millisecond,
 			CursorHighWaterPercent: 70,
 			StoreHighWaterPercent:  100,
-			MinimumMessageBytes:    1024,
 		},
-		Dispatch: Dispatch{MaxPageSize: 200, UseCache: true, UseConsumerPriority: true},
-		Expiry:   Expiry{Period: 30 * time.Second, MaxPageSize: 400},
+		Dispatch: Dispatch{UseConsumerPriority: true},
+		Expiry:   Expiry{Period: 30 * time.Second},
 		Prefetch: Prefetch{
 			Queue:        DefaultQueuePrefetch,
 			QueueBrowser: DefaultQueueBrowserPrefetch,
@@ -197,7 +173,6 @@ func NewEntry() *Entry {
 		DeadLetter:          NewDeadLetter(DeadLetterShared),
 		PendingLimit:        PendingLimit{Kind: PendingUnlimited},
 		Eviction:            NewEviction(EvictOldest),
-		Cursors:             NewCursors(),
 		Bridge:              NewBridgeFilter(),
 		Groups:              NewGroups(GroupsCached),
 	}

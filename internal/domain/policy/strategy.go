@@ -52,12 +52,11 @@ const (
 
 // Recovery is a subscription recovery policy with its options.
 type Recovery struct {
-	Kind         RecoveryKind
-	MaxMessages  int           // RecoverFixedCount: maximumSize; default 100
-	MaxBytes     int           // RecoverFixedSize: maximumSize; default 65536
-	SharedBuffer bool          // RecoverFixedSize: useSharedBuffer; default true; topics never share
-	Duration     time.Duration // RecoverTimed: recoverDuration; default 60 s
-	Wrapped      *Recovery     // RecoverRetained: the policy for other messages; default nil
+	Kind        RecoveryKind
+	MaxMessages int           // RecoverFixedCount: maximumSize; default 100
+	MaxBytes    int           // RecoverFixedSize: maximumSize; default 65536
+	Duration    time.Duration // RecoverTimed: recoverDuration; default 60 s
+	Wrapped     *Recovery     // RecoverRetained: the policy for other messages; default nil
 }
 
 // NewRecovery returns a policy of a kind with its defaults.
@@ -67,7 +66,7 @@ func NewRecovery(kind RecoveryKind) Recovery {
 	case RecoverFixedCount:
 		r.MaxMessages = 100
 	case RecoverFixedSize:
-		r.MaxBytes, r.SharedBuffer = 64<<10, true
+		r.MaxBytes = 64 << 10
 	case RecoverTimed:
 		r.Duration = time.Minute
 	}
@@ -100,9 +99,6 @@ type DeadLetter struct {
 
 	ProcessExpired       bool          // default true
 	ProcessNonPersistent bool          // default false
-	EnableAudit          bool          // dead-letter an id only once; default true; not acted on
-	MaxProducersToAudit  int           // default 64
-	MaxAuditDepth        int           // default 2048
 	Expiration           time.Duration // time to live of dead letters; default 0, unlimited
 }
 
@@ -116,9 +112,6 @@ func NewDeadLetter(kind DeadLetterKind) DeadLetter {
 		UseQueueForQueueMessages: true,
 		UseQueueForTopicMessages: true,
 		ProcessExpired:           true,
-		EnableAudit:              true,
-		MaxProducersToAudit:      64,
-		MaxAuditDepth:            2048,
 	}
 }
 
@@ -237,7 +230,6 @@ const (
 // SlowConsumer is a slow consumer strategy with its options.
 type SlowConsumer struct {
 	Kind                   SlowConsumerKind
-	Name                   string
 	MaxSlowCount           int           // times found slow before the abort; default -1, no limit
 	MaxSlowDuration        time.Duration // time spent slow before the abort; default 30 s
 	CheckPeriod            time.Duration // default 30 s
@@ -283,14 +275,6 @@ type Cursors struct {
 	Queue      CursorKind // pendingQueuePolicy
 	Durable    CursorKind // pendingDurableSubscriberPolicy
 	Subscriber CursorKind // pendingSubscriberPolicy
-	// ImmediatePriorityDispatch and UseCache are options of storeDurableSubscriberCursor; both
-	// default to true.
-	ImmediatePriorityDispatch, UseCache bool
-}
-
-// NewCursors returns the default cursors.
-func NewCursors() Cursors {
-	return Cursors{ImmediatePriorityDispatch: true, UseCache: true}
 }
 
 // BridgeFilter is the networkBridgeFilterFactory. It controls when the messages of a destination
