@@ -308,6 +308,22 @@ func (a *applier) set(key, value []byte)         { _ = a.b.Set(key, value, nil) 
 func (a *applier) delete(key []byte)             { _ = a.b.Delete(key, nil) }
 func (a *applier) rangeDelete(start, end []byte) { _ = a.b.DeleteRange(start, end, nil) }
 
+// setWithBody sets a.key to a.value followed by the properties and content of m, which may be nil.
+// It returns the size of the record.
+func (a *applier) setWithBody(m *message.Message) (size int) {
+	var properties, content []byte
+	if m != nil {
+		properties, content = m.Properties, m.Content
+	}
+	rec := a.b.SetDeferred(len(a.key), len(a.value)+len(properties)+len(content))
+	copy(rec.Key, a.key)
+	size = copy(rec.Value, a.value)
+	size += copy(rec.Value[size:], properties)
+	size += copy(rec.Value[size:], content)
+	_ = rec.Finish()
+	return size
+}
+
 // requireFormat records that the batch needs at least this store format.
 func (a *applier) requireFormat(format int) { a.format = max(a.format, format) }
 

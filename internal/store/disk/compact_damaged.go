@@ -22,8 +22,7 @@ import (
 
 // messageKinds are the kinds of keys that consist of a destination and a sequence.
 const messageKinds = string(keys.KindBody) + string(keys.KindPieceCount) +
-	string(keys.KindRedelivery) +
-	string(keys.KindMessage) + string(keys.KindPiece)
+	string(keys.KindRedelivery) + string(keys.KindMessage) + string(keys.KindPiece)
 
 const (
 	// damagedTicks is the smallest number of ticks between two attempts to drop tables.

@@ -18,14 +18,10 @@ import (
 
 // Dedup implements store.Store. A peer whose records were all dropped is still found by its
 // low-water mark.
-func (s *Store) Dedup(id store.DestID) (out store.DedupState, err error) {
-	if err := s.acquireDB(); err != nil {
-		return out, err
-	}
-	defer s.releaseDB()
-	snap := s.db.NewSnapshot()
-	defer snap.Close()
-	return s.readDedupState(snap, id)
+func (s *Store) Dedup(id store.DestID) (store.DedupState, error) {
+	return fromSnapshot(s, func(snap *pebble.Snapshot) (store.DedupState, error) {
+		return s.readDedupState(snap, id)
+	})
 }
 
 func (s *Store) readDedupState(snap *pebble.Snapshot, id store.DestID) (out store.DedupState,
@@ -38,9 +34,7 @@ func (s *Store) readDedupState(snap *pebble.Snapshot, id store.DestID) (out stor
 			return out, err
 		}
 	}
-	slices.SortFunc(out.Peers, func(a, b store.PeerDedup) int {
-		return cmp.Compare(a.Peer, b.Peer)
-	})
+	slices.SortFunc(out.Peers, func(a, b store.PeerDedup) int { return cmp.Compare(a.Peer, b.Peer) })
 	if err = noteDamage(&out, s.readWindows(snap, id, &out)); err != nil {
 		return out, err
 	}
@@ -81,7 +75,7 @@ func (s *Store) readPeers(snap *pebble.Snapshot, id store.DestID, out *store.Ded
 		for ok {
 			peer, parsed := report()
 			if !parsed {
-				err = s.corrupt(fmt.Sprintf("the key %q", it.Key()), record.ErrMalformed)
+				err = s.corruptKey(it.Key())
 				break
 			}
 			ok = it.SeekGE(keys.PastPeer(kind, id, peer))
@@ -123,8 +117,7 @@ func (s *Store) readDedup(snap *pebble.Snapshot, id store.DestID, p *store.PeerD
 		r := store.DedupRecord{N: binary.BigEndian.Uint64(key[len(key)-8:])}
 		if copy(r.Key[:], value) != dedupValueSize || len(value) != dedupValueSize {
 			return s.corrupt(fmt.Sprintf("duplicate-detection entry %d of destination %d and peer"+
-				" %s", r.N, id,
-				p.Peer), record.ErrMalformed)
+				" %s", r.N, id, p.Peer), record.ErrMalformed)
 		}
 		p.List, p.Next = append(p.List, r), max(p.Next, r.N+1)
 		return nil
@@ -180,8 +173,7 @@ func (a *applier) putDedup(op *store.Op) error {
 	if !p.take(op.Dedup.N) && !p.unreadable {
 		return message.Errorf(message.Internal,
 			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
-				" deleted",
-			op.Dedup.N, op.Dest, op.Peer)
+				" deleted", op.Dedup.N, op.Dest, op.Peer)
 	}
 	a.key = keys.Dedup(a.key[:0], op.Dest, op.Peer, op.Dedup.N)
 	a.set(a.key, op.Dedup.Key[:])

@@ -3,14 +3,12 @@ package disk
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
-	"hopwire/internal/store/record"
 )
 
 // Expired implements store.Store. It starts at the first expiration that the last scan found, to
@@ -67,7 +65,7 @@ func (s *Store) expired(from []byte, before int64, limit int) (out []store.Expir
 			r, parsed := keys.ParseExpiry(it.Key())
 			if !parsed {
 				_ = it.Close()
-				return nil, first, s.corrupt(fmt.Sprintf("the key %q", it.Key()), record.ErrMalformed)
+				return nil, first, s.corruptKey(it.Key())
 			}
 			at, first = r.Expiration, min(first, r.Expiration)
 			if s.hasDest(r) {

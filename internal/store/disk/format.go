@@ -42,7 +42,7 @@ const (
 func checkFormat(fs vfs.FS, dir string) (int, error) {
 	has, err := integrity.ContentOf(fs, dir)
 	if err != nil {
-		return 0, message.Errorf(message.Unavailable, "store %s: %w", dir, err)
+		return 0, unavailable(dir, err)
 	}
 	name := fs.PathJoin(dir, formatName)
 	f, err := integrity.Open(fs, name)
@@ -53,20 +53,19 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 		return formatQueues, initDirectory(fs, dir)
 	}
 	if err != nil {
-		return 0, message.Errorf(message.Unavailable, "store %s: %w", dir, err)
+		return 0, unavailable(dir, err)
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, 100))
 	if err != nil {
-		return 0, message.Errorf(message.Unavailable, "store %s: %w", dir, err)
+		return 0, unavailable(dir, err)
 	}
 	var n int
 	line := strings.TrimSpace(string(text))
 	if _, err := fmt.Sscanf(line, formatLine+"%d", &n); err != nil {
 		if has != integrity.Database {
 			return 0, message.Errorf(message.Corrupt, "store %s: the file %s contains %q: this is not a"+
-				" Hopwire store",
-				dir, formatName, line)
+				" Hopwire store", dir, formatName, line)
 		}
 		return 0, badFormat(dir, fmt.Sprintf("contains %q, which is not a store format", line))
 	}
@@ -78,8 +77,7 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 	if has == integrity.Nothing {
 		return 0, message.Errorf(message.Corrupt, "store %s: %s is empty or missing, but the file %s"+
 			" shows that a store existed here: restore it from a backup, or remove %s to start with an"+
-			" empty store",
-			dir, integrity.DBName(fs, dir), formatName, formatName)
+			" empty store", dir, integrity.DBName(fs, dir), formatName, formatName)
 	}
 	return n, nil
 }

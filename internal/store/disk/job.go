@@ -32,7 +32,7 @@ type jobWrites struct {
 
 // loadJobTotals is part of Open.
 func (s *Store) loadJobTotals() error {
-	totals, err := s.jobTotals()
+	totals, err := s.JobTotals()
 	if message.KindOf(err) == message.Corrupt {
 		return message.Errorf(message.Corrupt, "%w; the list of scheduled messages cannot be read: run"+
 			" hopwire repair FILE to rebuild it", err)
@@ -67,16 +67,9 @@ func (a *applier) putJob(j *store.Job) {
 	a.key = keys.JobTime(a.key[:0], a.countJob(j, 1).name, j.JobKey)
 	a.set(a.key, nil)
 
-	m := j.Message
 	a.key = keys.Job(a.key[:0], j.ID)
 	a.value, a.head = record.AppendJob(a.value[:0], a.head, j)
-	rec := a.b.SetDeferred(len(a.key), len(a.value)+len(m.Properties)+len(m.Content))
-	copy(rec.Key, a.key)
-	n := copy(rec.Value, a.value)
-	n += copy(rec.Value[n:], m.Properties)
-	copy(rec.Value[n:], m.Content)
-	a.s.splitter.add(keyPrefix{kind: keys.KindJob}, len(rec.Value))
-	_ = rec.Finish()
+	a.s.splitter.add(keyPrefix{kind: keys.KindJob}, a.setWithBody(j.Message))
 }
 
 func (a *applier) deleteJob(j *store.Job) {
@@ -105,15 +98,9 @@ func (a *applier) writeJobTotals() {
 
 // JobTotals implements store.Store.
 func (s *Store) JobTotals() ([]store.JobTotal, error) {
-	if err := s.acquireDB(); err != nil {
-		return nil, err
-	}
-	defer s.releaseDB()
-	return s.jobTotals()
-}
-
-func (s *Store) jobTotals() ([]store.JobTotal, error) {
-	return s.readJobTotals(s.db, s.currentFormat())
+	return whileOpen(s, func() ([]store.JobTotal, error) {
+		return s.readJobTotals(s.db, s.currentFormat())
+	})
 }
 
 func (s *Store) readJobTotals(from pebble.Reader, format int) (out []store.JobTotal, err error) {
@@ -121,35 +108,22 @@ func (s *Store) readJobTotals(from pebble.Reader, format int) (out []store.JobTo
 	if format < formatJobs {
 		return nil, nil
 	}
-	it, err := from.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{keys.KindJobTotal}, UpperBound: []byte{keys.KindJobTotal + 1}})
-	if err != nil {
-		return nil, s.readError(err)
-	}
-	for ok := it.First(); ok; ok = it.Next() {
-		t, err := record.DecodeJobTotal(it.Value())
+	out, err = readKind(s, from, keys.KindJobTotal, func(_, value []byte) (store.JobTotal, error) {
+		t, err := record.DecodeJobTotal(value)
 		if err != nil {
-			_ = it.Close()
-			return nil, s.corrupt("a destination's scheduled messages", err)
+			err = s.corrupt("a destination's scheduled messages", err)
 		}
-		out = append(out, t)
-	}
-	if err := it.Close(); err != nil {
-		return nil, s.readError(err)
-	}
+		return t, err
+	})
 	slices.SortFunc(out, func(a, b store.JobTotal) int { return a.Destination.Compare(b.Destination) })
-	return out, nil
+	return out, err
 }
 
 // Jobs implements store.Store.
-func (s *Store) Jobs(r store.JobRequest) (page store.JobPage, err error) {
-	if err := s.acquireDB(); err != nil {
-		return page, err
-	}
-	defer s.releaseDB()
-	snap := s.db.NewSnapshot()
-	defer snap.Close()
-	return s.readJobPage(snap, r)
+func (s *Store) Jobs(r store.JobRequest) (store.JobPage, error) {
+	return fromSnapshot(s, func(snap *pebble.Snapshot) (store.JobPage, error) {
+		return s.readJobPage(snap, r)
+	})
 }
 
 func (s *Store) readJobPage(snap *pebble.Snapshot, r store.JobRequest) (page store.JobPage,
@@ -181,7 +155,7 @@ func (s *Store) readJobs(snap *pebble.Snapshot, it *pebble.Iterator, r *store.Jo
 	for ok := it.First(); ok; ok = it.Next() {
 		k, parsed := keys.ParseJobTime(it.Key())
 		if !parsed {
-			return s.corrupt(fmt.Sprintf("the key %q", it.Key()), record.ErrMalformed)
+			return s.corruptKey(it.Key())
 		}
 		if r.Ends(len(page.Jobs)+len(page.Damaged), bytes, k) {
 			page.Next = k

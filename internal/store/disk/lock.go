@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,9 +29,7 @@ func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 		if !errors.Is(err, integrity.ErrInUse) {
 			return nil, message.Errorf(message.Unavailable, "store %s: cannot lock it: %w", o.Dir, err)
 		}
-		if holder == "" {
-			holder = "another process"
-		}
+		holder = cmp.Or(holder, "another process")
 		if o.NoWait {
 			return nil, message.Errorf(message.Unavailable,
 				"store %s: in use by %s: stop it or use another directory", o.Dir, holder)
@@ -60,7 +59,7 @@ func (o *Options) outlastHolder(ctx context.Context, lock io.Closer) error {
 		return nil
 	case <-ctx.Done():
 		_ = lock.Close() // nothing was written under the lock
-		return message.Errorf(message.Unavailable, "store %s: %w", o.Dir, context.Cause(ctx))
+		return unavailable(o.Dir, context.Cause(ctx))
 	}
 }
 

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -106,21 +107,11 @@ func (o *Options) withinLimit(memTableBytes int64) int64 {
 }
 
 func (o Options) withDefaults() Options {
-	if o.MemTableBytes == 0 {
-		o.MemTableBytes = defaultMemTable >> o.Shrink
-	}
-	if o.CacheBytes == 0 {
-		o.CacheBytes = defaultCache >> o.Shrink
-	}
-	if o.InlineBytes == 0 {
-		o.InlineBytes = 4096
-	}
-	if o.PieceBytes == 0 {
-		o.PieceBytes = defaultPiece
-	}
-	if o.Poll == 0 {
-		o.Poll = 500 * time.Millisecond
-	}
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, defaultMemTable>>o.Shrink)
+	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCache>>o.Shrink)
+	o.InlineBytes = cmp.Or(o.InlineBytes, 4096)
+	o.PieceBytes = cmp.Or(o.PieceBytes, defaultPiece)
+	o.Poll = cmp.Or(o.Poll, 500*time.Millisecond)
 	return o
 }
 

@@ -97,8 +97,7 @@ func (s *Store) listener() *pebble.EventListener {
 // warnDamaged reports a table that cannot be compacted.
 func (s *Store) warnDamaged(err error) {
 	s.warnThrottled("a table is damaged: the damaged part cannot be read and takes disk space"+
-		" until the"+
-		" store is repaired; stop the broker when convenient and run hopwire repair FILE",
+		" until the store is repaired; stop the broker when convenient and run hopwire repair FILE",
 		text(err.Error()))
 }
 

@@ -10,7 +10,6 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
-	"hopwire/internal/store/record"
 )
 
 // readWindows reads the sequence windows of all producers of a destination.
@@ -25,7 +24,7 @@ func (s *Store) readWindows(snap *pebble.Snapshot, id store.DestID, out *store.D
 		producer, parsed := keys.ProducerOf(it.Key())
 		p := store.ProducerWindow{Producer: producer}
 		if !parsed {
-			p.Damage = s.corrupt(fmt.Sprintf("the key %q", it.Key()), record.ErrMalformed)
+			p.Damage = s.corruptKey(it.Key())
 		} else if p.Window, err = message.ParseSequenceWindow(value); err != nil {
 			p.Damage = s.corruptWindow(id, producer, err)
 		}

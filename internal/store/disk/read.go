@@ -43,13 +43,60 @@ func (s *Store) corrupt(what string, err error) error {
 		s.opts.Dir, what, err)
 }
 
+func (s *Store) corruptKey(key []byte) error {
+	return s.corrupt(fmt.Sprintf("the key %q", key), record.ErrMalformed)
+}
+
+// whileOpen calls read, unless the store is closed, and keeps the store from closing meanwhile.
+func whileOpen[T any](s *Store, read func() (T, error)) (none T, err error) {
+	if err := s.acquireDB(); err != nil {
+		return none, err
+	}
+	defer s.releaseDB()
+	return read()
+}
+
+// fromSnapshot is whileOpen for a read of several records that must be consistent.
+func fromSnapshot[T any](s *Store, read func(*pebble.Snapshot) (T, error)) (T, error) {
+	return whileOpen(s, func() (T, error) {
+		snap := s.db.NewSnapshot()
+		defer snap.Close()
+		return read(snap)
+	})
+}
+
+// readKind decodes all records of one kind, in the order of their keys.
+func readKind[T any](s *Store, from pebble.Reader, kind byte,
+	decode func(key, value []byte) (T, error)) (out []T, err error) {
+	it, err := from.NewIter(&pebble.IterOptions{LowerBound: []byte{kind},
+		UpperBound: []byte{kind + 1}})
+	if err != nil {
+		return nil, s.readError(err)
+	}
+	defer it.Close()
+	for ok := it.First(); ok; ok = it.Next() {
+		value, err := it.ValueAndErr()
+		if err != nil {
+			return nil, s.readError(err)
+		}
+		x, err := decode(it.Key(), value)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, x)
+	}
+	if err := it.Error(); err != nil {
+		return nil, s.readError(err)
+	}
+	return out, nil
+}
+
 // loadHeaders reads the headers, which is all that Open reads.
 func (s *Store) loadHeaders() error {
-	headers, err := s.headers()
+	headers, err := s.Headers()
 	if message.KindOf(err) == message.Corrupt {
 		return message.Errorf(message.Corrupt, "%w; the list of queues and subscriptions cannot be"+
-			" read: run hopwire repair FILE to keep the readable data, or restore the directory from a"+
-			" backup", err)
+			" read: %s", err, remedy)
 	}
 	for _, h := range headers {
 		d := &destState{header: true, role: record.RoleOf(&h), head: h.Head, reserved: h.Reserved,
@@ -64,59 +111,25 @@ func (s *Store) loadHeaders() error {
 }
 
 // Headers implements store.Store.
-func (s *Store) Headers() ([]store.Header, error) {
-	if err := s.acquireDB(); err != nil {
-		return nil, err
-	}
-	defer s.releaseDB()
-	return s.headers()
-}
+func (s *Store) Headers() ([]store.Header, error) { return fromSnapshot(s, s.readHeaders) }
 
-func (s *Store) headers() ([]store.Header, error) {
-	snap := s.db.NewSnapshot()
-	defer snap.Close()
-	return s.readHeaders(snap)
-}
-
-func (s *Store) readHeaders(snap *pebble.Snapshot) (out []store.Header, err error) {
-	it, err := snap.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{keys.KindHeader}, UpperBound: []byte{keys.KindHeader + 1}})
-	if err != nil {
-		return nil, s.readError(err)
-	}
-	defer it.Close()
-	for ok := it.First(); ok; ok = it.Next() {
-		key := it.Key()
+func (s *Store) readHeaders(snap *pebble.Snapshot) ([]store.Header, error) {
+	return readKind(s, snap, keys.KindHeader, func(key, value []byte) (h store.Header, err error) {
 		if len(key) != keys.DestSize {
-			return nil, s.corrupt(fmt.Sprintf("the key %q", key), record.ErrMalformed)
+			return h, s.corruptKey(key)
 		}
 		id := store.DestID(binary.BigEndian.Uint64(key[1:]))
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return nil, s.readError(err)
+		if h, err = record.DecodeHeader(id, value); err != nil {
+			return h, s.corrupt(fmt.Sprintf("destination %d", id), err)
 		}
-		h, err := record.DecodeHeader(id, value)
-		if err != nil {
-			return nil, s.corrupt(fmt.Sprintf("destination %d", id), err)
-		}
-		if err := s.loadDefinition(snap, &h); err != nil {
-			return nil, err
-		}
-		out = append(out, h)
-	}
-	if err := it.Error(); err != nil {
-		return nil, s.readError(err)
-	}
-	return out, nil
+		err = s.loadDefinition(snap, &h)
+		return h, err
+	})
 }
 
 // Meta implements store.Store.
 func (s *Store) Meta(name string) ([]byte, error) {
-	if err := s.acquireDB(); err != nil {
-		return nil, err
-	}
-	defer s.releaseDB()
-	return s.get(s.db, keys.Meta(name))
+	return whileOpen(s, func() ([]byte, error) { return s.get(s.db, keys.Meta(name)) })
 }
 
 // get returns a copy of a value, or nil if the key does not exist.
@@ -376,7 +389,7 @@ func (p *pager) redelivery(seq store.Seq) (int32, error) {
 			return 0, nil
 		case at == seq:
 			value, err := p.redeliveries.ValueAndErr()
-			if err != nil && pebble.IsCorruptionError(err) {
+			if pebble.IsCorruptionError(err) {
 				return 0, p.closeRedeliveries()
 			}
 			if err != nil {

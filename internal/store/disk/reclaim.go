@@ -330,12 +330,7 @@ func (a *applier) removeRun(w *destWrite, seqs []store.Seq, put span) error {
 		a.removeRange(w.id, w.d, lo, hi)
 		return nil
 	}
-	for _, seq := range seqs {
-		if err := a.removeOne(w, seq); err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.removeEach(w, seqs)
 }
 
 // noteReleased notes for the reclaimer that a subscription's references in a span are deleted.

@@ -10,18 +10,9 @@ import (
 
 func (a *applier) putRecord(op *store.Op) {
 	a.requireFormat(formatRecords)
-	var properties, content []byte
-	if m := op.Message; m != nil {
-		properties, content = m.Properties, m.Content
-	}
 	a.key = keys.Record(a.key[:0], op.Name)
 	a.value, a.head = record.AppendKeyed(a.value[:0], a.head, op.Value, op.Message)
-	rec := a.b.SetDeferred(len(a.key), len(a.value)+len(properties)+len(content))
-	copy(rec.Key, a.key)
-	n := copy(rec.Value, a.value)
-	n += copy(rec.Value[n:], properties)
-	copy(rec.Value[n:], content)
-	_ = rec.Finish()
+	a.setWithBody(op.Message)
 }
 
 func (a *applier) deleteRecord(key string) {
@@ -30,35 +21,24 @@ func (a *applier) deleteRecord(key string) {
 }
 
 // Records implements store.Store.
-func (s *Store) Records() (out []store.Record, err error) {
-	if err := s.acquireDB(); err != nil {
-		return nil, err
-	}
-	defer s.releaseDB()
-	return s.readRecords(s.db, s.currentFormat())
+func (s *Store) Records() ([]store.Record, error) {
+	return whileOpen(s, func() ([]store.Record, error) {
+		return s.readRecords(s.db, s.currentFormat())
+	})
 }
 
-func (s *Store) readRecords(from pebble.Reader, format int) (out []store.Record, err error) {
+func (s *Store) readRecords(from pebble.Reader, format int) ([]store.Record, error) {
 	// A store without records must not fail here because of damage to the neighbouring keys.
 	if format < formatRecords {
 		return nil, nil
 	}
-	it, err := from.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{keys.KindRecord}, UpperBound: []byte{keys.KindRecord + 1}})
-	if err != nil {
-		return nil, s.readError(err)
-	}
-	for ok := it.First(); ok; ok = it.Next() {
-		r, err := record.DecodeKeyed(string(it.Key()[1:]), it.Value())
+	return readKind(s, from, keys.KindRecord, func(key, value []byte) (store.Record, error) {
+		r, err := record.DecodeKeyed(string(key[1:]), value)
 		if err != nil {
 			r.Damage = s.corrupt("a retained message or an MQTT session", err)
 		}
-		out = append(out, r)
-	}
-	if err := it.Close(); err != nil {
-		return nil, s.readError(err)
-	}
-	return out, nil
+		return r, nil
+	})
 }
 
 // Records implements store.Store. A temp store is given no records.

@@ -47,12 +47,8 @@ func (a *applier) remove(w *destWrite) error {
 		// A range tombstone written now covers this whole row, so it needs no point deletes.
 		if lo, hi := d.removed(row[0], row[n-1]+1); lo < hi {
 			a.removeRange(w.id, d, lo, hi)
-			continue
-		}
-		for _, seq := range row {
-			if err := a.removeOne(w, seq); err != nil {
-				return err
-			}
+		} else if err := a.removeEach(w, row); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -76,14 +72,10 @@ func (a *applier) removeBelowHead(w *destWrite) error {
 	if err != nil {
 		return err
 	}
-	if few {
-		for _, seq := range seqs {
-			if err := a.removeOne(w, seq); err != nil {
-				return err
-			}
-		}
-	} else {
+	if !few {
 		a.removeRange(w.id, d, d.deletedBelow, w.head)
+	} else if err := a.removeEach(w, seqs); err != nil {
+		return err
 	}
 	d.raise(w.head)
 	return nil
@@ -116,6 +108,15 @@ func (a *applier) belowHead(w *destWrite) (seqs []store.Seq, few bool, err error
 		return nil, false, a.s.readError(err)
 	}
 	return seqs, len(seqs) < maxPointDeletes, nil
+}
+
+func (a *applier) removeEach(w *destWrite, seqs []store.Seq) error {
+	for _, seq := range seqs {
+		if err := a.removeOne(w, seq); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removeOne deletes all records of a message.

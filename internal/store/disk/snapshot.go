@@ -78,19 +78,10 @@ func (v *snapshot) Headers() ([]store.Header, error) {
 
 // MetaNames implements store.Snapshot.
 func (v *snapshot) MetaNames() ([]string, error) {
-	return readSnapshot(v, func() (names []string, err error) {
-		it, err := v.snap.NewIter(&pebble.IterOptions{
-			LowerBound: []byte{keys.KindMeta}, UpperBound: []byte{keys.KindMeta + 1}})
-		if err != nil {
-			return nil, v.s.readError(err)
-		}
-		for ok := it.First(); ok; ok = it.Next() {
-			names = append(names, string(it.Key()[1:]))
-		}
-		if err := it.Close(); err != nil {
-			return nil, v.s.readError(err)
-		}
-		return names, nil
+	return readSnapshot(v, func() ([]string, error) {
+		return readKind(v.s, v.snap, keys.KindMeta, func(key, _ []byte) (string, error) {
+			return string(key[1:]), nil
+		})
 	})
 }
 

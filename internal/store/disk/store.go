@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -68,10 +69,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	fs := o.FS
-	if fs == nil {
-		fs = vfs.Default
-	}
+	fs := cmp.Or(o.FS, vfs.Default)
 	background, stopBackground := context.WithCancel(context.Background())
 	s := &Store{opts: o, stopBackground: stopBackground, jobs: make(chan func()),
 		failed: make(chan struct{}), snapshots: map[*snapshot]bool{},
@@ -141,7 +139,7 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 		err = s.loadJobTotals()
 	}
 	if !opened() && err == nil {
-		err = message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir, context.Cause(ctx))
+		err = unavailable(s.opts.Dir, context.Cause(ctx))
 	}
 	if err != nil {
 		s.space.Halt()
@@ -188,8 +186,7 @@ func (s *Store) inspect(fs vfs.FS) (ledger integrity.LedgerState, err error) {
 	}
 	if err = integrity.FinishSwap(fs, s.opts.Dir); err != nil {
 		return ledger, message.Errorf(message.Unavailable, "store %s: cannot finish an interrupted"+
-			" repair: %w",
-			s.opts.Dir, err)
+			" repair: %w", s.opts.Dir, err)
 	}
 	notSeparated := SeparateFromKahaDB(fs, s.opts.Dir)
 	if s.format, err = checkFormat(fs, s.opts.Dir); err != nil {
@@ -202,7 +199,7 @@ func (s *Store) inspect(fs vfs.FS) (ledger integrity.LedgerState, err error) {
 }
 
 // writeLoop is the goroutine that makes all writes to pebble. It blocks forever when pebble gives
-// up (see logger.Fatalf), so anyone who waits for it must also watch s.failed.
+// up (see logger.Fatalf), so a goroutine that waits for it must also watch s.failed.
 func (s *Store) writeLoop(context.Context) error {
 	for f := range s.jobs {
 		f()

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -53,12 +54,7 @@ func NewTempStore(o Options) *TempStore {
 	return &TempStore{opts: o, creating: make(chan struct{}, 1)}
 }
 
-func (p *TempStore) fs() vfs.FS {
-	if p.opts.FS != nil {
-		return p.opts.FS
-	}
-	return vfs.Default
-}
+func (p *TempStore) fs() vfs.FS { return cmp.Or(p.opts.FS, vfs.Default) }
 
 // Clear removes the files of a broker that did not shut down cleanly. It fails if the directory is
 // in use, and touches nothing in a directory that is not a temp store.
@@ -120,8 +116,7 @@ func (p *TempStore) checkOwnership() error {
 
 func (p *TempStore) errForeign(what string) error {
 	return message.Errorf(message.Unavailable, "temp store %s: the directory is left untouched,"+
-		" because %s",
-		p.opts.Dir, what)
+		" because %s", p.opts.Dir, what)
 }
 
 // remove deletes the temp store's files, the marker last, and then the directory. A mount point or
@@ -180,11 +175,7 @@ func (p *TempStore) open(batches []*store.Batch) (*Store, error) {
 	if s, err := p.opened(); s != nil || err != nil {
 		return s, err
 	}
-	puts := false
-	for _, b := range batches {
-		puts = puts || b.Puts()
-	}
-	if !puts {
+	if !slices.ContainsFunc(batches, (*store.Batch).Puts) {
 		return nil, nil
 	}
 	p.creating <- struct{}{}
@@ -217,9 +208,7 @@ func (p *TempStore) create() (*Store, error) {
 	}
 	usage, err := p.fs().GetDiskUsage(o.Dir)
 	if err == nil {
-		if o.ReserveBytes == 0 {
-			o.ReserveBytes = min(tempReserve, int64(usage.TotalBytes/4))
-		}
+		o.ReserveBytes = cmp.Or(o.ReserveBytes, min(tempReserve, int64(usage.TotalBytes/4)))
 		if free := int64(min(usage.AvailBytes, 1<<62)); retryfs.Full(free, o.ReserveBytes) {
 			return nil, message.Errorf(message.Limit, "temp store %s: only %d bytes are free on the disk,"+
 				" and %d must stay free", o.Dir, free, o.ReserveBytes)
@@ -267,50 +256,39 @@ func (p *TempStore) opened() (*Store, error) {
 	return p.s, nil
 }
 
-// Headers implements store.Store.
-func (p *TempStore) Headers() (out []store.Header, err error) {
+// readTemp reads from the store, or returns the zero value before the first put.
+func readTemp[T any](p *TempStore, read func(*Store) (T, error)) (none T, err error) {
 	s, err := p.opened()
-	if s != nil {
-		return s.Headers()
+	if s == nil {
+		return none, err
 	}
-	return nil, err
+	return read(s)
 }
+
+// Headers implements store.Store.
+func (p *TempStore) Headers() ([]store.Header, error) { return readTemp(p, (*Store).Headers) }
 
 // Meta implements store.Store.
 func (p *TempStore) Meta(name string) ([]byte, error) {
-	s, err := p.opened()
-	if s != nil {
-		return s.Meta(name)
-	}
-	return nil, err
+	return readTemp(p, func(s *Store) ([]byte, error) { return s.Meta(name) })
 }
 
 // Page implements store.Store.
 func (p *TempStore) Page(r store.PageRequest) ([]store.Stored, error) {
-	s, err := p.opened()
-	if s != nil {
-		return s.Page(r)
-	}
-	return nil, err
+	return readTemp(p, func(s *Store) ([]store.Stored, error) { return s.Page(r) })
 }
 
 // Dedup implements store.Store.
 func (p *TempStore) Dedup(dest store.DestID) (store.DedupState, error) {
-	s, err := p.opened()
-	if s != nil {
-		return s.Dedup(dest)
-	}
-	return store.DedupState{}, err
+	return readTemp(p, func(s *Store) (store.DedupState, error) { return s.Dedup(dest) })
 }
 
 // Expired implements store.Store.
 func (p *TempStore) Expired(after *store.ExpiredRef, before int64,
 	limit int) ([]store.ExpiredRef, error) {
-	s, err := p.opened()
-	if s != nil {
+	return readTemp(p, func(s *Store) ([]store.ExpiredRef, error) {
 		return s.Expired(after, before, limit)
-	}
-	return nil, err
+	})
 }
 
 // Space implements store.Store. Before the first put, the free space is unknown.

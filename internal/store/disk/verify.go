@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"hopwire/internal/domain/message"
@@ -16,6 +16,10 @@ import (
 const remedy = "run hopwire repair FILE to keep the readable data, or restore the directory from" +
 	" a backup"
 
+func unavailable(dir string, err error) error {
+	return message.Errorf(message.Unavailable, "store %s: %w", dir, err)
+}
+
 // damagedStore returns the error for a store that needs a repair before it can be opened.
 func damagedStore(dir, what string) error {
 	return message.Errorf(message.Corrupt, "store %s: %s; nothing was changed: %s", dir, what, remedy)
@@ -25,8 +29,7 @@ func damagedStore(dir, what string) error {
 func (s *Store) verifyFiles(fs vfs.FS, db string) (integrity.LedgerState, error) {
 	ledger, bad, err := integrity.Verify(fs, db)
 	if err != nil {
-		return integrity.LedgerState{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir,
-			err)
+		return integrity.LedgerState{}, unavailable(s.opts.Dir, err)
 	}
 	if bad != "" {
 		return integrity.LedgerState{}, damagedStore(s.opts.Dir, bad)
@@ -35,8 +38,7 @@ func (s *Store) verifyFiles(fs vfs.FS, db string) (integrity.LedgerState, error)
 		s.warn(fmt.Sprintf("%s/%s is damaged and will be recreated: %s", fs.PathBase(db), name,
 			toOneLine(why.Error())))
 		if err := fs.Remove(fs.PathJoin(db, name)); err != nil {
-			return integrity.LedgerState{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir,
-				err)
+			return integrity.LedgerState{}, unavailable(s.opts.Dir, err)
 		}
 	}
 	return ledger, nil
@@ -64,10 +66,7 @@ func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
 	if err != nil {
 		return s.openError(err)
 	}
-	var tables []pebble.SSTableInfo
-	for _, level := range levels {
-		tables = append(tables, level...)
-	}
+	tables := slices.Concat(levels...)
 	ends := integrity.NewBoundsChecker()
 	for i := range tables {
 		t := &tables[i]

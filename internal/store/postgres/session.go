@@ -59,8 +59,8 @@ func (s *session) try(ctx context.Context, timeout time.Duration, f attempt,
 // run repeats an attempt until it succeeds, fails for good, or ctx ends. work is the time that a
 // slow server may need for the data.
 //
-// A dead connection cannot be told from a slow server, so an attempt that times out is given twice
-// the time on the next connection.
+// A dead connection cannot be distinguished from a slow server, so an attempt that times out is
+// given twice the time on the next connection.
 func (s *session) run(ctx context.Context, work time.Duration, f attempt) error {
 	timeout := s.timeout + work
 	for pause, failures := firstPause, 0; ; pause, failures = min(2*pause, lastPause), failures+1 {

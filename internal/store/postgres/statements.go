@@ -74,7 +74,7 @@ const (
 // statementBytes is the size at which the rows continue in another statement.
 const statementBytes = 4 << 20
 
-// What a slow database may need for a row and for a byte.
+// The time that a slow database may need for a row and for a byte.
 const (
 	timePerRow  = 50 * time.Microsecond
 	timePerByte = 200 * time.Nanosecond

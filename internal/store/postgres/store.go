@@ -182,7 +182,7 @@ func (s *Store) fail(err error) {
 	}
 }
 
-// fullFor is how long puts are refused after the database has run out of space. It does not tell
+// fullFor is how long puts are refused after the database has run out of space. It does not report
 // how much it has, so only another write can show that there is some again.
 const fullFor = 5 * time.Second
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+	"slices"
 )
 
 // Pebble's write-ahead logs and manifests consist of records, which are split into chunks. A chunk
@@ -78,12 +79,7 @@ func chunkAt(b []byte, num uint32) (chunk, chunkStatus) {
 }
 
 func allZero(b []byte) bool {
-	for _, x := range b {
-		if x != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(x byte) bool { return x != 0 })
 }
 
 // IntactTo reports whether a log or manifest is intact up to length. If not, at is the offset of
