@@ -127,7 +127,7 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 		if err != nil {
 			return command.FileError{Err: err}
 		}
-		played := generate.Play(generate.Story{string(text)}, o)
+		played := generate.Play(generate.Script{string(text)}, o)
 		printLines(out, played.Printed)
 		if played.Mistake != nil {
 			return command.FileError{Err: fmt.Errorf("%s: %w", file, played.Mistake)}
@@ -160,7 +160,7 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 		}
 	}
 	if c.Story {
-		printLines(out, search.Story(c.From).String())
+		printLines(out, search.Script(c.From).String())
 		return nil
 	}
 	if c.Topology {
@@ -246,7 +246,7 @@ func printFinding(out io.Writer, f generate.Finding) {
 	if len(f.Seeds) > 1 {
 		terminal.Fprintf(out, "# first seeds: %v\n", f.Seeds[:min(10, len(f.Seeds))])
 	}
-	printLines(out, f.Story.String()+"----\n"+f.Printed)
+	printLines(out, f.Script.String()+"----\n"+f.Printed)
 	if f.Kind == check.Stranded {
 		terminal.Fprintf(out, "\n# The cause is the configuration: %s.\n"+
 			"# If your consumers never move, add --allow-stranded.\n", cmp.Or(strandedFixes[f.Reason],

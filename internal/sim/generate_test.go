@@ -48,7 +48,7 @@ func TestGuaranteesHoldForEverySeed(t *testing.T) {
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
 	for _, f := range r.Findings {
 		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, len(f.Seeds), f.Seed,
-			f.Story, f.Printed)
+			f.Script, f.Printed)
 	}
 	if r.Mistake != nil {
 		t.Error(r.Mistake)
@@ -59,13 +59,13 @@ func TestGuaranteesHoldForEverySeed(t *testing.T) {
 }
 
 func TestAStoryIsTheSameWhenItIsPrintedAndPlayedAgain(t *testing.T) {
-	trace := func(s generate.Story) (lines []string) {
+	trace := func(s generate.Script) (lines []string) {
 		generate.Play(s, script.Options{Trace: func(l string) { lines = append(lines, l) }})
 		return append(lines, "the end")
 	}
 	for seed := uint64(1); seed <= 20; seed++ {
-		a, b := trace(generate.Draw(seed).Story()),
-			trace(generate.Story{generate.Draw(seed).Story().String()})
+		a, b := trace(generate.Draw(seed).Script()),
+			trace(generate.Script{generate.Draw(seed).Script().String()})
 		for i := range a {
 			if a[i] != b[i] {
 				t.Fatalf("seed %d differs at line %d:\n%s\n%s", seed, i, a[i], b[i])
@@ -109,14 +109,14 @@ var shown = map[string]struct {
 const hideSeeds = 5000
 
 // find plays small stories until one shows a planted fault.
-func find(t *testing.T, name string) (generate.Story, check.Violation) {
+func find(t *testing.T, name string) (generate.Script, check.Violation) {
 	for seed := uint64(1); seed <= hideSeeds; seed++ {
 		p := generate.Draw(seed)
 		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
-		for _, v := range generate.Play(p.Story(), script.Options{Fault: sim.Planted[name]}).Violations {
+		for _, v := range generate.Play(p.Script(), script.Options{Fault: sim.Planted[name]}).Violations {
 			if v.Kind == shown[name].as {
 				t.Logf("seed %d: %.100s", seed, v)
-				return p.Story(), v
+				return p.Script(), v
 			}
 		}
 	}

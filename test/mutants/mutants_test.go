@@ -103,7 +103,7 @@ func build(t *testing.T, faults []fault) (binary string) {
 }
 
 func violations(seed uint64) []check.Violation {
-	return generate.Play(generate.Draw(seed).Story(), script.Options{}).Violations
+	return generate.Play(generate.Draw(seed).Script(), script.Options{}).Violations
 }
 
 // TestMain prints, where a fault is on, the first seed that shows it, and as what.

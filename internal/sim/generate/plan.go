@@ -1,7 +1,7 @@
 // Package generate writes random network scripts from seeds, plays them, and shrinks those that
 // break a guarantee.
 //
-// A generated script is called a story. It is ordinary input for package script, so the run of any
+// A generated script is ordinary input for package script, so the run of any
 // seed can be printed, edited and played again. A seed first determines a [Plan], which enables a
 // random subset of features and faults. Leaving the others out entirely (swarm testing) keeps one
 // fault from hiding the effects of another.
@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Feature is a bit set of the features and faults that a story may contain.
+// Feature is a bit set of the features and faults that a script may contain.
 type Feature uint64
 
 // The features of networks and of applications, and the faults.
@@ -90,7 +90,7 @@ const reordering = ParallelLinks | Replay | Static | ShortInDoubtTimeout | Activ
 	Transactions | Resend | Hop | Crashes | PileUps | Stops | VirtualTopics | Composites |
 	VirtualDemand
 
-// Plan holds the parameters from which a story is generated.
+// Plan holds the parameters from which a script is generated.
 type Plan struct {
 	Seed     uint64
 	Features Feature
@@ -119,7 +119,7 @@ func Draw(seed uint64) Plan {
 		Messages: pick(r, 5, 12, 30),
 		Length:   pick[time.Duration](r, 2, 4, 6) * time.Second,
 		Noticed:  r.millis(0, 5, 500, 10_000)}
-	// Most bugs show in small stories, and several of those run in the time of a large one.
+	// Short scripts find most bugs, and several of them run in the time of a long one.
 	if r.some(7) {
 		p.Brokers = 5 + r.IntN(5)
 	}

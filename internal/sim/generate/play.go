@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// Outcome is the result of playing a story.
+// Outcome is the result of playing a script.
 type Outcome struct {
 	Violations []check.Violation
 	Printed    string
@@ -22,12 +22,12 @@ type Outcome struct {
 	Spilled    int64
 	Time       time.Duration // simulated time
 
-	played Story // the story without its invalid commands
+	played Script // the script without its invalid commands
 }
 
-// Play plays a story. It skips invalid commands, such as those naming a broker that shrinking has
+// Play plays a script. It skips invalid commands, such as those naming a broker that shrinking has
 // removed. A failed assertion in a broker counts as a violation.
-func Play(story Story, o script.Options) (out Outcome) {
+func Play(lines Script, o script.Options) (out Outcome) {
 	s := script.New(o)
 	defer func() {
 		w := s.World()
@@ -35,13 +35,13 @@ func Play(story Story, o script.Options) (out Outcome) {
 		if r := recover(); r != nil {
 			v := check.Violation{Kind: check.Misbehave, Reason: "panic", At: w.Now(), Text: fmt.Sprint(r)}
 			out.Violations, out.Printed = append(out.Violations, v), out.Printed+v.String()+"\n"
-			out.played = story
+			out.played = lines
 			if o.Trace != nil {
 				o.Trace(string(debug.Stack()))
 			}
 		}
 	}()
-	for _, command := range story {
+	for _, command := range lines {
 		printed, err := s.Play(command)
 		out.Printed += printed
 		if err == nil {
@@ -56,7 +56,7 @@ func Play(story Story, o script.Options) (out Outcome) {
 	return out
 }
 
-// GCPercent is a GOGC value for processes that play stories. Their live heap is small, so with the
+// GCPercent is a GOGC value for processes that play scripts. Their live heap is small, so with the
 // default the collector takes a third of the time.
 const GCPercent = 800
 

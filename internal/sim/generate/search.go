@@ -25,50 +25,50 @@ type Report struct {
 	Spilled          int64
 	Time             time.Duration // total simulated time
 	Findings         []Finding     // one per kind and reason, shortest first
-	Mistake          error         // set if a generated story had an invalid command
+	Mistake          error         // set if a generated script had an invalid command
 }
 
-// Finding is one kind of violation, with a minimal story that shows it.
+// Finding is one kind of violation, with a minimal script that shows it.
 type Finding struct {
 	check.Violation
-	Seeds   []uint64 // of all stories that showed it, ascending
-	Seed    uint64   // of the shortest story
-	Story   Story    // that story, shrunk
+	Seeds   []uint64 // of all scripts that showed it, ascending
+	Seed    uint64   // of the shortest script
+	Script  Script   // that script, shrunk
 	Printed string   // its output
 }
 
-// Story returns the story of a seed.
-func (s Search) Story(seed uint64) Story {
+// Script returns the script of a seed.
+func (s Search) Script(seed uint64) Script {
 	p := Draw(seed)
 	p.Given = s.Given
-	return p.Story()
+	return p.Script()
 }
 
 // Run plays the seeds, or as many as it can before ctx ends.
 func (s Search) Run(ctx context.Context) (r Report) {
 	var mu sync.Mutex
 	Sweep(ctx, s.First, s.Seeds, func(seed uint64) {
-		story := s.Story(seed)
-		out := Play(story, s.Options)
+		lines := s.Script(seed)
+		out := Play(lines, s.Options)
 		mu.Lock()
 		defer mu.Unlock()
-		r.add(seed, story, out)
+		r.add(seed, lines, out)
 	})
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		slices.Sort(f.Seeds)
-		f.Story = Shrink(ctx, f.Story, f.Violation, s.Options)
-		f.Printed = Play(f.Story, s.Options).Printed
+		f.Script = Shrink(ctx, f.Script, f.Violation, s.Options)
+		f.Printed = Play(f.Script, s.Options).Printed
 	}
 	slices.SortFunc(r.Findings, byLength)
 	return r
 }
 
 func byLength(a, b Finding) int {
-	return cmp.Or(len(a.Story)-len(b.Story), cmp.Compare(a.Seed, b.Seed))
+	return cmp.Or(len(a.Script)-len(b.Script), cmp.Compare(a.Seed, b.Seed))
 }
 
-func (r *Report) add(seed uint64, story Story, out Outcome) {
+func (r *Report) add(seed uint64, lines Script, out Outcome) {
 	r.Played++
 	r.Messages += out.Messages
 	r.Spilled += out.Spilled
@@ -79,7 +79,7 @@ func (r *Report) add(seed uint64, story Story, out Outcome) {
 	if len(out.Violations) == 0 {
 		return
 	}
-	f := Finding{Violation: out.Violations[0], Seeds: []uint64{seed}, Seed: seed, Story: story}
+	f := Finding{Violation: out.Violations[0], Seeds: []uint64{seed}, Seed: seed, Script: lines}
 	for i, old := range r.Findings {
 		if old.Kind == f.Kind && old.Reason == f.Reason {
 			r.Findings[i] = slices.MinFunc([]Finding{old, f}, byLength)

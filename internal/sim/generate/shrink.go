@@ -12,54 +12,54 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// maxTries limits how many stories are played to shrink one.
+// maxTries limits how many scripts are played to shrink one.
 const maxTries = 4000
 
-// shrinker holds the shortest story so far that shows a violation.
+// shrinker holds the shortest script so far that shows a violation.
 type shrinker struct {
-	story Story
-	shows func(Story) (played Story, ok bool)
+	lines Script
+	shows func(Script) (played Script, ok bool)
 	// keepNetwork means that the violation concerns this particular network. It would be trivial in
 	// one with fewer brokers or links.
 	keepNetwork bool
 }
 
-// Shrink returns a short story that shows a violation of the same kind and reason as v. It removes
+// Shrink returns a short script that shows a violation of the same kind and reason as v. It removes
 // commands, then options, and reduces numbers and rounds times, until nothing more can go or ctx
 // ends.
-func Shrink(ctx context.Context, story Story, v check.Violation, o script.Options) Story {
+func Shrink(ctx context.Context, lines Script, v check.Violation, o script.Options) Script {
 	tries := 0
-	s := shrinker{story: story, keepNetwork: v.Kind == check.NoRoute || v.Kind == check.Stranded}
-	s.shows = func(story Story) (Story, bool) {
+	s := shrinker{lines: lines, keepNetwork: v.Kind == check.NoRoute || v.Kind == check.Stranded}
+	s.shows = func(lines Script) (Script, bool) {
 		if tries++; tries > maxTries || ctx.Err() != nil {
 			return nil, false
 		}
-		out := Play(story, o)
+		out := Play(lines, o)
 		return out.played, slices.ContainsFunc(out.Violations, func(x check.Violation) bool {
 			return x.Kind == v.Kind && x.Reason == v.Reason
 		})
 	}
-	for before := Story(nil); !slices.Equal(before, s.story); {
-		before = s.story
-		for size := len(s.story) / 2; size > 0; size /= 2 {
+	for before := Script(nil); !slices.Equal(before, s.lines); {
+		before = s.lines
+		for size := len(s.lines) / 2; size > 0; size /= 2 {
 			s.dropCommands(size)
 		}
-		for i := 0; i < len(s.story); i++ {
+		for i := 0; i < len(s.lines); i++ {
 			s.simplify(i)
 		}
 	}
-	return s.story
+	return s.lines
 }
 
-// try adopts a story if it still shows the violation.
-func (s *shrinker) try(story Story) bool {
-	story = joinRuns(story)
-	played, ok := s.shows(story)
-	if ok && len(played) < len(story) {
+// try adopts a script if it still shows the violation.
+func (s *shrinker) try(lines Script) bool {
+	lines = joinRuns(lines)
+	played, ok := s.shows(lines)
+	if ok && len(played) < len(lines) {
 		return s.try(played)
 	}
 	if ok {
-		s.story = story
+		s.lines = lines
 	}
 	return ok
 }
@@ -73,30 +73,30 @@ func (s *shrinker) isFixed(command string) bool {
 
 // dropCommands tries to remove each run of size commands. The remaining commands keep their times.
 func (s *shrinker) dropCommands(size int) {
-	for end := len(s.story); end > 0; end = min(end-size, len(s.story)) {
+	for end := len(s.lines); end > 0; end = min(end-size, len(s.lines)) {
 		from := max(0, end-size)
-		left := slices.DeleteFunc(slices.Clone(s.story[from:end]), func(command string) bool {
+		left := slices.DeleteFunc(slices.Clone(s.lines[from:end]), func(command string) bool {
 			_, runs := runOf(command)
 			return !runs && !s.isFixed(command)
 		})
 		if len(left) < end-from {
-			s.try(slices.Concat(s.story[:from], left, s.story[end:]))
+			s.try(slices.Concat(s.lines[:from], left, s.lines[end:]))
 		}
 	}
 }
 
 // simplify replaces command i by simpler ones as long as the violation remains.
 func (s *shrinker) simplify(i int) {
-	for again := true; again && i < len(s.story) && !s.isFixed(s.story[i]); {
-		again = slices.ContainsFunc(simpler(s.story[i]), func(command string) bool {
-			story := slices.Clone(s.story)
-			story[i] = command
-			return s.try(story)
+	for again := true; again && i < len(s.lines) && !s.isFixed(s.lines[i]); {
+		again = slices.ContainsFunc(simpler(s.lines[i]), func(command string) bool {
+			lines := slices.Clone(s.lines)
+			lines[i] = command
+			return s.try(lines)
 		})
 	}
 }
 
-// needed lists the options without which a story would test something else.
+// needed lists the options without which a script would test something else.
 var needed = []string{"as", "name", "durable", "ttl", "excluded", "dynamic", "activemq"}
 
 // simpler returns the variants of a command that are one step simpler.
@@ -143,11 +143,11 @@ func runOf(command string) (d time.Duration, runs bool) {
 }
 
 // joinRuns merges consecutive run commands and drops those that take no time.
-func joinRuns(story Story) (out Story) {
+func joinRuns(lines Script) (out Script) {
 	var sum time.Duration
-	for i, command := range story {
+	for i, command := range lines {
 		d, runs := runOf(command)
-		if sum += d; sum > 0 && (!runs || i == len(story)-1) {
+		if sum += d; sum > 0 && (!runs || i == len(lines)-1) {
 			out, sum = append(out, "run "+sum.String()), 0
 		}
 		if !runs {

@@ -23,7 +23,7 @@ type Topology struct {
 	// Strands accepts messages that the configuration lets reach a dead end.
 	Strands bool
 
-	brokers Story
+	brokers Script
 }
 
 // NewTopology reads the files of a network with o.Load. hosts maps a host or host:port to a broker
@@ -92,9 +92,9 @@ func queuesOf(brokers []*config.Broker) (queues []string) {
 // Usable reports whether a name denotes a single queue and is a valid word in a script.
 func Usable(queue string) bool { return queue != "" && !strings.ContainsAny(queue, " \t\n=#*>,:?") }
 
-// addTo begins a story with this network.
+// addTo begins a script with this network.
 func (t *Topology) addTo(to *generator) {
-	to.story = append(to.story, t.brokers...)
+	to.lines = append(to.lines, t.brokers...)
 	for _, n := range t.World.Nodes() {
 		to.brokers = append(to.brokers, n.Name())
 	}

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// Story is a generated network script, one command per element.
-type Story []string
+// Script is a generated network script, one command per element.
+type Script []string
 
-func (s Story) String() string { return strings.Join(s, "\n") + "\n" }
+func (s Script) String() string { return strings.Join(s, "\n") + "\n" }
 
-// generator writes the story of a plan.
+// generator writes the script of a plan.
 type generator struct {
 	Plan
 	dice
-	story Story
+	lines Script
 	steps []step // the commands of the phase with faults
 
 	brokers []string
@@ -35,8 +35,8 @@ type step struct {
 	command string
 }
 
-// Story generates the plan's story.
-func (p Plan) Story() Story {
+// Script generates the plan's script.
+func (p Plan) Script() Script {
 	p.reconcile()
 	t := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))}}
 	t.add("world seed=%d jitter=%v diskJitter=%v turn=%d flying=%d%s", p.Seed, t.millis(0, 1, 20),
@@ -59,15 +59,15 @@ func (p Plan) Story() Story {
 		if s.at > now {
 			t.add("run %v", s.at-now)
 		}
-		t.story, now = append(t.story, s.command), s.at
+		t.lines, now = append(t.lines, s.command), s.at
 	}
 	t.add("settle%s", when(t.ending != "" || t.some(30), "at=%s%s", t.anyBroker(), t.ending))
-	return t.story
+	return t.lines
 }
 
-// add appends a command to the story.
+// add appends a command to the script.
 func (t *generator) add(format string, args ...any) {
-	t.story = append(t.story, fmt.Sprintf(format, args...))
+	t.lines = append(t.lines, fmt.Sprintf(format, args...))
 }
 
 // at schedules a command in the phase with faults.
