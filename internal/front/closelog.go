@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -117,11 +118,9 @@ func (s *closeLog) report(level slog.Level, what, remote string, err error) {
 	}
 	known.reasons = append(known.reasons, err.Error())
 	if len(s.seen) >= maxSources {
-		for h, other := range s.seen {
-			if now.Sub(other.since) >= reportPeriod {
-				delete(s.seen, h)
-			}
-		}
+		maps.DeleteFunc(s.seen, func(_ string, other reportedSource) bool {
+			return now.Sub(other.since) >= reportPeriod
+		})
 	}
 	if !ok && len(s.seen) >= maxSources {
 		if now.Sub(s.overflowAt) < reportPeriod {

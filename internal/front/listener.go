@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -83,9 +84,7 @@ func Listen(o Options) (*Listener, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	if o.Name == "" {
-		o.Name = o.URI
-	}
+	o.Name = cmp.Or(o.Name, o.URI)
 	socket, err := o.listen()
 	if err != nil {
 		return nil, err

@@ -1,7 +1,7 @@
 package converter
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -11,7 +11,6 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
-	"hopwire/internal/netio/session"
 )
 
 // Protocol is the state of one connection. Its methods run on the loop, and may call any method of
@@ -132,6 +131,16 @@ func (c *Client) Execute(cmd message.Command, done func(*message.Throwable)) {
 	}
 }
 
+// task is a function among a Client's deferred commands.
+type task struct {
+	message.Header
+	run func()
+}
+
+// Defer calls f in order with the commands of Execute, at a time when the broker is not calling the
+// Client. That may be at once. f may call the broker directly.
+func (c *Client) Defer(f func()) { c.Execute(&task{run: f}, nil) }
+
 // flush executes the deferred commands, and those that they cause.
 func (c *Client) flush() {
 	c.depth++
@@ -171,9 +180,7 @@ func (c *Client) Login(clientID, user, password string, done func(*message.Throw
 // Open is Login without the producer, for a protocol that has producers of its own and does not
 // call Send.
 func (c *Client) Open(clientID, user, password string, done func(*message.Throwable)) {
-	if clientID == "" {
-		clientID = string(c.ID)
-	}
+	clientID = cmp.Or(clientID, string(c.ID))
 	info := &message.ConnectionInfo{ID: c.ID, ClientID: clientID, UserName: user, Password: password,
 		ClientMaster: true} // ActiveMQ's default, which advisories show
 	c.Execute(info, func(err *message.Throwable) {
@@ -249,56 +256,6 @@ func (c *Client) CreateTemp(kind message.Kind, done func(*message.Throwable)) me
 	d := message.Destination{Kind: kind, Name: string(c.ID) + ":" + strconv.FormatInt(c.objects, 10)}
 	c.Execute(&message.DestinationInfo{Connection: c.ID, Destination: d}, done)
 	return d
-}
-
-// outbox is the broker's side of a Client. The Session provides the rest of conn.Outbox.
-type outbox struct {
-	*session.Session
-	c *Client
-}
-
-// Deliver implements conn.Outbox.
-func (o outbox) Deliver(to message.ConsumerID, from message.Destination, m *message.Message,
-	redelivery int32) {
-	o.c.depth++
-	o.c.protocol.Deliver(Delivery{Consumer: to, From: from, Message: m, Redelivery: redelivery})
-	o.c.depth--
-}
-
-// OtherLogin implements conn.AmbiguousLogin. It forgets the password.
-func (o outbox) OtherLogin() (user, password string, ok bool) {
-	other := o.c.OtherLogin
-	if other == nil {
-		return "", "", false
-	}
-	o.c.OtherLogin = nil
-	return other.User, other.Password, true
-}
-
-// Respond implements conn.Outbox.
-func (o outbox) Respond(correlation int32) { o.Send(&message.Response{Correlation: correlation}) }
-
-// Send implements conn.Outbox.
-func (o outbox) Send(cmd message.Command) {
-	c := o.c
-	c.depth++
-	defer func() { c.depth-- }()
-	switch cmd := cmd.(type) {
-	case *message.Response:
-		c.answer(cmd.Correlation, cmd.Exception)
-	case *message.ConnectionError:
-		c.protocol.Fail(cmd.Exception)
-	case *message.MessageDispatch, *message.ConsumerControl:
-		c.protocol.Notify(cmd)
-	}
-}
-
-// Close implements conn.Outbox.
-func (o outbox) Close(why string) {
-	if why != "" {
-		o.Send(&message.ConnectionError{Exception: message.Exception(errors.New(why))})
-	}
-	o.Session.Close(why)
 }
 
 func (c *Client) answer(correlation int32, err *message.Throwable) {

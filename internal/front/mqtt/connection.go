@@ -98,7 +98,7 @@ func (c *connection) connect(p *connectPacket) {
 	}
 	c.client.Login(c.clientID, p.user, p.password, func(err *message.Throwable) {
 		if err == nil {
-			c.client.Later(func() { c.openSession(p) })
+			c.client.Defer(func() { c.openSession(p) })
 			return
 		}
 		r := refusalOf(err, connectCodes)

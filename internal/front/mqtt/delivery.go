@@ -215,7 +215,7 @@ func (c *connection) countDelivered(f *delivery) {
 	}
 	ack := new(f.Receipt()).Ack(message.StandardAck)
 	o.count = ack
-	c.client.Later(func() { o.count = nil })
+	c.client.Defer(func() { o.count = nil })
 	c.client.Execute(ack, nil)
 }
 

@@ -236,7 +236,7 @@ func (c *connection) unsubscribe(filter string) code {
 	if s := c.subscriptions[filter]; s != nil {
 		c.close(s)
 	}
-	c.client.Later(func() {
+	c.client.Defer(func() {
 		if !c.closing {
 			c.state.Unsubscribe(filter)
 		}

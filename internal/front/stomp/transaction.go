@@ -1,6 +1,7 @@
 package stomp
 
 import (
+	"cmp"
 	"strings"
 
 	"hopwire/internal/domain/message"
@@ -16,11 +17,7 @@ type transaction struct {
 	commit  func() // a COMMIT that waits for them
 }
 
-func (tx *transaction) fail(err error) {
-	if tx.failure == nil {
-		tx.failure = err
-	}
-}
+func (tx *transaction) fail(err error) { tx.failure = cmp.Or(tx.failure, err) }
 
 // awaitSend returns the callback of a SEND, given that of its receipt. If a send without a callback
 // fails, the broker itself refuses the commit. One with a callback it leaves to its client.

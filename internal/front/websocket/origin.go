@@ -1,6 +1,7 @@
 package websocket
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -60,9 +61,7 @@ func parseOrigin(text string) (origin, bool) {
 		return origin{}, false
 	}
 	o := origin{scheme: u.Scheme, host: u.Hostname(), port: u.Port()}
-	if o.port == "" {
-		o.port = defaultPorts[o.scheme]
-	}
+	o.port = cmp.Or(o.port, defaultPorts[o.scheme])
 	return o, true
 }
 

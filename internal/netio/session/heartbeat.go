@@ -31,7 +31,7 @@ func (s *Session) Watch(silence, keepAlive time.Duration) {
 }
 
 // OnSilence calls f on the loop if nothing arrives for that long; 0 is never. It is Watch for a
-// protocol that tells its peer why the connection ends.
+// protocol that reports to its peer why the connection ends.
 func (s *Session) OnSilence(silence time.Duration, f func()) {
 	s.conn.Watch(silence, 0, nil, func(error) { s.cfg.Hub.loop.Post(f) })
 }

@@ -98,7 +98,7 @@ func (in *Input) fill(size int) error {
 	case in.start > 0:
 		in.start, in.end = 0, copy(in.buf, in.buf[in.start:in.end])
 	}
-	// What follows a large frame must fit into a buffer of maxInput.
+	// The input after a large frame must fit into a buffer of maxInput.
 	n, err := in.from.Read(in.buf[in.end:min(len(in.buf), in.end+maxInput)])
 	in.end += n
 	if len(in.buf) > maxInput {

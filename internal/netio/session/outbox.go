@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -288,9 +289,7 @@ func (s *Session) Close(why string) {
 	}
 	s.Finish()
 	s.closed = true
-	if why == "" {
-		why = "closed"
-	}
+	why = cmp.Or(why, "closed")
 	s.reportDown(message.Errorf(message.Unavailable, "%s", why))
 }
 

@@ -10,6 +10,7 @@
 package transport
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strings"
@@ -66,9 +67,7 @@ func parseURI(text string, known func(scheme string) bool) (URI, error) {
 		err = a.Reachable()
 	}
 	u := URI{Scheme: a.Scheme, Host: a.Host, Port: a.Port, Options: map[string]string{}, text: shown}
-	if u.Port == "" {
-		u.Port = DefaultPort
-	}
+	u.Port = cmp.Or(u.Port, DefaultPort)
 	var options []address.Option
 	if err == nil {
 		options, err = address.Options(a.Query)
