@@ -17,7 +17,7 @@ func BenchmarkForward(b *testing.B) {
 	w.local.idle, w.env.idle = true, true
 	s := w.local.sub(w.t, "queue://Q")
 	m := text("Q", 1)
-	x := network.Delivery{Consumer: s.Info.ID, Message: m}
+	x := network.Delivery{Message: m}
 	c := &candidate{m: m}
 	w.link.take()
 	b.ReportAllocs()

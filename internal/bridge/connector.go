@@ -87,7 +87,7 @@ func (c *Connector) Stop(done func()) {
 	if done == nil {
 		done = func() {}
 	}
-	c.stopTimer()
+	loop.Stop(&c.timer)
 	c.restart = false
 	if s := c.session; s != nil {
 		c.enter(Stopping)
@@ -109,13 +109,6 @@ func (c *Connector) Stop(done func()) {
 func (c *Connector) Restart(why string) {
 	if c.session != nil {
 		c.session.Fail(message.Unavailable, "restarted: %s", why)
-	}
-}
-
-func (c *Connector) stopTimer() {
-	if c.timer != nil {
-		c.timer.Stop()
-		c.timer = nil
 	}
 }
 
@@ -147,7 +140,7 @@ func (c *Connector) enterWith(s State, why string) {
 }
 
 func (c *Connector) dial() {
-	c.stopTimer()
+	loop.Stop(&c.timer)
 	c.dialID++
 	id := c.dialID
 	c.enter(Connecting)
@@ -175,7 +168,7 @@ func (c *Connector) onUp(id int, l Link, hello Hello) {
 		l.Close("the connection is no longer needed")
 		return
 	}
-	c.stopTimer()
+	loop.Stop(&c.timer)
 	c.cancel = nil
 	c.began = c.manager.env.Mono()
 	var s *session.Session
@@ -262,7 +255,7 @@ func (c *Connector) onEnd(id int, s *session.Session, err error) {
 func (c *Connector) failed(err error, lived bool) {
 	c.dialID++
 	c.cancel = nil
-	c.stopTimer()
+	loop.Stop(&c.timer)
 	c.errs[c.round] = err.Error()
 	if lived {
 		c.attempt, c.delay, c.round = 0, 0, 0
@@ -285,10 +278,7 @@ func (c *Connector) failed(err error, lived bool) {
 		wait = c.backOff()
 	}
 	c.next = c.manager.env.Mono() + wait
-	c.timer = c.manager.env.After(wait, func() {
-		c.timer = nil
-		c.dial()
-	})
+	c.timer = c.manager.env.After(wait, c.dial)
 	c.enterWith(Backoff, err.Error())
 	if c.retired != nil {
 		c.Remove(c.retired)

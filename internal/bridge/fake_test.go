@@ -483,7 +483,7 @@ func (w *world) deliver(dest string, seq uint64, m *message.Message) {
 	w.t.Helper()
 	s := w.local.sub(w.t, dest)
 	s.Filter.Took(m.Destination, network.Replay{}, w.env.Mono())
-	s.Sink.Deliver(network.Delivery{Consumer: s.Info.ID, Message: m,
+	s.Sink.Deliver(network.Delivery{Message: m,
 		Ref:   message.EntryRef{Destination: m.Destination, Seq: seq},
 		Topic: m.Destination.IsTopic()})
 	w.env.settle()

@@ -9,7 +9,7 @@ import (
 type LocalLogin func(peer Hello, done func(*message.Principal, error))
 
 // maxHeldCommands limits the commands that a peer may send during the local login. A broker sends
-// only its BrokerInfo and keep-alives before it has heard from the bridge.
+// only its BrokerInfo and keep-alives before the bridge has sent anything.
 const maxHeldCommands = 100
 
 // SetLocalLogin makes each link wait for a login, whose result replaces Options.As. If it fails,

@@ -159,10 +159,7 @@ func (o *orphans) LinkEnded() {
 // watch reports the orphans after the given delay, and then periodically.
 func (o *orphans) watch(wait time.Duration) {
 	m := o.manager
-	if o.timer != nil {
-		o.timer.Stop()
-		o.timer = nil
-	}
+	loop.Stop(&o.timer)
 	if !m.local.HasNetworkDurables() {
 		return
 	}

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -86,7 +87,7 @@ func (o *outages) Responded(peer message.BrokerID) {
 
 // schedule sets the timer again after since or timeout has changed, or a query has ended.
 func (o *outages) schedule(peer message.BrokerID, x *outage) {
-	x.stop()
+	loop.Stop(&x.timer)
 	if x.timeout == NeverTimeout {
 		return
 	}
@@ -98,17 +99,10 @@ func (o *outages) schedule(peer message.BrokerID, x *outage) {
 	})
 }
 
-func (x *outage) stop() {
-	if x.timer != nil {
-		x.timer.Stop()
-		x.timer = nil
-	}
-}
-
 // End ends the peer's outage, if it has one: no message is in doubt toward it any more.
 func (o *outages) End(peer message.BrokerID) {
 	if x := o.peers[peer]; x != nil {
-		x.stop()
+		loop.Stop(&x.timer)
 		delete(o.peers, peer)
 	}
 }
@@ -181,9 +175,7 @@ func (m *Manager) WatchInDoubt(peer message.BrokerID, stored time.Duration) {
 	for _, c := range m.connectors {
 		stored = network.LongerTimeout(stored, c.opts.InDoubtTimeout)
 	}
-	if stored == 0 {
-		stored = options.DefaultInDoubtTimeout
-	}
+	stored = cmp.Or(stored, options.DefaultInDoubtTimeout)
 	x.timeout = network.LongerTimeout(x.timeout, stored)
 	m.outages.schedule(peer, x)
 }

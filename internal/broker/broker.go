@@ -192,7 +192,7 @@ func (b *Broker) Advertise(url string, updating map[string]policy.Cluster) {
 }
 
 // LeaveCluster ends cluster updates. A stopping broker closes its bridges first, and would
-// otherwise tell its clients that it is the only broker.
+// otherwise advertise to its clients that it is the only broker.
 func (b *Broker) LeaveCluster() { b.cluster.SetConnectors(nil) }
 
 // ChangeVirtual replaces the virtual topics, composite destinations and mirrored queues. It ignores
@@ -251,7 +251,7 @@ func (b *Broker) Reader(as *message.Principal) func(message.Destination) bool {
 	return b.access.Reader(as)
 }
 
-// ReadBudget returns the memory budget of all who read queues without consuming.
+// ReadBudget returns the memory budget of browsers and other readers that do not consume.
 func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
 
 // ConsumersOf returns at most limit of the clients' consumers of a destination.

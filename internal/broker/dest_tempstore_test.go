@@ -131,7 +131,7 @@ func TestTempQueueVMCursorAndPendingLimitPreventSpill(t *testing.T) {
 			t.Errorf("%s: %d sends are blocked, %d messages were spilled", d, n,
 				h.b.dests.Temp.Status().Total)
 		}
-		if r := h.sendsAt(h.b.dests.Find(d)).InMemoryLack; r != message.MemoryFull {
+		if r := h.sendsAt(h.b.dests.Find(d)).InMemoryReason; r != message.MemoryFull {
 			t.Errorf("%s: sends are blocked by %s", d, r)
 		}
 	}
@@ -206,9 +206,9 @@ func TestSendsAreBlockedWhileTempStoreIsFull(t *testing.T) {
 		h.sendUntilBlocked(q, 1, 500)
 		h.advance(3 * time.Second)
 		d := h.b.dests.Find(q)
-		if h.sendsAt(d).InMemoryLack != message.TempFull || h.b.ingress.BlockedCount(d) == 0 {
+		if h.sendsAt(d).InMemoryReason != message.TempFull || h.b.ingress.BlockedCount(d) == 0 {
 			t.Errorf("%s: %d sends are blocked by %s", name, h.b.ingress.BlockedCount(d),
-				h.sendsAt(d).InMemoryLack)
+				h.sendsAt(d).InMemoryReason)
 		}
 		x := h.explain(q)
 		if !slices.ContainsFunc(x.Rows, func(r inspect.ExplainRow) bool {

@@ -315,9 +315,9 @@ func TestTopicBlocksProducersAtItsOwnLimit(t *testing.T) {
 			h.tempStore.SetCapacity(1, 1)
 		}
 		h.sendUntilBlocked(topicNamed("t"), 1, 100)
-		if d := h.b.dests.Find(topicNamed("t")); h.sendsAt(d).InMemoryLack != message.MemoryFull ||
+		if d := h.b.dests.Find(topicNamed("t")); h.sendsAt(d).InMemoryReason != message.MemoryFull ||
 			h.b.dests.Temp.Status().Total != 0 {
-			t.Errorf("sends are blocked by %s; %d messages were spilled", h.sendsAt(d).InMemoryLack,
+			t.Errorf("sends are blocked by %s; %d messages were spilled", h.sendsAt(d).InMemoryReason,
 				h.b.dests.Temp.Status().Total)
 		}
 	}

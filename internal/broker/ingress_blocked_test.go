@@ -272,8 +272,8 @@ func TestManyBlockedSendsResumeInSlicesAndLinearTime(t *testing.T) {
 	}
 	g.Handle(late)
 	if n := h.b.ingress.BlockedCount(q); n != many+2-ingress.MaxUnblocked ||
-		h.sendsAt(q).StoredLack == "" {
-		t.Errorf("after another send, %d are blocked by %q", n, h.sendsAt(q).StoredLack)
+		h.sendsAt(q).StoredReason == "" {
+		t.Errorf("after another send, %d are blocked by %q", n, h.sendsAt(q).StoredReason)
 	}
 	h.b.ingress.Unblock()
 	if n := h.b.ingress.BlockedCount(r); n >= 2*ingress.MaxUnblocked {

@@ -35,9 +35,9 @@ func (h *testBroker) sendsAt(d *dest.Destination) ingress.DestStats {
 	return h.b.ingress.StatsOf(d)
 }
 
-func (g *testClient) waitingBytes() int64 { return g.sender.Stats().WaitingBytes }
+func (g *testClient) waitingBytes() int64 { return g.sender.WaitingBytes() }
 
-func (g *testClient) shouldPause() bool { return g.sender.Stats().ShouldPause }
+func (g *testClient) shouldPause() bool { return g.sender.ShouldPause() }
 
 // blockBytes fills the memory of a broker withSmallMemory, and then has exactly that many bytes of
 // the client's sends blocked. bytes must be a multiple of 1 MiB.

@@ -27,8 +27,8 @@ type logins struct {
 	arrived       uint64 // logins since the start
 }
 
-// LogsInByCertificate reports whether the client's certificate, and not its password, decides who
-// it is.
+// LogsInByCertificate reports whether the client's certificate, and not its password, identifies
+// its user.
 func (c *Connection) LogsInByCertificate() bool {
 	return c.b.logins.byCertificate && len(c.conn.Remote.PeerCertificates) > 0
 }
@@ -180,8 +180,7 @@ func (c *Connection) reject(of string, err error) {
 		}
 		who = "bridge " + who
 	}
-	rt.Count(message.LoginRefused)
-	rt.Emit(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
+	rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
 		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + access.Explain(err)})
 	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
 }
@@ -264,8 +263,7 @@ func (c *Connection) reportStolen(old *conn.Conn, clientID string) {
 	text := "client " + clientID + " at " + c.conn.Remote.Address + " replaces the connection of" +
 		" client " + clientID + " at " + old.Remote.Address + ", last active " +
 		c.b.idleTime(old).String() + " ago (allowLinkStealing)"
-	rt.Count(message.LinkStolen)
-	rt.Emit(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: clientID,
+	rt.Report(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: clientID,
 		Text: text})
 	old.Out.Send(&message.ConnectionError{Exception: message.Exception(
 		message.Errorf(message.InvalidClientID, "Broker: %s - %s", rt.Name, text))})
@@ -283,8 +281,7 @@ func (c *Connection) reportSameName(old *conn.Conn) {
 }
 
 func (c *Connection) warnOfName(text string) {
-	c.b.rt.Count(message.SameName)
-	c.b.rt.Emit(event.Event{Kind: event.PeerWarning, Reason: message.SameName, Of: c.conn.Peer.Name,
+	c.b.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.SameName, Of: c.conn.Peer.Name,
 		Text: text})
 }
 

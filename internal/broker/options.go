@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -124,9 +125,7 @@ type (
 )
 
 func (o Options) withDefaults(env loop.Env) Options {
-	if o.Name == "" {
-		o.Name = "localhost"
-	}
+	o.Name = cmp.Or(o.Name, "localhost")
 	if o.ID == "" {
 		o.ID = message.BrokerID("ID:" + o.Name + "-" + strconv.FormatUint(env.Rand(), 36) + "-0:1")
 	}

@@ -36,8 +36,7 @@ func (b *Broker) revoke(c *conn.Conn, why string) {
 	if c.Closed {
 		return
 	}
-	b.rt.Count(message.AccessDenied)
-	b.rt.Emit(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Count: 1,
+	b.rt.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Count: 1,
 		Of: "user " + c.Principal.User + " revoked", Text: "client " + c.ClientID + " of user " +
 			c.Principal.User + " at " + c.Remote.Address + " is disconnected: " + why})
 	c.Close(why)

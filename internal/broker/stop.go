@@ -179,8 +179,7 @@ func (c *Connection) ignore(cmd message.Command) {
 	case *message.Message:
 		c.transactions.CommandIgnored(cmd.Transaction)
 		if !cmd.ResponseRequired && !cmd.Destination.IsAdvisory() {
-			c.b.rt.Count(message.ConnectionGone)
-			c.b.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
+			c.b.rt.Report(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
 				Dest: cmd.Destination, Text: cmd.ID.String() + ": the broker is stopping", Count: 1})
 		}
 	}

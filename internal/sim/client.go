@@ -296,8 +296,6 @@ func (c *Client) submit(u pendingSend) {
 		c.unconfirmed = slices.DeleteFunc(c.unconfirmed, func(x pendingSend) bool { return x.m == u.m })
 		if err == nil {
 			c.w.ledger.confirmed(u.history)
-		} else {
-			u.history.Refused = true
 		}
 		u.answer(err)
 	})
@@ -339,11 +337,9 @@ func (c *Client) Commit(answer func(error)) {
 	}
 	id := c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id,
 		Type: message.CommitOnePhase}, func(err error) {
-		for _, f := range tx.sends {
-			if err == nil {
+		if err == nil {
+			for _, f := range tx.sends {
 				c.w.ledger.confirmed(f)
-			} else {
-				f.Refused = true
 			}
 		}
 		answer(err)

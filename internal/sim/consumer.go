@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -152,12 +153,7 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 }
 
 func (s *Consumer) holds(f *History) bool {
-	for _, d := range s.open {
-		if d.History == f {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.open, func(d *Delivery) bool { return d.History == f })
 }
 
 // Ack acknowledges the oldest n handled and unacknowledged messages.
@@ -182,9 +178,6 @@ func (s *Consumer) Ack(n int) {
 
 func (s *Consumer) ackOf(acks []*Delivery) *message.MessageAck {
 	first, last := acks[0], acks[len(acks)-1]
-	for _, d := range acks {
-		d.Acked = true
-	}
 	return &message.MessageAck{Consumer: s.id, Destination: last.History.Dest,
 		Type: message.StandardAck, First: first.History.ID, Last: last.History.ID, HasFirst: true,
 		HasLast: true, Count: int32(len(acks))}

@@ -21,7 +21,6 @@ type History struct {
 	Sent        time.Duration
 	Confirmed   bool
 	ConfirmedAt time.Duration
-	Refused     bool // the send failed or was rolled back
 	RolledBack  bool // its transaction was rolled back, so nobody may receive it
 	Deliveries  []*Delivery
 	Finals      int  // how often it was consumed durably
@@ -50,13 +49,11 @@ type Delivery struct {
 	At         time.Duration
 	Redelivery int32
 	Path       []message.BrokerID
-	Acked      bool // the application acknowledged it
 	Handled    bool // the broker processed the acknowledgement
 	Final      bool // the acknowledgement is durable
 	// Stale means that the connection had already broken, unnoticed, when the application received the
 	// message. The broker therefore delivers it again.
-	Stale   bool
-	process *process
+	Stale bool
 }
 
 type historyKey struct {
@@ -166,7 +163,7 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 
 // acked records that the broker processed an acknowledgement.
 func (l *Ledger) acked(d *Delivery, at *process) {
-	d.Handled, d.process = true, at
+	d.Handled = true
 	at.storage.whenDurable(func() { l.final(d) })
 }
 
@@ -181,11 +178,7 @@ func (l *Ledger) final(d *Delivery) {
 
 // observe records the broker events that affect a message's guarantees.
 func (l *Ledger) observe(e event.Event) {
-	if e.Kind != event.DoubtReleased {
-		return
-	}
-	id, _, _ := strings.Cut(e.Text, " ")
-	if f := l.sends[message.ParseMessageID(id)]; f != nil {
+	if f := l.sends[e.Message]; f != nil && e.Kind == event.DoubtReleased {
 		f.Released = true
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
@@ -30,15 +31,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Latency == 0 {
-		o.Latency = time.Millisecond
-	}
-	if o.DiskDelay == 0 {
-		o.DiskDelay = 2 * time.Millisecond
-	}
-	if o.EventsPerIteration == 0 {
-		o.EventsPerIteration = 1000
-	}
+	o.Latency = cmp.Or(o.Latency, time.Millisecond)
+	o.DiskDelay = cmp.Or(o.DiskDelay, 2*time.Millisecond)
+	o.EventsPerIteration = cmp.Or(o.EventsPerIteration, 1000)
 	return o
 }
 

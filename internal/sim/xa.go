@@ -80,7 +80,7 @@ func (m *txManager) finish(c *Client, tx *clientTx, answer func(error)) {
 // markRolledBack records that no message of the transaction may be delivered.
 func (tx *clientTx) markRolledBack() {
 	for _, f := range tx.sends {
-		f.Refused, f.RolledBack = true, true
+		f.RolledBack = true
 	}
 }
 

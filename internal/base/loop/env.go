@@ -36,3 +36,11 @@ type Env interface {
 
 // Timer is a pending After. Stop is idempotent, and f does not run after it.
 type Timer interface{ Stop() }
+
+// Stop stops the timer in a variable, if there is one, and clears the variable.
+func Stop(t *Timer) {
+	if *t != nil {
+		(*t).Stop()
+		*t = nil
+	}
+}

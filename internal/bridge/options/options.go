@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"math"
 	"strings"
 	"time"
@@ -239,9 +240,7 @@ func (o *Options) AdvisoryTopic() message.Destination {
 			}
 		}
 		text = strings.Join(parts, ",")
-		if text == "" {
-			text = network.ConsumerAdvisory + ">"
-		}
+		text = cmp.Or(text, network.ConsumerAdvisory+">")
 	}
 	if !strings.HasPrefix(text, network.ConsumerAdvisory) {
 		text = network.ConsumerAdvisory + text

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -63,7 +64,6 @@ func (s *Session) onDispatch(c *message.MessageDispatch) {
 // onAdvisory applies an advisory to the demand table and counts it for acknowledgement.
 func (s *Session) onAdvisory(m *message.Message) {
 	s.confirmLogin()
-	s.counters.advisory++
 	if s.hello.HopwireLevel == 0 {
 		s.clock.sampleUnbounded(s, m.BrokerInTime)
 	}
@@ -75,7 +75,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 	case *message.ConsumerInfo:
 		c = withRetainedOnly(c, m)
 		switch remote := s.remoteDemandOf(m); {
-		case s.onDurableRoutes(c, m) && !remote.Routed:
+		case s.durables.onRoutes(c, m) && !remote.Routed:
 			s.onMembersRemoved(s.table.Remove(c.ID))
 		case isVirtualAdvisory(m) && s.table.IsRoute(c, remote):
 			s.onVirtualRoute(c)
@@ -85,13 +85,13 @@ func (s *Session) onAdvisory(m *message.Message) {
 		s.checkHandover(c, m)
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
-			s.cancelHandover(id)
+			s.durables.handovers.cancel(id)
 			s.onMembersRemoved(s.table.Remove(id))
 		}
 	case *message.RemoveSubscriptionInfo:
 		s.onUnsubscribe(network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName})
 	case *message.BrokerSubscriptionInfo:
-		s.onReplayComplete(m.Destination)
+		s.durables.onReplayComplete(m.Destination)
 	case *message.DestinationInfo:
 		s.onDestinationInfo(c, m)
 	default:
@@ -222,11 +222,7 @@ func (s *Session) isFollowedAdvisory(m *message.Message) bool {
 // was asked for, and messages for a closed consumer may still be in transit.
 func (s *Session) ignore(r message.Reason) {
 	s.counters.ignore(r)
-	s.report(Event{Kind: Dropped, Reason: r})
-}
-
-func aboutAdvisories(text string) bool {
-	return strings.Contains(text, message.AdvisoryPrefix)
+	s.emit(Event{Kind: Dropped, Reason: r})
 }
 
 // advisoriesWork records that the peer's advisories do arrive. That also proves the login, because
@@ -234,7 +230,7 @@ func aboutAdvisories(text string) bool {
 func (s *Session) advisoriesWork() {
 	s.confirmLogin()
 	if s.probe.timer != nil {
-		s.probe.stop()
+		loop.Stop(&s.probe.timer)
 		s.closeProbe()
 	}
 	s.denial = denial{}
@@ -275,7 +271,6 @@ func (s *Session) onConsumerControl(c *message.ConsumerControl) {
 	if !c.Close || c.Consumer != s.advisories.id || s.opts.StaticBridge || s.stopping {
 		return
 	}
-	s.counters.Add(message.SlowConsumer)
 	s.report(Event{Kind: AdvisoriesAborted, Reason: message.SlowConsumer,
 		Text: "the peer closed this bridge's advisory consumer as slow, and the bridge opens a new" +
 			" one. A slowConsumerStrategy on the peer applies to " + s.opts.AdvisoryTopic().String() +

@@ -82,14 +82,6 @@ func (s *Session) closeProbe() {
 	s.send(&message.RemoveInfo{Object: s.probe.id, LastDelivered: message.LastDeliveredUnset})
 }
 
-// stop cancels the probe's timeout.
-func (p *probe) stop() {
-	if p.timer != nil {
-		p.timer.Stop()
-		p.timer = nil
-	}
-}
-
 // denial records that the peer refused the advisory consumer. The session keeps retrying, because
 // rights may change while the link stays up.
 type denial struct {
@@ -115,7 +107,7 @@ func (s *Session) openAdvisories(ask bool) int32 {
 // was accepted. If only the probe was refused, demand is assumed to be visible, because the main
 // advisory consumer was opened first and was not refused.
 func (s *Session) onAdvisoriesDenied(text string) {
-	s.probe.stop()
+	loop.Stop(&s.probe.timer)
 	if strings.HasSuffix(text, "://"+connectionTopic) {
 		s.confirmLogin()
 		return

@@ -5,7 +5,7 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// The local broker does the balancing (package peering). A session tells it which subscriptions can
+// The local broker does the balancing (package peering). A session marks the subscriptions that can
 // be balanced, through network.RemoteDemand.Prefetch, and carries the queries and reports.
 
 var _ network.Balancer = (*demandSub)(nil)

@@ -54,7 +54,6 @@ func (c *peerClock) set(s *Session, aheadMs int64) {
 		return
 	}
 	if !clocksAgree(aheadMs, c.aheadMs) {
-		s.counters.Add(message.ClockSkew)
 		s.report(Event{Kind: Skewed, Reason: message.ClockSkew,
 			Text: SkewText(aheadMs) + "; synchronize both clocks with NTP"})
 	}
@@ -79,7 +78,7 @@ func (c *peerClock) request(s *Session, now time.Duration) {
 		if s.group.isHub() && !s.table.Routed { // routes need a fresh round-trip time
 			c.next = now + hubClockEvery
 		}
-		s.send(&message.ControlCommand{Command: network.TimeRequest})
+		s.sendText(network.TimeRequest)
 	}
 }
 
@@ -88,7 +87,7 @@ func (h *Hello) hasClock() bool { return h.HopwireLevel > 0 && h.Clock != 0 }
 // onControl handles a time request or reply, and reports whether text was one.
 func (c *peerClock) onControl(s *Session, text string) bool {
 	if text == network.TimeRequest {
-		s.send(&message.ControlCommand{Command: network.TimeReply(s.group.env.Wall())})
+		s.sendText(network.TimeReply(s.group.env.Wall()))
 		return true
 	}
 	wall, replied := network.ParseTimeReply(text)

@@ -55,7 +55,7 @@ func (s *Session) wakeIfWidened(d *demandSub) {
 func (s *Session) describeChanges() {
 	for _, d := range s.table.TakeChanged() {
 		if d.stored != nil {
-			s.updateDurableSoon(d)
+			d.updateDurableSoon()
 		}
 		if d.describePending {
 			continue

@@ -66,7 +66,7 @@
 // and the in-doubt protocol thus work hop by hop, as without routing. ActiveMQ and older Hopwire
 // brokers never mark a route and are sent TTLs of 1, so routing needs no new protocol level.
 //
-// There is one route per destination and origin (route.go). A session merges everything it hears
+// There is one route per destination and origin (route.go). A session merges all advisories
 // about one origin into one demand. Among the demands of all sessions, only those with the best
 // rank (distance, then the peer's id) are subscribed, and only those are advertised further. The
 // number of subscriptions grows with the origins, not with the paths.

@@ -37,9 +37,13 @@ type durableState struct {
 
 // sessionDurables is a session's state for all of its network durables.
 type sessionDurables struct {
-	remembered map[network.DurableKey][]*demandSub
-	closed     []*demandSub // may include reopened and removed ones
-	handovers  []*handover
+	group *Group
+	table *demand.Table[*demandSub]
+	drain func(empty []*demandSub) // is called after members have been removed
+
+	remembered map[network.DurableKey][]*demandSub // by the subscribers that placeholders represent
+	closed     []*demandSub                        // may include reopened and removed ones
+	handovers  handovers
 	advertised advertisedRoutes
 	synced     bool                  // an ActiveMQ peer has listed its subscribers
 	replayed   []message.Destination // advisory topics that a Hopwire peer has replayed completely
@@ -85,22 +89,27 @@ func (s *Session) restoreDurables() {
 // restore makes the session's durable subscription for p's topic represent p's former subscribers.
 func (s *Session) restore(p *network.NetworkDurable) *demandSub {
 	d := s.table.DurableFor(p.Topic)
-	s.ensureDurable(d)
+	d.ensureDurable()
 	d.stored.relays = d.stored.relays || p.Relays || !p.Direct()
 	d.stored.ownVirtual, d.stored.selective = p.Ruled, p.Selective
 	if p.Closed && len(d.Members) == 0 {
-		s.closeDurable(d)
+		s.durables.close(d)
 	}
-	s.addPlaceholder(d, p.Path)
-	if s.durables.remembered == nil {
-		s.durables.remembered = map[network.DurableKey][]*demandSub{}
-	}
-	for _, k := range p.Subscribers {
-		d.stored.remembered = append(d.stored.remembered, k)
-		s.durables.remembered[k] = append(s.durables.remembered[k], d)
-	}
+	d.addPlaceholder(p.Path)
+	s.durables.remember(d, p.Subscribers)
 	s.takeOverRoutes(p)
 	return d
+}
+
+// remember makes the placeholder of d represent subscribers until the peer reports on each.
+func (x *sessionDurables) remember(d *demandSub, subscribers []network.DurableKey) {
+	if x.remembered == nil {
+		x.remembered = map[network.DurableKey][]*demandSub{}
+	}
+	for _, k := range subscribers {
+		d.stored.remembered = append(d.stored.remembered, k)
+		x.remembered[k] = append(x.remembered[k], d)
+	}
 }
 
 // takeOverRoutes copies the durable routes of p to the session's own network durable. The next
@@ -112,14 +121,14 @@ func (s *Session) takeOverRoutes(p *network.NetworkDurable) {
 	}
 	if s.table.Routed && !p.Closed && len(routes) > 0 {
 		d := s.table.DurableFor(p.Topic)
-		s.ensureDurable(d)
+		d.ensureDurable()
 		s.setDurableRoutes(p.Topic, slices.Concat(d.stored.routes, routes), nil)
 	}
 }
 
-func (s *Session) ensureDurable(d *demandSub) {
+func (d *demandSub) ensureDurable() {
 	if d.stored == nil {
-		d.stored = &durableState{key: s.durableKey(d.Dest)}
+		d.stored = &durableState{key: d.session.durableKey(d.Dest)}
 	}
 }
 
@@ -129,7 +138,8 @@ func (s *Session) durableKey(topic message.Destination) network.DurableKey {
 
 func (p *durableState) hasPlaceholder() bool { return p.placeholder != message.ConsumerID{} }
 
-func (s *Session) addPlaceholder(d *demandSub, path []message.BrokerID) {
+func (d *demandSub) addPlaceholder(path []message.BrokerID) {
+	s := d.session
 	if d.stored.hasPlaceholder() {
 		return
 	}
@@ -139,7 +149,8 @@ func (s *Session) addPlaceholder(d *demandSub, path []message.BrokerID) {
 }
 
 // removePlaceholder removes the placeholder member, and returns d if that leaves it empty.
-func (s *Session) removePlaceholder(d *demandSub) (empty []*demandSub) {
+func (d *demandSub) removePlaceholder() (empty []*demandSub) {
+	s := d.session
 	p := d.stored
 	if p.hasPlaceholder() {
 		empty = s.table.Remove(p.placeholder)
@@ -151,11 +162,11 @@ func (s *Session) removePlaceholder(d *demandSub) (empty []*demandSub) {
 	return empty
 }
 
-// attachDurable makes sub the consumer of d's network durable.
-func (s *Session) attachDurable(d *demandSub, sub *network.Subscription) {
-	s.ensureDurable(d)
+// attachDurable makes sub the consumer of d's network durable. the consumer of d's network durable.
+func (d *demandSub) attachDurable(sub *network.Subscription) {
+	d.ensureDurable()
 	sub.Info.ClientID, sub.Info.SubscriptionName = d.stored.key.ClientID, d.stored.key.Name
-	sub.Durable = new(s.metadata(d))
+	sub.Durable = new(d.metadata())
 }
 
 func (s *Session) linkMetadata(path []message.BrokerID) network.DurableMetadata {
@@ -163,7 +174,8 @@ func (s *Session) linkMetadata(path []message.BrokerID) network.DurableMetadata 
 		Peer: s.peer.ID, PeerName: s.peer.Name, Path: path, MessageTTL: s.opts.MessageTTL}
 }
 
-func (s *Session) metadata(d *demandSub) network.DurableMetadata {
+func (d *demandSub) metadata() network.DurableMetadata {
+	s := d.session
 	if t := d.stored.adopted; t != nil {
 		return *t
 	}
@@ -205,7 +217,8 @@ func (d *demandSub) neverSuppressed() bool {
 
 // dormant reports whether durable demand must wait until a subscriber connects (dynamicOnly,
 // durableDestinations). A network durable that other demand depends on never waits.
-func (s *Session) dormant(d *demandSub) bool {
+func (d *demandSub) dormant() bool {
+	s := d.session
 	revived := policy.List(s.opts.DurableDestinations)
 	switch {
 	case d.stored == nil && s.opts.MessageTTL == 0: // no message would ever cross
@@ -221,21 +234,22 @@ func (s *Session) dormant(d *demandSub) bool {
 }
 
 // openOverlapping opens the dormant network durables that carry messages for d.
-func (s *Session) openOverlapping(d *demandSub) {
-	for x := range s.table.Overlapping(d.Dest) {
-		if x.stored != nil && x.State == demand.Waiting {
-			s.group.reconsider(x.Dest)
+func (x *sessionDurables) openOverlapping(d *demandSub) {
+	for other := range x.table.Overlapping(d.Dest) {
+		if other.stored != nil && other.State == demand.Waiting {
+			x.group.reconsider(other.Dest)
 		}
 	}
 }
 
 // updateDurableSoon schedules updateDurable after the members of d have changed.
-func (s *Session) updateDurableSoon(d *demandSub) {
+func (d *demandSub) updateDurableSoon() {
+	s := d.session
 	p := d.stored
 	if p.closed && d.hasSubscribers() {
 		p.closed = false // reopen at once, so that the new subscriber misses no message
-		s.removePlaceholder(d)
-		s.updateDurable(d)
+		d.removePlaceholder()
+		d.updateDurable()
 	}
 	if p.updatePending {
 		return
@@ -244,7 +258,7 @@ func (s *Session) updateDurableSoon(d *demandSub) {
 	s.group.env.After(metadataDelayStep*time.Duration(len(d.Members)-1), func() {
 		p.updatePending = false
 		if s.phase != Ended && d.State != demand.Gone && !p.closed {
-			s.updateDurable(d)
+			d.updateDurable()
 		}
 	})
 }
@@ -254,9 +268,10 @@ func (d *demandSub) hasSubscribers() bool {
 	return len(d.Members) > 1 || len(d.Members) == 1 && !d.stored.hasPlaceholder()
 }
 
-func (s *Session) updateDurable(d *demandSub) {
+func (d *demandSub) updateDurable() {
+	s := d.session
 	if s.hello.HopwireLevel == 0 && len(d.stored.remembered) == 0 && d.hasSubscribers() {
-		s.removePlaceholder(d) // it represented consumers that cannot be recognised by name
+		d.removePlaceholder() // it represented consumers that cannot be recognised by name
 	}
 	if d.State != demand.Active || d.pathIsStale() {
 		d.path = d.Nearest().Path
@@ -264,30 +279,31 @@ func (s *Session) updateDurable(d *demandSub) {
 	if d.transit() {
 		s.updateDescription(d) // withdraw the route before advertising a path that is not a route's
 	}
-	s.storeMetadata(d)
+	d.storeMetadata()
 	if d.State == demand.Active && d.routable() != d.described.Routed {
 		s.updateDescription(d)
 		d.routeChanged()
 	}
 }
 
-func (s *Session) closeDurable(d *demandSub) {
+func (x *sessionDurables) close(d *demandSub) {
 	d.stored.closed = true
-	s.durables.closed = append(s.durables.closed, d)
+	x.closed = append(x.closed, d)
 }
 
 // keepUntilEmpty closes a network durable that has lost its last member, and reports whether it
 // must forward its messages before it is removed. They may be meant for other demand of the link,
 // or for distant subscribers whose route has changed.
-func (s *Session) keepUntilEmpty(d *demandSub) bool {
-	s.closeDurable(d)
-	s.storeMetadata(d)
+func (d *demandSub) keepUntilEmpty() bool {
+	s := d.session
+	s.durables.close(d)
+	d.storeMetadata()
 	p, _ := s.group.local.NetworkDurable(d.stored.key)
 	if p.Size == 0 || len(d.path) == 0 && !d.stored.relays && !s.table.IsOverlapped(d) &&
-		!s.hasSibling(p) {
+		!s.durables.hasSibling(p) {
 		return false
 	}
-	s.addPlaceholder(d, d.path)
+	d.addPlaceholder(d.path)
 	s.open(d)
 	return true
 }
@@ -295,27 +311,27 @@ func (s *Session) keepUntilEmpty(d *demandSub) bool {
 // hasSibling reports whether another connector has a network durable to the same peer with an
 // overlapping topic. Only one of the two stores each message, whichever of them the subscriber is
 // behind.
-func (s *Session) hasSibling(p network.NetworkDurable) bool {
-	others := s.group.local.NetworkDurablesWith(
+func (x *sessionDurables) hasSibling(p network.NetworkDurable) bool {
+	others := x.group.local.NetworkDurablesWith(
 		func(k *network.DurableKey, t *network.DurableMetadata) bool {
 			return t.Peer == p.Peer && k.ClientID != p.ClientID
 		})
-	return slices.ContainsFunc(others, func(x network.NetworkDurable) bool {
-		return policy.Overlap(x.Topic, p.Topic)
+	return slices.ContainsFunc(others, func(other network.NetworkDurable) bool {
+		return policy.Overlap(other.Topic, p.Topic)
 	})
 }
 
-// removeEmptyDurables removes the closed network durables that have no messages left.
-func (s *Session) removeEmptyDurables() {
-	closed := s.durables.closed
-	s.durables.closed = nil
+// removeEmpty removes the closed network durables that have no messages left.
+func (x *sessionDurables) removeEmpty() {
+	closed := x.closed
+	x.closed = nil
 	for _, d := range closed {
-		switch p, _ := s.group.local.NetworkDurable(d.stored.key); {
+		switch p, _ := x.group.local.NetworkDurable(d.stored.key); {
 		case !d.stored.closed || !d.stored.hasPlaceholder():
 		case p.Size > 0:
-			s.durables.closed = append(s.durables.closed, d)
+			x.closed = append(x.closed, d)
 		default:
-			s.onMembersRemoved(s.removePlaceholder(d))
+			x.drain(d.removePlaceholder())
 		}
 	}
 }
@@ -364,8 +380,8 @@ func (s *Session) LeadsToPeerOf(p *network.NetworkDurable) bool {
 // Adopt makes the session forward the messages of the orphan p and represent its subscribers. It
 // updates p with the new connector and peer.
 func (s *Session) Adopt(p *network.NetworkDurable) {
-	if !p.Closed && !s.knowsAllSubscribers(p.Topic) {
-		s.forceOpen(s.restore(p))
+	if !p.Closed && !s.durables.knowsAllSubscribers(p.Topic) {
+		s.restore(p).forceOpen()
 	} else {
 		s.takeOverRoutes(p) // without a live route, the peer's advisories would create none
 		s.group.updateRoutesSoon(p.Topic)
@@ -375,7 +391,8 @@ func (s *Session) Adopt(p *network.NetworkDurable) {
 
 // forceOpen makes sure that a network durable exists and is open, even if no subscriber is
 // connected.
-func (s *Session) forceOpen(d *demandSub) {
+func (d *demandSub) forceOpen() {
+	s := d.session
 	d.stored.closed = false
 	switch d.State {
 	case demand.Waiting, demand.Suppressed:
@@ -383,7 +400,7 @@ func (s *Session) forceOpen(d *demandSub) {
 	case demand.Draining:
 		s.revive(d)
 	}
-	s.updateDurable(d)
+	d.updateDurable()
 }
 
 // inherit creates the subscription that empties another bridge's network durable.
@@ -392,7 +409,7 @@ func (s *Session) inherit(p *network.NetworkDurable) *demandSub {
 	p.Closed, p.Heir = true, s.LocalClientID()
 	d := s.table.Insert(demand.Demand{Dest: p.Topic, Durable: true, Alone: true})
 	d.stored = &durableState{key: p.DurableKey, adopted: &p.Terms}
-	s.closeDurable(d)
-	s.addPlaceholder(d, p.Path)
+	s.durables.close(d)
+	d.addPlaceholder(p.Path)
 	return d
 }

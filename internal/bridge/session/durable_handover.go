@@ -15,11 +15,15 @@ import (
 // the table.
 type handover struct {
 	*demandSub // of the current attempt; nil between attempts
+	session    *Session
 	subscriber *message.ConsumerInfo
 	successor  int64
 	connected  bool          // the subscriber is still connected to the peer
 	again      time.Duration // earliest time of the next attempt
 }
+
+// handovers are those of one session, oldest first.
+type handovers []*handover
 
 // checkHandover starts a handover if the advertised consumer has left a durable subscription behind
 // on this broker.
@@ -35,19 +39,26 @@ func (s *Session) checkHandover(c *message.ConsumerInfo, advisory *message.Messa
 		}) {
 		return
 	}
-	h := &handover{subscriber: c, successor: successor, connected: true}
+	h := &handover{session: s, subscriber: c, successor: successor, connected: true}
 	s.durables.handovers = append(s.durables.handovers, h)
-	s.tryHandover(h)
+	h.try()
 }
 
-// cancelHandover prevents new attempts for a subscriber that has left the peer.
-func (s *Session) cancelHandover(id message.ConsumerID) {
-	for _, h := range s.durables.handovers {
+// cancel prevents new attempts for a subscriber that has left the peer.
+func (all handovers) cancel(id message.ConsumerID) {
+	for _, h := range all {
 		h.connected = h.connected && h.subscriber.ID != id
 	}
 }
 
-func (s *Session) tryHandover(h *handover) {
+func (all handovers) closeAll() {
+	for _, h := range all {
+		h.Closed("")
+	}
+}
+
+func (h *handover) try() {
+	s := h.session
 	c, now := h.subscriber, s.group.env.Mono()
 	there, free := s.group.local.LeftBehind(c)
 	h.connected = h.connected && there
@@ -70,18 +81,18 @@ func (s *Session) tryHandover(h *handover) {
 	}
 }
 
-// pollHandovers starts the handovers that had to wait and ends those that are complete.
-func (s *Session) pollHandovers() {
-	s.durables.handovers = slices.DeleteFunc(s.durables.handovers, func(h *handover) bool {
+// poll starts the handovers that had to wait and ends those that are complete.
+func (all *handovers) poll() {
+	*all = slices.DeleteFunc(*all, func(h *handover) bool {
 		return h.demandSub == nil && !h.connected
 	})
-	for _, h := range s.durables.handovers {
+	for _, h := range *all {
 		if h.demandSub == nil {
-			s.tryHandover(h)
+			h.try()
 			continue
 		}
-		s.group.local.Ready(h.id)
-		s.group.local.EndHandover(h.id)
+		h.session.group.local.Ready(h.id)
+		h.session.group.local.EndHandover(h.id)
 	}
 }
 
@@ -111,6 +122,5 @@ func (s *Session) onHandoverRefused(d *demandSub, x *message.Throwable) {
 	}
 	d.handover.Closed("")
 	d.handover.again = s.group.env.Mono() + maxRetryDelay
-	s.counters.Add(reasonOf(x))
 	s.report(Event{Kind: ForwardRefused, Destination: d.Dest, Reason: reasonOf(x), Text: x.Error()})
 }

@@ -38,12 +38,12 @@ type advertisedRoutes struct {
 	topics map[network.DurableKey][]message.Destination
 }
 
-// onDurableRoutes records the durable routes in the advisory of a peer's network durable, and
+// onRoutes records the durable routes in the advisory of a peer's network durable, and
 // reports whether that one uses routing. One that uses a TTL counts as a route to its nearest
 // subscriber, so that durable routes survive a change of connectors.
-func (s *Session) onDurableRoutes(c *message.ConsumerInfo,
+func (x *sessionDurables) onRoutes(c *message.ConsumerInfo,
 	advisory *message.Message) (routed bool) {
-	if !s.table.Routed || c.SubscriptionName == "" || len(c.BrokerPath) == 0 ||
+	if !x.table.Routed || c.SubscriptionName == "" || len(c.BrokerPath) == 0 ||
 		isVirtualAdvisory(advisory) {
 		return false
 	}
@@ -51,45 +51,45 @@ func (s *Session) onDurableRoutes(c *message.ConsumerInfo,
 	if !routed {
 		routes = []network.DurableRoute{{Path: c.BrokerPath}}
 	}
-	k, h := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}, &s.durables.advertised
-	s.forgetDurableRoutes(k)
+	k, h := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}, &x.advertised
+	x.forgetRoutes(k)
 	if h.by == nil {
 		h.by = map[message.Destination]map[network.DurableKey][]network.DurableRoute{}
 		h.topics = map[network.DurableKey][]message.Destination{}
 	}
-	h.topics[k], _ = s.table.Rules.Permit(c.Destination)
+	h.topics[k], _ = x.table.Rules.Permit(c.Destination)
 	for _, topic := range h.topics[k] {
 		if h.by[topic] == nil {
 			h.by[topic] = map[network.DurableKey][]network.DurableRoute{}
 		}
 		h.by[topic][k] = routes
-		s.group.updateRoutesSoon(topic)
+		x.group.updateRoutesSoon(topic)
 	}
 	return routed
 }
 
-// forgetDurableRoutes removes the routes advertised by one network durable of the peer.
-func (s *Session) forgetDurableRoutes(k network.DurableKey) {
-	h := &s.durables.advertised
+// forgetRoutes removes the routes advertised by one network durable of the peer.
+func (x *sessionDurables) forgetRoutes(k network.DurableKey) {
+	h := &x.advertised
 	for _, topic := range h.topics[k] {
 		delete(h.by[topic], k)
 		if len(h.by[topic]) == 0 {
 			delete(h.by, topic)
 		}
-		s.group.updateRoutesSoon(topic)
+		x.group.updateRoutesSoon(topic)
 	}
 	delete(h.topics, k)
 }
 
 // offeredRoutes returns the peer's best durable route to each broker, ignoring routes through this
 // broker.
-func (s *Session) offeredRoutes(
+func (x *sessionDurables) offeredRoutes(
 	topic message.Destination) map[message.BrokerID]network.DurableRoute {
 	best := map[message.BrokerID]network.DurableRoute{}
-	for _, routes := range s.durables.advertised.by[topic] {
+	for _, routes := range x.advertised.by[topic] {
 		for _, w := range routes {
 			old, ok := best[w.Origin()]
-			if s.table.CheckRoute(w.Path) != "" {
+			if x.table.CheckRoute(w.Path) != "" {
 				continue
 			}
 			ruled := w.Ruled || old.Ruled
@@ -158,14 +158,14 @@ func (g *Group) updateRoutes() {
 type routePlan struct {
 	group     *Group
 	topic     message.Destination
-	exits     []*exit
-	near      map[message.BrokerID][]*exit // the exits to neighbours that have subscribers
+	nextHops  []*nextHop
+	near      map[message.BrokerID][]*nextHop // the next hops to neighbours that have subscribers
 	far       map[message.BrokerID]plannedRoute
 	unsettled bool
 }
 
-// exit is a next hop: a routed session, its network durable, or both.
-type exit struct {
+// nextHop is a routed session, its network durable, or both.
+type nextHop struct {
 	session *Session
 	stored  network.NetworkDurable // zero if there is none
 	offered map[message.BrokerID]network.DurableRoute
@@ -174,31 +174,31 @@ type exit struct {
 
 type plannedRoute struct {
 	network.DurableRoute
-	via    *exit
+	via    *nextHop
 	routed bool
 }
 
 // planFor reads the durable routes from a topic's network durables, updated with their peers'
 // current advisories.
-func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDurable) *routePlan {
-	c := &routePlan{group: g, topic: topic, near: map[message.BrokerID][]*exit{},
+func (g *Group) planFor(topic message.Destination, durables []network.NetworkDurable) *routePlan {
+	c := &routePlan{group: g, topic: topic, near: map[message.BrokerID][]*nextHop{},
 		far: map[message.BrokerID]plannedRoute{}}
-	linked := map[network.DurableKey]*exit{}
+	linked := map[network.DurableKey]*nextHop{}
 	for _, s := range g.sessions {
 		_, why := s.table.Rules.Permit(topic)
 		if s.table.Routed && why == "" && s.mayResume(s.durableKey(topic)) {
-			x := &exit{session: s, offered: s.offeredRoutes(topic)}
-			c.exits, linked[s.durableKey(topic)] = append(c.exits, x), x
+			x := &nextHop{session: s, offered: s.durables.offeredRoutes(topic)}
+			c.nextHops, linked[s.durableKey(topic)] = append(c.nextHops, x), x
 		}
 	}
-	c.exits = slices.DeleteFunc(c.exits, func(x *exit) bool { // drop sessions that were superseded
+	c.nextHops = slices.DeleteFunc(c.nextHops, func(x *nextHop) bool { // drop superseded sessions
 		return linked[x.session.durableKey(topic)] != x
 	})
-	for _, p := range proxies {
+	for _, p := range durables {
 		x := linked[p.DurableKey]
 		if x == nil {
-			x = &exit{}
-			c.exits = append(c.exits, x)
+			x = &nextHop{}
+			c.nextHops = append(c.nextHops, x)
 		}
 		x.stored = p
 		if p.Direct() && !p.Closed {
@@ -207,7 +207,7 @@ func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDura
 		for _, w := range p.Ways {
 			if now, ok := x.offered[w.Origin()]; ok {
 				w = now
-			} else if x.session != nil && x.session.knowsAllSubscribers(topic) {
+			} else if x.session != nil && x.session.durables.knowsAllSubscribers(topic) {
 				continue
 			}
 			if old, ok := c.far[w.Origin()]; !ok || len(w.Path) < len(old.Path) {
@@ -218,9 +218,9 @@ func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDura
 	return c
 }
 
-// liveRoutes yields the active routes to brokers beyond the peers, each with its exit.
-func (c *routePlan) liveRoutes(yield func(*exit, *demandSub) bool) {
-	for _, x := range c.exits {
+// liveRoutes yields the active routes to brokers beyond the peers, each with its next hop.
+func (c *routePlan) liveRoutes(yield func(*nextHop, *demandSub) bool) {
+	for _, x := range c.nextHops {
 		if x.session == nil || x.session.stopping {
 			continue
 		}
@@ -276,13 +276,13 @@ func (c *routePlan) bypass(route *demandSub) bool {
 // apply assigns the durable routes to the network durables. All additions precede all removals, so
 // that peers never see a moving route disappear, even briefly.
 func (c *routePlan) apply() {
-	routes := map[*exit][]network.DurableRoute{}
+	routes := map[*nextHop][]network.DurableRoute{}
 	for _, origin := range slices.Sorted(maps.Keys(c.far)) {
 		if w := c.far[origin]; len(c.near[origin]) == 0 {
 			routes[w.via] = append(routes[w.via], w.DurableRoute)
 		}
 	}
-	for _, x := range c.exits {
+	for _, x := range c.nextHops {
 		both := slices.Clone(routes[x])
 		for _, w := range x.stored.Ways {
 			if to := c.far[w.Origin()].via; to != nil && to != x {
@@ -291,7 +291,7 @@ func (c *routePlan) apply() {
 		}
 		c.assign(x, both)
 	}
-	for _, x := range c.exits {
+	for _, x := range c.nextHops {
 		p := &x.stored
 		c.assign(x, routes[x])
 		if x.session != nil || p.Direct() || len(p.Ways) > 0 {
@@ -306,7 +306,7 @@ func (c *routePlan) apply() {
 	}
 }
 
-func (c *routePlan) assign(x *exit, routes []network.DurableRoute) {
+func (c *routePlan) assign(x *nextHop, routes []network.DurableRoute) {
 	if p := &x.stored; x.session != nil {
 		x.session.setDurableRoutes(c.topic, routes, x.detour)
 	} else if !slices.EqualFunc(p.Ways, routes, network.DurableRoute.Equal) {
@@ -333,7 +333,7 @@ func (s *Session) setDurableRoutes(topic message.Destination, routes []network.D
 		slices.EqualFunc(d.stored.routes, routes, network.DurableRoute.Equal) {
 		return
 	}
-	s.ensureDurable(d)
+	d.ensureDurable()
 	d.stored.routes, d.stored.relays = routes, true
 	empty := s.table.Remove(id)
 	if path != nil {
@@ -343,6 +343,6 @@ func (s *Session) setDurableRoutes(topic message.Destination, routes []network.D
 	}
 	s.onMemberAdded(empty, id)
 	if len(empty) == 0 {
-		s.updateDurable(d)
+		d.updateDurable()
 	}
 }

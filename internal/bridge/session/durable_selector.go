@@ -112,7 +112,7 @@ func (d *demandSub) mayCarryForOthers() bool {
 		return true
 	}
 	p, _ := s.group.local.NetworkDurable(d.stored.key)
-	return !d.skipping.begun && s.hasSibling(p) // this search is too slow for every query
+	return !d.skipping.begun && s.durables.hasSibling(p) // this search is too slow for every query
 }
 
 func (s *Session) onSkipAnswer(a network.SkipAnswer) {

@@ -36,7 +36,7 @@ func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.Re
 	}
 	left = slices.DeleteFunc(left, func(d *demandSub) bool { return len(d.Members) > 0 })
 	key := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}
-	s.onMemberAdded(slices.Concat(left, empty, s.accountFor(key)), c.ID)
+	s.onMemberAdded(slices.Concat(left, empty, s.durables.accountFor(key)), c.ID)
 }
 
 // linkSuffix matches the part of a bridge's connection id that changes with each link:
@@ -60,9 +60,9 @@ func (s *Session) withBridgeClientID(c *message.ConsumerInfo) *message.ConsumerI
 // removal of a network durable under its real client id, CONNECTOR_PEER_inbound_LOCAL. Either name
 // may contain the separator, so every split is tried.
 func (s *Session) onUnsubscribe(k network.DurableKey) {
-	s.forgetDurableRoutes(k)
+	s.durables.forgetRoutes(k)
 	end := func() {
-		s.onMembersRemoved(append(s.table.RemoveDurable(k.ClientID, k.Name), s.accountFor(k)...))
+		s.onMembersRemoved(append(s.table.RemoveDurable(k.ClientID, k.Name), s.durables.accountFor(k)...))
 	}
 	end()
 	t := s.opts.ClientIDToken
@@ -79,19 +79,19 @@ func (s *Session) onUnsubscribe(k network.DurableKey) {
 
 // accountFor removes a subscriber from the placeholders that represent it, now that the peer has
 // reported on it. It returns the subscriptions that become empty.
-func (s *Session) accountFor(k network.DurableKey) (empty []*demandSub) {
-	for _, d := range s.durables.remembered[k] {
+func (x *sessionDurables) accountFor(k network.DurableKey) (empty []*demandSub) {
+	for _, d := range x.remembered[k] {
 		p := d.stored
 		i := slices.Index(p.remembered, k)
 		if i < 0 {
 			continue
 		}
 		if p.remembered = slices.Delete(p.remembered, i, i+1); len(p.remembered) == 0 {
-			empty = append(empty, s.removePlaceholder(d)...)
+			empty = append(empty, d.removePlaceholder()...)
 		}
-		s.updateDurableSoon(d)
+		d.updateDurableSoon()
 	}
-	delete(s.durables.remembered, k)
+	delete(x.remembered, k)
 	return empty
 }
 
@@ -126,17 +126,22 @@ func (s *Session) onSubscriberList(list *message.BrokerSubscriptionInfo) {
 			s.onDurableSubscriber(&far, network.RemoteDemand{})
 		}
 	}
-	s.durables.synced = true
-	s.removePlaceholders(s.knowsAllSubscribers)
+	s.durables.onSubscribersListed()
+}
+
+// onSubscribersListed is called when an ActiveMQ peer's list has been added to the table.
+func (x *sessionDurables) onSubscribersListed() {
+	x.synced = true
+	x.removePlaceholders(x.knowsAllSubscribers)
 }
 
 // onReplayComplete handles a Hopwire peer's notice that it has replayed all consumers of an
 // advisory topic. Rights or a destinationFilter may hide other topics from this session.
-func (s *Session) onReplayComplete(advisory message.Destination) {
-	if len(s.durables.replayed) < maxReplayedTopics {
-		s.durables.replayed = append(s.durables.replayed, advisory)
+func (x *sessionDurables) onReplayComplete(advisory message.Destination) {
+	if len(x.replayed) < maxReplayedTopics {
+		x.replayed = append(x.replayed, advisory)
 	}
-	s.removePlaceholders(func(topic message.Destination) bool { return coversTopic(advisory, topic) })
+	x.removePlaceholders(func(topic message.Destination) bool { return coversTopic(advisory, topic) })
 }
 
 func coversTopic(advisory, topic message.Destination) bool {
@@ -146,25 +151,22 @@ func coversTopic(advisory, topic message.Destination) bool {
 
 // removePlaceholders removes the placeholders of the selected topics, whose subscribers the peer
 // has listed completely.
-func (s *Session) removePlaceholders(of func(topic message.Destination) bool) {
+func (x *sessionDurables) removePlaceholders(of func(topic message.Destination) bool) {
 	var empty []*demandSub
-	for _, d := range s.table.Ordered() {
+	for _, d := range x.table.Ordered() {
 		if d.stored != nil && !d.stored.closed && of(d.Dest) {
 			if len(d.stored.routes) > 0 {
-				s.group.updateRoutesSoon(d.Dest)
+				x.group.updateRoutesSoon(d.Dest)
 			}
-			empty = append(empty, s.removePlaceholder(d)...)
+			empty = append(empty, d.removePlaceholder()...)
 		}
 	}
-	s.onMembersRemoved(empty)
+	x.drain(empty)
 }
 
 // knowsAllSubscribers reports whether the peer has listed all subscribers of a topic. ActiveMQ
 // lists only those of topics in dynamicallyIncludedDestinations.
-func (s *Session) knowsAllSubscribers(topic message.Destination) bool {
-	return s.durables.synced && s.table.Rules.Dynamic.Covers(topic) ||
-		slices.ContainsFunc(s.durables.replayed, func(a message.Destination) bool {
-			return coversTopic(a,
-				topic)
-		})
+func (x *sessionDurables) knowsAllSubscribers(topic message.Destination) bool {
+	return x.synced && x.table.Rules.Dynamic.Covers(topic) ||
+		slices.ContainsFunc(x.replayed, func(a message.Destination) bool { return coversTopic(a, topic) })
 }

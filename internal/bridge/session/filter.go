@@ -1,6 +1,7 @@
 package session
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -30,18 +31,16 @@ const frameMargin = 1024
 // Gate implements network.Filter. It decides whether the subscription takes any message now.
 func (d *demandSub) Gate(now time.Duration) message.Decision {
 	switch {
-	case d.State != demand.Active && (!d.State.Closing() ||
-		!d.Dest.IsTopic()): // topic backlog still drains
-		return gateClosed(message.NoDemand)
-	case d.State != demand.Active && d.Durable:
-		return gateClosed(message.NoDemand)
+	case d.State != demand.Active && (!d.State.Closing() || !d.Dest.IsTopic() || d.Durable):
+		// Only the backlog of a non-durable topic subscription drains while it closes.
+		return message.RefusedUntilReady(message.NoDemand)
 	case d.session.stopping:
-		return gateClosed(message.BridgeDown)
+		return message.RefusedUntilReady(message.BridgeDown)
 	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
 		d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:
-		return gateClosed(message.RemoteWindowFull)
+		return message.RefusedUntilReady(message.RemoteWindowFull)
 	case !d.session.link.Room():
-		return gateClosed(message.LinkFull)
+		return message.RefusedUntilReady(message.LinkFull)
 	}
 	if v, waits := d.awaitsSelectors(now); waits {
 		return v
@@ -50,10 +49,6 @@ func (d *demandSub) Gate(now time.Duration) message.Decision {
 		return message.Decision{} // each destination has its own rate limit
 	}
 	return d.rates.decide(d.Dest, now)
-}
-
-func gateClosed(r message.Reason) message.Decision {
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: r}
 }
 
 // Took implements network.Filter.
@@ -161,8 +156,7 @@ func (d *demandSub) replay(c network.Candidate, visits int) message.Decision {
 	if c.Underway() {
 		p.Delay = 0
 	} else if c.LocalConsumer(p.SelectorAware) {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
-			Reason: message.LocalConsumerPresent}
+		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	now, at := c.Now(), c.Arrived()+replayDelay(p.Delay, visits)
 	if d.session.hello.HopwireLevel == 0 {
@@ -358,12 +352,7 @@ func (r *rates) take(dest message.Destination, p network.Replay, now time.Durati
 
 // prune drops expired windows when there are many.
 func (r rates) prune(now time.Duration) {
-	if len(r) < maxRateWindows {
-		return
-	}
-	for d, w := range r {
-		if w.over(now) {
-			delete(r, d)
-		}
+	if len(r) >= maxRateWindows {
+		maps.DeleteFunc(r, func(_ message.Destination, w *rateWindow) bool { return w.over(now) })
 	}
 }

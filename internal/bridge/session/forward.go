@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -168,7 +169,6 @@ func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
 	if dest.IsTemp() && isMissingDestination(x) {
 		s.settle(p.sub, p.ref, network.Poisoned)
 		s.suspended.cancelProbe(dest)
-		s.counters.Add(message.NoConsumer)
 		s.report(Event{Kind: ForwardPoisoned, Destination: dest, Text: x.Error(),
 			Reason: message.NoConsumer})
 		if s.opts.AdvisoryForFailedForward {
@@ -181,13 +181,11 @@ func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
 	if reason != "" && s.setAside(p, reason, x) {
 		return
 	}
-	if reason == "" {
-		reason = reasonOf(x)
-	}
+	reason = cmp.Or(reason, reasonOf(x))
 	s.settle(p.sub, p.ref, network.Returned)
 	s.counters.Add(reason)
 	if s.suspended.refuse(dest, reason, x.Error(), s.group.env.Mono()) {
-		s.report(Event{Kind: ForwardRefused, Destination: dest, Reason: reason, Text: x.Error()})
+		s.emit(Event{Kind: ForwardRefused, Destination: dest, Reason: reason, Text: x.Error()})
 	}
 }
 

@@ -1,7 +1,8 @@
 package session
 
 import (
-	"sort"
+	"cmp"
+	"slices"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -100,8 +101,8 @@ func (p suspensions) rows() []Suspended {
 	for d, k := range p {
 		out = append(out, Suspended{Destination: d, Reason: k.reason, Text: k.text, Until: k.until})
 	}
-	sort.Slice(out, func(i, j int) bool {
-		return out[i].Destination.String() < out[j].Destination.String()
+	slices.SortFunc(out, func(a, b Suspended) int {
+		return cmp.Compare(a.Destination.String(), b.Destination.String())
 	})
 	return out
 }
@@ -135,7 +136,6 @@ func (s *Session) setAside(p pending, r message.Reason, x *message.Throwable) bo
 	s.settle(p.sub, p.ref, network.Returned)
 	dest := p.destination()
 	s.suspended.cancelProbe(dest)
-	s.counters.Add(r)
 	s.report(Event{Kind: ForwardRefused, Destination: dest, Reason: r,
 		Text: p.msg.ID.String() + ": " + x.Error()})
 	return true
@@ -148,7 +148,6 @@ func (s *Session) onUnexpectedResponse(r *message.Response) {
 		s.counters.late++
 		return
 	}
-	s.counters.Add(reason)
 	s.report(Event{Kind: ForwardRefused, Reason: reason,
 		Text: "an asynchronous message was not sent: " + r.Exception.Error()})
 }

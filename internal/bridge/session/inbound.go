@@ -21,7 +21,6 @@ func (s *Session) onMessage(m *message.Message) {
 		}
 	}
 	if !s.duplex {
-		s.counters.Add(message.NotTarget)
 		s.report(Event{Kind: Dropped, Reason: message.NotTarget})
 		return
 	}
@@ -68,16 +67,14 @@ func (s *Session) onOversized(m *message.Oversized) {
 		x.Class = message.FrameTooBig.Class()
 	}
 	text := x.Message
-	switch {
-	case m.ResponseRequired:
+	if m.ResponseRequired {
 		s.send(&message.Response{Correlation: m.CommandID, Exception: x})
-	case s.hello.HopwireLevel > 0:
+	} else {
 		text += "; the message is lost, because the peer sent it asynchronously"
-		s.send(&message.ConnectionError{Exception: x})
-	default:
-		text += "; the message is lost, because the peer sent it asynchronously"
+		if s.hello.HopwireLevel > 0 {
+			s.send(&message.ConnectionError{Exception: x})
+		}
 	}
-	s.counters.Add(message.FrameTooBig)
 	s.report(Event{Kind: ArrivalRefused, Destination: m.Destination, Reason: message.FrameTooBig,
 		Text: text})
 }

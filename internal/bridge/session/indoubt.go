@@ -13,59 +13,126 @@ import (
 )
 
 // resolution is the state of querying the peer about messages in doubt, which precedes all
-// forwarding.
+// forwarding. It reads them page by page, and a page may need several queries.
 type resolution struct {
-	id         uint64
-	after      message.EntryRef
+	id         uint64                 // of the latest query; reclaim uses the same numbers
+	after      message.EntryRef       // the end of the last page
 	page       []network.InDoubtEntry // not yet answered; page[:asked] is being queried
 	asked      int
-	known      int
+	known      int // messages that the peer had
 	total      int
-	begun      bool
-	generation int // Outages.Generation when the pass began
+	begun      bool // messages may still be in doubt if the link ends now
+	generation int  // Outages.Generation when the pass began
 }
 
-func (a *resolution) open() int { return len(a.page) }
+func (a *resolution) begin(generation int) {
+	if !a.begun {
+		a.begun, a.generation = true, generation
+	}
+}
 
-// unfinished reports whether messages may still be in doubt if the link ends now.
-func (a *resolution) unfinished() bool { return a.begun }
+// finish is called after the last page, and reports whether the pass is complete. If another link
+// has ended meanwhile, its messages may lie before that page, and the pass starts again.
+func (a *resolution) finish(generation int) bool {
+	if a.generation != generation {
+		a.after, a.generation = message.EntryRef{}, generation
+		return false
+	}
+	a.begun = false
+	return true
+}
 
-// resolve reads the next page of messages in doubt and queries the peer. If the peer is not (or no
-// longer) a Hopwire broker it cannot be queried, and all messages return to their queues.
+func (a *resolution) nextID() uint64 {
+	a.id++
+	return a.id
+}
+
+// nextQuery asks about as much of the page as fits in one control command.
+func (a *resolution) nextQuery(links []message.ConnectionID) network.Control {
+	keys := make([]network.InDoubtKey, len(a.page))
+	for i, d := range a.page {
+		keys[i] = d.Key
+	}
+	a.asked = network.KeysThatFit(links, keys)
+	return network.Control{Kind: network.Ask, ID: a.nextID(), Links: links, Keys: keys[:a.asked],
+		Seen: true}
+}
+
+// awaits reports whether a command concerns the outstanding query, and not one that has been
+// repeated.
+func (a *resolution) awaits(t network.Control) bool { return a.asked > 0 && t.ID == a.id }
+
+// takeAnswer takes the messages of the query off the page, divided by whether the peer has them.
+// otherRun reports whether one that it does not have was sent to another of its runs than run.
+func (a *resolution) takeAnswer(known []bool,
+	run int64) (taken, free []message.EntryRef, otherRun bool) {
+	for i, d := range a.page[:a.asked] {
+		if known[i] {
+			taken = append(taken, d.Ref)
+		} else {
+			free = append(free, d.Ref)
+			otherRun = otherRun || d.Run != 0 && d.Run != run
+		}
+	}
+	a.page, a.asked = a.page[a.asked:], 0
+	a.known += len(taken)
+	return taken, free, otherRun
+}
+
+// summary describes the outcome for the log.
+func (a *resolution) summary(hopwire bool) Event {
+	if !hopwire {
+		return Event{Kind: InDoubtReleased, Count: a.total, Text: fmt.Sprintf("%d messages in doubt"+
+			" were returned to their queues: the peer is not a Hopwire broker and cannot confirm"+
+			" them", a.total)}
+	}
+	return Event{Kind: InDoubtResolved, Count: a.known, Text: fmt.Sprintf("asked the peer about %d"+
+		" messages in doubt: it had %d, and %d were returned to their queues",
+		a.total, a.known, a.total-a.known)}
+}
+
+// resolve queries the peer about the rest of the page, or else reads the next one.
 func (s *Session) resolve() {
 	a := &s.resolution
-	if !a.begun {
-		a.begun, a.generation = true, s.group.outages.Generation()
+	if s.phase != Resolving {
+		return
 	}
+	if len(a.page) > 0 {
+		s.setDeadline(queryTimeout, noAnswer)
+		s.sendText(a.nextQuery(s.group.connectionsAt(s.peer.ID)).Encode())
+		return
+	}
+	a.begin(s.group.outages.Generation())
 	s.setDeadline(queryTimeout, "this broker did not list its messages in doubt")
-	const limit = network.MaxControlKeys
-	s.group.local.InDoubt(s.peer.ID, a.after, limit, func(page []network.InDoubtEntry) {
-		if s.phase != Resolving {
-			return
+	s.group.local.InDoubt(s.peer.ID, a.after, network.MaxControlKeys, s.onPage)
+}
+
+const noAnswer = "the peer did not answer the query about messages in doubt"
+
+// onPage takes a page of messages in doubt. If the peer is not (or no longer) a Hopwire broker it
+// cannot be queried, and all messages return to their queues.
+func (s *Session) onPage(page []network.InDoubtEntry) {
+	switch a := &s.resolution; {
+	case s.phase != Resolving:
+	case len(page) == 0 && a.finish(s.group.outages.Generation()):
+		s.group.outages.End(s.peer.ID)
+		if a.total > 0 {
+			s.emit(a.summary(s.hello.HopwireLevel > 0))
 		}
-		if len(page) == 0 {
-			s.resolved()
-			return
-		}
-		if s.siblingIsQuerying() {
-			s.after(siblingRetry, func() {
-				if s.phase == Resolving {
-					s.resolve()
-				}
-			})
-			return
-		}
-		a.after = page[len(page)-1].Ref
-		a.total += len(page)
+		s.run()
+	case len(page) == 0:
+		s.resolve()
+	case s.siblingIsQuerying():
+		s.after(siblingRetry, s.resolve)
+	default:
+		a.after, a.total = page[len(page)-1].Ref, a.total+len(page)
 		a.page = s.releaseUnreadable(page)
 		if s.hello.HopwireLevel == 0 || len(a.page) == 0 {
 			s.group.local.Resolve(s.peer.ID, network.RefsOf(a.page), network.Unconfirmed)
 			a.page = nil
-			s.resolve()
-			return
 		}
-		s.query()
-	})
+		s.resolve()
+	}
 }
 
 // SeveralRuns replaces a peer's run id when more than one run of the peer may hold unsettled
@@ -93,49 +160,6 @@ func (s *Session) siblingIsQuerying() bool {
 	})
 }
 
-func (s *Session) resolved() {
-	a := &s.resolution
-	if a.generation != s.group.outages.Generation() {
-		// Another link ended meanwhile, and its messages may lie before the page that was read last.
-		a.after, a.generation = message.EntryRef{}, s.group.outages.Generation()
-		s.resolve()
-		return
-	}
-	a.begun = false
-	s.group.outages.End(s.peer.ID)
-	if a.total > 0 {
-		e := Event{Kind: InDoubtResolved, Count: a.known, Text: fmt.Sprintf("asked the peer about %d"+
-			" messages in doubt: it had %d, and %d were returned to their queues",
-			a.total, a.known, a.total-a.known)}
-		if s.hello.HopwireLevel == 0 {
-			e = Event{Kind: InDoubtReleased, Count: a.total, Text: fmt.Sprintf("%d messages in doubt"+
-				" were returned to their queues: the peer is not a Hopwire broker and cannot confirm"+
-				" them", a.total)}
-		}
-		s.report(e)
-	}
-	s.run()
-}
-
-// query asks the peer about as much of the page as fits in one control command.
-func (s *Session) query() {
-	a := &s.resolution
-	keys := make([]network.InDoubtKey, len(a.page))
-	for i, d := range a.page {
-		keys[i] = d.Key
-	}
-	links := s.group.connectionsAt(s.peer.ID)
-	a.asked = network.KeysThatFit(links, keys)
-	a.id++
-	s.setDeadline(queryTimeout, "the peer did not answer the query about messages in doubt")
-	s.sendControl(network.Control{Kind: network.Ask, ID: a.id, Links: links, Keys: keys[:a.asked],
-		Seen: true})
-}
-
-func (s *Session) sendControl(t network.Control) {
-	s.send(&message.ControlCommand{Command: t.Encode()})
-}
-
 // onControl handles the text of a ControlCommand.
 func (s *Session) onControl(text string) {
 	if s.hello.HopwireLevel == 0 || !network.IsControl(text) {
@@ -152,62 +176,32 @@ func (s *Session) onControl(text string) {
 	}
 	switch t.Kind {
 	case network.Ask:
-		s.onQuery(t)
+		from := network.Asker{Peer: s.peer.ID, User: s.hello.As.User, Ours: !s.accepted}
+		t.Answer(func(done func([]bool, bool)) { s.group.local.Known(from, t.Links, t.Keys, done) },
+			s.after, func() bool { return s.phase != Ended }, s.sendText)
 	case network.Known:
 		s.confirmLogin()
 		s.onKnown(t)
-	case network.Later:
+	case network.Later: // the peer is alive, but cannot answer yet
 		s.confirmLogin()
-		s.onLater(t)
-	}
-}
-
-// onQuery answers which of the peer's messages in doubt are stored here. Until the local broker
-// knows, it sends network.Later at intervals.
-func (s *Session) onQuery(t network.Control) {
-	replied, answered := false, func() {}
-	s.group.local.Known(s.asker(), t.Links, t.Keys, func(known []bool, seen bool) {
-		replied = true
-		answered()
-		if s.phase != Ended {
-			s.sendControl(network.Control{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
+		if s.phase == Resolving && s.resolution.awaits(t) {
+			s.group.outages.Responded(s.peer.ID)
+			s.setDeadline(queryTimeout, noAnswer)
 		}
-	})
-	if !replied && t.Seen {
-		answered = network.RepeatLater(s.after, func() bool {
-			if s.phase != Ended {
-				s.sendControl(network.Control{Kind: network.Later, ID: t.ID})
-			}
-			return s.phase != Ended
-		})
 	}
-}
-
-// asker describes the peer as the sender of a query over this link.
-func (s *Session) asker() network.Asker {
-	return network.Asker{Peer: s.peer.ID, User: s.hello.As.User, Ours: !s.accepted}
 }
 
 func (s *Session) after(d time.Duration, f func()) { s.group.env.After(d, f) }
 
-// onLater extends the timeouts for a peer that is alive but cannot answer yet.
-func (s *Session) onLater(t network.Control) {
-	a := &s.resolution
-	if s.phase == Resolving && t.ID == a.id && a.asked > 0 {
-		s.group.outages.Responded(s.peer.ID)
-		s.setDeadline(queryTimeout, "the peer did not answer the query about messages in doubt")
-	}
-}
-
 // onKnown handles the peer's answer to a query.
 func (s *Session) onKnown(t network.Control) {
-	if s.phase == Running && s.reclaim.asked != nil && t.ID == s.reclaim.id {
+	if s.phase == Running && s.reclaim.awaits(t) {
 		s.finishReclaim(t)
 		return
 	}
 	a := &s.resolution
-	if s.phase != Resolving || t.ID != a.id || a.asked == 0 {
-		return // a late answer to a query that has been repeated
+	if s.phase != Resolving || !a.awaits(t) {
+		return
 	}
 	if len(t.Known) != a.asked {
 		s.Fail(message.Protocol, "asked the peer about %d messages in doubt and got %d answers",
@@ -215,18 +209,8 @@ func (s *Session) onKnown(t network.Control) {
 		return
 	}
 	s.group.outages.Responded(s.peer.ID)
-	var taken, free []message.EntryRef
-	seen := t.Seen || s.group.outages.Restarted(s)
-	for i, d := range a.page[:a.asked] {
-		if t.Known[i] {
-			taken = append(taken, d.Ref)
-		} else {
-			free = append(free, d.Ref)
-			seen = seen || d.Run != 0 && d.Run != s.hello.HopwireRun
-		}
-	}
-	a.page, a.asked = a.page[a.asked:], 0
-	a.known += len(taken)
+	taken, free, otherRun := a.takeAnswer(t.Known, s.hello.HopwireRun)
+	seen := t.Seen || otherRun || s.group.outages.Restarted(s)
 	if len(taken) > 0 {
 		s.counters.forwarded += int64(len(taken))
 		s.group.local.Resolve(s.peer.ID, taken, network.WasTaken)
@@ -237,10 +221,6 @@ func (s *Session) onKnown(t network.Control) {
 			how = network.MaybeSeen
 		}
 		s.group.local.Resolve(s.peer.ID, free, how)
-	}
-	if len(a.page) > 0 {
-		s.query()
-		return
 	}
 	s.resolve()
 }
@@ -267,6 +247,38 @@ func (r *reclaim) pauses(dest message.Destination) bool {
 		slices.ContainsFunc(r.queues, func(q message.Destination) bool { return policy.Matches(dest, q) })
 }
 
+func (r *reclaim) awaits(t network.Control) bool { return r.asked != nil && t.ID == r.id }
+
+// choose selects the unconfirmed messages of queues without demand, and returns their keys. The
+// newest come first, so that those which do not fit in the query are not overtaken.
+func (r *reclaim) choose(unconfirmed map[int32]pending, table *demand.Table[*demandSub],
+	self message.BrokerID) (keys []network.InDoubtKey) {
+	*r = reclaim{}
+	wanted := map[message.Destination]bool{}
+	for _, id := range slices.Backward(slices.Sorted(maps.Keys(unconfirmed))) {
+		p := unconfirmed[id]
+		q := p.destination()
+		if q.Kind != message.Queue {
+			continue
+		}
+		if _, looked := wanted[q]; !looked {
+			wanted[q] = slices.ContainsFunc(table.All(), func(d *demandSub) bool {
+				return d.State == demand.Active && policy.Matches(d.Dest, q)
+			})
+			if !wanted[q] {
+				r.queues = append(r.queues, q)
+			}
+		}
+		if !wanted[q] && len(keys) < network.MaxControlKeys {
+			keys = append(keys, network.KeyAt(table.Peer, q, p.msg, self))
+			r.asked = append(r.asked, id)
+		}
+	}
+	n := network.KeysThatFit(nil, keys)
+	r.asked = r.asked[:n]
+	return keys[:n]
+}
+
 // scheduleReclaim queries the peer repeatedly, until the subscription has closed or is needed
 // again.
 func (s *Session) scheduleReclaim(d *demandSub) {
@@ -279,46 +291,16 @@ func (s *Session) scheduleReclaim(d *demandSub) {
 	})
 }
 
-// startReclaim queries the peer about unconfirmed messages of queues that have no more demand on
-// this link. The newest come first, so that those which do not fit in the query are not overtaken.
+// startReclaim sends a query, unless one is outstanding or there is nothing to reclaim.
 func (s *Session) startReclaim() {
-	if s.reclaim.asked != nil {
+	r := &s.reclaim
+	if r.asked != nil {
 		return
 	}
-	var r reclaim
-	var keys []network.InDoubtKey
-	wanted := map[message.Destination]bool{}
-	for _, id := range slices.Backward(slices.Sorted(maps.Keys(s.pending))) {
-		p := s.pending[id]
-		q := p.destination()
-		if q.Kind != message.Queue {
-			continue
-		}
-		if _, looked := wanted[q]; !looked {
-			if wanted[q] = s.hasDemandFor(q); !wanted[q] {
-				r.queues = append(r.queues, q)
-			}
-		}
-		if !wanted[q] && len(keys) < network.MaxControlKeys {
-			keys = append(keys, network.KeyAt(s.peer.ID, q, p.msg, s.self.ID))
-			r.asked = append(r.asked, id)
-		}
+	if keys := r.choose(s.pending, s.table, s.self.ID); keys != nil {
+		r.id = s.resolution.nextID()
+		s.sendText(network.Control{Kind: network.Ask, ID: r.id, Keys: keys}.Encode())
 	}
-	if keys == nil {
-		return
-	}
-	n := network.KeysThatFit(nil, keys)
-	s.resolution.id++
-	r.id, r.asked = s.resolution.id, r.asked[:n]
-	s.reclaim = r
-	s.sendControl(network.Control{Kind: network.Ask, ID: r.id, Keys: keys[:n]})
-}
-
-// hasDemandFor reports whether an active subscription takes messages from a queue.
-func (s *Session) hasDemandFor(q message.Destination) bool {
-	return slices.ContainsFunc(s.table.All(), func(d *demandSub) bool {
-		return d.State == demand.Active && policy.Matches(d.Dest, q)
-	})
 }
 
 // finishReclaim handles the peer's answer, which settles the messages that still have no response.

@@ -16,8 +16,9 @@ func (s *Session) mayResume(k network.DurableKey) bool {
 }
 
 // storeMetadata stores the metadata of d's network durable, unless that is another user's.
-func (s *Session) storeMetadata(d *demandSub) {
-	if t := s.metadata(d); s.mayResume(d.stored.key) {
+func (d *demandSub) storeMetadata() {
+	s := d.session
+	if t := d.metadata(); s.mayResume(d.stored.key) {
 		s.group.local.SetDurableMetadata(d.stored.key, t)
 	}
 }

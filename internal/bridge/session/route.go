@@ -133,10 +133,9 @@ func (r *route) review() {
 		}
 	}
 	switch {
-	case served && r.hold != nil:
-		r.hold.Stop()
-		r.hold = nil
-	case !served && r.hold == nil:
+	case served:
+		loop.Stop(&r.hold)
+	case r.hold == nil:
 		r.hold = r.group.env.After(r.group.holdDown(), r.choose)
 	}
 	for _, d := range slices.Clone(r.candidates) {

@@ -137,6 +137,7 @@ func New(g *Group, c Config) *Session {
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
 		ParseSelector: g.parseSelector, Seniority: g.local.Seniority, OnDestination: s.onDestination,
 	}, func() *demandSub { return &demandSub{session: s} })
+	s.durables = sessionDurables{group: g, table: s.table, drain: s.onMembersRemoved}
 	return s
 }
 
@@ -161,18 +162,11 @@ func (s *Session) Start() {
 
 // setDeadline fails the session unless the deadline is cleared or replaced within d.
 func (s *Session) setDeadline(d time.Duration, what string) {
-	s.clearDeadline()
+	loop.Stop(&s.deadline)
 	s.deadline = s.group.env.After(d, func() {
 		s.deadline = nil
 		s.Fail(message.Unavailable, "%s within %v; it may be overloaded, or not a broker", what, d)
 	})
-}
-
-func (s *Session) clearDeadline() {
-	if s.deadline != nil {
-		s.deadline.Stop()
-		s.deadline = nil
-	}
 }
 
 // Fail ends the session with an error that names the bridge and its peer.
@@ -193,15 +187,13 @@ func (s *Session) Receive(c message.Command) {
 	if s.phase == Ended {
 		return
 	}
-	if info, ok := c.(*message.BrokerInfo); ok {
-		if s.phase == AwaitingInfo {
-			s.onBrokerInfo(info)
-		} else {
-			s.onRepeatedBrokerInfo(info)
-		}
-		return
-	}
 	switch c := c.(type) {
+	case *message.BrokerInfo:
+		if s.phase == AwaitingInfo {
+			s.onBrokerInfo(c)
+		} else {
+			s.onRepeatedBrokerInfo(c)
+		}
 	case *message.KeepAliveInfo:
 		s.ping.onReply() // the link itself answers keep-alives that ask for a response
 	case *message.ShutdownInfo:
@@ -272,7 +264,7 @@ func (s *Session) onConnectionError(c *message.ConnectionError) {
 		s.Fail(kindOf(x), "the peer refused the connection: %s%s", text, s.loginHint(x))
 	case strings.Contains(x.Class, "InvalidClientID") && s.loginConfirmed:
 		s.Fail(kindOf(x), "the peer closed the link: %s", text)
-	case aboutAdvisories(text):
+	case strings.Contains(text, message.AdvisoryPrefix):
 		s.onAdvisoriesDenied(text)
 	case !s.loginConfirmed:
 		s.settlePending(func(pending) network.Settlement { return network.Returned })
@@ -288,7 +280,6 @@ func (s *Session) onConnectionError(c *message.ConnectionError) {
 		case reason == "":
 			reason = reasonOf(x)
 		}
-		s.counters.Add(reason)
 		s.report(Event{Kind: ForwardRefused, Reason: reason,
 			Text: "the peer refused an asynchronous command; if that was a message" +
 				" (alwaysSyncSend=false), it is lost: " + text})
@@ -305,7 +296,7 @@ func kindOf(x *message.Throwable) message.ErrorKind {
 
 // onBrokerInfo continues the handshake of an outbound session, now that the peer is known.
 func (s *Session) onBrokerInfo(info *message.BrokerInfo) {
-	s.clearDeadline()
+	loop.Stop(&s.deadline)
 	if info.ID == "" {
 		s.Fail(message.Protocol, "the peer's BrokerInfo has no id")
 		return
@@ -315,7 +306,6 @@ func (s *Session) onBrokerInfo(info *message.BrokerInfo) {
 		return
 	}
 	if info.Name == s.self.Name {
-		s.counters.Add(message.SameName)
 		s.report(Event{Kind: SameName, Reason: message.SameName, Text: "the broker at " +
 			s.hello.Remote + " (" + string(info.ID) + ") is named " + info.Name + ", like this one (" +
 			string(s.self.ID) + "); give each broker of a network its own brokerName"})
@@ -390,7 +380,7 @@ func (s *Session) enter(p Phase) {
 
 // run opens the subscriptions, once no message is in doubt any more.
 func (s *Session) run() {
-	s.clearDeadline()
+	loop.Stop(&s.deadline)
 	s.enter(Running)
 	s.group.outages.LinkRunning(s)
 	s.warnOfMirror()
@@ -413,7 +403,6 @@ func (s *Session) warnOfMirror() {
 		if s.accepted {
 			ours, theirs = theirs, ours
 		}
-		s.counters.Add(message.DuplexMirror)
 		s.report(Event{Kind: DuplexMirror, Reason: message.DuplexMirror,
 			Text: "network connector " + ours + " connects to " + s.peer.Name +
 				", whose duplex connector " + theirs + " already forwards in that direction;" +
@@ -448,8 +437,8 @@ func (s *Session) onTick() {
 	s.scheduleTick()
 	s.advisories.ackIfIdle(s)
 	s.ping.send(s)
-	s.removeEmptyDurables()
-	s.pollHandovers()
+	s.durables.removeEmpty()
+	s.durables.handovers.poll()
 	now := s.group.env.Mono()
 	s.denial.retry(s, now)
 	s.clock.request(s, now)
@@ -465,7 +454,13 @@ func (s *Session) onTick() {
 	}
 }
 
-func (s *Session) report(e Event) { s.group.observe(s, e) }
+func (s *Session) emit(e Event) { s.group.observe(s, e) }
+
+// report counts an event's reason and emits the event.
+func (s *Session) report(e Event) {
+	s.counters.Add(e.Reason)
+	s.emit(e)
+}
 
 // Stop forwards no more messages and ends the session after the last outstanding response, or after
 // stopTimeout. It then calls done.
@@ -479,7 +474,7 @@ func (s *Session) Stop(done func()) {
 		s.shutDown()
 		return
 	}
-	s.clearDeadline()
+	loop.Stop(&s.deadline)
 	s.deadline = s.group.env.After(stopTimeout, s.shutDown)
 }
 
@@ -502,8 +497,8 @@ func (s *Session) End(err error) {
 		return
 	}
 	s.phase = Ended
-	s.clearDeadline()
-	s.probe.stop()
+	loop.Stop(&s.deadline)
+	loop.Stop(&s.probe.timer)
 	if s.channel != nil {
 		s.channel.Closed = true
 	}
@@ -519,10 +514,8 @@ func (s *Session) End(err error) {
 		}
 		d.withdraw()
 	}
-	for _, h := range s.durables.handovers {
-		h.Closed("")
-	}
-	if inDoubt || s.resolution.unfinished() {
+	s.durables.handovers.closeAll()
+	if inDoubt || s.resolution.begun {
 		s.group.outages.LinkEnded(s, inDoubt)
 	}
 	if s.ticker != nil {
@@ -554,7 +547,8 @@ func (s *Session) endIfRedundant() bool {
 	case s.peer.ID == s.self.ID:
 		s.redundant = message.SelfConnect
 		s.counters.Add(s.redundant)
-		s.End(selfConnect(s.opts.Name, s.hello.Remote))
+		s.End(message.Errorf(message.IllegalState, "bridge %s: %s is this broker itself (%s); remove it"+
+			" from the uri", s.opts.Name, s.hello.Remote, s.redundant))
 	case existing >= 0:
 		s.redundant = message.SamePeer
 		s.counters.Add(s.redundant)
@@ -564,12 +558,6 @@ func (s *Session) endIfRedundant() bool {
 			s.group.sessions[existing].hello.Remote, s.redundant)
 	}
 	return s.redundant != ""
-}
-
-func selfConnect(name, remote string) error {
-	return message.Errorf(message.IllegalState,
-		"bridge %s: %s is this broker itself (%s); remove it from the uri", name, remote,
-		message.SelfConnect)
 }
 
 // loginHint suggests how to fix a refused login. It returns "" if the refusal is not about the
@@ -601,7 +589,6 @@ func (s *Session) User() string {
 // reportInvalid counts and reports data that no correct broker sends. The session ignores the data
 // and continues.
 func (s *Session) reportInvalid(format string, args ...any) {
-	s.counters.Add(message.Implausible)
 	s.report(Event{Kind: InvalidData, Reason: message.Implausible, Text: fmt.Sprintf(format, args...)})
 }
 

@@ -2,8 +2,8 @@ package session
 
 import (
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 	"time"
 
 	"hopwire/internal/base/advice"
@@ -59,7 +59,6 @@ type Counters struct {
 	forwarded int64 // messages that the peer confirmed, or that were sent asynchronously
 	answered  int64
 	received  int64 // messages accepted from the peer over a duplex link
-	advisory  int64
 	late      int64 // responses to messages that had been given up
 	byReason  map[message.Reason]int64
 	// ignored counts, by reason, the commands and advisories that the session had no use for. These
@@ -91,23 +90,20 @@ func (c *Counters) Totals() Totals {
 
 func sortedCounts(by map[message.Reason]int64) []Count {
 	out := make([]Count, 0, len(by))
-	for r, n := range by {
-		out = append(out, Count{r, n})
+	for _, r := range slices.Sorted(maps.Keys(by)) {
+		out = append(out, Count{r, by[r]})
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i].Reason < out[j].Reason })
 	return out
 }
 
 // DemandRow describes one network subscription.
 type DemandRow struct {
-	ID          message.ConsumerID
 	Destination message.Destination
 	State       string // waiting, refused, active, draining or suppressed; may end in "(durable)"
 	Members     int
 	Distance    int  // hops to the nearest member; 0 without members
 	Priority    int8 // set while subscribed
 	Static      bool
-	Durable     bool
 	InFlight    int
 	Taken       int64
 	Reason      message.Reason // why the local broker refused the subscription, or ""
@@ -119,9 +115,8 @@ func (d *demandSub) row() DemandRow {
 	if d.Durable {
 		state += " (durable)"
 	}
-	r := DemandRow{ID: d.id, Destination: d.Dest, State: state, Members: len(d.Members),
-		Durable: d.Durable, InFlight: d.inFlight, Taken: d.taken, Reason: d.refusal.reason,
-		Failed: d.refusal.text}
+	r := DemandRow{Destination: d.Dest, State: state, Members: len(d.Members),
+		InFlight: d.inFlight, Taken: d.taken, Reason: d.refusal.reason, Failed: d.refusal.text}
 	if len(d.Members) > 0 {
 		r.Distance = len(d.ShortestPath()) + 1
 	}
@@ -150,7 +145,7 @@ type Status struct {
 // Status returns a snapshot of the session.
 func (s *Session) Status() Status {
 	status := Status{Duplex: s.duplex, Routed: s.table.Routed, Consumers: s.table.Consumers(),
-		InFlight: len(s.pending), InDoubt: s.resolution.open(), Silent: s.silence(s.group.env.Mono()),
+		InFlight: len(s.pending), InDoubt: len(s.resolution.page), Silent: s.silence(s.group.env.Mono()),
 		ClockAheadMs: s.clock.aheadMs, Suspended: s.suspended.rows()}
 	for _, d := range s.table.Ordered() {
 		status.Demands = append(status.Demands, d.row())
@@ -255,8 +250,8 @@ func (s *Session) Explain(d message.Destination) message.Reason {
 		}
 	}
 	for _, x := range s.table.All() {
-		if x.State == demand.Refused && x.refusal.reason == message.AccessDenied && policy.Covers(x.Dest,
-			d) {
+		if x.State == demand.Refused && x.refusal.reason == message.AccessDenied &&
+			policy.Covers(x.Dest, d) {
 			return message.AccessDenied
 		}
 	}

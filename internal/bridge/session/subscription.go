@@ -1,6 +1,7 @@
 package session
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -138,7 +139,7 @@ func (s *Session) openWaiting() {
 
 // open subscribes on the local broker if d is not subscribed and may be.
 func (s *Session) open(d *demandSub) {
-	if s.phase != Running || s.stopping || d.Durable && s.dormant(d) {
+	if s.phase != Running || s.stopping || d.Durable && d.dormant() {
 		return
 	}
 	now := s.group.env.Mono()
@@ -155,16 +156,9 @@ func (s *Session) open(d *demandSub) {
 // subscribe opens the network subscription of d, unless a better route or another bridge serves its
 // consumers.
 func (s *Session) subscribe(d *demandSub, now time.Duration) {
-	if !s.group.offer(d) {
+	if why := s.group.suppression(d); why != "" {
 		if d.State != demand.Suppressed {
-			s.counters.ignore(d.notChosenReason())
-		}
-		d.State, d.refusal = demand.Suppressed, refusal{}
-		return
-	}
-	if s.group.isDuplicate(d, s.table.OptionsOf(d).Priority, false) {
-		if d.State != demand.Suppressed {
-			s.counters.ignore(message.DuplicateMessage) // counts a duplicate subscription, not a message
+			s.counters.ignore(why)
 		}
 		d.State, d.refusal = demand.Suppressed, refusal{}
 		return
@@ -188,7 +182,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 		sub.Addresser = d
 	}
 	if d.Durable {
-		s.attachDurable(d, sub)
+		d.attachDurable(sub)
 	}
 	// After a restart, no configured connector would supply this timeout.
 	if s.accepted || s.opts.Discovered {
@@ -200,9 +194,9 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 		return
 	}
 	d.refusal, d.Retroactive = refusal{}, false
-	s.report(Event{Kind: DemandOpened, Destination: d.Dest})
+	s.emit(Event{Kind: DemandOpened, Destination: d.Dest})
 	if d.Overlaps {
-		s.openOverlapping(d)
+		s.durables.openOverlapping(d)
 	}
 	d.route.review()
 	d.routeChanged()
@@ -216,14 +210,13 @@ func (s *Session) demandRefused(d message.Destination, err error) message.Reason
 	if message.KindOf(err) == message.Denied {
 		why = message.AccessDenied
 	}
-	s.counters.Add(why)
 	s.report(Event{Kind: DemandRefused, Destination: d, Reason: why, Text: err.Error()})
 	return why
 }
 
 // drain removes a subscription that has no members, after its outstanding responses.
 func (s *Session) drain(d *demandSub) {
-	if d.stored != nil && s.keepUntilEmpty(d) {
+	if d.stored != nil && d.keepUntilEmpty() {
 		return
 	}
 	switch d.State {
@@ -267,15 +260,11 @@ func (s *Session) withdrawRoute(d *demandSub) {
 
 // giveUp returns the unconfirmed messages of a closing subscription as redelivered, and closes it.
 func (s *Session) giveUp(d *demandSub) {
-	var ids []int32
-	for id, p := range s.pending {
-		if p.sub == d {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(s.pending)) {
 		p := s.pending[id]
+		if p.sub != d {
+			continue
+		}
 		delete(s.pending, id)
 		s.suspended.cancelProbe(p.destination())
 		s.settle(d, p.ref, network.Redelivered)
@@ -310,22 +299,15 @@ func (s *Session) finish(d *demandSub) {
 
 // revive reactivates a closing subscription, because it is needed again.
 func (s *Session) revive(d *demandSub) {
-	d.stopDrain()
+	loop.Stop(&d.drainTimer)
 	d.State = demand.Active
 	d.routeChanged()
 	s.group.local.Wake(d.id)
 	s.table.MarkChanged(d)
 }
 
-func (d *demandSub) stopDrain() {
-	if d.drainTimer != nil {
-		d.drainTimer.Stop()
-		d.drainTimer = nil
-	}
-}
-
 func (s *Session) unsubscribe(d *demandSub) {
-	d.stopDrain()
+	loop.Stop(&d.drainTimer)
 	d.State, d.skipping = demand.Gone, skipping{} // the broker takes back what was held
 	d.routeChanged()
 	s.group.local.Unsubscribe(d.id)
@@ -340,7 +322,7 @@ func (s *Session) forget(d *demandSub) {
 		s.removeDurable(d.stored.key, "no subscriber is left behind "+s.peer.Name)
 	}
 	d.withdraw()
-	s.report(Event{Kind: DemandClosed, Destination: d.Dest})
+	s.emit(Event{Kind: DemandClosed, Destination: d.Dest})
 }
 
 // subscribeFailed records that the local broker refused a subscription, and schedules a retry.
@@ -351,7 +333,7 @@ func (s *Session) subscribeFailed(d *demandSub, err error, now time.Duration) {
 }
 
 // optionsAreStale reports whether the subscription to a queue has other options than its consumers
-// now call for. On a topic the options do not affect who receives a message, so they may differ.
+// now call for. On a topic the options do not affect the delivery, so they may differ.
 func (d *demandSub) optionsAreStale() bool {
 	return d.State == demand.Active && len(d.Members) > 0 && d.Dest.IsQueue() &&
 		d.session.table.OptionsOf(d) != d.options

@@ -9,6 +9,17 @@ import (
 	"hopwire/internal/domain/message"
 )
 
+// suppression offers d to its route, and returns why it must not subscribe now, or "".
+func (g *Group) suppression(d *demandSub) message.Reason {
+	switch {
+	case !g.offer(d):
+		return d.notChosenReason()
+	case g.isDuplicate(d, d.session.table.OptionsOf(d).Priority, false):
+		return message.DuplicateMessage // counts a duplicate subscription, not a message
+	}
+	return ""
+}
+
 // isDuplicate reports whether every consumer behind d is already served by another subscription, of
 // any session, with at least the given priority, or with a higher one if above is set.
 func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {

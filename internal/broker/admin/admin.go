@@ -95,16 +95,16 @@ func (a *Admin) Remove(name message.Destination, by string, done func(Removed, e
 			" bridges", name, plural.Of(len(d.Consumers), "consumer"),
 			plural.Of(len(d.Bridges), "subscription")))
 		return
-	case len(d.Shares) > 0:
+	case len(d.Bindings) > 0:
 		done(Removed{}, message.Errorf(message.IllegalState, "cannot delete %s: it has %s, for"+
-			" example %s", name, plural.Of(len(d.Shares), "durable subscription"), d.Shares[0].Sub))
+			" example %s", name, plural.Of(len(d.Bindings), "durable subscription"), d.Bindings[0].Sub))
 		return
 	}
 	var out Removed
 	if d.Queue != nil {
 		out.Dropped = d.Queue.Len()
 		d.Queue.EachHeld(func(e *queue.Entry) {
-			if len(e.InDoubtPeers) > 0 {
+			if e.InDoubt() {
 				out.InDoubt++
 			}
 		})

@@ -39,7 +39,7 @@ func (a *Admin) purgeTopic(name message.Destination, topic *dest.Destination, by
 	var out Purged
 	damaged := false
 	if topic != nil {
-		for _, h := range topic.Shares {
+		for _, h := range topic.Bindings {
 			if d := h.Sub.Dest; d.Queue.Damage().Ranges > 0 {
 				n := d.DeleteDamaged()
 				d.CountReason(message.Purged, n)

@@ -61,7 +61,7 @@ const (
 
 func stateOf(e *queue.Entry) State {
 	switch _, inTransaction := e.Owner.(dest.Transaction); {
-	case len(e.InDoubtPeers) > 0:
+	case e.InDoubt():
 		return InDoubt
 	case !e.Held():
 		return Pending

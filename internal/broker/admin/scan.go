@@ -66,7 +66,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 		s.out.Transacted = d.Queue.Withheld()
 	}
 	a.scans = append(a.scans, s)
-	d.Pins++
+	d.Pin()
 	s.run()
 	return s
 }
@@ -74,7 +74,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 // Progress returns the result so far.
 func (s *Scan) Progress() Result { return s.out }
 
-// Cancel ends the scan unless it has ended. What it has done stays done.
+// Cancel ends the scan unless it has ended. Its changes so far are not undone.
 func (s *Scan) Cancel() { s.abort("it was cancelled") }
 
 func (s *Scan) abort(why string) {
@@ -277,7 +277,7 @@ func (s *Scan) finish() {
 func (s *Scan) end(text string, err error) {
 	s.ended = true
 	lists.Remove(&s.a.scans, s)
-	s.d.Pins--
+	s.d.Unpin()
 	if s.endRead != nil {
 		s.endRead()
 		s.endRead, s.page = nil, nil

@@ -16,14 +16,14 @@ type advertised struct {
 	consumer *consumer.Consumer    // nil for a subscription
 	sub      *network.Subscription // nil for a consumer
 	number   uint64                // in opening order
-	withheld bool                  // peers with a consumerTTL of 1 hear nothing of it
+	withheld bool                  // peers with a consumerTTL of 1 get no advisory of it
 }
 
 // Number implements lists.Numbered.
 func (a *advertised) Number() uint64 { return a.number }
 
 // demand indexes the consumers and subscriptions by their advisory topics, so that a new bridge
-// costs time only for those that it hears of.
+// costs time only for those whose advisories it receives.
 type demand struct {
 	consumers, subs nameindex.Index[*advertised]
 	byConsumer      map[*consumer.Consumer]*advertised
@@ -38,7 +38,7 @@ func newDemand() demand {
 
 var tempQueueTopic = message.Destination{Kind: message.Topic, Name: network.TempQueueAdvisory}
 
-// topicsOf returns the advisory topics whose subscribers may hear of a consumer of d.
+// topicsOf returns the advisory topics whose subscribers may get the advisory of a consumer of d.
 func topicsOf(d message.Destination) []message.Destination {
 	if d.IsAdvisory() {
 		return nil

@@ -1,5 +1,5 @@
-// Package advisory publishes ActiveMQ's advisory messages. It owns the list of who subscribes to
-// which advisory topic.
+// Package advisory publishes ActiveMQ's advisory messages. It owns the subscribers of the
+// advisory topics.
 //
 // Advisory topics are not destinations. Nothing is kept for them, and an advisory that nobody
 // subscribes to is not even built. The Publisher learns what happens through the Events of packages
@@ -69,9 +69,6 @@ func (p *Publisher) Listen() {
 	p.listenToLifecycle()
 	p.listenToMessages()
 }
-
-// Enabled reports whether advisorySupport is on.
-func (p *Publisher) Enabled() bool { return p.cfg.Enabled }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the
 // name of a topic is built.

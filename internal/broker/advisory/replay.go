@@ -19,7 +19,7 @@ func (p *Publisher) replayToConsumer(c *consumer.Consumer) {
 		return
 	}
 	emit := func(name string, data message.Command, props ...message.Property) {
-		if topic := dest.AdvisoryTopic(name); consumerHears(c, topic) {
+		if topic := dest.AdvisoryTopic(name); consumerReceives(c, topic) {
 			m := p.newMessage(topic, data, props)
 			m.SetExtra(message.Extra{TargetConsumer: c.Info().ID})
 			p.toConsumer(c, m)
@@ -42,7 +42,7 @@ func (p *Publisher) ReplayToBridge(b Bridge, topics []message.Destination) []*me
 		return nil
 	}
 	emit := func(name string, data message.Command, props ...message.Property) {
-		if topic := dest.AdvisoryTopic(name); b.Hears(topic) {
+		if topic := dest.AdvisoryTopic(name); b.ReceivesAdvisories(topic) {
 			p.toBridge(b, p.newMessage(topic, data, props))
 		}
 	}
@@ -73,9 +73,9 @@ var replayedTopics = func() (all policy.List) {
 	return all
 }()
 
-// mayHearAboutClients is false for a reader of events only, such as those of one queue's expired
+// mayWatchClients is false for a reader of events only, such as those of one queue's expired
 // messages. Its replay need not look at everything that the broker has.
-func (r reader) mayHearAboutClients() bool {
+func (r reader) mayWatchClients() bool {
 	return r.topics == nil || slices.ContainsFunc(r.topics, replayedTopics.Overlaps)
 }
 
@@ -97,7 +97,7 @@ func isAboutTemps(topic message.Destination) bool {
 	return topic.Name == network.TempQueueAdvisory || topic.Name == network.TempTopicAdvisory
 }
 
-// replay emits at least those advisories about what exists that a reader hears.
+// replay emits at least those advisories about existing objects that a reader receives.
 func (p *Publisher) replay(emit emitter, r reader) {
 	switch {
 	case isProbe(r.topics, r.hopwire && !r.static):
@@ -112,12 +112,12 @@ func (p *Publisher) replay(emit emitter, r reader) {
 	default:
 		p.emitExistingTo(emit, r)
 	}
-	if r.hopwire && slices.ContainsFunc(r.topics, mayHearDurables) {
+	if r.hopwire && slices.ContainsFunc(r.topics, mayAdvertiseDurables) {
 		p.emitOffline(emit, !r.oneHop || !p.isHub())
 	}
 }
 
-func mayHearDurables(topic message.Destination) bool {
+func mayAdvertiseDurables(topic message.Destination) bool {
 	return !isAboutTemps(topic) && !strings.HasPrefix(topic.Name, network.ConsumerAdvisory+"Queue.")
 }
 
@@ -136,7 +136,7 @@ func (p *Publisher) emitDemand(emit emitter, r reader) {
 }
 
 // emitSubscriptions advertises the bridges' subscriptions whose advisories may be on one of the
-// topics. It leaves out those of whose end a one-hop peer would not hear; see isHub.
+// topics. It leaves out those whose end would not be advertised to a one-hop peer; see isHub.
 func (p *Publisher) emitSubscriptions(emit emitter, topics []message.Destination, oneHop bool) {
 	if oneHop && p.isHub() {
 		return
@@ -155,7 +155,7 @@ func (p *Publisher) emitExisting(emit emitter) { p.emitExistingTo(emit, reader{}
 // emitExistingTo is emitExisting without the subscriptions that are withheld from r.
 func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 	emit("MasterBroker", nil)
-	if !r.mayHearAboutClients() {
+	if !r.mayWatchClients() {
 		return
 	}
 	for _, c := range p.conns.All() {

@@ -18,8 +18,9 @@ import (
 // duplex peer, or for a static list.
 type Bridge interface {
 	Subscription() *network.Subscription
-	// Hears reports whether the subscription receives the advisories of a topic; see Matches.
-	Hears(topic message.Destination) bool
+	// ReceivesAdvisories reports whether the subscription receives the advisories of a topic; see
+	// Matches.
+	ReceivesAdvisories(topic message.Destination) bool
 	PublishAdvisory(m *message.Message)
 }
 
@@ -92,7 +93,7 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 		slices.SortFunc(found, func(a, b *listener) int { return cmp.Compare(a.number, b.number) })
 	}
 	for _, l := range found {
-		if l.Hears(topic) {
+		if l.ReceivesAdvisories(topic) {
 			out = append(out, l.Bridge)
 		}
 	}
@@ -168,7 +169,7 @@ func (s *subscribers) consumersOf(topic message.Destination, to audience) []*con
 	}
 	if isWildcardDemand(topic) || isReplyDemand(topic) {
 		for _, c := range s.hopwire {
-			if !to.excludes(c) && consumerHears(c, topic) {
+			if !to.excludes(c) && consumerReceives(c, topic) {
 				out = append(out, c)
 			}
 		}
@@ -186,7 +187,7 @@ func (s *subscribers) consumersOf(topic message.Destination, to audience) []*con
 	return once
 }
 
-func consumerHears(c *consumer.Consumer, topic message.Destination) bool {
+func consumerReceives(c *consumer.Consumer, topic message.Destination) bool {
 	return Matches(c.Members(), topic, c.Conn().IsHopwire(), c.Conn().Rights)
 }
 
@@ -204,15 +205,15 @@ func Matches(names []message.Destination, topic message.Destination, hopwire boo
 	return false
 }
 
-// isWildcardDemand reports whether a topic advertises a wildcard consumer. A Hopwire peer hears of
-// it if the wildcard overlaps its filter. ActiveMQ compares the names literally, so a bridge that
-// includes "a.b" does not see a consumer of "a.>".
+// isWildcardDemand reports whether a topic advertises a wildcard consumer. A Hopwire peer gets
+// advisories of it if the wildcard overlaps its filter. ActiveMQ compares the names literally, so a
+// bridge that includes "a.b" does not see a consumer of "a.>".
 func isWildcardDemand(topic message.Destination) bool {
 	return topic.IsPattern() && network.IsDemandAdvisory(topic)
 }
 
 // isReplyDemand reports whether a topic may advertise a consumer of a temporary destination. A
-// Hopwire peer that bridges temporary destinations hears of it regardless of its filter. In
+// Hopwire peer that bridges temporary destinations gets it regardless of its filter. In
 // ActiveMQ replies do not cross a connector with dynamicallyIncludedDestinations.
 func isReplyDemand(topic message.Destination) bool {
 	return strings.HasPrefix(topic.Name, network.ConsumerAdvisory+"Queue.ID:") ||

@@ -15,7 +15,7 @@ import (
 // that name. Virtual consumers are not stored: they follow from the real consumers and the rules.
 
 // virtualConsumers iterates over the virtual consumers of a consumer, with their advisory names.
-// Each has its own id and subscription name, because one bridge may hear of several of them.
+// Each has its own id and subscription name, because one bridge may get advisories of several.
 func (p *Publisher) virtualConsumers(
 	of *message.ConsumerInfo) iter.Seq2[string, *message.ConsumerInfo] {
 	return func(yield func(string, *message.ConsumerInfo) bool) {

@@ -10,9 +10,9 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// SettleTime is how long clients are not told of a new peer. Peers that come together then move
-// clients only once, a bridge that fails its login not at all, and the new broker knows its own
-// peers when the clients arrive.
+// SettleTime is how long a new peer is left out of cluster updates. Peers that come together then
+// move clients only once, a bridge that fails its login not at all, and the new broker knows its
+// own peers when the clients arrive.
 const SettleTime = 500 * time.Millisecond
 
 // Updates sends the lists of one broker to its failover clients.

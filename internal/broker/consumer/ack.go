@@ -240,7 +240,7 @@ func (c *Consumer) Commit(tx Transaction, f func(dest.Ref)) {
 	c.window.Commit(tx.ID(), func(x *delivery) {
 		c.acknowledged(x)
 		if d := c.settle(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
-			x.Ref.Owner = tx
+			x.Ref.HandTo(tx)
 			f(dest.Ref{Dest: d, Entry: x.Ref})
 		}
 	})
@@ -264,14 +264,14 @@ func (c *Consumer) Rollback(tx Transaction) {
 // RollbackAndReturn is Rollback for a consumer that is closed or whose client does not know of the
 // rollback. Queue messages go back to their queues; topic messages are not redelivered.
 func (c *Consumer) RollbackAndReturn(tx Transaction) {
-	var back returns
+	var back dest.ByQueue
 	c.window.Commit(tx.ID(), func(x *delivery) {
 		if d := c.queueHolding(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
 			d.Redeliver(x.Ref)
-			back.add(d, x.Ref)
+			back.Add(d, x.Ref)
 		}
 	})
-	back.flush()
+	back.Return()
 	if !c.closed {
 		c.resume()
 	}

@@ -72,8 +72,7 @@ func (c *Consumer) startBrowser() {
 		}
 		if d := m.dests.Get(name); d.Queue != nil {
 			b.queues, b.counted = append(b.queues, d), append(b.counted, d)
-			d.BrowserCount++
-			d.MarkUsed()
+			d.CountBrowser(1)
 		}
 	}
 	b.run()
@@ -85,8 +84,7 @@ func (b *browser) stop() {
 	b.c.m.reads.Cancel(b.wait)
 	lists.Remove(&b.c.m.browsers, b)
 	for _, d := range b.counted {
-		d.BrowserCount--
-		d.MarkUsed()
+		d.CountBrowser(-1)
 	}
 	b.counted = nil
 }

@@ -239,12 +239,10 @@ func (c *Consumer) cursorIndex(d *dest.Destination) int {
 // Gate implements queue.Subscriber.
 func (c *Consumer) Gate(time.Duration) message.Decision {
 	if c.window.Capacity() == 0 {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: c.CapacityReason()}
+		return message.RefusedUntilReady(c.CapacityReason())
 	}
 	if !c.socketHasRoom() {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.LinkFull}
+		return message.RefusedUntilReady(message.LinkFull)
 	}
 	return message.Decision{}
 }
@@ -274,7 +272,7 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 	}
 	if d := c.queueOf(e); d.LeasesGroups() && !d.IsExclusive(c.info) &&
 		!c.m.groups.OwnsGroup(d, e, now) {
-		return dest.RefusedUntilConsumersChange(message.GroupElsewhere)
+		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
 }
@@ -300,7 +298,7 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 
 // Take implements queue.Subscriber.
 func (c *Consumer) Take(e *queue.Entry) bool {
-	e.Owner = c
+	e.HandTo(c)
 	d, m := c.queueOf(e), e.Message
 	if c.durable != nil && !c.mayRead(e) {
 		d.ReportDrop(message.AccessDenied, m)
@@ -349,8 +347,7 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 
 func (c *Consumer) notifyDispatched(d *dest.Destination, m *message.Message) {
 	if d != nil {
-		c.m.dests.Events.Dispatched.Notify(dest.Dispatched{Target: dest.Target{Dest: d, Message: m},
-			Consumer: c.info.ID})
+		d.NotifyDispatched(m, c.info.ID)
 	}
 }
 
@@ -476,7 +473,7 @@ func (c *Consumer) returnAll(lastDelivered int64) {
 	if unknown {
 		written = c.conn.Out.Written()
 	}
-	var back returns
+	var back dest.ByQueue
 	c.window.Each(func(x *delivery) {
 		redelivered := seen && x.Number <= written
 		if x.Message.BrokerSequence == lastDelivered {
@@ -487,35 +484,13 @@ func (c *Consumer) returnAll(lastDelivered int64) {
 			return
 		}
 		if tx := c.set.transaction(x.Transaction()); tx != nil {
-			x.Ref.Owner = tx
+			x.Ref.HandTo(tx)
 			return
 		}
 		if redelivered {
 			d.Redeliver(x.Ref)
 		}
-		back.add(d, x.Ref)
+		back.Add(d, x.Ref)
 	})
-	back.flush()
-}
-
-// returns collects entries by queue, so that each queue takes its entries back in one call.
-type returns struct {
-	byQueue map[*dest.Destination][]*queue.Entry
-	order   []*dest.Destination
-}
-
-func (r *returns) add(d *dest.Destination, e *queue.Entry) {
-	if r.byQueue == nil {
-		r.byQueue = map[*dest.Destination][]*queue.Entry{}
-	}
-	if r.byQueue[d] == nil {
-		r.order = append(r.order, d)
-	}
-	r.byQueue[d] = append(r.byQueue[d], e)
-}
-
-func (r *returns) flush() {
-	for _, d := range r.order {
-		d.Queue.Return(r.byQueue[d])
-	}
+	back.Return()
 }

@@ -9,7 +9,7 @@ import (
 // 0, and each unit of credit is an unanswered pull of its window or browser.
 type credit struct {
 	limit   int64 // the deliveries so far plus the unused credit
-	granted int   // by the last command that gave any; it stands for the prefetch
+	granted int   // by the last command that gave any; it counts as the prefetch
 	choked  bool  // the connection's output was full, and Set.Resume has not run since
 	// released has the topic messages that the client has given back. They go before the backlog.
 	released []dest.BacklogItem
@@ -96,7 +96,7 @@ func (s *Set) Release(cmd *message.MessageRelease) {
 	if err != nil {
 		return
 	}
-	var back returns
+	var back dest.ByQueue
 	c.window.Take(r, func(x *delivery) {
 		if x.Ref == nil {
 			c.republish(x.Destination, x.Message, cmd.Failed)
@@ -104,10 +104,10 @@ func (s *Set) Release(cmd *message.MessageRelease) {
 			if cmd.Failed {
 				d.Redeliver(x.Ref)
 			}
-			back.add(d, x.Ref)
+			back.Add(d, x.Ref)
 		}
 	})
-	back.flush()
+	back.Return()
 	c.resume()
 }
 

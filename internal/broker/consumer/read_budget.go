@@ -12,7 +12,7 @@ const (
 	unlimitedRead = 256 << 20
 )
 
-// ReadBudget limits the messages that are in memory for those who read queues without consuming:
+// ReadBudget limits the messages that are in memory for readers that do not consume:
 // browsers of all protocols, and operators. It is apart from memoryUsage, so a reader that stalls
 // holds up only other readers.
 //

@@ -66,6 +66,12 @@ func (r *Runtime) Emit(e event.Event) { r.Observe(e) }
 // Count adds one to the broker's total for a reason code.
 func (r *Runtime) Count(reason message.Reason) { r.Counts.Reasons[reason]++ }
 
+// Report counts an event's reason once and emits the event.
+func (r *Runtime) Report(e event.Event) {
+	r.Count(e.Reason)
+	r.Emit(e)
+}
+
 // RequestIteration makes sure that the loop runs another iteration, whose end dispatches queues and
 // retries blocked sends.
 func (r *Runtime) RequestIteration() { r.Soon(func() {}) }

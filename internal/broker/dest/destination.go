@@ -1,6 +1,8 @@
 package dest
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
@@ -28,19 +30,18 @@ type Destination struct {
 	Dedup *audit.Records
 
 	// The subscribers, each in the order of their arrival.
-	Consumers  []Consumer
-	Bridges    []Bridge
-	Shares     []*Share // a topic's durable subscriptions
-	PeerShares []*Share // those of Shares that are named like a bridge's
+	Consumers    []Consumer
+	Bridges      []Bridge
+	Bindings     []*Binding // a topic's durable subscriptions
+	PeerBindings []*Binding // those of Bindings that are named like a bridge's
 
 	ProducerCount int
 	BrowserCount  int
-	// Pins counts the commits and purges in progress that need the destination to stay.
-	Pins int
 	// RemovedFor is the reason for the removal, once the destination is Gone.
 	RemovedFor message.Reason
 
 	r                *Registry
+	pins             int    // see Pin
 	durableConsumers int    // how many of Consumers are those of durable subscriptions
 	uses             uint64 // see MarkUsed
 	admittedBefore   int64  // see Admitted
@@ -56,7 +57,7 @@ type Destination struct {
 	warnedFed      bool             // see warnFedTwice
 	recovery       *recovery.Buffer // messages for retroactive consumers, or nil
 	trimming       bool             // a timer will trim recovery
-	storedRetained *message.Message // what the store has as the retained message
+	storedRetained *message.Message // the retained message as it is in the store
 	deadLetter     *audit.Producers // topic messages that have expired and been dead-lettered
 }
 
@@ -86,7 +87,7 @@ func (d *Destination) IsPlainQueue() bool { return d.Name.Kind == message.Queue 
 // Stores reports whether a message that is sent to the destination goes to the store.
 func (d *Destination) Stores(m *message.Message) bool {
 	return m.Persistent && d.r.rt.Persistent &&
-		(d.IsPlainQueue() || len(d.Shares) > 0 || d.fansOutToStore() || d.retains(m))
+		(d.IsPlainQueue() || len(d.Bindings) > 0 || d.fansOutToStore() || d.retains(m))
 }
 
 // Source returns the destination that a message in d was sent to. It differs from d.Name for a
@@ -103,6 +104,43 @@ func (d *Destination) MarkUsed() { d.uses++ }
 
 // Uses returns how often MarkUsed has been called.
 func (d *Destination) Uses() uint64 { return d.uses }
+
+// Pin keeps the destination from being removed as unused until Unpin, for a commit or a purge.
+func (d *Destination) Pin() { d.pins++ }
+
+// Unpin undoes one Pin.
+func (d *Destination) Unpin() { d.pins-- }
+
+// Pinned reports whether any Pin is in effect.
+func (d *Destination) Pinned() bool { return d.pins > 0 }
+
+// CountProducer records that a producer has come (1) or gone (-1).
+func (d *Destination) CountProducer(change int) {
+	d.ProducerCount += change
+	d.MarkUsed()
+}
+
+// CountBrowser records that a browser has come (1) or gone (-1).
+func (d *Destination) CountBrowser(change int) {
+	d.BrowserCount += change
+	d.MarkUsed()
+}
+
+// AddBridge adds a bridge's subscription and reports whether it is new to the destination.
+func (d *Destination) AddBridge(b Bridge) bool {
+	if slices.Contains(d.Bridges, b) {
+		return false
+	}
+	d.MarkUsed()
+	d.Bridges = append(d.Bridges, b)
+	return true
+}
+
+// RemoveBridge undoes AddBridge.
+func (d *Destination) RemoveBridge(b Bridge) {
+	d.MarkUsed()
+	lists.Remove(&d.Bridges, b)
+}
 
 // AddConsumer adds a consumer and reports whether it is new to the destination.
 func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
@@ -145,13 +183,17 @@ func (d *Destination) Subscribers() []Subscriber {
 // SubscriptionCount is ActiveMQ's consumerCount. It includes bridges, browsers and offline durable
 // subscriptions.
 func (d *Destination) SubscriptionCount() int {
-	return len(d.Consumers) - d.durableConsumers + len(d.Shares) + len(d.Bridges) + d.BrowserCount
+	return len(d.Consumers) - d.durableConsumers + len(d.Bindings) + len(d.Bridges) + d.BrowserCount
+}
+
+// HasSubscribers reports whether the destination has a consumer, a durable subscription or a
+// bridge.
+func (d *Destination) HasSubscribers() bool {
+	return len(d.Consumers)+len(d.Bridges)+len(d.Bindings) > 0
 }
 
 // Unsubscribed reports whether a message published to the topic would reach nobody, now or later.
-func (d *Destination) Unsubscribed() bool {
-	return len(d.Consumers)+len(d.Bridges)+len(d.Shares) == 0 && d.recovery == nil
-}
+func (d *Destination) Unsubscribed() bool { return !d.HasSubscribers() && d.recovery == nil }
 
 // MemoryFull reports whether memory limits the destination. Without producerFlowControl only the
 // broker's limit counts.
@@ -183,6 +225,11 @@ func (d *Destination) CountDequeued(n int64) {
 func (d *Destination) CountDispatched() {
 	d.Counts.Dispatched++
 	d.r.rt.Counts.Dispatched++
+}
+
+// NotifyDispatched notifies Events.Dispatched that a message has gone to a consumer or a bridge.
+func (d *Destination) NotifyDispatched(m *message.Message, to message.ConsumerID) {
+	d.r.Events.Dispatched.Notify(Dispatched{Target{d, m}, to})
 }
 
 // ReportDrop counts and logs a message that is dropped without having been consumed.

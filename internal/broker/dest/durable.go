@@ -41,7 +41,7 @@ type Durable struct {
 	members  []message.Destination
 	patterns []message.Destination // the wildcards among members
 	selector *selector.Selector
-	shares   []*Share
+	bindings []*Binding
 	others   []Consumer    // of a shared subscription, beside Consumer
 	owner    *access.Owner // may be nil; see durable_owner.go
 }
@@ -54,8 +54,8 @@ type Successor struct{ Published, Handed audit.Recent }
 // Durables returns all durable subscriptions in creation order.
 func (r *Registry) Durables() []*Durable { return r.durables.list }
 
-// ProxyDurables returns those of Durables that are named like a bridge's.
-func (r *Registry) ProxyDurables() []*Durable { return r.durables.proxies }
+// NetworkDurables returns those of Durables that are named like a bridge's.
+func (r *Registry) NetworkDurables() []*Durable { return r.durables.ofBridges }
 
 // FindDurable returns a durable subscription, or nil.
 func (r *Registry) FindDurable(clientID, name string) *Durable {
@@ -159,7 +159,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	if s != nil && !s.Matches(info) {
 		s.report(message.Unsubscribed, "was recreated because its selector or destination changed")
 		s.delete()
-		if s.Dest.Name != info.Destination { // a bridge may not hear of the new subscription
+		if s.Dest.Name != info.Destination { // a bridge may get no advisory of the new one
 			r.Events.Unsubscribed.Notify(s)
 		}
 		s = nil
@@ -185,9 +185,13 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	return s, isNew
 }
 
-// AttachBridge makes a bridge the reader of the subscription.
+// AttachBridge makes a bridge the reader of the subscription. A subscription that is being handed
+// over is not a successor itself.
 func (s *Durable) AttachBridge(b Bridge) {
 	s.endDiversion()
+	if b.Subscription().Successor != 0 {
+		s.Successor = nil
+	}
 	s.Bridge, s.Since = b, s.Dest.r.rt.Mono()
 }
 
@@ -195,6 +199,14 @@ func (s *Durable) AttachBridge(b Bridge) {
 func (s *Durable) Detach() {
 	s.Consumer, s.Bridge, s.Since = nil, nil, s.Dest.r.rt.Mono()
 	s.confirmOwner()
+}
+
+// BeginDiversion attaches the reader of Diversion, which lasts until the subscription is used
+// again.
+func (s *Durable) BeginDiversion(reader queue.Subscriber) *queue.Cursor {
+	s.Diversion = s.Dest.Queue.Attach(reader, queue.Traits{Network: true, ForwardAhead: true})
+	s.Diversion.Ungrouped = true
+	return s.Diversion
 }
 
 func (s *Durable) endDiversion() {
@@ -312,7 +324,7 @@ func (s *Durable) delete() {
 	d.Gone = true
 	lists.Delete(&r.order, d)
 	r.durables.remove(s)
-	for _, h := range s.shares {
+	for _, h := range s.bindings {
 		h.leaveTopic()
 	}
 	r.journal.ReleaseLogs(&d.State)
@@ -324,7 +336,7 @@ func (s *Durable) delete() {
 // removeDurables removes the subscriptions of a topic that is being removed, and unlinks those that
 // have other topics too. It fails if one is in use, or if one of the latter is not empty.
 func (d *Destination) removeDurables() error {
-	for _, h := range d.Shares {
+	for _, h := range d.Bindings {
 		s := h.Sub
 		if s.InUse() {
 			return message.Errorf(message.IllegalState,
@@ -335,13 +347,13 @@ func (d *Destination) removeDurables() error {
 				" %s has pending messages that may be from it", d.Name, s, s.Dest.Name)
 		}
 	}
-	for _, h := range slices.Clone(d.Shares) {
+	for _, h := range slices.Clone(d.Bindings) {
 		if h.Sub.Dest.Name == d.Name {
 			h.Sub.Remove(message.Unsubscribed, "was removed with its topic")
 		} else {
 			h.log.Unlink()
 			h.countSkipped()
-			lists.Delete(&h.Sub.shares, h)
+			lists.Delete(&h.Sub.bindings, h)
 		}
 	}
 	return nil

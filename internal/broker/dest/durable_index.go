@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// Share links a durable subscription to one of its topics.
-type Share struct {
+// Binding links a durable subscription to one of its topics.
+type Binding struct {
 	Sub   *Durable
 	Topic *Destination
 	log   *journal.LogRef
@@ -22,18 +22,18 @@ type Share struct {
 }
 
 // Number implements lists.Numbered. It is higher for a later link.
-func (h *Share) Number() uint64 { return h.number }
+func (h *Binding) Number() uint64 { return h.number }
 
 // durables indexes the durable subscriptions, so that a new topic need not examine all of them. Its
 // lists are in creation order.
 type durables struct {
 	list         []*Durable
-	proxies      []*Durable
+	ofBridges    []*Durable
 	byKey        map[network.DurableKey]*Durable
 	byTopic      map[message.Destination][]*Durable
 	byPattern    nameindex.Index[*Durable]
 	patternCount int
-	links        uint64 // the latest Share.number
+	links        uint64 // the latest Binding.number
 	logged       int64  // the latest sequence in any topic log
 	owned        bool   // the broker has an authorizer, so subscriptions get owners
 }
@@ -47,7 +47,7 @@ func (x *durables) add(s *Durable) {
 	x.byKey[s.Key] = s
 	x.list = append(x.list, s)
 	if s.Key.IsProxy() {
-		x.proxies = append(x.proxies, s)
+		x.ofBridges = append(x.ofBridges, s)
 	}
 	for name := range s.topicNames() {
 		x.byTopic[name] = append(x.byTopic[name], s)
@@ -61,7 +61,7 @@ func (x *durables) add(s *Durable) {
 func (x *durables) remove(s *Durable) {
 	delete(x.byKey, s.Key)
 	lists.Delete(&x.list, s)
-	lists.Delete(&x.proxies, s)
+	lists.Delete(&x.ofBridges, s)
 	for name := range s.topicNames() {
 		list := x.byTopic[name]
 		lists.Delete(&list, s)
@@ -137,26 +137,27 @@ func (s *Durable) matchesOnlyByPattern(topic message.Destination) bool {
 func (s *Durable) join(topic *Destination) {
 	x := &topic.r.durables
 	x.links++
-	h := &Share{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State), number: x.links}
-	s.shares = append(s.shares, h)
-	topic.Shares = append(topic.Shares, h)
+	h := &Binding{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State),
+		number: x.links}
+	s.bindings = append(s.bindings, h)
+	topic.Bindings = append(topic.Bindings, h)
 	if s.Key.IsProxy() {
-		topic.PeerShares = append(topic.PeerShares, h)
+		topic.PeerBindings = append(topic.PeerBindings, h)
 	}
-	topic.bySelector.addShare(h)
+	topic.bySelector.addBinding(h)
 }
 
-func (h *Share) leaveTopic() {
-	lists.Delete(&h.Topic.Shares, h)
-	lists.Delete(&h.Topic.PeerShares, h)
-	h.Topic.bySelector.removeShare(h)
+func (h *Binding) leaveTopic() {
+	lists.Delete(&h.Topic.Bindings, h)
+	lists.Delete(&h.Topic.PeerBindings, h)
+	h.Topic.bySelector.removeBinding(h)
 }
 
-// shareOf returns the subscription's link to a topic, or nil. topic may be nil.
-func (s *Durable) shareOf(topic *Destination) *Share {
-	shorter := s.shares
-	if topic != nil && len(topic.Shares) < len(shorter) {
-		shorter = topic.Shares
+// bindingOf returns the subscription's link to a topic, or nil. topic may be nil.
+func (s *Durable) bindingOf(topic *Destination) *Binding {
+	shorter := s.bindings
+	if topic != nil && len(topic.Bindings) < len(shorter) {
+		shorter = topic.Bindings
 	}
 	for _, h := range shorter {
 		if h.Sub == s && h.Topic == topic {

@@ -12,11 +12,11 @@ import (
 // inheritance copies into a new retroactive subscription the persistent messages that its topics
 // have stored for other durable subscriptions.
 type inheritance struct {
-	s       *Durable
-	shares  map[message.Destination]*Share
-	seen    map[inherited]bool
-	sources []inheritSource
-	next    uint64 // the sequence at which reading of sources[0] continues
+	s        *Durable
+	bindings map[message.Destination]*Binding
+	seen     map[inherited]bool
+	sources  []inheritSource
+	next     uint64 // the sequence at which reading of sources[0] continues
 }
 
 // inheritSource is one band of another subscription. Its messages from sequence end on are
@@ -35,11 +35,11 @@ type inherited struct {
 // Inherit starts the inheritance and reports whether it continues in the background. It does if any
 // source has paged-out messages; everything is then read from the store, to keep the order.
 func (s *Durable) Inherit() (background bool) {
-	i := &inheritance{s: s, shares: map[message.Destination]*Share{}, seen: map[inherited]bool{}}
+	i := &inheritance{s: s, bindings: map[message.Destination]*Binding{}, seen: map[inherited]bool{}}
 	visited := map[*Durable]bool{s: true}
-	for _, h := range s.shares {
-		i.shares[h.Topic.Name] = h
-		for _, other := range h.Topic.Shares {
+	for _, h := range s.bindings {
+		i.bindings[h.Topic.Name] = h
+		for _, other := range h.Topic.Bindings {
 			if !visited[other.Sub] {
 				visited[other.Sub] = true
 				q := other.Sub.Dest.Queue
@@ -96,7 +96,7 @@ func (i *inheritance) fromMemory() {
 func (i *inheritance) isNew(e *queue.Entry) bool {
 	m := e.Message
 	key := inherited{m.ID, m.Destination}
-	if !m.Persistent || i.seen[key] || i.shares[m.Destination] == nil {
+	if !m.Persistent || i.seen[key] || i.bindings[m.Destination] == nil {
 		return false
 	}
 	i.seen[key] = true
@@ -146,6 +146,6 @@ func (i *inheritance) add(entries []*queue.Entry) {
 			s.Dest.Reasons[why]++
 			continue
 		}
-		i.shares[m.Destination].Put(m, nil)
+		i.bindings[m.Destination].Put(m, nil)
 	}
 }

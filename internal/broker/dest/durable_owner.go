@@ -17,9 +17,9 @@ import (
 // latest consumer or bridge. A client id proves nothing, so another user may resume or delete the
 // subscription only with the right to read all that it keeps.
 //
-// A subscription from an import or an older version has no owner. It keeps everything, and whoever
-// may subscribe to its destination may resume it. A shared subscription has no owner either: it
-// keeps what any of its members may read.
+// A subscription from an import or an older version has no owner. It keeps everything, and any user
+// that may subscribe to its destination may resume it. A shared subscription has no owner either:
+// it keeps what any of its members may read.
 
 // ownerPrefix and the subscription's id are the key of the record that holds its owner.
 const ownerPrefix = "owner/"
@@ -120,8 +120,8 @@ func (s *Durable) kept() (names []string) {
 // reads none from the store, so it may say no although the user may.
 func (s *Durable) mayReadPending(r *access.Rights) bool {
 	q := s.Dest.Queue
-	unreadable := func(h *Share) bool { return !r.Has(access.Read, h.Topic.Name) }
-	if s.Size() == 0 || !slices.ContainsFunc(s.shares, unreadable) {
+	unreadable := func(h *Binding) bool { return !r.Has(access.Read, h.Topic.Name) }
+	if s.Size() == 0 || !slices.ContainsFunc(s.bindings, unreadable) {
 		return true
 	}
 	may := q.PagedOut()+q.Withheld() == 0

@@ -24,11 +24,11 @@ func (k *Deposit) With(m *message.Message) Deposit {
 
 // storeForDurables adds a topic message to every durable subscription that wants it.
 func (d *Destination) storeForDurables(k Deposit) {
-	for _, h := range d.candidateShares(k.Message) {
+	for _, h := range d.candidateBindings(k.Message) {
 		k.offer(h)
 	}
 	forPeers := false
-	for _, h := range d.PeerShares {
+	for _, h := range d.PeerBindings {
 		if h.Sub.Metadata.Peer != "" {
 			forPeers = true
 		} else {
@@ -40,7 +40,7 @@ func (d *Destination) storeForDurables(k Deposit) {
 	}
 }
 
-func (k *Deposit) offer(h *Share) {
+func (k *Deposit) offer(h *Binding) {
 	if why := h.Sub.Refuses(k.Message); why != "" {
 		h.Sub.Dest.Reasons[why]++
 	} else {
@@ -49,7 +49,7 @@ func (k *Deposit) offer(h *Share) {
 }
 
 // Add adds the message to one subscription.
-func (k *Deposit) Add(h *Share) {
+func (k *Deposit) Add(h *Binding) {
 	s, m := h.Sub, k.Message
 	d, r := s.Dest, s.Dest.r
 	stored := m.Persistent && r.rt.Persistent
@@ -81,7 +81,7 @@ func (k *Deposit) Add(h *Share) {
 
 // hasTransitSpace reports whether a peer's message fits into the one page that flow control grants
 // each subscription beyond the memory limit. See package ingress.
-func (h *Share) hasTransitSpace(m *message.Message) bool {
+func (h *Binding) hasTransitSpace(m *message.Message) bool {
 	return len(m.BrokerPath) > 0 && h.Topic.MemoryFull() && !h.Sub.HasPage()
 }
 
@@ -125,7 +125,7 @@ func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
 }
 
 // Put adds a message to this one subscription as if it had just been published. w may be nil.
-func (h *Share) Put(m *message.Message, w journal.Waiter) {
+func (h *Binding) Put(m *message.Message, w journal.Waiter) {
 	d, r := h.Sub.Dest, h.Topic.r
 	var log *journal.LogPut
 	m, seq := r.resequence(m)

@@ -75,7 +75,7 @@ func (d *Destination) publish(m *message.Message) {
 	r.rt.Counts.Enqueued++
 	m = d.keepForRecovery(m)
 	taken := d.offerToConsumers(m) || len(d.Bridges) > 0
-	if len(d.Shares) > 0 && len(d.Bridges) > 0 {
+	if len(d.Bindings) > 0 && len(d.Bridges) > 0 {
 		r.hooks.Router.PublishToPeers(d, m)
 	} else {
 		for _, b := range d.Bridges {
@@ -109,14 +109,21 @@ func (d *Destination) RemoveEntry(e *queue.Entry) {
 			source.Counts.Dequeued++
 		}
 	}
-	d.DeleteRecord(e)
+	d.deleteRecord(e)
 	if source != nil {
 		d.r.Events.Consumed.Notify(Target{source, e.Message})
 	}
 }
 
-// DeleteRecord deletes an entry's record from the store or the temp store, if it has one.
-func (d *Destination) DeleteRecord(e *queue.Entry) {
+// DeleteAcked deletes the record of an entry that a committing transaction has acknowledged. The
+// entry itself is removed when the commit is durable.
+func (d *Destination) DeleteAcked(e *queue.Entry) {
+	d.deleteRecord(e)
+	e.Stored = false
+}
+
+// deleteRecord deletes an entry's record from the store or the temp store, if it has one.
+func (d *Destination) deleteRecord(e *queue.Entry) {
 	r := d.r
 	if !e.Stored {
 		if e.Spilled || e.PendingWrite != nil {
@@ -141,7 +148,7 @@ func (d *Destination) Redeliver(e *queue.Entry) {
 // Staged holds the messages of a commit until the commit is durable. They are stored at once, but
 // nobody receives them before Release.
 type Staged struct {
-	// OverLimit says that the messages are enqueued although space is lacking.
+	// OverLimit says that the messages are enqueued although there is no space.
 	OverLimit bool
 
 	r       *Registry
@@ -156,8 +163,51 @@ type Ref struct {
 	Entry *queue.Entry
 }
 
+// ByQueue collects entries, so that each queue can take its own in one call.
+type ByQueue struct {
+	entries map[*Destination][]*queue.Entry
+	order   []*Destination
+}
+
+// Add adds an entry of a queue.
+func (b *ByQueue) Add(d *Destination, e *queue.Entry) {
+	if b.entries == nil {
+		b.entries = map[*Destination][]*queue.Entry{}
+	}
+	if b.entries[d] == nil {
+		b.order = append(b.order, d)
+	}
+	b.entries[d] = append(b.entries[d], e)
+}
+
+// All yields the queues in the order of their first entries.
+func (b *ByQueue) All(yield func(*Destination, []*queue.Entry) bool) {
+	for _, d := range b.order {
+		if !yield(d, b.entries[d]) {
+			return
+		}
+	}
+}
+
+// Return gives the entries back to their queues; see queue.Queue.Return.
+func (b *ByQueue) Return() {
+	for d, entries := range b.All {
+		d.Queue.Return(entries)
+	}
+}
+
 // Stage begins the commit of a transaction.
 func (r *Registry) Stage(owner Transaction) *Staged { return &Staged{r: r, owner: owner} }
+
+// PutFor adds a topic message to one durable subscription only. It reports false if the
+// subscription does not cover the message's topic.
+func (s *Staged) PutFor(sub *Durable, m *message.Message) bool {
+	h := sub.bindingOf(s.r.Find(m.Destination))
+	if h != nil {
+		(&Deposit{Message: m, staged: s}).Add(h)
+	}
+	return h != nil
+}
 
 // Put is the transactional form of Destination.Put.
 func (s *Staged) Put(t Target) {
@@ -167,7 +217,7 @@ func (s *Staged) Put(t Target) {
 	}
 	if d.Queue == nil || s.r.handlerFor(t) != nil {
 		s.later = append(s.later, t)
-		d.Pins++
+		d.Pin()
 		d.storeForDurables(Deposit{Message: WithoutRetainFlag(m), staged: s})
 		return
 	}
@@ -185,30 +235,26 @@ func (s *Staged) countOverLimit(d *Destination) {
 
 // Release makes the messages available to consumers.
 func (s *Staged) Release() {
-	byQueue := map[*Destination][]*queue.Entry{}
-	var order []*Destination
+	var ready ByQueue
 	for _, x := range s.entries {
 		switch {
 		case x.Dest.Gone:
 		case x.Entry.Message.Expired(s.r.rt.Wall()):
 			x.Dest.Expire(x.Entry)
 		default:
-			if byQueue[x.Dest] == nil {
-				order = append(order, x.Dest)
-			}
-			byQueue[x.Dest] = append(byQueue[x.Dest], x.Entry)
+			ready.Add(x.Dest, x.Entry)
 		}
 	}
-	for _, d := range order {
-		d.Queue.PlaceAll(byQueue[d])
+	for d, entries := range ready.All {
+		d.Queue.PlaceAll(entries)
 		if d.Durable == nil {
-			for _, e := range byQueue[d] {
+			for _, e := range entries {
 				s.r.Events.Enqueued.Notify(Enqueued{Target: Target{d, e.Message}})
 			}
 		}
 	}
 	for _, t := range s.later {
-		t.Dest.Pins--
+		t.Dest.Unpin()
 		s.countOverLimit(t.Dest)
 		s.r.publishCommitted(t.Dest, t.Message)
 	}

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// All brokers of a network must choose the same exclusive consumer, whichever they heard of first.
+// All brokers of a network must choose the same exclusive consumer, whichever is advertised first.
 // Each exclusive consumer therefore gets a stamp from the broker that it connects to, and
 // advisories carry the stamp. A stamp is a logical clock: it follows the time of day, but is always
 // above every stamp that the broker has seen. A slow clock cannot make a new standby overtake the

@@ -37,8 +37,20 @@ func (d *Destination) DeadLetter(l DeadLetter) {
 
 // Poison dead-letters and removes an entry that a peer cannot take.
 func (d *Destination) Poison(e *queue.Entry, cause string) {
+	d.deadLetterEntry(e, DeadLetter{Cause: cause})
+}
+
+// Reject is Poison for an entry that a client's consumer has given up on. Only such a message may
+// succeed if it is delivered again.
+func (d *Destination) Reject(e *queue.Entry, cause string) {
+	d.deadLetterEntry(e, DeadLetter{Cause: cause, Rejected: true, Redelivery: e.Redelivery})
+}
+
+// deadLetterEntry removes an entry and stores its dead letter in one write group.
+func (d *Destination) deadLetterEntry(e *queue.Entry, l DeadLetter) {
 	defer d.r.journal.End(d.r.journal.Begin())
-	d.DeadLetter(DeadLetter{Message: e.Message, Cause: cause})
+	l.Message = e.Message
+	d.DeadLetter(l)
 	d.RemoveEntry(e)
 }
 
@@ -46,8 +58,7 @@ func (d *Destination) Poison(e *queue.Entry, cause string) {
 func (d *Destination) Expire(e *queue.Entry) {
 	defer d.r.journal.End(d.r.journal.Begin())
 	d.countExpired(e.Message)
-	d.DeadLetter(DeadLetter{Message: e.Message, Cause: ExpiredCause(e.Message), Expired: true})
-	d.RemoveEntry(e)
+	d.deadLetterEntry(e, DeadLetter{Cause: ExpiredCause(e.Message), Expired: true})
 }
 
 // ExpireOnArrival dead-letters a message that has expired before it is enqueued, and reports

@@ -225,7 +225,7 @@ func (s *expiryScan) read(d *Destination, from, to store.Seq) {
 }
 
 func (s *expiryScan) expireStored(d *Destination, e *queue.Entry) {
-	if !e.Message.Expired(s.now) || len(e.InDoubtPeers) > 0 || !d.Queue.TakeStored(e, s) {
+	if !e.Message.Expired(s.now) || e.InDoubt() || !d.Queue.TakeStored(e, s) {
 		return
 	}
 	d.Usage.Add(e.Message.Size())

@@ -38,8 +38,8 @@ type FlowControl interface {
 	RefuseBlocked(d *Destination)
 	// EachBlocking calls f with each destination whose lack of memory blocks sends.
 	EachBlocking(f func(*Destination))
-	// Sheds returns why a virtual topic with dropOnResourceLimit skips its queue q, or "".
-	Sheds(q *Destination, stored bool) message.Reason
+	// DropReason returns why a virtual topic with dropOnResourceLimit skips its queue q, or "".
+	DropReason(q *Destination, stored bool) message.Reason
 	// TempReady releases the replies that wait for a temporary destination.
 	TempReady(name message.Destination)
 }

@@ -170,7 +170,7 @@ func (d *Destination) EachRecoverable(retainedOnly bool, f func(*message.Message
 // others if the subscription has nothing pending from that topic and retainedOnly is not set.
 func (s *Durable) Recover(retainedOnly bool) {
 	r, hasPending := s.Dest.r, s.pendingTopics()
-	for _, h := range s.shares {
+	for _, h := range s.bindings {
 		topic := h.Topic
 		if !topic.PrepareRecovery() {
 			continue

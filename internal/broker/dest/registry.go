@@ -339,7 +339,7 @@ func (r *Registry) CountReason(name message.Destination, reason message.Reason) 
 	}
 }
 
-// NotFound returns the error for an operator who names a destination that does not exist.
+// NotFound returns the error for an operator's command on a destination that does not exist.
 func (r *Registry) NotFound(name message.Destination) error {
 	more := ""
 	if name.IsPattern() {

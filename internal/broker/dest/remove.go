@@ -63,7 +63,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	if d.Gone {
 		return nil
 	}
-	if !force && (len(d.Consumers)+len(d.Shares) > 0 || len(d.Bridges) > 0 && !d.Name.IsTemp()) {
+	if !force && (len(d.Consumers)+len(d.Bindings) > 0 || len(d.Bridges) > 0 && !d.Name.IsTemp()) {
 		return message.Errorf(message.IllegalState,
 			"Destination still has an active subscription: %s", d.Name)
 	}

@@ -23,8 +23,7 @@ func (r *Registry) RestoreRetained(records []store.Record) {
 		}
 		topic := message.Destination{Kind: message.Topic, Name: name}
 		if rec.Damage != nil {
-			r.rt.Count(message.Unreadable)
-			r.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Dest: topic,
+			r.rt.Report(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Dest: topic,
 				Count: 1, Text: "the topic's retained message is lost: " + rec.Damage.Error()})
 		}
 		if rec.Message == nil || rec.Message.Expired(r.rt.Wall()) {
@@ -53,7 +52,7 @@ func (d *Destination) storeRetained() {
 		return
 	}
 	// Flow control keeps persistent messages from a full disk, but not the others.
-	if m != nil && (m.Persistent || !r.journal.DiskLacks(0)) {
+	if m != nil && (m.Persistent || !r.journal.DiskFullWith(0)) {
 		r.journal.PutRecord(retainedPrefix+d.Name.Name, nil, m)
 		d.storedRetained = m
 	} else if d.storedRetained != nil {
@@ -90,7 +89,7 @@ func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {
 
 // PutRetained adds a topic's retained message to this one subscription.
 func (s *Durable) PutRetained(t Target) {
-	if h := s.shareOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
+	if h := s.bindingOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
 		h.Put(t.Message, nil)
 	}
 }

@@ -17,8 +17,8 @@ const minIndexed = 4
 type selectorIndexes struct {
 	consumers *selector.Index[Consumer] // the non-durable ones
 	offering  int                       // messages that are being offered to those
-	shares    *selector.Index[*Share]   // those that are not in PeerShares
-	lookups   int64                     // messages that were looked up in shares
+	bindings  *selector.Index[*Binding] // those that are not in PeerBindings
+	lookups   int64                     // messages that were looked up in bindings
 }
 
 // indexConsumer updates the index for a non-durable consumer that has come or gone.
@@ -77,47 +77,47 @@ func (d *Destination) usesIndex(m *message.Message) bool {
 	}
 }
 
-// candidateShares returns the clients' durable subscriptions whose selectors may match a message.
+// candidateBindings returns the clients' durable subscriptions whose selectors may match a message.
 // The caller must offer it to each.
-func (d *Destination) candidateShares(m *message.Message) []*Share {
+func (d *Destination) candidateBindings(m *message.Message) []*Binding {
 	x := &d.bySelector
-	if x.shares == nil {
-		if len(d.PeerShares) == len(d.Shares) {
+	if x.bindings == nil {
+		if len(d.PeerBindings) == len(d.Bindings) {
 			return nil
 		}
-		if len(d.Shares) < minIndexed && len(d.PeerShares) == 0 {
-			return d.Shares
+		if len(d.Bindings) < minIndexed && len(d.PeerBindings) == 0 {
+			return d.Bindings
 		}
-		x.shares = &selector.Index[*Share]{}
-		for _, h := range d.Shares {
-			x.addShare(h)
+		x.bindings = &selector.Index[*Binding]{}
+		for _, h := range d.Bindings {
+			x.addBinding(h)
 		}
 	}
 	x.lookups++
-	candidates := x.shares.Candidates(message.View{Message: m})
+	candidates := x.bindings.Candidates(message.View{Message: m})
 	for _, h := range candidates {
 		h.counted++
 	}
 	return candidates
 }
 
-func (x *selectorIndexes) addShare(h *Share) {
-	if x.shares != nil && !h.Sub.Key.IsProxy() {
-		x.shares.Add(h.Sub.selector, h)
+func (x *selectorIndexes) addBinding(h *Binding) {
+	if x.bindings != nil && !h.Sub.Key.IsProxy() {
+		x.bindings.Add(h.Sub.selector, h)
 		h.counted = x.lookups
 	}
 }
 
-func (x *selectorIndexes) removeShare(h *Share) {
-	if x.shares != nil {
+func (x *selectorIndexes) removeBinding(h *Binding) {
+	if x.bindings != nil {
 		h.countSkipped()
-		x.shares.Remove(h.Sub.selector, h)
+		x.bindings.Remove(h.Sub.selector, h)
 	}
 }
 
 // countSkipped counts the messages for which the index has passed over the subscription. Doing
 // that for each message would cost what the index saves.
-func (h *Share) countSkipped() {
+func (h *Binding) countSkipped() {
 	if n := h.Topic.bySelector.lookups - h.counted; n > 0 && !h.Sub.Key.IsProxy() {
 		h.Sub.Dest.Reasons[message.SelectorNoMatch] += n
 		h.counted += n
@@ -126,7 +126,7 @@ func (h *Share) countSkipped() {
 
 // Reasons returns the subscription's totals by reason, including the refusals by its selector.
 func (s *Durable) Reasons() map[message.Reason]int64 {
-	for _, h := range s.shares {
+	for _, h := range s.bindings {
 		h.countSkipped()
 	}
 	return s.Dest.Reasons
@@ -134,10 +134,10 @@ func (s *Durable) Reasons() map[message.Reason]int64 {
 
 // DurableWants reports whether any durable subscription of the topic wants a message.
 func (d *Destination) DurableWants(m *message.Message) bool {
-	wants := func(h *Share) bool { return h.Sub.Refuses(m) == "" }
-	if x := d.bySelector.shares; x != nil {
+	wants := func(h *Binding) bool { return h.Sub.Refuses(m) == "" }
+	if x := d.bySelector.bindings; x != nil {
 		return slices.ContainsFunc(x.Candidates(message.View{Message: m}), wants) ||
-			slices.ContainsFunc(d.PeerShares, wants)
+			slices.ContainsFunc(d.PeerBindings, wants)
 	}
-	return slices.ContainsFunc(d.Shares, wants)
+	return slices.ContainsFunc(d.Bindings, wants)
 }

@@ -37,7 +37,7 @@ func (d *Destination) Unacknowledged() (n int64) {
 	for _, s := range d.Subscribers() {
 		n += int64(s.TopicInFlight(d))
 	}
-	for _, h := range d.Shares {
+	for _, h := range d.Bindings {
 		h.Sub.Dest.Queue.EachHeld(func(e *queue.Entry) {
 			if e.Message.Destination == d.Name {
 				n++

@@ -61,8 +61,7 @@ func (r *Registry) CheckReachable(name message.Destination) error {
 // dropUnreachable drops a message whose temporary destination was removed after the send had been
 // accepted.
 func (r *Registry) dropUnreachable(name message.Destination, m *message.Message) {
-	r.rt.Count(message.NoConsumer)
-	r.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.NoConsumer, Dest: name,
+	r.rt.Report(event.Event{Kind: event.MessageDropped, Reason: message.NoConsumer, Dest: name,
 		Text:  m.ID.String() + ": the temporary destination was deleted when its connection closed",
 		Count: 1})
 }

@@ -64,8 +64,8 @@ func (r *Registry) leaveVirtual(d *Destination) {
 // temporary queue only durable subscribers count.
 func (r *Registry) removeMirror(name, mirrored message.Destination) {
 	switch t := r.Find(name); {
-	case t == nil || len(t.Shares) > 0 || r.Exists(mirrored) || r.rt.Stopping():
-	case t.Pins > 0 || r.hooks.Flow.HasBlocked(t) || t.Usage.Used() > 0 && t.recovery == nil:
+	case t == nil || len(t.Bindings) > 0 || r.Exists(mirrored) || r.rt.Stopping():
+	case t.Pinned() || r.hooks.Flow.HasBlocked(t) || t.Usage.Used() > 0 && t.recovery == nil:
 		r.rt.After(time.Second, func() { r.removeMirror(name, mirrored) })
 	default:
 		_ = t.Remove(mirrored.IsTemp()) // the error means that it is in use
@@ -109,7 +109,7 @@ func (r *Registry) StoresAt(name message.Destination) bool {
 		return name.Kind == message.Queue
 	}
 	d := r.Find(name)
-	return d != nil && len(d.Shares) > 0
+	return d != nil && len(d.Bindings) > 0
 }
 
 func (d *Destination) fansOutToStore() bool {
@@ -135,8 +135,7 @@ func (r *Registry) WildcardMatches(pattern, name message.Destination) bool {
 // reach a queue that was created after the send.
 func (r *Registry) Resolve(m *message.Message, before store.DestID, f func(Target)) {
 	if m.Destination.IsAdvisory() {
-		r.rt.Count(message.AdvisoryTopic)
-		r.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.AdvisoryTopic, Count: 1,
+		r.rt.Report(event.Event{Kind: event.MessageDropped, Reason: message.AdvisoryTopic, Count: 1,
 			Dest: m.Destination, Text: m.ID.String() + ": only the broker can publish to advisory topics"})
 		return
 	}
@@ -228,7 +227,7 @@ func (r *Registry) skipReason(c virtual.Target, m *message.Message) message.Reas
 	if !c.By.DropOnResourceLimit {
 		return ""
 	}
-	return r.hooks.Flow.Sheds(q, q.Stores(m))
+	return r.hooks.Flow.DropReason(q, q.Stores(m))
 }
 
 // hasSubscriberFor reports whether a consumer of the queue, local or remote, wants a message.
@@ -248,9 +247,4 @@ func (d *Destination) hasSubscriberFor(m *message.Message) bool {
 // IsFinalRefusal reports whether a dispatch decision is a refusal that will never be retried.
 func IsFinalRefusal(v message.Decision) bool {
 	return v.Outcome != message.Deliver && v.Wake == message.WakeNever
-}
-
-// RefusedUntilConsumersChange returns a refusal that is retried when a queue's consumers change.
-func RefusedUntilConsumersChange(r message.Reason) message.Decision {
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers, Reason: r}
 }

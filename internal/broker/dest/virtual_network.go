@@ -87,7 +87,7 @@ func (d *Destination) leadsBeyond(reach network.Reach, m *message.Message) bool 
 func (f *feeding) annotate(t Target, copies []virtual.Target) {
 	var all []network.FedQueue
 	if d := t.Dest; d.Name.IsTopic() && (len(d.Bridges) > 0 ||
-		slices.ContainsFunc(d.PeerShares, func(h *Share) bool { return h.Sub.Metadata.Peer != "" })) {
+		slices.ContainsFunc(d.PeerBindings, func(h *Binding) bool { return h.Sub.Metadata.Peer != "" })) {
 		all = slices.Clip(f.fed)
 		for _, c := range copies {
 			if c.By != nil {
@@ -171,7 +171,7 @@ func (t Target) Readdress(sole bool) {
 				to = append(to, cmp.Or(RouteOrigin(s), s.Peer))
 			}
 		}
-		for _, h := range t.Dest.PeerShares {
+		for _, h := range t.Dest.PeerBindings {
 			for _, w := range h.Sub.Metadata.AllWays() {
 				if sole || !w.Ruled {
 					to = append(to, w.Origin())

@@ -43,12 +43,13 @@ const (
 
 // Event is one occurrence that deserves a log line.
 type Event struct {
-	Kind   Kind
-	Reason message.Reason
-	Dest   message.Destination
-	Peer   string // the peer's name
-	Text   string // one line: who, what, and what to do
-	By     string // the operator who asked for it, if known
+	Kind    Kind
+	Reason  message.Reason
+	Dest    message.Destination
+	Peer    string            // the peer's name
+	Message message.MessageID // set for DoubtReleased
+	Text    string            // one line: the subject, the occurrence and any remedy
+	By      string            // the operator who asked for it, if known
 	// Of names the client, user or peer concerned. The log folds repeated events only if this
 	// field is equal.
 	Of    string

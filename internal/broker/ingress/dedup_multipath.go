@@ -11,7 +11,7 @@ import (
 // ActiveMQ, or after its producer failed over. Two brokers could then each drop one copy as a
 // duplicate of the other, and lose the message. A queue therefore drops a message only if the
 // earlier copy came by the same path or has never left the queue. Package audit has the rule. This
-// file tells it which copies have left.
+// file records which copies have left.
 
 // hasLocalCopy reports whether a local producer has sent the message to this queue and that copy
 // cannot have been forwarded.

@@ -152,7 +152,7 @@ func recordLimit(d *dest.Destination, peer *network.Peer) int {
 // routes may lead to. When a broken route comes back, it delivers everything that the others have
 // brought meanwhile. All such topics and peers share maxDedupRecords.
 func (in *Ingress) raiseLimitForDetours(d *dest.Destination, s *Send) {
-	if len(d.Shares) == 0 || !s.Message.Persistent {
+	if len(d.Bindings) == 0 || !s.Message.Persistent {
 		return
 	}
 	if n := in.peers.Count(); n >= 2 || len(s.Message.BrokerPath) >= 2 {

@@ -66,16 +66,16 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 			in.countIntake(d, s, k)
 			return proceed
 		}
-		reason = q.lacks[k]
+		reason = q.reasons[k]
 	}
 	if in.isKnownDuplicate(d, s) || q.predecessor(s) == nil && in.passesInTransit(d, s) {
 		return proceed
 	}
-	return in.lackOfSpace(q, at, s, k, reason)
+	return in.blockOrRefuse(q, at, s, k, reason)
 }
 
-// lackOfSpace blocks or refuses a send. at is the destination that lacks the space.
-func (in *Ingress) lackOfSpace(q *blockedSends, at *dest.Destination, s *Send, k class,
+// blockOrRefuse handles a send that has no space. at is the destination that is full.
+func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send, k class,
 	reason message.Reason) outcome {
 	d := q.dest
 	freedSoon := reason == message.MemoryFull && in.dests.Temp.WillFree(at)
@@ -111,15 +111,15 @@ func (in *Ingress) awaitSpillSpace(d *dest.Destination, s *Send, k class) outcom
 	return waiting
 }
 
-func overdraw(s *Send, lacking message.Reason) outcome {
-	if s.tx.Overdraw(s, lacking) {
+func overdraw(s *Send, shortage message.Reason) outcome {
+	if s.tx.Overdraw(s, shortage) {
 		return proceed
 	}
 	return finished
 }
 
-// bottleneck returns what the sends of a class lack, or "", and the destination that lacks it. For
-// a virtual destination that may be one of its targets.
+// bottleneck returns the destination that has no space for the sends of a class, and the reason,
+// which is "" if there is space. For a virtual destination that may be one of its targets.
 func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, message.Reason) {
 	if !d.IsVirtual() || k&job != 0 {
 		return d, in.shortage(d, k)
@@ -141,7 +141,7 @@ func (in *Ingress) virtualBottleneck(d *dest.Destination, k class,
 		case to == nil:
 			to = d // only the broker's limits apply
 		case to.Queue == nil && to.Unsubscribed(),
-			target.By != nil && target.By.DropOnResourceLimit && in.Sheds(to, k&stored != 0) != "":
+			target.By != nil && target.By.DropOnResourceLimit && in.DropReason(to, k&stored != 0) != "":
 			continue
 		}
 		if reason := in.shortage(to, k); reason != "" && to != except {
@@ -151,7 +151,7 @@ func (in *Ingress) virtualBottleneck(d *dest.Destination, k class,
 	return d, ""
 }
 
-// shortage returns what one destination lacks for the sends of a class, or "".
+// shortage returns why one destination has no space for the sends of a class, or "".
 func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
 	if k&spilledTx != 0 {
 		return in.spillShortage(d)
@@ -164,7 +164,8 @@ func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
 			return message.SchedulerFull
 		}
 		// As in ActiveMQ, storeUsage does not limit jobs.
-		if in.journal.DiskLacks(0) || k&job == 0 && in.OverStoreLimit(d) || in.commits.CommitsQueued() {
+		if in.journal.DiskFullWith(0) || k&job == 0 && in.OverStoreLimit(d) ||
+			in.commits.CommitsQueued() {
 			return message.StoreFull
 		}
 		// Durable messages can be evicted, so only those that wait for the disk need memory.
@@ -207,7 +208,7 @@ func (in *Ingress) MemoryShortage(d *dest.Destination) message.Reason { return i
 
 // StoreFull reports whether the disk is full or storeUsage is reached for a destination.
 func (in *Ingress) StoreFull(d *dest.Destination) bool {
-	return in.journal.DiskLacks(0) || in.OverStoreLimit(d)
+	return in.journal.DiskFullWith(0) || in.OverStoreLimit(d)
 }
 
 // OverStoreLimit reports whether the store, with pending writes, has reached the destination's
@@ -228,9 +229,9 @@ func (in *Ingress) SetStoreLimit(bytes int64) { in.cfg.StoreLimitBytes = bytes }
 // StoreLimitBytes returns storeUsage, or 0 for no limit.
 func (in *Ingress) StoreLimitBytes() int64 { return in.cfg.StoreLimitBytes }
 
-// Sheds implements dest.FlowControl. A shortage that ends by itself, such as a slow disk or memory
-// that is being spilled, is no reason to skip the queue.
-func (in *Ingress) Sheds(q *dest.Destination, stored bool) message.Reason {
+// DropReason implements dest.FlowControl. A shortage that ends by itself, such as a slow disk or
+// memory that is being spilled, is no reason to skip the queue.
+func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
 	if !in.failsIfNoSpace(q) {
 		return ""
 	}

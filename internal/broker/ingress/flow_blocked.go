@@ -68,14 +68,14 @@ type blockedSends struct {
 	transit    []*Send // peers' sends to a topic; may include some that have left
 	listed     bool    // in flowState.blocked
 	count      [classes]int
-	lacks      [classes]message.Reason // at the last check; "" exactly if the count is 0
+	reasons    [classes]message.Reason // at the last check; "" exactly if the count is 0
 	logged     []message.Reason        // the reasons logged since the list was last empty
 	byProducer map[message.ProducerID]*producerSends
 	stale      bool  // the lists in byProducer must be rebuilt
 	peerBytes  int64 // of peers' sends in class stored
 
-	commits     int // large commits that wait for this topic's memory
-	commitsLack message.Reason
+	commits       int // large commits that wait for this topic's memory
+	commitsReason message.Reason
 }
 
 // producerSends are the blocked sends of one producer, by whether they go to the store.
@@ -119,7 +119,7 @@ func (q *blockedSends) len() (n int) {
 func (q *blockedSends) account(s *Send, sign int) {
 	k, producer := s.wait.class, s.Message.ID.Producer
 	if q.count[k] += sign; q.count[k] == 0 {
-		q.lacks[k] = ""
+		q.reasons[k] = ""
 	}
 	if q.byProducer == nil {
 		q.byProducer = map[message.ProducerID]*producerSends{}
@@ -149,11 +149,11 @@ func (q *blockedSends) reclassify(s *Send, k class, isStored bool) {
 	if s.wait.class == k && s.wait.stored == isStored {
 		return
 	}
-	lacks := cmp.Or(q.lacks[k], message.MemoryFull) // it may only be waiting for its turn
+	reason := cmp.Or(q.reasons[k], message.MemoryFull) // it may only be waiting for its turn
 	q.account(s, -1)
 	s.wait.class, s.wait.stored = k, isStored
 	q.account(s, 1)
-	q.lacks[k], q.stale = lacks, true
+	q.reasons[k], q.stale = reason, true
 }
 
 // predecessor returns the latest blocked send that a new send must not overtake, or nil. A peer's
@@ -240,7 +240,7 @@ func (s *Send) Blocked() message.Reason {
 	if s.wait == nil || s.wait.blocked == nil {
 		return ""
 	}
-	return s.wait.blocked.lacks[s.wait.class]
+	return s.wait.blocked.reasons[s.wait.class]
 }
 
 // StopWaiting ends the wait of a waiting send, whatever it waits for. The send does not continue.
@@ -277,7 +277,7 @@ func (in *Ingress) WaitingExceeds(limit int64) bool {
 		return n > limit
 	}
 	for _, q := range in.flow.blocked {
-		if q.lacks[stored] == message.MemoryFull {
+		if q.reasons[stored] == message.MemoryFull {
 			n -= q.peerBytes
 		}
 	}
@@ -304,7 +304,7 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 	}
 	q.sends = append(q.sends, s)
 	q.account(s, 1)
-	in.setLack(q, k, reason)
+	in.setBlockReason(q, k, reason)
 	if l := q.byProducer[s.Message.ID.Producer].listOf(s); !q.stale {
 		l.sends = append(l.sends, s)
 	}
@@ -335,10 +335,11 @@ func (in *Ingress) setTimeout(q *blockedSends, s *Send) {
 	}
 }
 
-// setLack records what a class lacks. A change is logged once per reason, since it may oscillate.
-func (in *Ingress) setLack(q *blockedSends, k class, reason message.Reason) {
-	before := q.lacks[k]
-	q.lacks[k] = reason
+// setBlockReason records why the sends of a class are blocked. A change is logged once per reason,
+// since it may oscillate.
+func (in *Ingress) setBlockReason(q *blockedSends, k class, reason message.Reason) {
+	before := q.reasons[k]
+	q.reasons[k] = reason
 	if before != "" && !slices.Contains(q.logged, reason) {
 		q.logged = append(q.logged, reason)
 		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: q.dest.Name,
@@ -401,8 +402,7 @@ func (in *Ingress) RefuseBlocked(d *dest.Destination) {
 		}
 		err := message.Errorf(message.InvalidDestination,
 			"%s was deleted while the send was blocked by flow control", d.Name)
-		in.rt.Count(message.NoConsumer)
-		in.rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.NoConsumer, Dest: d.Name,
+		in.rt.Report(event.Event{Kind: event.SendRefused, Reason: message.NoConsumer, Dest: d.Name,
 			Text: s.Message.ID.String() + ": " + err.Error(), Count: 1})
 		s.Refuse(err)
 	}
@@ -448,7 +448,7 @@ func (in *Ingress) Unblock() {
 	}
 }
 
-// unblockAt resumes a destination's sends in order until every class lacks space or the budget is
+// unblockAt resumes a destination's sends in order until no class has space or the budget is
 // spent.
 func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 	d := q.dest
@@ -463,7 +463,7 @@ func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 	for k := range class(classes) {
 		space[k] = q.count[k] > 0 && in.hasSpace(q, k)
 	}
-	staying := map[message.ProducerID]lastStaying{}
+	left := map[message.ProducerID]lastBlocked{}
 	for _, s := range q.sends {
 		if *budget == 0 || !q.anyHasSpace(&space) {
 			break
@@ -473,7 +473,7 @@ func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 		}
 		own, producer := classOf(d, s), s.Message.ID.Producer
 		k := own
-		if before := staying[producer].predecessor(s); before != nil {
+		if before := left[producer].predecessor(s); before != nil {
 			k = before.wait.class
 		} else if space[k] = in.hasSpace(q, k); space[k] {
 			*budget--
@@ -481,10 +481,10 @@ func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 			continue
 		}
 		q.reclassify(s, k, own&stored != 0)
-		staying[producer] = staying[producer].with(s)
+		left[producer] = left[producer].with(s)
 	}
 	in.unblockInTransit(q, budget)
-	for _, reason := range q.lacks {
+	for _, reason := range q.reasons {
 		in.pollForSpace(reason)
 	}
 }
@@ -499,7 +499,7 @@ func (in *Ingress) resume(q *blockedSends, s *Send) {
 func (in *Ingress) hasSpace(q *blockedSends, k class) bool {
 	_, reason := in.bottleneck(q.dest, k)
 	if reason != "" {
-		in.setLack(q, k, reason)
+		in.setBlockReason(q, k, reason)
 	}
 	return reason == ""
 }
@@ -513,22 +513,22 @@ func (q *blockedSends) anyHasSpace(space *[classes]bool) bool {
 	return false
 }
 
-// lastStaying has the latest sends of one producer that unblockAt has left blocked.
-type lastStaying struct{ any, stored *Send }
+// lastBlocked has the latest sends of one producer that unblockAt has left blocked.
+type lastBlocked struct{ send, storedSend *Send }
 
-func (l lastStaying) with(s *Send) lastStaying {
-	l.any = s
+func (l lastBlocked) with(s *Send) lastBlocked {
+	l.send = s
 	if s.wait.stored {
-		l.stored = s
+		l.storedSend = s
 	}
 	return l
 }
 
 // predecessor is like blockedSends.predecessor.
-func (l lastStaying) predecessor(s *Send) *Send {
-	before := l.any
+func (l lastBlocked) predecessor(s *Send) *Send {
+	before := l.send
 	if s.Peer != nil && s.wait.stored {
-		before = l.stored
+		before = l.storedSend
 	}
 	if before == nil || before.wait == nil {
 		return nil

@@ -58,7 +58,8 @@ func (sd *Sender) outrunsDisk() bool {
 		sd.intake.since(batch) >= intakeBytesPerConnection
 }
 
-func (sd *Sender) shouldPause() bool {
+// ShouldPause reports whether the next UpdatePause will stop reading from the connection.
+func (sd *Sender) ShouldPause() bool {
 	in := sd.in
 	if sd.conn.Closed || sd.conn.IsBridge {
 		return false
@@ -76,7 +77,7 @@ func (sd *Sender) shouldPause() bool {
 // UpdatePause stops or resumes reading from the connection.
 func (sd *Sender) UpdatePause() {
 	out, ok := sd.conn.Out.(conn.Pauser)
-	pause := sd.shouldPause()
+	pause := sd.ShouldPause()
 	if !ok || pause == sd.paused {
 		return
 	}

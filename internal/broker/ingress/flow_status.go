@@ -55,7 +55,7 @@ func (in *Ingress) Waiting(d *dest.Destination, id *message.MessageID) (list []W
 		}
 	}
 	if q.commits > 0 && id == nil {
-		list = append(list, Waiting{Kind: LargeCommit, Reason: q.commitsLack, Count: q.commits})
+		list = append(list, Waiting{Kind: LargeCommit, Reason: q.commitsReason, Count: q.commits})
 	}
 	for _, w := range st.load.waiters {
 		if s := w.send; s != nil && s.wait != nil && (id == nil || s.Message.ID.Is(*id)) {
@@ -85,11 +85,11 @@ func (in *Ingress) AppendWaitReasons(out []message.Reason, d *dest.Destination) 
 		out = append(out, message.ReceiptsUnread)
 	}
 	if q.commits > 0 {
-		out = append(out, q.commitsLack)
+		out = append(out, q.commitsReason)
 	}
 	for k, n := range q.count {
-		if n > 0 && !slices.Contains(out, q.lacks[k]) {
-			out = append(out, q.lacks[k])
+		if n > 0 && !slices.Contains(out, q.reasons[k]) {
+			out = append(out, q.reasons[k])
 		}
 	}
 	return out
@@ -121,10 +121,10 @@ func (in *Ingress) EachBlockingTarget(d *dest.Destination,
 
 // ShowBlockedCommit makes a large commit that waits for a topic's memory visible in Waiting, until
 // the returned function is called.
-func (in *Ingress) ShowBlockedCommit(topic *dest.Destination, lacks message.Reason) (end func()) {
+func (in *Ingress) ShowBlockedCommit(topic *dest.Destination, reason message.Reason) (end func()) {
 	q := &in.stateOf(topic).blocked
 	q.commits++
-	q.commitsLack = lacks
+	q.commitsReason = reason
 	return func() { q.commits-- }
 }
 

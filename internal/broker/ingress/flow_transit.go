@@ -36,7 +36,7 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 func clientsLag(d *dest.Destination, k class) bool {
 	return slices.ContainsFunc(d.Consumers, func(c dest.Consumer) bool {
 		return c.Backlog().Len() > 0
-	}) || k&stored == 0 && slices.ContainsFunc(d.Shares, func(h *dest.Share) bool {
+	}) || k&stored == 0 && slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
 		return h.Sub.Bridge == nil && h.Sub.HasPage()
 	})
 }
@@ -47,7 +47,7 @@ func (in *Ingress) bridgesLag(d *dest.Destination, m *message.Message, k class) 
 	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
 		return b.Backlog().Bytes() >= queue.PageBytes &&
 			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver
-	}) || k&stored == 0 && slices.ContainsFunc(d.Shares, func(h *dest.Share) bool {
+	}) || k&stored == 0 && slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
 		return h.Sub.HasPage() && in.peering.StoresFor(d, m, h.Sub.Metadata.Peer)
 	})
 }

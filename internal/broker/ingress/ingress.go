@@ -162,6 +162,10 @@ func (in *Ingress) Receive(m *message.Message, from network.Peer, done func(erro
 	if in.cfg.PopulateUserID && m.UserID == "" && from.As != nil {
 		m.UserID = from.As.User
 	}
+	in.inspectAndStart(s)
+}
+
+func (in *Ingress) inspectAndStart(s *Send) {
 	if err := in.inspect(s); err != nil {
 		s.Refuse(err)
 		return

@@ -143,8 +143,7 @@ func (in *Ingress) GiveUpReplies(to message.Destination) {
 	for len(r.waiting[to]) > 0 {
 		s := r.waiting[to][0]
 		in.removeReply(s)
-		in.rt.Count(message.TempUnseen)
-		in.rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.TempUnseen, Dest: to, Count: 1,
+		in.rt.Report(event.Event{Kind: event.SendRefused, Reason: message.TempUnseen, Dest: to, Count: 1,
 			Text: s.Message.ID.String() + ": no peer advertised the temporary destination"})
 		s.Refuse(in.dests.CheckReachable(to))
 	}

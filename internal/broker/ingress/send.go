@@ -73,11 +73,14 @@ func (in *Ingress) newSend(m *message.Message) *Send {
 	return s
 }
 
-// start runs a new send outside a transaction. If it is delivered and answered at once, nothing
-// refers to it any more and its memory is reused.
+// deliveredAtOnce reports, after run, whether the send has reached its last step and is answered.
+// Nothing refers to it then.
+func (s *Send) deliveredAtOnce() bool { return s.answered && s.step == len(directSteps)-1 }
+
+// start runs a new send outside a transaction, and keeps its memory for reuse if it can.
 func (in *Ingress) start(s *Send) {
 	in.run(s)
-	if s.answered && s.step == len(directSteps)-1 {
+	if s.deliveredAtOnce() {
 		*s = Send{}
 		in.spare = s
 	}
@@ -245,7 +248,7 @@ func (in *Ingress) deliver(s *Send) outcome {
 	return finished
 }
 
-// scheduleWrite tells the journal how urgent the write of a send's message is.
+// scheduleWrite decides whether the write of a send's message may wait for a later sync.
 func (in *Ingress) scheduleWrite(s *Send) {
 	switch p := s.Peer; {
 	case p != nil && p.Hopwire && p.Prefetch > 1 && s.Name.IsQueue():
@@ -387,8 +390,7 @@ func (s *Send) Drop() {
 	if d := s.FindDest(); d != nil {
 		d.ReportDrop(message.ConnectionGone, s.Message)
 	} else {
-		s.in.rt.Count(message.ConnectionGone)
-		s.in.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
+		s.in.rt.Report(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
 			Dest: s.Message.Destination, Text: s.Message.ID.String(), Count: 1})
 	}
 	if s.tx != nil {

@@ -92,8 +92,7 @@ func (sd *Sender) OpenProducer(info *message.ProducerInfo) error {
 		switch {
 		case err == nil:
 			p.Dest = d
-			d.ProducerCount++
-			d.MarkUsed()
+			d.CountProducer(1)
 		case in.expectedFor(to) == 0: // otherwise its sends wait for the destination
 			return err
 		}
@@ -176,8 +175,7 @@ func (sd *Sender) remove(p *Producer) {
 	}
 	sd.last = nil
 	if p.Dest != nil {
-		p.Dest.ProducerCount--
-		p.Dest.MarkUsed()
+		p.Dest.CountProducer(-1)
 	}
 	sd.in.Events.ProducerClosed.Notify(p)
 }
@@ -198,11 +196,7 @@ func (sd *Sender) SendWill(m *message.Message) {
 	if in.cfg.PopulateUserID {
 		m.UserID = c.Principal.User
 	}
-	if err := in.inspect(s); err != nil {
-		s.Refuse(err)
-		return
-	}
-	in.start(s)
+	in.inspectAndStart(s)
 }
 
 // SendIf is Send with the function of a message.ConditionalSend, which may be nil.
@@ -280,8 +274,7 @@ func (sd *Sender) RefuseOversized(m *message.Oversized) {
 // ReportOversized counts and logs a message that exceeded the frame limit.
 func (sd *Sender) ReportOversized(m *message.Oversized) {
 	rt := sd.in.rt
-	rt.Count(message.FrameTooBig)
-	rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.FrameTooBig, Dest: m.Destination,
+	rt.Report(event.Event{Kind: event.SendRefused, Reason: message.FrameTooBig, Dest: m.Destination,
 		Text: sd.label() + ", connector " + sd.conn.Remote.Connector + ": message " + m.ID.String() +
 			": " + m.Err().Error(), Count: 1})
 }

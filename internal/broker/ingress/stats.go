@@ -30,9 +30,9 @@ type DestStats struct {
 	PeerBytes int64   // of peers' blocked sends that go to the store
 
 	// InMemoryClass counts the blocked sends in the class that is neither stored nor transacted.
-	// InMemoryLack is what that class lacks, and StoredLack is the same for stored sends.
-	InMemoryClass            int
-	InMemoryLack, StoredLack message.Reason
+	// InMemoryReason is why that class is blocked, and StoredReason is the same for stored sends.
+	InMemoryClass                int
+	InMemoryReason, StoredReason message.Reason
 
 	LoadSends    int // sends that wait for the duplicate-detection records
 	LoadWaiters  int // length of the list that holds them, including entries that have left
@@ -47,7 +47,7 @@ func (in *Ingress) StatsOf(d *dest.Destination) DestStats {
 	}
 	q, l := &st.blocked, &st.load
 	out := DestStats{Producers: len(q.byProducer), PeerBytes: q.peerBytes,
-		InMemoryClass: q.count[0], InMemoryLack: q.lacks[0], StoredLack: q.lacks[stored],
+		InMemoryClass: q.count[0], InMemoryReason: q.reasons[0], StoredReason: q.reasons[stored],
 		LoadSends: l.sends, LoadWaiters: len(l.waiters), LoadForwards: len(l.forwarded)}
 	for _, s := range q.sends {
 		if q.has(s) {
@@ -56,15 +56,6 @@ func (in *Ingress) StatsOf(d *dest.Destination) DestStats {
 	}
 	return out
 }
-
-// SenderStats describes the waiting sends of one connection.
-type SenderStats struct {
-	WaitingBytes int64
-	ShouldPause  bool // the next UpdatePause will stop reading from the connection
-}
-
-// Stats returns a snapshot.
-func (sd *Sender) Stats() SenderStats { return SenderStats{sd.waitingBytes, sd.shouldPause()} }
 
 // ReplyStats are the sizes of the table of temporary destinations that peers' requests have named.
 type ReplyStats struct {

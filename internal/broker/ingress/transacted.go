@@ -45,9 +45,9 @@ type Transaction interface {
 	BeginSpill()
 	// HasBlockedSends reports whether any send of the transaction is blocked by flow control.
 	HasBlockedSends() bool
-	// Overdraw admits a send although space is lacking, or refuses it if the transaction is too large
+	// Overdraw admits a send although there is no space, or refuses it if the transaction is too large
 	// for that. It reports whether the send was admitted.
-	Overdraw(s *Send, lacking message.Reason) bool
+	Overdraw(s *Send, shortage message.Reason) bool
 }
 
 // transacted is the part of a Send that only transactions use.

@@ -10,7 +10,6 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -20,10 +19,8 @@ import (
 // destinations.
 
 // fix returns what an operator can do about a reason.
-func (x *explainer) fix(reason message.Reason, who string) string {
+func (x *explainer) fix(reason message.Reason) string {
 	switch {
-	case reason == message.InFlight && strings.HasPrefix(who, peering.LabelPrefix):
-		return "wait for the peer to confirm the message, or for the link to close"
 	case reason == message.NoConsumer && x.d.Durable != nil:
 		return "reconnect the durable subscriber, or remove the subscription"
 	case reason == message.MemoryFull:
@@ -110,7 +107,7 @@ const (
 	minShareDivisor      = 20
 )
 
-// memoryUsers says who uses the memory that sends to a destination wait for, or returns "".
+// memoryUsers names the users of the memory that sends to a destination wait for, or returns "".
 func (in *Inspector) memoryUsers(d *dest.Destination) string {
 	users, total := slices.Clone(in.Dests.All()), in.Dests.Memory.Used()
 	if atOwnLimit(d) {

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"iter"
 	"time"
 
@@ -48,7 +49,7 @@ func (g Gauges) Counts() *dest.Counts { return &g.d.Counts }
 func (g Gauges) MemoryBytes() int64 { return g.d.Usage.Used() }
 
 // Subscribed reports whether it has a consumer, a durable subscription or a bridge that subscribes.
-func (g Gauges) Subscribed() bool { return subscribed(g.d) }
+func (g Gauges) Subscribed() bool { return g.d.HasSubscribers() }
 
 // Gauges iterates over the destinations.
 func (in *Inspector) Gauges() iter.Seq[Gauges] {
@@ -59,10 +60,6 @@ func (in *Inspector) Gauges() iter.Seq[Gauges] {
 			}
 		}
 	}
-}
-
-func subscribed(d *dest.Destination) bool {
-	return len(d.Consumers)+len(d.Bridges)+len(d.Shares) > 0
 }
 
 // DestinationDetail is a DestinationStatus with the figures that a Status leaves out.
@@ -88,11 +85,9 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 			continue
 		}
 		x := DestinationDetail{DestinationStatus: in.statusWithWaits(d, &budget),
-			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Shares),
+			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Bindings),
 			Subscriptions: d.SubscriptionCount(), Unacknowledged: d.Unacknowledged(), Policy: d.Policy}
-		if x.MemoryLimitBytes == 0 {
-			x.MemoryLimitBytes = in.Dests.Memory.Limit()
-		}
+		x.MemoryLimitBytes = cmp.Or(x.MemoryLimitBytes, in.Dests.Memory.Limit())
 		if x.Size > 0 {
 			x.Resident = d.Queue.Resident()
 			d.Queue.Oldest(1, func(e *queue.Entry) { x.Oldest = in.Runtime.Mono() - e.Arrived })
@@ -160,7 +155,7 @@ func (s *Sums) add(d *dest.Destination) {
 	}
 	size := d.Queue.Len()
 	s.Messages += size
-	if size > 0 && !subscribed(d) {
+	if size > 0 && !d.HasSubscribers() {
 		s.Unconsumed++
 	}
 }

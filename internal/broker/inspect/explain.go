@@ -35,7 +35,7 @@ type Explanation struct {
 // ExplainRow is one reason that applies to a number of messages.
 type ExplainRow struct {
 	Reason   message.Reason
-	Who      string // the subscriber that refuses the messages, or whoever holds them
+	Who      string // the subscriber that refuses the messages, or their holder
 	Address  string // only for a client's consumer
 	Selector string // only for a client's consumer
 	Count    int64
@@ -81,7 +81,7 @@ func (in *Inspector) Explain(name message.Destination, id *message.MessageID,
 	if d.Queue != nil {
 		x.queues = []*dest.Destination{d}
 	}
-	for _, h := range d.Shares {
+	for _, h := range d.Bindings {
 		x.queues = append(x.queues, h.Sub.Dest)
 	}
 	x.nextQueue()
@@ -147,7 +147,7 @@ type explainer struct {
 func (x *explainer) row(reason message.Reason, who string) *ExplainRow {
 	k := rowKey{reason, who}
 	if x.rows[k] == nil {
-		x.rows[k] = &ExplainRow{Reason: reason, Who: who, Remedy: x.fix(reason, who)}
+		x.rows[k] = &ExplainRow{Reason: reason, Who: who, Remedy: x.fix(reason)}
 	}
 	return x.rows[k]
 }
@@ -176,7 +176,7 @@ func (x *explainer) answer() {
 	out := &Explanation{Status: x.destinationStatus(x.named), Stored: x.stored, StoredOldest: x.oldest,
 		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named),
 		Policy: x.policyText(x.named)}
-	for _, h := range x.named.Shares { // a topic has no entries of its own
+	for _, h := range x.named.Bindings { // a topic has no entries of its own
 		out.Status.Size += h.Sub.Dest.Queue.Len()
 		out.Status.InFlight += h.Sub.Dest.Queue.HeldCount()
 	}
@@ -188,7 +188,7 @@ func (x *explainer) answer() {
 		out.Rows = append(out.Rows, *row)
 	}
 	out.Hints = x.similarWithConsumers(x.named)
-	x.explainJobs(out, x.id, func(r message.Reason) string { return x.fix(r, "") })
+	x.explainJobs(out, x.id, x.fix)
 	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),
 			cmp.Compare(a.Who, b.Who))

@@ -114,7 +114,7 @@ func (x *explainer) searchPage(page []*queue.Entry) {
 		return
 	}
 	x.found = true
-	if e := page[i]; len(e.InDoubtPeers) > 0 {
+	if e := page[i]; e.InDoubt() {
 		x.add(message.InDoubt, "peer "+x.Peers.Label(e.InDoubtPeers[0]), e)
 	} else {
 		x.explainEntry(e)
@@ -209,7 +209,7 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 	switch {
 	case e.Held():
 		reason, who := x.holderOf(e)
-		if row := x.add(reason, who, e); len(e.InDoubtPeers) == 0 {
+		if row := x.add(reason, who, e); !e.InDoubt() {
 			holder, _ := e.Owner.(queue.Subscriber)
 			x.describe(row, holder)
 		}
@@ -227,7 +227,7 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 }
 
 func (x *explainer) holderOf(e *queue.Entry) (reason message.Reason, who string) {
-	if len(e.InDoubtPeers) > 0 {
+	if e.InDoubt() {
 		return message.InDoubt, "peer " + x.Peers.Label(e.InDoubtPeers[0])
 	}
 	switch owner := e.Owner.(type) {
@@ -254,6 +254,9 @@ func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
 	case dest.Consumer:
 		row.Address, row.Selector = s.Conn().Remote.Address, s.Info().Selector
 	case dest.Bridge:
+		if row.Reason == message.InFlight {
+			row.Remedy = "wait for the peer to confirm the message, or for the link to close"
+		}
 		if r, ok := s.Subscription().Sink.(network.Remarker); ok && row.Remark == "" {
 			row.Remark, row.Fix = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
 		}

@@ -14,11 +14,11 @@ const maxSimilar = 3
 // similarWithConsumers points out consumers that probably meant a destination without any: their
 // destination differs only in case, or in being a queue or a topic.
 func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []advice.Advice) {
-	if len(d.Consumers)+len(d.Bridges)+len(d.Shares) > 0 {
+	if d.HasSubscribers() {
 		return nil
 	}
 	for other := range in.Dests.Named() {
-		local, remote := len(other.Consumers)+len(other.Shares), len(other.Bridges)
+		local, remote := len(other.Consumers)+len(other.Bindings), len(other.Bridges)
 		if local+remote == 0 || !strings.EqualFold(other.Name.Name, d.Name.Name) {
 			continue
 		}

@@ -166,7 +166,7 @@ func (in *Inspector) destinationStatus(d *dest.Destination) DestinationStatus {
 	s := DestinationStatus{Name: d.Name, Consumers: len(d.Consumers), Networks: len(d.Bridges),
 		Producers: d.ProducerCount, Parked: in.Ingress.WaitingCount(d), Counts: d.Counts,
 		Reasons: cloneReasons(d.Reasons)}
-	for _, h := range d.Shares {
+	for _, h := range d.Bindings {
 		if h.Sub.Bridge != nil {
 			s.Networks++
 		}

@@ -33,7 +33,7 @@ func (j *Journal) Put(d *State, e *queue.Entry) {
 func (j *Journal) putEntry(d *State, e *queue.Entry, x *store.Op) *op {
 	o := j.change(nil, d, x, e.Message.Size())
 	o.entry = e
-	e.Stored, e.PendingWrite = true, o
+	e.MarkStored(o)
 	j.puts++
 	j.reserveBrokerSequence(e.Message.BrokerSequence)
 	d.count++

@@ -108,8 +108,8 @@ func (j *Journal) PendingBytes() int64 { return j.pendingBytes }
 // Backlogged reports whether so much is waiting for the disk that sends must be blocked.
 func (j *Journal) Backlogged() bool { return j.pendingBytes > maxPendingBytes>>j.rt.Shrink }
 
-// DiskLacks reports whether the store's disk is full, or would be with more bytes of messages.
-func (j *Journal) DiskLacks(more int64) bool {
+// DiskFullWith reports whether the store's disk is full, or would be with more bytes of messages.
+func (j *Journal) DiskFullWith(more int64) bool {
 	space := j.storage.Space()
 	// Pending messages count twice, because the store writes them to its log and then to a table.
 	return space.Full ||

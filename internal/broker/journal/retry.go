@@ -152,7 +152,7 @@ func (j *Journal) accepted() {
 		j.retry.delay = 0
 		j.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.StoreFull,
 			Text: "the store has space again, and the waiting messages are being written"})
-	case j.drained == nil && !j.DiskLacks(0):
+	case j.drained == nil && !j.DiskFullWith(0):
 		j.retry.due = true
 	}
 }

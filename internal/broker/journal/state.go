@@ -96,6 +96,16 @@ func (j *Journal) Touch(d *State) {
 	}
 }
 
+// RaiseExit stores that a bridge may take messages from a queue in that way.
+func (j *Journal) RaiseExit(d *State, exit Exit) {
+	if exit > d.Forwarding.Exit {
+		d.Forwarding.Exit = exit
+		if d.hasHeader {
+			j.Touch(d)
+		}
+	}
+}
+
 // A header reserves as many sequences as the destination has used since the start, within these
 // bounds. Each reservation costs a sync, even for non-persistent messages.
 const (

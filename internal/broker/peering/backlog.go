@@ -155,7 +155,7 @@ func (b *backlogs) addHeld(e *queue.Entry) {
 	i, ok := 0, false
 	if n, forwarded := e.Owner.(*subscription); forwarded {
 		i, ok = b.byClientID[n.sub.Info.ClientID]
-	} else if len(e.InDoubtPeers) > 0 {
+	} else if e.InDoubt() {
 		i, ok = b.byPeer[e.InDoubtPeers[0]]
 	}
 	if ok {

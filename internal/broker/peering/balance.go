@@ -36,13 +36,13 @@ const (
 	maxCreditTime = 5 * time.Second
 )
 
-// share is the credit for the consumers of one queue on one remote broker. All bridge subscriptions
-// that lead to that broker draw on it. It implements queue.Pacer.
-type share struct {
+// creditPool is the credit for the consumers of one queue on one remote broker. All bridge
+// subscriptions that lead to that broker draw on it. It implements queue.Pacer.
+type creditPool struct {
 	p      *Peering
 	dest   *dest.Destination
 	broker message.BrokerID
-	subs   []sharer
+	subs   []poolMember
 	since  time.Duration // when the first subscription joined
 
 	contested bool // see destState.findRivals
@@ -56,55 +56,55 @@ type share struct {
 	trip     time.Duration // the last round-trip time
 }
 
-// sharer is a subscription's cursor in the queue of a share.
-type sharer struct {
+// poolMember is a subscription's cursor in the queue of a pool.
+type poolMember struct {
 	*subscription
 	cursor *queue.Cursor
 }
 
-// updateShare adds a cursor to the share of its consumers' broker, or removes it, depending on
+// updatePool adds a cursor to the pool of its consumers' broker, or removes it, depending on
 // whether the subscription advertises a prefetch and can be balanced.
-func (n *subscription) updateShare(c cursor) {
+func (n *subscription) updatePool(c cursor) {
 	_, can := n.sub.Sink.(network.Balancer)
 	if !can || n.sub.Prefetch == 0 || !c.dest.IsPlainQueue() {
-		n.leaveShare(c)
+		n.leavePool(c)
 		return
 	}
-	s, _ := c.Pacer().(*share)
+	s, _ := c.Pacer().(*creditPool)
 	if s == nil {
-		s = n.p.shareOf(c.dest, n.sub.Info.BrokerPath[0])
-		s.subs = append(s.subs, sharer{n, c.Cursor})
+		s = n.p.poolOf(c.dest, n.sub.Info.BrokerPath[0])
+		s.subs = append(s.subs, poolMember{n, c.Cursor})
 	}
 	s.updatePrefetch()
 	c.SetPacer(s)
 }
 
-func (p *Peering) shareOf(d *dest.Destination, broker message.BrokerID) *share {
+func (p *Peering) poolOf(d *dest.Destination, broker message.BrokerID) *creditPool {
 	st := p.state.Get(d)
-	if st.shares[broker] == nil {
-		if st.shares == nil {
-			st.shares = map[message.BrokerID]*share{}
+	if st.pools[broker] == nil {
+		if st.pools == nil {
+			st.pools = map[message.BrokerID]*creditPool{}
 		}
-		st.shares[broker] = &share{p: p, dest: d, broker: broker, since: p.rt.Mono(), credit: 1}
+		st.pools[broker] = &creditPool{p: p, dest: d, broker: broker, since: p.rt.Mono(), credit: 1}
 	}
-	return st.shares[broker]
+	return st.pools[broker]
 }
 
-func (n *subscription) leaveShare(c cursor) {
-	s, _ := c.Pacer().(*share)
+func (n *subscription) leavePool(c cursor) {
+	s, _ := c.Pacer().(*creditPool)
 	if s == nil {
 		return
 	}
-	s.subs = slices.DeleteFunc(s.subs, func(x sharer) bool { return x.subscription == n })
+	s.subs = slices.DeleteFunc(s.subs, func(x poolMember) bool { return x.subscription == n })
 	s.updatePrefetch()
 	if len(s.subs) == 0 {
-		delete(n.p.state.Get(s.dest).shares, s.broker)
+		delete(n.p.state.Get(s.dest).pools, s.broker)
 	}
 	c.SetPacer(nil)
 }
 
 // updatePrefetch adjusts the credit for consumers that have come or gone.
-func (s *share) updatePrefetch() {
+func (s *creditPool) updatePrefetch() {
 	sum := 0
 	for _, x := range s.subs {
 		sum += x.sub.Prefetch
@@ -113,7 +113,7 @@ func (s *share) updatePrefetch() {
 }
 
 // Admit implements queue.Pacer.
-func (s *share) Admit() message.Decision {
+func (s *creditPool) Admit() message.Decision {
 	if !s.isContested() {
 		return message.Decision{}
 	}
@@ -121,29 +121,28 @@ func (s *share) Admit() message.Decision {
 	if s.credit > 0 {
 		return message.Decision{}
 	}
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-		Reason: message.RemoteBusy}
+	return message.RefusedUntilReady(message.RemoteBusy)
 }
 
 // Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
 // the broker that chose the target has already used its own credit for it.
-func (s *share) Charge(e *queue.Entry) (more bool) {
+func (s *creditPool) Charge(e *queue.Entry) (more bool) {
 	if len(network.Targets(e.Message)) == 0 {
 		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
 	}
 	return s.Admit().Outcome == message.Deliver
 }
 
-func (s *share) isContested() bool {
+func (s *creditPool) isContested() bool {
 	if st := s.p.state.Get(s.dest); st.rivalsAt != s.dest.Queue.Changes() {
 		st.findRivals(s.dest)
 	}
 	return s.contested
 }
 
-// findRivals decides which shares of a queue are contested, which means that a local consumer or
+// findRivals decides which pools of a queue are contested, which means that a local consumer or
 // another broker's consumers compete for their messages. Consumers with different selectors are
-// assumed not to compete. No share is contested if the queue has an exclusive consumer, or a bridge
+// assumed not to compete. No pool is contested if the queue has an exclusive consumer, or a bridge
 // that cannot be balanced, because that bridge would get every message that the others refuse.
 func (st *destState) findRivals(d *dest.Destination) {
 	st.rivalsAt = d.Queue.Changes()
@@ -162,27 +161,27 @@ func (st *destState) findRivals(d *dest.Destination) {
 		balanced = balanced && !c.Exclusive.On && (!c.Network || c.Pacer() != nil)
 		all, bySelectors[selectors] = all.with(at), bySelectors[selectors].with(at)
 	}
-	for _, s := range st.shares {
+	for _, s := range st.pools {
 		balanced = balanced && !s.hasDetours()
 	}
-	for _, s := range st.shares {
-		s.contested = balanced && slices.ContainsFunc(s.subs, func(x sharer) bool {
+	for _, s := range st.pools {
+		s.contested = balanced && slices.ContainsFunc(s.subs, func(x poolMember) bool {
 			return x.sub.Selectors == "" && all.besides(s.broker) ||
 				bySelectors[""].besides(s.broker) || bySelectors[x.sub.Selectors].besides(s.broker)
 		})
 	}
-	for _, c := range d.Queue.Cursors() { // not over st.shares, whose order is random
-		if s, ok := c.Pacer().(*share); ok && s.contested {
+	for _, c := range d.Queue.Cursors() { // not over st.pools, whose order is random
+		if s, ok := c.Pacer().(*creditPool); ok && s.contested {
 			c.Sub.(*subscription).sub.Sink.(network.Balancer).OpenWindow()
 		}
 	}
 }
 
-// hasDetours reports whether the share's broker is reached through several peers over links with a
+// hasDetours reports whether the pool's broker is reached through several peers over links with a
 // TTL. Messages on such links have no target broker, so they would pile up where their TTL runs
 // out, and no report would count them.
-func (s *share) hasDetours() bool {
-	return slices.ContainsFunc(s.subs, func(x sharer) bool {
+func (s *creditPool) hasDetours() bool {
+	return slices.ContainsFunc(s.subs, func(x poolMember) bool {
 		return x.sub.Peer != s.subs[0].sub.Peer && x.sub.Info.Filter.MessageTTL != 1
 	})
 }
@@ -192,7 +191,7 @@ func (s *share) hasDetours() bool {
 // message was already waiting. A message of a group is never forwarded this way, because the later
 // messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
-	s := n.p.state.Get(d).shares[n.origin()]
+	s := n.p.state.Get(d).pools[n.origin()]
 	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
 }
 
@@ -215,7 +214,7 @@ func (b brokers) with(id message.BrokerID) brokers {
 func (b brokers) besides(id message.BrokerID) bool { return b.others || b.any && b.first != id }
 
 // queryIfLow schedules a query once half of the credit is used. An idle queue causes no queries.
-func (s *share) queryIfLow() {
+func (s *creditPool) queryIfLow() {
 	if s.querying || s.credit > max(s.prefetch, s.granted)/2 {
 		return
 	}
@@ -225,7 +224,7 @@ func (s *share) queryIfLow() {
 	})
 }
 
-func (s *share) query() {
+func (s *creditPool) query() {
 	if len(s.subs) == 0 || s.dest.Gone {
 		return
 	}
@@ -245,7 +244,7 @@ func (s *share) query() {
 }
 
 // claims returns the number of messages that are reserved for the broker but not sent yet.
-func (s *share) claims() (n int) {
+func (s *creditPool) claims() (n int) {
 	for _, x := range s.subs {
 		n += x.cursor.Claims()
 	}
@@ -255,7 +254,7 @@ func (s *share) claims() (n int) {
 // onReport sets the credit from a report. The credit must last for two round trips: the report is
 // one round trip old when the messages that it allows arrive, and the messages allowed by the next
 // report arrive one round trip after that.
-func (s *share) onReport(r network.CapacityReport, trip time.Duration) {
+func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 	usual := trip
 	if s.trip > 0 {
 		usual = min(trip, s.trip) // a single slow report must not inflate the credit
@@ -270,7 +269,7 @@ func (s *share) onReport(r network.CapacityReport, trip time.Duration) {
 	s.setCredit(credit)
 }
 
-func (s *share) setCredit(n int) {
+func (s *creditPool) setCredit(n int) {
 	s.credit, s.granted, s.querying = n, n, false
 	for _, x := range s.subs {
 		x.cursor.Ready()

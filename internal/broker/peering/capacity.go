@@ -43,10 +43,10 @@ type sentQuery struct {
 	done    func(r network.CapacityReport, answered bool)
 }
 
-// ask sends a query over the shortest path to the share's broker. It calls done exactly once.
-func (s *share) ask(hops int, done func(r network.CapacityReport, answered bool)) {
+// ask sends a query over the shortest path to the pool's broker. It calls done exactly once.
+func (s *creditPool) ask(hops int, done func(r network.CapacityReport, answered bool)) {
 	p := s.p
-	via := slices.MinFunc(s.subs, func(a, b sharer) int {
+	via := slices.MinFunc(s.subs, func(a, b poolMember) int {
 		return len(a.sub.Info.BrokerPath) - len(b.sub.Info.BrokerPath)
 	}).sub
 	p.queries.lastID++
@@ -102,7 +102,7 @@ func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text 
 // settled reports whether a queue has dispatched all it can, and has sent the messages that are
 // reserved for a broker. If a query overtook those messages, a later hop could count them again.
 func (p *Peering) settled(d *dest.Destination, to message.BrokerID) bool {
-	s := p.state.Get(d).shares[to]
+	s := p.state.Get(d).pools[to]
 	return !d.Queue.Dispatching() && (s == nil || s.claims() == 0)
 }
 
@@ -123,10 +123,10 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID:
 		report(p.localCapacity(d))
-	case p.state.Get(d).shares[q.Broker] == nil: // the route is gone; the sender will learn that soon
+	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
 		report(network.CapacityReport{Room: 1})
 	default:
-		s := p.state.Get(d).shares[q.Broker]
+		s := p.state.Get(d).pools[q.Broker]
 		waiting := s.waiting()
 		s.ask(q.Hops+1, func(r network.CapacityReport, _ bool) {
 			r.Room -= waiting
@@ -157,10 +157,10 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 	return r
 }
 
-// waiting returns the number of messages that this broker still has to send toward the share's
-// broker. The queue's pending messages count only while every subscription of the share has a
+// waiting returns the number of messages that this broker still has to send toward the pool's
+// broker. The queue's pending messages count only while every subscription of the pool has a
 // backlog.
-func (s *share) waiting() int {
+func (s *creditPool) waiting() int {
 	for _, x := range s.subs {
 		if found, pagedOut := x.cursor.HasPending(relayScan); !found && !pagedOut {
 			return s.claims()
@@ -174,7 +174,7 @@ func (s *share) waiting() int {
 // so the total is divided among the brokers that wait for it.
 func (p *Peering) pendingPerBroker(d *dest.Destination) int {
 	parts := min(1, len(d.Consumers))
-	for _, s := range p.state.Get(d).shares {
+	for _, s := range p.state.Get(d).pools {
 		if !s.subs[0].sub.Routed && s.isContested() && s.credit <= 0 {
 			parts++
 		}

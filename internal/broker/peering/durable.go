@@ -38,7 +38,7 @@ func (p *Peering) NetworkDurables() []network.NetworkDurable {
 
 // NetworkDurablesWith implements bridge.Durables.
 func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []network.NetworkDurable) {
-	for _, s := range p.dests.ProxyDurables() {
+	for _, s := range p.dests.NetworkDurables() {
 		if match(&s.Key, &s.Metadata) {
 			all = append(all, snapshot(s))
 		}
@@ -47,7 +47,7 @@ func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []netwo
 }
 
 // HasNetworkDurables implements bridge.Durables.
-func (p *Peering) HasNetworkDurables() bool { return len(p.dests.ProxyDurables()) > 0 }
+func (p *Peering) HasNetworkDurables() bool { return len(p.dests.NetworkDurables()) > 0 }
 
 // NetworkDurable implements bridge.Durables.
 func (p *Peering) NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool) {
@@ -163,10 +163,9 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	n.addInFlight()
 	topic.CountDispatched()
 	n.sub.Filter.Took(topic.Name, network.Replay{}, p.rt.Mono())
-	n.forward(network.Delivery{Consumer: n.sub.Info.ID, Topic: true, Message: m,
-		Redelivery: e.RedeliveryCount(),
-		Ref:        message.EntryRef{Destination: topic.Name, Seq: e.Seq}})
-	n.notifyDispatched(topic, m)
+	n.forward(network.Delivery{Topic: true, Message: m, Redelivery: e.RedeliveryCount(),
+		Ref: message.EntryRef{Destination: topic.Name, Seq: e.Seq}})
+	topic.NotifyDispatched(m, n.sub.Info.ID)
 }
 
 func (n *subscription) settleDurable(ref message.EntryRef, how network.Settlement) {

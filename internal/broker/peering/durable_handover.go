@@ -22,12 +22,6 @@ func (p *Peering) LeftBehind(c *message.ConsumerInfo) (exists, free bool) {
 	return exists, exists && !s.InUse()
 }
 
-func (n *subscription) attachForHandover() {
-	s := n.p.dests.FindDurable(n.sub.Info.ClientID, n.sub.Info.SubscriptionName)
-	s.Successor = nil
-	n.attachDurable(s)
-}
-
 // EndHandover implements bridge.Durables.
 func (p *Peering) EndHandover(id message.ConsumerID) {
 	n := p.subs.byID[id]
@@ -51,14 +45,14 @@ func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Mess
 // receiveHandover adds a message that a peer hands over to the successor, unless that has had it.
 func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	m := send.Message
-	i := slices.IndexFunc(topic.Shares, func(h *dest.Share) bool {
+	i := slices.IndexFunc(topic.Bindings, func(h *dest.Binding) bool {
 		return h.Sub.Dest.ID == store.DestID(m.Extra.TargetConsumer.Value) && h.Sub.Successor != nil
 	})
 	if i < 0 || topic.Name != send.Name {
 		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
 		return
 	}
-	h := topic.Shares[i]
+	h := topic.Bindings[i]
 	why := h.Sub.Refuses(m)
 	if h.Sub.Successor.Published.Has(m) {
 		why = message.DuplicateMessage

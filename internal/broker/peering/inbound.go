@@ -146,7 +146,7 @@ func (b *Inbound) Control(cmd *message.ControlCommand) {
 		return
 	}
 	if cmd.Command == network.TimeRequest {
-		c.Out.Send(&message.ControlCommand{Command: network.TimeReply(p.rt.Wall())})
+		b.sendControl(network.TimeReply(p.rt.Wall()))
 		return
 	}
 	t, err := network.ParseControl(cmd.Command)
@@ -155,26 +155,16 @@ func (b *Inbound) Control(cmd *message.ControlCommand) {
 			Text: c.Peer.Name + ": " + err.Error()})
 		return
 	}
-	if t.Kind != network.Ask {
-		return
+	if t.Kind == network.Ask {
+		from := network.Asker{Peer: c.Peer.ID, User: c.Principal.User}
+		t.Answer(func(done func([]bool, bool)) { p.Known(from, t.Links, t.Keys, done) },
+			func(d time.Duration, f func()) { p.rt.After(d, f) }, func() bool { return c.Opened },
+			b.sendControl)
 	}
-	send := func(t network.Control) { c.Out.Send(&message.ControlCommand{Command: t.Encode()}) }
-	answered, stopDeferring := false, func() {}
-	p.Known(network.Asker{Peer: c.Peer.ID, User: c.Principal.User}, t.Links, t.Keys,
-		func(known []bool, seen bool) {
-			answered = true
-			stopDeferring()
-			send(network.Control{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
-		})
-	if !answered && t.Seen { // a peer that asks for Seen also understands Later
-		stopDeferring = network.RepeatLater(func(d time.Duration, f func()) { p.rt.After(d, f) },
-			func() bool {
-				if c.Opened {
-					send(network.Control{Kind: network.Later, ID: t.ID})
-				}
-				return c.Opened
-			})
-	}
+}
+
+func (b *Inbound) sendControl(text string) {
+	b.conn.Out.Send(&message.ControlCommand{Command: text})
 }
 
 // onLevel3 handles a valid command of protocol level 3, and reports whether text is one.
@@ -183,7 +173,7 @@ func (b *Inbound) onLevel3(text string) bool {
 	return c.Remote.HopwireLevel >= network.BalanceLevel && network.IsLevel3(text) &&
 		b.p.onLevel3(c.Peer.ID, c.Rights, text, func(answer string) {
 			if c.Opened {
-				c.Out.Send(&message.ControlCommand{Command: answer})
+				b.sendControl(answer)
 			}
 		})
 }

@@ -93,11 +93,8 @@ func (p *Peering) recordExit(d *dest.Destination, to *network.Subscription) {
 	if to.ForwardAhead {
 		exit = journal.ExitAhead
 	}
-	if exit > d.Forwarding.Exit && d.IsPlainQueue() {
-		d.Forwarding.Exit = exit
-		if d.HasHeader() {
-			p.journal.Touch(&d.State)
-		}
+	if d.IsPlainQueue() {
+		p.journal.RaiseExit(&d.State, exit)
 	}
 }
 
@@ -153,7 +150,7 @@ func (p *Peering) InDoubtPeers() []message.BrokerID {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// pageEnd is the last message of a page of InDoubt. The id tells where to continue even if the
+// pageEnd is the last message of a page of InDoubt. The id shows where to continue even if the
 // destination has been removed or replaced since.
 type pageEnd struct {
 	ref message.EntryRef
@@ -269,19 +266,14 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 				d.Redeliver(e)
 			}
 		case network.Unconfirmed:
-			if !e.RedeliveryRaised { // once, however many peers may have it
-				e.RedeliveryRaised = true
+			if e.MarkUnconfirmed() {
 				d.Redeliver(e)
 			}
-			p.rt.Count(message.InDoubt)
-			p.rt.Emit(event.Event{Kind: event.DoubtReleased, Reason: message.InDoubt, Dest: d.Name,
-				Of: string(peer), Text: e.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})
+			p.rt.Report(event.Event{Kind: event.DoubtReleased, Reason: message.InDoubt, Dest: d.Name,
+				Of: string(peer), Message: e.Message.ID,
+				Text: e.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})
 		}
-		e.InDoubtPeers = slices.DeleteFunc(e.InDoubtPeers,
-			func(id message.BrokerID) bool { return id == peer })
-		if len(e.InDoubtPeers) == 0 {
-			d.Queue.Place(e)
-		}
+		d.Queue.ClearDoubt(e, peer)
 	}
 	p.ingress.SpaceFreed()
 }
@@ -294,7 +286,7 @@ func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys [
 }
 
 // closeAbandonedLinks closes a peer's connections that it no longer lists as its links. Otherwise a
-// message could still arrive over one after the peer was told that it has not.
+// message could still arrive over one after the answer that it has not arrived.
 func (p *Peering) closeAbandonedLinks(from network.Asker, links []message.ConnectionID) {
 	if len(links) == 0 {
 		return

@@ -47,6 +47,6 @@ func (p *Peering) Mirror(from network.Peer, info *message.DestinationInfo, inact
 // isUsedByOthers reports whether a destination has subscribers apart from the bridges to a peer.
 // Those may still be draining, or be static.
 func isUsedByOthers(d *dest.Destination, peer message.BrokerID) bool {
-	return len(d.Consumers)+len(d.Shares) > 0 ||
+	return len(d.Consumers)+len(d.Bindings) > 0 ||
 		slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool { return b.Subscription().Peer != peer })
 }

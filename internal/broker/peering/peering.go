@@ -105,7 +105,7 @@ type destState struct {
 	unsynced int // see maxUnsynced
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
-	shares     map[message.BrokerID]*share
+	pools      map[message.BrokerID]*creditPool
 	rivalsAt   uint64 // the queue's Changes at the last call of findRivals
 }
 

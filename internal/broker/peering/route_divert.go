@@ -32,13 +32,13 @@ func (p *Peering) routesChanged(topic message.Destination) {
 		return
 	}
 	if topic.IsPattern() {
-		for _, s := range p.dests.ProxyDurables() {
+		for _, s := range p.dests.NetworkDurables() {
 			if policy.Overlap(topic, s.Dest.Name) {
 				p.divert(s)
 			}
 		}
 	} else if d := p.dests.Find(topic); d != nil {
-		for _, h := range d.PeerShares {
+		for _, h := range d.PeerBindings {
 			p.divert(h.Sub)
 		}
 	}
@@ -51,9 +51,7 @@ func (p *Peering) divert(s *dest.Durable) {
 		s.Diversion.Rescan()
 	case t.Routed && (t.Relays || t.Bypassed) && !s.InUse():
 		v := &diversion{p: p, from: s}
-		v.cursor = s.Dest.Queue.Attach(v, queue.Traits{Network: true, ForwardAhead: true})
-		v.cursor.Ungrouped = true
-		s.Diversion = v.cursor
+		v.cursor = s.BeginDiversion(v)
 	}
 }
 
@@ -74,8 +72,7 @@ func (v *diversion) Gate(time.Duration) message.Decision {
 	if v.unsynced < diversionBytes {
 		return message.Decision{}
 	}
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-		Reason: message.Rerouting}
+	return message.RefusedUntilReady(message.Rerouting)
 }
 
 // DecideEntry implements queue.Subscriber. A message that the peer may already have, and would
@@ -89,7 +86,7 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 		return message.Refused(message.BridgeDown)
 	}
 	for _, l := range v.planFor(e).legs {
-		if s := l.share.Sub; s.Bridge != nil && s.Metadata.Peer != v.from.Metadata.Peer && l.used() {
+		if s := l.binding.Sub; s.Bridge != nil && s.Metadata.Peer != v.from.Metadata.Peer && l.used() {
 			return message.Decision{}
 		}
 	}

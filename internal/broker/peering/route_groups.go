@@ -49,7 +49,7 @@ func (best *bid) consider(broker message.BrokerID, held *network.Buckets, b netw
 
 // groupOwner returns the owner of the message's group, or "" if no broker wants the message. The
 // owner is not known while a lease runs. Nor is it shortly after the start if nobody holds the
-// bucket, because the holder may not have been heard yet.
+// bucket, because the holder's advisory may not have arrived yet.
 func (k *candidate) groupOwner() (owner message.BrokerID, known bool) {
 	p, d, bucket, best := k.p, k.dest, network.BucketOf(k.m.GroupID), bid{}
 	k.underway = true
@@ -93,7 +93,7 @@ func (n *subscription) decideGroup(d *dest.Destination, e *queue.Entry,
 	case known && owner == n.origin():
 		return n.sub.Filter.Decide(k), true
 	}
-	return dest.RefusedUntilConsumersChange(message.GroupElsewhere), true
+	return message.RefusedUntilConsumersChange(message.GroupElsewhere), true
 }
 
 // leaseGroups starts leases for the groups of a route that ends or loses some of them.

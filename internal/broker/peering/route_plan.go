@@ -26,7 +26,7 @@ type plan struct {
 
 // leg is the copy for one peer.
 type leg struct {
-	share     *dest.Share        // the one subscription that stores it
+	binding   *dest.Binding      // the one subscription that stores it
 	forPeer   bool               // the peer itself is a target
 	beyond    []message.BrokerID // the other targets
 	augmented bool               // addNonDurable has handled it
@@ -76,7 +76,7 @@ func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
 	clear(pl.byPeer)
 	clear(pl.byBroker)
-	for _, h := range topic.PeerShares {
+	for _, h := range topic.PeerBindings {
 		switch s := h.Sub; {
 		case s.Metadata.Routed:
 			pl.addRouted(h, &a)
@@ -108,16 +108,16 @@ func (pl *plan) serves(id message.BrokerID) bool {
 // legFor returns the index of the leg for a subscription's peer. If several subscriptions could
 // store it, the oldest of one bridge does, to keep the order. Among bridges a connected one is
 // preferred, and then the newest.
-func (pl *plan) legFor(h *dest.Share) int {
+func (pl *plan) legFor(h *dest.Binding) int {
 	s := h.Sub
 	i, ok := pl.byPeer[s.Metadata.Peer]
 	if !ok {
 		i, pl.byPeer[s.Metadata.Peer] = len(pl.legs), len(pl.legs)
-		pl.legs = append(pl.legs, leg{share: h})
+		pl.legs = append(pl.legs, leg{binding: h})
 	}
-	if best := pl.legs[i].share.Sub; best.Key.ClientID != s.Key.ClientID &&
+	if best := pl.legs[i].binding.Sub; best.Key.ClientID != s.Key.ClientID &&
 		(s.Bridge != nil || best.Bridge == nil) {
-		pl.legs[i].share = h
+		pl.legs[i].binding = h
 	}
 	return i
 }
@@ -134,7 +134,7 @@ func (pl *plan) addGoal(g goal) {
 }
 
 // addRouted adds the targets for which a routed subscription has a stored route.
-func (pl *plan) addRouted(h *dest.Share, a *addressed) {
+func (pl *plan) addRouted(h *dest.Binding, a *addressed) {
 	s, t := h.Sub, &h.Sub.Metadata
 	if s.Excludes(a.m) != "" || s.Denies(a.m) != "" {
 		return
@@ -166,14 +166,14 @@ func (pl *plan) assignGoals(routes []dest.Bridge) {
 		g, isGoal := pl.byBroker[dest.RouteOrigin(s)]
 		l, hasLeg := pl.byPeer[s.Peer]
 		if isGoal && hasLeg && pl.goals[g].topic == s.Info.Destination &&
-			pl.legs[l].share.Sub.Bridge != nil {
+			pl.legs[l].binding.Sub.Bridge != nil {
 			pl.goals[g].leg = l
 		}
 	}
 	for _, g := range pl.goals {
 		switch l, direct := &pl.legs[g.leg], pl.toward(g.broker); {
 		case direct != nil && direct.forPeer:
-		case l.share.Sub.Metadata.Peer == g.broker:
+		case l.binding.Sub.Metadata.Peer == g.broker:
 			l.forPeer = true
 		default:
 			l.beyond = append(l.beyond, g.broker)
@@ -185,7 +185,7 @@ func (pl *plan) assignGoals(routes []dest.Bridge) {
 func (pl *plan) covering(s *network.Subscription) *leg {
 	l := pl.toward(s.Peer)
 	if l == nil || !l.forPeer && s.Addresser == nil ||
-		l.share.Sub.Bridge == nil && l.share.Sub.Key.ClientID != s.Info.ClientID {
+		l.binding.Sub.Bridge == nil && l.binding.Sub.Key.ClientID != s.Info.ClientID {
 		return nil
 	}
 	return l
@@ -215,14 +215,14 @@ func (pl *plan) addNonDurable(topic *dest.Destination, m *message.Message, now t
 func (pl *plan) store(k dest.Deposit) {
 	for i := range pl.legs {
 		if l := &pl.legs[i]; l.forPeer && len(l.beyond) == 0 {
-			k.Add(l.share)
+			k.Add(l.binding)
 		}
 	}
 	for i := range pl.legs {
 		if l := &pl.legs[i]; len(l.beyond) > 0 {
 			own := k.With(k.Message.Clone())
 			network.SetStoredTargets(own.Message, l.targets())
-			own.Add(l.share)
+			own.Add(l.binding)
 		}
 	}
 }
@@ -232,12 +232,12 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) {
 	m := k.Message
 	pl := h.p.planFor(topic, published(m))
 	pl.addNonDurable(topic, m, h.p.rt.Mono())
-	for _, share := range topic.PeerShares {
-		s := share.Sub
+	for _, h := range topic.PeerBindings {
+		s := h.Sub
 		if s.Metadata.Peer == "" || s.Metadata.Routed && wasRelayed(m) {
 			continue
 		}
-		if l := pl.toward(s.Metadata.Peer); l == nil || l.share != share {
+		if l := pl.toward(s.Metadata.Peer); l == nil || l.binding != h {
 			s.Dest.Reasons[cmp.Or(s.Refuses(m), message.DuplicateMessage)]++
 		}
 	}
@@ -273,7 +273,7 @@ func (n *subscription) address(topic *dest.Destination, m *message.Message,
 		return m
 	}
 	to := n.sub.Addresser.Targets(m, arrived)
-	if len(to) > 0 && len(topic.Shares) > 0 {
+	if len(to) > 0 && len(topic.Bindings) > 0 {
 		a := published(m)
 		a.published = a.all
 		to = slices.DeleteFunc(to, n.p.planFor(topic, a).serves)

@@ -22,9 +22,9 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	switch {
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
 	case k.underway && k.hasRoute(to[0]):
-		return dest.RefusedUntilConsumersChange(message.OtherRoute)
+		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case k.LocalConsumer(true) && !n.relieves(d, e):
-		return dest.RefusedUntilConsumersChange(message.LocalConsumerPresent)
+		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	return v
 }

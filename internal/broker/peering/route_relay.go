@@ -72,7 +72,7 @@ func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
 		return
 	}
 	taken := false
-	for _, h := range topic.PeerShares {
+	for _, h := range topic.PeerBindings {
 		t := &h.Sub.Metadata
 		if t.Peer == "" || t.Routed || h.Sub.Refuses(a.m) != "" {
 			continue
@@ -91,7 +91,7 @@ func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
 
 // addTargets uses a set, because a peer can name any number of targets.
 func (l *leg) addTargets(to []message.BrokerID) {
-	has := map[message.BrokerID]bool{l.share.Sub.Metadata.Peer: true}
+	has := map[message.BrokerID]bool{l.binding.Sub.Metadata.Peer: true}
 	for _, id := range l.beyond {
 		has[id] = true
 	}

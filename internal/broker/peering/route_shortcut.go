@@ -42,7 +42,7 @@ func (h Hooks) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
 // subscriptions.
 func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
 	to []message.BrokerID) {
-	if len(d.Shares) == 0 {
+	if len(d.Bindings) == 0 {
 		return
 	}
 	hops := len(s.Message.BrokerPath)
@@ -68,7 +68,7 @@ func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHop
 // makeShortcut turns a leg into a shortcut if the earlier copy, after earlierHops hops, was
 // still within the leg's TTL.
 func (l *leg) makeShortcut(earlierHops int) {
-	t := &l.share.Sub.Metadata
+	t := &l.binding.Sub.Metadata
 	ttl := int(t.MessageTTL)
 	if t.Routed || !l.forPeer || ttl > -1 && ttl <= earlierHops {
 		return

@@ -48,14 +48,11 @@ type cursor struct {
 	*queue.Cursor
 }
 
-// LabelPrefix begins the label of a bridge's subscription.
-const LabelPrefix = "bridge to "
-
 // Number implements lists.Numbered.
 func (n *subscription) Number() uint64 { return n.number }
 
 // Label implements dest.Subscriber.
-func (n *subscription) Label() string { return LabelPrefix + n.p.peers.Label(n.sub.Peer) }
+func (n *subscription) Label() string { return "bridge to " + n.p.peers.Label(n.sub.Peer) }
 
 // Subscription implements dest.Bridge.
 func (n *subscription) Subscription() *network.Subscription { return n.sub }
@@ -84,7 +81,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 		}
 	}
 	if s.Successor != 0 {
-		n.attachForHandover()
+		n.attachDurable(p.dests.FindDurable(s.Info.ClientID, s.Info.SubscriptionName))
 	}
 	p.subs.add(n)
 	if s.Info.Destination.IsAdvisory() {
@@ -179,12 +176,10 @@ func (n *subscription) wildcardMatches(pattern, name message.Destination) bool {
 }
 
 func (n *subscription) attach(d *dest.Destination) {
-	if slices.Contains(d.Bridges, dest.Bridge(n)) {
+	if !d.AddBridge(n) {
 		return
 	}
 	p, s := n.p, n.sub
-	d.MarkUsed()
-	d.Bridges = append(d.Bridges, n)
 	if d.Queue == nil {
 		n.topics = append(n.topics, d)
 		n.recover(d)
@@ -207,7 +202,7 @@ func (n *subscription) applyDemand(c cursor) {
 	if n.sub.Weighted {
 		c.SetWeight(1 + n.sub.Others)
 	}
-	n.updateShare(c)
+	n.updatePool(c)
 }
 
 // Describe implements bridge.Local.
@@ -277,14 +272,12 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 			d.Queue.Place(e)
 		}
 		p.state.Get(d).lastBridge = n.sub.Info.ClientID
-		d.MarkUsed()
-		lists.Remove(&d.Bridges, dest.Bridge(n))
+		d.RemoveBridge(n)
 		d.Queue.Detach(c.Cursor)
-		n.leaveShare(c)
+		n.leavePool(c)
 	}
 	for _, d := range n.topics {
-		d.MarkUsed()
-		lists.Remove(&d.Bridges, dest.Bridge(n))
+		d.RemoveBridge(n)
 	}
 	if n.durable != nil {
 		n.durable.Detach()
@@ -309,11 +302,11 @@ func (n *subscription) isOpen() bool { return n.p.subs.byID[n.sub.Info.ID] == n 
 
 // Detach implements dest.Subscriber.
 func (n *subscription) Detach(d *dest.Destination) {
-	lists.Remove(&d.Bridges, dest.Bridge(n))
+	d.RemoveBridge(n)
 	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
 		n.inFlight -= len(d.Queue.HeldBy(n))
 		d.Queue.Detach(n.cursors[i].Cursor)
-		n.leaveShare(n.cursors[i])
+		n.leavePool(n.cursors[i])
 		n.cursors = slices.Delete(n.cursors, i, i+1)
 		n.p.rt.Soon(n.resume)
 	}

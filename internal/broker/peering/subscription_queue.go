@@ -25,8 +25,7 @@ func (n *subscription) hasCapacity() bool {
 func (n *subscription) Gate(now time.Duration) message.Decision {
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.hasCapacity() {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.RemoteWindowFull}
+		return message.RefusedUntilReady(message.RemoteWindowFull)
 	}
 	return v
 }
@@ -44,8 +43,8 @@ func (n *subscription) Claim(*queue.Entry) bool {
 	return n.hasCapacity()
 }
 
-// Unclaim implements queue.Claimer. If no Take follows, nothing else would tell the other queues of
-// a wildcard that the shared window has capacity again.
+// Unclaim implements queue.Claimer. If no Take follows, nothing else would wake the other queues of
+// a wildcard now that the shared window has capacity again.
 func (n *subscription) Unclaim(*queue.Entry) {
 	if n.inFlight--; len(n.cursors) > 1 && n.inFlight == n.window-1 {
 		n.p.rt.Soon(n.resume)
@@ -90,10 +89,10 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 		d = p.dests.Find(m.Destination)
 	}
 	if p.drains.holds(d, m) {
-		return dest.RefusedUntilConsumersChange(message.Draining)
+		return message.RefusedUntilConsumersChange(message.Draining)
 	}
 	if p.cfg.MonitorSplits && n.consumersMovedHere() {
-		return dest.RefusedUntilConsumersChange(message.ConsumerMoved)
+		return message.RefusedUntilConsumersChange(message.ConsumerMoved)
 	}
 	if m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info) {
 		if v, decided := n.decideGroup(d, e, now); decided {
@@ -141,7 +140,7 @@ func (n *subscription) overridesStandbys(d *dest.Destination, m *message.Message
 func (n *subscription) Take(e *queue.Entry) bool {
 	p := n.p
 	p.peers.ForwardedTo(n.sub.Peer)
-	e.Owner = n
+	e.HandTo(n)
 	if n.durable != nil {
 		n.takeDurable(e)
 		return n.hasCapacity()
@@ -151,16 +150,10 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	d.CountDispatched()
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
-	n.forward(network.Delivery{Consumer: n.sub.Info.ID, Message: e.Message,
-		Redelivery: e.RedeliveryCount(),
-		Ref:        message.EntryRef{Destination: d.Name, Seq: e.Seq}})
-	n.notifyDispatched(d, e.Message)
+	n.forward(network.Delivery{Message: e.Message, Redelivery: e.RedeliveryCount(),
+		Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq}})
+	d.NotifyDispatched(e.Message, n.sub.Info.ID)
 	return n.hasCapacity()
-}
-
-func (n *subscription) notifyDispatched(d *dest.Destination, m *message.Message) {
-	n.p.dests.Events.Dispatched.Notify(dest.Dispatched{Target: dest.Target{Dest: d, Message: m},
-		Consumer: n.sub.Info.ID})
 }
 
 // Settle implements bridge.Local. A reference names the local entry, not the message id, so a late
@@ -212,7 +205,7 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 		d.Redeliver(e)
 		d.Queue.Place(e)
 	case network.InDoubt:
-		e.Owner, e.InDoubtPeers = nil, append(e.InDoubtPeers, n.sub.Peer)
+		e.MarkInDoubt(n.sub.Peer)
 		n.p.noteDoubt(n.sub.Peer, d.ID)
 	case network.Poisoned:
 		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")
@@ -262,17 +255,11 @@ func (p *Peering) candidateOf(d *dest.Destination, e *queue.Entry, now time.Dura
 // Message implements network.Candidate.
 func (k *candidate) Message() *message.Message { return k.m }
 
-// Redelivery implements network.Candidate.
-func (k *candidate) Redelivery() int32 { return k.redelivery }
-
 // Arrived implements network.Candidate.
 func (k *candidate) Arrived() time.Duration { return k.arrived }
 
 // Now implements network.Candidate.
 func (k *candidate) Now() time.Duration { return k.now }
-
-// Wall implements network.Candidate.
-func (k *candidate) Wall() int64 { return k.p.rt.Wall() }
 
 // Underway implements network.Candidate.
 func (k *candidate) Underway() bool { return k.underway }

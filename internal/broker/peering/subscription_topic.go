@@ -85,11 +85,11 @@ func (n *subscription) forwardItem(it dest.BacklogItem) {
 		n.topicInFlight[name]++
 	}
 	n.sub.Filter.Took(name, network.Replay{}, n.p.rt.Mono()) // topics have no rate limit
-	n.forward(network.Delivery{Consumer: n.sub.Info.ID, Message: m, Redelivery: m.RedeliveryCounter,
+	n.forward(network.Delivery{Message: m, Redelivery: m.RedeliveryCounter,
 		Ref: message.EntryRef{Destination: name, Seq: n.topicRefs}, Topic: true})
 	if d := n.p.dests.Find(name); d != nil {
 		d.CountDispatched()
-		n.notifyDispatched(d, m)
+		d.NotifyDispatched(m, n.sub.Info.ID)
 	}
 }
 
@@ -161,8 +161,8 @@ func (n *subscription) countLost(name message.Destination, count int64) {
 	}
 }
 
-// Hears implements advisory.Bridge.
-func (n *subscription) Hears(topic message.Destination) bool {
+// ReceivesAdvisories implements advisory.Bridge.
+func (n *subscription) ReceivesAdvisories(topic message.Destination) bool {
 	return advisory.Matches(n.members, topic, n.sub.Hopwire, n.rights)
 }
 

@@ -149,7 +149,7 @@ func (p *Peering) isEcho(from network.Peer, info *message.DestinationInfo, hops 
 }
 
 // tempAdvertised creates or updates the stand-in of a temporary destination. A path through the
-// current peer is not news. Any other path replaces the current one, because the owner may have
+// current peer is ignored. Any other path replaces the current one, because the owner may have
 // failed over.
 func (p *Peering) tempAdvertised(name message.Destination, path []message.BrokerID) {
 	d, peer := p.dests.Find(name), path[len(path)-1]

@@ -88,10 +88,7 @@ func (c *Cursor) Ready() {
 		return
 	}
 	c.block = message.Decision{}
-	if c.gateTimer != nil {
-		c.gateTimer.Stop()
-		c.gateTimer = nil
-	}
+	stopTimer(&c.gateTimer)
 	c.queue.insertReady(c)
 	c.queue.wake()
 }
@@ -127,9 +124,7 @@ func (c *Cursor) addRetry(p location) {
 	if i > 0 && c.retries[i-1] == p {
 		return
 	}
-	c.retries = append(c.retries, location{})
-	copy(c.retries[i+1:], c.retries[i:])
-	c.retries[i] = p
+	c.retries = slices.Insert(c.retries, i, p)
 }
 
 // addRetries is addRetry for entries of a band's main list, given in ascending order. It skips

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -73,9 +74,7 @@ func (q *Queue) TakeMissing() (stored, spilled int64) {
 
 // rereadDamage starts reading the damaged ranges again, one at a time.
 func (q *Queue) rereadDamage() {
-	if q.damage.at == 0 {
-		q.damage.at = 1
-	}
+	q.damage.at = cmp.Or(q.damage.at, 1)
 	q.rereadNext()
 }
 

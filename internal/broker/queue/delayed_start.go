@@ -43,10 +43,7 @@ func (q *Queue) countForStart() {
 }
 
 func (q *Queue) startDispatch() {
-	if q.start.timer != nil {
-		q.start.timer.Stop()
-		q.start.timer = nil
-	}
+	stopTimer(&q.start.timer)
 	q.start.started = true
 	for _, s := range q.cursors {
 		s.Ready()
@@ -58,9 +55,7 @@ func (q *Queue) resetStartIfIdle() {
 	if len(q.cursors) > 0 {
 		return
 	}
-	if q.start.timer != nil {
-		q.start.timer.Stop()
-	}
+	stopTimer(&q.start.timer)
 	q.start = delayedStart{consumers: q.start.consumers, time: q.start.time}
 }
 
@@ -69,6 +64,5 @@ func (s *delayedStart) gate() message.Decision {
 	if s.started || s.consumers <= 0 && s.time <= 0 {
 		return message.Decision{}
 	}
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-		Reason: message.NotStarted}
+	return message.RefusedUntilReady(message.NotStarted)
 }

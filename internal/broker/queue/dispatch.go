@@ -157,8 +157,7 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	case more && admits:
 		q.insertReady(c)
 	default:
-		q.blockCursor(c, message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.WindowFull})
+		q.blockCursor(c, message.RefusedUntilReady(message.WindowFull))
 	}
 	return true
 }

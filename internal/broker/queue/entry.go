@@ -19,7 +19,7 @@ type Entry struct {
 	Durable            bool               // its record is committed
 	Spilled            bool               // not Stored, but it has a record in the temp store
 	InDoubtPeers       []message.BrokerID // peers that may have it; it is held until they answer
-	RedeliveryRaised   bool               // Redelivery was already raised for being in doubt
+	unconfirmed        bool               // see MarkUnconfirmed
 	MaybeDelivered     bool               // a client may have received it before a crash
 	DeliverWhenDurable bool               // clients receive it only once it is Durable
 	ConfirmedByPeer    bool               // a peer has it, and would be asked after a crash
@@ -47,6 +47,29 @@ func (e *Entry) RedeliveryCount() int32 {
 	}
 	return e.Redelivery
 }
+
+// InDoubt reports whether a peer may have the message. The entry is held until all such peers have
+// answered.
+func (e *Entry) InDoubt() bool { return len(e.InDoubtPeers) > 0 }
+
+// MarkInDoubt takes a held entry from its bridge, whose peer may or may not have stored it.
+func (e *Entry) MarkInDoubt(peer message.BrokerID) {
+	e.Owner, e.InDoubtPeers = nil, append(e.InDoubtPeers, peer)
+}
+
+// MarkUnconfirmed records that a peer never answered for an entry in doubt. It reports whether the
+// caller must raise the redelivery count, which happens once, however many peers may have it.
+func (e *Entry) MarkUnconfirmed() (first bool) {
+	first, e.unconfirmed = !e.unconfirmed, true
+	return first
+}
+
+// HandTo gives a held entry to another holder, such as the consumer that takes it or the
+// transaction that has acknowledged it.
+func (e *Entry) HandTo(owner any) { e.Owner = owner }
+
+// MarkStored records that a write of the entry's record has begun. Queue.Committed ends it.
+func (e *Entry) MarkStored(write any) { e.Stored, e.PendingWrite = true, write }
 
 // canEvict reports whether the entry can be restored from a record. Records do not have the
 // redelivery count.

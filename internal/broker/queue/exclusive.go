@@ -48,11 +48,10 @@ func (q *Queue) gate(c *Cursor, now time.Duration) message.Decision {
 // unpacedGate is gate for an entry that the cursor's Pacer has already admitted.
 func (q *Queue) unpacedGate(c *Cursor, now time.Duration) message.Decision {
 	if q.suspended {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Paused}
+		return message.RefusedUntilReady(message.Paused)
 	}
 	if q.owner != nil && q.owner != c && !q.owner.Network {
-		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.ExclusiveOwned}
+		return message.RefusedUntilReady(message.ExclusiveOwned)
 	}
 	if v := q.start.gate(); v.Outcome != message.Deliver {
 		return v
@@ -93,8 +92,7 @@ func (q *Queue) decideExclusive(c *Cursor, e *Entry, now time.Duration) message.
 // A bridge that only delays the message may refuse it for good when the delay ends. The refusal
 // then has that time in At, so that the others retry even if the consumers do not change.
 func (c *Cursor) excludesOthers(e *Entry, now time.Duration) (refusal message.Decision, ok bool) {
-	refusal = message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
-		Reason: message.ExclusiveOwned}
+	refusal = message.RefusedUntilConsumersChange(message.ExclusiveOwned)
 	if !c.Network {
 		return refusal, true
 	}

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"container/list"
+	"encoding/binary"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -41,10 +42,8 @@ func (g *groups) key(id string) string {
 		hash = 31*hash + r
 	}
 	bucket := max(hash%int32(g.rule.Buckets), -(hash % int32(g.rule.Buckets)))
-	return string(binary4(bucket))
+	return string(binary.BigEndian.AppendUint32(make([]byte, 0, 4), uint32(bucket)))
 }
-
-func binary4(n int32) []byte { return []byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)} }
 
 // owner returns the owner of a group, or nil.
 func (g *groups) owner(id string) *Cursor {
@@ -131,8 +130,7 @@ func (q *Queue) decideGroup(c *Cursor, e *Entry) message.Decision {
 	if o == nil || c.actsFor(o) || c.Exclusive.On || o.Network && o.passed(e) {
 		return message.Decision{}
 	}
-	return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
-		Reason: message.GroupOwned}
+	return message.RefusedUntilConsumersChange(message.GroupOwned)
 }
 
 // actsFor reports whether the cursor may take entries of the owner's groups. The subscriptions of

@@ -41,7 +41,7 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 		q.uncountPagedOut(e.Spilled)
 		e.markLoaded()
 		q.resident += e.Message.Size()
-		if len(e.InDoubtPeers) > 0 {
+		if e.InDoubt() {
 			e.list = main
 			q.hold(e, nil)
 			continue
@@ -59,7 +59,7 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 	q.wake()
 }
 
-// noteUnusedIn tells the entries of a page which sequences before them the read has found unused.
+// noteUnusedIn records in each entry of a page which sequences before it the read has found unused.
 func noteUnusedIn(read seqRanges, page []*Entry) {
 	from := uint64(0)
 	for _, e := range page {
@@ -87,10 +87,9 @@ func (q *Queue) BeginSideRead() (done func()) {
 // The paged-out range stays whole, because splitting it for each entry would fragment it without
 // bound.
 func (q *Queue) TakeStored(e *Entry, owner any) bool {
-	if _, again := q.taken[e.Seq]; again || !q.pagedOut.has(e.Seq) {
+	if !q.take(e.Seq, e.Spilled) {
 		return false
 	}
-	q.take(e.Seq, e.Spilled)
 	e.markLoaded()
 	e.list = main
 	q.resident += e.Message.Size()
@@ -100,20 +99,18 @@ func (q *Queue) TakeStored(e *Entry, owner any) bool {
 
 // DropUnreadable removes a paged-out entry whose record cannot be read. As with TakeStored, the
 // caller must call RecordDeleted later.
-func (q *Queue) DropUnreadable(seq uint64, spilled bool) bool {
-	if _, again := q.taken[seq]; again || !q.pagedOut.has(seq) {
+func (q *Queue) DropUnreadable(seq uint64, spilled bool) bool { return q.take(seq, spilled) }
+
+func (q *Queue) take(seq uint64, spilled bool) bool {
+	if !q.IsPagedOut(seq) {
 		return false
 	}
-	q.take(seq, spilled)
-	return true
-}
-
-func (q *Queue) take(seq uint64, spilled bool) {
 	if q.taken == nil {
 		q.taken = map[uint64]bool{}
 	}
 	q.taken[seq] = false
 	q.uncountPagedOut(spilled)
+	return true
 }
 
 // RecordDeleted signals that no new read will find the record of a taken entry.
@@ -261,7 +258,7 @@ func (q *Queue) Oldest(n int, f func(*Entry)) {
 // HasInDoubt reports whether any held entry is in doubt.
 func (q *Queue) HasInDoubt() bool {
 	found := false
-	q.EachHeld(func(e *Entry) { found = found || len(e.InDoubtPeers) > 0 })
+	q.EachHeld(func(e *Entry) { found = found || e.InDoubt() })
 	return found
 }
 
@@ -278,8 +275,7 @@ func (q *Queue) Explain(e *Entry, f func(c *Cursor, v message.Decision)) {
 				v = x
 			}
 		case c.claimsFull():
-			v = message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-				Reason: message.Committing}
+			v = message.RefusedUntilReady(message.Committing)
 		default:
 			v = q.decide(c, e, now)
 		}

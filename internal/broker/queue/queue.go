@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
@@ -50,7 +51,7 @@ type Queue struct {
 	asked         seqRanges   // its ranges; more entries may be evicted during the read
 	pages         uint64      // number of page reads so far
 	wanted        pageRequest // the next page to read
-	reader        reader      // stands for the host in RequestPage
+	reader        reader      // the host's, for RequestPage
 	// failedPages has the first sequence of each page whose read failed within the last second.
 	failedPages    map[uint64]bool
 	evictRefusedAt int // length of the main list at which evictRefused runs again
@@ -417,15 +418,8 @@ func (q *Queue) Detach(c *Cursor) {
 	q.Unclaim(c)
 	q.removeReady(c)
 	q.cancelCursorRetries(c)
-	if c.gateTimer != nil {
-		c.gateTimer.Stop()
-	}
-	for i, t := range q.cursors {
-		if t == c {
-			q.cursors = append(q.cursors[:i], q.cursors[i+1:]...)
-			break
-		}
-	}
+	stopTimer(&c.gateTimer)
+	lists.Remove(&q.cursors, c)
 	c.queue, c.inPass = nil, false
 	q.passOwnership(c)
 	q.groups.closeAllOf(c)
@@ -513,10 +507,19 @@ func (c *Cursor) before(t *Cursor) bool {
 // Place makes a held entry pending at its position in the order of arrival. Cursors that have
 // passed that position retry it.
 func (q *Queue) Place(e *Entry) {
-	if !e.held {
-		return
+	if e.held {
+		q.placeBut(e, nil)
 	}
-	q.placeBut(e, nil)
+}
+
+// ClearDoubt records that a peer does not have an entry in doubt, or cannot say. The entry becomes
+// pending when no other peer may have it.
+func (q *Queue) ClearDoubt(e *Entry, peer message.BrokerID) {
+	e.InDoubtPeers = slices.DeleteFunc(e.InDoubtPeers,
+		func(id message.BrokerID) bool { return id == peer })
+	if !e.InDoubt() {
+		q.Place(e)
+	}
 }
 
 // PlaceAll is Place for several entries, given in their order of arrival or in sequence order.
@@ -544,7 +547,7 @@ func (q *Queue) PlaceAll(entries []*Entry) {
 // unhold clears the state of an entry that is no longer held.
 func (q *Queue) unhold(e *Entry) {
 	q.heldCount--
-	e.Owner, e.Tx, e.InDoubtPeers, e.RedeliveryRaised = nil, nil, nil, false
+	e.Owner, e.Tx, e.InDoubtPeers, e.unconfirmed = nil, nil, nil, false
 }
 
 // placeBut is Place, except that one cursor does not retry the entry.

@@ -29,14 +29,7 @@ func (g seqRanges) add(from, to uint64) seqRanges {
 		from, to = min(from, g[j].from), max(to, g[j].to)
 		j++
 	}
-	if i == j {
-		g = append(g, seqRange{})
-		copy(g[i+1:], g[i:])
-		g[i] = seqRange{from, to}
-		return g
-	}
-	g[i] = seqRange{from, to}
-	return append(g[:i+1], g[j:]...)
+	return slices.Replace(g, i, j, seqRange{from, to})
 }
 
 // join inserts several ranges, which must be ascending and disjoint from the set.

@@ -3,6 +3,8 @@ package queue
 import (
 	"container/heap"
 	"time"
+
+	"hopwire/internal/base/loop"
 )
 
 // timedRetry schedules a refused entry to be offered again. There is at most one for each cursor
@@ -97,15 +99,20 @@ func (q *Queue) cancelCursorRetries(c *Cursor) {
 	q.armTimer()
 }
 
+// stopTimer stops the timer in a variable, if there is one, and clears the variable.
+func stopTimer(t *loop.Timer) {
+	if *t != nil {
+		(*t).Stop()
+		*t = nil
+	}
+}
+
 // armTimer keeps a single timer set for the earliest retry.
 func (q *Queue) armTimer() {
-	if q.timer != nil {
-		if len(q.timedRetries) > 0 && q.timerAt <= q.timedRetries[0].at {
-			return
-		}
-		q.timer.Stop()
-		q.timer = nil
+	if q.timer != nil && len(q.timedRetries) > 0 && q.timerAt <= q.timedRetries[0].at {
+		return
 	}
+	stopTimer(&q.timer)
 	if len(q.timedRetries) == 0 {
 		return
 	}

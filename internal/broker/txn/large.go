@@ -228,8 +228,8 @@ func (sp *spill) deliver(chunk *Tx, sends []*ingress.Send) {
 		return
 	}
 	for _, s := range sends {
-		if topic, lacking := sp.shortage(s); lacking != "" {
-			sp.awaitMemory(topic, lacking, retry)
+		if topic, shortage := sp.shortage(s); shortage != "" {
+			sp.awaitMemory(topic, shortage, retry)
 			return
 		}
 	}
@@ -257,26 +257,26 @@ func (sp *spill) shortage(s *ingress.Send) (*dest.Destination, message.Reason) {
 	}
 	for _, name := range m.dests.Expand(d.Name) {
 		if t := m.dests.Find(name); t != nil && t.Queue == nil && t.Usage.Used() > 0 {
-			if lacking := m.ingress.MemoryShortage(t); lacking != "" {
-				return t, lacking
+			if shortage := m.ingress.MemoryShortage(t); shortage != "" {
+				return t, shortage
 			}
 		}
 	}
 	return nil, ""
 }
 
-func (sp *spill) awaitMemory(topic *dest.Destination, lacking message.Reason, retry func()) {
+func (sp *spill) awaitMemory(topic *dest.Destination, shortage message.Reason, retry func()) {
 	m := sp.m
 	if sp.blockedAt != topic {
 		sp.blockedAt = topic
-		topic.CountReason(lacking, 1)
-		m.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: lacking, Dest: topic.Name,
+		topic.CountReason(shortage, 1)
+		m.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: shortage, Dest: topic.Name,
 			Text: "the commit of a large transaction, including its later messages to any destination," +
 				" is blocked until slow consumers acknowledge or close"})
 	}
 	m.dests.Temp.Retry()
 	m.dests.ForceEviction()
-	end := m.ingress.ShowBlockedCommit(topic, lacking)
+	end := m.ingress.ShowBlockedCommit(topic, shortage)
 	m.rt.After(journal.MinRetryDelay, func() {
 		end()
 		retry()

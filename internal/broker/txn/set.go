@@ -140,7 +140,7 @@ func (s *Set) SendFailed(id message.TransactionID, h *message.Header, err error)
 }
 
 // failsTransaction reports whether a refused send makes its transaction rollback-only. It does if
-// the application has not been told of the refusal.
+// no response reports the refusal to the application.
 func (m *Manager) failsTransaction(responseRequired bool) bool {
 	return !responseRequired && !m.cfg.CommitWithoutFailed
 }

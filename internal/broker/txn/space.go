@@ -66,7 +66,7 @@ func (tx *Tx) exceedsDisk(s *ingress.Send, r reservation) bool {
 		transient += 2 * s.Message.Size()
 	}
 	growth := tx.m.reservedBytes + to.growth() - r.growth()
-	return tx.m.journal.DiskLacks((growth + transient) / 2) // DiskLacks doubles its argument
+	return tx.m.journal.DiskFullWith((growth + transient) / 2) // DiskFullWith doubles its argument
 }
 
 // checkCopies refuses a send whose many copies would turn a small transaction into a batch that
@@ -87,22 +87,22 @@ func (tx *Tx) checkCopies(s *ingress.Send) bool {
 }
 
 // Overdraw implements ingress.Transaction.
-func (tx *Tx) Overdraw(s *ingress.Send, lacking message.Reason) bool {
+func (tx *Tx) Overdraw(s *ingress.Send, shortage message.Reason) bool {
 	d := s.Dest()
 	if tx.Spills(s, d) {
-		if lacking = tx.commitShortage(s, d); lacking == "" {
+		if shortage = tx.commitShortage(s, d); shortage == "" {
 			return true
 		}
 	} else if tx.bytes+s.Message.Size() <= ingress.MaxTransactionBytes {
 		return true
 	}
-	s.RefuseFor(d, lacking, message.Errorf(message.Limit,
+	s.RefuseFor(d, shortage, message.Errorf(message.Limit,
 		"the blocked sends of transaction %s exceed %d bytes while the destination is full (%s):"+
-			" commit smaller transactions", tx.id, ingress.MaxTransactionBytes, lacking))
+			" commit smaller transactions", tx.id, ingress.MaxTransactionBytes, shortage))
 	return false
 }
 
-// commitShortage returns what the commit would lack with one more spilled send, or "".
+// commitShortage returns why the commit would have no space with one more spilled send, or "".
 func (tx *Tx) commitShortage(s *ingress.Send, d *dest.Destination) message.Reason {
 	m, unstored := tx.m, s.Message.Size()
 	var chunk reservation
@@ -179,5 +179,5 @@ func (m *Manager) RunQueuedCommits() {
 func (m *Manager) wouldOverfillBatch(bytes int64) bool {
 	pending := m.journal.PendingBytes()
 	return pending > 0 && pending+bytes >= chunkBytes &&
-		(pending+bytes > m.ingress.MaxBatchBytes() || m.journal.DiskLacks(bytes))
+		(pending+bytes > m.ingress.MaxBatchBytes() || m.journal.DiskFullWith(bytes))
 }

@@ -119,13 +119,13 @@ func (tx *Tx) Add(s *ingress.Send) {
 	waiting := tx.waiting
 	tx.waiting, tx.adding = nil, true
 	for _, other := range waiting {
-		switch lacking := other.Blocked(); {
+		switch shortage := other.Blocked(); {
 		case other == s:
-		case lacking == "": // it waits for something other than space
+		case shortage == "": // it waits for something other than space
 			tx.waiting = append(tx.waiting, other)
 		default:
 			other.StopWaiting()
-			if tx.Overdraw(other, lacking) && tx.checkCopies(other) {
+			if tx.Overdraw(other, shortage) && tx.checkCopies(other) {
 				tx.take(other)
 			}
 		}
@@ -248,8 +248,7 @@ func (tx *Tx) write(sends []*ingress.Send, done func()) {
 	var acked []dest.Ref
 	for _, c := range tx.consumers {
 		c.Commit(tx, func(x dest.Ref) {
-			x.Dest.DeleteRecord(x.Entry)
-			x.Entry.Stored = false
+			x.Dest.DeleteAcked(x.Entry)
 			acked = append(acked, x)
 		})
 	}

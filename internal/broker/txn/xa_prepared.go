@@ -150,8 +150,7 @@ func (tx *Tx) reportIncomplete() error {
 }
 
 func (tx *Tx) reportCorrupt(err error) error {
-	tx.m.rt.Count(message.Unreadable)
-	tx.m.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Count: 1,
+	tx.m.rt.Report(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Count: 1,
 		Text: err.Error()})
 	return err
 }

@@ -39,6 +39,16 @@ func RefusedUntil(r Reason, at time.Duration) Decision {
 	return Decision{Outcome: Refuse, Wake: WakeAt, Reason: r, At: at}
 }
 
+// RefusedUntilConsumersChange returns a refusal that is retried when a queue's consumers change.
+func RefusedUntilConsumersChange(r Reason) Decision {
+	return Decision{Outcome: Refuse, Wake: WakeConsumers, Reason: r}
+}
+
+// RefusedUntilReady returns the refusal of a gate whose subscription signals when it is ready.
+func RefusedUntilReady(r Reason) Decision {
+	return Decision{Outcome: Refuse, Wake: WakeEvent, Reason: r}
+}
+
 // EntryRef identifies a queue entry within a broker. Sequences are never reused, even after a
 // restart, unless the queue was removed before the restart and then created again.
 type EntryRef struct {

@@ -114,8 +114,5 @@ func (m *Message) Clone() *Message {
 	return &c
 }
 
-// Visited reports whether the broker is in the message's broker path.
-func (m *Message) Visited(id BrokerID) bool { return Visited(m.BrokerPath, id) }
-
 // Expired reports whether the message has expired at now (ms since the epoch).
 func (m *Message) Expired(now int64) bool { return m.Expiration > 0 && now >= m.Expiration }

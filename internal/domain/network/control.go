@@ -29,17 +29,25 @@ const (
 // LaterEvery is the interval between Later commands.
 const LaterEvery = 10 * time.Second
 
-// RepeatLater calls say every LaterEvery, until answered is called or say returns false.
-func RepeatLater(after func(time.Duration, func()), say func() bool) (answered func()) {
-	over := false
-	var again func()
-	again = func() {
-		if !over && say() {
-			after(LaterEvery, again)
+// Answer answers the Ask t through send. lookUp passes the result to its argument, now or later.
+// Until then, and while the link is open, Later is sent every LaterEvery.
+func (t Control) Answer(lookUp func(done func(known []bool, seen bool)),
+	after func(time.Duration, func()), open func() bool, send func(text string)) {
+	answered := false
+	lookUp(func(known []bool, seen bool) {
+		answered = true
+		send(Control{Kind: Known, ID: t.ID, Known: known, Seen: seen && t.Seen}.Encode())
+	})
+	var later func()
+	later = func() {
+		if !answered && open() {
+			send(Control{Kind: Later, ID: t.ID}.Encode())
+			after(LaterEvery, later)
 		}
 	}
-	after(LaterEvery, again)
-	return func() { over = true }
+	if !answered && t.Seen { // a peer that asks for Seen also understands Later
+		after(LaterEvery, later)
+	}
 }
 
 var controlWords = [...]string{Ask: "ask", Known: "known", Later: "later"}

@@ -85,7 +85,6 @@ type Remarker interface {
 // Delivery is one message being forwarded to a peer. It belongs to the subscription until it is
 // settled.
 type Delivery struct {
-	Consumer   message.ConsumerID
 	Ref        message.EntryRef
 	Message    *message.Message // shared: Clone before changing
 	Redelivery int32
@@ -108,13 +107,10 @@ type Filter interface {
 // Candidate is one queue entry as a Filter sees it.
 type Candidate interface {
 	Message() *message.Message
-	Redelivery() int32
 	// Arrived is when the message reached this broker, on the monotonic clock. For messages older than
 	// the process it is negative, clamped so that delays restart at most at their full length.
 	Arrived() time.Duration
 	Now() time.Duration
-	// Wall is the current time in Unix milliseconds.
-	Wall() int64
 	// LocalConsumer reports whether the destination has a consumer that is neither a network
 	// subscription nor a browser. With matching set, the consumer's selector must also match.
 	LocalConsumer(matching bool) bool

@@ -145,7 +145,7 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 		timeout = max(timeout, LinkSettleTime)
 	}
 	busy := func() bool {
-		return h.Ingress.HasBlocked(d) || h.Ingress.Loading(d) || d.Pins > 0 || d.CheckUnheld() != nil
+		return h.Ingress.HasBlocked(d) || h.Ingress.Loading(d) || d.Pinned() || d.CheckUnheld() != nil
 	}
 	return h.Mono()-st.since >= timeout && (s.maxPerSweep <= 0 || s.removed < s.maxPerSweep) && !busy()
 }
@@ -153,7 +153,7 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 // inUse reports whether a destination has users or anything that would be lost with it.
 func (p *Plugin) inUse(d *dest.Destination) bool {
 	if d.Gone || d.Durable != nil || d.Name.IsTemp() && !d.Temp.CreatedBySend ||
-		d.ProducerCount+d.BrowserCount+len(d.Shares) > 0 || p.host.Consumers.HasPulls(d) ||
+		d.ProducerCount+d.BrowserCount+len(d.Bindings) > 0 || p.host.Consumers.HasPulls(d) ||
 		d.StoredCount() > 0 || d.RecoveryBytes() > 0 ||
 		d.Queue != nil && d.Queue.Len()+d.Queue.Withheld() > 0 {
 		return true
@@ -240,8 +240,7 @@ func (p *Plugin) peersWithoutLink(age time.Duration) (list []message.BrokerID) {
 func (p *Plugin) remove(list []*dest.Destination) {
 	h := p.host
 	h.Dests.RemoveAll(list, message.Inactive, func(d *dest.Destination) {
-		h.Count(message.Inactive)
-		h.Emit(event.Event{Kind: event.DestinationInactive, Reason: message.Inactive, Dest: d.Name,
+		h.Report(event.Event{Kind: event.DestinationInactive, Reason: message.Inactive, Dest: d.Name,
 			Count: 1, Text: "unused for " + (h.Mono() - p.state.Get(d).since).Round(time.Second).String() +
 				" (gcInactiveDestinations)"})
 	})

@@ -133,8 +133,8 @@ func (p *Plugin) refuse(c *conn.Conn, name message.Destination, e *policy.Entry)
 	text := fmt.Sprintf("cannot create %.200s: %s has reached"+
 		" maxDestinations (%d); delete unused destinations, or raise the limit", name.String(), entry,
 		e.MaxDestinations)
-	p.host.Count(message.MaxDestinations)
-	p.host.Emit(event.Event{Kind: event.DestinationRefused, Reason: message.MaxDestinations, Of: entry,
+	p.host.Report(event.Event{Kind: event.DestinationRefused, Reason: message.MaxDestinations,
+		Of:   entry,
 		Text: "client " + c.ClientID + " at " + c.Remote.Address + ": " + text})
 	// Elsewhere ActiveMQ throws the IllegalStateException of java.lang.
 	return &message.Throwable{Class: "javax.jms.IllegalStateException", Message: text,

@@ -146,7 +146,7 @@ func (s *Scheduler) parseRequest(r *request) (err error) {
 }
 
 // may reports whether the sender of a request may apply it to the jobs of a destination. Browsing
-// shows messages, as consuming does. Removing is also for those who may have sent them.
+// shows messages, as consuming does. Removing is also for the users that may have sent them.
 func (r *request) may(to message.Destination) bool {
 	return r.by.Has(access.Read, to) || !r.lists() && r.by.Has(access.Write, to)
 }

@@ -123,8 +123,9 @@ func (s *Scheduler) bottleneck(t *timetable) *dest.Destination {
 	return s.host.Ingress.Bottleneck(d, d.Stores(&message.Message{Persistent: t.persistent}))
 }
 
-// getsTurn reports whether delayed jobs fire although space is lacking, because other messages have
-// got in meanwhile. Blocked producers take free space at once, and would starve the jobs otherwise.
+// getsTurn reports whether delayed jobs fire although there is no space, because other messages
+// have got in meanwhile. Blocked producers take free space at once, and would starve the jobs
+// otherwise.
 func (s *Scheduler) getsTurn(t *timetable) bool {
 	if t.delayed == "" || t.delayed == message.TempUnseen || s.isHeld(t.to) {
 		return false
