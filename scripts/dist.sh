@@ -66,7 +66,10 @@ mkdir "$common/completions" "$common/systemd"
 "$host" completion zsh >"$common/completions/_hopwire"
 "$host" completion fish >"$common/completions/hopwire.fish"
 cp packaging/hopwire.service "$common/systemd"
-cp -R LICENSE ./*.md docs examples "$common"
+# Only tracked files, because an example that was tried may have left private keys.
+texts=(LICENSE ./*.md docs examples)
+if [ -e .git ]; then git ls-files -z "${texts[@]}"; else find "${texts[@]}" -type f -print0; fi |
+  xargs -0 cp --parents -t "$common"
 
 for target; do
   os=${target%/*} arch=${target#*/}
