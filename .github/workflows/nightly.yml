@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [soak, fuzz]
+        target: [soak, fuzz, vuln VULNDB=https://vuln.go.dev]
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
