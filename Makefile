@@ -9,7 +9,7 @@ below    = $(filter $(foreach dir,$(1),./$(dir) ./$(dir)/%),$(tested))
 # $(call first,SOME,ALL) moves some packages to the front.
 first    = $(1) $(filter-out $(1),$(2))
 unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mesh,$(filter-out ./test/%,$(tested)))
-scripted = $(call below,$(addprefix test/,mainjob routing network monitoring released docs need proxy wait))
+scripted = $(call below,$(addprefix test/,mainjob network released docs need proxy wait))
 system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
 # A higher GOGC saves the compiler and the linker a tenth of their time. The script resets it for the tests.

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 )
 
 // kinds are the brokers against which the rules run.
@@ -25,7 +26,12 @@ func (e *BrokerError) is(class string) bool {
 // TestAgainstRealBrokers checks each rule of a client on its own queue or topic.
 func TestAgainstRealBrokers(t *testing.T) {
 	for _, kind := range kinds {
-		t.Run(kind.String(), func(t *testing.T) { playRules(t, kind) })
+		t.Run(kind.String(), func(t *testing.T) {
+			if kind.Real() {
+				need.Slow(t)
+			}
+			playRules(t, kind)
+		})
 	}
 }
 

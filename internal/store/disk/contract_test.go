@@ -73,10 +73,12 @@ func (w *world) SetFull(full bool) {
 
 func TestStoreKeepsTheContract(t *testing.T) {
 	need.Slow(t)
+	t.Parallel()
 	storetest.Run(t, func() storetest.World { return newWorld(vfs.NewCrashableMem()) })
 }
 
 func TestAVolatileStoreKeepsTheContractWhileItIsOpen(t *testing.T) {
+	t.Parallel()
 	storetest.RunVolatile(t, func() storetest.World {
 		w := newWorld(vfs.NewCrashableMem())
 		w.volatile = true

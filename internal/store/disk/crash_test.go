@@ -41,6 +41,7 @@ func (fs *reusing) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs
 func TestNoCrashLooksLikeDamage(t *testing.T) {
 	need.Slow(t)
 	need.Long(t)
+	t.Parallel()
 	mem, l := roomy(vfs.NewCrashableMem()), newLoader(nil)
 	for range 2 { // a new store, and a start with logs
 		mem = crashEverywhere(t, mem, l)

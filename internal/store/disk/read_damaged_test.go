@@ -103,6 +103,7 @@ func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 	need.Slow(t)
 	need.Long(t)
+	t.Parallel()
 	for _, size := range []int{196_700, 200_000} {
 		for _, place := range []int{50, 335, 400} {
 			f := newTestStore(t)

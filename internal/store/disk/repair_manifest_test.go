@@ -22,6 +22,7 @@ import (
 func TestARepairNeedsNoManifest(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:n] } }
 	for _, c := range []struct {
 		name, file  string
@@ -306,6 +307,7 @@ func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
 func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	flip := func(at int, by byte) func(b []byte) []byte {
 		return func(b []byte) []byte { b[disk.ChunkBytes(b)*at/1000] ^= by; return b }
 	}

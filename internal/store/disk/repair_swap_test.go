@@ -77,6 +77,8 @@ func inspect(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 // no partial files remain.
 func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 	need.NoRace(t)
+	need.Slow(t)
+	t.Parallel()
 	mem, readable := small(t)
 	var clones []*vfs.MemFS
 	ops := 0
@@ -127,6 +129,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	base, readable := small(t)
 	clone := func(mem *vfs.MemFS) *vfs.MemFS {
 		return roomy(mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100,
@@ -209,6 +212,7 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 func TestForeignFilesInARepairDirectoryAreKept(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	write := func(dir string, names ...string) {
 		t.Helper()
 		for _, name := range names {

@@ -128,6 +128,7 @@ func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 // The blocks of a large table are found without its index and footer.
 func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 	need.Long(t)
+	need.Slow(t)
 	dir, large, _, before := layered(t)
 	for _, at := range []int{-1, -30, -60, -300, -700, -1500} {
 		r, after := damaged(t, dir, large, at)
@@ -150,6 +151,7 @@ func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 func TestARepairRecoversATableWithoutItsTail(t *testing.T) {
 	need.Slow(t)
 	need.Long(t)
+	t.Parallel()
 	dir, before := everything(t)
 	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))
 	if err != nil {

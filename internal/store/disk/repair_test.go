@@ -214,6 +214,7 @@ func copyOf(t *testing.T, dir string, at float64) string {
 func TestARepairKeepsEverythingReadable(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	dir, before := everything(t)
 	lost := map[string]int{}
 	const all, finer = 80, 80 // the latter in the first fourth, where the headers are
@@ -396,6 +397,7 @@ func compareReceipts(t *testing.T, at string, a, b store.DedupState, lost map[st
 func TestARepairFindsRecordsNextToDamage(t *testing.T) {
 	need.Slow(t)
 	need.NoRace(t)
+	t.Parallel()
 	f := newTestStore(t)
 	old := []store.Op{header(1, message.Queue, 301, 300), header(2, message.Queue, 301, 300)}
 	f.apply(slices.Concat(old, puts(1, 1, 301, 1, nil), puts(2, 1, 301, 1, nil)))

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/need"
 )
 
 // world is a store in memory whose Apply returns when its batches are durable.
@@ -55,6 +56,7 @@ func (w *world) SetFull(full bool) {
 }
 
 func TestStoreKeepsTheContract(t *testing.T) {
+	need.Slow(t)
 	storetest.Run(t, func() storetest.World {
 		return &world{mem.NewUnsynced(), func() {}}
 	})

@@ -142,7 +142,7 @@ func compile(v Version, classpath string) (string, error) {
 
 func compileIn(work, folder, classpath string, files map[string][]byte) error {
 	out := filepath.Join(work, "classes")
-	args := []string{"-nowarn", "-d", out, "-cp", classpath}
+	args := []string{"-J-XX:TieredStopAtLevel=1", "-nowarn", "-d", out, "-cp", classpath}
 	for name, text := range files {
 		file := filepath.Join(work, name)
 		if err := os.WriteFile(file, text, 0o644); err != nil {

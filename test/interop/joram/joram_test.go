@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,7 +101,8 @@ func compile(t *testing.T, classpath string) string {
 	java := filepath.Join(folder, "java")
 	files, err := filepath.Glob(filepath.Join(java, "*.java"))
 	must(t, err)
-	args := slices.Concat([]string{"-nowarn", "-d", java, "-cp", classpath}, files)
+	args := append([]string{"-J-XX:TieredStopAtLevel=1", "-nowarn", "-d", java, "-cp", classpath},
+		files...)
 	if text, err := exec.Command("javac", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
