@@ -45,14 +45,8 @@ type Server struct {
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s := newServer(t, settings)
-	passwordFile := filepath.Join(filepath.Dir(s.Dir), "password")
-	if err := os.WriteFile(passwordFile, []byte(Password), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := s.command("initdb", "-D", s.Dir, "-U", User, "--pwfile", passwordFile, "--no-sync",
-		"-A", "password", "-E", "UTF8", "--locale", "C").CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
+	must(t, os.CopyFS(s.Dir, os.DirFS(s.template(t))))
+	must(t, os.Chmod(s.Dir, 0o700)) // PostgreSQL insists
 	s.Start(t)
 	return s
 }
