@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
+	"hopwire/test/need"
 )
 
 // playFull repeatedly fills the disk of a broker, and crashes and stops it. Meanwhile a peer
@@ -79,6 +80,7 @@ func playFull(seed uint64, fault *PlantedFault) (found []string) {
 }
 
 func TestAFullDiskLosesAndDuplicatesNothing(t *testing.T) {
+	need.Slow(t)
 	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
 		if found := playFull(seed, nil); len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])

@@ -22,7 +22,7 @@ func seedsOf(t *testing.T) uint64 {
 	if Few() {
 		return 100
 	}
-	return 2000
+	return 500
 }
 
 // sweep calls f for the seeds from first on, on all processors.

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/policy"
+	"hopwire/test/need"
 )
 
 // playTempStore forwards mostly non-persistent messages between two brokers with little memory,
@@ -95,6 +96,7 @@ func diskFault(w *World, n *Node, what int) {
 }
 
 func TestTheTempStoreLosesAndDuplicatesNothing(t *testing.T) {
+	need.Slow(t)
 	var used atomic.Int64
 	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
 		found, spilled := playTempStore(seed)

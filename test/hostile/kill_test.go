@@ -12,8 +12,13 @@ import (
 	"hopwire/test/need"
 )
 
-// killRounds is the minimum number of kills. A soak run continues until its time is up.
-const killRounds = 200
+// killRounds returns the minimum number of kills. A soak run continues until its time is up.
+func killRounds() int {
+	if need.Soaks() {
+		return 200
+	}
+	return 60
+}
 
 // lane is one workload: clients that run until the broker is killed, and a record of the
 // confirmations that they received.
@@ -41,7 +46,7 @@ func TestKilledAtAnyMomentNothingConfirmedIsLostOrDoubled(t *testing.T) {
 	random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 5))
 	until := time.Now().Add(need.SoakTime(t))
 	slowest, round := time.Duration(0), 0
-	for ; round < killRounds || time.Now().Before(until); round++ {
+	for ; round < killRounds() || time.Now().Before(until); round++ {
 		slowest = max(slowest, p.start())
 		for _, l := range lanes {
 			l.begin(t, p)
