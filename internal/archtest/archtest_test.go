@@ -115,6 +115,16 @@ var broken = []struct {
 		"import \"time\"\nfunc f() { time.Sleep(1) }", "a test may not sleep",
 	},
 	{
+		"a test skips itself", "client/a_test.go", "func f(t *testing.T) { t.Skip() }",
+		"skip through package test/need",
+	},
+	{
+		"a helper skips a test", "test/proxy/a.go",
+		"func f(tb testing.TB) { func() { tb.SkipNow() }() }", "skip through package test/need",
+	},
+	{"package need may", "test/need/a.go", "func f(t testing.TB) { t.Skip() }", ""},
+	{"a property discards a case", "client/a_test.go", "func f(t *rapid.T) { t.Skip() }", ""},
+	{
 		"a bubble's clock is free", "internal/base/loop/a_test.go",
 		"import (\"testing/synctest\"; \"time\")\nvar _ = synctest.Test\n" +
 			"func f() { time.Sleep(1) }", "",

@@ -79,6 +79,7 @@ func (c *checker) checkFile(p *pkg, f *file) {
 	c.checkFolders(p, f)
 	c.checkCore(p, f)
 	c.checkSleep(p, f)
+	c.checkSkips(p, f)
 	c.checkConditions(f)
 	c.checkErrorText(f)
 }
