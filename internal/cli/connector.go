@@ -38,7 +38,7 @@ func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
 			return command.UsageError(err.Error())
 		}
 	}
-	notices, err := a.Steer(ctx, c.Action, what)
+	notices, err := a.ChangeConnector(ctx, c.Action, what)
 	if err != nil {
 		return err
 	}

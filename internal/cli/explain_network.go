@@ -50,7 +50,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 		if a.err != nil || covered[a.among(brokers)] {
 			continue
 		}
-		x, err := a.LocateMessage(ctx, c.Queue, c.Message)
+		x, err := a.Locate(ctx, c.Queue, c.Message)
 		if err != nil {
 			continue
 		}

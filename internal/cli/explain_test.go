@@ -172,15 +172,20 @@ func TestManySubscriptionsInOneStateAreSummedUp(t *testing.T) {
 	}
 }
 
+type otherOperations = operate.Operations
+
 // answers is a broker with one queue, which may be unresponsive.
 type answers struct {
 	operate.Subject
+	otherOperations
 	name   string
 	status error
 	why    error
 }
 
 func (a *answers) Presence() *manage.Presence { return &manage.Presence{} }
+
+func (a *answers) Operations() (operate.Operations, error) { return a, nil }
 
 func (a *answers) Status(context.Context) (*manage.Status, error) {
 	return &manage.Status{Broker: a.name, Destinations: []manage.Destination{

@@ -41,7 +41,7 @@ func MayChange(ctx context.Context) error {
 	return nil
 }
 
-// The actions of Subject.Steer.
+// The actions of operate.Changes.ChangeConnector.
 const (
 	StartConnector  = "start"
 	StopConnector   = "stop"

@@ -1,42 +1,10 @@
 // Package manage is the management model: the state that a running broker reports and the
-// operations that it accepts, as plain values with stable JSON names. Package hopwire exports the
-// types, and package control serves them. docs/reference/status-json.md, which a test here
-// generates, describes every key.
+// results of its operations, as plain values with stable JSON names. Package hopwire exports the
+// types, package operate declares the operations, and package control serves them.
+// docs/reference/status-json.md, which a test here generates, describes every key.
 package manage
 
-import (
-	"context"
-	"encoding/json"
-)
-
-// Subject is a running broker that can be managed.
-type Subject interface {
-	// Presence answers at once, without involving the broker's loop.
-	Presence() *Presence
-	// Status returns a snapshot of the broker.
-	Status(ctx context.Context) (*Status, error)
-	// Explain reports why a queue's messages, or one of them, are waiting. The error is of kind
-	// NotFound if the queue or the message does not exist.
-	Explain(ctx context.Context, queue, messageID string) (*Explanation, error)
-	// Decide commits or rolls back a prepared transaction without its transaction manager. The error
-	// is of kind NotFound if there is none with that id.
-	Decide(ctx context.Context, xid string, commit bool) error
-	// Steer starts, stops or removes the network connectors with the name in what. To add a connector,
-	// what holds its XML element, and Steer returns the notices about it.
-	Steer(ctx context.Context, action, what string) ([]string, error)
-	// Purge durably deletes the waiting messages of a queue.
-	Purge(ctx context.Context, queue string) (*Purged, error)
-	// Remove durably deletes an unused destination. If the destination is in use, an error of kind
-	// IllegalState names the user.
-	Remove(ctx context.Context, destination string) (*Removed, error)
-	// RemoveDurable durably deletes a durable subscription whose subscriber is offline.
-	RemoveDurable(ctx context.Context, clientID, name string) (*Removed, error)
-	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty
-	// peer means the subscription's original peer.
-	AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error)
-	// Stop begins a clean stop.
-	Stop()
-}
+import "encoding/json"
 
 // Presence is the answer to a ping.
 type Presence struct {

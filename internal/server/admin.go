@@ -25,6 +25,19 @@ func changeOnLoop[T any](ctx context.Context, b *Broker, do func(by string, done
 	return askLoop(ctx, b, func(done func(T, error)) { do(manage.Operator(ctx), done) })
 }
 
+// changeLater is changeOnLoop for a change without a result.
+func (b *Broker) changeLater(ctx context.Context, do func(by string, done func(error))) error {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		do(by, func(err error) { done(struct{}{}, err) })
+	})
+	return err
+}
+
+// changeNow is changeLater for a change that is complete when do returns.
+func (b *Broker) changeNow(ctx context.Context, do func(by string) error) error {
+	return b.changeLater(ctx, func(by string, done func(error)) { done(do(by)) })
+}
+
 // askLoop starts a request on the loop and waits for its result.
 func askLoop[T any](ctx context.Context, b *Broker, do func(done func(T, error)),
 ) (value T, err error) {
@@ -44,10 +57,7 @@ func askLoop[T any](ctx context.Context, b *Broker, do func(done func(T, error))
 
 // Decide commits or rolls back a prepared XA transaction without its transaction manager.
 func (b *Broker) Decide(ctx context.Context, xid string, commit bool) error {
-	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		b.core.ForceXA(xid, commit, by, func(err error) { done(struct{}{}, err) })
-	})
-	return err
+	return b.changeLater(ctx, func(by string, done func(error)) { b.core.ForceXA(xid, commit, by, done) })
 }
 
 // Purge durably deletes the waiting messages of a queue.
@@ -131,33 +141,34 @@ func parseSingleName(text string) (message.Destination, error) {
 	return name, nil
 }
 
-// controlSubject adapts a Broker to manage.Subject, for the control socket.
+// controlSubject adapts a Broker to operate.Subject, for the control socket.
 type controlSubject struct{ *Broker }
 
-// Presence implements manage.Subject.
+// Presence implements operate.Subject.
 func (m controlSubject) Presence() *manage.Presence {
 	return &manage.Presence{Broker: m.Name(), PID: pid, NotReady: m.notReady(),
 		NotLive: m.notLive()}
 }
 
-// Stop implements manage.Subject.
+// Stop implements operate.Subject.
 func (m controlSubject) Stop() { m.requestStop("requested by hopwire stop") }
 
-// Steer implements manage.Subject.
-func (m controlSubject) Steer(ctx context.Context, action, what string) ([]string, error) {
+// ChangeConnector implements operate.Changes.
+func (m controlSubject) ChangeConnector(ctx context.Context, action, target string,
+) ([]string, error) {
 	switch action {
 	case manage.StartConnector:
-		return nil, m.StartConnector(ctx, what)
+		return nil, m.StartConnector(ctx, target)
 	case manage.StopConnector:
-		return nil, m.StopConnector(ctx, what)
+		return nil, m.StopConnector(ctx, target)
 	case manage.RemoveConnector:
-		return nil, m.RemoveConnector(ctx, what)
+		return nil, m.RemoveConnector(ctx, target)
 	case manage.AddConnector:
 		if !m.options.AllowNewConnectors {
 			return nil, message.Errorf(message.Denied, "adding a connector requires a broker started with"+
 				" --allow-new-connectors, because it sends messages to a peer that is not configured")
 		}
-		return m.AddConnector(ctx, what)
+		return m.AddConnector(ctx, target)
 	}
 	return nil, message.Errorf(message.IllegalState, "unknown connector action %q", action)
 }

@@ -169,18 +169,17 @@ func (b *Broker) RemoveConnector(ctx context.Context, name string) error {
 func (b *Broker) changeConnectors(ctx context.Context, name, how string, do func(*networkConnector,
 	func()),
 ) error {
-	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	return b.changeLater(ctx, func(by string, done func(error)) {
 		switch named := b.networksNamed(name); {
 		case b.stopBegun.Load():
-			done(struct{}{}, b.errStopped())
+			done(b.errStopped())
 		case len(named) == 0:
-			done(struct{}{}, b.errNoConnector(name))
+			done(b.errNoConnector(name))
 		default:
 			b.events.ConnectorChanged(name, how, by)
-			forAll(named, do, func() { done(struct{}{}, nil) })
+			forAll(named, do, func() { done(nil) })
 		}
 	})
-	return err
 }
 
 // errNoConnector is the error for an unknown connector name. Status also lists the duplex bridges

@@ -36,10 +36,7 @@ func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[oper
 
 // RemoveJob implements operate.Changes.
 func (b *Broker) RemoveJob(ctx context.Context, id string) error {
-	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		b.core.RemoveJob(id, by, func(err error) { done(struct{}{}, err) })
-	})
-	return err
+	return b.changeLater(ctx, func(by string, done func(error)) { b.core.RemoveJob(id, by, done) })
 }
 
 // RemoveJobs implements operate.Changes.

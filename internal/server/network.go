@@ -42,13 +42,7 @@ func (b *Broker) Map(ctx context.Context) (*operate.Map, error) {
 }
 
 // Locate implements operate.Network.
-func (b *Broker) Locate(ctx context.Context, destination string) (*operate.Location, error) {
-	return b.LocateMessage(ctx, destination, "")
-}
-
-// LocateMessage implements operate.Network.
-func (b *Broker) LocateMessage(ctx context.Context, destination, id string) (*operate.Location,
-	error) {
+func (b *Broker) Locate(ctx context.Context, destination, id string) (*operate.Location, error) {
 	name, err := parseSingleName(destination)
 	if err != nil {
 		return nil, err
@@ -79,14 +73,13 @@ func (b *Broker) Trace(ctx context.Context, q operate.TraceQuery) (*operate.Trac
 
 // SetTracing implements operate.Network.
 func (b *Broker) SetTracing(ctx context.Context, oneIn int) error {
-	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	return b.changeNow(ctx, func(by string) error {
 		err := checkSampling(oneIn)
 		if err == nil {
 			b.core.SetTracing(uint32(oneIn), by)
 		}
-		done(struct{}{}, err)
+		return err
 	})
-	return err
 }
 
 func checkSampling(oneIn int) error {

@@ -74,7 +74,7 @@ func (m member) shows(want string, ask func(context.Context) (any, error)) (text
 func (m member) network(ctx context.Context) (any, error) { return m.Map(ctx) }
 
 func (m member) locate(name string) func(context.Context) (any, error) {
-	return func(ctx context.Context) (any, error) { return m.Locate(ctx, name) }
+	return func(ctx context.Context) (any, error) { return m.Locate(ctx, name, "") }
 }
 
 func (m member) trace(q operate.TraceQuery) func(context.Context) (any, error) {
@@ -152,7 +152,7 @@ func TestEveryBrokerSeesTheWholeNetworkWhicheverWayItsBridgesLead(t *testing.T) 
 	}
 	b.shows(`"cause":{"broker":"a","count":1,"reason":"ONE_WAY","text":"the consumers are on d, but`+
 		` the bridge between c and d only brings messages to c"`, b.locate("orders"))
-	if _, err := b.Locate(t.Context(), "nowhere"); message.KindOf(err) != message.NotFound {
+	if _, err := b.Locate(t.Context(), "nowhere", ""); message.KindOf(err) != message.NotFound {
 		t.Errorf("a queue that no broker has: %v", err)
 	}
 
@@ -339,7 +339,7 @@ func TestATraceFollowsAMessageThroughBrokersAndMoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.shows(`"broker":"a","size":1`, func(ctx context.Context) (any, error) {
-		return b.LocateMessage(ctx, "second", id)
+		return b.Locate(ctx, "second", id)
 	})
 	if _, err := b.consume("second").Receive(ctx); err != nil {
 		t.Fatal(err)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"hopwire/internal/broker/admin"
-	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector"
 	"hopwire/internal/manage"
@@ -20,9 +19,7 @@ func (m controlSubject) Operations() (operate.Operations, error) { return m, nil
 
 // Clients implements operate.Operations.
 func (b *Broker) Clients(ctx context.Context) (*operate.Clients, error) {
-	clients, err := askLoop(ctx, b, func(done func([]inspect.Client, error)) {
-		done(b.core.Clients(), nil)
-	})
+	clients, err := readLoop(ctx, b, b.core.Clients)
 	if err != nil {
 		return nil, err
 	}
@@ -31,10 +28,7 @@ func (b *Broker) Clients(ctx context.Context) (*operate.Clients, error) {
 
 // CloseConnection implements operate.Operations.
 func (b *Broker) CloseConnection(ctx context.Context, id string) error {
-	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		done(struct{}{}, b.core.CloseConnection(id, by))
-	})
-	return err
+	return b.changeNow(ctx, func(by string) error { return b.core.CloseConnection(id, by) })
 }
 
 // Pause implements operate.Operations.
@@ -43,10 +37,7 @@ func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		done(struct{}{}, b.core.Pause(name, paused, by))
-	})
-	return err
+	return b.changeNow(ctx, func(by string) error { return b.core.Pause(name, paused, by) })
 }
 
 // Create implements operate.Changes.
@@ -55,10 +46,7 @@ func (b *Broker) Create(ctx context.Context, destination string) error {
 	if err != nil {
 		return err
 	}
-	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		b.core.Create(name, by, func(err error) { done(struct{}{}, err) })
-	})
-	return err
+	return b.changeLater(ctx, func(by string, done func(error)) { b.core.Create(name, by, done) })
 }
 
 // Apply implements operate.Operations.

@@ -88,7 +88,7 @@ func (b *Broker) Destination(ctx context.Context, text string) (*operate.Destina
 		return nil, err
 	}
 	if len(items) == 0 {
-		return nil, message.Errorf(message.NotFound, "broker %s has no %s", b.config.Name, name)
+		return nil, b.errAbsent(name, "")
 	}
 	return &items[0], nil
 }

@@ -38,11 +38,11 @@ func lastEvent(b controlSubject) string {
 // A new method must be added to one of the two lists, so that none can forget the check.
 func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 	reads := []string{"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
-		"Explain", "Jobs", "Locate", "LocateMessage", "Map", "Overview", "Presence", "Settings",
+		"Explain", "Jobs", "Locate", "Map", "Operations", "Overview", "Presence", "Settings",
 		"Status", "Trace", "Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)
 	ctx := reflect.ValueOf(manage.ReadOnly(t.Context()))
-	for _, model := range []reflect.Type{reflect.TypeFor[manage.Subject](),
+	for _, model := range []reflect.Type{reflect.TypeFor[operate.Subject](),
 		reflect.TypeFor[operate.Operations]()} {
 		for m := range model.Methods() {
 			if slices.Contains(reads, m.Name) {
@@ -52,7 +52,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 			for i := 1; i < m.Type.NumIn(); i++ {
 				arg := reflect.New(m.Type.In(i)).Elem()
 				if arg.Kind() == reflect.String {
-					arg.SetString("start") // both a queue and an action of Steer
+					arg.SetString("start") // both a queue and an action of ChangeConnector
 				}
 				args = append(args, arg)
 			}

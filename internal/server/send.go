@@ -40,7 +40,7 @@ func (m controlSubject) Send(ctx context.Context, r operate.SendRequest) (string
 	}
 	bounded, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	if err := m.sendAs(bounded, r.User, r.Password, to, text, options); err != nil {
+	if err := sendAs(bounded, m, r.User, r.Password, to, text, options); err != nil {
 		return "", sendError(r.Destination, err)
 	}
 	name, _ := message.ParseDestination(r.Destination, message.Queue)
@@ -51,10 +51,9 @@ func (m controlSubject) Send(ctx context.Context, r operate.SendRequest) (string
 }
 
 // sendAs sends one message on a connection of its own, and waits for the confirmation.
-func (b *Broker) sendAs(ctx context.Context, user, password string, to *client.Destination,
-	m *client.Message, options []client.SendOption) error {
-	conn, err := client.Dial(ctx, "tcp://localhost:61616?jms.alwaysSyncSend=true",
-		client.WithDialer(b.Dial), client.WithLogin(user, password))
+func sendAs(ctx context.Context, broker operate.Changes, user, password string,
+	to *client.Destination, m *client.Message, options []client.SendOption) error {
+	conn, err := operate.Connect(ctx, broker, client.WithLogin(user, password))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -278,19 +279,17 @@ func (s *Setup) Bridges() []manage.Bridge {
 	var out []manage.Bridge
 	c := s.config.Broker()
 	for _, n := range c.Networks {
+		state := ""
+		if !n.AutoStart {
+			state = bridge.Stopped.String()
+		}
 		if n.Agent != nil {
-			b := manage.Bridge{Name: n.Name, URI: n.URI.String(), State: manage.Discovering}
-			if !n.AutoStart {
-				b.State = bridge.Stopped.String()
-			}
-			out = append(out, b)
+			out = append(out, manage.Bridge{Name: n.Name, URI: n.URI.String(),
+				State: cmp.Or(state, manage.Discovering)})
 		}
 		for _, l := range n.Links {
-			b := manage.Bridge{Name: n.Name, URI: l.Peers[0].URI.String(), Addresses: len(l.Peers)}
-			if !n.AutoStart {
-				b.State = bridge.Stopped.String()
-			}
-			out = append(out, b)
+			out = append(out, manage.Bridge{Name: n.Name, URI: l.Peers[0].URI.String(),
+				Addresses: len(l.Peers), State: state})
 		}
 	}
 	return append(out, unsupportedBridges(c)...)

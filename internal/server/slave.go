@@ -125,16 +125,12 @@ func (x *slave) end(err error) error {
 	return err
 }
 
-func (x *slave) errNotStarted() error {
-	return message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
-}
-
-// Presence implements manage.Subject.
+// Presence implements operate.Subject.
 func (x *slave) Presence() *manage.Presence {
 	return &manage.Presence{Broker: x.setup.Name(), PID: pid, Waits: x.waitsFor()}
 }
 
-// Status implements manage.Subject.
+// Status implements operate.Subject.
 func (x *slave) Status(context.Context) (*manage.Status, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -143,45 +139,12 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 		Database: x.setup.Database(), Waits: x.line, WaitKind: x.kind}, nil
 }
 
-// Explain implements manage.Subject.
-func (x *slave) Explain(context.Context, string, string) (*manage.Explanation, error) {
-	return nil, x.errNotStarted()
-}
-
-// Decide implements manage.Subject.
-func (x *slave) Decide(context.Context, string, bool) error {
-	return x.errNotStarted()
-}
-
-// Steer implements manage.Subject.
-func (x *slave) Steer(context.Context, string, string) ([]string, error) {
-	return nil, x.errNotStarted()
-}
-
-// Purge implements manage.Subject.
-func (x *slave) Purge(context.Context, string) (*manage.Purged, error) {
-	return nil, x.errNotStarted()
-}
-
-// Remove implements manage.Subject.
-func (x *slave) Remove(context.Context, string) (*manage.Removed, error) {
-	return nil, x.errNotStarted()
-}
-
-// AdoptDurable implements manage.Subject.
-func (x *slave) AdoptDurable(context.Context, string, string, string) (*manage.Adopted, error) {
-	return nil, x.errNotStarted()
-}
-
-// RemoveDurable implements manage.Subject.
-func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed, error) {
-	return nil, x.errNotStarted()
-}
-
 // Operations implements operate.Subject.
-func (x *slave) Operations() (operate.Operations, error) { return nil, x.errNotStarted() }
+func (x *slave) Operations() (operate.Operations, error) {
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
+}
 
-// Stop implements manage.Subject.
+// Stop implements operate.Subject.
 func (x *slave) Stop() { x.cancel(stopRequestError{}) }
 
 // stopRequestError ends a wait at the request of hopwire stop.

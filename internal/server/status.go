@@ -90,10 +90,7 @@ func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
 	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,
 		DataFolder: absolute(b.DataFolder()), Position: b.options.Position,
 		Database: databaseOf(b.config), UptimeMs: time.Since(b.started).Milliseconds(), Bridges: bridges}
-	for _, l := range b.listeners {
-		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
-			Address: l.address()})
-	}
+	s.Connectors = b.Connectors()
 	s.FromBroker(core, b.serverReasons(f))
 	s.LoginErrors, s.ConnectorErrors = b.loginErrors(), b.unopened
 	b.keys.describe(s)

@@ -105,7 +105,8 @@ type stopper interface{ Stop(done func()) }
 
 // stopBridges stops all bridges and waits for their peers' answers.
 func (b *Broker) stopBridges(ctx context.Context) error {
-	return b.onLoop(ctx, "not all peers confirmed their messages", func(done func()) {
+	done := make(chan struct{})
+	b.loop.Post(func() {
 		b.core.LeaveCluster()
 		var all []stopper
 		for _, c := range b.connectors {
@@ -114,8 +115,14 @@ func (b *Broker) stopBridges(ctx context.Context) error {
 		for _, a := range b.bridgeManager.Accepted() {
 			all = append(all, a)
 		}
-		forAll(all, stopper.Stop, done)
+		forAll(all, stopper.Stop, func() { close(done) })
 	})
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("not all peers confirmed their messages within %s", phaseTimeout)
+	}
 }
 
 // stopCore disconnects the clients and makes the last writes durable. Each of the core's phases has
@@ -131,7 +138,7 @@ func (b *Broker) stopCore() error {
 		}, func() { close(done) })
 	})
 	if !awaitPhases(next, done) {
-		return b.errTimeout("not all pending writes and answers were completed")
+		return fmt.Errorf("not all pending writes and answers were completed within %s", phaseTimeout)
 	}
 	return nil
 }
@@ -147,23 +154,5 @@ func awaitPhases(next, done <-chan struct{}) bool {
 		case <-time.After(phaseTimeout):
 			return false
 		}
-	}
-}
-
-// errTimeout is the error of a phase that exceeded phaseTimeout.
-func (b *Broker) errTimeout(what string) error {
-	return fmt.Errorf("%s within %s", what, phaseTimeout)
-}
-
-// onLoop runs a phase of a stop on the loop and waits until it calls done. If ctx ends first, the
-// error has the text otherwise.
-func (b *Broker) onLoop(ctx context.Context, otherwise string, phase func(done func())) error {
-	done := make(chan struct{})
-	b.loop.Post(func() { phase(func() { close(done) }) })
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return b.errTimeout(otherwise)
 	}
 }

@@ -53,8 +53,5 @@ func (b *Broker) changeDestinationOrBroker(ctx context.Context, destination stri
 			return err
 		}
 	}
-	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		done(struct{}{}, change(name, by))
-	})
-	return err
+	return b.changeNow(ctx, func(by string) error { return change(name, by) })
 }

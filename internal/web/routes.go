@@ -123,11 +123,23 @@ func (p places) take(ctx context.Context) bool {
 // withoutNewConnectors keeps a request from making the broker connect to an address of its choice.
 type withoutNewConnectors struct{ operate.Subject }
 
-// Steer implements manage.Subject.
-func (s withoutNewConnectors) Steer(ctx context.Context, action, what string) ([]string, error) {
+// Operations implements operate.Subject.
+func (s withoutNewConnectors) Operations() (operate.Operations, error) {
+	ops, err := s.Subject.Operations()
+	if err != nil {
+		return nil, err
+	}
+	return existingConnectorsOnly{ops}, nil
+}
+
+type existingConnectorsOnly struct{ operate.Operations }
+
+// ChangeConnector implements operate.Changes.
+func (o existingConnectorsOnly) ChangeConnector(ctx context.Context, action, target string,
+) ([]string, error) {
 	if action == manage.AddConnector {
 		return nil, message.Errorf(message.Denied, "a connector cannot be added over HTTP; run hopwire"+
 			" connector add on the broker's machine")
 	}
-	return s.Subject.Steer(ctx, action, what)
+	return o.Operations.ChangeConnector(ctx, action, target)
 }

@@ -121,13 +121,12 @@ func (c *Client) Decide(ctx context.Context, xid string, commit bool) error {
 		outcome = outcomeCommit
 	}
 	q := url.Values{"xid": {xid}, "outcome": {outcome}}
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/decide?"+q.Encode())
-	return err
+	return c.post(ctx, "/decide?"+q.Encode())
 }
 
-// Steer starts, stops, adds or removes a network connector.
-func (c *Client) Steer(ctx context.Context, action, what string) ([]string, error) {
-	q := url.Values{"action": {action}, "what": {what}}
+// ChangeConnector starts, stops, adds or removes a network connector.
+func (c *Client) ChangeConnector(ctx context.Context, action, target string) ([]string, error) {
+	q := url.Values{"action": {action}, "what": {target}}
 	notices, err := call[[]string](ctx, c, http.MethodPost, "/connector?"+q.Encode())
 	if err != nil {
 		return nil, err
@@ -163,7 +162,12 @@ func (c *Client) RemoveDurable(ctx context.Context, clientID, name string,
 
 // Stop begins a clean stop of the broker.
 func (c *Client) Stop(ctx context.Context) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/stop")
+	return c.post(ctx, "/stop")
+}
+
+// post makes a change that has no result.
+func (c *Client) post(ctx context.Context, path string) error {
+	_, err := call[struct{}](ctx, c, http.MethodPost, path)
 	return err
 }
 

@@ -20,6 +20,7 @@ import (
 
 // subject is a stub broker that answers every request.
 type subject struct {
+	operations
 	stopped chan struct{}
 	decided []string
 	by      string // the operator that requested a purge
@@ -46,7 +47,7 @@ func (s *subject) Decide(_ context.Context, xid string, commit bool) error {
 	return nil
 }
 
-func (*subject) Operations() (operate.Operations, error) { return nil, errors.ErrUnsupported }
+func (s *subject) Operations() (operate.Operations, error) { return s, nil }
 
 func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
 	s.by = manage.Operator(ctx)
@@ -179,6 +180,8 @@ func TestACancelledCallRemovesNoRegistryEntry(t *testing.T) {
 
 // busy is a broker whose loop never answers.
 type busy struct{ subject }
+
+func (b *busy) Operations() (operate.Operations, error) { return b, nil }
 
 func (*busy) Explain(context.Context, string, string) (*manage.Explanation, error) {
 	return nil, message.Errorf(message.Unavailable, "it does not run yet")
@@ -336,4 +339,4 @@ func TestOperatorActionsReachTheBrokerAndAreAnswered(t *testing.T) {
 	}
 }
 
-func (*subject) Steer(context.Context, string, string) ([]string, error) { return nil, nil }
+func (*subject) ChangeConnector(context.Context, string, string) ([]string, error) { return nil, nil }

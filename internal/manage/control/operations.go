@@ -17,9 +17,69 @@ import (
 // maxRequestBytes limits the body of a request.
 const maxRequestBytes = 4 << 20
 
+// operations shortens the signatures of the routes.
+type operations = operate.Operations
+
+// routes are the operations that take their arguments from the query and answer with one value.
+var routes = map[string]func(context.Context, operations, url.Values) (any, error){
+	"GET /clients": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
+		return ops.Clients(ctx)
+	},
+	"GET /jobs": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Jobs(ctx, q.Get("destination"))
+	},
+	"GET /explain": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Explain(ctx, q.Get("queue"), q.Get("message"))
+	},
+	"GET /network": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
+		return ops.Map(ctx)
+	},
+	"GET /locate": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Locate(ctx, q.Get("destination"), q.Get("message"))
+	},
+	"GET /trace": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Trace(ctx, operate.TraceQuery{MessageID: q.Get("messageId"),
+			CorrelationID: q.Get("correlationId")})
+	},
+	"POST /tracing": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		oneIn, err := strconv.Atoi(q.Get("oneIn"))
+		if err != nil {
+			return nil, message.Errorf(message.IllegalState, "oneIn must be a whole number")
+		}
+		return struct{}{}, ops.SetTracing(ctx, oneIn)
+	},
+	"POST /decide": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return struct{}{}, ops.Decide(ctx, q.Get("xid"), q.Get("outcome") == outcomeCommit)
+	},
+	"POST /connector": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.ChangeConnector(ctx, q.Get("action"), q.Get("what"))
+	},
+	"POST /purge": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Purge(ctx, q.Get("queue"))
+	},
+	"POST /remove": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Remove(ctx, q.Get("destination"))
+	},
+	"POST /adopt-durable": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.AdoptDurable(ctx, q.Get("client"), q.Get("name"), q.Get("peer"))
+	},
+	"POST /remove-durable": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.RemoveDurable(ctx, q.Get("client"), q.Get("name"))
+	},
+	"POST /close": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return struct{}{}, ops.CloseConnection(ctx, q.Get("id"))
+	},
+	"POST /pause": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return struct{}{}, ops.Pause(ctx, q.Get("queue"), q.Get("paused") == "true")
+	},
+	"POST /remove-job": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return struct{}{}, ops.RemoveJob(ctx, q.Get("id"))
+	},
+}
+
 // handleOperations serves operate.Operations.
 func handleOperations(mux *http.ServeMux, subject operate.Subject) {
-	handle := func(pattern string, f func(operate.Operations, http.ResponseWriter, *http.Request)) {
+	handle := func(pattern string, f func(operations, http.ResponseWriter, *http.Request)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if ops, err := subject.Operations(); err != nil {
 				reply(w, nil, err)
@@ -28,24 +88,12 @@ func handleOperations(mux *http.ServeMux, subject operate.Subject) {
 			}
 		})
 	}
-	handle("GET /clients", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
-		clients, err := ops.Clients(r.Context())
-		reply(w, clients, err)
-	})
-	handle("GET /jobs", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
-		jobs, err := ops.Jobs(r.Context(), r.URL.Query().Get("destination"))
-		reply(w, jobs, err)
-	})
-	handle("POST /close", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
-		reply(w, struct{}{}, ops.CloseConnection(r.Context(), r.URL.Query().Get("id")))
-	})
-	handle("POST /pause", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		reply(w, struct{}{}, ops.Pause(r.Context(), q.Get("queue"), q.Get("paused") == "true"))
-	})
-	handle("POST /remove-job", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
-		reply(w, struct{}{}, ops.RemoveJob(r.Context(), r.URL.Query().Get("id")))
-	})
+	for pattern, route := range routes {
+		handle(pattern, func(ops operations, w http.ResponseWriter, r *http.Request) {
+			answer, err := route(r.Context(), ops, r.URL.Query())
+			reply(w, answer, err)
+		})
+	}
 	handle("POST /messages", serveApply)
 	handle("POST /backup", serveBackup)
 }
@@ -104,21 +152,18 @@ func (c *Client) Jobs(ctx context.Context, destination string) (manage.List[oper
 
 // CloseConnection implements operate.Operations.
 func (c *Client) CloseConnection(ctx context.Context, id string) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/close?"+url.Values{"id": {id}}.Encode())
-	return err
+	return c.post(ctx, "/close?"+url.Values{"id": {id}}.Encode())
 }
 
 // RemoveJob implements operate.Changes.
 func (c *Client) RemoveJob(ctx context.Context, id string) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/remove-job?"+url.Values{"id": {id}}.Encode())
-	return err
+	return c.post(ctx, "/remove-job?"+url.Values{"id": {id}}.Encode())
 }
 
 // Pause implements operate.Operations.
 func (c *Client) Pause(ctx context.Context, queue string, paused bool) error {
 	q := url.Values{"queue": {queue}, "paused": {strconv.FormatBool(paused)}}
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/pause?"+q.Encode())
-	return err
+	return c.post(ctx, "/pause?"+q.Encode())
 }
 
 // Apply implements operate.Operations. It has no timeout of its own.

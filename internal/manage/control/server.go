@@ -169,41 +169,7 @@ func handler(subject operate.Subject) http.Handler {
 		status, err := subject.Status(r.Context())
 		reply(w, status, err)
 	})
-	mux.HandleFunc("GET /explain", func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		x, err := subject.Explain(r.Context(), q.Get("queue"), q.Get("message"))
-		reply(w, x, err)
-	})
-	mux.HandleFunc("POST /decide", func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		err := subject.Decide(r.Context(), q.Get("xid"), q.Get("outcome") == outcomeCommit)
-		reply(w, struct{}{}, err)
-	})
-	mux.HandleFunc("POST /connector", func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		notices, err := subject.Steer(r.Context(), q.Get("action"), q.Get("what"))
-		reply(w, notices, err)
-	})
-	mux.HandleFunc("POST /purge", func(w http.ResponseWriter, r *http.Request) {
-		x, err := subject.Purge(r.Context(), r.URL.Query().Get("queue"))
-		reply(w, x, err)
-	})
-	mux.HandleFunc("POST /remove", func(w http.ResponseWriter, r *http.Request) {
-		x, err := subject.Remove(r.Context(), r.URL.Query().Get("destination"))
-		reply(w, x, err)
-	})
-	mux.HandleFunc("POST /adopt-durable", func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		x, err := subject.AdoptDurable(r.Context(), q.Get("client"), q.Get("name"), q.Get("peer"))
-		reply(w, x, err)
-	})
-	mux.HandleFunc("POST /remove-durable", func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		x, err := subject.RemoveDurable(r.Context(), q.Get("client"), q.Get("name"))
-		reply(w, x, err)
-	})
 	handleOperations(mux, subject)
-	handleNetwork(mux, subject)
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, struct{}{}, nil)
 		subject.Stop()

@@ -13,9 +13,8 @@ type Network interface {
 	// Map returns the brokers and bridges.
 	Map(ctx context.Context) (*Map, error)
 	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
-	Locate(ctx context.Context, destination string) (*Location, error)
-	// LocateMessage is Locate for the message with that JMSMessageID, or for all if it is "".
-	LocateMessage(ctx context.Context, destination, id string) (*Location, error)
+	// A JMSMessageID in id selects one message.
+	Locate(ctx context.Context, destination, id string) (*Location, error)
 	// Trace returns what the brokers have recorded about a message.
 	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
 	// SetTracing makes this broker record one message in oneIn, or none if it is 0.

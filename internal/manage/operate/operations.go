@@ -1,5 +1,5 @@
-// Package operate is the part of the management model that package hopwire does not export: the
-// lists of clients and jobs, actions on selected messages, health, and the map of a network.
+// Package operate declares the operations of the management model, and has the types that package
+// hopwire does not export: clients and jobs, actions on messages, health, and the map of a network.
 package operate
 
 import (
@@ -13,7 +13,12 @@ import (
 
 // Subject is a broker that can be managed, whether or not it has started.
 type Subject interface {
-	manage.Subject
+	// Presence answers at once, without involving the broker's loop.
+	Presence() *manage.Presence
+	// Status returns a snapshot of the broker.
+	Status(ctx context.Context) (*manage.Status, error)
+	// Stop begins a clean stop.
+	Stop()
 	// Operations fails while the broker is waiting to start.
 	Operations() (Operations, error)
 }
@@ -122,12 +127,8 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 				Acknowledged: k.Acknowledged})
 		}
 		for _, p := range c.Producers {
-			one := Producer{ID: p.ID.String(), Client: who, WindowBytes: int64(p.WindowSize),
-				Sent: p.Sent}
-			if !p.Destination.IsZero() {
-				one.Destination = p.Destination.String()
-			}
-			out.Producers = append(out.Producers, one)
+			out.Producers = append(out.Producers, Producer{ID: p.ID.String(), Client: who,
+				Destination: nameOf(p.Destination), WindowBytes: int64(p.WindowSize), Sent: p.Sent})
 		}
 		out.Connections = append(out.Connections, x)
 	}

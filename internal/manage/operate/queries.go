@@ -15,6 +15,9 @@ type Queries interface {
 	Destinations(ctx context.Context, q DestinationQuery) (*DestinationPage, error)
 	// Destination returns one queue, or a topic given as topic://NAME.
 	Destination(ctx context.Context, name string) (*Destination, error)
+	// Explain reports why a queue's messages, or one of them, are waiting. The error is of kind
+	// NotFound if the queue or the message does not exist.
+	Explain(ctx context.Context, queue, messageID string) (*manage.Explanation, error)
 	// Durables lists the durable subscriptions.
 	Durables(ctx context.Context) (manage.List[manage.Subscription], error)
 	// Browse returns one page of a queue's messages, including those in flight. It waits for
@@ -24,9 +27,25 @@ type Queries interface {
 	Events(after int64) manage.List[Event]
 }
 
-// Changes are the requests that change a broker. Like those of manage.Subject, they are logged with
-// manage.Operator, and fail with an error of kind Denied in a context of manage.ReadOnly.
+// Changes are the requests that change a broker. They are logged with manage.Operator, and fail
+// with an error of kind Denied in a context of manage.ReadOnly.
 type Changes interface {
+	// Decide commits or rolls back a prepared transaction without its transaction manager. The error
+	// is of kind NotFound if there is none with that id.
+	Decide(ctx context.Context, xid string, commit bool) error
+	// ChangeConnector starts, stops or removes the network connectors with the name in target. To add
+	// a connector, target holds its XML element, and the result has the notices about it.
+	ChangeConnector(ctx context.Context, action, target string) ([]string, error)
+	// Purge durably deletes the waiting messages of a queue.
+	Purge(ctx context.Context, queue string) (*manage.Purged, error)
+	// Remove durably deletes an unused destination. If the destination is in use, an error of kind
+	// IllegalState names the user.
+	Remove(ctx context.Context, destination string) (*manage.Removed, error)
+	// RemoveDurable durably deletes a durable subscription whose subscriber is offline.
+	RemoveDurable(ctx context.Context, clientID, name string) (*manage.Removed, error)
+	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty
+	// peer means the subscription's original peer.
+	AdoptDurable(ctx context.Context, clientID, name, peer string) (*manage.Adopted, error)
 	// Create adds a queue, or a topic given as topic://NAME, unless it exists.
 	Create(ctx context.Context, destination string) error
 	// Send sends a message, and returns its id when the broker has confirmed it.

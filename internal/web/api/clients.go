@@ -89,16 +89,16 @@ func (s *service) addClients() {
 			return Done{}, ops.CloseConnection(ctx, c.ID)
 		})
 	change(s, route{"/durables/delete", "deleteDurable", "Delete an offline durable subscription"},
-		func(ctx context.Context, _ operations, k DurableKey) (*manage.Removed, error) {
-			return s.subject.RemoveDurable(ctx, k.ClientID, k.Name)
+		func(ctx context.Context, ops operations, k DurableKey) (*manage.Removed, error) {
+			return ops.RemoveDurable(ctx, k.ClientID, k.Name)
 		})
 	change(s, route{"/jobs/delete", "deleteJob", "Delete a scheduled message"},
 		func(ctx context.Context, ops operations, j Identified) (Done, error) {
 			return Done{}, ops.RemoveJob(ctx, j.ID)
 		})
 	change(s, route{"/transactions/decide", "decide", "Commit or roll back a prepared transaction"},
-		func(ctx context.Context, _ operations, d Decision) (Done, error) {
-			return Done{}, s.subject.Decide(ctx, d.ID, d.Commit)
+		func(ctx context.Context, ops operations, d Decision) (Done, error) {
+			return Done{}, ops.Decide(ctx, d.ID, d.Commit)
 		})
 }
 

@@ -59,20 +59,20 @@ func (s *service) addDestinations() {
 			return ops.Destination(ctx, q.Name)
 		})
 	query(s, route{"/explain", "explain", "Why the messages of a destination wait"},
-		func(ctx context.Context, _ operations, q *explainQuery) (*manage.Explanation, error) {
-			return s.subject.Explain(ctx, q.Destination, q.Message)
+		func(ctx context.Context, ops operations, q *explainQuery) (*manage.Explanation, error) {
+			return ops.Explain(ctx, q.Destination, q.Message)
 		})
 	change(s, route{"/destinations/create", "createDestination", "Create a queue or topic"},
 		func(ctx context.Context, ops operations, d Named) (Done, error) {
 			return Done{}, ops.Create(ctx, d.Name)
 		})
 	change(s, route{"/destinations/delete", "deleteDestination", "Delete an unused destination"},
-		func(ctx context.Context, _ operations, d Named) (*manage.Removed, error) {
-			return s.subject.Remove(ctx, d.Name)
+		func(ctx context.Context, ops operations, d Named) (*manage.Removed, error) {
+			return ops.Remove(ctx, d.Name)
 		})
 	change(s, route{"/destinations/purge", "purgeQueue", "Delete the waiting messages of a queue"},
-		func(ctx context.Context, _ operations, d Named) (*manage.Purged, error) {
-			return s.subject.Purge(ctx, d.Name)
+		func(ctx context.Context, ops operations, d Named) (*manage.Purged, error) {
+			return ops.Purge(ctx, d.Name)
 		})
 	change(s, route{"/destinations/pause", "pauseQueue", "Stop the deliveries of a queue"},
 		func(ctx context.Context, ops operations, d Named) (Done, error) {

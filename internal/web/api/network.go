@@ -28,7 +28,7 @@ func (s *service) addNetwork() {
 		})
 	query(s, route{"/locate", "locate", "Where a destination has messages and consumers"},
 		func(ctx context.Context, ops operations, q *locateQuery) (*operate.Location, error) {
-			return ops.Locate(ctx, q.Destination)
+			return ops.Locate(ctx, q.Destination, "")
 		})
 	query(s, route{"/trace", "trace", "What the brokers have recorded about a message"},
 		func(ctx context.Context, ops operations, q *traceQuery) (*operate.Trace, error) {
@@ -39,14 +39,14 @@ func (s *service) addNetwork() {
 		func(ctx context.Context, ops operations, t Sampling) (Done, error) {
 			return Done{}, ops.SetTracing(ctx, t.OneIn)
 		})
-	steer := func(action string) func(context.Context, operations, Named) (Done, error) {
-		return func(ctx context.Context, _ operations, c Named) (Done, error) {
-			_, err := s.subject.Steer(ctx, action, c.Name)
+	changeConnector := func(action string) func(context.Context, operations, Named) (Done, error) {
+		return func(ctx context.Context, ops operations, c Named) (Done, error) {
+			_, err := ops.ChangeConnector(ctx, action, c.Name)
 			return Done{}, err
 		}
 	}
 	change(s, route{"/connectors/start", "startConnector", "Start a network connector"},
-		steer(manage.StartConnector))
+		changeConnector(manage.StartConnector))
 	change(s, route{"/connectors/stop", "stopConnector", "Stop a network connector"},
-		steer(manage.StopConnector))
+		changeConnector(manage.StopConnector))
 }

@@ -189,7 +189,7 @@ var brokerOperations = slices.Concat(
 	}, "browseQueue(name)"),
 	op(createDurable, "createDurableSubscriber(clientId, subscriberName, topicName, selector)"),
 	action(func(v *view, a arguments) error {
-		_, err := v.handler.subject.RemoveDurable(v.ctx, a.text("clientId"), a.text("subscriberName"))
+		_, err := v.ops.RemoveDurable(v.ctx, a.text("clientId"), a.text("subscriberName"))
 		return err
 	}, "destroyDurableSubscriber(clientId, subscriberName)"),
 	op(func(v *view, a arguments) (nullable, error) {
@@ -201,7 +201,7 @@ var brokerOperations = slices.Concat(
 		return "", nil
 	}, "getTransportConnectorByType(type)"),
 	op(func(v *view, a arguments) (bool, error) {
-		_, err := v.handler.subject.Steer(v.ctx, manage.RemoveConnector, a.text("connectorName"))
+		_, err := v.ops.ChangeConnector(v.ctx, manage.RemoveConnector, a.text("connectorName"))
 		return err == nil, ignoreNotFound(err)
 	}, "removeNetworkConnector(connectorName)"),
 	action(func(v *view, _ arguments) error { return v.ops.ResetStatistics(v.ctx, "") },
@@ -219,7 +219,7 @@ func destinationOperations(word string, kind operate.Kind) []operation {
 		action(func(v *view, a arguments) error { return v.ops.Create(v.ctx, scheme+a.text("name")) },
 			"add"+word+"(name)"),
 		action(func(v *view, a arguments) error {
-			_, err := v.handler.subject.Remove(v.ctx, scheme+a.text("name"))
+			_, err := v.ops.Remove(v.ctx, scheme+a.text("name"))
 			return ignoreNotFound(err)
 		}, "remove"+word+"(name)"),
 		op(func(v *view, a arguments) (string, error) { return queryDestinations(v, kind, a) },

@@ -209,7 +209,7 @@ var topicSubscriptionClass = &class{name: jmxPackage + "TopicSubscriptionView",
 var durableClass = &class{name: jmxPackage + "DurableSubscriptionView",
 	description: "A durable subscription", attributes: subscriptionAttributes,
 	operations: action(func(s *subscription, _ arguments) error {
-		_, err := s.v.handler.subject.RemoveDurable(s.v.ctx, s.ClientID, s.Subscription)
+		_, err := s.v.ops.RemoveDurable(s.v.ctx, s.ClientID, s.Subscription)
 		return err
 	}, "destroy()"),
 	omitted: slices.Concat(omittedOfSubscription, []string{"CursorFull", "CursorMemoryUsage",

@@ -155,9 +155,9 @@ func networkConnectorBeans(v *view, _ objectName) (beans []bean) {
 	return beans
 }
 
-func steer(what string) func(network, arguments) error {
+func changeConnector(what string) func(network, arguments) error {
 	return func(n network, _ arguments) error {
-		_, err := n.v.handler.subject.Steer(n.v.ctx, what, n.Name)
+		_, err := n.v.ops.ChangeConnector(n.v.ctx, what, n.Name)
 		return err
 	}
 }
@@ -183,8 +183,8 @@ var networkClass = &class{name: jmxPackage + "NetworkConnectorView",
 		attr("ConsumerTTL", func(n network) int { return n.ConsumerTTL }),
 		attr("PrefetchSize", func(n network) int { return n.Prefetch }),
 	},
-	operations: slices.Concat(action(steer(manage.StartConnector), "start()"),
-		action(steer(manage.StopConnector), "stop()")),
+	operations: slices.Concat(action(changeConnector(manage.StartConnector), "start()"),
+		action(changeConnector(manage.StopConnector), "stop()")),
 	omitted: strings.Fields(`AdvisoryPrefetchSize BridgeExceptionCount DispatchAsync
 		LocalExceptionCount LocalUri Password RemoteExceptionCount RemotePassword RemoteUserName
 		StartedTimestamp StoppedTimestamp`),

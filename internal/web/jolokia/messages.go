@@ -22,7 +22,7 @@ const (
 
 var queueOperations = slices.Concat(
 	action(func(d destination, _ arguments) error {
-		_, err := d.v.handler.subject.Purge(d.v.ctx, d.Name)
+		_, err := d.v.ops.Purge(d.v.ctx, d.Name)
 		return err
 	}, "purge()"),
 	action(func(d destination, a arguments) (err error) {

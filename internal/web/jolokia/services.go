@@ -237,7 +237,7 @@ func transactionBeans(v *view, _ objectName) (beans []bean) {
 
 func decide(commit bool) func(transaction, arguments) error {
 	return func(t transaction, _ arguments) error {
-		return t.v.handler.subject.Decide(t.v.ctx, t.xid, commit)
+		return t.v.ops.Decide(t.v.ctx, t.xid, commit)
 	}
 }
 
