@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/openwire"
 )
 
@@ -48,7 +49,7 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 		if limit >= 0 && attempt >= max(limit, 1) {
 			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, last)
 		}
-		if err := pause(ctx, delay); err != nil {
+		if err := rungroup.Sleep(ctx, delay); err != nil {
 			return nil, fmt.Errorf("%w; last: %w", err, last)
 		}
 		if f.exponential {
@@ -69,17 +70,6 @@ func (c *Conn) reportRetry(err error, again bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.postLocked(func() { h(err) })
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

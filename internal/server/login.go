@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
@@ -81,12 +82,7 @@ func (b *Broker) localLogin(n *config.Network) bridge.LocalLogin {
 
 // watchLoginFiles disconnects the users whom a changed file has removed, until the broker stops.
 func (b *Broker) watchLoginFiles(ctx context.Context) error {
-	for ticks := time.Tick(loginFilePeriod); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticks:
-		}
+	rungroup.Every(ctx, loginFilePeriod, func() {
 		if changed := b.identities.jaas.Poll(); len(changed) > 0 {
 			problems := b.identities.jaas.Check()
 			b.loop.Post(func() {
@@ -97,7 +93,8 @@ func (b *Broker) watchLoginFiles(ctx context.Context) error {
 				}
 			})
 		}
-	}
+	})
+	return nil
 }
 
 // loginErrors describes the realms and files that let nobody in. It may read files.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -62,10 +63,8 @@ func (b *Broker) reportView(ctx context.Context) (survey.Report, error) {
 		if err != nil || b.network.rates.measure(r.View.Ends, time.Now()) {
 			return r, err
 		}
-		select {
-		case <-time.After(minRateWindow):
-		case <-ctx.Done():
-			return r, ctx.Err()
+		if err := rungroup.Sleep(ctx, minRateWindow); err != nil {
+			return r, err
 		}
 	}
 }

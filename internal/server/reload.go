@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
@@ -47,14 +47,8 @@ func (r *reloader) catchUp(ctx context.Context) {
 
 // watchFile rereads the file every checkPeriod until the broker stops.
 func (b *Broker) watchFile(ctx context.Context) error {
-	for ticks := time.Tick(b.config.CheckPeriod); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticks:
-			b.reloader.check(ctx)
-		}
-	}
+	rungroup.Every(ctx, b.config.CheckPeriod, func() { b.reloader.check(ctx) })
+	return nil
 }
 
 func (r *reloader) check(ctx context.Context) {

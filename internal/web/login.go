@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jetty"
@@ -155,9 +156,7 @@ func (l *logins) watch(parent context.Context, r *http.Request, admitted api.Ses
 	login := access.Login{UserName: user, Password: password, Host: addressOf(r.RemoteAddr).String()}
 	first := time.AfterFunc(recheckPeriod, func() {
 		for l.stillAdmits(login, admitted) {
-			select {
-			case <-time.After(recheckPeriod):
-			case <-ctx.Done():
+			if rungroup.Sleep(ctx, recheckPeriod) != nil {
 				return
 			}
 		}

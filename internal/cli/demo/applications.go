@@ -70,13 +70,10 @@ func (s *stream) produce(ctx context.Context, p *client.Producer) {
 	began := time.Now()
 	for n := 1; ; n++ {
 		swing := 1 + 0.3*math.Sin(time.Since(began).Seconds()/4)
-		select {
-		case <-time.After(time.Duration(float64(s.period) * swing)):
-			// A send may fail because of something that the user tries in the console.
-			_ = sendOrder(ctx, p, n)
-		case <-ctx.Done():
+		if rungroup.Sleep(ctx, time.Duration(float64(s.period)*swing)) != nil {
 			return
 		}
+		_ = sendOrder(ctx, p, n) // it may fail because of something that the user tries in the console
 	}
 }
 

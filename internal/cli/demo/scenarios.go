@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/rungroup"
 )
 
 // receiver is a consumer that records the messages it receives.
@@ -104,17 +105,13 @@ func (s *side) send(ctx context.Context, queue string, n int) error {
 
 // until waits until the brokers' states satisfy a condition.
 func until(ctx context.Context, what string, done func() (bool, error)) error {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		ok, err := done()
 		if ok || err != nil {
 			return err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
+		if err := rungroup.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return fmt.Errorf("waiting for %s: %w", what, err)
 		}
 	}
 }

@@ -100,15 +100,8 @@ func (s *show) pauseLength() time.Duration {
 	return 3 * refresh
 }
 
-// pause waits for pauseLength.
-func (s *show) pause(ctx context.Context) {
-	t := time.NewTimer(s.pauseLength())
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
+// pause waits for pauseLength, or until ctx ends.
+func (s *show) pause(ctx context.Context) { _ = rungroup.Sleep(ctx, s.pauseLength()) }
 
 // begin starts the picture.
 func (s *show) begin(ctx context.Context) {
@@ -118,16 +111,8 @@ func (s *show) begin(ctx context.Context) {
 	ctx, s.stop = context.WithCancel(ctx)
 	s.drawing = rungroup.New(ctx)
 	s.drawing.Go("picture", func(ctx context.Context) error {
-		tick := time.NewTicker(refresh)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				s.draw(ctx)
-			case <-ctx.Done():
-				return nil
-			}
-		}
+		rungroup.Every(ctx, refresh, func() { s.draw(ctx) })
+		return nil
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 )
 
@@ -101,10 +102,8 @@ func (d *Drain) dialAs(ctx context.Context, l Login, clientID string) (*conn, er
 		if !isClientIDInUse(err) || try == loginRetries {
 			return nil, err
 		}
-		select {
-		case <-time.After(quiet):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := rungroup.Sleep(ctx, quiet); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
 )
 
 const (
@@ -143,19 +144,12 @@ func tuneRuntime(brokers []int64, ballast []byte) string {
 // first trim frees the garbage of start-up.
 func trim(ctx context.Context) {
 	debug.FreeOSMemory()
-	tick := time.NewTicker(trimInterval)
-	defer tick.Stop()
 	var t trimmer
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	rungroup.Every(ctx, trimInterval, func() {
 		if t.due(heapFigures()) {
 			debug.FreeOSMemory()
 		}
-	}
+	})
 }
 
 // heapFigures returns the bytes allocated since the process started, and the bytes that the heap

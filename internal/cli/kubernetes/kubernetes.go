@@ -21,6 +21,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hopwire/internal/base/rungroup"
 )
 
 // AccountDir is where Kubernetes mounts a pod's service account.
@@ -177,9 +179,7 @@ func (p *Pod) KeepRole(ctx context.Context, label string, isMaster func() bool,
 				failure = err.Error()
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if rungroup.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

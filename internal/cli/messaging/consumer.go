@@ -10,6 +10,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/domain/message"
@@ -196,7 +197,7 @@ func (c *Consumer) receive(ctx context.Context, conn *client.Conn, from *client.
 			}
 			last, settled = nil, n
 		}
-		if err := pause(ctx, c.Sleep.Duration); err != nil {
+		if err := rungroup.Sleep(ctx, c.Sleep.Duration); err != nil {
 			return n, settled, err
 		}
 	}

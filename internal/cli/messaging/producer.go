@@ -27,21 +27,6 @@ import (
 // of 100 MiB.
 const payloadLimit = 100<<20 - 64<<10
 
-// pause waits between messages.
-func pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // Producer is hopwire producer.
 type Producer struct {
 	dialFlags
@@ -91,7 +76,7 @@ func (q *requestCounter) count(f func() error) error {
 func (q *requestCounter) watch(ctx context.Context, out *lines, to *client.Destination) error {
 	var last, before int64 // responses and open requests at the last check
 	quiet := time.Duration(0)
-	for pause(ctx, checkInterval) == nil {
+	for rungroup.Sleep(ctx, checkInterval) == nil {
 		n := q.answered.Load()
 		open := q.sent.Load() - n
 		if n != last || before == 0 || open == 0 {
@@ -329,7 +314,7 @@ func (c *Producer) send(ctx context.Context, conn *client.Conn, to *client.Desti
 		if err != nil {
 			c.unconfirmed.Add(-1) // it was not sent
 		} else {
-			err = pause(ctx, c.Sleep.Duration)
+			err = rungroup.Sleep(ctx, c.Sleep.Duration)
 		}
 		if err != nil || len(refused) > 0 {
 			break
@@ -387,7 +372,7 @@ func (c *Producer) sendBatches(ctx context.Context, session *client.Session,
 				return committed, err
 			}
 		}
-		if err := pause(ctx, c.Sleep.Duration); err != nil {
+		if err := rungroup.Sleep(ctx, c.Sleep.Duration); err != nil {
 			return committed, err
 		}
 	}

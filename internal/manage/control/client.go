@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -243,12 +244,8 @@ func (c *Client) errorOf(f failure) error {
 
 // AwaitEnd waits until the broker no longer answers.
 func (c *Client) AwaitEnd(ctx context.Context) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for !c.hasEnded(ctx) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if rungroup.Sleep(ctx, 20*time.Millisecond) != nil {
 			return message.Errorf(message.Unavailable, "broker %s has not stopped yet", c.Name)
 		}
 	}

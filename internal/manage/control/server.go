@@ -98,19 +98,13 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 	g := rungroup.New(context.Background())
 	g.Go("control registry", func(ctx context.Context) error {
-		tick := time.NewTicker(restoreInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-tick.C:
-			}
+		rungroup.Every(ctx, restoreInterval, func() {
 			fresh := s.restore()
 			if fresh != nil && !g.Go("control", func(context.Context) error { return serve(fresh) }) {
 				fresh.Close()
 			}
-		}
+		})
+		return nil
 	})
 	err := serve(l)
 	if err != nil {

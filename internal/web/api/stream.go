@@ -201,9 +201,7 @@ func (s *sampler) each(name string, sample func(context.Context) time.Duration) 
 		for {
 			began := time.Now()
 			period := sample(ctx)
-			select {
-			case <-time.After(period - time.Since(began)):
-			case <-ctx.Done():
+			if rungroup.Sleep(ctx, period-time.Since(began)) != nil {
 				return nil
 			}
 		}
