@@ -33,9 +33,6 @@ type purgeCommand struct {
 	Queue string `arg:"" name:"destination" help:"@purgeDest"`
 }
 
-// Help returns the longer text of the command's help.
-func (*purgeCommand) Help() string { return command.HelpTexts["purgeHelp"] }
-
 // Run deletes the pending messages of a queue. For a topic it deletes only the unreadable messages
 // of its durable subscriptions.
 func (c *purgeCommand) Run(ctx context.Context, s *command.Streams) error {
@@ -123,7 +120,7 @@ func (c *oneDurable) find(ctx context.Context) ([]*localBroker, string, error) {
 		return nil, "", command.UsageError(
 			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID")
 	}
-	return c.having(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
+	return c.brokersWith(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
 		for i := range st.Subscriptions {
 			if x := &st.Subscriptions[i]; x.Name == c.Name && x.ClientID == c.ClientID {
 				return fmt.Sprintf("%s, %s", x.Destination, plural.Of(x.Size, "message"))
@@ -138,9 +135,6 @@ type adoptDurableCommand struct {
 	oneDurable
 	Peer string `placeholder:"NAME" help:"The peer's new name, if it was renamed."`
 }
-
-// Help returns the longer text of the command's help.
-func (*adoptDurableCommand) Help() string { return command.HelpTexts["adoptHelp"] }
 
 // Run hands an orphaned subscription to a bridge.
 func (c *adoptDurableCommand) Run(ctx context.Context, s *command.Streams) error {
@@ -188,7 +182,7 @@ func applyToDestination(ctx context.Context, s *command.Streams, which brokerFla
 	verb string,
 	name message.Destination, do func(context.Context, *localBroker) (string, error),
 ) error {
-	brokers, text, err := which.having(ctx, name.String(), destinationsOf,
+	brokers, text, err := which.brokersWith(ctx, name.String(), destinationsOf,
 		func(st *manage.Status) string { return describeDestination(st, name.String()) })
 	if err != nil && name.IsPattern() {
 		return fmt.Errorf("%w; this command takes wildcards literally: name one destination", err)
@@ -229,10 +223,10 @@ func subscriptionsOf(st *manage.Status) (names []string) {
 	return names
 }
 
-// having returns the brokers for which describe returns a description, and joins those
+// brokersWith returns the brokers for which describe returns a description, and joins those
 // descriptions. Several matches are an error unless the brokers were named. all lists the names to
 // suggest if there is no match.
-func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.Status) []string,
+func (f brokerFlag) brokersWith(ctx context.Context, what string, all func(*manage.Status) []string,
 	describe func(*manage.Status) string,
 ) (have []*localBroker, text string, err error) {
 	brokers, err := f.findAll(ctx)

@@ -24,14 +24,14 @@ import (
 // standardStream is the file name of standard input and standard output.
 const standardStream = "-"
 
-// storeFlags are the options for reading the configuration of a broker that is not running.
-type storeFlags struct {
+// configFlags are the options of the commands that read a configuration without starting it.
+type configFlags struct {
 	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 }
 
 // setup reads a configuration for its store. The store's warnings go to log.
-func (f *storeFlags) setup(ctx context.Context, arg string, log io.Writer) (*server.Setup, error) {
+func (f *configFlags) setup(ctx context.Context, arg string, log io.Writer) (*server.Setup, error) {
 	// Access restrictions do not matter here, because no port is opened.
 	options := server.Options{Compat: f.Compat, Defines: f.Define, IgnoreSecurity: true,
 		IgnoreUnknownPlugins: true, Log: slog.New(slog.NewTextHandler(log,
@@ -57,11 +57,8 @@ type backupCommand struct {
 
 	AcceptLoss bool `help:"Leave out what the store cannot read, instead of failing."`
 	brokerFlag
-	storeFlags
+	configFlags
 }
-
-// Help returns the longer text of the command's help.
-func (*backupCommand) Help() string { return command.HelpTexts["backupHelp"] }
 
 // source writes a backup.
 type source func(context.Context, io.Writer) error

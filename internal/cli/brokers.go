@@ -49,11 +49,12 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 // localBroker is a broker that a command talks to, by its control socket or its URL.
 type localBroker struct {
 	*control.Client
-	waits    string // what it waits for, if it has not started yet
-	notReady string // why it accepts no clients, if it has started
-	notLive  string // why it should be restarted
-	err      error  // why a request to it failed
+	presence *manage.Presence // its answer to a ping, or nil
+	err      error            // why a request to it failed
 }
+
+// isStarting reports whether the broker has answered, and waits for its store.
+func (a *localBroker) isStarting() bool { return a.presence != nil && a.presence.Waits != "" }
 
 // findAll is find, but fails if any named broker is not running.
 func (f brokerFlag) findAll(ctx context.Context) ([]*localBroker, error) {
@@ -116,11 +117,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 			control.RegistryDir(), registryHint(), otherUsersHint(control.Others()))
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
-		p, err := a.Ping(ctx)
-		a.err = err
-		if err == nil {
-			a.waits, a.notReady, a.notLive = p.Waits, p.NotReady, p.NotLive
-		}
+		a.presence, a.err = a.Ping(ctx)
 	})
 	return out, missing, ctx.Err()
 }
@@ -187,6 +184,13 @@ func askAll[T any](ctx context.Context, brokers []*localBroker, f func(context.C
 	return out, errors.Join(errs...)
 }
 
+// statusOfAll is askAll for the status.
+func statusOfAll(ctx context.Context, brokers []*localBroker) ([]*manage.Status, error) {
+	return askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status, error) {
+		return a.Status(ctx)
+	})
+}
+
 // names lists brokers for an error.
 func names(brokers []*localBroker) string {
 	var out []string
@@ -216,7 +220,7 @@ func namesakes(a *localBroker, brokers []*localBroker) []*localBroker {
 
 // running drops the brokers that are still waiting to start, unless all are.
 func running(brokers []*localBroker) []*localBroker {
-	out := slices.DeleteFunc(slices.Clone(brokers), func(a *localBroker) bool { return a.waits != "" })
+	out := slices.DeleteFunc(slices.Clone(brokers), func(a *localBroker) bool { return a.isStarting() })
 	if len(out) == 0 {
 		return brokers
 	}

@@ -23,20 +23,11 @@ type checkCommand struct {
 	Path pathQuestion      `placeholder:"QUEUE FROM TO" help:"Print the route of a queue."`
 	Host map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
 
-	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
-	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
-	OneHop bool              `help:"@startOneHop"`
+	configFlags
+	OneHop bool `help:"@startOneHop"`
 
 	IgnoreSecurity       bool `help:"Judge the files as start --ignore-security would."`
 	IgnoreUnknownPlugins bool `help:"Judge the files as start --ignore-unknown-plugins would."`
-}
-
-// Help returns the longer text of the command's help.
-func (*checkCommand) Help() string {
-	return "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
-		" risks. Several files are also checked as a network. Nothing is written and no port is" +
-		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
-		" refused (2). With --path the exit code is 0 if there is a route and 1 if there is none."
 }
 
 // pathQuestion is the three values of --path.

@@ -183,14 +183,17 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 		terminal.Fprintf(errOut, "hopwire: %s\n", meant)
 		return exitUsage
 	}
-	if word := args[0]; err != nil && slices.Contains(args, "--help") && verb(parser, word) == "" {
+	word := args[0]
+	known := slices.Contains(verbs(parser), word)
+	if err != nil && slices.Contains(args, "--help") && !known {
 		terminal.Fprintf(errOut, "hopwire: unknown command %s; the commands are %s\n", word,
 			strings.Join(verbs(parser), ", "))
 		return exitUsage
 	}
 	if err != nil {
-		err = explainParseError(err, args[0])
-		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err), verb(parser, args[0]))
+		err = explainParseError(err, word)
+		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err),
+			command.TextIf(known, " "+word))
 		return exitUsage
 	}
 	ctx, cancel := interruptible(ctx)
@@ -278,16 +281,6 @@ func verbs(k *kong.Kong) []string {
 	return out
 }
 
-// verb returns a space followed by name if that is a command, and otherwise "".
-func verb(k *kong.Kong, name string) string {
-	for _, c := range k.Model.Children {
-		if c.Name == name {
-			return " " + name
-		}
-	}
-	return ""
-}
-
 // sameSignal is the time within which a second signal counts as a repeat of the first. Shells and
 // supervisors signal both the process and its group.
 const sameSignal = 300 * time.Millisecond
@@ -345,10 +338,9 @@ func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)
 
 // exitCode maps an error to an exit code.
 func exitCode(err error) int {
-	var usage command.UsageError
-	var file command.FileError
 	switch {
-	case errors.As(err, &usage), errors.As(err, &file), errors.Is(err, hopwire.ErrRefused):
+	case errors.As(err, new(command.UsageError)), errors.As(err, new(command.FileError)),
+		errors.Is(err, hopwire.ErrRefused):
 		return exitUsage
 	case message.KindOf(err) == message.Unavailable, errors.Is(err, platform.AddressInUse),
 		errors.Is(err, platform.ConnectionRefused):

@@ -13,9 +13,6 @@ type completionCommand struct {
 	Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish."`
 }
 
-// Help returns the longer text of the command's help.
-func (*completionCommand) Help() string { return command.HelpTexts["completionHelp"] }
-
 // Run prints the completion script.
 func (c *completionCommand) Run(ctx *kong.Context, s *command.Streams) error {
 	script := map[string]func(*kong.Application) string{

@@ -22,9 +22,6 @@ type connectorCommand struct {
 	Name string `arg:"" help:"@connectorName"`
 }
 
-// Help returns the longer text of the command's help.
-func (*connectorCommand) Help() string { return command.HelpTexts["connectorHelp"] }
-
 // Run starts, stops, adds or removes a network connector of one broker.
 func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
 	a, err := c.findOne(ctx)

@@ -28,9 +28,6 @@ type containerCommand struct {
 	RoleLabel     string        `placeholder:"NAME" help:"@containerRoleLabel"`
 }
 
-// Help returns the longer text of the command's help.
-func (*containerCommand) Help() string { return command.HelpTexts["containerHelp"] }
-
 // unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command. `hopwire start` is
 // mapped to the container command, because the broker would otherwise ignore the passwords in the
 // environment variables.

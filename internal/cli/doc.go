@@ -5,7 +5,7 @@
 // There are three kinds of command. start runs brokers in this process, through the root package.
 // status, explain, stop and the other management commands find the brokers of this machine
 // (brokers.go) and use their control sockets. producer, consumer, browse and drain connect to a URL
-// as OpenWire clients (dial.go).
+// as OpenWire clients (package messaging).
 //
 // All output goes through package terminal, because names and messages may contain control
 // characters.

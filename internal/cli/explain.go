@@ -140,7 +140,7 @@ func (c *explainCommand) explainAll(ctx context.Context, s *command.Streams, bro
 	all := 0
 	for _, t := range list {
 		all += t.all
-		shown, more := firstFew(statusView{All: c.All}, t.dests, maxListed)
+		shown, more := firstFew(c.All, t.dests, maxListed)
 		for _, d := range shown {
 			found, failed := fetchExplanations(ctx, []*localBroker{t.of}, d.Name, "")
 			err = errors.Join(err, failed)
@@ -186,10 +186,7 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s);"+
 			" hopwire trace shows where a message has gone", c.Message, what, names(brokers))
 	}
-	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
-		error) {
-		return a.Status(ctx)
-	})
+	list, err := statusOfAll(ctx, brokers)
 	if err != nil {
 		return err
 	}
@@ -212,14 +209,13 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 			}
 		}
 	}
-	kinds := map[bool][2]string{false: {"queue", "topic"}, true: {"topic", "queue"}}[name.IsTopic()]
 	switch {
 	case len(have) > 0 && !name.IsTopic():
 		return message.Errorf(message.NotFound, "%s no queue %s, but a topic of that name; hopwire"+
 			" explain %s shows its durable subscriptions", haveOf(have), name.Name, other)
 	case len(have) > 0:
-		return message.Errorf(message.NotFound, "%s no %s %s, but a %s of that name; see hopwire"+
-			" explain %s", haveOf(have), kinds[0], name.Name, kinds[1], name.Name)
+		return message.Errorf(message.NotFound, "%s no topic %s, but a queue of that name; see hopwire"+
+			" explain %[2]s", haveOf(have), name.Name)
 	case len(subs) > 0:
 		return message.Errorf(message.NotFound, "no running broker has %s, but there is durable"+
 			" subscription %s; see hopwire explain '%s'", what, strings.Join(subs, ", "), topic)
@@ -288,7 +284,7 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 }
 
 func (c *explainCommand) printIdleBridges(out io.Writer, ways []manage.ExplanationOfWay) {
-	for _, k := range byKind(ways, c.All, func(w manage.ExplanationOfWay) string { return w.Reason }) {
+	for _, k := range groupRows(ways, c.All, func(w manage.ExplanationOfWay) string { return w.Reason }) {
 		for i, w := range k.shown {
 			// The general advice for NO_DEMAND would contradict a cause further away.
 			advise := !c.hasCause || w.Reason != string(message.NoDemand)
@@ -323,10 +319,10 @@ func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay, advise bool) {
 // reason it prints only the first most, and those with a remark or an unknown age.
 func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
 	type state struct{ reason, releases string }
-	alike := map[state]int{}
+	total := map[state]int{}
 	of := func(r *manage.ExplanationRow) state { return state{r.Reason, r.Releases} }
 	for i := range rows {
-		alike[of(&rows[i])]++
+		total[of(&rows[i])]++
 	}
 	shown := map[state]int{}
 	left := map[state]int{}
@@ -342,7 +338,7 @@ func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
 			continue
 		}
 		terminal.Fprintf(out, "  %6d  %s%s\n", r.Count, r.Reason, describeSubscriber(r))
-		if shown[s]++; shown[s] == 1 || alike[s] <= most {
+		if shown[s]++; shown[s] == 1 || total[s] <= most {
 			printAdvice(out, r.Reason, r.Releases)
 		}
 		if r.Remark != "" {
@@ -352,10 +348,8 @@ func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
 			manage.Oldest{SinceMs: r.SinceMs, Example: r.Example, Unknown: r.Unknown})
 	}
 	for _, s := range order {
-		if left[s] > 0 {
-			terminal.Fprintf(out, "  and %d more of %d with %s; see hopwire explain --all\n", left[s],
-				alike[s], s.reason)
-		}
+		terminal.Fprintf(out, "  and %d more of %d with %s; see hopwire explain --all\n", left[s],
+			total[s], s.reason)
 	}
 }
 

@@ -22,7 +22,7 @@ type explained struct {
 	Cause  *operate.Cause `json:"cause,omitempty"`  // if it is on this broker
 }
 
-// located is what the local brokers have found out about a destination in their networks.
+// located is the state of a destination in the networks of the local brokers.
 type located struct {
 	causes     []*operate.Cause
 	remote     []operate.Whereabouts // on the brokers that the command has not asked itself
@@ -73,7 +73,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 }
 
 func printCause(out io.Writer, c *operate.Cause) {
-	because := " because"
+	because := " because" // unless that would repeat the word; nothing else depends on this
 	if strings.Contains(c.Text, " because ") {
 		because = ":"
 	}
@@ -91,7 +91,7 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 		return slices.Compare([]int64{y.Size, int64(y.ConsumerCount)},
 			[]int64{x.Size, int64(x.ConsumerCount)})
 	})
-	shown, more := firstFew(statusView{All: c.All}, l.remote, maxListed)
+	shown, more := firstFew(c.All, l.remote, maxListed)
 	for _, w := range shown {
 		if w.Explanation != nil {
 			x := *w.Explanation
@@ -104,7 +104,7 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 			terminal.Fprintf(out, "broker %s  %s: %s, according to its advisories\n", w.Broker,
 				destination, plural.Of(w.ConsumerCount, "consumer"))
 		}
-		consumers, _ := firstFew(statusView{All: c.All}, w.Consumers, maxListed)
+		consumers, _ := firstFew(c.All, w.Consumers, maxListed)
 		for _, k := range consumers {
 			terminal.Fprintf(out, "  consumer %s%s%s\n", k.ID,
 				command.TextIf(k.ClientID != "", " of client "+k.ClientID),
@@ -124,12 +124,13 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 
 func printUnanswered(out io.Writer, all []operate.Unanswered) {
 	var list []operate.Unanswered
-	for _, k := range byKind(all, false, func(u operate.Unanswered) string {
+	// Group the lines that read the same but for the name, whatever their wording.
+	for _, k := range groupRows(all, false, func(u operate.Unanswered) string {
 		return strings.ReplaceAll(u.Why, u.Broker, "")
 	}) {
 		list = append(list, k.shown...)
 	}
-	shown, _ := firstFew(statusView{}, list, maxListed)
+	shown, _ := firstFew(false, list, maxListed)
 	for _, u := range shown {
 		terminal.Fprintf(out, "No answer from %s: %s.\n", u.Broker, u.Why)
 	}

@@ -32,9 +32,6 @@ type handOverCommand struct {
 	IgnoreUnknownPlugins bool `help:"As for hopwire start."`
 }
 
-// Help returns the longer text of the command's help.
-func (*handOverCommand) Help() string { return command.HelpTexts["handOverHelp"] }
-
 // Run empties a stopped broker.
 func (c *handOverCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Timeout <= 0 || c.Wait <= 0 {
@@ -65,14 +62,10 @@ func (c *startCommand) handOver(ctx context.Context, s *command.Streams, o hando
 		return err
 	}
 	// Starting without a store would create an empty one, and wrongly report that nothing is left.
-	if dir := setup.StoreDirectory(); dir != "" && !isDirectory(dir) {
+	dir := setup.StoreDirectory()
+	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
 		return command.UsageError(fmt.Sprintf("there is no store in %s; run the command in the broker's"+
 			" working directory, with its variables and -D options", dir))
 	}
 	return handover.Run(ctx, setup, o, s.Out)
-}
-
-func isDirectory(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
 }

@@ -17,14 +17,6 @@ type healthCommand struct {
 	Probe *string `enum:"live,ready" placeholder:"KIND" help:"@healthProbe"`
 }
 
-// Help returns the longer text of the command's help.
-func (*healthCommand) Help() string {
-	return `Exits with 0 if every selected broker has started, listens, has space in its stores and has
-all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
-prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
-operator has stopped is not a problem, and neither is a slave whose master is selected too.`
-}
-
 // Run checks the selected brokers.
 func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, err := c.findAll(ctx)
@@ -57,10 +49,7 @@ func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
 			return probe(a, *c.Probe == "ready"), nil
 		})
 	}
-	states, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
-		error) {
-		return a.Status(ctx)
-	})
+	states, err := statusOfAll(ctx, brokers)
 	for _, st := range states {
 		if slices.ContainsFunc(states, func(other *manage.Status) bool { return slaveOf(st, other) }) {
 			all = append(all, operate.Health{Broker: st.Broker, Healthy: true})
@@ -83,16 +72,15 @@ func slaveOf(slave, master *manage.Status) bool {
 // probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge
 // that is down is no reason to restart it.
 func probe(a *localBroker, ready bool) operate.Health {
-	if a.notLive != "" {
-		return operate.Health{Broker: a.Name,
-			Problems: []operate.Problem{{Part: "broker", Text: a.notLive}}}
+	problem := a.presence.NotLive
+	switch p := a.presence; {
+	case problem != "":
+	case ready && p.Waits != "":
+		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: p.Waits})
+	case ready && p.NotReady != "":
+		problem = "it is not ready: " + p.NotReady
+	default:
+		return operate.Health{Broker: a.Name, Healthy: true}
 	}
-	if ready && a.waits != "" {
-		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: a.waits})
-	}
-	if ready && a.notReady != "" {
-		return operate.Health{Broker: a.Name,
-			Problems: []operate.Problem{{Part: "broker", Text: "it is not ready: " + a.notReady}}}
-	}
-	return operate.Health{Broker: a.Name, Healthy: true}
+	return operate.Health{Broker: a.Name, Problems: []operate.Problem{{Part: "broker", Text: problem}}}
 }

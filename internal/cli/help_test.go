@@ -31,7 +31,7 @@ func TestACommandIsParsedWithoutBuildingTheOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := []string{name}
-		if name == "completion" || verb(whole, name) == "" {
+		if name == "completion" || !slices.Contains(verbs(whole), name) {
 			want = verbs(whole)
 		}
 		if got := verbs(parser); !slices.Equal(got, want) {

@@ -10,9 +10,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ encrypted if" +
-	" ACTIVEMQ_ENCRYPTION_PASSWORD is set"
-
 // activeMQCommands maps ActiveMQ's commands to their equivalents. A user may follow a hint without
 // reading further, so no hint names a command that deletes messages.
 var activeMQCommands = map[string]string{
@@ -24,8 +21,6 @@ var activeMQCommands = map[string]string{
 	"console":       "use hopwire start FILE, which runs in the foreground",
 	"create":        "use hopwire init DIR to write a new configuration",
 	"export":        "Hopwire has no export, but hopwire browse QUEUE prints messages and keeps them",
-	"encrypt":       noEncryption,
-	"decrypt":       noEncryption,
 	"journal-audit": "use hopwire import --dry-run DIR to list what KahaDB's journals hold",
 }
 
@@ -34,7 +29,6 @@ var guessedCommands = map[string]string{
 	"validate": "use hopwire check FILE",
 	"dlq": "use hopwire browse ActiveMQ.DLQ to print dead letters, or hopwire status to count" +
 		" them",
-	"import": "Hopwire cannot import messages from a file",
 }
 
 // commandHint returns the hint for a command that Hopwire does not have, or "".

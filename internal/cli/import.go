@@ -30,9 +30,6 @@ type importCommand struct {
 	Also       []string `placeholder:"DIR" sep:"none" help:"A filtered adapter's own directory."`
 }
 
-// Help returns the longer text of the command's help.
-func (*importCommand) Help() string { return command.HelpTexts["importHelp"] }
-
 // Run imports the data of a stopped ActiveMQ broker.
 func (c *importCommand) Run(ctx context.Context, s *command.Streams) error {
 	files, err := c.find(s.Out)

@@ -15,9 +15,6 @@ type initCommand struct {
 	Dir string `arg:"" name:"dir" help:"The broker's directory. It is created if needed."`
 }
 
-// Help returns the longer text of the command's help.
-func (*initCommand) Help() string { return command.HelpTexts["initHelp"] }
-
 // Run writes a new configuration.
 func (c *initCommand) Run(s *command.Streams) error {
 	if c.Dir == "" {

@@ -14,6 +14,6 @@ type removeJobCommand struct {
 
 // Run deletes the scheduled message on each selected broker that has it.
 func (c *removeJobCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.whereFound(ctx, s.Out, "deleted the job "+c.ID, "a job "+c.ID+"; see hopwire list jobs",
+	return c.changeOwners(ctx, s.Out, "deleted the job "+c.ID, "a job "+c.ID+"; see hopwire list jobs",
 		func(ctx context.Context, a *localBroker) error { return a.RemoveJob(ctx, c.ID) })
 }

@@ -246,22 +246,16 @@ type disconnectCommand struct {
 	ID string `arg:"" name:"client-id" help:"A client id, or the id of a connection."`
 }
 
-// Help returns the longer text of the command's help.
-func (*disconnectCommand) Help() string {
-	return `The client's unacknowledged messages return to their queues, and its open transactions roll
-back. A client with a failover URL connects again.`
-}
-
 // Run closes the connection on each selected broker that has it.
 func (c *disconnectCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.whereFound(ctx, s.Out, "closed the connection of "+c.ID,
+	return c.changeOwners(ctx, s.Out, "closed the connection of "+c.ID,
 		"a connection "+c.ID+"; see hopwire list connections",
 		func(ctx context.Context, a *localBroker) error { return a.CloseConnection(ctx, c.ID) })
 }
 
-// whereFound makes a change on each selected broker that has its object, and prints done for those.
-// lacking names the object if none has it.
-func (f brokerFlag) whereFound(ctx context.Context, out io.Writer, done, lacking string,
+// changeOwners makes a change on each selected broker that has the object, and prints done for
+// those. object is for the error if none has it.
+func (f brokerFlag) changeOwners(ctx context.Context, out io.Writer, done, object string,
 	change func(context.Context, *localBroker) error) error {
 	brokers, err := f.findAll(ctx)
 	if err != nil {
@@ -280,7 +274,7 @@ func (f brokerFlag) whereFound(ctx context.Context, out io.Writer, done, lacking
 		terminal.Fprintf(out, "broker %s: %s\n", name, done)
 	}
 	if err == nil && len(changed) == 0 {
-		return message.Errorf(message.NotFound, "no broker (%s) has %s", names(brokers), lacking)
+		return message.Errorf(message.NotFound, "no broker (%s) has %s", names(brokers), object)
 	}
 	return err
 }

@@ -31,8 +31,6 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 		done <- result{value, err}
 		return nil
 	})
-	late := time.NewTimer(readTime)
-	defer late.Stop()
 	select {
 	case r := <-done:
 		if r.err != nil {
@@ -41,7 +39,7 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 		return r.value, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("interrupted while reading %s: %w", file, context.Cause(ctx))
-	case <-late.C:
+	case <-time.After(readTime):
 		return nil, command.FileError{Err: fmt.Errorf("reading %s, or a file that it refers to, timed"+
 			" out after %s%s",
 			file, readTime, pipeHint(file))}

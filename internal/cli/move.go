@@ -73,9 +73,6 @@ func (c *transferArgs) run(ctx context.Context, s *command.Streams, action opera
 // moveCommand is hopwire move.
 type moveCommand struct{ transferArgs }
 
-// Help returns the longer text of the command's help.
-func (*moveCommand) Help() string { return command.HelpTexts["moveHelp"] }
-
 // Run moves messages.
 func (c *moveCommand) Run(ctx context.Context, s *command.Streams) error {
 	return c.run(ctx, s, operate.Move)
@@ -96,9 +93,6 @@ type retryCommand struct {
 	Queue string `arg:"" help:"A dead letter queue, such as ActiveMQ.DLQ."`
 }
 
-// Help returns the longer text of the command's help.
-func (*retryCommand) Help() string { return command.HelpTexts["retryHelp"] }
-
 // Run moves dead letters back.
 func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
 	r, err := c.request(operate.Retry, c.Queue)
@@ -111,7 +105,7 @@ func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
 // applyToMessages runs a request on the selected brokers that have its queue, one after the other.
 func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
 	r operate.MessageRequest) error {
-	brokers, text, err := which.having(ctx, r.Queue, destinationsOf,
+	brokers, text, err := which.brokersWith(ctx, r.Queue, destinationsOf,
 		func(st *manage.Status) string { return describeDestination(st, r.Queue) })
 	if err != nil {
 		return err

@@ -26,12 +26,6 @@ type mapCommand struct {
 	DOT  bool `xor:"format" help:"Print a graph for Graphviz."`
 }
 
-// Help returns the longer text of the command's help.
-func (*mapCommand) Help() string {
-	return `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
-brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see them.`
-}
-
 // Run prints the network.
 func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, err := c.findAll(ctx)
@@ -53,7 +47,7 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 // fetchMap returns a broker's map. A broker that waits to start, or whose version makes none, is
 // shown with its neighbours.
 func fetchMap(ctx context.Context, a *localBroker) (*operate.Map, error) {
-	if m, err := a.Map(ctx); a.waits == "" && !errors.Is(err, errors.ErrUnsupported) {
+	if m, err := a.Map(ctx); !a.isStarting() && !errors.Is(err, errors.ErrUnsupported) {
 		return m, err
 	}
 	s, err := a.Status(ctx)
@@ -75,7 +69,7 @@ func printMap(out io.Writer, m operate.Map, all bool) {
 	all = all || len(m.Brokers) <= maxMapped
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	terminal.Fprintln(w, "brokers")
-	for _, k := range byKind(m.Brokers, all, brokerKind) {
+	for _, k := range groupRows(m.Brokers, all, brokerKind) {
 		for _, b := range k.shown {
 			printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
 				describeReport(b.Report))})
@@ -83,7 +77,7 @@ func printMap(out io.Writer, m operate.Map, all bool) {
 		andMore(w, k.more, "broker", " "+k.key, mapAllCommand)
 	}
 	terminal.Fprintln(w, "bridges"+command.TextIf(len(m.Bridges) == 0, ": none"))
-	bridges := byKind(m.Bridges, all, bridgeKind)
+	bridges := groupRows(m.Bridges, all, bridgeKind)
 	for _, k := range bridges {
 		for _, b := range k.shown {
 			arrow, counts := " -> ", describeFlow("forwarded", b.Forwarded, b.Out)

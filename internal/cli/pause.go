@@ -26,12 +26,6 @@ func (c *pauseArgs) run(ctx context.Context, s *command.Streams, paused bool, re
 // pauseCommand is hopwire pause.
 type pauseCommand struct{ pauseArgs }
 
-// Help returns the longer text of the command's help.
-func (*pauseCommand) Help() string {
-	return `Consumers and bridges get no further messages. Producers can still send, and browsers can
-read. hopwire resume or a restart of the broker ends the pause.`
-}
-
 // Run pauses a queue.
 func (c *pauseCommand) Run(ctx context.Context, s *command.Streams) error {
 	return c.run(ctx, s, true, " is paused until hopwire resume or a restart")

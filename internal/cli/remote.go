@@ -28,7 +28,7 @@ type remoteFlags struct {
 	Password string `hidden:""`
 }
 
-// isURL tells a URL from a broker's name, which has no slash.
+// isURL distinguishes a URL from a broker's name, which has no slash.
 func isURL(text string) bool { return strings.Contains(text, "://") }
 
 // dial returns the brokers at some URLs, and pings each.
@@ -58,11 +58,7 @@ func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroke
 		}
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
-		p, err := a.Identify(ctx)
-		a.err = err
-		if err == nil {
-			a.waits, a.notReady, a.notLive = p.Waits, p.NotReady, p.NotLive
-		}
+		a.presence, a.err = a.Identify(ctx)
 	})
 	return out, ctx.Err()
 }

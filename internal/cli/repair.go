@@ -17,12 +17,8 @@ import (
 type repairCommand struct {
 	Files []string `arg:"" name:"file" help:"@startFile"`
 
-	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
-	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
+	configFlags
 }
-
-// Help returns the longer text of the command's help.
-func (repairCommand) Help() string { return command.HelpTexts["repairHelp"] }
 
 // Run repairs the stores of stopped brokers.
 func (c *repairCommand) Run(ctx context.Context, s *command.Streams) error {

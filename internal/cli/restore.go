@@ -21,11 +21,8 @@ type restoreCommand struct {
 	Config string `arg:"" optional:"" help:"The activemq.xml that selects the store, or default."`
 
 	DryRun bool `help:"Only verify the backup and list what it holds."`
-	storeFlags
+	configFlags
 }
-
-// Help returns the longer text of the command's help.
-func (*restoreCommand) Help() string { return command.HelpTexts["restoreHelp"] }
 
 // Run restores or verifies a backup.
 func (c *restoreCommand) Run(ctx context.Context, s *command.Streams) error {

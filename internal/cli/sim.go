@@ -39,17 +39,13 @@ type simCommand struct {
 	Host          map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
 	AllowStranded bool              `help:"@simStranded"`
 
-	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
-	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
-	OneHop bool              `help:"@startOneHop"`
+	configFlags
+	OneHop bool `help:"@startOneHop"`
 
 	read map[string]*config.Config // by path; filled before seeds run in parallel
 }
 
 var errBroken = errors.New("a guarantee was violated")
-
-// Help returns the longer text of the command's help.
-func (*simCommand) Help() string { return command.HelpTexts["simHelp"] }
 
 // Run runs the given scripts, or random ones.
 func (c *simCommand) Run(ctx context.Context, s *command.Streams) error {

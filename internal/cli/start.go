@@ -55,9 +55,6 @@ type startCommand struct {
 	masters atomic.Int32 // counts the brokers that accept clients
 }
 
-// Help returns the longer text of the command's help.
-func (*startCommand) Help() string { return command.HelpTexts["startHelp"] }
-
 // Run runs the brokers until a signal or hopwire stop.
 func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 	var level slog.Level
@@ -261,7 +258,7 @@ func (c *startCommand) runBrokers(ctx context.Context, out io.Writer, setups []*
 				manager.started(i, "ready")
 			})
 			if err != nil {
-				cancel(brokerFailed(setup, err))
+				cancel(fmt.Errorf("broker %s in the same process failed: %w", setup.Name(), err))
 			}
 			return err
 		})
@@ -292,11 +289,6 @@ func (c *startCommand) runBroker(ctx context.Context, setup *hopwire.Setup,
 			return err
 		}
 	}
-}
-
-// brokerFailed returns the cause for stopping the other brokers of the process.
-func brokerFailed(setup *hopwire.Setup, err error) error {
-	return fmt.Errorf("broker %s in the same process failed: %w", setup.Name(), err)
 }
 
 // openings coordinates the start-up output of the brokers of one process.

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -40,9 +39,9 @@ const (
 	maxTransactions = 5
 )
 
-// firstFew returns the start of a list and the number of elements left out.
-func firstFew[T any](v statusView, list []T, most int) (shown []T, more int) {
-	if v.All || len(list) <= most {
+// firstFew returns the start of a list and the number of elements left out, which is 0 with all.
+func firstFew[T any](all bool, list []T, most int) (shown []T, more int) {
+	if all || len(list) <= most {
 		return list, 0
 	}
 	return list[:most], len(list) - most
@@ -60,20 +59,15 @@ const statusAllCommand = "hopwire status --all"
 // Run prints the status of the selected brokers.
 func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, missing, err := c.find(ctx)
-	if err != nil && c.JSON {
-		return errors.Join(printJSON(s.Out, nil), err)
+	var all []*manage.Status
+	if err == nil {
+		all, err = statusOfAll(ctx, brokers)
+		err = errors.Join(missing, err)
 	}
-	if err != nil {
-		return err
-	}
-	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
-		error) {
-		return a.Status(ctx)
-	})
-	err = errors.Join(missing, err)
 	sortBrokers(all)
 	if c.JSON {
-		return errors.Join(printJSON(s.Out, all), err)
+		writeJSON(s.Out, manage.List[*manage.Status](all))
+		return err
 	}
 	for i, status := range all {
 		if i > 0 {
@@ -83,18 +77,6 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	if same := sameNames(all, control.Others()); len(same) > 0 {
 		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
-	}
-	return err
-}
-
-// printJSON prints the output of --json, whose keys must stay compatible across versions.
-func printJSON(out io.Writer, all []*manage.Status) error {
-	if all == nil {
-		all = []*manage.Status{}
-	}
-	text, err := json.MarshalIndent(all, "", "  ")
-	if err == nil {
-		_, err = terminal.Fprintf(out, "%s\n", terminal.JSON(text))
 	}
 	return err
 }
@@ -141,7 +123,7 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		terminal.Fprintf(w, "  listens\t%s\t%s\n", c.Name, c.Address)
 	}
 	sorted := v.bridges(st.Bridges)
-	bridges, more := firstFew(v, sorted, maxListed)
+	bridges, more := firstFew(v.All, sorted, maxListed)
 	for _, b := range bridges {
 		terminal.Fprintf(w, "  bridge\t%s\t%s\t%s\t%s\n", b.Name, bridgeTarget(&b), b.State,
 			bridgeNote(&b, v.All))
@@ -152,24 +134,24 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	for i := range st.Bridges {
 		refused = append(refused, refusedBy(&st.Bridges[i])...)
 	}
-	refused, more = firstFew(v, refused, maxListed)
+	refused, more = firstFew(v.All, refused, maxListed)
 	for _, line := range refused {
 		terminal.Fprintf(out, "  %s\n", line)
 	}
 	andMore(out, more, "refused destination", "", statusAllCommand)
-	incoming, more := firstFew(v, st.Incoming, maxListed)
+	incoming, more := firstFew(v.All, st.Incoming, maxListed)
 	for _, x := range incoming {
 		terminal.Fprintf(out, "  bridge from %s (%s)%s, received %d, for %s\n", x.Peer, x.Address,
 			command.TextIf(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
 	}
 	andMore(out, more, "inbound bridge", "", statusAllCommand)
 	printDestinations(out, st.Destinations, v)
-	subscriptions, more := firstFew(v, v.subscriptions(st.Subscriptions), maxListed)
+	subscriptions, more := firstFew(v.All, v.subscriptions(st.Subscriptions), maxListed)
 	for i := range subscriptions {
 		terminal.Fprintf(out, "  durable %s\n", subscription(&subscriptions[i]))
 	}
 	andMore(out, more, "durable subscription", "", statusAllCommand)
-	transactions, more := firstFew(v, st.Transactions, maxTransactions)
+	transactions, more := firstFew(v.All, st.Transactions, maxTransactions)
 	for i := range transactions {
 		terminal.Fprintf(out, "  prepared %s\n", transaction(&transactions[i]))
 	}
@@ -214,7 +196,7 @@ func tempStoreUsage(st *manage.Status) string {
 		usageOf(st.TempBytes, st.TempLimitBytes) + command.TextIf(st.TempFull, " FULL")
 }
 
-// readUsage formats the memory of those who browse queues, or returns "".
+// readUsage formats the memory that queue browsers hold, or returns "".
 func readUsage(st *manage.Status) string {
 	if st.ReadBytes == 0 {
 		return ""
@@ -333,7 +315,7 @@ func printDestinations(out io.Writer, list []manage.Destination, v statusView) {
 		"\tforwarded\t\n"
 	busy := v.destinations(list)
 	idle := len(list) - len(busy)
-	list, more := firstFew(v, busy, maxListed)
+	list, more := firstFew(v.All, busy, maxListed)
 	for _, d := range list {
 		counted := ""
 		if len(d.Reasons) > 0 {
@@ -510,11 +492,7 @@ func waiting(d *manage.Destination) string {
 		if message.Reason(r) == message.Committing {
 			continue
 		}
-		text := message.Reason(r).Words()
-		if text == "" {
-			text = r
-		}
-		if !slices.Contains(why, text) {
+		if text := cmp.Or(message.Reason(r).Words(), r); !slices.Contains(why, text) {
 			why = append(why, text)
 		}
 	}
@@ -545,8 +523,8 @@ func waitingLines(list []manage.Destination) (lines []string) {
 		byWhy[why] = append(byWhy[why], &list[i])
 	}
 	for _, why := range whys {
-		brokers, names, n := byWhy[why], []string{}, int64(0)
-		for _, d := range brokers {
+		names, n := []string{}, int64(0)
+		for _, d := range byWhy[why] {
 			names = append(names, d.Name)
 			n += d.Size - int64(d.InFlight)
 		}

@@ -76,20 +76,14 @@ func locations(ctx context.Context, brokers []*localBroker) string {
 	out := make([]string, len(brokers))
 	concurrently(ctx, brokers, func(ctx context.Context, a *localBroker) {
 		where := "not responding"
-		if st, err := a.statusIfResponding(ctx); err == nil {
-			where = location(st)
+		if a.err == nil {
+			if st, err := a.Status(ctx); err == nil {
+				where = location(st)
+			}
 		}
 		out[slices.Index(brokers, a)] = fmt.Sprintf("pid %d, %s", a.PID, where)
 	})
 	return strings.Join(out, "; ")
-}
-
-// statusIfResponding requests the broker's status, unless an earlier request has failed.
-func (a *localBroker) statusIfResponding(ctx context.Context) (*manage.Status, error) {
-	if a.err != nil {
-		return nil, a.err
-	}
-	return a.Status(ctx)
 }
 
 // location returns a broker's data directory, or else its first address.

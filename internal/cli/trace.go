@@ -28,13 +28,6 @@ type traceCommand struct {
 	Off    bool `help:"Make them record no more messages."`
 }
 
-// Help returns the longer text of the command's help.
-func (*traceCommand) Help() string {
-	return `Shows what each Hopwire broker of the network has done with a message, by its JMSMessageID
-or JMSCorrelationID. A broker records messages only after hopwire trace --on or --sample on that
-broker, or if it was started with --trace. It keeps the latest 50,000 steps in memory.`
-}
-
 // Run prints the steps of a message, or switches tracing.
 func (c *traceCommand) Run(ctx context.Context, s *command.Streams) error {
 	given := []bool{c.ID != "", c.CorrelationID != "", c.On, c.Sample != nil, c.Off}
@@ -130,7 +123,7 @@ func printTrace(out io.Writer, t *operate.Trace) {
 
 // someOf joins the first few names.
 func someOf(names []string) string {
-	shown, more := firstFew(statusView{}, names, maxListed)
+	shown, more := firstFew(false, names, maxListed)
 	return strings.Join(shown, ", ") + command.TextIf(more > 0, fmt.Sprintf(" and %d more", more))
 }
 

@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
@@ -28,21 +27,17 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 			return command.UsageError(option + " needs an XID; hopwire transactions lists the prepared ones")
 		}
 	}
+	switch {
+	case c.Commit != nil:
+		return c.decide(ctx, s, *c.Commit, "committed")
+	case c.Rollback != nil:
+		return c.decide(ctx, s, *c.Rollback, "rolled back")
+	}
 	brokers, err := c.findAll(ctx)
 	if err != nil {
 		return err
 	}
-	brokers = running(brokers)
-	switch {
-	case c.Commit != nil:
-		return decide(ctx, s, brokers, *c.Commit, true)
-	case c.Rollback != nil:
-		return decide(ctx, s, brokers, *c.Rollback, false)
-	}
-	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
-		error) {
-		return a.Status(ctx)
-	})
+	all, err := statusOfAll(ctx, running(brokers))
 	sortBrokers(all)
 	if c.JSON {
 		var lists manage.List[listing[manage.Transaction]]
@@ -68,31 +63,11 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 }
 
 // decide commits or rolls back the transaction on every broker that has it.
-func decide(ctx context.Context, s *command.Streams, brokers []*localBroker, xid string,
-	commit bool) error {
-	how := "rolled back"
-	if commit {
-		how = "committed"
-	}
-	ended, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
-		err := a.Decide(ctx, xid, commit)
-		if message.KindOf(err) == message.NotFound {
-			return "", nil // another may have it
-		}
-		return a.among(brokers), err
-	})
-	n := 0
-	for _, name := range ended {
-		if name != "" {
-			n++
-			terminal.Fprintf(s.Out, "broker %s: %s was %s\n", name, xid, how)
-		}
-	}
-	if err == nil && n == 0 {
-		return message.Errorf(message.NotFound, "no broker (%s) has a prepared transaction %s; see"+
-			" hopwire transactions%s", names(brokers), xid, xidSpellingHint(xid))
-	}
-	return err
+func (c *transactionsCommand) decide(ctx context.Context, s *command.Streams, xid, outcome string,
+) error {
+	return c.changeOwners(ctx, s.Out, xid+" was "+outcome,
+		"a prepared transaction "+xid+"; see hopwire transactions"+xidSpellingHint(xid),
+		func(ctx context.Context, a *localBroker) error { return a.Decide(ctx, xid, c.Commit != nil) })
 }
 
 // xidForm matches an XID as Hopwire and ActiveMQ's Java client print it.

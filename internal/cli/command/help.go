@@ -7,11 +7,15 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// ExpandHelp replaces each help tag of the form @name by its text in HelpTexts.
+// ExpandHelp replaces each help tag of the form @name by its text in flagHelp, and gives each
+// command its text in commandHelp.
 func ExpandHelp(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
+		if n, ok := node.(*kong.Node); ok {
+			n.Detail = commandHelp[n.Name]
+		}
 		if v, ok := node.(*kong.Value); ok && strings.HasPrefix(v.Help, "@") {
-			if v.Help = HelpTexts[v.Help[1:]]; v.Help == "" {
+			if v.Help = flagHelp[v.Help[1:]]; v.Help == "" {
 				return fmt.Errorf("no help text for %s", v.Name)
 			}
 		}
@@ -19,9 +23,9 @@ func ExpandHelp(k *kong.Kong) error {
 	})
 }
 
-// HelpTexts holds the help texts that are too long for a tag. They are not kong variables, because
+// flagHelp holds the help texts that are too long for a tag. They are not kong variables, because
 // kong would parse all of those for every flag, which takes a third of the start-up time.
-var HelpTexts = map[string]string{
+var flagHelp = map[string]string{
 	"anyBrokerURL": "The broker's URL: tcp://host:port, ssl://host:port or failover:(...). Alias:" +
 		" --amqurl.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
@@ -64,32 +68,15 @@ var HelpTexts = map[string]string{
 
 	"messagesSelector": "Only the messages that match this JMS selector.",
 	"messagesID":       "Only the message with this id. Repeatable.",
-	"moveHelp": `Moves the messages that are waiting in the queue, in their order. Messages that are in
-flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
-in exactly one of the two destinations. A message keeps its JMSMessageID.`,
-	"retryHelp": `Moves each dead letter back to the queue that it came from, with its redelivery count
-and its expiration reset. Dead letters of topics stay, because all subscribers would get them.`,
 
 	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +
 		" messages are deleted.",
-	"purgeHelp": `Deletes the messages that are waiting in the queue. Messages that are in flight, in
-a transaction or in doubt are kept. This cannot be undone.`,
 
-	"containerHelp": `The entry point of the container image. It takes the flags of hopwire start, and
-the variables of ActiveMQ's image: ACTIVEMQ_CONNECTION_USER and _PASSWORD for clients,
-ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options in ACTIVEMQ_OPTS.
-It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
-the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
-that command instead.`,
 	"containerHandOver": "In a StatefulSet: after a stop that is a scale-in, run hopwire hand-over" +
 		" for at most this time. Each broker must have the name of its pod.",
 	"containerRoleLabel": "In a StatefulSet: keep this label of the pod at master or standby, for a" +
 		" Service to select.",
 
-	"handOverHelp": `For a broker that leaves its network for good. Stop it first. This starts it
-without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
-forward what they keep for durable subscribers. It then lists what stays in the store, and exits
-with 1 if there is anything. It is safe to run again with the same peer.`,
 	"handOverTo": "The peers that may take the queues; the first that has a link gets all. Default:" +
 		" any.",
 	"handOverWait": "How long to wait without progress for durable subscribers and for the peers'" +
@@ -118,87 +105,13 @@ with 1 if there is anything. It is safe to run again with the same peer.`,
 		" is read from $HOPWIRE_HTTP_KEY_STORE_PASSWORD.",
 	"startHTTPKeyFile": "The key in PEM, if --http-key-store has only the certificate.",
 	"startHTTPHost":    "Accept this name, such as a proxy's, in Host and Origin headers. Repeatable.",
-	"startHelp": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616, has its console
-at http://127.0.0.1:8161/ and keeps its data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire).
-SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
-
-    hopwire start
-    hopwire start conf/activemq.xml
-    hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
-
-	"initHelp": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker listens
-on loopback and keeps its data in DIR/data. Existing files are never overwritten.`,
-
-	"completionHelp": `To load the completions into the current shell:
-
-    source <(hopwire completion bash)
-    source <(hopwire completion zsh)
-    hopwire completion fish | source`,
-
-	"simHelp": `Each run simulates random producers, consumers and faults, and the same seed repeats
-the same run. No port is opened and no file is written. To test your own network:
-
-    hopwire sim --topology shop.xml hub.xml
-
-Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 invalid file or command line.`,
 
 	"drainRelease": "Abandon unfinished drains, so that bridges forward their messages. The URL is" +
 		" then that of the new broker.",
-	"drainHelp": `Empties the old broker into the new one. Stop its producers first. It is safe to run
-an interrupted drain again.
-
-Into Hopwire it moves the queues, and lists durable subscriptions, scheduled messages and prepared
-transactions. Messages drained from ActiveMQ do not cross the new broker's bridges until their old
-queue is empty.
-
-From Hopwire into ActiveMQ it also moves durable subscriptions and scheduled messages, unless queues
-are named. It first lists what must stay. Neither broker should have clients or bridges meanwhile.`,
 
 	"connectorName": "The connector's name. For add: a file with one <networkConnector> element, or" +
 		" - for standard input.",
-	"connectorHelp": `The change applies to one running broker until it stops. The configuration file
-is not changed. hopwire status lists the connectors. Adding one requires a broker that was started
-with --allow-new-connectors.`,
 
-	"adoptHelp": `When a network connector or a broker is renamed, the durable subscriptions of its
-bridge are left behind. hopwire status shows each as "durable NAME of CLIENTID ... ORPHANED". This
-command makes the running bridge to the same peer forward the subscription's messages, and then
-deletes the empty subscription.`,
-
-	"importHelp": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
-scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
-does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves
-no store, and can be repeated. --dry-run also shows which journal files each destination pins.
---clean-up deletes the imported files, also while Hopwire runs, and nothing else.
-
-Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wrong directory or user,
-3 a broker is running.`,
-
-	"repairHelp": `Stop the broker first. All readable data is copied into a new store, which replaces
-the old one. The old store is kept beside it, so the disk needs as much free space as the store
-uses, plus 64 MiB. Unreadable messages are counted for each destination. An undamaged store is left
-unchanged.
-
-Exit codes: 0 repaired or undamaged, 1 cannot be repaired or too little disk space, 2 wrong file or
-user, 3 the broker is running.`,
-
-	"backupHelp": `The backup has everything that the store held at one moment, and the broker keeps
-running. To back up a stopped broker, name its configuration; default stands for that of hopwire
-start without a file. The backup is verified while it is written. A file appears only when it is
-complete, and only its owner can read it.
-
-Exit codes: 0 done, 1 failure or unreadable messages, 2 wrong file or user, 3 the broker is not
-running, or the store of the named configuration is in use.`,
-
-	"restoreHelp": `The configuration selects the store, which must be empty and not in use. It may be
-of another kind than the store that was backed up. A file is verified before the store is touched.
-No broker starts on a store whose restore was interrupted; run the command again.
-
-Exit codes: 0 done, 1 a damaged backup or a store that has data, 2 wrong file or user, 3 the store
-is in use.`,
-
-	"producerHelp": `Sends generated test messages, or the body given by --message or --payloadUrl.
-Standard input is read only with --stdin or --payloadUrl /dev/stdin.`,
 	"producerPersistent": "Send persistent messages (the default). Use --persistent=false for" +
 		" non-persistent ones.",
 	"producerSleep":      "Milliseconds to wait between messages.",
@@ -209,12 +122,6 @@ Standard input is read only with --stdin or --payloadUrl /dev/stdin.`,
 	"producerPayloadURL": "Send the content of a file (PATH or file:PATH) or an HTTP URL as text.",
 	"producerGroupID":    "The message group (JMSXGroupID).",
 
-	"consumerHelp": `Prints and acknowledges messages, which removes them from the queue. To read
-messages without removing them, use hopwire browse.
-
-Exit codes: 0 the requested messages arrived or, without --messageCount, none arrived for --wait;
-1 fewer than --messageCount arrived, or another failure; 2 invalid command line; 3 the broker is
-unreachable.`,
 	"consumerCount": "Messages to receive per thread. Default: up to 1000. If set, receiving fewer" +
 		" is a failure.",
 	"consumerAckMode": "AUTO_ACKNOWLEDGE, CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE," +
@@ -230,4 +137,114 @@ unreachable.`,
 	"browseSame":   "A queue name, as an alternative to the argument.",
 	"browseURL":    "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",
 	"browseSelect": "Show only messages that match this selector. NAME='a*b?' is a wildcard match.",
+}
+
+// commandHelp holds the longer help of the commands, by their names.
+var commandHelp = map[string]string{
+	"adopt-durable": `When a network connector or a broker is renamed, the durable subscriptions of its
+bridge are left behind. hopwire status shows each as "durable NAME of CLIENTID ... ORPHANED". This
+command makes the running bridge to the same peer forward the subscription's messages, and then
+deletes the empty subscription.`,
+	"backup": `The backup has everything that the store held at one moment, and the broker keeps
+running. To back up a stopped broker, name its configuration; default stands for that of hopwire
+start without a file. The backup is verified while it is written. A file appears only when it is
+complete, and only its owner can read it.
+
+Exit codes: 0 done, 1 failure or unreadable messages, 2 wrong file or user, 3 the broker is not
+running, or the store of the named configuration is in use.`,
+	"check": "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
+		" risks. Several files are also checked as a network. Nothing is written and no port is" +
+		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
+		" refused (2). With --path the exit code is 0 if there is a route and 1 if there is none.",
+	"completion": `To load the completions into the current shell:
+
+    source <(hopwire completion bash)
+    source <(hopwire completion zsh)
+    hopwire completion fish | source`,
+	"connector": `The change applies to one running broker until it stops. The configuration file
+is not changed. hopwire status lists the connectors. Adding one requires a broker that was started
+with --allow-new-connectors.`,
+	"consumer": `Prints and acknowledges messages, which removes them from the queue. To read
+messages without removing them, use hopwire browse.
+
+Exit codes: 0 the requested messages arrived or, without --messageCount, none arrived for --wait;
+1 fewer than --messageCount arrived, or another failure; 2 invalid command line; 3 the broker is
+unreachable.`,
+	"container": `The entry point of the container image. It takes the flags of hopwire start, and
+the variables of ActiveMQ's image: ACTIVEMQ_CONNECTION_USER and _PASSWORD for clients,
+ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options in ACTIVEMQ_OPTS.
+It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
+the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
+that command instead.`,
+	"disconnect": `The client's unacknowledged messages return to their queues, and its open transactions roll
+back. A client with a failover URL connects again.`,
+	"drain": `Empties the old broker into the new one. Stop its producers first. It is safe to run
+an interrupted drain again.
+
+Into Hopwire it moves the queues, and lists durable subscriptions, scheduled messages and prepared
+transactions. Messages drained from ActiveMQ do not cross the new broker's bridges until their old
+queue is empty.
+
+From Hopwire into ActiveMQ it also moves durable subscriptions and scheduled messages, unless queues
+are named. It first lists what must stay. Neither broker should have clients or bridges meanwhile.`,
+	"hand-over": `For a broker that leaves its network for good. Stop it first. This starts it
+without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
+forward what they keep for durable subscribers. It then lists what stays in the store, and exits
+with 1 if there is anything. It is safe to run again with the same peer.`,
+	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and has
+all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
+prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
+operator has stopped is not a problem, and neither is a slave whose master is selected too.`,
+	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
+scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
+does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves
+no store, and can be repeated. --dry-run also shows which journal files each destination pins.
+--clean-up deletes the imported files, also while Hopwire runs, and nothing else.
+
+Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wrong directory or user,
+3 a broker is running.`,
+	"init": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker listens
+on loopback and keeps its data in DIR/data. Existing files are never overwritten.`,
+	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
+brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see them.`,
+	"move": `Moves the messages that are waiting in the queue, in their order. Messages that are in
+flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
+in exactly one of the two destinations. A message keeps its JMSMessageID.`,
+	"pause": `Consumers and bridges get no further messages. Producers can still send, and browsers can
+read. hopwire resume or a restart of the broker ends the pause.`,
+	"producer": `Sends generated test messages, or the body given by --message or --payloadUrl.
+Standard input is read only with --stdin or --payloadUrl /dev/stdin.`,
+	"purge": `Deletes the messages that are waiting in the queue. Messages that are in flight, in
+a transaction or in doubt are kept. This cannot be undone.`,
+	"repair": `Stop the broker first. All readable data is copied into a new store, which replaces
+the old one. The old store is kept beside it, so the disk needs as much free space as the store
+uses, plus 64 MiB. Unreadable messages are counted for each destination. An undamaged store is left
+unchanged.
+
+Exit codes: 0 repaired or undamaged, 1 cannot be repaired or too little disk space, 2 wrong file or
+user, 3 the broker is running.`,
+	"restore": `The configuration selects the store, which must be empty and not in use. It may be
+of another kind than the store that was backed up. A file is verified before the store is touched.
+No broker starts on a store whose restore was interrupted; run the command again.
+
+Exit codes: 0 done, 1 a damaged backup or a store that has data, 2 wrong file or user, 3 the store
+is in use.`,
+	"retry": `Moves each dead letter back to the queue that it came from, with its redelivery count
+and its expiration reset. Dead letters of topics stay, because all subscribers would get them.`,
+	"sim": `Each run simulates random producers, consumers and faults, and the same seed repeats
+the same run. No port is opened and no file is written. To test your own network:
+
+    hopwire sim --topology shop.xml hub.xml
+
+Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 invalid file or command line.`,
+	"start": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616, has its console
+at http://127.0.0.1:8161/ and keeps its data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire).
+SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
+
+    hopwire start
+    hopwire start conf/activemq.xml
+    hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
+	"trace": `Shows what each Hopwire broker of the network has done with a message, by its JMSMessageID
+or JMSCorrelationID. A broker records messages only after hopwire trace --on or --sample on that
+broker, or if it was started with --trace. It keeps the latest 50,000 steps in memory.`,
 }

@@ -70,7 +70,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 	}
 	for _, q := range queues {
 		name := client.FormatDestination(q)
-		if existing.lacks(q) {
+		if existing.isMissing(q) {
 			terminal.Fprintf(summaries, "%s does not exist on this broker%s\n", name,
 				command.DidYouMean(q.PhysicalName, existing.names))
 			continue

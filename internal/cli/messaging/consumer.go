@@ -37,9 +37,6 @@ type Consumer struct {
 	created atomic.Bool // a consumer was created, and with it the queue
 }
 
-// Help returns the longer text of the command's help.
-func (*Consumer) Help() string { return command.HelpTexts["consumerHelp"] }
-
 // defaultCount is the number of messages per thread without --messageCount.
 const defaultCount = 1000
 
@@ -108,7 +105,7 @@ func (c *Consumer) Run(ctx context.Context, s *command.Streams) error {
 		return command.InterruptedError(fmt.Sprintf("received %s from %s, of which %d are acknowledged",
 			plural.Of(all.Load(), "message"), client.FormatDestination(from), settled.Load()))
 	}
-	if all.Load() == 0 && c.created.Load() && existing.lacks(from) {
+	if all.Load() == 0 && c.created.Load() && existing.isMissing(from) {
 		terminal.Fprintf(s.Err, "%s did not exist until this consumer created it%s\n",
 			client.FormatDestination(from), command.DidYouMean(from.PhysicalName, existing.names))
 	}

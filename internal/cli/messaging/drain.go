@@ -36,9 +36,6 @@ type Drain struct {
 // drainTimeout limits requests that the old broker may not support and so never answer.
 const drainTimeout = 30 * time.Second
 
-// Help returns the longer text of the command's help.
-func (*Drain) Help() string { return command.HelpTexts["drainHelp"] }
-
 // Run moves the messages of the queues, and reports what remains on the old broker.
 func (c *Drain) Run(ctx context.Context, s *command.Streams) error {
 	if c.Wait <= 0 {
@@ -69,7 +66,7 @@ func (c *Drain) Run(ctx context.Context, s *command.Streams) error {
 	}
 	defer d.Close()
 	if d.ToActiveMQ() {
-		return c.goBack(ctx, s, d, conn, queues)
+		return c.drainIntoActiveMQ(ctx, s, d, conn, queues)
 	}
 	left := 0
 	if c.Check {
@@ -127,7 +124,7 @@ func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, err
 		return meant, nil
 	}
 	for _, name := range meant {
-		if existing.lacks(client.Queue(name.Name)) {
+		if existing.isMissing(client.Queue(name.Name)) {
 			return nil, fmt.Errorf("the old broker has no %s%s", name, command.DidYouMean(name.Name,
 				existing.names))
 		}
@@ -185,7 +182,7 @@ func (c *Drain) moveAll(ctx context.Context, s *command.Streams, d *drain.Drain,
 	return left, nil
 }
 
-// printRemainder lists what a drain does not move.
+// printRemainder lists the transactions, jobs and subscriptions, which a drain does not move.
 func printRemainder(ctx context.Context, s *command.Streams, d *drain.Drain, conn *client.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()

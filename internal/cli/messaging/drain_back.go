@@ -17,23 +17,23 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// wayBack is one drain from Hopwire into ActiveMQ.
-type wayBack struct {
+// reverseDrain is one drain from Hopwire into ActiveMQ.
+type reverseDrain struct {
 	*command.Streams
 	drain    *drain.Drain
 	prepared []message.TransactionID
 	jobs     drain.Jobs
 	topics   *drain.Topics
-	// unfinished names what stays although another run could move it.
+	// unfinished names the parts that stay although another run could move it.
 	unfinished []string
 }
 
-// goBack empties a Hopwire broker into ActiveMQ. The subscriptions go first: publishing their
-// messages would feed the queues of virtual topics again, if these existed already. The jobs go
+// drainIntoActiveMQ empties a Hopwire broker. The subscriptions go first: publishing their messages
+// would feed the queues of virtual topics again, if these existed already. The jobs go
 // last, because ActiveMQ may fire them at once.
-func (c *Drain) goBack(ctx context.Context, s *command.Streams, d *drain.Drain,
+func (c *Drain) drainIntoActiveMQ(ctx context.Context, s *command.Streams, d *drain.Drain,
 	conn *client.Conn, queues policy.List) error {
-	w := &wayBack{Streams: s, drain: d, topics: &drain.Topics{}}
+	w := &reverseDrain{Streams: s, drain: d, topics: &drain.Topics{}}
 	d.WhenSilent(func(broker string) {
 		terminal.Fprintf(s.Err, "waiting for %s to take a batch; if it is full, raise its memoryLimit"+
 			" or storeUsage, and drain again\n", broker)
@@ -113,8 +113,8 @@ func resumable(ctx context.Context, err error) error {
 	return nil
 }
 
-// survey reads what the broker has besides queues, and prints what cannot be moved.
-func (w *wayBack) survey(ctx context.Context) (err error) {
+// survey reads the jobs, transactions and subscriptions, and prints those that cannot be moved.
+func (w *reverseDrain) survey(ctx context.Context) (err error) {
 	d := w.drain
 	if w.jobs, err = d.Jobs(ctx); err != nil {
 		return fmt.Errorf("cannot list the scheduled messages: %w", err)
@@ -153,7 +153,7 @@ func (w *wayBack) survey(ctx context.Context) (err error) {
 }
 
 // list prints what a drain would move.
-func (w *wayBack) list(ctx context.Context, queues policy.List) error {
+func (w *reverseDrain) list(ctx context.Context, queues policy.List) error {
 	for _, x := range w.topics.Subscriptions {
 		if x.Stays == "" {
 			terminal.Fprintf(w.Out, "subscription %s has %s\n", x, plural.Of(x.Messages, "message"))
@@ -172,7 +172,7 @@ func (w *wayBack) list(ctx context.Context, queues policy.List) error {
 	return w.drain.Finish(ctx)
 }
 
-func (w *wayBack) moveSubscriptions(ctx context.Context) (err error) {
+func (w *reverseDrain) moveSubscriptions(ctx context.Context) (err error) {
 	if w.topics.Restarted {
 		terminal.Fprintln(w.Out, "the subscriptions or prepared transactions have changed since the"+
 			" interrupted drain, so the messages that it has copied arrive twice")
@@ -204,7 +204,7 @@ func (w *wayBack) moveSubscriptions(ctx context.Context) (err error) {
 
 // printSubscriptions prints the counts of the first plan, or of the last one for a subscription
 // that only that has moved.
-func (w *wayBack) printSubscriptions(first, last []*drain.Subscription) {
+func (w *reverseDrain) printSubscriptions(first, last []*drain.Subscription) {
 	counted := map[string]*drain.Subscription{}
 	for _, x := range slices.Concat(last, first) {
 		if x.Stays == "" {
@@ -229,7 +229,7 @@ func (w *wayBack) printSubscriptions(first, last []*drain.Subscription) {
 	}
 }
 
-func (w *wayBack) moveJobs(ctx context.Context) error {
+func (w *reverseDrain) moveJobs(ctx context.Context) error {
 	moved := map[message.Destination]int{}
 	err := w.drain.MoveJobs(ctx, func(to message.Destination) { moved[to]++ })
 	for _, to := range sortedDestinations(moved) {

@@ -97,9 +97,6 @@ func (q *requestCounter) watch(ctx context.Context, out *lines, to *client.Desti
 	return nil
 }
 
-// Help returns the longer text of the command's help.
-func (*Producer) Help() string { return command.HelpTexts["producerHelp"] }
-
 // warnOfIgnoredInput warns a user who pipes messages in and expects them to be sent. It is not an
 // error, because scripts and ssh often leave an unrelated pipe on standard input.
 func (c *Producer) warnOfIgnoredInput(s *command.Streams) {
@@ -401,11 +398,9 @@ func (r *firstError) first() error {
 // soon is first, but waits up to a second. The error is delivered on another goroutine, so a later
 // response can overtake it.
 func (r *firstError) soon() error {
-	late := time.NewTimer(time.Second)
-	defer late.Stop()
 	select {
 	case <-r.done:
-	case <-late.C:
+	case <-time.After(time.Second):
 	}
 	return r.first()
 }

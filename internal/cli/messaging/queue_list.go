@@ -75,8 +75,8 @@ func listQueues(ctx context.Context, conn *client.Conn) (queueList, error) {
 	return none, session.Close(ctx)
 }
 
-// lacks reports whether it is certain that no queue matches a name or pattern.
-func (q queueList) lacks(d *client.Destination) bool {
+// isMissing reports whether it is certain that no queue matches a name or pattern.
+func (q queueList) isMissing(d *client.Destination) bool {
 	if !q.known || d.Type != openwire.TypeQueue {
 		return false
 	}
