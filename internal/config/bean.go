@@ -55,6 +55,16 @@ func (n *bean) at(name string) Pos {
 
 func (n *bean) text(name string) string { return strings.TrimSpace(n.raw(name)) }
 
+// list returns the items of a comma-separated setting, trimmed and without empty ones.
+func (n *bean) list(name string) (items []string) {
+	for item := range strings.SplitSeq(n.raw(name), ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
 func (n *bean) bool(name string) bool {
 	v, _ := schema.ParseBool(n.raw(name))
 	return v

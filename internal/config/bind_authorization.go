@@ -136,8 +136,8 @@ func (b *builder) rights(n *bean, jaas bool) *Rights {
 // roles returns the names to which an entry grants a right. If its groupClass matches no user, only
 // the wildcard counts.
 func roles(n *bean, right string, classMatches bool) (names []string) {
-	for name := range strings.SplitSeq(n.text(right), ",") {
-		if name = strings.TrimSpace(name); name == everybody || name != "" && classMatches {
+	for _, name := range n.list(right) {
+		if name == everybody || classMatches {
 			names = append(names, name)
 		}
 	}

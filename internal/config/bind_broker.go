@@ -159,12 +159,7 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 	}
 	index := make(map[string]int)
 	for _, u := range n.many("users") {
-		user := User{Name: u.text("username"), Password: u.raw("password")}
-		for g := range strings.SplitSeq(u.text("groups"), ",") {
-			if g = strings.TrimSpace(g); g != "" {
-				user.Groups = append(user.Groups, g)
-			}
-		}
+		user := User{Name: u.text("username"), Password: u.raw("password"), Groups: u.list("groups")}
 		if len(user.Groups) == 0 && b.compat >= 6 {
 			user.Groups = []string{everybody}
 		}

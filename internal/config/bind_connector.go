@@ -150,12 +150,7 @@ func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
 }
 
 // connectorName returns the name of a transport connector, or its address if it has none.
-func (n *bean) connectorName(u *URI) string {
-	if name := n.text("name"); name != "" {
-		return name
-	}
-	return u.String()
-}
+func (n *bean) connectorName(u *URI) string { return cmp.Or(n.text("name"), u.String()) }
 
 // quota binds a transport connector's limits per connection, or returns nil if it has none.
 func quota(n *bean) *message.Quota {

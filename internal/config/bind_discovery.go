@@ -111,10 +111,7 @@ func (b *builder) advertising(n *bean, t *Transport) {
 func (b *builder) cluster(n *bean) *policy.Cluster {
 	c := &policy.Cluster{Rebalance: n.bool("rebalanceClusterClients"),
 		OnRemove: n.bool("updateClusterClientsOnRemove")}
-	for text := range strings.SplitSeq(n.text("updateClusterFilter"), ",") {
-		if text = strings.TrimSpace(text); text == "" {
-			continue
-		}
+	for _, text := range n.list("updateClusterFilter") {
 		r, err := regexp.Compile("^(?:" + text + ")$")
 		if err != nil {
 			b.Problem(n.at("updateClusterFilter"), "updateClusterFilter %q is not supported: %v", text, err).

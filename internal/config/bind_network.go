@@ -159,10 +159,9 @@ func (b *builder) network(n *bean) *Network {
 
 // ttl binds a hop limit if the file sets it.
 func (n *bean) ttl(name string, to *int) {
-	if !n.has(name) {
-		return
+	if n.has(name) {
+		*to = n.int(name)
 	}
-	*to = n.int(name)
 }
 
 // checkNetwork reports settings that contradict each other.
@@ -241,7 +240,7 @@ func (b *builder) links(n *bean, c *Network) bool {
 	case u.Scheme == "masterslave":
 		if len(u.Members) < 2 {
 			b.Problem(at, "masterslave: needs two or more addresses").
-				Fix("for one, write static:(%s)", memberNames(u))
+				Fix("for one, write static:(%s)", u.joinMembers((*URI).String))
 		}
 		options := b.options(u, at, "masterslave")["masterslave"]
 		c.Links = []Link{{Peers: b.peers(u, at), Randomize: options.bool("randomize")}}
@@ -296,14 +295,6 @@ func (b *builder) dropUndialable(c *Network, at Pos) {
 
 // namesUser reports whether an address of the URI has a user before its host.
 func (u *URI) namesUser() bool { return u.User || slices.ContainsFunc(u.Members, (*URI).namesUser) }
-
-func memberNames(u *URI) string {
-	names := make([]string, len(u.Members))
-	for i, m := range u.Members {
-		names[i] = m.String()
-	}
-	return strings.Join(names, ",")
-}
 
 // backOff binds the delays between attempts. The longest delay is at least the initial one.
 func (b *builder) backOff(n *bean) BackOff {

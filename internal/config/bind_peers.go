@@ -1,17 +1,11 @@
 package config
 
-import "strings"
-
 // peerGroups binds the groups whose users may be peers. It must follow the plugins.
 func (b *builder) peerGroups(n *bean, out *Broker) {
 	if !n.has("peerGroups") {
 		return
 	}
-	for name := range strings.SplitSeq(n.text("peerGroups"), ",") {
-		if name = strings.TrimSpace(name); name != "" {
-			out.PeerGroups = append(out.PeerGroups, name)
-		}
-	}
+	out.PeerGroups = n.list("peerGroups")
 	switch at := n.at("peerGroups"); {
 	case out.PeerGroups == nil:
 		b.Problem(at, "peerGroups on <broker> is empty").

@@ -82,8 +82,7 @@ func (b *builder) memory(n *bean) policy.Memory {
 		StoreHighWaterPercent:  n.int("storeUsageHighWaterMark"),
 	}
 	if n.has("sendFailIfNoSpace") {
-		fail := n.bool("sendFailIfNoSpace")
-		m.SendFailIfNoSpace = &fail
+		m.SendFailIfNoSpace = new(n.bool("sendFailIfNoSpace"))
 	}
 	return m
 }
@@ -224,8 +223,7 @@ func (b *builder) recovery(n *bean) policy.Recovery {
 		r.Duration = n.millis("recoverDuration")
 	case policy.RecoverRetained:
 		if inner := n.one("wrapped"); inner != nil {
-			w := b.recovery(inner)
-			r.Wrapped = &w
+			r.Wrapped = new(b.recovery(inner))
 		}
 	}
 	return r

@@ -165,8 +165,7 @@ func (b *builder) textForElements(n *spring.Node) {
 
 // empty returns an element without settings: all defaults.
 func (b *builder) empty(name string, at Pos) *bean {
-	return b.newBean(schema.ElementNamed(name),
-		at)
+	return b.newBean(schema.ElementNamed(name), at)
 }
 
 func (b *builder) newBean(el *schema.Element, at Pos) *bean {
@@ -329,9 +328,8 @@ func mayRestrict(n *spring.Node) bool {
 
 // property reads a property element and its members.
 func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
-	if len(n.Children) == 0 && p.Status == schema.Unsupported || !b.use(n.Pos, p.Status,
-		"<"+p.Name+">",
-		p.Gap) {
+	if len(n.Children) == 0 && p.Status == schema.Unsupported ||
+		!b.use(n.Pos, p.Status, "<"+p.Name+">", p.Gap) {
 		return
 	}
 	for _, a := range n.Attrs {

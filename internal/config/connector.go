@@ -19,8 +19,6 @@ type Transport struct {
 
 	Quota *message.Quota // of each connection; nil for none
 
-	MaxProducers, MaxConsumers int
-
 	AutoStart    bool   // false: the port stays closed
 	DiscoveryURI string // as written
 

@@ -8,8 +8,6 @@ type (
 	Pos = finding.Pos
 	// Notice is something to know about a configuration that can be used.
 	Notice = finding.Notice
-	// NoticeKind says how a notice affects the start of a broker.
-	NoticeKind = finding.Kind
 	// Impact says how much a notice matters.
 	Impact = finding.Impact
 	// Problem is a mistake that keeps a configuration from being used.

@@ -81,9 +81,9 @@ func (b *builder) notStarted(at Pos, what, running string) {
 const maxBrokers = 10_000
 
 func (b *builder) addBroker(n *spring.Node, c *Config) {
-	said := b.bean(n, schema.ElementNamed("broker"))
-	broker := b.broker(said)
-	broker.BeanID, broker.source = n.Get("id"), said
+	element := b.bean(n, schema.ElementNamed("broker"))
+	broker := b.broker(element)
+	broker.BeanID, broker.source = n.Get("id"), element
 	if b.brokers[broker.Name] {
 		b.Problem(n.Pos, "two brokers are called %s", broker.Name).Fix("give each its own brokerName")
 	}

@@ -44,11 +44,7 @@ var composites = map[string]bool{"static": true, "simple": true, "masterslave": 
 func (u *URI) Text() string {
 	text := u.String()
 	if u.Members != nil {
-		parts := make([]string, len(u.Members))
-		for i, m := range u.Members {
-			parts[i] = m.Text()
-		}
-		text = u.Scheme + ":(" + strings.Join(parts, ",") + ")"
+		text = u.Scheme + ":(" + u.joinMembers((*URI).Text) + ")"
 	}
 	for i, o := range u.Options {
 		text += string("?&"[min(i, 1)]) + url.QueryEscape(o.Name) + "=" + url.QueryEscape(o.Value)
@@ -59,16 +55,20 @@ func (u *URI) Text() string {
 // String returns the address without options, as messages show it.
 func (u *URI) String() string {
 	if u.Members != nil {
-		parts := make([]string, len(u.Members))
-		for i, m := range u.Members {
-			parts[i] = m.String()
-		}
-		return u.Scheme + ":(" + strings.Join(parts, ",") + ")"
+		return u.Scheme + ":(" + u.joinMembers((*URI).String) + ")"
 	}
 	if u.Host == "" && u.Port == "" {
 		return u.Scheme + "://" + u.Path
 	}
 	return u.Scheme + "://" + u.Address() + u.Path
+}
+
+func (u *URI) joinMembers(format func(*URI) string) string {
+	parts := make([]string, len(u.Members))
+	for i, m := range u.Members {
+		parts[i] = format(m)
+	}
+	return strings.Join(parts, ",")
 }
 
 // Address returns host:port, the host alone when there is no port. IPv6 is in brackets.

@@ -38,8 +38,7 @@ func (e Entry) Fix(format string, args ...any) {
 var oneLine = strings.NewReplacer("\n", " ", "\r", " ")
 
 func line(format string, args ...any) string {
-	return oneLine.Replace(fmt.Sprintf(format,
-		args...))
+	return oneLine.Replace(fmt.Sprintf(format, args...))
 }
 
 // Mute drops all later findings at a position, because they would only follow from a problem that

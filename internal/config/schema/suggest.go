@@ -10,14 +10,6 @@ import (
 // maxSuggestRunes bounds the names that are compared; longer ones get no suggestion.
 const maxSuggestRunes = 64
 
-// Suggest returns "did you mean X?" for the Nearest candidate, or "" if there is none.
-func Suggest(name string, candidates []string) string {
-	if best := Nearest(name, candidates); best != "" {
-		return "did you mean " + best + "?"
-	}
-	return ""
-}
-
 // Nearest returns the candidate that name is a likely typo of, or "". It allows one edit in a name
 // of up to four characters, two in one of up to eleven, and otherwise three: a wrong guess is worse
 // than none. Failing that, it takes the shortest candidate that begins with name or has it as its

@@ -30,11 +30,7 @@ func TestSuggestionsAreNear(t *testing.T) {
 		"prefechSize": "prefetchSize", "url": "uri", "x": "", "completelyElse": "",
 		"prefetch": "prefetchSize",
 	} {
-		got := Suggest(name, names)
-		if want != "" {
-			want = "did you mean " + want + "?"
-		}
-		if got != want {
+		if got := Nearest(name, names); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}

@@ -104,20 +104,20 @@ func NominalHeap() int64 {
 
 // StoreLimit returns storeUsage in bytes; 0 is no limit.
 func StoreLimit(c *config.Broker) int64 {
-	l := c.Usage.Store
-	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
-		return limit(l, fallbackDiskBytes)
-	}
-	return limit(l, cmp.Or(disk.Capacity(c.Persistence.Directory), fallbackDiskBytes))
+	return diskLimit(c, c.Usage.Store, c.Persistence.Directory)
 }
 
 // TempLimit returns tempUsage in bytes; 0 is no limit.
 func TempLimit(c *config.Broker) int64 {
-	l := c.Usage.Temp
+	return diskLimit(c, c.Usage.Temp, c.Persistence.TempDirectory)
+}
+
+// diskLimit returns a limit in bytes. A percentage without a total refers to the disk of dir.
+func diskLimit(c *config.Broker, l config.Limit, dir string) int64 {
 	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
 		return limit(l, fallbackDiskBytes)
 	}
-	return limit(l, cmp.Or(disk.Capacity(c.Persistence.TempDirectory), fallbackDiskBytes))
+	return limit(l, cmp.Or(disk.Capacity(dir), fallbackDiskBytes))
 }
 
 // JavaHeap returns the bytes of the heap that Java's options ask for, and how many of them count on
@@ -166,9 +166,9 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.DurableDestinations = config.Patterns(n.Durable)
 	o.ConduitSubscriptions = n.ConduitSubscriptions
 	o.ConduitNetworkQueueSubscriptions = n.ConduitNetworkQueueSubscriptions
-	o.DynamicallyIncluded = destinations(n.Dynamic)
-	o.StaticallyIncluded = destinations(n.Static)
-	o.Excluded = destinations(n.Excluded)
+	o.DynamicallyIncluded = config.Patterns(n.Dynamic)
+	o.StaticallyIncluded = config.Patterns(n.Static)
+	o.Excluded = config.Patterns(n.Excluded)
 	o.DestinationFilter = n.DestinationFilter
 	o.UseVirtualDestSubs = n.UseVirtualDestSubs
 	o.BridgeTempDestinations = n.BridgeTempDestinations
@@ -288,8 +288,4 @@ func checkPeer(u *config.URI) error {
 	}
 	_, err = wire.OfferOf(o.WireFormat)
 	return err
-}
-
-func destinations(list []config.NetworkDestination) []message.Destination {
-	return config.Patterns(list)
 }
