@@ -101,13 +101,13 @@ func (s *Setup) Compatibility() []string { return s.impl.Compatibility() }
 
 // Meets describes a port that the brokers of both setups need, or returns "". s.Meets(s) finds a
 // port that one broker needs twice.
-func (s *Setup) Meets(o *Setup) string { return s.impl.Meets(o.impl) }
+func (s *Setup) Meets(o *Setup) string { return s.impl.PortConflict(o.impl) }
 
 // Beside declares the brokers that run in the same process. Check then does not take their stores
 // for abandoned ones.
 func (s *Setup) Beside(others []*Setup) {
 	for _, o := range others {
-		s.impl.Beside(o.impl)
+		s.impl.ShareProcessWith(o.impl)
 	}
 }
 

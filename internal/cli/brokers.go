@@ -220,7 +220,7 @@ func namesakes(a *localBroker, brokers []*localBroker) []*localBroker {
 
 // running drops the brokers that are still waiting to start, unless all are.
 func running(brokers []*localBroker) []*localBroker {
-	out := slices.DeleteFunc(slices.Clone(brokers), func(a *localBroker) bool { return a.isStarting() })
+	out := slices.DeleteFunc(slices.Clone(brokers), (*localBroker).isStarting)
 	if len(out) == 0 {
 		return brokers
 	}

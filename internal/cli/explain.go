@@ -284,7 +284,8 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 }
 
 func (c *explainCommand) printIdleBridges(out io.Writer, ways []manage.ExplanationOfWay) {
-	for _, k := range groupRows(ways, c.All, func(w manage.ExplanationOfWay) string { return w.Reason }) {
+	reasonOf := func(w manage.ExplanationOfWay) string { return w.Reason }
+	for _, k := range groupRows(ways, c.All, reasonOf) {
 		for i, w := range k.shown {
 			// The general advice for NO_DEMAND would contradict a cause further away.
 			advise := !c.hasCause || w.Reason != string(message.NoDemand)

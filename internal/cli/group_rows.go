@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// examples is how many elements stand for a kind that has more than maxListed.
+// examples is how many elements stand for a group that has more than maxListed.
 const examples = 3
 
 // rowGroup is the elements of a list that have one key.
@@ -15,10 +15,10 @@ type rowGroup[T any] struct {
 	more  int // elements that are left out
 }
 
-// groupRows shortens a list in which many elements are alike, such as the bridges of a hub. The rarest
-// kinds come first, because they are the ones to read. A short list, or any if all is set, is
-// returned whole as one kind.
-func groupRows[T any](list []T, all bool, key func(T) string) (kinds []rowGroup[T]) {
+// groupRows shortens a list in which many elements have the same key, such as the bridges of a hub.
+// The smallest groups come first, because they are the ones to read. A short list, or any if all is
+// set, is returned whole as one group.
+func groupRows[T any](list []T, all bool, key func(T) string) (groups []rowGroup[T]) {
 	if all || len(list) <= maxListed {
 		return []rowGroup[T]{{shown: list}}
 	}
@@ -27,17 +27,17 @@ func groupRows[T any](list []T, all bool, key func(T) string) (kinds []rowGroup[
 		k := key(x)
 		i, known := index[k]
 		if !known {
-			i, index[k], kinds = len(kinds), len(kinds), append(kinds, rowGroup[T]{key: k})
+			i, index[k], groups = len(groups), len(groups), append(groups, rowGroup[T]{key: k})
 		}
-		kinds[i].shown = append(kinds[i].shown, x)
+		groups[i].shown = append(groups[i].shown, x)
 	}
-	slices.SortStableFunc(kinds, func(x, y rowGroup[T]) int {
+	slices.SortStableFunc(groups, func(x, y rowGroup[T]) int {
 		return cmp.Compare(len(x.shown), len(y.shown))
 	})
-	for i := range kinds {
-		if k := &kinds[i]; len(k.shown) > maxListed {
+	for i := range groups {
+		if k := &groups[i]; len(k.shown) > maxListed {
 			k.shown, k.more = k.shown[:examples], len(k.shown)-examples
 		}
 	}
-	return kinds
+	return groups
 }

@@ -147,7 +147,7 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	return text + command.TextIf(left != "", "; not "+verb+": "+left)
 }
 
-// describeHeld lists the numbers of messages that stayed because somebody holds them.
+// describeHeld lists the numbers of messages that stayed because they are not pending.
 func describeHeld(inFlight, transacted, inDoubt int64) string {
 	count := func(n int64, why string) string {
 		return command.TextIf(n > 0, fmt.Sprintf("%d %s", n,

@@ -99,7 +99,7 @@ func (r *sourceReader) bean(n *spring.Node) {
 	}
 }
 
-// driverClass notes which database a class belongs to, and reports whether it can tell.
+// driverClass notes which database a class belongs to, and reports whether the class is known.
 func (r *sourceReader) driverClass(class string, at Pos) bool {
 	if strings.HasPrefix(class, "org.postgresql.") {
 		r.driver = true

@@ -1,6 +1,6 @@
 // Package config reads ActiveMQ's activemq.xml into a typed Config.
 //
-// Package startscript first supplies what ActiveMQ's start script would give to Java (java.go).
+// Package startscript first supplies the Java options of ActiveMQ's start script (java.go).
 // A file then goes through three steps:
 //
 //  1. Package spring parses the XML, reads imports and property files, and resolves placeholders

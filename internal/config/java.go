@@ -22,8 +22,8 @@ var directoryVariables = map[string]string{"activemq.conf": "ACTIVEMQ_CONF",
 	"activemq.base": "ACTIVEMQ_BASE", "activemq.home": "ACTIVEMQ_HOME",
 	"activemq.data": "ACTIVEMQ_DATA", "java.io.tmpdir": "ACTIVEMQ_TMP"}
 
-// environment returns what Java would know under ActiveMQ's start script. Hopwire's own definitions
-// and environment win over the script's env file.
+// environment returns the properties and variables of ActiveMQ's start script. Hopwire's own
+// definitions and environment win over the script's env file.
 func (o *Options) environment(file string, log *finding.Log) (spring.Environment,
 	*startscript.Java) {
 	env := spring.Environment{Defines: o.Defines, Directories: o.paths(file), LookupEnv: o.LookupEnv,
@@ -100,7 +100,7 @@ func (b *builder) heap() Heap {
 	return heap
 }
 
-// javaGap says what is missing without a Java option.
+// javaGap describes a Java option that Hopwire does not support.
 type javaGap struct {
 	prefix           string // of the option
 	impact           Impact

@@ -57,7 +57,9 @@ func askLoop[T any](ctx context.Context, b *Broker, do func(done func(T, error))
 
 // Decide commits or rolls back a prepared XA transaction without its transaction manager.
 func (b *Broker) Decide(ctx context.Context, xid string, commit bool) error {
-	return b.changeLater(ctx, func(by string, done func(error)) { b.core.ForceXA(xid, commit, by, done) })
+	return b.changeLater(ctx, func(by string, done func(error)) {
+		b.core.ForceXA(xid, commit, by, done)
+	})
 }
 
 // Purge durably deletes the waiting messages of a queue.

@@ -10,12 +10,12 @@ import (
 	"hopwire/internal/manage/survey"
 )
 
-// networkView is what a Broker needs to implement operate.Network.
+// networkView is the state behind operate.Network.
 type networkView struct {
 	surveyor *survey.Surveyor
 	maps     shared[*operate.Map]
 	views    shared[survey.Report]
-	rates    rates // belongs to whoever makes the next of views
+	rates    rates // used only by the running computation of views
 }
 
 // onSurvey implements network.SurveyReceiver.

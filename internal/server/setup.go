@@ -304,13 +304,13 @@ func (s *Setup) Routing() (names []string) {
 	return names
 }
 
-// Meets describes a port that the brokers of both setups need, or returns "".
-func (s *Setup) Meets(o *Setup) string {
+// PortConflict describes a port that the brokers of both setups need, or returns "".
+func (s *Setup) PortConflict(o *Setup) string {
 	return configcheck.SamePort(s.config.Broker(), o.config.Broker())
 }
 
-// Beside declares the brokers that run in the same process.
-func (s *Setup) Beside(others ...*Setup) {
+// ShareProcessWith declares the brokers that run in the same process.
+func (s *Setup) ShareProcessWith(others ...*Setup) {
 	for _, o := range others {
 		s.beside = append(s.beside, filepath.Clean(o.StoreDirectory()))
 	}

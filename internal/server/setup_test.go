@@ -181,7 +181,7 @@ func TestANewStoreBesideAnUnusedOneIsReported(t *testing.T) {
 		t.Errorf("for a directory that is named, got %q", got)
 	}
 	old := setup("shop-new", "")
-	shop.Beside(shop, old)
+	shop.ShareProcessWith(shop, old)
 	if got := reported(shop); got != "" {
 		t.Errorf("for a broker of the same process, got %q", got)
 	}

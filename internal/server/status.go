@@ -84,7 +84,7 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 	return s, nil
 }
 
-// newStatus joins what was read on the loop with the state outside it.
+// newStatus joins the snapshots from the loop with the state outside it.
 func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
 	bridges []manage.Bridge) *manage.Status {
 	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,

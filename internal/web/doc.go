@@ -9,7 +9,7 @@
 //  3. The page that has caused the request, against cross-site request forgery (origin.go).
 //  4. The login. Without one, the client must be on this machine and name it as the Host, against
 //     DNS rebinding (login.go).
-//  5. A free place among the concurrent requests of its kind (routes.go).
+//  5. A free slot among the concurrent requests of its kind (routes.go).
 //
 // The views do not check rights. A request that may change nothing has a context of
 // manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET

@@ -61,11 +61,11 @@ func TestOneAddressCannotTakeAllConnections(t *testing.T) {
 
 func TestARequestWaitsOnlyBrieflyForAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := make(places, 1)
+		p := make(slots, 1)
 		if !p.take(t.Context()) || p.take(t.Context()) {
 			t.Error("one place is not for one request")
 		}
-		time.AfterFunc(placeWait/2, func() { <-p })
+		time.AfterFunc(slotWait/2, func() { <-p })
 		if !p.take(t.Context()) {
 			t.Error("a place that became free is not taken")
 		}
@@ -118,7 +118,7 @@ func TestALongRequestEndsWithItsLogin(t *testing.T) {
 				<-r.Context().Done()
 			})
 			s.site.Store(&site{ctx: t.Context(),
-				mounts: []mount{{"", func() http.Handler { return endless }, make(places, 1)}}})
+				mounts: []mount{{"", func() http.Handler { return endless }, make(slots, 1)}}})
 			near, far := net.Pipe()
 			defer far.Close()
 			r := httptest.NewRequestWithContext(withConn(t.Context(), near), http.MethodGet, "/", nil)

@@ -24,7 +24,7 @@ import (
 // AnyRole in a list of roles matches every user.
 const AnyRole = "*"
 
-// Login says who may use a server. A user's roles are the groups of the principal.
+// Login has the users and roles of a server. A user's roles are the groups of the principal.
 type Login struct {
 	Users access.Authenticator
 	// Admins are the roles that may change the broker, and Readers those that may only read.
@@ -107,7 +107,7 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 		return unauthorized("a user name and password are required")
 	}
 	strict := !local && !l.StockPasswords
-	// Before the check, so that the answer does not tell whether the password is in use.
+	// Before the check, so that the answer does not reveal whether the password is in use.
 	if strict && jetty.IsStock(user, password) {
 		return unauthorized("ActiveMQ's stock passwords work only from the broker's own machine;" +
 			" change the password, or start the broker with --http-allow-stock-passwords")

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// trust is what a request may do, given the page that may have caused it.
+// trust limits the rights of a request, given the page that may have caused it.
 type trust int
 
 const (

@@ -27,7 +27,7 @@ const (
 	maxScrapes  = 4
 	maxJolokia  = 8
 	maxStreams  = 64 // each of /api/v1/stream and /api/message
-	placeWait   = 10 * time.Second
+	slotWait    = 10 * time.Second
 )
 
 // site is the views of one subject.
@@ -36,7 +36,7 @@ type site struct {
 	cancel context.CancelFunc
 	mounts []mount
 
-	queries, browses, commands places
+	queries, browses, commands slots
 }
 
 // mount is a view at a path and below it. It is built at its first request, so that a broker
@@ -44,12 +44,12 @@ type site struct {
 type mount struct {
 	path    string
 	handler func() http.Handler
-	places  places // nil for the site's own
+	slots   slots // nil for the site's own
 }
 
 func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
-	s := &site{queries: make(places, maxQueries), browses: make(places, maxBrowses),
-		commands: make(places, maxCommands)}
+	s := &site{queries: make(slots, maxQueries), browses: make(slots, maxBrowses),
+		commands: make(slots, maxCommands)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
@@ -57,19 +57,19 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		return classic.New(subject, classic.Options{Messages: o.Messages})
 	})
 	s.mounts = []mount{ // the first that matches is used
-		{api.Prefix + "/stream", jsonAPI, make(places, maxStreams)},
+		{api.Prefix + "/stream", jsonAPI, make(slots, maxStreams)},
 		{api.Prefix, jsonAPI, nil},
 		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
-			make(places, maxScrapes)},
+			make(slots, maxScrapes)},
 		{jolokia.Prefix, sync.OnceValue(func() http.Handler {
 			return jolokia.New(subject, jolokia.Options{Log: o.Log})
-		}), make(places, maxJolokia)},
+		}), make(slots, maxJolokia)},
 		{classic.XMLPrefix, activeMQ, nil},
-		{classic.MessagePrefix, activeMQ, make(places, maxStreams)},
+		{classic.MessagePrefix, activeMQ, make(slots, maxStreams)},
 		{control.Prefix, sync.OnceValue(func() http.Handler {
 			return control.Remote(subject, o.Log)
 		}), nil},
-		{"", sync.OnceValue(console.New), make(places, maxConnections)},
+		{"", sync.OnceValue(console.New), make(slots, maxConnections)},
 	}
 	return s
 }
@@ -83,7 +83,7 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		if rest, ok := strings.CutPrefix(r.URL.Path, m.path); !ok || rest != "" && rest[0] != '/' {
 			continue
 		}
-		free := m.places
+		free := m.slots
 		switch {
 		case free != nil:
 		case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
@@ -106,15 +106,15 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 	api.WriteProblem(w, http.StatusNotFound, "no such path")
 }
 
-// places holds one element for each running request.
-type places chan struct{}
+// slots holds one element for each running request.
+type slots chan struct{}
 
-// take waits up to placeWait for a free place.
-func (p places) take(ctx context.Context) bool {
+// take waits up to slotWait for a free slot.
+func (p slots) take(ctx context.Context) bool {
 	select {
 	case p <- struct{}{}:
 		return true
-	case <-time.After(placeWait):
+	case <-time.After(slotWait):
 	case <-ctx.Done():
 	}
 	return false

@@ -1,4 +1,4 @@
-// Package command has what the packages of the command line share: a command's streams, the errors
+// Package command has the shared parts of the command line: a command's streams, the errors
 // that select an exit code, the parsing of destination names, and the long help texts.
 package command
 
@@ -26,7 +26,7 @@ func (e FileError) Error() string { return e.Err.Error() }
 
 func (e FileError) Unwrap() error { return e.Err }
 
-// InterruptedError reports what a command had done before a signal stopped it.
+// InterruptedError reports the progress of a command that a signal has stopped.
 type InterruptedError string
 
 func (e InterruptedError) Error() string { return "interrupted; " + string(e) }

@@ -176,8 +176,8 @@ ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options
 It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
 the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
 that command instead.`,
-	"disconnect": `The client's unacknowledged messages return to their queues, and its open transactions roll
-back. A client with a failover URL connects again.`,
+	"disconnect": `The client's unacknowledged messages return to their queues, and its open
+transactions roll back. A client with a failover URL connects again.`,
 	"drain": `Empties the old broker into the new one. Stop its producers first. It is safe to run
 an interrupted drain again.
 
@@ -191,8 +191,8 @@ are named. It first lists what must stay. Neither broker should have clients or 
 without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
 forward what they keep for durable subscribers. It then lists what stays in the store, and exits
 with 1 if there is anything. It is safe to run again with the same peer.`,
-	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and has
-all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
+	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
+has all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
 prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
 operator has stopped is not a problem, and neither is a slave whose master is selected too.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
@@ -206,7 +206,8 @@ Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wron
 	"init": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker listens
 on loopback and keeps its data in DIR/data. Existing files are never overwritten.`,
 	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
-brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see them.`,
+brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see
+them.`,
 	"move": `Moves the messages that are waiting in the queue, in their order. Messages that are in
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
 in exactly one of the two destinations. A message keeps its JMSMessageID.`,
@@ -244,7 +245,8 @@ SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
     hopwire start
     hopwire start conf/activemq.xml
     hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
-	"trace": `Shows what each Hopwire broker of the network has done with a message, by its JMSMessageID
-or JMSCorrelationID. A broker records messages only after hopwire trace --on or --sample on that
-broker, or if it was started with --trace. It keeps the latest 50,000 steps in memory.`,
+	"trace": `Shows what each Hopwire broker of the network has done with a message, by its
+JMSMessageID or JMSCorrelationID. A broker records messages only after hopwire trace --on or
+--sample on that broker, or if it was started with --trace. It keeps the latest 50,000 steps in
+memory.`,
 }

@@ -33,7 +33,7 @@ const (
 	loginRetries = 20
 )
 
-// receipt says what ActiveMQ has received and Hopwire may still have.
+// receipt lists the messages that ActiveMQ has received and Hopwire may still have.
 type receipt struct {
 	Broker message.BrokerID    `json:"broker"`
 	Queues map[string][]string `json:"queues"` // the keys of messages, by queue

@@ -1,5 +1,5 @@
-// Package finding holds what the configuration reader reports: problems, which stop the start, and
-// notices, which do not. Each has a position, says what was found, and says how to fix it.
+// Package finding holds the findings of the configuration reader: problems, which stop the start,
+// and notices, which do not. Each has a position, a description and a fix.
 //
 // Texts are sentence fragments on one line, without a final stop, so that callers can lay them out.
 package finding
@@ -34,10 +34,10 @@ const (
 	// Warning is a setting that probably does not do what its author wanted.
 	Warning
 	// Restricting is a setting that would restrict access and is not enforced. A broker does not
-	// start with it unless it is told to ignore security.
+	// start with it, except with --ignore-security.
 	Restricting
 	// UnknownPlugin is a Java plugin, which may be what keeps the broker safe. A broker does not
-	// start with it unless it is told to ignore unknown plugins.
+	// start with it, except with --ignore-unknown-plugins.
 	UnknownPlugin
 )
 

@@ -24,7 +24,7 @@ import (
 	"hopwire/internal/netio/tlsconfig/keystore"
 )
 
-// Server is what the files say about the web server.
+// Server is the web server as the files configure it.
 type Server struct {
 	Ports []Port
 	// Users is the path of a jetty-realm.properties, and Realm the name of a realm in login.config. At
@@ -85,7 +85,7 @@ type reader struct {
 	demandsTLS  bool                  // plain requests are redirected or refused
 }
 
-// constraint says who may use a path.
+// constraint names the roles that may use a path.
 type constraint struct {
 	roles         []string
 	authenticates bool

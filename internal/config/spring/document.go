@@ -17,7 +17,7 @@ const (
 	maxTotalBytes  = 16 << 20
 )
 
-// Environment is what a JVM would know when it reads the file.
+// Environment has the properties and variables of the JVM that would read the file.
 type Environment struct {
 	Defines     map[string]string // -Dname=value
 	Directories map[string]string // activemq.conf, .base, .home and .data, and java.io.tmpdir

@@ -12,7 +12,7 @@ import (
 // maxIterations bounds the work for one encrypted value.
 const maxIterations = 1_000_000
 
-// encryptor is what the file's Jasypt beans say about ENC(...).
+// encryptor has the settings of the file's Jasypt beans, which decrypt ENC(...).
 type encryptor struct {
 	jasypt.Cipher
 	passwordVariable string

@@ -28,7 +28,7 @@ type Installation struct {
 	Root string
 }
 
-// Java is what the start script gives to Java.
+// Java has the options, variables and directories that the start script passes to the JVM.
 type Java struct {
 	File string // the env file; "" if there is none
 	// Options are those of the file, followed by those of the environment, which therefore win.

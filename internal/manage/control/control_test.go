@@ -339,4 +339,6 @@ func TestOperatorActionsReachTheBrokerAndAreAnswered(t *testing.T) {
 	}
 }
 
-func (*subject) ChangeConnector(context.Context, string, string) ([]string, error) { return nil, nil }
+func (*subject) ChangeConnector(context.Context, string, string) ([]string, error) {
+	return nil, nil
+}

@@ -23,7 +23,7 @@ type MapBroker struct {
 	Report *MapReport `json:"report,omitempty"`
 }
 
-// MapReport is what a broker says about itself on a map.
+// MapReport is a broker's own summary of its state.
 type MapReport struct {
 	Version     string               `json:"version"`
 	Connections int                  `json:"connections"`

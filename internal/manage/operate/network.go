@@ -7,15 +7,14 @@ import (
 	"hopwire/internal/manage"
 )
 
-// Network is what one broker can find out about its network. Hopwire peers answer over their
-// bridges.
+// Network has the queries about all brokers. Hopwire peers answer over their bridges.
 type Network interface {
 	// Map returns the brokers and bridges.
 	Map(ctx context.Context) (*Map, error)
 	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
 	// A JMSMessageID in id selects one message.
 	Locate(ctx context.Context, destination, id string) (*Location, error)
-	// Trace returns what the brokers have recorded about a message.
+	// Trace returns the steps that the brokers have recorded for a message.
 	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
 	// SetTracing makes this broker record one message in oneIn, or none if it is 0.
 	SetTracing(ctx context.Context, oneIn int) error
@@ -67,7 +66,7 @@ type TraceQuery struct {
 	CorrelationID string `json:"correlationId,omitempty"`
 }
 
-// Trace is what has happened to the messages of a TraceQuery, oldest step first.
+// Trace has the recorded steps of the messages of a TraceQuery, oldest first.
 type Trace struct {
 	Steps      manage.List[TraceStep]  `json:"steps"`
 	Brokers    manage.List[Tracing]    `json:"brokers"`

@@ -135,7 +135,7 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 	return out
 }
 
-// Action is what a MessageRequest does.
+// Action is the operation of a MessageRequest.
 type Action string
 
 // The actions.

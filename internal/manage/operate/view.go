@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/manage"
 )
 
-// View is what one broker contributes to a map.
+// View is one broker's part of a map.
 type View struct {
 	ID     string     `json:"id"`
 	Name   string     `json:"name"`

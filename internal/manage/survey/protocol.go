@@ -30,7 +30,7 @@ const (
 	maxSurveyValues = 500_000
 )
 
-// Kind is what a Question asks for.
+// Kind is the kind of report that a Question asks for.
 type Kind string
 
 // The kinds of questions.
@@ -40,7 +40,7 @@ const (
 	Trace  Kind = "trace"
 )
 
-// Question is what a survey asks each broker.
+// Question is the request that a survey sends to each broker.
 type Question struct {
 	Kind        Kind   `json:"kind"`
 	Destination string `json:"destination,omitempty"` // for Locate
@@ -87,7 +87,7 @@ type Location struct {
 	Others []Other `json:"others,omitempty"`
 }
 
-// Other is what a broker knows about the consumers of another.
+// Other has the consumers of a broker that answers no surveys, as its peer knows them.
 type Other struct {
 	ID message.BrokerID `json:"id"`
 	operate.Whereabouts

@@ -12,10 +12,10 @@ import (
 )
 
 // gate is the topic that a link's user must be allowed to read for any survey. Its advisories
-// already tell who has a bridge to whom.
+// already reveal which brokers have bridges to each other.
 var gate = message.Destination{Kind: message.Topic, Name: "ActiveMQ.Advisory.NetworkBridge"}
 
-// everything is what a user must be allowed to read to get reports unchanged.
+// everything has the wildcards that a user must be allowed to read to get reports unchanged.
 var everything = []message.Destination{{Kind: message.Queue, Name: ">"},
 	{Kind: message.Topic, Name: ">"}, {Kind: message.TempQueue, Name: ">"}}
 
@@ -40,7 +40,7 @@ func (s *Surveyor) mayNotRead(what string) string {
 	return "the bridge's user may not read " + what + " on " + s.self.Name
 }
 
-// scope is what the peer of one channel may learn.
+// scope limits the destinations that reports may name to the peer of one channel.
 type scope struct {
 	host Host
 	// permits is nil if the peer may learn everything. It is called on the loop.
@@ -71,7 +71,7 @@ func (s *Surveyor) scopeOf(c *network.Channel, q *Question) (_ scope, refusal st
 	return scope{}, ""
 }
 
-// restrict returns encoded reports without what the peer may not learn.
+// restrict returns encoded reports without the parts that the peer may not see.
 func (s scope) restrict(ctx context.Context, texts []string) (out []string) {
 	if s.permits == nil {
 		return texts

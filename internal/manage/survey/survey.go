@@ -20,7 +20,7 @@ type Host interface {
 
 	// Channels returns a new list of the links to Hopwire peers. It is called on the loop.
 	Channels() []*network.Channel
-	// Reader returns a test of what a user may read. Both are called on the loop.
+	// Reader returns the read check for a user. Both are called on the loop.
 	Reader(as *message.Principal) func(message.Destination) bool
 
 	// Report returns the broker's own answer. Its Peers are those whose bridges are down. The caller

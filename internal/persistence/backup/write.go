@@ -131,7 +131,7 @@ func (x *writer) writeHeaders() error {
 	return nil
 }
 
-// tally counts what was read of one destination.
+// tally counts the messages that were read of one destination.
 type tally struct {
 	header *store.Header
 	read   int64

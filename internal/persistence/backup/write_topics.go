@@ -23,11 +23,11 @@ const (
 	topicBytes = 16 << 20
 )
 
-// item is what a cursor keeps of a message or a reference.
+// item is the part of a message or a reference that a cursor keeps.
 type item struct {
 	seq        store.Seq
 	redelivery int32
-	// identity tells apart the messages of two logs that have the same position.
+	// identity distinguishes the messages of two logs that have the same position.
 	identity uint64
 	message  *message.Message // nil for a reference, and for a message that was too large to keep
 }

@@ -86,7 +86,7 @@ func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.C
 	}
 	if t.Mode.Verifies() {
 		c.VerifyConnection = func(s tls.ConnectionState) error {
-			if err := handshake().VerifyConnection(s); err != nil { // the type tells it from an outage
+			if err := handshake().VerifyConnection(s); err != nil { // its type marks it as no outage
 				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 			}
 			return nil

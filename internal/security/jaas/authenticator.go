@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/security/ldap"
 )
 
-// Options describe a JAAS plugin and what a JVM would know around it.
+// Options describe a JAAS plugin and the environment of the JVM that would run it.
 type Options struct {
 	File string // the path of login.config
 	// The names of the realms. With both, TLS connections use CertificateRealm and others use

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/security/loginconfig"
 )
 
-// credentials are what a module may see: a user name and password, or a certificate's subject.
+// credentials are the input of a module: a user name and password, or a certificate's subject.
 type credentials struct{ user, password, subject string }
 
 // identity is the result of a module that succeeded.

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/setup/settings"
 )
 
-// memoryLimit finds a memoryUsage that is not what ActiveMQ makes of it with its Java heap.
+// memoryLimit finds a memoryUsage that differs from the limit in ActiveMQ, given its Java heap.
 func memoryLimit(b *config.Broker) []Finding {
 	l := b.Usage.Memory
 	asked, counted := settings.JavaHeap(l.Heap)

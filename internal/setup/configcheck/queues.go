@@ -46,7 +46,7 @@ func samples(nodes []*topology.Node) []sample {
 	return out
 }
 
-// queueFacts is what the routes of all samples show.
+// queueFacts sums up the routes of all samples.
 type queueFacts struct {
 	// tooShort has, for each connector whose TTL is too low, the longest path that it cuts off.
 	tooShort map[*config.Network][]*topology.Bridge

@@ -53,7 +53,7 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err err
 	return warnings, nil
 }
 
-// webServer finds what keeps the web server of jetty.xml from working as it does in ActiveMQ.
+// webServer finds the reasons why the web server of jetty.xml would not work as in ActiveMQ.
 func webServer(w *config.Web) (out []Finding) {
 	if w == nil {
 		return nil

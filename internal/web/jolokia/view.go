@@ -63,7 +63,7 @@ func (v *view) jobs() []operate.Job {
 	})
 }
 
-// queryCost is what a query counts against MaxValues. Even if it finds nothing, the broker has
+// queryCost is the weight of a query against MaxValues. Even if it finds nothing, the broker has
 // looked at every destination.
 const queryCost = 500
 

@@ -54,7 +54,7 @@ func writeBroker(t *text, s *snapshot) {
 	writeCertificates(t, b.Certificates)
 }
 
-// writeExporterNames writes what the JMX exporter makes of the Broker MBean. It calls every
+// writeExporterNames writes the Broker MBean as the JMX exporter names it. That calls every
 // attribute Total...Count a counter, but most of them are gauges.
 func writeExporterNames(t *text, s *snapshot) {
 	b, c := &s.Status, &s.Counts

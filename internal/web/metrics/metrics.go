@@ -52,7 +52,7 @@ func New(subject operate.Subject) http.Handler {
 	return &handler{subject: subject, process: process}
 }
 
-// snapshot is what one scrape reads from a broker.
+// snapshot is the state of a broker for one scrape.
 type snapshot struct {
 	*operate.Overview
 	slave        bool // it waits to start, so Overview has only its name and version

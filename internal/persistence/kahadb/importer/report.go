@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Report says what an import has stored, or what a dry run has found.
+// Report lists the data that an import has stored, or that a dry run has found.
 type Report struct {
 	Items []Item
 	// Messages counts queue and topic messages; a topic message counts once, however many

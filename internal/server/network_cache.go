@@ -9,7 +9,7 @@ import (
 // sharedFor is how long a shared result is reused. Consoles ask every second.
 const sharedFor = 500 * time.Millisecond
 
-// shared is a result that is computed once for all who ask at about the same time.
+// shared is a result that is computed once for all callers at about the same time.
 type shared[T any] struct {
 	mu     sync.Mutex
 	latest *computation[T]
