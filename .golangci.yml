@@ -192,8 +192,9 @@ linters:
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
-          allow: [hopwire/client, hopwire/internal/bridge$, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/internal/manage, hopwire/openwire/primitive]
+          allow: [hopwire/client, hopwire/internal/base/plural, hopwire/internal/bridge$,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/manage, hopwire/openwire/primitive]
         console:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/console/**"]

@@ -36,8 +36,7 @@ func explainParseError(err error, verb string) error {
 	}
 	if slices.Contains(clientCommands, verb) && localOnlyFlag.MatchString(err.Error()) {
 		return command.UsageError(verb + " connects as a client, so give the broker's URL with" +
-			" --brokerUrl;" +
-			" --broker, --pid and --data-dir are for commands that manage local brokers")
+			" --brokerUrl; --broker, --pid and --data-dir are for commands that manage local brokers")
 	}
 	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&
 		localCommands[verb] != "" {

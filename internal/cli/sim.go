@@ -211,13 +211,11 @@ func (c *simCommand) printNetwork(out io.Writer, t *generate.Topology) error {
 	}
 	if !linked && len(t.World.Links()) == 0 {
 		return command.UsageError("nothing links these brokers: the simulation needs a network" +
-			" connector" +
-			" that has autoStart on and lists its peers in static:(...)")
+			" connector that has autoStart on and lists its peers in static:(...)")
 	}
 	if !linked {
 		return command.UsageError("no connector leads to one of these brokers; name the broker of an" +
-			" address" +
-			" with --host HOST=BROKER")
+			" address with --host HOST=BROKER")
 	}
 	for _, q := range t.Queues {
 		if gaps := t.Gaps(q); len(gaps) > 0 {

@@ -134,13 +134,10 @@ func parseName(text string) (message.Destination, error) {
 // taken literally, because a client can create a destination of that name by sending to it.
 func parseSingleName(text string) (message.Destination, error) {
 	name, err := parseName(text)
-	if err != nil {
-		return name, err
-	}
-	if name.IsComposite() {
+	if err == nil && name.IsComposite() {
 		return name, message.Errorf(message.IllegalState, "%s is a list of destinations; name one", name)
 	}
-	return name, nil
+	return name, err
 }
 
 // controlSubject adapts a Broker to operate.Subject, for the control socket.

@@ -37,8 +37,7 @@ func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 		Metas: append(broker.MetaNames(), metaBrokerID)})
 	if message.KindOf(err) == message.NotFound {
 		err = message.Errorf(message.NotFound, "store %s: not found; run hopwire repair in the broker's"+
-			" working directory, with the same ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D options as hopwire"+
-			" start",
+			" working directory, with the same ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D options as hopwire start",
 			dir)
 	}
 	return r, err

@@ -70,8 +70,7 @@ func (s *Server) admit(r *http.Request) (_ context.Context, session api.Session,
 		operator = "user " + session.User + ", " + operator
 	} else if !s.isLocal(r) && (!from.IsLoopback() || !s.isListed(hostOf(r))) {
 		return nil, session, forbidden("without a login, the broker answers only direct requests to" +
-			" localhost; start it with --http-users FILE, or name a proxy that has a login with" +
-			" --http-host")
+			" localhost; start it with --http-users FILE, or name a proxy that has a login with --http-host")
 	}
 	ctx := api.WithSession(manage.WithOperator(r.Context(), operator), session)
 	switch {

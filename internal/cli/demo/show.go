@@ -24,7 +24,6 @@ type show struct {
 	at      [2][]*receiver
 	drawn   int // lines of the picture on the screen
 	drawing *rungroup.Group
-	stop    context.CancelFunc
 }
 
 // refresh is the interval at which the picture is redrawn.
@@ -108,7 +107,6 @@ func (s *show) begin(ctx context.Context) {
 	if !s.live {
 		return
 	}
-	ctx, s.stop = context.WithCancel(ctx)
 	s.drawing = rungroup.New(ctx)
 	s.drawing.Go("picture", func(ctx context.Context) error {
 		rungroup.Every(ctx, refresh, func() { s.draw(ctx) })
@@ -120,7 +118,7 @@ func (s *show) end() {
 	if s.drawing == nil {
 		return
 	}
-	s.stop()
+	s.drawing.Stop()
 	if err := s.drawing.Wait(); err != nil {
 		s.say("cannot draw the picture: %v", err)
 	}

@@ -246,7 +246,7 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 	var sent, acked []int32
 	for _, x := range batch {
 		m := d.resend(x)
-		if d.from.hello.HopwireLevel > 0 {
+		if !d.ofActiveMQ() {
 			// Hopwire needs the path to distinguish a returning message from a resend.
 			m.BrokerPath = message.AppendPath(m.BrokerPath, d.from.info.ID)
 		}

@@ -118,8 +118,7 @@ func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, err
 	case !existing.known && (meant == nil || slices.ContainsFunc(meant,
 		message.Destination.IsPattern)):
 		return nil, command.UsageError("the old broker does not list its queues (its advisories are" +
-			" off, or" +
-			" this user may not read them); name each queue")
+			" off, or this user may not read them); name each queue")
 	case !existing.known:
 		return meant, nil
 	}

@@ -139,8 +139,7 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 	}
 	if max(c.Size, c.TextSize) > payloadLimit {
 		return command.UsageError(fmt.Sprintf("--messageSize and --textMessageSize must be at most %d"+
-			" (100 MiB"+
-			" minus 64 KiB for the headers)", payloadLimit))
+			" (100 MiB minus 64 KiB for the headers)", payloadLimit))
 	}
 	if err := c.prepareMessages(ctx, s); err != nil {
 		return err
@@ -451,8 +450,7 @@ func payload(ctx context.Context, where string) (string, error) {
 		u, err := url.Parse(where)
 		if err != nil {
 			return "", command.UsageError(fmt.Sprintf("--payloadUrl %q is not a valid URL; use"+
-				" file:///path or"+
-				" http://host/path", address.Shown(where)))
+				" file:///path or http://host/path", address.Shown(where)))
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, where, nil)
 		if err != nil {
@@ -485,8 +483,7 @@ func payload(ctx context.Context, where string) (string, error) {
 		}
 	default:
 		return "", command.UsageError(fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use"+
-			" file or"+
-			" http", where, scheme))
+			" file or http", where, scheme))
 	}
 	defer body.Close()
 	text, err := io.ReadAll(io.LimitReader(body, payloadLimit+1))

@@ -14,11 +14,10 @@ var brokerEvents = map[event.Kind]struct {
 	level slog.Level
 	text  string
 }{
-	event.ConnectionOpened:  {slog.LevelDebug, "connection opened"},
-	event.ConnectionClosed:  {slog.LevelDebug, "connection closed"},
-	event.ConnectionRefused: {slog.LevelWarn, "connection refused"},
-	event.ConnectionStolen: {slog.LevelWarn, "connection replaced by one with the same client" +
-		" id"},
+	event.ConnectionOpened:    {slog.LevelDebug, "connection opened"},
+	event.ConnectionClosed:    {slog.LevelDebug, "connection closed"},
+	event.ConnectionRefused:   {slog.LevelWarn, "connection refused"},
+	event.ConnectionStolen:    {slog.LevelWarn, "connection replaced by one with the same client id"},
 	event.DestinationAdded:    {slog.LevelDebug, "destination added"},
 	event.DestinationRemoved:  {slog.LevelDebug, "destination removed"},
 	event.DestinationInactive: {slog.LevelInfo, "inactive destination removed"},

@@ -148,7 +148,6 @@ func defaultTTL(n *config.Network) Finding {
 	return Finding{Level: Differs, Rule: DefaultTTL, Pos: n.Pos,
 		Text: "network connector " + n.Name + " has no networkTTL",
 		Consequence: "between Hopwire brokers it reaches any distance, where ActiveMQ's reaches one" +
-			" hop," +
-			" so the spokes of a hub would share their queues",
+			" hop, so the spokes of a hub would share their queues",
 		Fix: oneHopFix + "; check all files of the network together to see what changes"}
 }

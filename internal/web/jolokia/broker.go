@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
@@ -154,23 +155,17 @@ func namesOf(beans []bean) (names []objectName) {
 // uptimeText formats a duration as ActiveMQ does, with its two largest units.
 func uptimeText(ms int64) string {
 	d := time.Duration(ms) * time.Millisecond
-	units := func(n time.Duration, unit string) string {
-		if n == 1 {
-			return "1 " + unit
-		}
-		return fmt.Sprintf("%d %ss", n, unit)
-	}
 	two := func(large, small time.Duration, largeName, smallName string) string {
 		if rest := d % large / small; rest > 0 {
-			return units(d/large, largeName) + " " + units(rest, smallName)
+			return plural.Of(d/large, largeName) + " " + plural.Of(rest, smallName)
 		}
-		return units(d/large, largeName)
+		return plural.Of(d/large, largeName)
 	}
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%.3f seconds", d.Seconds())
 	case d < time.Hour:
-		return units(d/time.Minute, "minute")
+		return plural.Of(d/time.Minute, "minute")
 	case d < 24*time.Hour:
 		return two(time.Hour, time.Minute, "hour", "minute")
 	}
