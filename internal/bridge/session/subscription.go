@@ -1,7 +1,6 @@
 package session
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -260,11 +259,15 @@ func (s *Session) withdrawRoute(d *demandSub) {
 
 // giveUp returns the unconfirmed messages of a closing subscription as redelivered, and closes it.
 func (s *Session) giveUp(d *demandSub) {
-	for _, id := range slices.Sorted(maps.Keys(s.pending)) {
-		p := s.pending[id]
-		if p.sub != d {
-			continue
+	var ids []int32
+	for id, p := range s.pending {
+		if p.sub == d {
+			ids = append(ids, id)
 		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		p := s.pending[id]
 		delete(s.pending, id)
 		s.suspended.cancelProbe(p.destination())
 		s.settle(d, p.ref, network.Redelivered)
