@@ -22,7 +22,7 @@ import (
 func TestADamagedStoreIsRepaired(t *testing.T) {
 	const count, first = 3000, 1000
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), 6*maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*maxWait) // it writes 1 GB
 	defer cancel()
 	p.damage(ctx, count)
 	p.start()

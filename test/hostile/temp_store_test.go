@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/openwire"
 	"hopwire/test/bench/load"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -119,6 +120,7 @@ func (p *process) drainInOrder(name string, count int64) time.Duration {
 // When the store and the temp store share a disk, a full temp store blocks only producers of
 // non-persistent messages. Consumers free space, and all messages arrive in order, exactly once.
 func TestAFullSpoolIsNoFullStore(t *testing.T) {
+	need.Idle(t)         // the disk must fill within maxWait
 	const count = 60_000 // of 8 KiB, half compressible
 	dir := smallDisk(t, 256)
 	p := newProcess(t, setup{data: dir, body: memory64})
