@@ -159,8 +159,11 @@ scale:
 sizing:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
 
+soak: export HOPWIRE_SOAK = 1
+soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
-	HOPWIRE_SOAK=1 HOPWIRE_SOAK_TIME=$(or $(TIME),30m) go test -count 1 -timeout 0 ./...
+	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
+	@$(call marked,Idle,$(system),-count 1 -p 1 -timeout 0)
 
 deps:
 	scripts/deps.sh
