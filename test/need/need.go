@@ -15,160 +15,108 @@ import (
 	"testing"
 )
 
-// home is where Debian's package activemq puts its jars.
-const home = "/usr/share/activemq"
+// probe is the result of looking for a prerequisite.
+type probe struct {
+	path string // of its program or directory
+	why  string // why it is missing; "" if it is present
+}
 
-// java returns why there is no JDK, or "".
-func java() string {
-	for _, program := range []string{"java", "javac"} {
-		if _, err := exec.LookPath(program); err != nil {
-			return program + " is not in the PATH"
+// file looks for a file.
+func file(path string) probe {
+	if _, err := os.Stat(path); err != nil {
+		return probe{why: err.Error()}
+	}
+	return probe{path: path}
+}
+
+// program looks for a program in the PATH, and then at other paths.
+func program(name string, elsewhere ...string) probe {
+	for _, candidate := range append([]string{name}, elsewhere...) {
+		if path, err := exec.LookPath(candidate); err == nil {
+			return probe{path: path}
 		}
 	}
-	return ""
+	return probe{why: name + " is not in the PATH"}
 }
 
-// activeMQ returns the directory of a real ActiveMQ, or why there is none.
-func activeMQ() (dir, why string) {
-	if why := java(); why != "" {
-		return "", why
-	}
-	dir = os.Getenv("ACTIVEMQ_HOME")
-	if dir == "" {
-		dir = home
-	}
-	if _, err := os.Stat(filepath.Join(dir, "bin", "activemq.jar")); err != nil {
-		return "", err.Error()
-	}
-	return dir, ""
+func java() probe { return probe{why: cmp.Or(program("java").why, program("javac").why)} }
+
+// javaDirectory looks for a JDK, and for a directory that has the file marker.
+func javaDirectory(dir, marker string) probe {
+	return probe{dir, cmp.Or(java().why, file(filepath.Join(dir, marker)).why)}
 }
 
-// jars returns a directory of jars from scripts/deps.sh, or why there is none.
-func jars(name string) (dir, why string) {
-	if why := java(); why != "" {
-		return "", why
-	}
-	dir = filepath.Join(Cache(), name)
-	if _, err := os.Stat(filepath.Join(dir, ".stamp")); err != nil {
-		return "", err.Error()
-	}
-	return dir, ""
+func activeMQ() probe {
+	const debian = "/usr/share/activemq"
+	return javaDirectory(cmp.Or(os.Getenv("ACTIVEMQ_HOME"), debian), "bin/activemq.jar")
 }
 
-// slapd returns the path of OpenLDAP's server, or why there is none.
-func slapd() (path, why string) {
-	path = cmp.Or(os.Getenv("HOPWIRE_SLAPD"), "/usr/sbin/slapd")
-	if _, err := os.Stat(path); err != nil {
-		return "", err.Error()
-	}
-	return path, ""
-}
+// jars looks for a directory of jars from scripts/deps.sh.
+func jars(name string) probe { return javaDirectory(filepath.Join(Cache(), name), ".stamp") }
 
-// pgBouncer returns the path of the connection pooler, or why it is missing.
-func pgBouncer() (path, why string) {
-	const debian = "/usr/sbin/pgbouncer"
-	if _, err := os.Stat(debian); err != nil {
-		return "", err.Error()
-	}
-	return debian, ""
-}
+func slapd() probe     { return file(cmp.Or(os.Getenv("HOPWIRE_SLAPD"), "/usr/sbin/slapd")) }
+func pgBouncer() probe { return file("/usr/sbin/pgbouncer") }
+func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
-// openSSL returns why the openssl command is missing, or "".
-func openSSL() string {
-	if _, err := exec.LookPath("openssl"); err != nil {
-		return "openssl is not in the PATH"
-	}
-	return ""
-}
+func mosquitto(name string) probe { return program(name, "/usr/sbin/"+name) }
 
-// python is Debian's, which finds Debian's packages.
-const python = "/usr/bin/python3"
-
-// pythonModule returns why Python lacks a module, or "".
-func pythonModule(name string) string {
+// pythonModule looks for a module in Debian's Python, which finds Debian's packages.
+func pythonModule(name string) probe {
+	const python = "/usr/bin/python3"
 	const find = "import importlib.util, sys; sys.exit(not importlib.util.find_spec(sys.argv[1]))"
 	if exec.Command(python, "-c", find, name).Run() != nil {
-		return python + " cannot import " + name
+		return probe{why: python + " cannot import " + name}
 	}
-	return ""
+	return probe{path: python}
 }
 
-// mosquitto returns the path of one of mosquitto's programs, or why there is none.
-func mosquitto(program string) (path, why string) {
-	for _, name := range []string{program, "/usr/sbin/" + program} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path, ""
-		}
+func chromium() probe {
+	path, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium"))
+	if err != nil {
+		return probe{why: err.Error()}
 	}
-	return "", program + " is not in the PATH"
+	return probe{path: path}
 }
 
-// helm returns the path of Helm, or why there is none.
-func helm() (path, why string) {
-	for _, name := range []string{"helm", filepath.Join(Cache(), "helm", "bin", "helm")} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path, ""
-		}
-	}
-	return "", "helm is not in the PATH"
-}
-
-// chromium returns why there is no browser, or "".
-func chromium() string {
-	if _, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")); err != nil {
-		return err.Error()
-	}
-	return ""
-}
-
-// node returns the directory of the console's sources, or why its scripts cannot run.
-func node() (dir, why string) {
-	if _, err := exec.LookPath("node"); err != nil {
-		return "", "node is not in the PATH"
+// node looks for Node.js, and for the directory of the console's sources with its npm packages.
+func node() probe {
+	if p := program("node"); p.why != "" {
+		return p
 	}
 	dir, err := os.Getwd()
 	if err != nil {
-		return "", err.Error()
+		return probe{why: err.Error()}
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		console := filepath.Join(dir, "console")
 		if _, err := os.Stat(filepath.Join(console, "node_modules", "playwright-core")); err == nil {
-			return console, ""
+			return probe{path: console}
 		}
 	}
-	return "", "console/node_modules is missing"
+	return probe{why: "console/node_modules is missing"}
 }
 
-// root returns why the process is not root, or "".
-func root() string {
+func root() probe {
 	if os.Geteuid() != 0 {
-		return "this process does not run as root"
+		return probe{why: "this process does not run as root"}
 	}
-	return ""
+	return probe{}
 }
 
 // Missing returns a line for each prerequisite that the machine lacks.
 func Missing() (lines []string) {
-	_, activemq := activeMQ()
-	_, jms6 := jars("jms6")
-	_, activemq6 := jars("activemq6")
-	_, joram := jars("joram")
-	_, jdbc := jars("jdbc")
-	_, jolokia := jars("jolokia")
-	_, ldap := slapd()
-	_, npm := node()
-	_, charts := helm()
-	_, database := postgreSQL()
-	_, pooler := pgBouncer()
-	_, mqtt := mosquitto("mosquitto_pub")
-	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
-		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
-		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
+	for _, x := range []struct {
+		name string
+		probe
+	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
+		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
+		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
+		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
-		{"Python", pythonModule("proton")}, {"PostgreSQL", database}, {"PgBouncer", pooler},
-		{"JDBC", jdbc}, {"Helm", charts}, {"Root", root()}} {
-		if x[1] != "" {
-			lines = append(lines, "need."+x[0]+": "+x[1])
+		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
+		{"JDBC", jars("jdbc")}, {"Helm", helm()}, {"Root", root()}} {
+		if x.why != "" {
+			lines = append(lines, "need."+x.name+": "+x.why)
 		}
 	}
 	return lines
@@ -184,103 +132,86 @@ func Java(t testing.TB) {
 // otherwise Debian's.
 func ActiveMQ(t testing.TB) string {
 	t.Helper()
-	dir, why := activeMQ()
-	require(t, "ActiveMQ", why)
-	return dir
+	return require(t, "ActiveMQ", activeMQ())
 }
 
 // JMS6 requires Java and the Jakarta JMS client, and returns the directory of its jars.
 func JMS6(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("jms6")
-	require(t, "JMS6", why)
-	return dir
+	return require(t, "JMS6", jars("jms6"))
 }
 
 // ActiveMQ6 requires Java and ActiveMQ 6.3, and returns the directory of its jars.
 func ActiveMQ6(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("activemq6")
-	require(t, "ActiveMQ6", why)
-	return dir
+	return require(t, "ActiveMQ6", jars("activemq6"))
 }
 
 // JDBC requires Java, PostgreSQL's JDBC driver and a pool, and returns the directory of their jars.
 func JDBC(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("jdbc")
-	require(t, "JDBC", why)
-	return dir
+	return require(t, "JDBC", jars("jdbc"))
 }
 
 // Joram requires Java and the JMS conformance tests, and returns the directory of their jars.
 func Joram(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("joram")
-	require(t, "Joram", why)
-	return dir
+	return require(t, "Joram", jars("joram"))
 }
 
 // Qpid requires Java and the Qpid JMS client, and returns the directory of its jars.
 func Qpid(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("qpid")
-	require(t, "Qpid JMS", why)
-	return dir
+	return require(t, "Qpid JMS", jars("qpid"))
 }
 
 // Jolokia requires Java and Jolokia's agent and client, and returns the directory of their jars.
 func Jolokia(t testing.TB) string {
 	t.Helper()
-	dir, why := jars("jolokia")
-	require(t, "Jolokia", why)
-	return dir
+	return require(t, "Jolokia", jars("jolokia"))
 }
 
 // Slapd requires Debian's OpenLDAP server, and returns its path: $HOPWIRE_SLAPD if set.
 func Slapd(t testing.TB) string {
 	t.Helper()
-	path, why := slapd()
-	require(t, "Slapd", why)
-	return path
+	return require(t, "Slapd", slapd())
 }
 
 // PgBouncer requires PostgreSQL's connection pooler, and returns its path.
 func PgBouncer(t testing.TB) string {
 	t.Helper()
-	path, why := pgBouncer()
-	require(t, "PgBouncer", why)
-	return path
+	return require(t, "PgBouncer", pgBouncer())
 }
 
 // OpenSSL requires the openssl command.
 func OpenSSL(t testing.TB) {
 	t.Helper()
-	require(t, "OpenSSL", openSSL())
+	require(t, "OpenSSL", program("openssl"))
 }
 
 // Python requires a module, such as stomp, paho or proton, and returns the path of the Python that
 // has it.
 func Python(t testing.TB, module string) string {
 	t.Helper()
-	require(t, "Python", pythonModule(module))
-	return python
+	return require(t, "Python", pythonModule(module))
 }
 
 // Mosquitto requires mosquitto, mosquitto_pub or mosquitto_sub, and returns the program's path.
-func Mosquitto(t testing.TB, program string) string {
+func Mosquitto(t testing.TB, name string) string {
 	t.Helper()
-	path, why := mosquitto(program)
-	require(t, "Mosquitto", why)
-	return path
+	return require(t, "Mosquitto", mosquitto(name))
 }
 
 // Helm requires Helm, and returns its path.
 func Helm(t testing.TB) string {
 	t.Helper()
-	path, why := helm()
-	require(t, "Helm", why)
-	return path
+	return require(t, "Helm", helm())
+}
+
+// PackageTool requires a program that reads packages: dpkg-deb or rpm.
+func PackageTool(t testing.TB, name string) {
+	t.Helper()
+	require(t, "PackageTool", program(name))
 }
 
 // Chromium requires the browser that $CHROMIUM names, or else chromium in the PATH.
@@ -292,9 +223,7 @@ func Chromium(t testing.TB) {
 // Node requires Node.js and the console's npm packages, and returns the console's directory.
 func Node(t testing.TB) string {
 	t.Helper()
-	dir, why := node()
-	require(t, "Node", why)
-	return dir
+	return require(t, "Node", node())
 }
 
 // Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so
@@ -360,14 +289,15 @@ func Cache() string {
 	return filepath.Join(dir, "hopwire")
 }
 
-// require skips or fails the test if why is not empty.
-func require(t testing.TB, what, why string) {
+// require returns the path of a prerequisite. It skips or fails the test if that is missing.
+func require(t testing.TB, what string, p probe) string {
 	t.Helper()
 	switch {
-	case why == "":
+	case p.why == "":
 	case os.Getenv("CI") == "true":
-		t.Fatalf("need.%s: %s; with CI=true this is a failure; run: make deps", what, why)
+		t.Fatalf("need.%s: %s; with CI=true this is a failure; run: make deps", what, p.why)
 	default:
-		t.Skipf("need.%s: %s; to install it run: make deps", what, why)
+		t.Skipf("need.%s: %s; to install it run: make deps", what, p.why)
 	}
+	return p.path
 }
