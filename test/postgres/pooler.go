@@ -33,16 +33,12 @@ pool_mode = transaction
 server_reset_query_always = 1
 ignore_startup_parameters = search_path
 `, s.Port, pooler.Port, users)} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	var log wait.Output
 	process := unprivileged(need.PgBouncer(t), file)
 	process.Stdout, process.Stderr = &log, &log
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, process.Start())
 	t.Cleanup(func() {
 		_ = process.Process.Kill() // it may have exited
 		_ = process.Wait()         // it was killed

@@ -25,9 +25,7 @@ func (s *Server) Replica(t testing.TB) *Server {
 // primary's standby.
 func (s *Server) Follow(t testing.TB, primary *Server) {
 	t.Helper()
-	if err := os.RemoveAll(s.Dir); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.RemoveAll(s.Dir))
 	if out, err := s.command("pg_basebackup", "-d", primary.URL(), "-D", s.Dir, "-R", "--no-sync",
 		"--no-manifest", "--checkpoint=fast").CombinedOutput(); err != nil {
 		t.Fatalf("pg_basebackup: %v\n%s", err, out)

@@ -83,9 +83,7 @@ func (s *Server) Start(t testing.TB) {
 	}
 	process, exited := s.command("postgres", args...), make(chan struct{})
 	process.Stdout, process.Stderr = s.Log, s.Log
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, process.Start())
 	s.process, s.exited = process, exited
 	go func() {
 		_ = process.Wait() // the log says why
@@ -151,9 +149,7 @@ func (s *Server) Store(lease time.Duration) *broker.Database {
 func (s *Server) Connect(t testing.TB) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(context.Background(), s.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return conn
 }

@@ -11,7 +11,7 @@ import (
 // link is one proxied connection: two sockets and a pump for each direction.
 type link struct {
 	near, far *net.TCPConn
-	holes     bool          // data was discarded; guarded by the proxy's lock
+	lostData  bool          // guarded by the proxy's lock
 	gone      chan struct{} // closed by reset
 	once      sync.Once
 }
@@ -45,7 +45,6 @@ const (
 )
 
 func (p *Proxy) accept() {
-	defer p.wg.Done()
 	for {
 		near, err := p.listen.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -54,14 +53,12 @@ func (p *Proxy) accept() {
 		if err != nil {
 			continue // the connection closed before it was accepted
 		}
-		p.wg.Add(1)
-		go p.connect(near.(*net.TCPConn))
+		p.wg.Go(func() { p.connect(near.(*net.TCPConn)) })
 	}
 }
 
 // connect dials the target and starts the pumps.
 func (p *Proxy) connect(near *net.TCPConn) {
-	defer p.wg.Done()
 	far, err := net.DialTimeout("tcp", p.target, 5*time.Second)
 	if err != nil {
 		near.Close()
@@ -70,33 +67,25 @@ func (p *Proxy) connect(near *net.TCPConn) {
 	l := &link{near: near, far: far.(*net.TCPConn), gone: make(chan struct{})}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	select {
-	case <-p.closed:
-		l.reset()
-		return
-	default:
-	}
-	if p.faults.refuse {
+	if p.closed || p.faults.refuse {
 		l.reset()
 		return
 	}
 	p.links[l] = true
 	p.count++
-	p.wg.Add(1)
-	go p.serve(l)
+	p.wg.Go(func() { p.serve(l) })
 }
 
 // serve runs both pumps of a link until they finish.
 func (p *Proxy) serve(l *link) {
-	defer p.wg.Done()
 	var pumps sync.WaitGroup
 	for _, way := range []struct {
 		d        Direction
 		from, to *net.TCPConn
 	}{{Up, l.near, l.far}, {Down, l.far, l.near}} {
 		queue := make(chan chunk, chunks)
-		pumps.Go(func() { p.take(l, way.d, way.from, queue) })
-		pumps.Go(func() { p.give(l, way.d, way.to, queue) })
+		pumps.Go(func() { p.read(l, way.d, way.from, queue) })
+		pumps.Go(func() { p.forward(l, way.d, way.to, queue) })
 	}
 	pumps.Wait()
 	p.mu.Lock()
@@ -105,14 +94,14 @@ func (p *Proxy) serve(l *link) {
 	l.reset()
 }
 
-// take reads into queue until the sender closes or the link is reset.
-func (p *Proxy) take(l *link, d Direction, from *net.TCPConn, queue chan<- chunk) {
+// read reads into queue until the sender closes or the link is reset.
+func (p *Proxy) read(l *link, d Direction, from *net.TCPConn, queue chan<- chunk) {
 	defer close(queue)
 	for {
 		buffer := make([]byte, chunkBytes)
 		n, err := from.Read(buffer)
 		if n > 0 {
-			if due, keep := p.look(l, d); keep {
+			if due, keep := p.schedule(l, d); keep {
 				select {
 				case queue <- chunk{buffer[:n], due}:
 				case <-l.gone:
@@ -130,19 +119,19 @@ func (p *Proxy) take(l *link, d Direction, from *net.TCPConn, queue chan<- chunk
 	}
 }
 
-// look returns when data read now may be forwarded, and whether to keep it at all.
-func (p *Proxy) look(l *link, d Direction) (due time.Time, keep bool) {
+// schedule returns when data read now may be forwarded, and whether to keep it at all.
+func (p *Proxy) schedule(l *link, d Direction) (due time.Time, keep bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.faults.swallow&d != 0 {
-		l.holes = true
+		l.lostData = true
 		return time.Time{}, false
 	}
 	return time.Now().Add(p.faults.delay), true
 }
 
-// give forwards each chunk when it is due.
-func (p *Proxy) give(l *link, d Direction, to *net.TCPConn, queue <-chan chunk) {
+// forward writes each chunk when it is due.
+func (p *Proxy) forward(l *link, d Direction, to *net.TCPConn, queue <-chan chunk) {
 	for c := range queue {
 		if !p.await(l, d, c.due) {
 			return
@@ -167,10 +156,8 @@ func (p *Proxy) give(l *link, d Direction, to *net.TCPConn, queue <-chan chunk) 
 // is reset first.
 func (p *Proxy) await(l *link, d Direction, due time.Time) bool {
 	if pause := time.Until(due); pause > 0 {
-		timer := time.NewTimer(pause)
-		defer timer.Stop()
 		select {
-		case <-timer.C:
+		case <-time.After(pause):
 		case <-l.gone:
 			return false
 		}

@@ -31,11 +31,11 @@ const (
 type Proxy struct {
 	target string
 	listen net.Listener
-	closed chan struct{}
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when a fault changes
+	closed  bool
 	faults  faults
 	links   map[*link]bool
 	passed  [2]int64 // bytes forwarded, by pump
@@ -60,11 +60,10 @@ func Start(t testing.TB, target string) *Proxy {
 		t.Fatal(err)
 	}
 	p := &Proxy{
-		target: target, listen: l, closed: make(chan struct{}), changed: make(chan struct{}),
+		target: target, listen: l, changed: make(chan struct{}),
 		faults: healthy, links: map[*link]bool{},
 	}
-	p.wg.Add(1)
-	go p.accept()
+	p.wg.Go(p.accept)
 	t.Cleanup(p.Close)
 	return p
 }
@@ -121,7 +120,7 @@ func (p *Proxy) Heal() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for l := range p.links {
-		if l.holes {
+		if l.lostData {
 			l.reset()
 		}
 	}
@@ -144,10 +143,8 @@ func (p *Proxy) Connections() int {
 // Close stops the proxy and waits for its goroutines.
 func (p *Proxy) Close() {
 	p.mu.Lock()
-	select {
-	case <-p.closed:
-	default:
-		close(p.closed)
+	if !p.closed {
+		p.closed = true
 		p.listen.Close()
 		p.breakAll()
 	}

@@ -14,19 +14,16 @@ const pause = 20 * time.Millisecond
 // value of saw. It must be called from the test's own goroutine.
 func For(t testing.TB, within time.Duration, what string, look func() (saw string, done bool)) {
 	t.Helper()
-	deadline := time.NewTimer(within)
-	defer deadline.Stop()
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
+	deadline, tick := time.After(within), time.Tick(pause)
 	for {
 		saw, done := look()
 		if done {
 			return
 		}
 		select {
-		case <-deadline.C:
+		case <-deadline:
 			t.Fatalf("after %v still not %s: %s", within, what, saw)
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }

@@ -50,18 +50,18 @@ func (d *dispatch) read(f []byte) error {
 	const command = 1 + 4 + 1 // type, id, whether a response is required
 	c := cursor{frame: f, at: command}
 	d.consumer, d.dest = c.named(16), c.named(0)
-	sound := c.present()
+	valid := c.present()
 	c.at += command
 	c.named(16)                   // producer
 	c.named(0)                    // destination
-	sound = sound && !c.present() // transaction
+	valid = valid && !c.present() // transaction
 	c.named(0)                    // original destination
 	id := c.at
 	c.named(0)  // message id: text
 	c.named(16) // message id: producer
 	c.at += 16  // message id: sequence numbers
 	d.id = c.since(id)
-	sound = sound && !c.present() // original transaction
+	valid = valid && !c.present() // original transaction
 	c.text()                      // group
 	c.at += 4                     // group sequence
 	c.text()                      // correlation
@@ -69,10 +69,10 @@ func (d *dispatch) read(f []byte) error {
 	c.named(0)                    // reply to
 	c.at += 8                     // timestamp
 	c.text()                      // type
-	sound = sound && c.present()
+	valid = valid && c.present()
 	size := c.number(4)
 	c.at += size
-	if d.body = c.since(c.at - size); !sound || d.body == nil {
+	if d.body = c.since(c.at - size); !valid || d.body == nil {
 		return fmt.Errorf("a dispatch without a message of a load: %.200q", f)
 	}
 	return nil

@@ -30,13 +30,13 @@ func (l *lane) take(n int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.o.InFlight > 0 {
-		n = min(n, l.o.InFlight-l.flying())
+		n = min(n, l.o.InFlight-l.inFlight())
 	}
 	l.sent += n
 	return n
 }
 
-func (l *lane) flying() int { return l.sent - slices.Min(l.got) }
+func (l *lane) inFlight() int { return l.sent - slices.Min(l.got) }
 
 func (l *lane) received(consumer, n int) {
 	l.mu.Lock()
@@ -62,14 +62,14 @@ func (l *lane) close() {
 	l.changed.Broadcast()
 }
 
-func (l *lane) awaitRoom()       { l.await(func() bool { return l.flying() < l.o.InFlight }) }
-func (l *lane) awaitEmpty()      { l.await(func() bool { return l.flying() <= 0 }) }
+func (l *lane) awaitRoom()       { l.await(func() bool { return l.inFlight() < l.o.InFlight }) }
+func (l *lane) awaitEmpty()      { l.await(func() bool { return l.inFlight() <= 0 }) }
 func (l *lane) awaitCount(n int) { l.await(func() bool { return slices.Min(l.got) >= n }) }
 
-func (l *lane) await(so func() bool) {
+func (l *lane) await(done func() bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for !so() && !l.closed {
+	for !done() && !l.closed {
 		l.changed.Wait()
 	}
 }

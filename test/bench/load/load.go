@@ -6,6 +6,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"hopwire/internal/base/rungroup"
 )
 
 // Result holds the measurements of a run.
@@ -20,15 +22,15 @@ type Result struct {
 // sent. If the broker loses messages, Run fails when ctx ends.
 func Run(ctx context.Context, o Options) (result Result, err error) {
 	var consumers []*consumer
-	err = within(ctx, o, func(ctx context.Context, r *run) error {
+	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		if err := r.subscribe(ctx); err != nil {
 			return err
 		}
 		if err := r.produce(ctx); err != nil {
 			return err
 		}
-		r.lanes[0].awaitCount(o.runUp())
-		pause(ctx, o.Warm)
+		r.lanes[0].awaitCount(o.initialDeliveries())
+		_ = rungroup.Sleep(ctx, o.Warm) // withRun reports the end of ctx
 		result, consumers = r.measure(ctx, o), r.consumers
 		r.stopped.Store(true)
 		r.producing.Wait()
@@ -51,7 +53,7 @@ func (r *run) measure(ctx context.Context, o Options) Result {
 	began, before := time.Now(), r.deliveries()
 	brokers, own := CPU(o.PIDs...), CPU(os.Getpid())
 	for ctx.Err() == nil {
-		pause(ctx, o.Measure)
+		_ = rungroup.Sleep(ctx, o.Measure) // withRun reports the end of ctx
 		if n := r.deliveries() - before; n > 0 {
 			return Result{
 				Rate:      float64(n) / time.Since(began).Seconds(),
@@ -65,7 +67,7 @@ func (r *run) measure(ctx context.Context, o Options) Result {
 
 // Fill sends count messages with one producer, and returns the time until the last was confirmed.
 func Fill(ctx context.Context, o Options, count int) (took time.Duration, err error) {
-	err = within(ctx, o, func(ctx context.Context, r *run) error {
+	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		p, err := newProducer(ctx, r.lanes[0])
 		if err != nil {
 			return err
@@ -81,7 +83,7 @@ func Fill(ctx context.Context, o Options, count int) (took time.Duration, err er
 // Drain receives count messages with one consumer, and returns the times until the first and the
 // last arrived.
 func Drain(ctx context.Context, o Options, count int) (first, last time.Duration, err error) {
-	err = within(ctx, o, func(ctx context.Context, r *run) error {
+	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		began := time.Now()
 		c, err := newConsumer(ctx, r.lanes[0], 0)
 		if err != nil {
@@ -99,7 +101,7 @@ func Drain(ctx context.Context, o Options, count int) (first, last time.Duration
 
 // Hold opens the consumers of a load one by one, and keeps them open while meanwhile runs.
 func Hold(ctx context.Context, o Options, meanwhile func()) error {
-	return within(ctx, o, func(ctx context.Context, r *run) error {
+	return withRun(ctx, o, func(ctx context.Context, r *run) error {
 		if err := r.subscribe(ctx); err != nil {
 			return err
 		}
@@ -111,7 +113,7 @@ func Hold(ctx context.Context, o Options, meanwhile func()) error {
 // Greeted retries connecting to a starting broker, and returns the time of the first success. For
 // OpenWire that is the response to ConnectionInfo. The result is late by at most 0.3 ms or 1 %.
 func Greeted(ctx context.Context, o Options) (at time.Time, err error) {
-	err = within(ctx, o, func(ctx context.Context, r *run) error {
+	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		for began := time.Now(); ; {
 			_, _, err := dial(ctx, o.ProducerAddr, r.lanes[0].o)
 			at = time.Now()

@@ -47,8 +47,8 @@ func (c *openWire) command() openwire.BaseCommand {
 	return openwire.BaseCommand{CommandID: c.commands}
 }
 
-// question returns the header of the next command, with ResponseRequired set.
-func (c *openWire) question() openwire.BaseCommand {
+// requestHeader returns the header of the next command, with ResponseRequired set.
+func (c *openWire) requestHeader() openwire.BaseCommand {
 	head := c.command()
 	head.ResponseRequired = true
 	return head
@@ -98,7 +98,7 @@ func (c *openWire) greet() error {
 	if _, err := c.await(openwire.TypeWireFormatInfo); err != nil {
 		return err
 	}
-	err = c.ask(&openwire.ConnectionInfo{BaseCommand: c.question(),
+	err = c.ask(&openwire.ConnectionInfo{BaseCommand: c.requestHeader(),
 		ConnectionID: &openwire.ConnectionId{Value: c.id}, ClientID: c.id, ClientMaster: true})
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (c *openWire) announce() error {
 		}
 		c.stencils = append(c.stencils, s)
 	}
-	info := &openwire.ProducerInfo{BaseCommand: c.question(), ProducerID: id, DispatchAsync: true}
+	info := &openwire.ProducerInfo{BaseCommand: c.requestHeader(), ProducerID: id, DispatchAsync: true}
 	if len(c.dests) == 1 {
 		info.Destination = c.dests[0]
 	}
@@ -161,7 +161,7 @@ func (c *openWire) subscribe() error {
 }
 
 func (c *openWire) send(body []byte) error    { return c.publish(c.command(), body) }
-func (c *openWire) request(body []byte) error { return c.publish(c.question(), body) }
+func (c *openWire) request(body []byte) error { return c.publish(c.requestHeader(), body) }
 
 func (c *openWire) publish(head openwire.BaseCommand, body []byte) error {
 	c.messages++

@@ -72,10 +72,10 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// runUp returns the number of deliveries before Warm starts. Producers without confirmations start
-// with a burst of InFlight messages, whose cost must not be attributed to the few that arrive
-// meanwhile.
-func (o Options) runUp() int {
+// initialDeliveries returns the number of deliveries before Warm starts. Producers without
+// confirmations start with a burst of InFlight messages, whose cost must not be attributed to the
+// few that arrive meanwhile.
+func (o Options) initialDeliveries() int {
 	if o.Window > 0 {
 		return 1
 	}

@@ -3,8 +3,6 @@ package load
 import (
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,11 +24,11 @@ func CPU(pids ...int) (used time.Duration) {
 // Settle waits, up to most, until the processes use less than a tenth of a core. By then they have
 // finished background work such as compaction, garbage collection and JIT compilation.
 func Settle(most time.Duration, pids ...int) {
-	const look = 20 * time.Millisecond
+	const interval = 20 * time.Millisecond
 	for end := time.Now().Add(most); time.Now().Before(end); {
 		before := CPU(pids...)
-		napUntil(time.Now().Add(look))
-		if CPU(pids...)-before < look/10 {
+		napUntil(time.Now().Add(interval))
+		if CPU(pids...)-before < interval/10 {
 			return
 		}
 	}
@@ -46,17 +44,8 @@ func napUntil(t time.Time) {
 
 // Memory is the resident memory of a process in bytes, from /proc; 0 if it is gone.
 func Memory(pid int) int64 {
-	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(statm))
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(fields[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
+	var totalPages, residentPages int64
+	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid)) // empty after an error
+	_, _ = fmt.Sscan(string(statm), &totalPages, &residentPages)
+	return residentPages * int64(os.Getpagesize())
 }

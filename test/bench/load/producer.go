@@ -48,9 +48,9 @@ func (p *producer) refusal() error {
 	if err != nil {
 		return err
 	}
-	ear := newConn(p.socket)
-	ear.in.Reset(io.MultiReader(bytes.NewReader(unread), p.socket))
-	return newClient(ear, p.lane.o).confirmation()
+	reader := newConn(p.socket)
+	reader.in.Reset(io.MultiReader(bytes.NewReader(unread), p.socket))
+	return newClient(reader, p.lane.o).confirmation()
 }
 
 // fill sends n messages. The last is confirmed, so that all before it have arrived.

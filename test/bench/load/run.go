@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // run is a load in progress. The first client error cancels its context, which closes its sockets
@@ -21,8 +20,8 @@ type run struct {
 	fail      context.CancelCauseFunc
 }
 
-// within creates a run, calls do, and cleans up.
-func within(ctx context.Context, o Options, do func(context.Context, *run) error) error {
+// withRun creates a run, calls do, and cleans up.
+func withRun(ctx context.Context, o Options, do func(context.Context, *run) error) error {
 	if err := o.Validate(); err != nil {
 		return err
 	}
@@ -68,16 +67,16 @@ func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
 	c := newConn(socket)
-	speaker := newClient(c, o)
-	return c, speaker, speaker.greet()
+	protocol := newClient(c, o)
+	return c, protocol, protocol.greet()
 }
 
 func newProducer(ctx context.Context, l *lane) (*producer, error) {
-	c, speaker, err := dial(ctx, l.o.ProducerAddr, l.o)
+	c, protocol, err := dial(ctx, l.o.ProducerAddr, l.o)
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{conn: c, client: speaker, lane: l, bodies: newBodies(l.o.Size)}
+	p := &producer{conn: c, client: protocol, lane: l, bodies: newBodies(l.o.Size)}
 	if l.o.Rate > 0 {
 		if p.pacer, err = newPacer(); err != nil {
 			return nil, err
@@ -88,11 +87,11 @@ func newProducer(ctx context.Context, l *lane) (*producer, error) {
 }
 
 func newConsumer(ctx context.Context, l *lane, number int) (*consumer, error) {
-	c, speaker, err := dial(ctx, l.o.ConsumerAddr, l.o)
+	c, protocol, err := dial(ctx, l.o.ConsumerAddr, l.o)
 	if err != nil {
 		return nil, err
 	}
-	return &consumer{conn: c, client: speaker, lane: l, number: number}, speaker.subscribe()
+	return &consumer{conn: c, client: protocol, lane: l, number: number}, protocol.subscribe()
 }
 
 // subscribe opens the consumers of all lanes, one after another. The lanes have to be empty.
@@ -130,18 +129,10 @@ func (r *run) produce(ctx context.Context) error {
 		}
 	}
 	for _, p := range all {
-		if p.lane.o.Window == 0 && p.lane.o.Protocol != AMQP { // that reads all along, for its credit
+		if p.lane.o.Window == 0 && p.lane.o.Protocol != AMQP { // AMQP reads for its credit anyway
 			r.reading.Go(func() { r.check(p.refusal()) })
 		}
 		r.producing.Go(func() { r.check(p.stream(&r.stopped)) })
 	}
 	return nil
-}
-
-// pause sleeps for d, or until ctx is cancelled.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

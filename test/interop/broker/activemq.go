@@ -91,7 +91,7 @@ func (b *Broker) classes() string {
 	archive := filepath.Join(need.Cache(), b.kind.String()+".jsa")
 	if _, err := os.Stat(archive); err != nil {
 		first := New(b.t, b.kind, Options{Persistent: true})
-		first.dump = fmt.Sprintf("%s.%d", archive, first.port)
+		first.dump = fmt.Sprintf("%s.%d", archive, first.o.Port)
 		first.Restart()
 		first.Stop()
 		if err := os.Rename(first.dump, archive); err != nil {

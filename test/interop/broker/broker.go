@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -47,9 +48,7 @@ const (
 type Broker struct {
 	t    testing.TB
 	kind Kind
-	name string
 	o    Options
-	port int
 	dir  string
 	run  *running
 	dump string // where its JVM writes the class archive on exit
@@ -75,9 +74,7 @@ func Start(t testing.TB, k Kind, o Options) *Broker {
 // New writes the configuration of a broker that does not run yet.
 func New(t testing.TB, k Kind, o Options) *Broker {
 	t.Helper()
-	if o.Name == "" {
-		o.Name = "broker"
-	}
+	o.Name = cmp.Or(o.Name, "broker")
 	if o.Port == 0 {
 		o.Port = FreePort(t)
 	}
@@ -88,12 +85,12 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 		}
 	}
 	o.tlsPort = o.ports[len(o.Protocols)]
-	b := &Broker{t: t, kind: k, name: o.Name, o: o, port: o.Port, dir: t.TempDir()}
+	b := &Broker{t: t, kind: k, o: o, dir: t.TempDir()}
 	b.write("activemq.xml", o.render(o.Port, filepath.Join(b.dir, "data")))
 	t.Cleanup(func() {
 		b.Kill9()
 		if t.Failed() {
-			t.Logf("%s %s, the end of its log:\n%s", b.kind, b.name, b.Log(4<<10))
+			t.Logf("%s %s, the end of its log:\n%s", b.kind, b.o.Name, b.Log(4<<10))
 		}
 	})
 	return b
@@ -111,7 +108,7 @@ func (b *Broker) For(t testing.TB) *Broker {
 func (b *Broker) Become(k Kind, command func() *exec.Cmd) { b.kind, b.command = k, command }
 
 // Name is the broker's name.
-func (b *Broker) Name() string { return b.name }
+func (b *Broker) Name() string { return b.o.Name }
 
 // Kind returns the broker's implementation.
 func (b *Broker) Kind() Kind { return b.kind }
@@ -120,10 +117,10 @@ func (b *Broker) Kind() Kind { return b.kind }
 func (b *Broker) Newer() bool { return b.kind == ActiveMQ6 || b.o.Compat >= 6 }
 
 // Port returns the port of the OpenWire listener. It stays the same across restarts.
-func (b *Broker) Port() int { return b.port }
+func (b *Broker) Port() int { return b.o.Port }
 
 // Addr returns the address of the OpenWire listener as host:port.
-func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.port)) }
+func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.o.Port)) }
 
 // URL returns the address of the OpenWire listener as an ActiveMQ tcp:// URL.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
@@ -137,7 +134,7 @@ func (b *Broker) PortOf(protocol string) int {
 			return b.o.ports[i]
 		}
 	}
-	b.t.Fatalf("%s has no connector for %s", b.name, protocol)
+	b.t.Fatalf("%s has no connector for %s", b.o.Name, protocol)
 	return 0
 }
 
@@ -175,13 +172,11 @@ func (b *Broker) Stop() {
 		return
 	}
 	_ = b.run.process.Signal(syscall.SIGTERM) // it may have exited already
-	timer := time.NewTimer(stopTime)
-	defer timer.Stop()
 	select {
 	case <-b.run.ended:
 		b.run = nil
-	case <-timer.C:
-		b.t.Fatalf("%s %s did not stop within %v", b.kind, b.name, stopTime)
+	case <-time.After(stopTime):
+		b.t.Fatalf("%s %s did not stop within %v", b.kind, b.o.Name, stopTime)
 	}
 }
 
@@ -204,10 +199,10 @@ func (b *Broker) Resume() { b.signal(syscall.SIGCONT) }
 func (b *Broker) signal(s syscall.Signal) {
 	b.t.Helper()
 	if b.run == nil {
-		b.t.Fatalf("%s %s does not run", b.kind, b.name)
+		b.t.Fatalf("%s %s does not run", b.kind, b.o.Name)
 	}
 	if err := b.run.process.Signal(s); err != nil {
-		b.t.Fatalf("%s %s: %v", b.kind, b.name, err)
+		b.t.Fatalf("%s %s: %v", b.kind, b.o.Name, err)
 	}
 }
 
@@ -216,7 +211,7 @@ func (b *Broker) signal(s syscall.Signal) {
 func (b *Broker) Restart() {
 	b.t.Helper()
 	b.Launch()
-	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.name), b.greets)
+	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.o.Name), b.greets)
 }
 
 // Launch is Restart without waiting. It returns the time just before the process was created.
@@ -246,7 +241,7 @@ func (b *Broker) Launch() time.Time {
 	cmd.Stdout, cmd.Stderr = out, out
 	began := time.Now()
 	if b.run, err = launch(cmd); err != nil {
-		b.t.Fatalf("%s %s: %v", b.kind, b.name, err)
+		b.t.Fatalf("%s %s: %v", b.kind, b.o.Name, err)
 	}
 	return began
 }
@@ -275,7 +270,7 @@ func launch(cmd *exec.Cmd) (*running, error) {
 func (b *Broker) greets() (string, bool) {
 	select {
 	case <-b.run.ended:
-		b.t.Fatalf("%s %s ended: %v\n%s", b.kind, b.name, b.run.err, b.Log(4<<10))
+		b.t.Fatalf("%s %s ended: %v\n%s", b.kind, b.o.Name, b.run.err, b.Log(4<<10))
 	default:
 	}
 	conn, err := net.DialTimeout("tcp", b.Addr(), time.Second)

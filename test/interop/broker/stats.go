@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,7 +44,7 @@ func (b *Broker) ask(conn *jms.Conn, scheme, name string) Stats {
 		number := func(key string) int {
 			n, err := strconv.Atoi(m.Entry(key))
 			if err != nil {
-				b.t.Fatalf("%s %s: statistics of %s: %s=%q", b.kind, b.name, name, key, m.Entry(key))
+				b.t.Fatalf("%s %s: statistics of %s: %s=%q", b.kind, b.o.Name, name, key, m.Entry(key))
 			}
 			return n
 		}
@@ -62,7 +63,7 @@ func (b *Broker) WaitQueue(name string, within time.Duration, what string, ok fu
 	b.t.Helper()
 	conn := jms.Start(b.t, jms.V5).Connect(b.URL() + "?jms.watchTopicAdvisories=false")
 	defer conn.Close()
-	wait.For(b.t, within, fmt.Sprintf("%s on %s %s", what, b.kind, b.name), func() (string, bool) {
+	wait.For(b.t, within, fmt.Sprintf("%s on %s %s", what, b.kind, b.o.Name), func() (string, bool) {
 		s := b.ask(conn, "queue://", name)
 		return fmt.Sprintf("%+v", s), ok(s)
 	})
@@ -85,11 +86,7 @@ func (b *Broker) WaitDrained(queue string, dequeued int, within time.Duration) {
 // LogHas reports whether a line of the broker's log contains all the words.
 func (b *Broker) LogHas(words ...string) bool {
 	for line := range strings.Lines(b.Log(1 << 20)) {
-		all := true
-		for _, word := range words {
-			all = all && strings.Contains(line, word)
-		}
-		if all {
+		if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(line, word) }) {
 			return true
 		}
 	}

@@ -13,13 +13,13 @@ type Conn struct {
 	p  *process
 	id string
 
-	mu      sync.Mutex
-	auto    *Session // for Consumer and Send
-	faults  []*Error // reported to the exception listener
-	cuts    int      // how often the transport was interrupted
-	resumes int      // how often it resumed
-	changed chan struct{}
-	closed  bool
+	mu         sync.Mutex
+	auto       *Session // for Consumer and Send
+	faults     []*Error // reported to the exception listener
+	interrupts int      // how often the transport was interrupted
+	resumes    int      // how often it resumed
+	changed    chan struct{}
+	closed     bool
 }
 
 // Mode is how a session acknowledges.
@@ -35,14 +35,14 @@ const (
 	XA         Mode = "xa" // of a connection with ConnectOptions.XA
 )
 
-func (c *Conn) hear(l line) {
+func (c *Conn) onEvent(l line) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case l.word == "exception":
 		c.faults = append(c.faults, &Error{"exception listener", l.pairs["class"], l.pairs["text"]})
 	case l.pairs["state"] == "interrupted":
-		c.cuts++
+		c.interrupts++
 	case l.pairs["state"] == "resumed":
 		c.resumes++
 	}
@@ -148,7 +148,7 @@ func (c *Conn) SetClientID(id string) error {
 	return err
 }
 
-// Start begins delivery.
+// Start resumes delivery after Stop.
 func (c *Conn) Start() error { return c.do("start") }
 
 // Stop pauses delivery.
@@ -206,19 +206,19 @@ func (c *Conn) WaitResumed(n int, within time.Duration) {
 
 func (c *Conn) await(within time.Duration, what string, seen func() bool) {
 	c.t.Helper()
-	timer := time.NewTimer(within)
-	defer timer.Stop()
+	deadline := time.After(within)
 	for {
 		c.mu.Lock()
 		done, changed := seen(), c.changed
-		state := fmt.Sprintf("%d interrupted, %d resumed, exceptions %v", c.cuts, c.resumes, c.faults)
+		state := fmt.Sprintf("%d interrupted, %d resumed, exceptions %v",
+			c.interrupts, c.resumes, c.faults)
 		c.mu.Unlock()
 		if done {
 			return
 		}
 		select {
 		case <-changed:
-		case <-timer.C:
+		case <-deadline:
 			c.t.Fatalf("after %v no %s: %s", within, what, state)
 		}
 	}

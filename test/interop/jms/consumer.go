@@ -49,7 +49,7 @@ func (o ConsumerOptions) pairs() pairs {
 	return args
 }
 
-func (c *Consumer) hear(l line) {
+func (c *Consumer) onEvent(l line) {
 	if l.word == "exception" {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -164,10 +164,7 @@ func WaitTotal(t testing.TB, n int, within time.Duration, consumers ...*Consumer
 }
 
 func waitTotal(n int, within time.Duration, consumers []*Consumer) (total int, done bool) {
-	timer := time.NewTimer(within)
-	defer timer.Stop()
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
+	deadline, tick := time.After(within), time.Tick(pause)
 	for {
 		total = 0
 		for _, c := range consumers {
@@ -177,9 +174,9 @@ func waitTotal(n int, within time.Duration, consumers []*Consumer) (total int, d
 			return total, true
 		}
 		select {
-		case <-timer.C:
+		case <-deadline:
 			return total, false
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }

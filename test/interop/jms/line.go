@@ -2,8 +2,9 @@ package jms
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -19,14 +20,9 @@ type line struct {
 }
 
 func (l line) String() string {
-	keys := make([]string, 0, len(l.pairs))
-	for key := range l.pairs {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d %s", l.seq, l.word)
-	for _, key := range keys {
+	for _, key := range slices.Sorted(maps.Keys(l.pairs)) {
 		b.WriteString(" " + url.QueryEscape(key) + "=" + url.QueryEscape(l.pairs[key]))
 	}
 	return b.String()
@@ -73,6 +69,7 @@ func (p pairs) setInt(key string, value int64) {
 	}
 }
 
+// below returns the pairs whose keys have a prefix, without that prefix.
 func (p pairs) below(prefix string) map[string]string {
 	found := map[string]string{}
 	for key, value := range p {
@@ -84,9 +81,6 @@ func (p pairs) below(prefix string) map[string]string {
 }
 
 func (p pairs) number(key string) int64 {
-	n, err := strconv.ParseInt(p[key], 10, 64)
-	if err != nil {
-		return 0 // the key is absent; the driver writes only valid integers
-	}
+	n, _ := strconv.ParseInt(p[key], 10, 64) // 0 if absent; the driver writes only valid integers
 	return n
 }

@@ -1,6 +1,7 @@
 package jms
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,12 +31,12 @@ type Msg struct {
 }
 
 // Prop returns a property without its type, "" if there is none.
-func (m Msg) Prop(name string) string { return bare(m.Props[name]) }
+func (m Msg) Prop(name string) string { return withoutType(m.Props[name]) }
 
 // Entry returns an entry of a map message without its type, "" if there is none.
-func (m Msg) Entry(name string) string { return bare(m.Map[name]) }
+func (m Msg) Entry(name string) string { return withoutType(m.Map[name]) }
 
-func bare(typed string) string {
+func withoutType(typed string) string {
 	_, value, _ := strings.Cut(typed, ":")
 	return value
 }
@@ -51,11 +52,6 @@ func Bodies(messages []Msg) []string {
 
 func message(l line) Msg {
 	stream := l.below("stream.")
-	keys := make([]string, 0, len(stream))
-	for key := range stream {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
 	m := Msg{
 		ID: l.pairs["id"], Dest: l.pairs["dest"], Kind: l.pairs["kind"], Body: l.pairs["body"],
 		Original:    l.pairs["original"],
@@ -65,7 +61,7 @@ func message(l line) Msg {
 		ReplyTo: l.pairs["replyto"], Props: l.below("prop."), Map: l.below("map."),
 		Data: l.pairs["data"], About: l.pairs["about"], At: time.Now(),
 	}
-	for _, key := range keys {
+	for _, key := range slices.Sorted(maps.Keys(stream)) {
 		m.Stream = append(m.Stream, stream[key])
 	}
 	return m

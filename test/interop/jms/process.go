@@ -183,8 +183,8 @@ func (p *process) take(l line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if l.seq == 0 {
-		if hear := p.events[l.pairs["on"]]; hear != nil {
-			hear(l)
+		if onEvent := p.events[l.pairs["on"]]; onEvent != nil {
+			onEvent(l)
 		}
 		return
 	}
@@ -213,13 +213,11 @@ func (p *process) call(verb string, args pairs, wait time.Duration) (line, []Msg
 	if err != nil {
 		return line{}, nil, fmt.Errorf("%s: %w: %s", verb, errGone, p.stderr)
 	}
-	timer := time.NewTimer(wait + slack)
-	defer timer.Stop()
 	select {
 	case <-c.done:
 	case <-p.ended:
 		return line{}, nil, fmt.Errorf("%s: %w: %s", verb, errGone, p.stderr)
-	case <-timer.C:
+	case <-time.After(wait + slack):
 		p.mu.Lock()
 		delete(p.calls, seq)
 		p.mu.Unlock()
@@ -243,14 +241,14 @@ func (p *process) alive() bool {
 }
 
 // listen registers a handler for the events of an object. It runs under the process's lock.
-func (p *process) listen(name string, hear func(line)) {
+func (p *process) listen(name string, onEvent func(line)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if hear == nil {
+	if onEvent == nil {
 		delete(p.events, name)
 		return
 	}
-	p.events[name] = hear
+	p.events[name] = onEvent
 }
 
 // tail keeps the last part of what is written to it.

@@ -129,7 +129,7 @@ func (s *Session) TryConsumer(o ConsumerOptions) (*Consumer, error) {
 	c := &Consumer{t: s.t, p: s.p, session: s.id, id: name("r"), dest: o.Dest}
 	args := o.pairs()
 	args["session"], args["id"] = s.id, c.id
-	s.p.listen(c.id, c.hear)
+	s.p.listen(c.id, c.onEvent)
 	if _, _, err := s.p.call("consumer", args, 0); err != nil {
 		s.p.listen(c.id, nil)
 		return nil, err

@@ -191,9 +191,7 @@ public final class Driver {
             if (c.has("clientid")) {
                 made.setClientID(c.get("clientid"));
             }
-            if (!c.yes("stopped")) {
-                made.start();
-            }
+            made.start();
         } catch (JMSException e) {
             connections.remove(id);
             POOL.execute(() -> closeQuietly(made));
