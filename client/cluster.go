@@ -95,7 +95,7 @@ func (c *Conn) connectOrder() []endpoint {
 // did. The broker closes its side when it has read everything.
 func (c *Conn) leaveForMove(l *link) bool {
 	c.mu.Lock()
-	free := !c.boundLocked() && c.interruptLocked(l, errMoved)
+	free := !c.tiedToBrokerLocked() && c.interruptLocked(l, errMoved)
 	c.mu.Unlock()
 	if !free {
 		return false
@@ -107,8 +107,8 @@ func (c *Conn) leaveForMove(l *link) bool {
 	return true
 }
 
-// boundLocked reports whether the connection has state that only its current broker can complete.
-func (c *Conn) boundLocked() bool {
+// tiedToBrokerLocked reports whether some state can only be completed by the current broker.
+func (c *Conn) tiedToBrokerLocked() bool {
 	return c.closing || len(c.pending) > 0 || len(c.temps) > 0 ||
 		slices.ContainsFunc(c.sessions, func(s *Session) bool {
 			return s.tx != nil ||

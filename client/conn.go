@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,10 +104,7 @@ func Dial(ctx context.Context, uri string, opts ...Option) (*Conn, error) {
 	seed := fmt.Sprintf("ID:%s-%d-%d-%d", host, os.Getpid(), time.Now().UnixMilli(),
 		connCount.Add(1))
 	c.id = &openwire.ConnectionId{Value: seed + ":1"}
-	clientID := c.settings.clientID
-	if clientID == "" {
-		clientID = seed + "-0:1"
-	}
+	clientID := cmp.Or(c.settings.clientID, seed+"-0:1")
 	c.info = &openwire.ConnectionInfo{
 		BaseCommand:  openwire.BaseCommand{CommandID: 1, ResponseRequired: true},
 		ConnectionID: c.id, ClientID: clientID, UserName: c.settings.user,
@@ -175,8 +173,7 @@ func (c *Conn) Close(ctx context.Context) error {
 	if c.callbackID == me {
 		groups = groups[:1]
 	}
-	over := c.closing || c.endedLocked()
-	if over {
+	if c.closing || c.err != nil {
 		c.mu.Unlock()
 		return wait(ctx, groups)
 	}
@@ -384,16 +381,8 @@ func (c *Conn) withLink(ctx context.Context, f func(*link) error) error {
 	}
 }
 
-// endedLocked reports whether the connection has ended.
-func (c *Conn) endedLocked() bool { return c.err != nil }
-
 // endErrorLocked returns the error for a call on a connection that has ended.
-func (c *Conn) endErrorLocked() error {
-	if c.err != nil {
-		return c.err
-	}
-	return ErrClosed
-}
+func (c *Conn) endErrorLocked() error { return cmp.Or(c.err, ErrClosed) }
 
 // sendLocked writes a command that gets no response. Without a link it does nothing.
 func (c *Conn) sendLocked(cmd openwire.Command) error {

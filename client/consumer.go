@@ -143,8 +143,7 @@ func (s *Session) newConsumer(d *Destination, browser bool, opts []ConsumerOptio
 	}
 	if o.info.PrefetchSize < 0 {
 		return nil, fmt.Errorf("consumer of %s: prefetch %d is negative; use 0 to pull single messages",
-			FormatDestination(plain),
-			o.info.PrefetchSize)
+			FormatDestination(plain), o.info.PrefetchSize)
 	}
 	if o.info.SubscriptionName != "" && plain.Type != openwire.TypeTopic {
 		return nil, fmt.Errorf("consumer of %s: a durable subscription needs a topic",
@@ -404,7 +403,7 @@ func (k *Consumer) removeIfIdleLocked() error {
 	if !k.closing || k.handling || k.session.mode == Transacted && len(k.delivered) > 0 {
 		return nil
 	}
-	return k.finishLocked()
+	return k.removeLocked(ErrClosed)
 }
 
 // endedLocked reports whether the broker no longer knows the consumer.
@@ -419,10 +418,7 @@ func (k *Consumer) closeLocked() {
 	}
 }
 
-// finishLocked removes the consumer at the broker.
-func (k *Consumer) finishLocked() error { return k.removeLocked(ErrClosed) }
-
-// removeLocked is finishLocked with the error that later calls return.
+// removeLocked removes the consumer at the broker. Later calls return why.
 func (k *Consumer) removeLocked(why error) error {
 	if k.endedLocked() {
 		return nil

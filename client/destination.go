@@ -121,19 +121,15 @@ func (o *consumerOptions) setters() map[string]setter {
 	return map[string]setter{
 		"consumer.prefetchSize": func(value string) error {
 			o.prefetchSet = true
-			return setInt32(&o.prefetch)(value)
+			return setInt(&o.prefetch)(value)
 		},
-		"consumer.maximumPendingMessageLimit": setInt32(&o.info.MaximumPendingMessageLimit),
+		"consumer.maximumPendingMessageLimit": setInt(&o.info.MaximumPendingMessageLimit),
 		"consumer.noLocal":                    setBool(&o.info.NoLocal),
 		"consumer.dispatchAsync":              setBool(&o.info.DispatchAsync),
 		"consumer.retroactive":                setBool(&o.info.Retroactive),
 		"consumer.exclusive":                  setBool(&o.info.Exclusive),
 		"consumer.selector":                   setString(&o.info.Selector),
-		"consumer.priority": func(value string) error {
-			n, err := parseInt(value, 8)
-			o.info.Priority = int8(n)
-			return err
-		},
+		"consumer.priority":                   setInt(&o.info.Priority),
 	}
 }
 
@@ -200,9 +196,7 @@ func (c *Conn) dropTempLocked(d *Destination, cause error) error {
 
 // DeleteTemp deletes a temporary destination of this connection.
 func (c *Conn) DeleteTemp(ctx context.Context, d *Destination) error {
-	_, err := c.request(ctx, &openwire.DestinationInfo{
-		ConnectionID: c.id, Destination: d, OperationType: openwire.DestinationRemove,
-	}, nil, nil)
+	err := c.RemoveDestination(ctx, d)
 	if err == nil {
 		c.mu.Lock()
 		c.forgetTempLocked(d)

@@ -14,24 +14,24 @@ import (
 
 // establish opens a link to one of the brokers. Without failover it tries once, and otherwise as
 // often as the options allow.
-func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
+func (c *Conn) establish(ctx context.Context, reconnect bool) (*link, error) {
 	f := c.target.failover
 	if f == nil {
-		return c.connect(ctx, c.target.endpoints[0], again)
+		return c.connect(ctx, c.target.endpoints[0], reconnect)
 	}
 	limit := f.maxAttempts
-	if !again && f.startupAttempts >= 0 {
+	if !reconnect && f.startupAttempts >= 0 {
 		limit = f.startupAttempts
 	}
 	delay := f.initialDelay
 	var last error
 	for attempt := 1; ; attempt++ {
 		for _, e := range c.connectOrder() {
-			l, err := c.connect(ctx, e, again)
+			l, err := c.connect(ctx, e, reconnect)
 			if err == nil {
 				return l, nil
 			}
-			if _, refused := errors.AsType[*BrokerError](err); refused && !again {
+			if _, refused := errors.AsType[*BrokerError](err); refused && !reconnect {
 				return nil, err
 			}
 			if over := contextErr(ctx); over != nil {
@@ -44,7 +44,7 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 				return nil, err
 			}
 			last = err
-			c.reportRetry(err, again)
+			c.reportRetry(err, reconnect)
 		}
 		if limit >= 0 && attempt >= max(limit, 1) {
 			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, last)
@@ -60,11 +60,11 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 
 // reportRetry passes a failed attempt to the retry handler. During Dial the callback goroutine does
 // not exist yet, so the handler is called directly.
-func (c *Conn) reportRetry(err error, again bool) {
+func (c *Conn) reportRetry(err error, reconnect bool) {
 	h := c.settings.onRetry
 	switch {
 	case h == nil:
-	case !again:
+	case !reconnect:
 		h(err)
 	default:
 		c.mu.Lock()
@@ -80,9 +80,9 @@ func (c *Conn) supervise(ctx context.Context, l *link) error {
 		l.end(err)
 		err = lost(l, err)
 		c.mu.Lock()
-		again := c.interruptLocked(l, err)
+		reconnect := c.interruptLocked(l, err)
 		c.mu.Unlock()
-		if !again {
+		if !reconnect {
 			return nil
 		}
 		next, failed := c.establish(ctx, true)

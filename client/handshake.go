@@ -16,15 +16,15 @@ import (
 // connect opens a link to one broker: it dials, exchanges the hellos, and sends the ConnectionInfo
 // and waits for the response. A *BrokerError means that the broker refused the connection. If ctx
 // ends, the error is the context's and says nothing about the broker.
-func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, error) {
-	asked := ctx
+func (c *Conn) connect(ctx context.Context, e endpoint, reconnect bool) (*link, error) {
+	callerCtx := ctx
 	if e.connectTimeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, e.connectTimeout)
 		defer cancel()
 	}
 	conn, err := c.dial(ctx, e)
-	if end := contextErr(asked); err != nil && end != nil {
+	if end := contextErr(callerCtx); err != nil && end != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 	l, err := c.exchangeHellos(conn, e)
 	if err == nil {
 		l.start(e.monitor)
-		err = c.login(l, again)
+		err = c.login(l, reconnect)
 	}
 	if !stop() && err == nil {
 		err = ctx.Err()
@@ -48,7 +48,7 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 		err = l.causeOr(err)
 		l.end(err)
 	}
-	if end := contextErr(asked); end != nil {
+	if end := contextErr(callerCtx); end != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if ctx.Err() != nil {
@@ -156,9 +156,9 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 }
 
 // login sends the ConnectionInfo, and handles incoming commands until its response arrives.
-func (c *Conn) login(l *link, again bool) error {
+func (c *Conn) login(l *link, reconnect bool) error {
 	info := *c.info
-	if again {
+	if reconnect {
 		info.FailoverReconnect = true
 		control := &openwire.ConnectionControl{FaultTolerant: true}
 		if err := l.add(control); err != nil {

@@ -92,6 +92,7 @@ func (l *link) causeOr(err error) error {
 	return err
 }
 
+// wakeAll closes the channel on which goroutines wait, if any do.
 func wakeAll(waiters *chan struct{}) {
 	if *waiters != nil {
 		close(*waiters)

@@ -154,7 +154,7 @@ func (p *Producer) readOptions(d *Destination) (*Destination, error) {
 		return nil, err
 	}
 	err = apply(query, map[string]setter{
-		"producer.windowSize":    setInt32(&p.info.WindowSize),
+		"producer.windowSize":    setInt(&p.info.WindowSize),
 		"producer.dispatchAsync": setBool(&p.info.DispatchAsync),
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,9 +97,6 @@ func (p *Producer) Reply(ctx context.Context, request, reply *Message, opts ...S
 	if request.ReplyTo == nil {
 		return fmt.Errorf("reply: message %s names no destination for replies", request.ID)
 	}
-	reply.CorrelationID = request.CorrelationID
-	if reply.CorrelationID == "" {
-		reply.CorrelationID = request.ID
-	}
+	reply.CorrelationID = cmp.Or(request.CorrelationID, request.ID)
 	return p.Send(ctx, reply, append([]SendOption{To(request.ReplyTo)}, opts...)...)
 }

@@ -115,7 +115,7 @@ func (s *Session) Close(ctx context.Context) error {
 	for _, k := range consumers {
 		c.mu.Lock()
 		k.closeLocked()
-		err = errors.Join(err, k.finishLocked())
+		err = errors.Join(err, k.removeLocked(ErrClosed))
 		c.mu.Unlock()
 	}
 	for _, p := range producers {
@@ -173,10 +173,7 @@ func (s *Session) endLocked(err error) {
 		return
 	}
 	s.err = err
-	if s.resent != nil {
-		close(s.resent)
-		s.resent = nil
-	}
+	wakeAll(&s.resent)
 	for _, k := range s.consumers {
 		k.endLocked(err)
 	}

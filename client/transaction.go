@@ -148,15 +148,15 @@ func (s *Session) commitLocked(ds []*delivery, results chan<- error) error {
 		case errors.As(err, &refused):
 			err = errors.Join(err, s.redeliverLocked(ds))
 		}
-		s.finishLocked()
+		s.removeClosedLocked()
 		results <- err
 	})
 	s.tx = nil
 	return err
 }
 
-// finishLocked removes the consumers that were closed during the transaction.
-func (s *Session) finishLocked() {
+// removeClosedLocked removes the consumers that were closed during the transaction.
+func (s *Session) removeClosedLocked() {
 	for _, k := range append([]*Consumer(nil), s.consumers...) {
 		if err := k.removeIfIdleLocked(); err != nil {
 			s.conn.reportLocked(err)
@@ -219,7 +219,7 @@ func (s *Session) Rollback(ctx context.Context) error {
 	}
 	s.lost = 0
 	err := s.redeliverLocked(s.deliveredLocked())
-	s.finishLocked()
+	s.removeClosedLocked()
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,7 +45,6 @@ type failover struct {
 
 // target is a parsed URI.
 type target struct {
-	uri       string
 	endpoints []endpoint
 	failover  *failover // nil if a lost connection is not replaced
 	settings  settings
@@ -53,15 +53,14 @@ type target struct {
 // setter parses an option's value and stores it.
 type setter func(value string) error
 
-func parseURI(uri string) (*target, error) {
-	t := &target{uri: uri, settings: defaultSettings()}
+func parseURI(uri string) (_ *target, err error) {
+	t := &target{settings: defaultSettings()}
 	if rest, ok := strings.CutPrefix(uri, "failover:"); ok {
-		if err := t.parseFailover(rest); err != nil {
-			return nil, fmt.Errorf("%s: %w", address.Shown(uri), err)
-		}
-		return t, nil
+		err = t.parseFailover(rest)
+	} else {
+		err = t.parseTCP(uri)
 	}
-	if err := t.parseTCP(uri); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address.Shown(uri), err)
 	}
 	return t, nil
@@ -127,13 +126,13 @@ func (t *target) parseTCP(uri string) error {
 	h := &e.hello
 	options["wireFormat.tightEncodingEnabled"] = setBool(&h.TightEncodingEnabled)
 	options["wireFormat.cacheEnabled"] = setBool(&h.CacheEnabled)
-	options["wireFormat.cacheSize"] = setInt32(&h.CacheSize)
+	options["wireFormat.cacheSize"] = setInt(&h.CacheSize)
 	options["wireFormat.stackTraceEnabled"] = setBool(&h.StackTraceEnabled)
 	options["wireFormat.tcpNoDelayEnabled"] = setBool(&h.TCPNoDelayEnabled)
 	options["wireFormat.maxInactivityDuration"] = setMillis(&h.MaxInactivityDuration)
 	options["wireFormat.maxInactivityDurationInitalDelay"] = setMillis(
 		&h.MaxInactivityDurationInitialDelay)
-	options["wireFormat.maxFrameSize"] = setInt64(&h.MaxFrameSize)
+	options["wireFormat.maxFrameSize"] = setInt(&h.MaxFrameSize)
 	options["wireFormat.maxFrameSizeEnabled"] = setBool(&h.MaxFrameSizeEnabled)
 	options["wireFormat.version"] = setInt(&e.version)
 	options["wireFormat.host"] = setString(&h.Host)
@@ -184,13 +183,13 @@ func (t *target) jmsOptions() map[string]setter {
 		"jms.dispatchAsync":               setBool(&s.dispatchAsync),
 		"jms.exclusiveConsumer":           setBool(&s.exclusive),
 		"jms.sendTimeout":                 setMillis(&s.sendTimeout),
-		prefetch + "queuePrefetch":        setInt32(&p.Queue),
-		prefetch + "topicPrefetch":        setInt32(&p.Topic),
-		prefetch + "queueBrowserPrefetch": setInt32(&p.Browser),
-		prefetch + "durableTopicPrefetch": setInt32(&p.Durable),
+		prefetch + "queuePrefetch":        setInt(&p.Queue),
+		prefetch + "topicPrefetch":        setInt(&p.Topic),
+		prefetch + "queueBrowserPrefetch": setInt(&p.Browser),
+		prefetch + "durableTopicPrefetch": setInt(&p.Durable),
 		prefetch + "all": func(value string) error {
 			var all int32
-			err := setInt32(&all)(value)
+			err := setInt(&all)(value)
 			*p = Prefetch{all, all, all, all}
 			return err
 		},
@@ -212,8 +211,8 @@ func apply(query string, options map[string]setter) error {
 	for _, o := range given {
 		set, ok := options[o.Name]
 		if !ok {
-			return fmt.Errorf("unknown option %s; known options are %s", o.Name, similarOptions(o.Name,
-				options))
+			return fmt.Errorf("unknown option %s; known options are %s", o.Name,
+				similarOptions(o.Name, options))
 		}
 		if err := set(o.Value); err != nil {
 			return fmt.Errorf("option %s: %w", o.Name, err)
@@ -258,33 +257,16 @@ func setBool(to *bool) setter {
 	}
 }
 
-// parseInt parses an integer of the given size.
-func parseInt(value string, bits int) (int64, error) {
-	n, err := strconv.ParseInt(value, 10, bits)
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a whole number of %d bits", value, bits)
-	}
-	return n, nil
-}
-
-func setInt(to *int) setter {
+func setInt[T int | int8 | int32 | int64](to *T) setter {
 	return func(value string) error {
-		n, err := parseInt(value, strconv.IntSize)
-		*to = int(n)
-		return err
+		bits := reflect.TypeFor[T]().Bits()
+		n, err := strconv.ParseInt(value, 10, bits)
+		if err != nil {
+			return fmt.Errorf("%q is not a whole number of %d bits", value, bits)
+		}
+		*to = T(n)
+		return nil
 	}
-}
-
-func setInt32(to *int32) setter {
-	return func(value string) error {
-		n, err := parseInt(value, 32)
-		*to = int32(n)
-		return err
-	}
-}
-
-func setInt64(to *int64) setter {
-	return func(value string) (err error) { *to, err = parseInt(value, 64); return err }
 }
 
 func setFloat(to *float64) setter {
