@@ -72,8 +72,7 @@ func (e *StrangerError) Answer() string {
 			" usually 61616, and this one needs ssl://"
 	case "":
 		return fmt.Sprintf("the peer answers with text (%q): this is not an OpenWire port; ActiveMQ's"+
-			" is usually"+
-			" 61616", e.Text)
+			" is usually 61616", e.Text)
 	}
 	return "the peer answers with " + e.Protocol + ": this is not an OpenWire port; ActiveMQ's is" +
 		" usually 61616"

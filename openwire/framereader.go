@@ -27,7 +27,7 @@ type FrameReader struct {
 	r         io.Reader
 	limit     int64
 	room      FrameRoom // may be nil
-	helloDone bool      // the hello is done
+	helloDone bool      // SetLimit was called
 	begun     bool      // a frame was returned
 
 	buf        []byte

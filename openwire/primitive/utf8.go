@@ -98,9 +98,9 @@ func appendUnit(out []byte, unit rune) []byte {
 	return utf8.AppendRune(out, unit)
 }
 
-// rune3 decodes the next character of s, and accepts a three-byte surrogate. An invalid byte is
-// U+FFFD with length 1.
-func rune3(s string) (r rune, n int) {
+// decodeRune decodes the next character of s, and accepts a three-byte surrogate. An invalid byte
+// is U+FFFD with length 1.
+func decodeRune(s string) (r rune, n int) {
 	r, n = utf8.DecodeRuneInString(s)
 	if r == utf8.RuneError && n == 1 && len(s) >= 3 &&
 		s[0] == 0xed && s[1]>>5 == 5 && s[2]>>6 == 2 {
@@ -121,7 +121,7 @@ func ModifiedLen(s string) int {
 			s = s[1:]
 			continue
 		}
-		r, n := rune3(s)
+		r, n := decodeRune(s)
 		switch {
 		case r < 0x800:
 			total += 2
@@ -142,7 +142,7 @@ func AppendModified(dst []byte, s string) []byte {
 		return append(dst, s...)
 	}
 	for len(s) > 0 {
-		r, n := rune3(s)
+		r, n := decodeRune(s)
 		s = s[n:]
 		switch {
 		case r == 0:
@@ -152,18 +152,18 @@ func AppendModified(dst []byte, s string) []byte {
 		case r < 0x800:
 			dst = append(dst, 0xc0|byte(r>>6), 0x80|byte(r)&0x3f)
 		case r < 0x10000:
-			dst = appendSurrogate(dst, r)
+			dst = appendThreeBytes(dst, r)
 		default:
 			r -= 0x10000
-			dst = appendSurrogate(dst, 0xd800+(r>>10))
-			dst = appendSurrogate(dst, 0xdc00+(r&0x3ff))
+			dst = appendThreeBytes(dst, 0xd800+(r>>10))
+			dst = appendThreeBytes(dst, 0xdc00+(r&0x3ff))
 		}
 	}
 	return dst
 }
 
-// appendSurrogate writes any code unit from U+0800 up in its three-byte form.
-func appendSurrogate(dst []byte, unit rune) []byte {
+// appendThreeBytes writes any code unit from U+0800 up in its three-byte form.
+func appendThreeBytes(dst []byte, unit rune) []byte {
 	return append(dst, 0xe0|byte(unit>>12), 0x80|byte(unit>>6)&0x3f, 0x80|byte(unit)&0x3f)
 }
 
@@ -171,7 +171,7 @@ func appendSurrogate(dst []byte, unit rune) []byte {
 func units(s string) int {
 	total := 0
 	for len(s) > 0 {
-		r, n := rune3(s)
+		r, n := decodeRune(s)
 		total++
 		if r > 0xffff {
 			total++

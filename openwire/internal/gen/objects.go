@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -29,27 +30,18 @@ func writeObjects(p *printer, all []structure, _ Spec) {
 			}
 		}
 	}
-	for _, name := range sorted(nested) {
+	for _, name := range slices.Sorted(maps.Keys(nested)) {
 		if !slices.Contains(manyTypes, name) {
 			writeNested(p, name)
 		}
 	}
-	for _, name := range sorted(cached) {
+	for _, name := range slices.Sorted(maps.Keys(cached)) {
 		writeCached(p, name)
 	}
-	for _, name := range sorted(array) {
+	for _, name := range slices.Sorted(maps.Keys(array)) {
 		writeArray(p, name)
 	}
 	writeBodies(p, all)
-}
-
-func sorted(set map[string]bool) []string {
-	var names []string
-	for n := range set {
-		names = append(names, n)
-	}
-	slices.Sort(names)
-	return names
 }
 
 func writeNested(p *printer, name string) {
@@ -140,8 +132,7 @@ func writeBodies(p *printer, all []structure) {
 			// Written by hand, to reuse the caller's memory and to read the marshal-aware bit.
 		case s.name == "Destination":
 			p.f("func (d *Decoder) bodyDestination(t byte) *Destination {\n")
-			p.f("\tx := Destination{Type: t}\n\tx.decode(d)\n\treturn d.known.%s.share(&x)\n}\n\n",
-				"destination")
+			p.f("\tx := Destination{Type: t}\n\tx.decode(d)\n\treturn d.known.destination.share(&x)\n}\n\n")
 		case slices.Contains(shared, s.name):
 			p.f("func (d *Decoder) body%[1]s() *%[1]s {\n\tvar x %[1]s\n", s.name)
 			pool := strings.ToLower(s.name[:1]) + s.name[1:]

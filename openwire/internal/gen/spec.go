@@ -11,8 +11,7 @@ import (
 
 // Spec is the part of commands.json that the generator uses.
 type Spec struct {
-	TypeIDs map[string]int `json:"typeIds"`
-	Types   []Type         `json:"types"`
+	Types []Type `json:"types"`
 }
 
 // Type is one structure of the protocol; abstract ones have no TypeID.
