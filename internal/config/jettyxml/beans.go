@@ -91,8 +91,8 @@ func walk(n *spring.Node, visit func(*spring.Node)) {
 // maxBeans limits the work for one web server. A stock file has about 30.
 const maxBeans = 1000
 
-// reach returns the beans in some elements, and those that they refer to.
-func (r *reader) reach(roots []*spring.Node, follows func(bean) bool) (beans []bean) {
+// reachable returns the beans in some elements, and those that they refer to.
+func (r *reader) reachable(roots []*spring.Node, follows func(bean) bool) (beans []bean) {
 	seen := map[*spring.Node]bool{nil: true}
 	var visit func(*spring.Node)
 	visit = func(n *spring.Node) {
@@ -125,16 +125,16 @@ func (r *reader) reach(roots []*spring.Node, follows func(bean) bool) (beans []b
 	return beans
 }
 
-// partsOnly are the ends of class names whose beans do nothing unless another refers to them.
-var partsOnly = []string{"Connector", "LoginService", "ConstraintMapping", "WebAppContext",
+// passiveClasses are the ends of class names whose beans do nothing unless another refers to them.
+var passiveClasses = []string{"Connector", "LoginService", "ConstraintMapping", "WebAppContext",
 	"Authenticator", "IPAccessHandler"}
 
 func (r *reader) readBeans() {
 	roots := slices.DeleteFunc(slices.Clone(r.doc.Beans), func(n *spring.Node) bool {
-		return n.Get("abstract") == "true" || slices.ContainsFunc(partsOnly,
+		return n.Get("abstract") == "true" || slices.ContainsFunc(passiveClasses,
 			func(end string) bool { return strings.HasSuffix(n.Get("class"), end) })
 	})
-	beans := r.reach(roots, func(bean) bool { return true })
+	beans := r.reachable(roots, func(bean) bool { return true })
 	for _, b := range beans {
 		if b.class == "WebConsolePort" { // it sets the system properties that are not set yet
 			r.doc.SetProperty("jetty.host", cmp.Or(r.doc.JVMProperty("jetty.host"), b.get("host"),
@@ -195,7 +195,7 @@ func (r *reader) sslOf(connector bean) *object {
 	if strings.HasPrefix(connector.class, "Ssl") { // up to Jetty 8
 		ssl = &connector.object
 	}
-	for _, b := range r.reach(parts, func(b bean) bool { return b.class != "Server" }) {
+	for _, b := range r.reachable(parts, func(b bean) bool { return b.class != "Server" }) {
 		// A subclass can have any name.
 		if strings.HasPrefix(b.class, "SslContextFactory") || b.setting("keyStorePath") != nil {
 			return &b.object

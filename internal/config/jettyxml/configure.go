@@ -22,7 +22,7 @@ type configuration struct {
 
 // readConfigure reads the files of ActiveMQ's JettyServerBean.
 func (r *reader) readConfigure(server object) {
-	conf := r.doc.Directory("activemq.conf")
+	conf := r.doc.JVMProperty("activemq.conf")
 	path := filepath.Join(cmp.Or(server.get("jettyConfDirectory"), conf), "jetty-spring.properties")
 	c := &configuration{reader: r,
 		ssl:        object{pos: server.pos, get: func(...string) string { return "" }},
@@ -76,9 +76,9 @@ func (c *configuration) property(name string) string {
 	case set:
 		return strings.TrimSpace(value)
 	case name == "jetty.base", name == "activemq.base":
-		return c.doc.Directory("activemq.base")
+		return c.doc.JVMProperty("activemq.base")
 	case name == "jetty.home", name == "activemq.home":
-		return c.doc.Directory("activemq.home")
+		return c.doc.JVMProperty("activemq.home")
 	}
 	return ""
 }

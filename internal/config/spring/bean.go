@@ -12,7 +12,7 @@ import (
 const (
 	// propertyNS is the namespace in which p:name="value" sets a property.
 	propertyNS = "http://www.springframework.org/schema/p"
-	maxRefs    = 8 // a bean that names one that names one ...
+	maxRefs    = 8 // the length of a chain of beans that refer to each other
 )
 
 // Setting is a property or a constructor argument of a bean, however it is written.
@@ -43,8 +43,7 @@ func SettingOf(n *Node) Setting {
 
 // RefTarget returns the name of the bean that <ref> refers to.
 func RefTarget(n *Node) string {
-	return cmp.Or(n.Get("bean"), n.Get("local"),
-		n.Get("component-id"))
+	return cmp.Or(n.Get("bean"), n.Get("local"), n.Get("component-id"))
 }
 
 // IsList reports whether an element is one of Spring's collections.

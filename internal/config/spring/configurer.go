@@ -39,17 +39,16 @@ func (r *resolver) configure(beans []*Node) {
 	for _, n := range beans {
 		class := n.Get("class")
 		if strings.HasSuffix(n.Name, "property-placeholder") || n.IsSpring("bean") &&
-			(strings.HasSuffix(class, "PropertyPlaceholderConfigurer") || strings.HasSuffix(class,
-				"PlaceholderConfigurer") && strings.Contains(class, "PropertySources")) {
+			(strings.HasSuffix(class, "PropertyPlaceholderConfigurer") ||
+				strings.HasSuffix(class, "PlaceholderConfigurer") &&
+					strings.Contains(class, "PropertySources")) {
 			r.doc.used[n] = true
 			r.configurers = append(r.configurers, r.configurer(n))
 		}
 	}
 	if !r.firstRelease {
-		slices.SortStableFunc(r.configurers, func(a, b *configurer) int {
-			return cmp.Compare(a.order,
-				b.order)
-		})
+		slices.SortStableFunc(r.configurers,
+			func(a, b *configurer) int { return cmp.Compare(a.order, b.order) })
 	}
 }
 

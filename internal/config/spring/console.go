@@ -41,12 +41,3 @@ func (d *Document) Console(log *finding.Log) *Document {
 
 // SetProperty is Java's System.setProperty, for a document that Console has returned.
 func (d *Document) SetProperty(name, value string) { d.env.Defines[name] = value }
-
-// Read reads a further file within the document's limits.
-func (d *Document) Read(path string) ([]byte, error) { return d.read(path) }
-
-// Directory returns one of Environment.Directories.
-func (d *Document) Directory(name string) string {
-	dir, _ := d.systemProperty(name)
-	return dir
-}

@@ -48,7 +48,7 @@ type Document struct {
 	console   bool // see Console
 
 	resolver       *resolver
-	former         *resolver // see ResolveAsFirstRelease; made on first use
+	firstRelease   *resolver // see ResolveAsFirstRelease; made on first use
 	beanProperties map[*Node]map[string]string
 }
 
@@ -144,8 +144,8 @@ func splitNames(list string) []string {
 // IsConsole reports whether an element imports or belongs to ActiveMQ's web server.
 func IsConsole(n *Node) bool {
 	class := n.Get("class")
-	return strings.HasPrefix(importedName(n), "jetty") || n.Name == "jetty" || strings.Contains(class,
-		".jetty.") || strings.HasPrefix(class, "org.apache.activemq.web.")
+	return strings.HasPrefix(importedName(n), "jetty") || n.Name == "jetty" ||
+		strings.Contains(class, ".jetty.") || strings.HasPrefix(class, "org.apache.activemq.web.")
 }
 
 // IsCamel reports whether an element imports or defines Camel routes.
@@ -193,7 +193,7 @@ func (d *Document) importFile(path string, depth int) error {
 	case depth >= maxImportDepth:
 		return errors.New("imports are nested too deep")
 	}
-	data, err := d.read(path)
+	data, err := d.Read(path)
 	if err != nil {
 		return err
 	}

@@ -51,8 +51,8 @@ func parseNumber(s string) value {
 	return numberValue(n)
 }
 
-// usable returns the error of the first value that failed, or that is null because a name is unset.
-func usable(values ...value) error {
+// firstError returns the error of the first value that failed, or is null because a name is unset.
+func firstError(values ...value) error {
 	for _, v := range values {
 		if v.err != nil {
 			return v.err
@@ -65,7 +65,7 @@ func usable(values ...value) error {
 }
 
 func (p *parser) call(of value, method string, arguments []value) value {
-	if err := usable(append(arguments, of)...); err != nil {
+	if err := firstError(append(arguments, of)...); err != nil {
 		return value{err: err}
 	}
 	signature := fmt.Sprintf("%s/%d", method, len(arguments))
@@ -129,8 +129,8 @@ func callText(s, signature string, arguments []value) value {
 	case "equals/1":
 		return boolValue(s == arguments[0].text)
 	case "replace/2":
-		if old, with := arguments[0].text, arguments[1].text; strings.Count(s,
-			old)*len(with) <= maxValueBytes {
+		old, with := arguments[0].text, arguments[1].text
+		if strings.Count(s, old)*len(with) <= maxValueBytes {
 			return textValue(strings.ReplaceAll(s, old, with))
 		}
 	}
@@ -154,7 +154,7 @@ func operate(a value, op string, b value) value {
 		same := a.kind == b.kind && (a.kind == null || a.text == b.text)
 		return boolValue(same == (op == "==" || op == "eq"))
 	}
-	if err := usable(a, b); err != nil {
+	if err := firstError(a, b); err != nil {
 		return value{err: err}
 	}
 	switch {

@@ -69,7 +69,7 @@ func ReadFile(path string) ([]byte, error) {
 	return data, err
 }
 
-var errHalf = errors.New("is UTF-16 with an incomplete character")
+var errIncompleteUTF16 = errors.New("is UTF-16 with an incomplete character")
 
 // fromUTF16 converts a file that is UTF-16: one that begins with a byte order mark, or with <? in
 // two bytes each. Others stay what they are.
@@ -84,7 +84,7 @@ func fromUTF16(data []byte) (out []byte, converted bool, err error) {
 		return data, false, nil
 	}
 	if len(data)%2 != 0 {
-		return nil, true, errHalf
+		return nil, true, errIncompleteUTF16
 	}
 	units := make([]uint16, len(data)/2)
 	for i := range units {
@@ -98,10 +98,10 @@ func fromUTF16(data []byte) (out []byte, converted bool, err error) {
 		r := rune(units[i])
 		if utf16.IsSurrogate(r) {
 			if i++; i == len(units) {
-				return nil, true, errHalf
+				return nil, true, errIncompleteUTF16
 			}
 			if r = utf16.DecodeRune(r, rune(units[i])); r == utf8.RuneError {
-				return nil, true, errHalf
+				return nil, true, errIncompleteUTF16
 			}
 		}
 		out = utf8.AppendRune(out, r)
@@ -167,8 +167,8 @@ func (d *Document) paths(location, from string) ([]string, error) {
 	return names, err
 }
 
-// read reads a file at most once, since it may be a pipe.
-func (d *Document) read(path string) ([]byte, error) {
+// Read reads a file within the document's limits, and at most once, since it may be a pipe.
+func (d *Document) Read(path string) ([]byte, error) {
 	if data, ok := d.files[path]; ok {
 		return data, nil
 	}

@@ -58,14 +58,14 @@ func (d *Document) TryResolve(text string) (string, bool) {
 // which that release created can be found. It read no imports, let property files win over the
 // environment, and did not know the JVM's properties.
 func (d *Document) ResolveAsFirstRelease(text string, at finding.Pos) (string, bool) {
-	if d.former == nil {
-		d.former = &resolver{doc: d, log: new(finding.Log), firstRelease: true}
-		d.former.configure(d.root.Children)
+	if d.firstRelease == nil {
+		d.firstRelease = &resolver{doc: d, log: new(finding.Log), firstRelease: true}
+		d.firstRelease.configure(d.root.Children)
 	}
-	if len(d.former.configurers) == 0 {
+	if len(d.firstRelease.configurers) == 0 {
 		return text, !strings.Contains(text, "${")
 	}
-	value, err := d.former.resolve(text, at)
+	value, err := d.firstRelease.resolve(text, at)
 	return value, err == nil
 }
 
@@ -86,7 +86,7 @@ func (r *resolver) resolve(text string, at finding.Pos) (_ string, err error) {
 			return "", err
 		}
 	}
-	// What is left is looked for everywhere, because Karaf and Spring Boot bring their own configurer.
+	// Other names are looked for everywhere, because Karaf and Spring Boot bring their own configurer.
 	last := pass{resolver: r, syntax: usualSyntax, at: at, lookup: r.anywhere, unknown: r.undefined}
 	value, err := last.expand(text, 0)
 	if err == nil && value != text && !r.warned && !r.doc.HasConfigurer() {
@@ -112,8 +112,7 @@ func (r *resolver) location(text string, at finding.Pos) (string, error) {
 		return r.anywhere(name)
 	}
 	p.unknown = func(name string, _ finding.Pos) error {
-		return fmt.Errorf("${%s} is not defined",
-			name)
+		return fmt.Errorf("${%s} is not defined", name)
 	}
 	text, err := p.expand(strings.TrimSpace(text), 0)
 	if err != nil || !strings.Contains(text, "#{") {

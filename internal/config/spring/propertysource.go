@@ -72,7 +72,7 @@ func (s source) locations(g Setting) (out []string) {
 	case g.Ref != "":
 		g.Inner = []*Node{s.doc.Named(g.Ref)}
 		if g.Inner[0] == nil {
-			s.unread(g.Pos, "bean "+g.Ref)
+			s.warnUnread(g.Pos, "bean "+g.Ref)
 			return nil
 		}
 	}
@@ -87,7 +87,7 @@ func (s source) locations(g Setting) (out []string) {
 		case isResource && len(arguments) == 1 && arguments[0].HasValue:
 			out = append(out, prefix+arguments[0].Value)
 		default:
-			s.unread(c.Pos, "<"+c.Raw+">")
+			s.warnUnread(c.Pos, "<"+c.Raw+">")
 		}
 	}
 	return out
@@ -100,7 +100,7 @@ var resourceClasses = map[string]string{
 	"org.springframework.core.io.UrlResource":        "",
 }
 
-func (s source) unread(at finding.Pos, what string) {
+func (s source) warnUnread(at finding.Pos, what string) {
 	s.log.Notice(at, finding.Warning, finding.Differs, "properties cannot be read from %s", what).
 		So("placeholders do not get its values").
 		Fix(`use <props>, or <property name="location" value="file:..."/>`)
@@ -119,10 +119,10 @@ func (s source) load(location string, to map[string]string) {
 	if err != nil && (!s.optional || !errors.Is(err, errRemote)) {
 		s.failed(address.Shown(resolved), err)
 	} else if err != nil {
-		s.unread(s.bean.Pos, address.Shown(resolved))
+		s.warnUnread(s.bean.Pos, address.Shown(resolved))
 	}
 	for _, path := range paths {
-		data, err := s.doc.read(path)
+		data, err := s.doc.Read(path)
 		if _, exists := errors.AsType[unfitError](err); err != nil && s.optional && !exists {
 			continue
 		}
@@ -211,7 +211,7 @@ func (s source) local(g Setting, to map[string]string) {
 	case g.Ref != "":
 		n := s.doc.Named(g.Ref)
 		if s.visits++; n == nil || s.depth > maxRefs || s.visits > maxLookups {
-			s.unread(g.Pos, "bean "+g.Ref)
+			s.warnUnread(g.Pos, "bean "+g.Ref)
 			return
 		}
 		s.depth++
@@ -237,7 +237,7 @@ func (s source) element(c *Node, to map[string]string) {
 	case c.Name == "properties", strings.HasSuffix(class, "PropertiesFactoryBean"):
 		// A bean can contain itself by naming the bean around it as its parent.
 		if s.visits++; s.depth > 2*maxRefs || s.visits > maxLookups {
-			s.unread(c.Pos, "<"+c.Raw+">")
+			s.warnUnread(c.Pos, "<"+c.Raw+">")
 			return
 		}
 		maps.Copy(to, s.properties(c, s.required, s.depth+1))
@@ -246,7 +246,7 @@ func (s source) element(c *Node, to map[string]string) {
 			s.local(SettingOf(argument), to)
 		}
 	default:
-		s.unread(c.Pos, "<"+c.Raw+">")
+		s.warnUnread(c.Pos, "<"+c.Raw+">")
 	}
 }
 
@@ -261,7 +261,7 @@ func (s source) pairs(n *Node, to map[string]string) {
 		case p.Name == "entry" && key != "" && entry.HasValue:
 			to[key] = entry.Value
 		default:
-			s.unread(p.Pos, "<"+p.Raw+">")
+			s.warnUnread(p.Pos, "<"+p.Raw+">")
 		}
 	}
 }

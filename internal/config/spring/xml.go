@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sort"
 	"strings"
 	"unicode/utf8"
 
@@ -113,8 +114,8 @@ func ReadXML(file string, data []byte) (*Node, error) {
 	}
 	r.dec = xml.NewDecoder(bytes.NewReader(data))
 	r.dec.CharsetReader = func(charset string, input io.Reader) (io.Reader, error) {
-		if !wide && !latin && !strings.EqualFold(charset, "UTF8") && !strings.EqualFold(charset,
-			"US-ASCII") {
+		if !wide && !latin && !strings.EqualFold(charset, "UTF8") &&
+			!strings.EqualFold(charset, "US-ASCII") {
 			r.foreign = charset
 		}
 		return input, nil
@@ -135,8 +136,8 @@ func ReadXML(file string, data []byte) (*Node, error) {
 }
 
 const (
-	saveAsUTF8 = "save the file as UTF-8"
-	splitFile  = "simplify the file"
+	saveAsUTF8   = "save the file as UTF-8"
+	simplifyFile = "simplify the file"
 )
 
 func mistake(at finding.Pos, text, fix string) error {
@@ -150,10 +151,8 @@ func fromDeclaredLatin1(data []byte) (out []byte, converted bool) {
 	if !found || !bytes.HasPrefix(declaration, []byte("<?xml")) {
 		return data, false
 	}
-	declares := func(name string) bool {
-		return bytes.Contains(bytes.ToUpper(declaration),
-			[]byte(name))
-	}
+	declaration = bytes.ToUpper(declaration)
+	declares := func(name string) bool { return bytes.Contains(declaration, []byte(name)) }
 	differs := func(b byte) bool { return b >= 0x80 && b < 0xa0 }
 	if declares(`ISO-8859-1"`) || declares("ISO-8859-1'") || declares("1252") &&
 		!slices.ContainsFunc(data, differs) {
@@ -168,20 +167,13 @@ type place struct{ line, offset, chars int }
 // pos returns the position of an offset. Within a line it continues from the last result, so that a
 // file on a single line does not take quadratic time.
 func (r *reader) pos(offset int) finding.Pos {
-	low, high := 0, len(r.starts)
-	for high-low > 1 {
-		if mid := (low + high) / 2; r.starts[mid] <= offset {
-			low = mid
-		} else {
-			high = mid
-		}
-	}
-	if r.last.line != low || r.last.offset > offset {
-		r.last = place{low, r.starts[low], 0}
+	line := sort.SearchInts(r.starts, offset+1) - 1 // the last one that starts at or before offset
+	if r.last.line != line || r.last.offset > offset {
+		r.last = place{line, r.starts[line], 0}
 	}
 	r.last.chars += utf8.RuneCount(r.data[r.last.offset:offset])
 	r.last.offset = offset
-	return finding.Pos{File: r.file, Line: low + 1, Col: r.last.chars + 1}
+	return finding.Pos{File: r.file, Line: line + 1, Col: r.last.chars + 1}
 }
 
 // syntax turns an error of the decoder into a Problem.
@@ -242,13 +234,13 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 	switch {
 	case len(r.stack) >= maxXMLDepth:
 		return mistake(r.pos(start), fmt.Sprintf("elements are nested more than %d deep", maxXMLDepth),
-			splitFile)
+			simplifyFile)
 	case r.count > maxElements:
 		return mistake(r.pos(start), fmt.Sprintf("the file has more than %d elements", maxElements),
-			splitFile)
+			simplifyFile)
 	case len(t.Attr) > maxAttrs:
 		return mistake(r.pos(start), fmt.Sprintf("the element has more than %d attributes", maxAttrs),
-			splitFile)
+			simplifyFile)
 	case len(r.stack) == 0 && r.root != nil:
 		return mistake(r.pos(start), "the file has a second root element",
 			"put everything into one <beans>")
