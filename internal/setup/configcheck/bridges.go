@@ -82,7 +82,7 @@ func (r *Report) hasUnknownPeer(n *topology.Node) bool {
 }
 
 func (r *Report) checkLogin(b *topology.Bridge) {
-	if b.LoginRefused() {
+	if b.LoginRefused {
 		r.add(Risk, LoginRefused, b.Connector.Pos, loginText(b), "the bridge never connects", loginFix(b))
 	}
 }
@@ -180,8 +180,7 @@ func (r *Report) checkAdvisories(b *topology.Bridge) {
 	}
 	r.add(Risk, AdvisoriesOff, c.Pos,
 		fmt.Sprintf(`network connector %s is not a static bridge, but broker %s has`+
-			` advisorySupport="false"`,
-			c.Name, b.To.Name), consequence,
+			` advisorySupport="false"`, c.Name, b.To.Name), consequence,
 		fmt.Sprintf(`turn advisories on in %s, or set staticBridge="true" and list the destinations in`+
 			" staticallyIncludedDestinations", b.To.File))
 }

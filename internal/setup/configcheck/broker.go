@@ -30,7 +30,7 @@ func openListeners(b *config.Broker) (out []Finding) {
 			continue
 		}
 		if ip := net.ParseIP(hostOf(t.URI)); ip != nil && ip.IsLoopback() {
-			out = append(out, openToPages(t)...)
+			out = append(out, openWebSocket(t)...)
 			continue
 		}
 		out = append(out, Finding{Level: Risk, Rule: OpenListener, Pos: t.Pos,
@@ -41,8 +41,8 @@ func openListeners(b *config.Broker) (out []Finding) {
 	return out
 }
 
-// openToPages finds a WebSocket on loopback that any web site can use through a local browser.
-func openToPages(t *config.Transport) []Finding {
+// openWebSocket finds a WebSocket on loopback that any web site can use through a local browser.
+func openWebSocket(t *config.Transport) []Finding {
 	if !strings.Contains(t.URI.Scheme, "ws") || slices.ContainsFunc(t.URI.Options,
 		func(o config.Option) bool { return strings.HasSuffix(o.Name, "websocket.allowedOrigins") }) {
 		return nil

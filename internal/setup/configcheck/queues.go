@@ -68,7 +68,7 @@ func (r *Report) checkQueues() {
 		followed[flow.Key()] = true
 		for _, target := range r.network.Nodes {
 			if firstOfItsKind {
-				facts.addDistances(flow, target)
+				facts.addDistances(flow, r.network.Nodes, target)
 			}
 			if !target.Policy.Find(s.queue).Bridge.ReplayWhenNoConsumers && flow.NeedsReplay(target) {
 				facts.stranding[target] = append(facts.stranding[target], s.label)
@@ -85,14 +85,15 @@ func (r *Report) checkQueues() {
 }
 
 // addDistances compares the routes to one broker under the three readings of the TTLs.
-func (q *queueFacts) addDistances(flow *topology.Flow, target *topology.Node) {
+func (q *queueFacts) addDistances(flow *topology.Flow, all []*topology.Node,
+	target *topology.Node) {
 	unlimited := flow.RoutesTo(target, topology.Unlimited)
 	if len(unlimited) == 1 {
 		return
 	}
 	configured := flow.RoutesTo(target, topology.AsConfigured)
 	oneHop := flow.RoutesTo(target, topology.OneHop)
-	for _, from := range flow.Nodes() {
+	for _, from := range all {
 		route := unlimited[from]
 		switch {
 		case route == nil:
@@ -192,8 +193,7 @@ func (r *Report) reportNewReach(reach map[*topology.Node]map[*topology.Node]bool
 		}
 		r.add(Differs, NewReach, at,
 			fmt.Sprintf("on Hopwire, broker %s reaches brokers that it does not reach on ActiveMQ: %s",
-				from.Name,
-				listOf(names, maxListed)),
+				from.Name, listOf(names, maxListed)),
 			"connectors without a networkTTL reach any distance, so these brokers share queues and"+
 				" topics of the same name", oneHopFix)
 	}

@@ -43,7 +43,7 @@ func (b *Bridge) Carries(queue message.Destination) Carriage {
 	switch {
 	case len(b.Dials) > 0 && !slices.ContainsFunc(b.Dials, Dial.fits):
 		return Carriage{Block: TLSMismatch}
-	case b.loginRefused:
+	case b.LoginRefused:
 		return Carriage{Block: LoginRefused}
 	case config.Patterns(c.Excluded).Matches(queue):
 		return Carriage{Block: Excluded}
@@ -64,9 +64,6 @@ func (b *Bridge) Carries(queue message.Destination) Carriage {
 	}
 	return Carriage{Dynamic: block == Open, Block: block}
 }
-
-// LoginRefused reports whether the peer's simpleAuthenticationPlugin rejects the connector's user.
-func (b *Bridge) LoginRefused() bool { return b.loginRefused }
 
 func refusesLogin(peer *config.Broker, c *config.Network) bool {
 	if peer.Auth == nil {
@@ -109,7 +106,6 @@ const (
 
 // Flow is a network as the messages of one queue see it.
 type Flow struct {
-	nodes    []*Node
 	key      []byte
 	carriage map[*Bridge]Carriage
 	in       map[*Node][]*Bridge // the bridges that carry the queue, by receiver
@@ -117,7 +113,7 @@ type Flow struct {
 
 // For applies the lists of all connectors to a queue.
 func (n *Network) For(queue message.Destination) *Flow {
-	f := &Flow{nodes: n.Nodes, carriage: map[*Bridge]Carriage{}, in: map[*Node][]*Bridge{}}
+	f := &Flow{carriage: map[*Bridge]Carriage{}, in: map[*Node][]*Bridge{}}
 	for _, b := range n.Bridges {
 		c := b.Carries(queue)
 		f.key = strconv.AppendBool(strconv.AppendBool(f.key, c.Static), c.Dynamic)
@@ -128,9 +124,6 @@ func (n *Network) For(queue message.Destination) *Flow {
 	}
 	return f
 }
-
-// Nodes returns the brokers of the network.
-func (f *Flow) Nodes() []*Node { return f.nodes }
 
 // Key is equal for queues that have the same routes.
 func (f *Flow) Key() string { return string(f.key) }
@@ -152,9 +145,6 @@ func (f *Flow) Carriage(b *Bridge) Carriage { return f.carriage[b] }
 // Route is a path from a broker to the consumer. The search extends routes backward from the
 // consumer, which is the direction in which demand travels.
 type Route struct {
-	// Hops is the number of bridges on the route.
-	Hops int
-
 	first *Bridge // nil at the consumer's own broker
 	rest  *Route
 
@@ -191,7 +181,7 @@ const maxRoutedHops = 64
 
 // RoutesTo returns, for each broker whose messages reach a consumer at target, a shortest route.
 func (f *Flow) RoutesTo(target *Node, rule TTLRule) map[*Node]*Route {
-	start := atConsumer()
+	start := &Route{routed: true, spareHops: math.MaxInt}
 	shortest := map[*Node]*Route{target: start}
 	kept := map[*Node][]*Route{target: {start}}
 	for pending := []*Route{start}; len(pending) > 0; pending = pending[1:] {
@@ -215,12 +205,10 @@ func (f *Flow) RoutesTo(target *Node, rule TTLRule) map[*Node]*Route {
 	return shortest
 }
 
-func atConsumer() *Route { return &Route{routed: true, spareHops: math.MaxInt} }
-
 // extend puts a bridge in front of a route. It returns a route for each subscription of the bridge
 // that the TTLs allow: one on demand and one from the static list.
 func (f *Flow) extend(b *Bridge, rest *Route, rule TTLRule) []*Route {
-	r := Route{Hops: rest.Hops + 1, first: b, rest: rest, spareHops: spend(rest.spareHops)}
+	r := Route{first: b, rest: rest, spareHops: oneHopLess(rest.spareHops)}
 	if rule == Unlimited {
 		return []*Route{&r}
 	}
@@ -246,7 +234,8 @@ func (f *Flow) extend(b *Bridge, rest *Route, rule TTLRule) []*Route {
 	return out
 }
 
-func spend(hops int) int {
+// oneHopLess subtracts a hop, unless there is no limit.
+func oneHopLess(hops int) int {
 	if hops == math.MaxInt {
 		return hops
 	}

@@ -52,8 +52,8 @@ type Bridge struct {
 
 	// Dials are the connector's addresses that lead to a known listener of the peer.
 	Dials []Dial
-
-	loginRefused bool
+	// LoginRefused is set if the peer's simpleAuthenticationPlugin rejects the connector's user.
+	LoginRefused bool
 }
 
 // Owner is the broker whose file declares the connector.
@@ -172,10 +172,10 @@ func (n *Network) connect(owner *Node, c *config.Network, members []Member, node
 		if peer := nodes[i]; !done[peer] {
 			done[peer] = true
 			refused := refusesLogin(peer.Broker, c)
-			n.add(&Bridge{From: owner, To: peer, Connector: c, Dials: dials[peer], loginRefused: refused})
+			n.add(&Bridge{From: owner, To: peer, Connector: c, Dials: dials[peer], LoginRefused: refused})
 			if c.Duplex {
 				n.add(&Bridge{From: peer, To: owner, Connector: c, Reverse: true, Dials: dials[peer],
-					loginRefused: refused})
+					LoginRefused: refused})
 			}
 		}
 	}

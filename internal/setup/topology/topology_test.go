@@ -119,7 +119,7 @@ func compare(t *testing.T, files []string, oneHop, onlyToLast bool) (long int) {
 				t.Fatalf("from %s to %s (one hop: %t): route %t, but in the simulation %t\n%s", from.Name,
 					to.Name, oneHop, route != nil, arrives[from.Name], strings.Join(files, "\n"))
 			}
-			if route != nil && route.Hops > 1 {
+			if route != nil && len(route.Bridges()) > 1 {
 				long++
 			}
 			if path := flow.Nearest(from, to); route == nil && path != nil && !explained(flow, path) {
