@@ -60,17 +60,17 @@ type lateAck struct {
 // resends records a forward by a broker with AckLag, and reports whether it is a resend. A Hopwire
 // receiver counts only earlier forwards to itself, since it has no other reason to drop the
 // message.
-func (f *History) resends(m *message.Message, to *Node) bool {
+func (h *History) resends(m *message.Message, to *Node) bool {
 	key := fmt.Sprint(m.Destination, m.BrokerPath)
-	toAny, toIt := f.note(key), f.note(key+to.cfg.Name)
-	return toIt || toAny && to.IsActiveMQ()
+	toAnyBroker, toThisBroker := h.note(key), h.note(key+to.cfg.Name)
+	return toThisBroker || toAnyBroker && to.IsActiveMQ()
 }
 
 // note records a forward, and reports whether it was already recorded.
-func (f *History) note(key string) bool {
-	if slices.Contains(f.forwards, key) {
+func (h *History) note(key string) bool {
+	if slices.Contains(h.forwards, key) {
 		return true
 	}
-	f.forwards = append(f.forwards, key)
+	h.forwards = append(h.forwards, key)
 	return false
 }

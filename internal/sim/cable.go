@@ -37,15 +37,15 @@ type end struct {
 	side       int
 	name       string
 	env        *env                     // the receiving loop; nil for a client, which receives at once
-	onExecuted map[int32]func(*process) // of a client: by command id
+	onExecuted map[int32]func(*process) // run when the broker has handled the command of this id
 	recv       func(message.Command)
 	down       func(error)
-	closed     bool // closed locally, or the end has been noticed
-	ended      bool // half-closed: it still receives
-	severed    bool // everything that it sends is lost
-	last       time.Duration
-	inTransit  int  // messages sent that have not arrived
-	full       bool // hasCapacity has returned false
+	closed     bool          // closed locally, or the end has been noticed
+	ended      bool          // half-closed: it still receives
+	severed    bool          // everything that it sends is lost
+	last       time.Duration // when its latest packet arrives
+	inTransit  int           // messages sent that have not arrived
+	full       bool          // hasCapacity has returned false
 	onRoom     []func()
 }
 

@@ -27,8 +27,8 @@ type Client struct {
 	commands    int32
 	answers     map[int32]func(error) // by command id
 	consumers   map[message.ConsumerID]*Consumer
-	order       []*Consumer
-	numbers     int64
+	order       []*Consumer // oldest first
+	numbers     int64       // the last id given to a consumer, transaction or destination
 	sequence    int64
 	tx          *clientTx
 	prepared    []message.TransactionID // the result of the last XA recovery
@@ -36,8 +36,6 @@ type Client struct {
 	fixedID     bool          // every connection uses the same client id
 	unconfirmed []pendingSend // synchronous sends without a response yet
 	failover    bool          // it uses Reconnect
-	// Refusals are the asynchronous errors that the broker has reported.
-	Refusals []string
 }
 
 // Client creates an application that is not connected yet.
@@ -55,9 +53,7 @@ func (c *Client) OnDown(f func()) { c.onDown = f }
 // Connect opens a connection, closing the current one first. It returns false if the broker is
 // down.
 func (c *Client) Connect(n *Node) bool {
-	if c.node != nil {
-		c.Close()
-	}
+	c.Close()
 	if n.process == nil || n.stopping {
 		return false
 	}
@@ -166,16 +162,12 @@ func (c *Client) receive(cmd message.Command) {
 		}
 		f := c.answers[cmd.Correlation]
 		delete(c.answers, cmd.Correlation)
-		if f == nil {
-			return
-		}
-		if cmd.Exception != nil {
+		if f != nil && cmd.Exception != nil {
 			f(cmd.Exception)
-			return
+		} else if f != nil {
+			f(nil)
 		}
-		f(nil)
 	case *message.ConnectionError:
-		c.Refusals = append(c.Refusals, cmd.Exception.Error())
 		if c.fixedID && c.onDown != nil && strings.Contains(cmd.Exception.Class, "InvalidClientID") {
 			c.end.close() // the broker has not yet noticed the end of the previous connection
 			c.onDisconnect(nil)
@@ -216,7 +208,7 @@ func (c *Client) Close() {
 		return
 	}
 	c.w.trace("%s: closes its connection to %s", c.name, c.node.cfg.Name)
-	for _, s := range append([]*Consumer(nil), c.order...) {
+	for _, s := range c.order {
 		s.Close()
 	}
 	c.send(&message.RemoveInfo{Object: c.id, LastDelivered: message.LastDeliveredUnknown})
@@ -231,9 +223,8 @@ func (c *Client) Crash(detect time.Duration) {
 		return
 	}
 	c.w.trace("%s: crashes", c.name)
-	e := c.end
-	e.socket.sever(detect)
-	e.closed = true
+	c.end.socket.sever(detect)
+	c.end.closed = true
 	c.forget()
 }
 
@@ -267,7 +258,7 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 		ID:          message.MessageID{Producer: c.producer(), Sequence: c.sequence},
 		Producer:    c.producer(),
 		Destination: m.To, Persistent: !m.Volatile, Priority: 4, Body: message.TextBody,
-		Timestamp: epoch + c.w.now.Milliseconds(), Expiration: m.Expiration,
+		Timestamp: c.w.Wall(), Expiration: m.Expiration,
 		Content: m.Body, Properties: m.Properties, GroupID: m.Group,
 		GroupSequence: m.GroupSequence, ReplyTo: m.ReplyTo, Type: m.Type,
 	}
@@ -278,14 +269,12 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 	if c.tx != nil {
 		msg.Transaction = c.tx.id
 		c.tx.sends = append(c.tx.sends, history)
-		c.send(msg)
-		return msg.ID
 	}
-	if answer == nil {
+	if c.tx != nil || answer == nil {
 		c.send(msg)
-		return msg.ID
+	} else {
+		c.submit(pendingSend{msg, history, answer})
 	}
-	c.submit(pendingSend{msg, history, answer})
 	return msg.ID
 }
 
@@ -338,15 +327,15 @@ func (c *Client) Commit(answer func(error)) {
 	id := c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id,
 		Type: message.CommitOnePhase}, func(err error) {
 		if err == nil {
-			for _, f := range tx.sends {
-				c.w.ledger.confirmed(f)
+			for _, h := range tx.sends {
+				c.w.ledger.confirmed(h)
 			}
 		}
 		answer(err)
 	})
-	c.end.onExecuted[id] = func(l *process) {
+	c.end.onExecuted[id] = func(p *process) {
 		for _, d := range tx.acks {
-			c.w.ledger.acked(d, l)
+			c.w.ledger.acked(d, p)
 		}
 	}
 }
@@ -392,9 +381,7 @@ func (c *Client) DeleteDestination(d message.Destination) {
 
 // Unsubscribe removes a durable subscription of the client, over a new connection.
 func (c *Client) Unsubscribe(n *Node, name string, answer func(error)) {
-	if c.node != nil {
-		c.Close()
-	}
+	c.Close()
 	c.w.After(10*c.w.opt.Latency, func() { // its client id is free by then
 		if !c.Connect(n) {
 			return

@@ -19,10 +19,8 @@ import (
 func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	url := "sim://" + c.Name
 	if c.File == nil {
-		return broker.Options{Name: c.Name, ID: id, URL: url,
-			Persistent: !c.Volatile, Advisories: !c.NoAdvisories, Policies: c.Policies,
-			MemoryLimitBytes: c.MemoryLimit, StoreLimitBytes: c.StoreLimit,
-			PurgePeriod: c.PurgePeriod, AckLinger: journal.DefaultLinger,
+		return broker.Options{Name: c.Name, ID: id, URL: url, Persistent: true, Advisories: true,
+			Policies: c.Policies, MemoryLimitBytes: c.MemoryLimit, AckLinger: journal.DefaultLinger,
 			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
 	}
 	b := c.File.Broker()

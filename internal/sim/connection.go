@@ -39,43 +39,42 @@ func (l *link) Close(string) {
 }
 
 // Dial implements bridge.Dialer. "sim://name" leads to the broker of that name.
-func (l *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
-	receive func(message.Command),
-	down func(error)) func() {
-	w, host := l.node.w, l.node.w.hostOf(uri)
+func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
+	receive func(message.Command), down func(error)) func() {
+	w, host := p.node.w, p.node.w.hostOf(uri)
 	over := false
 	fail := func(err error) {
 		if !over {
 			over = true
-			l.env.post(func() { down(err) })
+			p.env.post(func() { down(err) })
 		}
 	}
 	w.After(2*w.opt.Latency, func() {
-		peer, c := w.Node(host), w.cable(l.node.cfg.Name, host)
+		peer, c := w.Node(host), w.cable(p.node.cfg.Name, host)
 		switch {
-		case over || l.env.dead:
+		case over || p.env.dead:
 		case c.refuses() != nil:
 			w.After(within(c.rnd, dialTimeout), func() { fail(errors.New("no answer")) })
 		case peer == nil || peer.process == nil:
 			fail(fmt.Errorf("%s: connection refused", uri))
 		default:
 			over = true
-			l.connect(c, peer, up, receive, down)
+			p.connect(c, peer, up, receive, down)
 		}
 	})
 	return func() { fail(errors.New("given up")) }
 }
 
 // connect opens the connection. The handshake is reported before any command of the peer.
-func (l *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
+func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
-	s := c.connect(l.node.cfg.Name, peer.cfg.Name)
+	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
 	level := network.BalanceLevel
-	if l.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
+	if p.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
 		level = 0
 	}
 	e := s.ends[0]
-	e.env, e.down = l.env, func(err error) { l.lose(e); down(err) }
+	e.env, e.down = p.env, func(err error) { p.lose(e); down(err) }
 	e.recv = func(cmd message.Command) {
 		if k, ok := cmd.(*message.KeepAliveInfo); ok && k.ResponseRequired {
 			e.send(&message.KeepAliveInfo{})
@@ -83,18 +82,18 @@ func (l *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hell
 		}
 		receive(cmd)
 	}
-	l.ends = append(l.ends, e)
-	lk := &link{end: e, ended: func() { l.lose(e); down(errors.New("closed here")) }}
+	p.ends = append(p.ends, e)
+	lk := &link{end: e, ended: func() { p.lose(e); down(errors.New("closed here")) }}
 	run := peer.process.runID() // read now: the peer may be down when the handshake is reported
-	l.env.post(func() {
+	p.env.post(func() {
 		up(lk, bridge.Hello{Remote: peer.cfg.Name, Version: 12, HopwireLevel: level,
-			HopwireRun: run, Clock: l.node.clockOf(peer.cfg.Name)})
+			HopwireRun: run, Clock: p.node.clockOf(peer.cfg.Name)})
 	})
-	peer.process.accept(s.ends[1], broker.Remote{HopwireLevel: level}, l.runID())
+	peer.process.accept(s.ends[1], broker.Remote{HopwireLevel: level}, p.runID())
 }
 
-func (l *process) lose(e *end) {
-	l.ends = slices.DeleteFunc(l.ends, func(x *end) bool { return x == e })
+func (p *process) lose(e *end) {
+	p.ends = slices.DeleteFunc(p.ends, func(x *end) bool { return x == e })
 }
 
 // session is an inbound connection of a broker.
@@ -110,24 +109,23 @@ type session struct {
 }
 
 // runID returns the id that peers receive in the handshake. It changes with each start.
-func (l *process) runID() int64 {
-	if p := l.node.cfg.Fault; p != nil && p.OneRun {
+func (p *process) runID() int64 {
+	if fault := p.node.cfg.Fault; fault != nil && fault.OneRun {
 		return 1
 	}
-	return int64(l.number)
+	return int64(p.number)
 }
 
 // accept accepts an inbound connection. run is the caller's run id, or 0 for a client.
-func (l *process) accept(e *end, from broker.Remote, run int64) *session {
-	s := &session{process: l, end: e, level: from.HopwireLevel, run: run}
+func (p *process) accept(e *end, from broker.Remote, run int64) {
+	s := &session{process: p, end: e, level: from.HopwireLevel, run: run}
 	from.Address = e.other().name
-	e.env, e.recv, e.down = l.env, s.receive, s.down
-	l.ends = append(l.ends, e)
-	l.env.post(func() {
-		s.conn = l.core.Connect(s, from, s.duplex)
-		e.send(l.core.Greeting())
+	e.env, e.recv, e.down = p.env, s.receive, s.down
+	p.ends = append(p.ends, e)
+	p.env.post(func() {
+		s.conn = p.core.Connect(s, from, s.duplex)
+		e.send(p.core.Greeting())
 	})
-	return s
 }
 
 // Deliver implements broker.Outbox.

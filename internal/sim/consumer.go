@@ -28,7 +28,6 @@ type ConsumerSpec struct {
 	Mode        AckMode
 	Batch       int           // for ClientAck and Transacted; default 1
 	Work        time.Duration // the time to handle one message
-	NoLocal     bool
 	Exclusive   bool
 	Retroactive bool
 	Priority    int8
@@ -52,33 +51,32 @@ type Consumer struct {
 }
 
 // Consume opens a consumer.
-func (c *Client) Consume(w ConsumerSpec) *Consumer {
+func (c *Client) Consume(spec ConsumerSpec) *Consumer {
 	if c.node == nil {
 		return &Consumer{c: c, closed: true}
 	}
-	if w.Prefetch == 0 && !w.Credit {
-		w.Prefetch = 1000
+	if spec.Prefetch == 0 && !spec.Credit {
+		spec.Prefetch = 1000
 	}
-	w.Batch = max(1, w.Batch)
+	spec.Batch = max(1, spec.Batch)
 	c.numbers++
-	return c.consumeAs(message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}, w)
+	return c.consumeAs(message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}, spec)
 }
 
 // Resume reopens the consumer under its old id, after its client has reconnected.
 func (s *Consumer) Resume() *Consumer { return s.c.consumeAs(s.id, s.spec) }
 
-func (c *Client) consumeAs(id message.ConsumerID, w ConsumerSpec) *Consumer {
-	s := &Consumer{c: c, spec: w, last: message.LastDeliveredUnset, id: id}
+func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
+	s := &Consumer{c: c, spec: spec, last: message.LastDeliveredUnset, id: id}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
-	c.send(&message.ConsumerInfo{ID: s.id, Destination: w.From, Selector: w.Selector,
-		PrefetchSize: int32(max(0, w.Prefetch)), NoLocal: w.NoLocal,
-		Exclusive: w.Exclusive, Priority: w.Priority, Retroactive: w.Retroactive,
-		SubscriptionName: w.Durable, DispatchAsync: true})
-	c.w.trace("%s: consumes %s at %s", c.name, w.From, c.node.cfg.Name)
-	if w.Prefetch < 0 {
+	c.send(&message.ConsumerInfo{ID: s.id, Destination: spec.From, Selector: spec.Selector,
+		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,
+		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true})
+	c.w.trace("%s: consumes %s at %s", c.name, spec.From, c.node.cfg.Name)
+	if spec.Prefetch < 0 {
 		s.pull()
-	} else if w.Credit {
+	} else if spec.Credit {
 		s.Grant(0, false)
 	}
 	return s
@@ -152,8 +150,8 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 	}
 }
 
-func (s *Consumer) holds(f *History) bool {
-	return slices.ContainsFunc(s.open, func(d *Delivery) bool { return d.History == f })
+func (s *Consumer) holds(h *History) bool {
+	return slices.ContainsFunc(s.open, func(d *Delivery) bool { return d.History == h })
 }
 
 // Ack acknowledges the oldest n handled and unacknowledged messages.
@@ -169,9 +167,9 @@ func (s *Consumer) Ack(n int) {
 		a.Type = message.IndividualAck
 	}
 	id := s.c.send(a)
-	s.c.end.onExecuted[id] = func(l *process) {
+	s.c.end.onExecuted[id] = func(p *process) {
 		for _, d := range acks {
-			s.c.w.ledger.acked(d, l)
+			s.c.w.ledger.acked(d, p)
 		}
 	}
 }
@@ -209,12 +207,8 @@ func (s *Consumer) Close() {
 	}
 	c.w.trace("%s: closes its consumer of %s at %s", c.name, s.spec.From, c.node.cfg.Name)
 	delete(c.consumers, s.id)
-	for i, o := range c.order {
-		if o == s {
-			c.order = append(c.order[:i:i], c.order[i+1:]...)
-			break
-		}
-	}
+	// A copy, because callers close consumers while they range over the list.
+	c.order = slices.DeleteFunc(slices.Clone(c.order), func(o *Consumer) bool { return o == s })
 	if s.spec.Mode == Transacted && c.w.txManager != nil {
 		s.last = message.LastDeliveredUnknown // it does not handle the messages of a failed branch again
 	}
@@ -223,12 +217,6 @@ func (s *Consumer) Close() {
 
 // Closed reports whether the consumer or its connection is closed.
 func (s *Consumer) Closed() bool { return s.closed }
-
-// Waiting returns the number of prefetched messages that are not handled yet.
-func (s *Consumer) Waiting() int { return len(s.buffer) }
-
-// Open returns the number of handled messages that are not acknowledged yet.
-func (s *Consumer) Open() int { return len(s.open) }
 
 // Stall stops the handling of messages. The consumer keeps its prefetched messages until it is
 // closed.
@@ -242,4 +230,24 @@ func (c *Client) Browse(d message.Destination, f func(*message.Message)) {
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: d, Browser: true, PrefetchSize: 500})
+}
+
+// Grant lets a consumer with ConsumerSpec.Credit receive n more messages, in place of the credit
+// that it had. With drain, the broker withdraws what it cannot use at once.
+func (s *Consumer) Grant(n int, drain bool) {
+	if !s.closed {
+		s.c.send(&message.ConsumerCredit{Consumer: s.id, Limit: int64(s.Got + len(s.buffer) + n),
+			Drain: drain})
+	}
+}
+
+// Release gives back the oldest queue message that is handled and not acknowledged. failed counts
+// its delivery as an attempt.
+func (s *Consumer) Release(failed bool) {
+	if s.closed || len(s.open) == 0 {
+		return
+	}
+	h := s.open[0].History
+	s.open = s.open[1:]
+	s.c.send(&message.MessageRelease{Consumer: s.id, Destination: h.Dest, ID: h.ID, Failed: failed})
 }

@@ -21,8 +21,6 @@ type Disk struct {
 	acksAlwaysFit bool
 }
 
-func newDisk(rnd *rand.Rand) *Disk { return &Disk{rnd: rnd, store: mem.NewUnsynced()} }
-
 // crash drops the unsynced batches, except for a random prefix.
 func (d *Disk) crash() {
 	keep := d.rnd.IntN(d.store.Unsynced() + 1)
@@ -52,9 +50,10 @@ type durableWaiter struct {
 // will carry its changes.
 const never = math.MaxInt
 
+// delay returns the duration of the next commit or read.
 func (s *storage) delay() time.Duration {
-	w := s.env.w
-	return w.opt.DiskDelay + within(s.disk.rnd, w.opt.DiskJitter) + s.disk.slow
+	const base = 2 * time.Millisecond
+	return base + within(s.disk.rnd, s.env.w.opt.DiskJitter) + s.disk.slow
 }
 
 func (s *storage) do(f func()) {
@@ -98,18 +97,16 @@ func (s *storage) Commit(b *store.Batch, done func(error)) {
 }
 
 func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
-	err := s.disk.store.Apply([]*store.Batch{b})
-	switch {
-	case err != nil && message.KindOf(err) == message.Limit:
-		s.refused = true
-		s.durable++
-		for i := range s.waiters {
-			s.waiters[i].durable = s.afterRefusal()
+	if err := s.disk.store.Apply([]*store.Batch{b}); err != nil {
+		if message.KindOf(err) == message.Limit {
+			s.refused = true
+			s.durable++
+			for i := range s.waiters {
+				s.waiters[i].durable = s.afterRefusal()
+			}
+		} else {
+			s.env.w.note("%s: the store refused a batch: %v", s.env.node.cfg.Name, err)
 		}
-		s.finish(func() { done(err) })
-		return
-	case err != nil:
-		s.env.w.note("%s: the store refused a batch: %v", s.env.node.cfg.Name, err)
 		s.finish(func() { done(err) })
 		return
 	}
@@ -125,7 +122,7 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 			}
 		}
 		s.finish(func() {
-			s.durable++ // counted only now, because the broker submits nothing until it knows
+			s.durable++ // only now, because the broker submits no batch before it has this result
 			s.notifyWaiters()
 			done(nil)
 		})

@@ -116,10 +116,9 @@ func (e *env) run() {
 // which turns off the periodic time requests that would slow down hours of simulated idleness. Slow
 // links keep them, because they measure the round trip.
 func (n *Node) clockOf(name string) int64 {
-	for _, peer := range n.w.Nodes() {
-		if peer.cfg.Name == name && (peer.skew != n.skew || n.w.opt.Latency > time.Second/10) {
-			return epoch + (n.w.now + peer.skew).Milliseconds()
-		}
+	peer := n.w.Node(name)
+	if peer != nil && (peer.skew != n.skew || n.w.opt.Latency > time.Second/10) {
+		return epoch + (n.w.now + peer.skew).Milliseconds()
 	}
 	return 0
 }

@@ -32,8 +32,8 @@ type History struct {
 	// the message to another destination. A copy has only ID, Dest, Deliveries and Finals.
 	Origin *History
 	Copies []*History
-	// Forfeit means that an ActiveMQ broker deleted the message when one broker replayed it, because
-	// it had just resent the message to another. Neither Hopwire broker can know of the other.
+	// Forfeit means that an ActiveMQ broker lost the message: one peer replayed it just after it was
+	// resent to another, whose late acknowledgement deleted it. Neither peer can know of the other.
 	Forfeit  bool
 	forwards []string // the forwards by brokers with AckLag
 }
@@ -113,18 +113,19 @@ func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver
 func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
-	f := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
+	h := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
 		Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n},
 		Delay: delayOf(m)}
-	f.Origin, l.sends[m.ID] = f, f
-	l.histories[historyKey{m.ID, m.Destination}] = f
-	l.Order = append(l.Order, f)
-	return f
+	h.Origin, l.sends[m.ID] = h, h
+	l.histories[historyKey{m.ID, m.Destination}] = h
+	l.Order = append(l.Order, h)
+	return h
 }
 
-func (l *Ledger) confirmed(f *History) { f.Confirmed, f.ConfirmedAt = true, l.w.now }
+func (l *Ledger) confirmed(h *History) { h.Confirmed, h.ConfirmedAt = true, l.w.now }
 
-// dispatched records the time of a dispatch. Advisories never reach the ledger, and would stay.
+// dispatched records the time of a dispatch. It skips advisories, because bridges consume them
+// without calling delivered, so their entries would never be removed.
 func (l *Ledger) dispatched(d *message.MessageDispatch) {
 	if !d.Message.Destination.IsAdvisory() {
 		l.underway[d] = l.w.now
@@ -135,28 +136,28 @@ func (l *Ledger) dispatched(d *message.MessageDispatch) {
 func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	m := d.Message
 	key := historyKey{m.ID, d.Destination}
-	f := l.histories[key]
-	if f == nil {
-		f = &History{ID: m.ID, Dest: d.Destination}
-		f.Origin, l.histories[key] = f, f
+	h := l.histories[key]
+	if h == nil {
+		h = &History{ID: m.ID, Dest: d.Destination}
+		h.Origin, l.histories[key] = h, h
 		if sent := l.sends[m.ID]; sent != nil {
-			f.Origin, sent.Copies = sent, append(sent.Copies, f)
+			h.Origin, sent.Copies = sent, append(sent.Copies, h)
 		}
 	}
-	if f.Deliveries == nil {
+	if h.Deliveries == nil {
 		l.reached++
 	}
-	x := &Delivery{History: f, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
+	x := &Delivery{History: h, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
 		Durable: s.spec.Durable, Dispatched: l.underway[d]}
 	delete(l.underway, d)
-	f.Deliveries = append(f.Deliveries, x)
+	h.Deliveries = append(h.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,
 			d.RedeliveryCounter, m.BrokerPath)
 	}
-	for _, f := range l.onDeliver {
-		f(x)
+	for _, notify := range l.onDeliver {
+		notify(x)
 	}
 	return x
 }
@@ -178,16 +179,16 @@ func (l *Ledger) final(d *Delivery) {
 
 // observe records the broker events that affect a message's guarantees.
 func (l *Ledger) observe(e event.Event) {
-	if f := l.sends[e.Message]; f != nil && e.Kind == event.DoubtReleased {
-		f.Released = true
+	if h := l.sends[e.Message]; h != nil && e.Kind == event.DoubtReleased {
+		h.Released = true
 	}
 }
 
-func (f *History) String() string {
+func (h *History) String() string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "%s to %s, sent on %s at %.3fs", f.ID, f.Dest, nodeName(f.Origin.At),
-		f.Origin.Sent.Seconds())
-	for _, d := range f.Deliveries {
+	fmt.Fprintf(&s, "%s to %s, sent on %s at %.3fs", h.ID, h.Dest, nodeName(h.Origin.At),
+		h.Origin.Sent.Seconds())
+	for _, d := range h.Deliveries {
 		fmt.Fprintf(&s, "\n    %.3fs %s on %s got it by %v, redelivery=%d consumed=%v",
 			d.At.Seconds(), d.Client, nodeName(d.Node), d.Path, d.Redelivery, d.Final)
 	}

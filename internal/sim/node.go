@@ -21,19 +21,14 @@ import (
 
 // NodeConfig describes a simulated broker.
 type NodeConfig struct {
-	Name         string // one word; the broker's id is ID:name
-	ActiveMQ     bool   // behaves toward its peers like an ActiveMQ broker
-	NoAdvisories bool   // advisorySupport=false
-	Volatile     bool   // persistent=false
-	Policies     *policy.Map
-	MemoryLimit  int64
-	TempStore    bool // it has a temp store for non-persistent messages
-	StoreLimit   int64
-	PurgePeriod  time.Duration // between sweeps for unused destinations; 0 means never
-	Rights       Rights        // nil allows everything
-	Fault        *PlantedFault // may be nil
-	// File is an optional configuration. It replaces NoAdvisories, Volatile, Policies, the limits and
-	// PurgePeriod.
+	Name        string // one word; the broker's id is ID:name
+	ActiveMQ    bool   // behaves toward its peers like an ActiveMQ broker
+	Policies    *policy.Map
+	MemoryLimit int64
+	TempStore   bool          // it has a temp store for non-persistent messages
+	Rights      Rights        // nil allows everything
+	Fault       *PlantedFault // may be nil
+	// File is an optional configuration. It replaces Policies and MemoryLimit.
 	File *config.Config
 	// Hosts are further addresses of the broker, as name or name:port.
 	Hosts []string
@@ -58,7 +53,7 @@ type Node struct {
 	ended      time.Duration // when the last process ended
 	stopping   bool
 	locked     bool                   // it refuses the login of bridges
-	options    broker.Options         // those that are the same at every start
+	options    broker.Options         // the options that are the same at every start
 	acks       map[historyKey]lateAck // used with AckLag
 }
 
@@ -76,10 +71,10 @@ type process struct {
 
 // Broker adds a broker to the world and starts it.
 func (w *World) Broker(cfg NodeConfig) *Node {
-	n := &Node{w: w, cfg: cfg, disk: newDisk(w.randFor(cfg.Name + " disk"))}
+	n := &Node{w: w, cfg: cfg, acks: map[historyKey]lateAck{},
+		disk: &Disk{rnd: w.randFor(cfg.Name + " disk"), store: mem.NewUnsynced()}}
 	w.nodes = append(w.nodes, n)
 	n.options, n.connectors = cfg.options(n.ID()), cfg.connectors()
-	n.acks = map[historyKey]lateAck{}
 	n.Start()
 	return n
 }
@@ -189,55 +184,55 @@ func (n *Node) Start() {
 	}
 	n.starts++
 	n.stopping = false
-	l := &process{node: n, number: n.starts, env: newEnv(n)}
-	n.process = l
-	l.storage = &storage{env: l.env, disk: n.disk}
+	p := &process{node: n, number: n.starts, env: newEnv(n)}
+	n.process = p
+	p.storage = &storage{env: p.env, disk: n.disk}
 	headers, err := n.disk.store.Headers()
 	if err != nil {
 		panic(err)
 	}
 	n.w.trace("%s: starts, %d stored destinations", n.cfg.Name, len(headers))
-	disk, local, clock := n.cfg.Fault.wrap(l)
-	if p := n.cfg.Fault; p != nil && p.Headers != nil {
-		headers = p.Headers(headers)
+	disk, local, clock := n.cfg.Fault.wrap(p)
+	if fault := n.cfg.Fault; fault != nil && fault.Headers != nil {
+		headers = fault.Headers(headers)
 	}
 	options := n.options
 	if options.Stored, err = broker.ReadStored(n.disk.store, headers); err != nil {
 		panic(err)
 	}
-	options.Observe = l.observe
+	options.Observe = p.observe
 	options.Authenticator = n
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
-		return l.bridges.EndOthers(from, links)
+		return p.bridges.EndOthers(from, links)
 	}
-	options.PeerSeen = func(peer message.BrokerID) { l.bridges.PeerConnected(peer) }
+	options.PeerSeen = func(peer message.BrokerID) { p.bridges.PeerConnected(peer) }
 	n.cfg.Rights.apply(&options)
-	disk = n.addTempStore(disk, l, &options)
-	l.core = broker.New(clock, disk, headers, options)
-	l.env.end = func() {
-		l.core.EndIteration()
-		if !l.core.Lingers() {
-			l.storage.idle()
+	disk = n.addTempStore(disk, p, &options)
+	p.core = broker.New(clock, disk, headers, options)
+	p.env.end = func() {
+		p.core.EndIteration()
+		if !p.core.Lingers() {
+			p.storage.idle()
 		}
 	}
-	l.bridges = bridge.NewManager(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
-		Observe: l.observeBridge, Selectors: parseSelector, Guarded: l.core.HasAuthorizer()})
+	p.bridges = bridge.NewManager(bridge.Config{Local: local(p.core), Env: clock, Dialer: p,
+		Observe: p.observeBridge, Selectors: parseSelector, Guarded: p.core.HasAuthorizer()})
 	for _, o := range n.connectors {
-		l.connector(o)
+		p.connector(o)
 	}
-	for _, peer := range l.core.InDoubtPeers() {
-		l.bridges.WatchInDoubt(peer, l.core.InDoubtTimeout(peer))
+	for _, peer := range p.core.InDoubtPeers() {
+		p.bridges.WatchInDoubt(peer, p.core.InDoubtTimeout(peer))
 	}
 }
 
 // addTempStore overlays a process's storage with an empty temp store, if the broker has one.
-func (n *Node) addTempStore(under broker.Storage, l *process, o *broker.Options) broker.Storage {
+func (n *Node) addTempStore(under broker.Storage, p *process, o *broker.Options) broker.Storage {
 	if !n.cfg.TempStore {
 		return under
 	}
 	n.tempStore = &Disk{rnd: n.disk.rnd, store: mem.New(), slow: n.disk.slow,
 		failPercent: n.disk.failPercent}
-	overlay := store.NewOverlay(under, &storage{env: l.env, disk: n.tempStore})
+	overlay := store.NewOverlay(under, &storage{env: p.env, disk: n.tempStore})
 	o.TempStore = overlay.Temp()
 	return overlay
 }
@@ -258,27 +253,27 @@ func (n *Node) Connect(o bridge.Options) {
 	}
 }
 
-func (l *process) connector(o bridge.Options) {
-	o.As = l.node.user(&o)
-	c, err := l.bridges.Connector(o)
+func (p *process) connector(o bridge.Options) {
+	o.As = p.node.user(&o)
+	c, err := p.bridges.Connector(o)
 	if err != nil {
-		panic(fmt.Sprintf("sim: connector %s of %s: %v", o.Name, l.node.cfg.Name, err))
+		panic(fmt.Sprintf("sim: connector %s of %s: %v", o.Name, p.node.cfg.Name, err))
 	}
-	l.connectors = append(l.connectors, c)
-	l.env.post(c.Start)
+	p.connectors = append(p.connectors, c)
+	p.env.post(c.Start)
 }
 
 // Crash kills the broker. Normally its last commands still arrive and its peers notice at once.
 // With lost, those commands are lost and the peers notice within detect.
 func (n *Node) Crash(lost bool, detect time.Duration) {
-	l := n.process
-	if l == nil {
+	p := n.process
+	if p == nil {
 		return
 	}
 	n.w.trace("%s: crashes", n.cfg.Name)
-	l.env.dead = true
+	p.env.dead = true
 	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
-	for _, e := range slices.Clone(l.ends) {
+	for _, e := range slices.Clone(p.ends) {
 		if lost {
 			e.socket.sever(detect)
 		}
@@ -289,22 +284,22 @@ func (n *Node) Crash(lost bool, detect time.Duration) {
 
 // Stop shuts the broker down cleanly, and calls done when it is down.
 func (n *Node) Stop(done func()) {
-	l := n.process
-	if l == nil {
+	p := n.process
+	if p == nil {
 		done()
 		return
 	}
 	n.w.trace("%s: stops", n.cfg.Name)
 	n.stopping = true
-	l.env.post(func() {
-		halves := l.bridges.Accepted()
-		left := len(l.connectors) + len(halves) + 1
+	p.env.post(func() {
+		halves := p.bridges.Accepted()
+		left := len(p.connectors) + len(halves) + 1
 		ended := func() {
-			if left--; left == 0 && !l.env.dead {
-				l.core.Stop(func() {}, func() { l.down(done) })
+			if left--; left == 0 && !p.env.dead {
+				p.core.Stop(func() {}, func() { p.down(done) })
 			}
 		}
-		for _, c := range l.connectors {
+		for _, c := range p.connectors {
 			c.Stop(ended)
 		}
 		for _, a := range halves {
@@ -315,32 +310,31 @@ func (n *Node) Stop(done func()) {
 }
 
 // down completes a clean stop.
-func (l *process) down(done func()) {
-	n := l.node
-	if l.env.dead {
+func (p *process) down(done func()) {
+	n := p.node
+	if p.env.dead {
 		return
 	}
-	l.env.dead = true
+	p.env.dead = true
 	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
-	for _, e := range slices.Clone(l.ends) {
+	for _, e := range slices.Clone(p.ends) {
 		e.close()
 	}
 	n.w.trace("%s: is down", n.cfg.Name)
 	done()
 }
 
-func (l *process) observe(e event.Event) {
-	w := l.node.w
+func (p *process) observe(e event.Event) {
+	w := p.node.w
 	w.ledger.observe(e)
 	if w.opt.Trace != nil {
-		w.trace("%s: event %d %s %s %s", l.node.cfg.Name, e.Kind, e.Reason, e.Dest, e.Text)
+		w.trace("%s: event %d %s %s %s", p.node.cfg.Name, e.Kind, e.Reason, e.Dest, e.Text)
 	}
 }
 
-func (l *process) observeBridge(e bridge.Event) {
-	w := l.node.w
-	if w.opt.Trace != nil {
-		w.trace("%s: bridge %s event %d %s %s %s %s n=%d", l.node.cfg.Name, e.Connector, e.Kind,
+func (p *process) observeBridge(e bridge.Event) {
+	if w := p.node.w; w.opt.Trace != nil {
+		w.trace("%s: bridge %s event %d %s %s %s %s n=%d", p.node.cfg.Name, e.Connector, e.Kind,
 			e.State, e.Destination, e.Reason, e.Text, e.Count)
 	}
 }
@@ -388,7 +382,7 @@ func (n *Node) World() *World { return n.w }
 // Idle reports whether the broker runs and has nothing to do.
 func (n *Node) Idle() bool { return n.process != nil && !n.process.env.pending }
 
-// Iterations counts the iterations of the broker's loop. Its state changes only in those.
+// Iterations counts the iterations of the broker's loop. The broker's state changes only in them.
 func (n *Node) Iterations() int { return n.iterations }
 
 // Stopping reports whether the broker is shutting down cleanly.

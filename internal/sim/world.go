@@ -21,20 +21,12 @@ const livelockEvents = 200_000
 type Options struct {
 	Latency            time.Duration // of every command; default 1 ms
 	Jitter             time.Duration // the most random extra latency; default none
-	DiskDelay          time.Duration // of one commit or read; default 2 ms
 	DiskJitter         time.Duration // the most random extra disk delay; default none
 	EventsPerIteration int           // the most events per loop iteration; default 1000
 	MaxInTransit       int           // messages in transit that fill a connection; 0 means no limit
 	Trusted            bool          // applications without a user have all rights
 	// Trace, if not nil, receives one line per event.
 	Trace func(line string)
-}
-
-func (o Options) withDefaults() Options {
-	o.Latency = cmp.Or(o.Latency, time.Millisecond)
-	o.DiskDelay = cmp.Or(o.DiskDelay, 2*time.Millisecond)
-	o.EventsPerIteration = cmp.Or(o.EventsPerIteration, 1000)
-	return o
 }
 
 // World holds brokers, clients and their connections under one clock. It runs on one goroutine.
@@ -47,7 +39,7 @@ type World struct {
 	// Most events are due within milliseconds, while most queued events are timers of seconds. Two
 	// heaps keep the frequent ones from being sorted past the others.
 	near, far eventHeap
-	stall     int
+	sameTime  int // events run since the clock last advanced
 
 	nodes  []*Node
 	cables []*cable
@@ -60,7 +52,9 @@ type World struct {
 
 // New creates an empty world.
 func New(seed uint64, o Options) *World {
-	w := &World{opt: o.withDefaults(), seed: seed, rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
+	o.Latency = cmp.Or(o.Latency, time.Millisecond)
+	o.EventsPerIteration = cmp.Or(o.EventsPerIteration, 1000)
+	w := &World{opt: o, seed: seed, rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
 	w.ledger = newLedger(w)
 	return w
 }
@@ -103,6 +97,7 @@ func (w *World) randFor(part string) *rand.Rand {
 	return rand.New(rand.NewPCG(w.seed, h.Sum64()))
 }
 
+// within returns a random duration from 0 to d.
 func within(r *rand.Rand, d time.Duration) time.Duration {
 	if d <= 0 {
 		return 0
@@ -156,10 +151,10 @@ func (w *World) next() *eventHeap {
 
 func (w *World) step(e occurrence) {
 	if e.at > w.now {
-		w.now, w.stall = e.at, 0
+		w.now, w.sameTime = e.at, 0
 	}
-	if w.stall++; w.stall > livelockEvents {
-		panic(fmt.Sprintf("sim: %d events at %v without an end", w.stall, w.now))
+	if w.sameTime++; w.sameTime > livelockEvents {
+		panic(fmt.Sprintf("sim: %d events at %v without an end", w.sameTime, w.now))
 	}
 	e.action.run()
 }

@@ -67,8 +67,8 @@ func (m *txManager) finish(c *Client, tx *clientTx, answer func(error)) {
 			}
 			m.w.trace("%s: %s is committed", c.name, tx.id)
 			delete(m.decided, tx.id)
-			for _, f := range tx.sends {
-				m.w.ledger.confirmed(f)
+			for _, h := range tx.sends {
+				m.w.ledger.confirmed(h)
 			}
 			for _, d := range tx.acks {
 				m.w.ledger.final(d)
@@ -79,8 +79,8 @@ func (m *txManager) finish(c *Client, tx *clientTx, answer func(error)) {
 
 // markRolledBack records that no message of the transaction may be delivered.
 func (tx *clientTx) markRolledBack() {
-	for _, f := range tx.sends {
-		f.RolledBack = true
+	for _, h := range tx.sends {
+		h.RolledBack = true
 	}
 }
 

@@ -90,13 +90,13 @@ type Monitor struct {
 }
 
 // Watch starts checking a world's guarantees.
-func Watch(w *sim.World, t Extras) *Monitor {
+func Watch(w *sim.World, extras Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{}}
 	x := baseChecker{m}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, delayChecker{x},
-		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, t.Kept)}
-	if t.Ordered {
+		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept)}
+	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})
 	}

@@ -13,13 +13,11 @@ import (
 // mustArrive reports whether a message is guaranteed to arrive: it is persistent and confirmed, it
 // visited no non-persistent broker that has since ended, and ActiveMQ did not forfeit it. A queue
 // message that expires may arrive in a dead letter queue instead.
-func mustArrive(f *sim.History) bool {
-	if f.Forfeit {
-		return false
-	}
-	return f.Confirmed && f.Persistent && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.EndedSince(f.Sent) && !n.Stores() || f.Expires && !keepsExpired(n, f.Dest)
-	})
+func mustArrive(h *sim.History) bool {
+	return h.Confirmed && h.Persistent && !h.Forfeit &&
+		!slices.ContainsFunc(h.Visited, func(n *sim.Node) bool {
+			return n.EndedSince(h.Sent) && !n.Stores() || h.Expires && !keepsExpired(n, h.Dest)
+		})
 }
 
 // keepsExpired reports whether a broker moves a destination's expired messages to a dead letter
@@ -32,9 +30,9 @@ func keepsExpired(n *sim.Node, d message.Destination) bool {
 
 // handled returns the deliveries of a message and its copies whose acknowledgement the broker has
 // processed.
-func handled(f *sim.History) iter.Seq[*sim.Delivery] {
+func handled(h *sim.History) iter.Seq[*sim.Delivery] {
 	return func(yield func(*sim.Delivery) bool) {
-		for _, c := range append([]*sim.History{f}, f.Copies...) {
+		for _, c := range append([]*sim.History{h}, h.Copies...) {
 			for _, d := range c.Deliveries {
 				if d.Handled && !yield(d) {
 					return
@@ -45,11 +43,11 @@ func handled(f *sim.History) iter.Seq[*sim.Delivery] {
 }
 
 // missing reports whether a queue message must arrive and nobody has consumed it.
-func missing(f *sim.History) bool {
-	for range handled(f) {
+func missing(h *sim.History) bool {
+	for range handled(h) {
 		return false
 	}
-	return f.Dest.Kind == message.Queue && mustArrive(f)
+	return h.Dest.Kind == message.Queue && mustArrive(h)
 }
 
 // lossChecker verifies that every message sent to a queue was consumed.
@@ -91,10 +89,10 @@ func newSubscriptionChecker(x baseChecker, kept []message.Destination) subscript
 	sent := x.w.Ledger().Order
 	c := subscriptionChecker{x, map[place][]*sim.Delivery{}, len(sent), map[visit]int{},
 		map[*sim.History]bool{}}
-	for _, f := range sent {
-		for d := range handled(f) {
-			if d.Final && slices.Contains(kept, f.Dest) && (d.Durable != "" || d.History.Dest.IsQueue()) {
-				p := place{f.At, f.Dest}
+	for _, h := range sent {
+		for d := range handled(h) {
+			if d.Final && slices.Contains(kept, h.Dest) && (d.Durable != "" || d.History.Dest.IsQueue()) {
+				p := place{h.At, h.Dest}
 				c.proofs[p] = append(c.proofs[p], d)
 			}
 		}
@@ -119,9 +117,9 @@ func (c subscriptionChecker) crossed(x sim.Crossing) {
 
 // detoured reports whether a message ran out of hops after reaching an ActiveMQ broker on path by a
 // longer route. That broker lets no shorter copy pass (docs/about/guarantees.md).
-func (c subscriptionChecker) detoured(f *sim.History, path []message.BrokerID) bool {
+func (c subscriptionChecker) detoured(h *sim.History, path []message.BrokerID) bool {
 	for hops, id := range path {
-		if c.spent[f] && c.hops[visit{f, id}] > hops {
+		if c.spent[h] && c.hops[visit{h, id}] > hops {
 			return true
 		}
 	}
@@ -129,18 +127,18 @@ func (c subscriptionChecker) detoured(f *sim.History, path []message.BrokerID) b
 }
 
 func (c subscriptionChecker) end() {
-	for _, f := range c.w.Ledger().Order[c.from:] {
-		for _, d := range c.proofs[place{f.At, f.Dest}] {
-			if s := sinkOf(d); mustArrive(f) && !f.Expires && !reached(f, s) && !c.detoured(f, d.Path) {
-				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), f)
+	for _, h := range c.w.Ledger().Order[c.from:] {
+		for _, d := range c.proofs[place{h.At, h.Dest}] {
+			if s := sinkOf(d); mustArrive(h) && !h.Expires && !reached(h, s) && !c.detoured(h, d.Path) {
+				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), h)
 				return
 			}
 		}
 	}
 }
 
-func reached(f *sim.History, s sink) bool {
-	for d := range handled(f) {
+func reached(h *sim.History, s sink) bool {
+	for d := range handled(h) {
 		if sinkOf(d) == s {
 			return true
 		}

@@ -25,23 +25,23 @@ type feed struct {
 type lastDispatches [10]*sim.Delivery
 
 func (c priorityChecker) delivered(d *sim.Delivery) {
-	f := d.History
-	if c.settling || !waitsInQueue(d) || !prioritizes(d.Node, f.Dest) {
+	h := d.History
+	if c.settling || !waitsInQueue(d) || !prioritizes(d.Node, h.Dest) {
 		return
 	}
-	k := feed{d.Consumer, f.Dest}
+	k := feed{d.Consumer, h.Dest}
 	if c.last[k] == nil {
 		c.last[k] = &lastDispatches{}
 	}
 	last := c.last[k]
-	last[f.Origin.Priority] = d
-	if !f.Confirmed || len(d.Path) > 0 || d.Redelivery > 0 || f.Delay > 0 {
+	last[h.Origin.Priority] = d
+	if !h.Confirmed || len(d.Path) > 0 || d.Redelivery > 0 || h.Delay > 0 {
 		return
 	}
-	for priority, o := range last[:f.Priority] {
-		if o != nil && o.Dispatched > f.ConfirmedAt {
+	for priority, o := range last[:h.Priority] {
+		if o != nil && o.Dispatched > h.ConfirmedAt {
 			c.violate(Disorder, "%s of priority %d was dispatched while priority %d waited: %s",
-				o.History.ID, priority, f.Priority, f)
+				o.History.ID, priority, h.Priority, h)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func prioritizes(n *sim.Node, d message.Destination) bool {
 // mayBePrioritized reports whether a delivery may have waited anywhere in the order of priorities.
 // On its way from another broker, a topic message may wait in a network durable subscription.
 func (m *Monitor) mayBePrioritized(d *sim.Delivery) bool {
-	f := d.History
+	h := d.History
 	return (waitsInQueue(d) || len(d.Path) > 0) && slices.ContainsFunc(m.w.Nodes(),
-		func(n *sim.Node) bool { return prioritizes(n, f.Dest) || prioritizes(n, f.Origin.Dest) })
+		func(n *sim.Node) bool { return prioritizes(n, h.Dest) || prioritizes(n, h.Origin.Dest) })
 }

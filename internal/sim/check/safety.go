@@ -41,11 +41,11 @@ func (c notesChecker) poll() {
 type originChecker struct{ baseChecker }
 
 func (c originChecker) delivered(d *sim.Delivery) {
-	switch f := d.History; {
-	case f.Origin.At == nil && !f.Dest.IsAdvisory():
-		c.violate(Invented, "nobody sent %s", f)
-	case f.Origin.RolledBack:
-		c.violate(Invented, "delivered although it was rolled back: %s", f)
+	switch h := d.History; {
+	case h.Origin.At == nil && !h.Dest.IsAdvisory():
+		c.violate(Invented, "nobody sent %s", h)
+	case h.Origin.RolledBack:
+		c.violate(Invented, "delivered although it was rolled back: %s", h)
 	}
 }
 
@@ -76,20 +76,20 @@ func sameSink(a, b *sim.Delivery) bool {
 // brokers, none released it while it was in doubt, and none ended while knowing of it only in
 // memory.
 func exactlyOnce(d *sim.Delivery) bool {
-	f := d.History.Origin
-	if f.Expires && d.History != f {
+	h := d.History.Origin
+	if h.Expires && d.History != h {
 		return false // each copy that expires is dead-lettered
 	}
-	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.IsActiveMQ() || forgot(n, d) || n.EndedSince(f.Sent) && anyBridge(n, forwardsAhead)
+	return !h.Released && !slices.ContainsFunc(h.Visited, func(n *sim.Node) bool {
+		return n.IsActiveMQ() || forgot(n, d) || n.EndedSince(h.Sent) && anyBridge(n, forwardsAhead)
 	})
 }
 
 // forgot reports whether a broker ended while it knew of a message only in memory.
 func forgot(n *sim.Node, d *sim.Delivery) bool {
-	f := d.History.Origin
-	stored := f.Persistent && (d.History.Dest.Kind == message.Queue || d.Durable != "")
-	return n.EndedSince(f.Sent) && (!stored || !n.Stores())
+	h := d.History.Origin
+	stored := h.Persistent && (d.History.Dest.Kind == message.Queue || d.Durable != "")
+	return n.EndedSince(h.Sent) && (!stored || !n.Stores())
 }
 
 // sameBrokerAndPath reports whether two deliveries of a queue message reached one Hopwire broker by
@@ -97,14 +97,14 @@ func forgot(n *sim.Node, d *sim.Delivery) bool {
 // were removed with the queue. A consumer that holds two multipath duplicates is exempt, because
 // its acknowledgement by id may remove either.
 func sameBrokerAndPath(a, b *sim.Delivery) bool {
-	f, n := a.History, a.Node
-	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool {
+	h, n := a.History, a.Node
+	if slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool {
 		return o.Consumer == a.Consumer && !slices.Equal(o.Path, a.Path)
 	}) {
 		return false
 	}
-	return f == f.Origin && f.Dest.Kind == message.Queue && n == b.Node && !n.IsActiveMQ() &&
-		slices.Equal(a.Path, b.Path) && !forgot(n, a) && !n.Policy(f.Dest).GC.Inactive
+	return h == h.Origin && h.Dest.Kind == message.Queue && n == b.Node && !n.IsActiveMQ() &&
+		slices.Equal(a.Path, b.Path) && !forgot(n, a) && !n.Policy(h.Dest).GC.Inactive
 }
 
 // anyBridge reports whether is holds for any bridge that forwards from a broker, including its half
@@ -125,13 +125,13 @@ func routes(o *bridge.Options) bool { return o.Routed }
 type redeliveryChecker struct{ baseChecker }
 
 func (c redeliveryChecker) delivered(d *sim.Delivery) {
-	f := d.History
-	if d.Redelivery > 0 || d.Stale || !f.Origin.Persistent || f.Origin.Resent {
+	h := d.History
+	if d.Redelivery > 0 || d.Stale || !h.Origin.Persistent || h.Origin.Resent {
 		return
 	}
-	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return sameSink(o, d) }) &&
+	if slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool { return sameSink(o, d) }) &&
 		exactlyOnce(d) {
-		c.violate(Unmarked, "%s", f)
+		c.violate(Unmarked, "%s", h)
 	}
 }
 
@@ -174,13 +174,13 @@ func (c orderChecker) delivered(d *sim.Delivery) {
 	if c.settling || d.Redelivery > 0 || !orderedByDelay(d.History.Origin) {
 		return
 	}
-	f := d.History
-	k := stream{d.Consumer, f.ID.Producer, f.Dest, 0, f.Origin.Delay}
+	h := d.History
+	k := stream{d.Consumer, h.ID.Producer, h.Dest, 0, h.Origin.Delay}
 	if c.mayBePrioritized(d) {
-		k.priority = f.Origin.Priority
+		k.priority = h.Origin.Priority
 	}
-	if f.ID.Sequence < c.last[k] {
-		c.violate(Disorder, "after number %d came %s", c.last[k], f)
+	if h.ID.Sequence < c.last[k] {
+		c.violate(Disorder, "after number %d came %s", c.last[k], h)
 	}
-	c.last[k] = max(c.last[k], f.ID.Sequence)
+	c.last[k] = max(c.last[k], h.ID.Sequence)
 }

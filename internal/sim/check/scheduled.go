@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/sim"
@@ -10,33 +11,29 @@ import (
 type delayChecker struct{ baseChecker }
 
 func (c delayChecker) delivered(d *sim.Delivery) {
-	f := d.History.Origin
+	h := d.History.Origin
 	// A resend may have gone to another broker.
-	if f.Delay == 0 || !f.At.Schedules() || f.At.ClockJumps() > 0 || f.Resent {
+	if h.Delay == 0 || !h.At.Schedules() || h.At.ClockJumps() > 0 || h.Resent {
 		return
 	}
-	if d.At < f.Sent+f.Delay-time.Millisecond { // a wall clock has whole milliseconds
-		c.violate(Early, "before its delay of %v: %s", f.Delay, d.History)
+	if d.At < h.Sent+h.Delay-time.Millisecond { // a wall clock has whole milliseconds
+		c.violate(Early, "before its delay of %v: %s", h.Delay, d.History)
 	}
 }
 
 // orderedByDelay reports whether a message keeps its place among those of its producer that have
-// the same delay. Jobs are ordered by the wall clock, so a jump of that may reorder them.
-func orderedByDelay(f *sim.History) bool {
-	for _, n := range f.Visited {
-		if f.Delay > 0 && n.ClockJumps() > 0 {
-			return false
-		}
-	}
-	return true
+// the same delay. Jobs are ordered by the wall clock, so a clock jump may reorder them.
+func orderedByDelay(h *sim.History) bool {
+	return h.Delay <= 0 ||
+		!slices.ContainsFunc(h.Visited, func(n *sim.Node) bool { return n.ClockJumps() > 0 })
 }
 
 // scheduledDelay returns how long the scheduled messages of a world may still have to wait.
 func (m *Monitor) scheduledDelay() (longest time.Duration) {
-	for _, f := range m.w.Ledger().Order {
-		for _, n := range f.Visited {
-			if f.Delay > 0 {
-				longest = max(longest, f.Delay+n.ClockJumps())
+	for _, h := range m.w.Ledger().Order {
+		for _, n := range h.Visited {
+			if h.Delay > 0 {
+				longest = max(longest, h.Delay+n.ClockJumps())
 			}
 		}
 	}

@@ -44,11 +44,11 @@ type backlog struct {
 }
 
 // Settle runs the second phase, after the faults have ended. All messages must arrive, first at
-// e.At and then wherever they are, and none may be missing afterwards.
-func (m *Monitor) Settle(e SettleOptions) {
+// o.At and then wherever they are, and none may be missing afterwards.
+func (m *Monitor) Settle(o SettleOptions) {
 	m.settling = true
-	if e.At != nil {
-		g := gathering{Monitor: m, SettleOptions: e, since: m.w.Now(),
+	if o.At != nil {
+		g := gathering{Monitor: m, SettleOptions: o, since: m.w.Now(),
 			reachable: map[message.Destination]Reachable{}}
 		m.await(g.complaint)
 	}
@@ -94,8 +94,8 @@ func (m *Monitor) delays() (sum time.Duration) {
 		sum = max(sum, l.Options.MaxReconnectDelay)
 	}
 	backlogs, _ := m.remaining()
-	for _, h := range backlogs {
-		p := h.node.Policy(h.dest)
+	for _, b := range backlogs {
+		p := b.node.Policy(b.dest)
 		sum += (p.Bridge.ReplayDelay + p.Bridge.RateDuration + p.Dispatch.TimeBeforeStart) *
 			time.Duration(len(m.w.Nodes()))
 	}
@@ -160,11 +160,12 @@ func consume(c *sim.Client, d message.Destination) {
 	}
 }
 
-// undrained opens a consumer wherever messages remain, and returns a complaint about them.
+// undrained opens a consumer wherever messages remain. It returns the violation that applies if
+// they stay there, or nil if nothing is left.
 func (m *Monitor) undrained() *Violation {
 	backlogs, other := m.remaining()
-	for _, h := range backlogs {
-		m.ensureConsumer(h.place)
+	for _, b := range backlogs {
+		m.ensureConsumer(b.place)
 	}
 	switch {
 	case len(backlogs) > 0:
@@ -175,17 +176,17 @@ func (m *Monitor) undrained() *Violation {
 	return nil
 }
 
-func (h backlog) violation(k Kind, consumer *sim.Node) *Violation {
+func (b backlog) violation(k Kind, consumer *sim.Node) *Violation {
 	v := &Violation{Kind: k, Text: fmt.Sprintf("%s keeps %s of %s from the consumer on %s",
-		h.node.Name(), plural.Of(h.size, "message"), h.dest, consumer.Name())}
-	if len(h.waits) > 0 {
-		v.Reason = h.waits[0]
+		b.node.Name(), plural.Of(b.size, "message"), b.dest, consumer.Name())}
+	if len(b.waits) > 0 {
+		v.Reason = b.waits[0]
 		v.Text += ": " + string(v.Reason)
 	}
 	return v
 }
 
-// gathering is the stage in which the only consumers are on one broker.
+// gathering is the first stage of Settle, in which the only consumers are on SettleOptions.At.
 type gathering struct {
 	*Monitor
 	SettleOptions
@@ -193,22 +194,23 @@ type gathering struct {
 	reachable map[message.Destination]Reachable
 }
 
+// complaint opens those consumers, and describes a backlog that has yet to reach them, if any.
 func (g gathering) complaint() *Violation {
 	backlogs, _ := g.remaining()
-	for _, h := range backlogs {
-		g.ensureConsumer(place{g.At, h.dest})
+	for _, b := range backlogs {
+		g.ensureConsumer(place{g.At, b.dest})
 	}
-	for _, h := range backlogs {
-		if k := g.classify(h); k != "" {
-			return h.violation(k, g.At)
+	for _, b := range backlogs {
+		if k := g.classify(b); k != "" {
+			return b.violation(k, g.At)
 		}
 	}
 	return nil
 }
 
 // classify returns the kind of violation if a backlog stays where it is, or "" if it may.
-func (g gathering) classify(h backlog) Kind {
-	barred := slices.ContainsFunc(h.waits, func(r message.Reason) bool {
+func (g gathering) classify(b backlog) Kind {
+	barred := slices.ContainsFunc(b.waits, func(r message.Reason) bool {
 		return r == message.ReplayOff || r == message.TTLMessage || r == message.AlreadyVisited
 	})
 	switch {
@@ -217,18 +219,18 @@ func (g gathering) classify(h backlog) Kind {
 	case g.w.Now()-g.since < reconnectTime:
 		return Stuck // keep waiting; it is too early for the costly survey
 	}
-	if g.reachable[h.dest] == nil {
-		g.reachable[h.dest] = Survey(g.w, h.dest, g.At.Name())
+	if g.reachable[b.dest] == nil {
+		g.reachable[b.dest] = Survey(g.w, b.dest, g.At.Name())
 	}
-	reachable := g.reachable[h.dest]
+	reachable := g.reachable[b.dest]
 	switch {
-	case reachable[h.node.Name()] && !barred:
+	case reachable[b.node.Name()] && !barred:
 		return Stuck
-	case !reachable[h.node.Name()] && g.Connected:
+	case !reachable[b.node.Name()] && g.Connected:
 		return NoRoute
-	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(f *sim.History) bool {
-		return f.Dest == h.dest && reachable[f.At.Name()] && missing(f) && !f.Expires &&
-			slices.Contains(f.Visited, h.node)
+	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(h *sim.History) bool {
+		return h.Dest == b.dest && reachable[h.At.Name()] && missing(h) && !h.Expires &&
+			slices.Contains(h.Visited, b.node)
 	}):
 		return Stranded
 	}
@@ -261,9 +263,9 @@ func Survey(of *sim.World, queue message.Destination, consumerAt string) Reachab
 		w.Run(time.Second)
 	}
 	w.Run(time.Minute)
-	for _, f := range w.Ledger().Order {
-		if len(f.Deliveries) == 0 {
-			reachable[f.At.Name()] = false
+	for _, h := range w.Ledger().Order {
+		if len(h.Deliveries) == 0 {
+			reachable[h.At.Name()] = false
 		}
 	}
 	return reachable

@@ -7,158 +7,158 @@ import (
 )
 
 // applications generates the producers and consumers.
-func (t *generator) applications() {
-	for i := range t.Consumers {
-		from := pick(t.dice, t.queues...)
-		if t.has(Wildcards) {
-			from = pick(t.dice, from, "Q.>", "Q.0,Q.1")
+func (g *generator) applications() {
+	for i := range g.Consumers {
+		from := pick(g.dice, g.queues...)
+		if g.has(Wildcards) {
+			from = pick(g.dice, from, "Q.>", "Q.0,Q.1")
 		}
-		t.consumer("C"+strconv.Itoa(i), from)
+		g.consumer("C"+strconv.Itoa(i), from)
 	}
-	if t.has(Topics) {
-		t.targets = append(t.targets, "topic://NEWS")
-		t.consumer("N0", "topic://NEWS")
-		t.consumer("N1", pick(t.dice, "topic://NEWS", "topic://T"))
-		if t.has(Wildcards) {
-			t.consumer("N2", "topic://*")
+	if g.has(Topics) {
+		g.targets = append(g.targets, "topic://NEWS")
+		g.consumer("N0", "topic://NEWS")
+		g.consumer("N1", pick(g.dice, "topic://NEWS", "topic://T"))
+		if g.has(Wildcards) {
+			g.consumer("N2", "topic://*")
 		}
 	}
-	if t.has(VirtualTopics) {
-		t.fanOut("V", "topic://VirtualTopic.V", "Consumer.A.VirtualTopic.V", "Consumer.B.VirtualTopic.V")
+	if g.has(VirtualTopics) {
+		g.fanOut("V", "topic://VirtualTopic.V", "Consumer.A.VirtualTopic.V", "Consumer.B.VirtualTopic.V")
 	}
-	if t.has(Composites) {
-		t.fanOut("B", "BOTH", "X", "Y")
+	if g.has(Composites) {
+		g.fanOut("B", "BOTH", "X", "Y")
 	}
-	if t.has(VirtualDemand) {
-		t.fanOut("F", "topic://FEED", "Z")
+	if g.has(VirtualDemand) {
+		g.fanOut("F", "topic://FEED", "Z")
 	}
-	if t.has(Requests) {
-		t.requests()
+	if g.has(Requests) {
+		g.requests()
 	}
-	if t.has(Durables) {
-		t.durables()
+	if g.has(Durables) {
+		g.durables()
 	}
 	var brokers []string
-	for i := range t.Producers {
-		brokers = append(brokers, t.anyBroker())
-		t.producer("P"+strconv.Itoa(i), brokers[i])
+	for i := range g.Producers {
+		brokers = append(brokers, g.anyBroker())
+		g.producer("P"+strconv.Itoa(i), brokers[i])
 	}
-	if len(t.kept) == 0 {
+	if len(g.kept) == 0 {
 		return
 	}
 	// A first message establishes which subscriptions each producer reaches.
-	t.add("run 3s")
+	g.add("run 3s")
 	for _, broker := range brokers {
-		for _, target := range t.kept {
-			t.add("send %s %s", broker, target)
+		for _, target := range g.kept {
+			g.add("send %s %s", broker, target)
 		}
 	}
-	t.add("run 3s")
+	g.add("run 3s")
 }
 
 // fanOut adds a destination that feeds several queues, and a consumer for each queue.
-func (t *generator) fanOut(prefix, target string, queues ...string) {
-	t.targets, t.kept = append(t.targets, target), append(t.kept, target)
+func (g *generator) fanOut(prefix, target string, queues ...string) {
+	g.targets, g.kept = append(g.targets, target), append(g.kept, target)
 	for i, queue := range queues {
 		name := prefix + strconv.Itoa(i)
-		t.add("sub %s %s as %s", t.anyBroker(), queue, name)
-		t.consumer(name, queue)
+		g.add("sub %s %s as %s", g.anyBroker(), queue, name)
+		g.consumer(name, queue)
 	}
 }
 
 // durables generates durable subscribers, each of which comes and goes on one broker.
-func (t *generator) durables() {
+func (g *generator) durables() {
 	const topic = "topic://T"
-	t.targets, t.kept = append(t.targets, topic), append(t.kept, topic)
-	for i := range 1 + t.IntN(2) {
+	g.targets, g.kept = append(g.targets, topic), append(g.kept, topic)
+	for i := range 1 + g.IntN(2) {
 		name := "D" + strconv.Itoa(i)
-		sub := fmt.Sprintf("sub %s %s as %s durable=s stays", t.anyBroker(), topic, name)
-		t.add("%s", sub)
-		t.visits(name, func() string { return sub + t.consumerOptions() })
+		sub := fmt.Sprintf("sub %s %s as %s durable=s stays", g.anyBroker(), topic, name)
+		g.add("%s", sub)
+		g.visits(name, func() string { return sub + g.consumerOptions() })
 	}
-	if !t.has(Unsubscribes) {
+	if !g.has(Unsubscribes) {
 		return
 	}
-	for i := range 1 + t.IntN(3) {
-		at, broker := t.within(t.Length), t.anyBroker()
-		t.at(at, "sub %s %s as U%d durable=s stays%s%s", broker, topic, i, t.consumerOptions(),
-			when(t.has(Selectors), "selector=(color='red')"))
-		t.at(at+t.within(t.millis(30, 3000)), "unsubscribe %s as U%d durable=s tries", broker, i)
+	for i := range 1 + g.IntN(3) {
+		at, broker := g.within(g.Length), g.anyBroker()
+		g.at(at, "sub %s %s as U%d durable=s stays%s%s", broker, topic, i, g.consumerOptions(),
+			when(g.has(Selectors), "selector=(color='red')"))
+		g.at(at+g.within(g.millis(30, 3000)), "unsubscribe %s as U%d durable=s tries", broker, i)
 	}
 }
 
 // requests generates a service and applications that send it requests.
-func (t *generator) requests() {
-	t.add("sub %s ASK as R stays reply", t.anyBroker())
-	for i := range 1 + t.IntN(3) {
-		t.at(t.within(t.Length), "converse %s ASK as A%d n=%d wait=%v tries%s", t.anyBroker(), i,
-			1+t.IntN(3), t.millis(10, 100, 2000), when(t.some(30), "topic"))
+func (g *generator) requests() {
+	g.add("sub %s ASK as R stays reply", g.anyBroker())
+	for i := range 1 + g.IntN(3) {
+		g.at(g.within(g.Length), "converse %s ASK as A%d n=%d wait=%v tries%s", g.anyBroker(), i,
+			1+g.IntN(3), g.millis(10, 100, 2000), when(g.some(30), "topic"))
 	}
 }
 
-func (t *generator) consumer(name, from string) {
-	t.visits(name, func() string {
-		return fmt.Sprintf("sub %s %s as %s stays", t.anyBroker(), from, name) + t.consumerOptions() +
-			when(t.has(Selectors) && t.some(50), "selector=(color='red')")
+func (g *generator) consumer(name, from string) {
+	g.visits(name, func() string {
+		return fmt.Sprintf("sub %s %s as %s stays", g.anyBroker(), from, name) + g.consumerOptions() +
+			when(g.has(Selectors) && g.some(50), "selector=(color='red')")
 	})
 }
 
 // consumerOptions chooses a consumer's prefetch, acknowledgement mode and speed.
-func (t *generator) consumerOptions() string {
-	ack := pick(t.dice, "auto", "auto", "client", "client", "individual", "individual", "manual")
-	if t.has(Transactions) && t.some(50) {
+func (g *generator) consumerOptions() string {
+	ack := pick(g.dice, "auto", "auto", "client", "client", "individual", "individual", "manual")
+	if g.has(Transactions) && g.some(50) {
 		ack = "transacted"
 	}
-	return fmt.Sprintf(" prefetch=%d ack=%s batch=%d work=%v", pick(t.dice, -1, 1, 5, 100, 1000), ack,
-		1+t.IntN(5), t.within(20*time.Millisecond))
+	return fmt.Sprintf(" prefetch=%d ack=%s batch=%d work=%v", pick(g.dice, -1, 1, 5, 100, 1000), ack,
+		1+g.IntN(5), g.within(20*time.Millisecond))
 }
 
 // visits connects a consumer and, with the feature Hop, makes it leave and return repeatedly.
-func (t *generator) visits(name string, sub func() string) {
-	for at := t.within(t.Length / 2); at < t.Length; {
-		t.at(at, "%s", sub())
-		if !t.has(Hop) {
+func (g *generator) visits(name string, sub func() string) {
+	for at := g.within(g.Length / 2); at < g.Length; {
+		g.at(at, "%s", sub())
+		if !g.has(Hop) {
 			return
 		}
-		stay := min(t.Length, 4*time.Second)
-		if t.has(Flap) && t.some(70) {
+		stay := min(g.Length, 4*time.Second)
+		if g.has(Flap) && g.some(70) {
 			stay = 30 * time.Millisecond
 		}
-		at += t.within(stay)
-		if t.has(Kills) && t.some(33) {
-			t.at(at, "kill %s noticed=%v", name, t.Noticed)
+		at += g.within(stay)
+		if g.has(Kills) && g.some(33) {
+			g.at(at, "kill %s noticed=%v", name, g.Noticed)
 		} else {
-			t.at(at, "close %s", name)
+			g.at(at, "close %s", name)
 		}
-		at += t.within(stay / 6)
+		at += g.within(stay / 6)
 	}
 }
 
 // producer generates a producer that sends in bursts.
-func (t *generator) producer(name, broker string) {
-	at := t.within(time.Second)
-	for left := t.Messages; left > 0 && at < t.Length; {
-		n := min(left, 1+t.IntN(pick(t.dice, 3, 3, 8, 8, 40)))
-		t.at(at, "send %s %s as %s n=%d body=%d%s", broker, pick(t.dice, t.targets...), name, n,
-			t.IntN(pick(t.dice, 200, 200, 3000)), t.messageOptions())
+func (g *generator) producer(name, broker string) {
+	at := g.within(time.Second)
+	for left := g.Messages; left > 0 && at < g.Length; {
+		n := min(left, 1+g.IntN(pick(g.dice, 3, 3, 8, 8, 40)))
+		g.at(at, "send %s %s as %s n=%d body=%d%s", broker, pick(g.dice, g.targets...), name, n,
+			g.IntN(pick(g.dice, 200, 200, 3000)), g.messageOptions())
 		left -= n
-		if t.some(60) {
-			at += t.within(min(t.Length/2, t.Length*12/time.Duration(t.Messages)))
+		if g.some(60) {
+			at += g.within(min(g.Length/2, g.Length*12/time.Duration(g.Messages)))
 		}
 	}
-	if t.has(Resend) { // reconnect once more, to resend the unconfirmed messages
-		t.at(t.Length+t.within(4*time.Second), "send %s %s as %s n=0 failover", broker, t.targets[0],
+	if g.has(Resend) { // reconnect once more, to resend the unconfirmed messages
+		g.at(g.Length+g.within(4*time.Second), "send %s %s as %s n=0 failover", broker, g.targets[0],
 			name)
 	}
 }
 
-func (t *generator) messageOptions() string {
-	return when(t.has(Resend), "failover") + when(t.has(Volatile) && t.some(40), "volatile") +
-		when(t.has(Selectors), "color=%s", pick(t.dice, "red", "blue")) +
-		when(t.has(Expiry) && t.some(40), "expires=%v", t.millis(10, 300, 4000)) +
-		when(t.some(10), "type=Advisory") + // an ordinary JMSType for clients
-		when(t.has(Groups) && t.some(75), "group=g%d groupSeq=%d", t.IntN(3),
-			pick(t.dice, 0, 0, 0, 1, -1)) +
-		when(t.has(Transactions) && t.some(40), "%s", pick(t.dice, "commit", "commit", "rollback")) +
-		t.priority() + t.delay()
+func (g *generator) messageOptions() string {
+	return when(g.has(Resend), "failover") + when(g.has(Volatile) && g.some(40), "volatile") +
+		when(g.has(Selectors), "color=%s", pick(g.dice, "red", "blue")) +
+		when(g.has(Expiry) && g.some(40), "expires=%v", g.millis(10, 300, 4000)) +
+		when(g.some(10), "type=Advisory") + // an ordinary JMSType for clients
+		when(g.has(Groups) && g.some(75), "group=g%d groupSeq=%d", g.IntN(3),
+			pick(g.dice, 0, 0, 0, 1, -1)) +
+		when(g.has(Transactions) && g.some(40), "%s", pick(g.dice, "commit", "commit", "rollback")) +
+		g.priority() + g.delay()
 }

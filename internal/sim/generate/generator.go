@@ -38,41 +38,41 @@ type step struct {
 // Script generates the plan's script.
 func (p Plan) Script() Script {
 	p.reconcile()
-	t := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))}}
-	t.add("world seed=%d jitter=%v diskJitter=%v turn=%d flying=%d%s", p.Seed, t.millis(0, 1, 20),
-		t.millis(0, 5, 50), pick(t.dice, 1, 3, 50, 1000), pick(t.dice, 0, 0, 3, 40),
+	g := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))}}
+	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d flying=%d%s", p.Seed, g.millis(0, 1, 20),
+		g.millis(0, 5, 50), pick(g.dice, 1, 3, 50, 1000), pick(g.dice, 0, 0, 3, 40),
 		when(p.has(Transactions) && p.has(XA), "xa")+when(p.Given != nil, "trusted"))
 	if p.Given != nil {
-		p.Given.addTo(t)
+		p.Given.addTo(g)
 	} else {
-		t.network()
+		g.network()
 	}
-	t.add("run 2s")
-	t.applications()
-	t.faults()
-	ordered := p.Given == nil && !p.has(reordering) && p.Consumers == 1 && t.tree()
-	t.add("guarantees%s%s", when(ordered, "ordered"),
-		when(len(t.kept) > 0, "kept=(%s)", strings.Join(t.kept, ",")))
-	slices.SortStableFunc(t.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	g.add("run 2s")
+	g.applications()
+	g.faults()
+	ordered := p.Given == nil && !p.has(reordering) && p.Consumers == 1 && g.tree()
+	g.add("guarantees%s%s", when(ordered, "ordered"),
+		when(len(g.kept) > 0, "kept=(%s)", strings.Join(g.kept, ",")))
+	slices.SortStableFunc(g.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	now := time.Duration(0)
-	for _, s := range t.steps {
+	for _, s := range g.steps {
 		if s.at > now {
-			t.add("run %v", s.at-now)
+			g.add("run %v", s.at-now)
 		}
-		t.lines, now = append(t.lines, s.command), s.at
+		g.lines, now = append(g.lines, s.command), s.at
 	}
-	t.add("settle%s", when(t.ending != "" || t.some(30), "at=%s%s", t.anyBroker(), t.ending))
-	return t.lines
+	g.add("settle%s", when(g.ending != "" || g.some(30), "at=%s%s", g.anyBroker(), g.ending))
+	return g.lines
 }
 
 // add appends a command to the script.
-func (t *generator) add(format string, args ...any) {
-	t.lines = append(t.lines, fmt.Sprintf(format, args...))
+func (g *generator) add(format string, args ...any) {
+	g.lines = append(g.lines, fmt.Sprintf(format, args...))
 }
 
 // at schedules a command in the phase with faults.
-func (t *generator) at(at time.Duration, format string, args ...any) {
-	t.steps = append(t.steps, step{at, fmt.Sprintf(format, args...)})
+func (g *generator) at(at time.Duration, format string, args ...any) {
+	g.steps = append(g.steps, step{at, fmt.Sprintf(format, args...)})
 }
 
 // when returns an option with a leading space if is holds, and otherwise "".
@@ -83,7 +83,7 @@ func when(is bool, format string, args ...any) string {
 	return " " + fmt.Sprintf(format, args...)
 }
 
-func (t *generator) anyBroker() string { return pick(t.dice, t.brokers...) }
+func (g *generator) anyBroker() string { return pick(g.dice, g.brokers...) }
 
 // tree reports whether there is exactly one path between any two brokers.
-func (t *generator) tree() bool { return len(t.pairs) < len(t.brokers) && !t.has(ParallelLinks) }
+func (g *generator) tree() bool { return len(g.pairs) < len(g.brokers) && !g.has(ParallelLinks) }

@@ -12,123 +12,123 @@ import (
 const maxPaths = 24
 
 // network generates the brokers and connectors.
-func (t *generator) network() {
-	for i := range t.Brokers {
-		t.brokers = append(t.brokers, string(rune('a'+i)))
+func (g *generator) network() {
+	for i := range g.Brokers {
+		g.brokers = append(g.brokers, string(rune('a'+i)))
 	}
-	for i := range t.Queues {
-		t.queues = append(t.queues, "Q."+strconv.Itoa(i))
+	for i := range g.Queues {
+		g.queues = append(g.queues, "Q."+strconv.Itoa(i))
 	}
-	t.targets = slices.Clone(t.queues)
-	t.shape()
-	activeMQ, fed, options := t.anyBroker(), t.anyBroker(), t.brokerOptions()
-	for _, name := range t.brokers {
-		if t.has(Mixed) {
-			options = t.brokerOptions()
+	g.targets = slices.Clone(g.queues)
+	g.shape()
+	activeMQ, fed, options := g.anyBroker(), g.anyBroker(), g.brokerOptions()
+	for _, name := range g.brokers {
+		if g.has(Mixed) {
+			options = g.brokerOptions()
 		}
-		own := options + t.scheduler()
-		t.add("broker %s%s%s%s", name, own+t.prioritize(name, own+t.virtual(name == fed)),
-			when(t.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", t.millis(5, 900, 900)),
-			t.virtual(name == fed))
+		own := options + g.scheduler()
+		g.add("broker %s%s%s%s", name, own+g.prioritize(name, own+g.virtual(name == fed)),
+			when(g.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),
+			g.virtual(name == fed))
 	}
-	t.links()
+	g.links()
 }
 
 // links generates the connectors, and records what settle may require of them. Routes end at
 // ActiveMQ and at connectors that have a TTL.
-func (t *generator) links() {
-	ttl, partly := t.ttl(), t.has(Mixed) && t.some(30)
+func (g *generator) links() {
+	ttl, partly := g.ttl(), g.has(Mixed) && g.some(30)
 	draw := func() string {
-		return when(!t.has(Routed) || partly && t.some(50), "ttl=%d", ttl) + t.linkOptions()
+		return when(!g.has(Routed) || partly && g.some(50), "ttl=%d", ttl) + g.linkOptions()
 	}
 	options := draw()
-	for _, pair := range t.pairs {
-		if t.has(Mixed) {
+	for _, pair := range g.pairs {
+		if g.has(Mixed) {
 			options = draw()
 		}
-		t.link(pair[0], pair[1], options)
-		if t.has(ParallelLinks) {
-			t.link(pair[0], pair[1], "2"+options)
+		g.link(pair[0], pair[1], options)
+		if g.has(ParallelLinks) {
+			g.link(pair[0], pair[1], "2"+options)
 		}
 	}
-	connected := ttl >= t.Brokers-1
-	if t.has(Routed) {
-		connected = !partly && !t.has(ActiveMQ)
+	connected := ttl >= g.Brokers-1
+	if g.has(Routed) {
+		connected = !partly && !g.has(ActiveMQ)
 	}
-	if connected && !t.has(Static) {
-		t.ending = " connected" + when(t.has(Replay), "all")
+	if connected && !g.has(Static) {
+		g.ending = " connected" + when(g.has(Replay), "all")
 	}
 }
 
 // shape chooses which brokers are linked. Each is linked to at least one earlier broker.
-func (t *generator) shape() {
+func (g *generator) shape() {
 	const width = 3 // of a grid
-	for j := 1; j < t.Brokers; j++ {
-		parent := t.IntN(j)
+	for j := 1; j < g.Brokers; j++ {
+		parent := g.IntN(j)
 		for i := range j {
 			linked := i == j-1
-			switch t.Shape {
+			switch g.Shape {
 			case "star":
 				linked = i == 0
 			case "tree":
 				linked = i == parent
 			case "ring":
-				linked = linked || i == 0 && j == t.Brokers-1
+				linked = linked || i == 0 && j == g.Brokers-1
 			case "mesh":
 				linked = true
 			case "grid":
 				linked = linked && j%width > 0 || i == j-width
 			case "random":
-				linked = i == parent || t.IntN(t.Brokers) == 0
+				linked = i == parent || g.IntN(g.Brokers) == 0
 			}
 			if linked {
-				t.pairs = append(t.pairs, [2]string{t.brokers[i], t.brokers[j]})
+				g.pairs = append(g.pairs, [2]string{g.brokers[i], g.brokers[j]})
 			}
 		}
 	}
 }
 
 // ttl chooses a networkTTL under which demand stays within maxPaths.
-func (t *generator) ttl() int {
-	most, ttl := pick(t.dice, 1, 2, 10, 10, 10), 1
-	for ttl < most && t.paths([]string{"a"}, ttl+1) <= maxPaths {
+func (g *generator) ttl() int {
+	most, ttl := pick(g.dice, 1, 2, 10, 10, 10), 1
+	for ttl < most && g.paths([]string{"a"}, ttl+1) <= maxPaths {
 		ttl++
 	}
 	return ttl
 }
 
 // paths counts the extensions of a path by at most the given number of hops.
-func (t *generator) paths(path []string, hops int) (n int) {
-	for _, p := range t.pairs {
+func (g *generator) paths(path []string, hops int) (n int) {
+	for _, p := range g.pairs {
 		i := slices.Index(p[:], path[len(path)-1])
 		if hops > 0 && i >= 0 && !slices.Contains(path, p[1-i]) {
-			n += 1 + t.paths(append(path, p[1-i]), hops-1)
+			n += 1 + g.paths(append(path, p[1-i]), hops-1)
 		}
 	}
-	if t.has(ParallelLinks) {
+	if g.has(ParallelLinks) {
 		return 2 * n
 	}
 	return n
 }
 
-func (t *generator) brokerOptions() string {
-	return when(t.has(Replay), "replay delay=%v", t.millis(0, 0, 0, 10, 500, 3000)) +
-		when(t.has(Selectors), "selectorAware") + when(t.has(TempStore), "tempStore") +
-		when(t.has(Throttled), "rate=%d per=%v", pick(t.dice, 3, 20), t.millis(100, 1000)) +
-		when(t.has(LowMemory), "%s=%d", pick(t.dice, "memory", "policy.memoryLimit"),
-			pick(t.dice, 15_000, 30_000, 100_000)) +
-		when(t.has(Sweeps), "gc=%v%s", t.millis(1000, 2000, 10_000), when(t.some(50), "gcNetworks"))
+func (g *generator) brokerOptions() string {
+	return when(g.has(Replay), "replay delay=%v", g.millis(0, 0, 0, 10, 500, 3000)) +
+		when(g.has(Selectors), "selectorAware") + when(g.has(TempStore), "tempStore") +
+		when(g.has(Throttled), "rate=%d per=%v", pick(g.dice, 3, 20), g.millis(100, 1000)) +
+		when(g.has(LowMemory), "%s=%d", pick(g.dice, "memory", "policy.memoryLimit"),
+			pick(g.dice, 15_000, 30_000, 100_000)) +
+		when(g.has(Sweeps), "gc=%v%s", g.millis(1000, 2000, 10_000), when(g.some(50), "gcNetworks"))
 }
 
 // virtual returns a broker's virtual destinations, or "" if the defaults suffice.
-func (t *generator) virtual(fed bool) string {
+func (g *generator) virtual(fed bool) string {
 	var options, rules string
-	if t.has(Composites) {
+	if g.has(Composites) {
 		rules = `
     <compositeQueue name="BOTH"><forwardTo><queue physicalName="X"/><queue physicalName="Y"/>
     </forwardTo></compositeQueue>`
 	}
-	if t.has(VirtualDemand) && fed {
+	if g.has(VirtualDemand) && fed {
 		options = ` useVirtualDestSubs=true useVirtualDestSubsOnCreation=true
   <destinations><queue physicalName="Z"/></destinations>`
 		rules += `
@@ -143,32 +143,32 @@ func (t *generator) virtual(fed bool) string {
   </virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
 }
 
-func (t *generator) linkOptions() string {
+func (g *generator) linkOptions() string {
 	inDoubt := "never"
-	if t.has(ShortInDoubtTimeout) {
-		inDoubt = pick(t.dice, "2000", "5000", "30000")
+	if g.has(ShortInDoubtTimeout) {
+		inDoubt = pick(g.dice, "2000", "5000", "30000")
 	}
-	return fmt.Sprintf(" prefetch=%d inDoubtTimeout=%s", pick(t.dice, 1, 3, 20, 1000),
-		inDoubt) + when(t.some(80), "advisoryPrefetchSize=1000") +
-		when(t.some(30), "conduit=false") + when(t.some(40), "decrease=true") +
-		when(t.some(15), "conduitWeight=consumers") + when(t.some(10), "balanceQueues=false") +
-		when(t.has(ForwardAhead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
-		when(t.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
-		when(t.has(Durables) && t.some(20), "dynamicOnly=true") +
-		when(t.has(VirtualDemand), "useVirtualDestSubs=true"+
+	return fmt.Sprintf(" prefetch=%d inDoubtTimeout=%s", pick(g.dice, 1, 3, 20, 1000),
+		inDoubt) + when(g.some(80), "advisoryPrefetchSize=1000") +
+		when(g.some(30), "conduit=false") + when(g.some(40), "decrease=true") +
+		when(g.some(15), "conduitWeight=consumers") + when(g.some(10), "balanceQueues=false") +
+		when(g.has(ForwardAhead), "forwardAhead=true") + when(g.has(Locks), "remoteUserName=bridge") +
+		when(g.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
+		when(g.has(Durables) && g.some(20), "dynamicOnly=true") +
+		when(g.has(VirtualDemand), "useVirtualDestSubs=true"+
 			" dynamic=(>,topic://NEWS,topic://T,topic://FEED?forceDurable=true)") +
-		when(t.has(Static), "static=(%s)", strings.Join(t.queues, ","))
+		when(g.has(Static), "static=(%s)", strings.Join(g.queues, ","))
 }
 
 // link joins two brokers in both directions. rest is appended to each connector's name.
-func (t *generator) link(a, b, rest string) {
-	if t.some(50) {
+func (g *generator) link(a, b, rest string) {
+	if g.some(50) {
 		a, b = b, a
 	}
-	if t.has(Duplex) && t.some(75) {
-		t.add("link %s=%s name=%[1]s%[2]s%s", a, b, rest)
+	if g.has(Duplex) && g.some(75) {
+		g.add("link %s=%s name=%[1]s%[2]s%s", a, b, rest)
 		return
 	}
-	t.add("link %s->%s name=%[1]s%[2]s%s", a, b, rest)
-	t.add("link %s->%s name=%[1]s%[2]s%s", b, a, rest)
+	g.add("link %s->%s name=%[1]s%[2]s%s", a, b, rest)
+	g.add("link %s->%s name=%[1]s%[2]s%s", b, a, rest)
 }

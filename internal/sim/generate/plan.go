@@ -1,10 +1,10 @@
 // Package generate writes random network scripts from seeds, plays them, and shrinks those that
 // break a guarantee.
 //
-// A generated script is ordinary input for package script, so the run of any
-// seed can be printed, edited and played again. A seed first determines a [Plan], which enables a
-// random subset of features and faults. Leaving the others out entirely (swarm testing) keeps one
-// fault from hiding the effects of another.
+// A generated script is ordinary input for package script, so the run of any seed can be printed,
+// edited and played again. A seed first determines a [Plan], which enables a random subset of
+// features and faults. Leaving the others out entirely (swarm testing) keeps one fault from hiding
+// the effects of another.
 package generate
 
 import (
@@ -132,18 +132,13 @@ func Draw(seed uint64) Plan {
 			p.Features |= f
 		}
 	}
-	if r.some(8) {
-		p.KeepOrder()
+	if r.some(8) { // simplify the plan so that message order is guaranteed
+		p.Features &^= reordering
+		p.Shape, p.Consumers = "tree", 1
 	}
 	p.Priorities = r.some(25)
 	p.Scheduled = r.some(20)
 	return p
-}
-
-// KeepOrder simplifies the plan so that message order is guaranteed.
-func (p *Plan) KeepOrder() {
-	p.Features &^= reordering
-	p.Shape, p.Consumers = "tree", 1
 }
 
 // has reports whether the plan has any of the features in f.
@@ -174,6 +169,7 @@ type dice struct{ *rand.Rand }
 
 func pick[T any](r dice, list ...T) T { return list[r.IntN(len(list))] }
 
+// some returns true with the given probability.
 func (r dice) some(percent int) bool { return r.IntN(100) < percent }
 
 func (r dice) millis(list ...time.Duration) time.Duration {

@@ -38,8 +38,7 @@ func NewTopology(files []string, hosts map[string]string, o script.Options) (*To
 		}
 		b := c.Broker()
 		if other := fileOf[b.Name]; other != "" {
-			return nil, fmt.Errorf("%s and %s both have a broker named %s; give each its own"+
-				" brokerName",
+			return nil, fmt.Errorf("%s and %s both have a broker named %s; give each its own brokerName",
 				other, file, b.Name)
 		}
 		fileOf[b.Name], brokers = file, append(brokers, b)

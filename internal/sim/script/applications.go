@@ -90,8 +90,7 @@ func (s *Script) sub(l line) error {
 	spec.Handle = func(m *message.Message) {
 		count++
 		if most == 0 || count <= most {
-			x.got = append(x.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0,
-				len(m.BrokerPath)})
+			x.got = append(x.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
 		}
 		if replies && !m.ReplyTo.IsZero() {
 			s.reply(x, m)
@@ -154,12 +153,10 @@ func (s *Script) failOver(l line) error {
 
 func (s *Script) ack(l line) error {
 	x, err := s.consumer(l.word(0))
-	if err != nil {
-		return err
+	if err == nil {
+		x.s.Ack(l.amount("n", maxMessages, maxMessages))
 	}
-	n := l.amount("n", maxMessages, maxMessages)
-	x.s.Ack(n)
-	return nil
+	return err
 }
 
 func (s *Script) credit(l line) error {

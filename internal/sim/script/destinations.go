@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker/inspect"
+	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
 )
@@ -133,9 +133,9 @@ func (s *Script) converse(l line) error {
 }
 
 func (s *Script) temps(line) error {
-	s.printPerBroker("temporary destinations", func(st inspect.Status) any {
+	s.printPerBroker("temporary destinations", func(b *broker.Broker) any {
 		count := 0
-		for _, d := range st.Destinations {
+		for _, d := range b.Status().Destinations {
 			if d.Name.IsTemp() {
 				count++
 			}
@@ -146,16 +146,18 @@ func (s *Script) temps(line) error {
 }
 
 func (s *Script) inMemory(line) error {
-	s.printPerBroker("messages in memory", func(st inspect.Status) any { return st.MemoryBytes > 0 })
+	s.printPerBroker("messages in memory", func(b *broker.Broker) any {
+		return b.Status().MemoryBytes > 0
+	})
 	return nil
 }
 
 // printPerBroker prints one value for each running broker, on one line.
-func (s *Script) printPerBroker(what string, fact func(inspect.Status) any) {
+func (s *Script) printPerBroker(what string, fact func(*broker.Broker) any) {
 	var facts []string
 	for _, n := range s.w.Nodes() {
 		if n.Up() {
-			facts = append(facts, fmt.Sprint(n.Name(), "=", fact(n.Core().Status())))
+			facts = append(facts, fmt.Sprint(n.Name(), "=", fact(n.Core())))
 		}
 	}
 	s.printf("%s: %s", what, strings.Join(facts, " "))

@@ -1,9 +1,9 @@
 package script
 
 import (
-	"fmt"
 	"strings"
 
+	"hopwire/internal/broker"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/sim"
@@ -41,21 +41,16 @@ func (s *Script) unlink(l line) error { return s.at(l, (*sim.Node).Unlink) }
 // networkDurables prints how many network durables each running broker has, optionally for one
 // topic.
 func (s *Script) networkDurables(l line) error {
-	var counts []string
 	topic := l.word(0)
-	for _, n := range s.w.Nodes() {
-		if !n.Up() {
-			continue
-		}
+	s.printPerBroker(strings.TrimSpace("networkDurables "+topic), func(b *broker.Broker) any {
 		count := 0
-		for _, p := range n.Core().NetworkDurables() {
+		for _, p := range b.NetworkDurables() {
 			if topic == "" || p.Topic == destination(topic) {
 				count++
 			}
 		}
-		counts = append(counts, fmt.Sprint(n.Name(), "=", count))
-	}
-	s.printf("%s: %s", strings.TrimSpace("networkDurables "+topic), strings.Join(counts, " "))
+		return count
+	})
 	return nil
 }
 

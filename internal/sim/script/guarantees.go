@@ -30,11 +30,11 @@ func (s *Script) guarantees(l line) error {
 	if s.monitor != nil {
 		return errors.New("the guarantees are already being checked")
 	}
-	t := check.Extras{Ordered: l.has("ordered")}
+	extras := check.Extras{Ordered: l.has("ordered")}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
-		t.Kept = append(t.Kept, destination(name))
+		extras.Kept = append(extras.Kept, destination(name))
 	}
-	s.monitor = check.Watch(s.w, t)
+	s.monitor = check.Watch(s.w, extras)
 	return nil
 }
 
@@ -43,9 +43,9 @@ func (s *Script) settle(l line) (err error) {
 	if s.monitor == nil {
 		return errors.New(`"guarantees" must come first, before the faults`)
 	}
-	e := check.SettleOptions{All: l.has("all"), Connected: l.has("connected")}
+	o := check.SettleOptions{All: l.has("all"), Connected: l.has("connected")}
 	if name := l.option("at", ""); name != "" {
-		if e.At, err = s.node(name); err != nil {
+		if o.At, err = s.node(name); err != nil {
 			return err
 		}
 	}
@@ -61,7 +61,7 @@ func (s *Script) settle(l line) (err error) {
 		}
 	}
 	s.w.Run(time.Second)
-	s.monitor.Settle(e)
+	s.monitor.Settle(o)
 	for _, v := range s.Violations() {
 		s.printf("%s", v)
 	}

@@ -12,7 +12,7 @@ import (
 
 // line is one command. Its arguments are words, and options of the form name=value.
 type line struct {
-	lineNumber int // line number, from 1
+	lineNumber int // from 1
 	cmd        string
 	args       []arg
 	xml        string // the following lines that begin with <
@@ -30,9 +30,9 @@ type arg struct {
 // empty line.
 func parse(text string) ([]line, error) {
 	var lines []line
-	place, transcript := 0, false
+	number, transcript := 0, false
 	for t := range strings.SplitSeq(text, "\n") {
-		place++
+		number++
 		t = strings.TrimSpace(t)
 		transcript = t == "----" || transcript && t != ""
 		switch last := len(lines) - 1; {
@@ -44,9 +44,9 @@ func parse(text string) ([]line, error) {
 			cmd, rest, _ := strings.Cut(t, " ")
 			args, err := parseArgs(rest)
 			if err != nil {
-				return nil, fmt.Errorf("line %d: %w", place, err)
+				return nil, fmt.Errorf("line %d: %w", number, err)
 			}
-			lines = append(lines, line{lineNumber: place, cmd: cmd, args: args})
+			lines = append(lines, line{lineNumber: number, cmd: cmd, args: args})
 		}
 	}
 	return lines, nil

@@ -19,13 +19,16 @@ func (s *Script) got(l line) error {
 		if err != nil {
 			return err
 		}
-		s.printf("%s", strings.TrimSpace(fmt.Sprintf("%s got %d: %s", name, len(x.got),
-			s.named(x.ids()))))
+		s.printMessages(x.ids(), "%s got %d", name, len(x.got))
 		if x.refused > 0 {
 			s.printf("%s had %d replies refused", name, x.refused)
 		}
 	}
 	return nil
+}
+
+func (s *Script) printMessages(ids []message.MessageID, format string, args ...any) {
+	s.printf("%s", strings.TrimSpace(fmt.Sprintf(format, args...)+": "+s.named(ids)))
 }
 
 // each calls f for the named applications, or for all in name order if the line names none.
@@ -62,8 +65,7 @@ func (s *Script) redelivered(l line) error {
 				ids = append(ids, r.id)
 			}
 		}
-		s.printf("%s", strings.TrimSpace(fmt.Sprintf("%s got %d redelivered: %s", name, len(ids),
-			s.named(ids))))
+		s.printMessages(ids, "%s got %d redelivered", name, len(ids))
 	})
 }
 
@@ -180,18 +182,15 @@ func (s *Script) browse(l line) error {
 		}
 		ids = append(ids, m.ID)
 	})
-	for range 100 {
+	for i := 0; i < 100 && !done; i++ {
 		s.w.Run(10 * time.Millisecond)
-		if done {
-			break
-		}
 	}
 	c.Close()
 	s.w.Run(10 * time.Millisecond)
 	if !done {
 		s.printf("the browse does not finish")
 	}
-	s.printf("%s", strings.TrimSpace(fmt.Sprintf("browsed %d: %s", len(ids), s.named(ids))))
+	s.printMessages(ids, "browsed %d", len(ids))
 	return nil
 }
 
@@ -209,20 +208,17 @@ func (s *Script) explain(l line) error {
 		}
 		s.printf("%d messages", e.Status.Size)
 		for _, r := range e.Rows {
-			s.printf("  %d %s %s. To fix: %s", r.Count, r.Reason, short(r.Who), r.Remedy)
+			s.printf("  %d %s %s. To fix: %s", r.Count, r.Reason, withoutIDPrefix(r.Who), r.Remedy)
 			if r.Remark != "" {
 				s.printf("    %s", r.Remark)
 			}
 		}
 		for _, r := range e.Refused {
 			s.printf("  refused %d, last %v ago: user %s, who may not %s (%s)", r.Count,
-				r.Ago.Round(10*time.Millisecond), r.User, r.What, short(r.Who))
+				r.Ago.Round(10*time.Millisecond), r.User, r.What, withoutIDPrefix(r.Who))
 		}
 	})
-	for range 100 {
-		if done {
-			break
-		}
+	for i := 0; i < 100 && !done; i++ {
 		s.w.Run(10 * time.Millisecond)
 	}
 	if !done {
@@ -245,16 +241,11 @@ func detail(c *bridge.Connector, d message.Destination, why message.Reason) stri
 	return ""
 }
 
-func short(who string) string { return strings.ReplaceAll(who, "ID:", "") }
+func withoutIDPrefix(text string) string { return strings.ReplaceAll(text, "ID:", "") }
 
 // spilled prints how many messages a broker has ever spilled to its temp store.
 func (s *Script) spilled(l line) error {
-	n, err := s.node(l.word(0))
-	if err != nil {
-		return err
-	}
-	s.printf("%d spilled", n.Spilled())
-	return nil
+	return s.at(l, func(n *sim.Node) { s.printf("%d spilled", n.Spilled()) })
 }
 
 func (s *Script) links(line) error {
@@ -316,12 +307,9 @@ func (s *Script) details(cmd any) string {
 
 // demand prints what a broker's bridges know about the consumers of a destination.
 func (s *Script) demand(l line) error {
-	n, err := s.node(l.word(0))
+	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
-	}
-	if !n.Up() {
-		return fmt.Errorf("broker %s is down", n.Name())
 	}
 	dest := destination(l.word(1))
 	report := func(st bridge.Status) {
@@ -347,8 +335,7 @@ func (s *Script) trace(l line) error {
 	if err != nil {
 		return err
 	}
-	if l.word(1) == "on" || l.word(1) == "off" {
-		oneIn := map[string]uint32{"on": 1}[l.word(1)]
+	if oneIn, ok := map[string]uint32{"off": 0, "on": 1}[l.word(1)]; ok {
 		n.Core().SetTracing(oneIn, "the script")
 		return nil
 	}
@@ -361,7 +348,7 @@ func (s *Script) trace(l line) error {
 		for i := range steps {
 			x := &steps[i]
 			s.printf("  %s", strings.Join(strings.Fields(fmt.Sprintf("%s %s %s %s %s", x.Kind, x.Dest,
-				short(x.Party), x.Reason, x.Detail)), " "))
+				withoutIDPrefix(x.Party), x.Reason, x.Detail)), " "))
 		}
 		return nil
 	}

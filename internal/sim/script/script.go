@@ -96,8 +96,8 @@ type Script struct {
 	monitor  *check.Monitor // nil until the checkers are started
 	out      strings.Builder
 	clients  map[string]*client
-	sender   map[string]*sim.Client // by name
-	numbers  map[message.MessageID]int
+	sender   map[string]*sim.Client    // by name
+	numbers  map[message.MessageID]int // in the order of sending; number 3 is printed as m3
 	captured []capture
 	rights   map[string]sim.Rights // by broker
 }
@@ -224,18 +224,16 @@ func runs(n []int) string {
 		for j+1 < len(n) && n[j+1]-n[j] == n[i+1]-n[i] && n[i+1] > n[i] {
 			j++
 		}
-		switch step := 0; {
-		case j < len(n) && j-i >= 2:
-			if step = n[i+1] - n[i]; step == 1 {
-				parts = append(parts, fmt.Sprintf("m%d-m%d", n[i], n[j]))
-			} else {
-				parts = append(parts, fmt.Sprintf("m%d-m%d/%d", n[i], n[j], step))
+		part := fmt.Sprintf("m%d", n[i])
+		if j < len(n) && j-i >= 2 {
+			part += fmt.Sprintf("-m%d", n[j])
+			if step := n[i+1] - n[i]; step != 1 {
+				part += fmt.Sprintf("/%d", step)
 			}
-			i = j + 1
-		default:
-			parts = append(parts, fmt.Sprintf("m%d", n[i]))
-			i++
+			i = j
 		}
+		parts = append(parts, part)
+		i++
 	}
 	return strings.Join(parts, " ")
 }
