@@ -1,6 +1,7 @@
 package message
 
-// The commands of this file have no OpenWire form. The AMQP front uses them.
+// These commands exist only between the AMQP or MQTT front and its broker. OpenWire has no form
+// for them.
 
 // CredentialCheck asks whether a login with these credentials would be accepted, for a protocol
 // that authenticates before it knows the client id. It grants nothing.
@@ -33,4 +34,27 @@ type MessageRelease struct {
 	Failed bool
 	// Published is the message if it came from a topic, whose deliveries the broker does not keep.
 	Published *Message
+}
+
+// SharedClientID is the client id under which shared subscriptions are kept as durable ones.
+const SharedClientID = "$share"
+
+// SharedConsumerInfo opens one of several consumers of a durable subscription of SharedClientID.
+type SharedConsumerInfo struct{ *ConsumerInfo }
+
+// SendRetained gives an open consumer the retained messages of the topics that Topic matches, as
+// far as its user may read them. The consumer of a virtual topic's queue gets them through the
+// queue.
+type SendRetained struct {
+	Header
+	Consumer ConsumerID
+	Topic    Destination
+}
+
+// ConditionalSend is a message outside a transaction, with a function that the broker calls just
+// before it delivers the message. If Accept returns false, the message is confirmed and dropped.
+// Records that Accept changes are stored atomically with the message, and before it is confirmed.
+type ConditionalSend struct {
+	*Message
+	Accept func() bool
 }

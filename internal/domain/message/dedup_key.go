@@ -54,16 +54,16 @@ const PathHashBit = 1 << 30
 // PathHash distinguishes multipath duplicates, which have the same DedupKey. It hashes the brokers
 // that the message passed before the peer, and the peer's name.
 func PathHash(before []BrokerID, peer string) uint32 {
-	way := uint32(2166136261) // FNV-1a, with a zero byte after each name
+	hash := uint32(2166136261) // FNV-1a, with a zero byte after each name
 	mix := func(name string) {
 		for i := range len(name) {
-			way = (way ^ uint32(name[i])) * 16777619
+			hash = (hash ^ uint32(name[i])) * 16777619
 		}
-		way *= 16777619
+		hash *= 16777619
 	}
 	for _, id := range before {
 		mix(string(id))
 	}
 	mix(peer)
-	return way%PathHashBit | PathHashBit
+	return hash%PathHashBit | PathHashBit
 }

@@ -2,6 +2,7 @@ package message
 
 import (
 	"cmp"
+	"encoding/hex"
 	"strconv"
 	"strings"
 )
@@ -93,8 +94,9 @@ func (m MessageID) Is(other MessageID) bool {
 
 func (t TransactionID) String() string {
 	if t.XA {
-		return "XID:[" + strconv.Itoa(int(t.FormatID)) + ",globalId=" + hex(t.Global) +
-			",branchId=" + hex(t.Branch) + "]"
+		return "XID:[" + strconv.Itoa(int(t.FormatID)) +
+			",globalId=" + hex.EncodeToString([]byte(t.Global)) +
+			",branchId=" + hex.EncodeToString([]byte(t.Branch)) + "]"
 	}
 	return "TX:" + string(t.Connection) + ":" + strconv.FormatInt(t.Value, 10)
 }
@@ -130,13 +132,4 @@ func triple(c ConnectionID, a, b int64) string {
 	buf = strconv.AppendInt(buf, a, 10)
 	buf = append(buf, ':')
 	return string(strconv.AppendInt(buf, b, 10))
-}
-
-func hex(s string) string {
-	const digits = "0123456789abcdef"
-	b := make([]byte, 0, 2*len(s))
-	for i := range len(s) {
-		b = append(b, digits[s[i]>>4], digits[s[i]&15])
-	}
-	return string(b)
 }

@@ -35,19 +35,17 @@ var forwardingReasons = []ReasonText{
 		"The limit is set in the destination's policy."},
 	{OtherRoute, "the messages take another route",
 		"free capacity on their route; they take another one if that route closes",
-		"The message stays on another [route](../networks/routing.md), or this bridge is not" +
-			" the best route" +
-			" to the consumers. On a topic it counts messages that were not sent here for the brokers" +
-			" behind this bridge, which is normal in a mesh. On a network durable subscription," +
+		"The message stays on another [route](../networks/routing.md), or this bridge is not the best" +
+			" route to the consumers. On a topic it counts messages that were not sent here for the" +
+			" brokers behind this bridge, which is normal in a mesh. On a network durable subscription," +
 			" another one keeps the message."},
 	{Rerouting, "a route has closed and a longer one is about to open",
 		"wait 250 ms, or longer on slow links", ""},
 	{GroupElsewhere, "the message group may belong to another broker",
 		"free capacity on the route to that broker, close the group's consumer, or wait for" +
 			" networkGroupLease to pass",
-		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind" +
-			" this consumer or" +
-			" bridge, or this broker has just started and does not know the owner yet."},
+		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind this" +
+			" consumer or bridge, or this broker has just started and does not know the owner yet."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
 		"This is detected with `monitorConnectionSplits`."},
@@ -88,9 +86,8 @@ var forwardingReasons = []ReasonText{
 		"The counter includes rejected replies, and requests that were forwarded after waiting 1 s" +
 			" for an ActiveMQ peer to learn of their temporary destination."},
 	{FedElsewhere, "an earlier broker has already delivered the message to this queue", "",
-		"A [virtual topic](../messaging/virtual-destinations.md) message from a peer is not" +
-			" added to the" +
-			" consumer queue again, because bridges carry that queue."},
+		"A [virtual topic](../messaging/virtual-destinations.md) message from a peer is not added to" +
+			" the consumer queue again, because bridges carry that queue."},
 	{Draining, "a drain of the messages has not finished",
 		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
 			" is gone",
@@ -134,8 +131,7 @@ var bridgeReasons = []ReasonText{
 			" `nio`, or exceeded the limit on discovered peers."},
 	{Followed, "a durable subscription moved to the broker of its subscriber", "",
 		"With [`followDurable`](../networks/durable-subscribers.md), the empty subscription here" +
-			" is deleted" +
-			" after the handover. The counter counts subscriptions."},
+			" is deleted after the handover. The counter counts subscriptions."},
 	{Orphaned, "no bridge forwards this network durable subscription",
 		"run hopwire adopt-durable to forward its messages",
 		"Its bridge was renamed or removed or no longer carries the topic, or its peer is not listed" +

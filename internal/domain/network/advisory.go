@@ -16,8 +16,8 @@ const (
 	TempTopicAdvisory = message.AdvisoryPrefix + "TempTopic"
 )
 
-// HubLinks is the number of links above which a broker saves the work that only small networks can
-// afford; see docs/operating/sizing.md.
+// HubLinks is the number of links above which a broker counts as a hub, and skips work that is too
+// costly with so many peers; see docs/operating/sizing.md.
 const HubLinks = 16
 
 // IsDemandAdvisory reports whether an advisory topic is about consumers.
@@ -79,26 +79,26 @@ type RemoteDemand struct {
 }
 
 // Properties returns the advisory properties that encode the value.
-func (b RemoteDemand) Properties() []message.Property {
-	props := b.Selectors.Properties()
-	if b.Others > 0 {
-		props = append(props, message.Property{Name: consumersProperty, Value: int32(b.Others + 1)})
+func (d RemoteDemand) Properties() []message.Property {
+	props := d.Selectors.Properties()
+	if d.Others > 0 {
+		props = append(props, message.Property{Name: consumersProperty, Value: int32(d.Others + 1)})
 	}
-	if b.Routed {
+	if d.Routed {
 		props = append(props, message.Property{Name: routedProperty, Value: true})
 	}
-	if b.OwnVirtual {
+	if d.OwnVirtual {
 		props = append(props, message.Property{Name: ownVirtualProperty, Value: true})
 	}
-	if b.Groups != (Buckets{}) {
-		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
+	if d.Groups != (Buckets{}) {
+		props = append(props, message.Property{Name: groupsProperty, Value: d.Groups[:]})
 	}
-	if b.Since != 0 {
-		props = append(props, message.Property{Name: sinceProperty, Value: b.Since})
+	if d.Since != 0 {
+		props = append(props, message.Property{Name: sinceProperty, Value: d.Since})
 	}
-	if b.Prefetch > 0 {
+	if d.Prefetch > 0 {
 		props = append(props, message.Property{Name: prefetchProperty,
-			Value: int32(min(b.Prefetch, MaxRoom))})
+			Value: int32(min(d.Prefetch, MaxRoom))})
 	}
 	return props
 }
@@ -178,16 +178,14 @@ func (s Selectors) Split() ([]string, error) {
 	}
 	if len(s) > maxSelectorsBytes || strings.Count(string(s), "\n") >= MaxSelectors {
 		return nil, message.Errorf(message.Protocol, "%s has %d bytes in %d lines; the limits are %d"+
-			" bytes and %d lines",
-			SelectorsProperty, len(s), strings.Count(string(s), "\n")+1, maxSelectorsBytes,
-			MaxSelectors)
+			" bytes and %d lines", SelectorsProperty, len(s), strings.Count(string(s), "\n")+1,
+			maxSelectorsBytes, MaxSelectors)
 	}
 	var out []string
 	for line := range strings.SplitSeq(string(s), "\n") {
 		t, err := strconv.Unquote(line)
 		if err != nil {
-			return nil, message.Errorf(message.Protocol, "%s: invalid line %.40q",
-				SelectorsProperty, line)
+			return nil, message.Errorf(message.Protocol, "%s: invalid line %.40q", SelectorsProperty, line)
 		}
 		out = append(out, t)
 	}

@@ -29,23 +29,23 @@ const (
 // LaterEvery is the interval between Later commands.
 const LaterEvery = 10 * time.Second
 
-// Answer answers the Ask t through send. lookUp passes the result to its argument, now or later.
+// Answer answers the Ask c through send. lookUp passes the result to its argument, now or later.
 // Until then, and while the link is open, Later is sent every LaterEvery.
-func (t Control) Answer(lookUp func(done func(known []bool, seen bool)),
+func (c Control) Answer(lookUp func(done func(known []bool, seen bool)),
 	after func(time.Duration, func()), open func() bool, send func(text string)) {
 	answered := false
 	lookUp(func(known []bool, seen bool) {
 		answered = true
-		send(Control{Kind: Known, ID: t.ID, Known: known, Seen: seen && t.Seen}.Encode())
+		send(Control{Kind: Known, ID: c.ID, Known: known, Seen: seen && c.Seen}.Encode())
 	})
 	var later func()
 	later = func() {
 		if !answered && open() {
-			send(Control{Kind: Later, ID: t.ID}.Encode())
+			send(Control{Kind: Later, ID: c.ID}.Encode())
 			after(LaterEvery, later)
 		}
 	}
-	if !answered && t.Seen { // a peer that asks for Seen also understands Later
+	if !answered && c.Seen { // a peer that asks for Seen also understands Later
 		after(LaterEvery, later)
 	}
 }
@@ -121,43 +121,40 @@ func LinksFit(links []message.ConnectionID) bool {
 }
 
 // Encode returns the text of the command.
-func (t Control) Encode() string {
+func (c Control) Encode() string {
 	var b strings.Builder
-	b.WriteString(controlPrefix + controlVersion + " " + controlWords[t.Kind] + " ")
-	b.WriteString(strconv.FormatUint(t.ID, 10))
-	if t.Kind == Known {
+	b.WriteString(controlPrefix + controlVersion + " " + controlWords[c.Kind] + " ")
+	b.WriteString(strconv.FormatUint(c.ID, 10))
+	if c.Kind == Known {
 		b.WriteByte(' ')
-		for _, k := range t.Known {
-			b.WriteByte("01"[boolIndex(k)])
+		for _, k := range c.Known {
+			if k {
+				b.WriteByte('1')
+			} else {
+				b.WriteByte('0')
+			}
 		}
 	}
-	if slices.ContainsFunc(t.Keys, func(k InDoubtKey) bool { return k.PathHash != 0 }) {
+	if slices.ContainsFunc(c.Keys, func(k InDoubtKey) bool { return k.PathHash != 0 }) {
 		b.WriteString(" " + pathHashesWord)
-		for _, k := range t.Keys {
+		for _, k := range c.Keys {
 			fmt.Fprintf(&b, "%0*x", pathHashChars, k.PathHash)
 		}
 	}
-	if t.Seen {
+	if c.Seen {
 		b.WriteString(" " + seenWord)
 	}
-	for _, l := range t.Links {
+	for _, l := range c.Links {
 		b.WriteString("\n" + linkWord + strconv.QuoteToASCII(string(l)))
 	}
-	for i, k := range t.Keys {
-		if i == 0 || k.Destination != t.Keys[i-1].Destination {
+	for i, k := range c.Keys {
+		if i == 0 || k.Destination != c.Keys[i-1].Destination {
 			b.WriteString("\n" + kindWords[k.Destination.Kind] + " ")
 			b.WriteString(strconv.QuoteToASCII(k.Destination.Name) + " ")
 		}
 		b.WriteString(base64.RawURLEncoding.EncodeToString(k.Key[:]))
 	}
 	return b.String()
-}
-
-func boolIndex(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // IsControl reports whether the text of a ControlCommand belongs to any version of the Hopwire
@@ -177,28 +174,28 @@ func ParseControl(text string) (Control, error) {
 	if err != nil {
 		return Control{}, message.Errorf(message.Protocol, "control command: id %.40q: %w", f[2], err)
 	}
-	t := Control{ID: id, Seen: len(f) > 3 && f[len(f)-1] == seenWord}
+	c := Control{ID: id, Seen: len(f) > 3 && f[len(f)-1] == seenWord}
 	switch f[1] {
 	case "known":
-		t.Kind = Known
-		if len(f) != 4 && (len(f) != 5 || !t.Seen) {
+		c.Kind = Known
+		if len(f) != 4 && (len(f) != 5 || !c.Seen) {
 			return Control{}, message.Errorf(message.Protocol, `control command: "known" has no flags`)
 		}
-		t.Known, err = parseFlags(f[3])
+		c.Known, err = parseFlags(f[3])
 	case "later":
-		t.Kind = Later
+		c.Kind = Later
 	case "ask":
-		t.Kind = Ask
-		if t.Links, rest, err = parseLinks(rest); err == nil {
-			t.Keys, err = parseKeys(rest)
+		c.Kind = Ask
+		if c.Links, rest, err = parseLinks(rest); err == nil {
+			c.Keys, err = parseKeys(rest)
 		}
 		if err == nil && len(f) > 3 && strings.HasPrefix(f[3], pathHashesWord) {
-			err = parsePathHashes(f[3][len(pathHashesWord):], t.Keys)
+			err = parsePathHashes(f[3][len(pathHashesWord):], c.Keys)
 		}
 	default:
 		err = message.Errorf(message.Protocol, "control command: unknown word %.40q", f[1])
 	}
-	return t, err
+	return c, err
 }
 
 // parsePathHashes sets the path hash of each key.
@@ -272,26 +269,15 @@ func parseKeys(text string) ([]InDoubtKey, error) {
 }
 
 func parseKeyLine(line string) (d message.Destination, keys string, ok bool) {
-	word, rest, ok := strings.Cut(line, " ")
-	if !ok {
-		return d, "", false
-	}
-	for k, w := range kindWords {
-		if w == word && w != "" {
-			d.Kind = message.Kind(k)
-		}
-	}
+	word, rest, _ := strings.Cut(line, " ")
+	kind := slices.Index(kindWords[:], word)
 	quoted, err := strconv.QuotedPrefix(rest)
-	if err != nil || d.Kind == 0 {
+	if err != nil || kind <= 0 {
 		return d, "", false
 	}
 	name, err := strconv.Unquote(quoted)
-	if err != nil {
-		return d, "", false
-	}
-	d.Name = name
 	keys, ok = strings.CutPrefix(rest[len(quoted):], " ")
-	return d, keys, ok
+	return message.Destination{Kind: message.Kind(kind), Name: name}, keys, ok && err == nil
 }
 
 // TimeRequest is the text of a ControlCommand that asks a Hopwire peer for its time. It is sent

@@ -124,10 +124,10 @@ type DurableMetadata struct {
 }
 
 // Claimed reports whether a bridge has ever had the subscription.
-func (t *DurableMetadata) Claimed() bool { return t.Peer != "" }
+func (m *DurableMetadata) Claimed() bool { return m.Peer != "" }
 
 // Direct reports whether the peer has subscribers of its own.
-func (t *DurableMetadata) Direct() bool { return len(t.Path) == 0 }
+func (m *DurableMetadata) Direct() bool { return len(m.Path) == 0 }
 
 // durableRoutesProperty carries the durable routes in a network durable's advisory, as JSON.
 const durableRoutesProperty = "hopwireWays"
@@ -142,34 +142,34 @@ type DurableRoute struct {
 }
 
 // Origin returns the subscribers' broker.
-func (w DurableRoute) Origin() message.BrokerID { return w.Path[0] }
+func (r DurableRoute) Origin() message.BrokerID { return r.Path[0] }
 
 // Equal reports whether two routes are the same.
-func (w DurableRoute) Equal(o DurableRoute) bool {
-	return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path)
+func (r DurableRoute) Equal(o DurableRoute) bool {
+	return r.Ruled == o.Ruled && slices.Equal(r.Path, o.Path)
 }
 
 // AllWays returns the durable routes of a routed network durable, both to its peer and beyond.
 // Each path ends with the peer.
-func (t *DurableMetadata) AllWays() (all []DurableRoute) {
-	if !t.Routed || t.Closed {
+func (m *DurableMetadata) AllWays() (all []DurableRoute) {
+	if !m.Routed || m.Closed {
 		return nil
 	}
-	if t.Direct() {
-		all = append(all, DurableRoute{[]message.BrokerID{t.Peer}, t.Ruled})
+	if m.Direct() {
+		all = append(all, DurableRoute{[]message.BrokerID{m.Peer}, m.Ruled})
 	}
-	for _, w := range t.Ways {
-		all = append(all, DurableRoute{message.AppendPath(w.Path, t.Peer), w.Ruled})
+	for _, r := range m.Ways {
+		all = append(all, DurableRoute{message.AppendPath(r.Path, m.Peer), r.Ruled})
 	}
 	return all
 }
 
 // Properties returns the advisory properties that carry the durable routes.
-func (t *DurableMetadata) Properties() []message.Property {
-	if !t.Routed {
+func (m *DurableMetadata) Properties() []message.Property {
+	if !m.Routed {
 		return nil
 	}
-	text, _ := json.Marshal(t.AllWays()) // cannot fail
+	text, _ := json.Marshal(m.AllWays()) // cannot fail
 	return []message.Property{{Name: durableRoutesProperty, Value: text}}
 }
 
@@ -179,7 +179,7 @@ func DurableRoutesOf(advisory *message.Message) (routes []DurableRoute, routed b
 	if json.Unmarshal(property[[]byte](advisory, durableRoutesProperty), &routes) != nil {
 		return nil, false
 	}
-	return slices.DeleteFunc(routes, func(w DurableRoute) bool { return len(w.Path) == 0 }), true
+	return slices.DeleteFunc(routes, func(r DurableRoute) bool { return len(r.Path) == 0 }), true
 }
 
 // DurableMatcher selects network durables. It must not change or keep its arguments.

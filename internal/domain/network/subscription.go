@@ -72,7 +72,7 @@ type Namer interface {
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.
 type ConsumerSet interface {
 	// All reports whether every remote consumer matches. If so, the next new consumer causes a rescan.
-	All(such func(message.ConsumerID) bool) bool
+	All(match func(message.ConsumerID) bool) bool
 }
 
 // Remarker is an optional interface of a Sink. Remark returns a sentence for operators about the

@@ -1,8 +1,8 @@
 package policy
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"hopwire/internal/domain/message"
 )
@@ -45,13 +45,7 @@ func (m *Map) Find(d message.Destination) *Entry {
 			}
 		}
 	}
-	switch {
-	case best != nil:
-		return best
-	case m.Default != nil:
-		return m.Default
-	}
-	return unconfigured
+	return cmp.Or(best, m.Default, unconfigured)
 }
 
 // All returns a new list of the entries, including the default entry.
@@ -72,5 +66,5 @@ func moreSpecific(a, b message.Destination) bool {
 	if below != above {
 		return below
 	}
-	return strings.Compare(a.Name, b.Name) < 0
+	return a.Name < b.Name
 }

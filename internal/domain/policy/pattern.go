@@ -164,9 +164,9 @@ func intersect(a, b []string) ([]string, bool) {
 		case endA && endB:
 			return out, true
 		case isRest(a[i:]):
-			return restOf(out, b, i)
+			return append(out, b[i:]...), true
 		case isRest(b[i:]):
-			return restOf(out, a, i)
+			return append(out, a[i:]...), true
 		case endA || endB:
 			return nil, false
 		case a[i] == "*":
@@ -177,12 +177,6 @@ func intersect(a, b []string) ([]string, bool) {
 			return nil, false
 		}
 	}
-}
-
-// restOf appends p[i:], which is empty if the other pattern's ">" matched no element.
-func restOf(out, p []string, i int) ([]string, bool) {
-	out = append(out, p[i:]...)
-	return out, len(out) > 0
 }
 
 // List is a list of patterns, such as a network connector's includes.

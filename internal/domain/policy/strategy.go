@@ -252,11 +252,11 @@ func NewSlowConsumer(kind SlowConsumerKind) SlowConsumer {
 	}
 }
 
-// Over reports whether to abort a consumer that has been slow for this long and was found slow this
-// often.
-func (c *SlowConsumer) Over(slow time.Duration, often int) bool {
+// Over reports whether to abort a consumer that has been slow for the given time, and was found
+// slow count times.
+func (c *SlowConsumer) Over(slow time.Duration, count int) bool {
 	return c.MaxSlowDuration > 0 && slow >= c.MaxSlowDuration ||
-		c.MaxSlowCount > 0 && often >= c.MaxSlowCount
+		c.MaxSlowCount > 0 && count >= c.MaxSlowCount
 }
 
 // CursorKind is ActiveMQ's choice of where pending messages are kept.

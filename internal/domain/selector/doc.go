@@ -16,9 +16,6 @@
 //     and patterns taken from a message are limited in size;
 //   - XPATH 'x' tests the XML in a Body, within the limits of package xpath; XQUERY 'x' is False.
 //
-// Header identifiers (JMSDestination, JMSReplyTo, JMSType, JMSDeliveryMode, JMSPriority,
-// JMSMessageID, JMSTimestamp, JMSCorrelationID, JMSExpiration, JMSRedelivered, JMSXDeliveryCount,
-// JMSXGroupID, JMSXGroupSeq, JMSXUserID, JMSXProducerTXID, JMSXGroupFirstForConsumer,
-// JMSActiveMQBrokerInTime, JMSActiveMQBrokerOutTime, JMSActiveMQBrokerPath) are ordinary names:
-// the implementation of Fields supplies them, JMSDeliveryMode as 'PERSISTENT' or 'NON_PERSISTENT'.
+// Header identifiers such as JMSPriority are ordinary names, which the implementation of Fields
+// supplies; see message.View.
 package selector

@@ -25,17 +25,12 @@ func (f *function) missing(name string) (any, error) {
 	return nil, fmt.Errorf("%s: an argument is missing from the message", name)
 }
 
-// functions is filled in init because the entries refer to call, which refers to the table.
-var functions map[string]*function
-
-func init() {
-	functions = map[string]*function{
-		"REGEX":    {least: 2, most: 2, pattern: 0, boolean: true, eval: evalRegex},
-		"INLIST":   {least: 2, most: 2, pattern: -1, boolean: true, eval: evalInList},
-		"MAKELIST": {least: 1, most: MaxTextBytes, pattern: -1, eval: evalMakeList},
-		"SPLIT":    {least: 2, most: 3, pattern: 1, eval: evalSplit},
-		"REPLACE":  {least: 3, most: 3, pattern: 1, eval: evalReplace},
-	}
+var functions = map[string]*function{
+	"REGEX":    {least: 2, most: 2, pattern: 0, boolean: true, eval: evalRegex},
+	"INLIST":   {least: 2, most: 2, pattern: -1, boolean: true, eval: evalInList},
+	"MAKELIST": {least: 1, most: MaxTextBytes, pattern: -1, eval: evalMakeList},
+	"SPLIT":    {least: 2, most: 3, pattern: 1, eval: evalSplit},
+	"REPLACE":  {least: 3, most: 3, pattern: 1, eval: evalReplace},
 }
 
 // call is a function call; re is its regular expression when that is a literal.

@@ -31,7 +31,7 @@ func keyOf(v any) (k key, ok bool) {
 // maxTermValues is the longest IN list that is indexed. It bounds a selector's entries.
 const maxTermValues = 16
 
-// termsOf returns the terms that a condition cannot be true without.
+// termsOf returns the terms that must hold for a condition to be true.
 func termsOf(n node) (terms []term) {
 	switch n := n.(type) {
 	case *logical:
@@ -107,8 +107,8 @@ func (x *Index[T]) fieldIndex(name string) int {
 	return slices.IndexFunc(x.fields, func(f *indexedField[T]) bool { return f.name == name })
 }
 
-// crowding returns how many subscribers are filed under the rarest value of a term.
-func (x *Index[T]) crowding(t term) int {
+// sharing returns how many subscribers are indexed under the least used value of a term.
+func (x *Index[T]) sharing(t term) int {
 	i := x.fieldIndex(t.field)
 	if i < 0 {
 		return 0
@@ -128,7 +128,7 @@ func (x *Index[T]) Add(s *Selector, v T) {
 	}
 	// The term that the fewest others share separates the selectors best.
 	best := slices.MinFunc(s.terms, func(a, b term) int {
-		return cmp.Or(x.crowding(a)-x.crowding(b), len(b.values)-len(a.values))
+		return cmp.Or(x.sharing(a)-x.sharing(b), len(b.values)-len(a.values))
 	})
 	i := x.fieldIndex(best.field)
 	if i < 0 {

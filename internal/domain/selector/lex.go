@@ -56,8 +56,6 @@ type lexError struct {
 	msg string
 }
 
-func (e *lexError) Error() string { return e.msg }
-
 func isIDStart(r rune) bool {
 	return unicode.IsLetter(r) || unicode.In(r, unicode.Nl, unicode.Sc, unicode.Pc)
 }
@@ -77,7 +75,7 @@ func (l *lexer) at(i int) rune {
 }
 
 // skipBlank moves over white space, "-- line" and "/* block */" comments.
-func (l *lexer) skipBlank() error {
+func (l *lexer) skipBlank() *lexError {
 	for {
 		switch r := l.at(0); {
 		case r == ' ' || r == '\t' || r == '\n' || r == '\r' || r == '\f':
@@ -103,7 +101,7 @@ func (l *lexer) skipBlank() error {
 }
 
 // next returns the next token.
-func (l *lexer) next() (token, error) {
+func (l *lexer) next() (token, *lexError) {
 	if err := l.skipBlank(); err != nil {
 		return token{}, err
 	}
@@ -130,7 +128,7 @@ func (l *lexer) next() (token, error) {
 }
 
 // operator reads an operator or explains what cannot be one.
-func (l *lexer) operator() (token, error) {
+func (l *lexer) operator() (token, *lexError) {
 	start, r := l.pos, l.at(0)
 	width := 1
 	switch two := string(r) + string(max(l.at(1), 0)); two {
@@ -156,7 +154,7 @@ func (l *lexer) operator() (token, error) {
 }
 
 // str reads a string literal; a quote inside it is written twice.
-func (l *lexer) str() (token, error) {
+func (l *lexer) str() (token, *lexError) {
 	start := l.pos
 	var b strings.Builder
 	for l.pos++; ; l.pos++ {
@@ -178,7 +176,7 @@ func (l *lexer) str() (token, error) {
 
 // number reads a decimal, octal (leading 0), hexadecimal (0x) or floating-point literal. A decimal
 // may end in L.
-func (l *lexer) number() (token, error) {
+func (l *lexer) number() (token, *lexError) {
 	start := l.pos
 	isFloat, base, digits := false, 10, start
 	if l.at(0) == '0' && (l.at(1) == 'x' || l.at(1) == 'X') {

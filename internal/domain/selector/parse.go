@@ -35,14 +35,9 @@ type parser struct {
 }
 
 func newParser(text string) *parser {
-	p := &parser{text: text}
-	body := text
-	if rest, ok := strings.CutPrefix(body, convertPrefix); ok {
-		p.convert, body = true, rest
-	}
-	p.offset = len(text) - len(body)
-	p.lex.src = []rune(body)
-	return p
+	body, convert := strings.CutPrefix(text, convertPrefix)
+	return &parser{text: text, convert: convert, offset: len(text) - len(body),
+		lex: lexer{src: []rune(body)}}
 }
 
 // fail returns a SyntaxError at pos, an index into the lexer's characters.
@@ -55,10 +50,7 @@ func (p *parser) fail(pos int, format string, args ...any) error {
 func (p *parser) advance() error {
 	t, err := p.lex.next()
 	if err != nil {
-		if le, ok := errors.AsType[*lexError](err); ok {
-			return p.fail(le.pos, "%s", le.msg)
-		}
-		return err
+		return p.fail(err.pos, "%s", err.msg)
 	}
 	p.tok = t
 	return nil
@@ -144,7 +136,7 @@ func (p *parser) expression(least int) (node, error) {
 	most := powerMultiply
 	for chain := 1; err == nil; chain++ {
 		power := p.power()
-		if power < least || power == 0 || power > most {
+		if power < least || power > most {
 			return left, nil
 		}
 		most = power
@@ -230,8 +222,8 @@ func (p *parser) ordered(n node, pos int) error {
 		return p.fail(pos, "conditions and booleans cannot be compared with < or >")
 	}
 	if l, ok := n.(*literal); ok {
-		if _, isString := l.value.(string); isString || l.value == nil {
-			return p.fail(pos, "only numbers can be compared with < or >, not %s", l)
+		if s, isString := l.value.(string); isString {
+			return p.fail(pos, "only numbers can be compared with < or >, not the string %q", s)
 		}
 	}
 	return nil

@@ -108,16 +108,11 @@ func Parse(text string) (*Selector, error) {
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.
-func (s *Selector) Matches(m Fields) bool {
-	return s.Eval(m) == True
-}
+func (s *Selector) Matches(m Fields) bool { return s.Eval(m) == True }
 
 // Eval returns the truth value of the selector for m; a selector that fails on m is Unknown.
 func (s *Selector) Eval(m Fields) Tri {
-	t, err := s.Check(m)
-	if err != nil {
-		return Unknown
-	}
+	t, _ := s.Check(m)
 	return t
 }
 

@@ -2,7 +2,6 @@ package selector
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"math/big"
 )
@@ -37,17 +36,6 @@ func (n *literal) isBoolean() bool {
 }
 
 func (n *literal) eval(Fields) (any, error) { return n.value, nil }
-
-// String returns the literal as text for error lines.
-func (n *literal) String() string {
-	switch v := n.value.(type) {
-	case nil:
-		return "NULL"
-	case string:
-		return fmt.Sprintf("the string %q", v)
-	}
-	return fmt.Sprint(n.value)
-}
 
 // identifier reads a field; end is where the name ends in the text.
 type identifier struct {
@@ -288,25 +276,15 @@ func (n *arithmetic) eval(m Fields) (any, error) {
 	case n.op == '%':
 		return math.Mod(toFloat(l), toFloat(r)), nil
 	case lr >= rankFloat || rr >= rankFloat:
-		return combineFloat(n.op, toFloat(l), toFloat(r)), nil
+		return combine(n.op, toFloat(l), toFloat(r)), nil
 	case lr == rankLong || rr == rankLong:
-		return combineInt(n.op, toInt(l), toInt(r)), nil
+		return combine(n.op, toInt(l), toInt(r)), nil
 	}
-	return combineInt(n.op, int32(toInt(l)), int32(toInt(r))), nil
+	return combine(n.op, int32(toInt(l)), int32(toInt(r))), nil
 }
 
-func combineFloat(op byte, l, r float64) float64 {
-	switch op {
-	case '+':
-		return l + r
-	case '-':
-		return l - r
-	}
-	return l * r
-}
-
-// combineInt wraps around on overflow, as Java does.
-func combineInt[T int32 | int64](op byte, l, r T) any {
+// combine applies + - or *. Integers wrap around on overflow, as in Java.
+func combine[T int32 | int64 | float64](op byte, l, r T) any {
 	switch op {
 	case '+':
 		return l + r

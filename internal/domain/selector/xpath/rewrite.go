@@ -28,8 +28,7 @@ var functions = map[string]int64{
 
 // stringFunctions return a string that could be parsed as a number.
 var stringFunctions = []string{"string", "concat", "substring", "substring-before",
-	"substring-after",
-	"normalize-space", "translate", "namespace-uri"}
+	"substring-after", "normalize-space", "translate", "namespace-uri"}
 
 // plain is the prefix given to names without a namespace. Without a prefix, the library would also
 // match elements of a default namespace.
