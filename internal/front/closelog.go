@@ -50,8 +50,7 @@ type reportedSource struct {
 func (s *closeLog) beforeHandshake(protocol, remote string, err error) {
 	if err == nil || peerClosed(err) || errors.Is(err, session.ErrStopping) {
 		s.log.Debug("connection closed before the "+protocol+" handshake",
-			slog.String("connector", s.connector),
-			slog.String("remote", remote))
+			slog.String("connector", s.connector), slog.String("remote", remote))
 		return
 	}
 	s.report(slog.LevelInfo, "connection closed: not "+article(protocol)+" client", remote, err)
@@ -64,7 +63,7 @@ func (s *closeLog) unselected(remote string, err error) {
 	}
 }
 
-// refused logs a client that is disconnected because of what it sent.
+// refused logs a client that is disconnected because it broke the protocol.
 func (s *closeLog) refused(protocol, remote string, err error) {
 	s.report(slog.LevelWarn, protocol+" client disconnected after an error", remote, err)
 }
@@ -93,8 +92,7 @@ func (s *closeLog) afterHandshake(remote string, err error) {
 		return
 	}
 	s.log.Debug("connection lost", slog.String("connector", s.connector),
-		slog.String("remote", remote),
-		slog.String("reason", err.Error()))
+		slog.String("remote", remote), slog.String("reason", err.Error()))
 }
 
 func (s *closeLog) report(level slog.Level, what, remote string, err error) {

@@ -18,9 +18,9 @@ type Conn struct {
 	Options *Options // the listener's; read-only
 	Session *session.Session
 	Core    *broker.Connection // nil before the handshake is complete
-	// LinkStealing, if set before Up, allows it whatever the listener's options say.
+	// LinkStealing, if set before Up, allows link stealing regardless of the listener's options.
 	LinkStealing bool
-	Paced        bool // for conn.Remote; set it before Up
+	Paced        bool // see conn.Remote.Paced; set it before Up
 
 	closeLog *closeLog
 	refusals *closeLog

@@ -4,7 +4,7 @@
 //	reader.go                          the reader: frames, and the messages of transfers
 //	connection.go, sasl.go, session.go the state on the loop
 //	link.go, producer.go, consumer.go  links; a producer takes a client's messages
-//	outcome.go, transaction.go         what clients do with their deliveries
+//	outcome.go, transaction.go         the outcomes of deliveries, and transactions
 //	encode.go                          the encoder
 //
 // docs/protocols/amqp.md lists the addresses, the limits, and the differences from ActiveMQ.

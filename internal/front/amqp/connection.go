@@ -339,8 +339,8 @@ func (o *outstanding) whenDone(f func()) {
 	}
 }
 
-// soonAfter calls f as soon as nothing is outstanding, or after answerDelay at the latest.
-func (c *connection) soonAfter(o *outstanding, f func()) {
+// whenDoneOrTimeout calls f as soon as nothing is outstanding, or after answerDelay at the latest.
+func (c *connection) whenDoneOrTimeout(o *outstanding, f func()) {
 	o.whenDone(f)
 	if o.then != nil {
 		c.client.Loop().After(answerDelay, o.runThen)

@@ -29,9 +29,9 @@ type consumer struct {
 	keptBytes      int // see maxKeptBytes
 }
 
-// defaultOutcome applies to a delivery that has no outcome when the client detaches its link.
-// Qpid JMS asks for a failed delivery instead, but leaves the messages
-// that it has prefetched unsettled, so each short-lived consumer would raise their delivery-count.
+// defaultOutcome applies to a delivery that has no outcome when the client detaches its link. Qpid
+// JMS asks for a failed delivery instead, but leaves the messages that it has prefetched unsettled,
+// so each short-lived consumer would raise their delivery-count.
 var defaultOutcome = codec.State{Outcome: codec.Released}
 
 // open implements role.
@@ -187,7 +187,7 @@ func (k *consumer) close(closed bool) {
 		maps.DeleteFunc(s.unsettled, func(_ uint32, d *delivery) bool { return d.to == k })
 	}
 	s.dropWaiting(k)
-	if done := k.await(func(error) {}); k.presettled || !k.detachCame {
+	if done := k.await(func(error) {}); k.presettled || !k.detachReceived {
 		c.client.CloseConsumer(id, done) // counts the unsettled deliveries as failed
 	} else {
 		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset},
@@ -330,4 +330,18 @@ func (c *connection) Notify(cmd message.Command) {
 			k.fail(codec.Errorf(codec.DetachForced, "the link was closed as a slow consumer"))
 		}
 	}
+}
+
+var _ converter.Windowed = (*connection)(nil)
+
+// KeepsBrowsed implements converter.Windowed.
+func (c *connection) KeepsBrowsed() bool {
+	for _, s := range c.sessions {
+		for _, w := range s.waiting {
+			if w.rest != nil && w.to != nil && w.to.info.Browser {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -18,7 +18,7 @@ type role interface {
 	close(closed bool)
 }
 
-// link is what producers and consumers share: the exchange of attach and detach frames.
+// link is the common part of producers and consumers: the exchange of attach and detach frames.
 //
 //  1. The client's attach opens the role. Its result is answered with an attach.
 //  2. A detach of either side, or the end of the session, releases the role.
@@ -34,9 +34,9 @@ type link struct {
 	deliveryCount      uint32
 	credit             uint32
 
-	released               bool
-	failure                error // reported in the broker's detach frame
-	detachSent, detachCame bool
+	released                   bool
+	failure                    error // reported in the broker's detach frame
+	detachSent, detachReceived bool
 }
 
 func (s *amqpSession) attach(p *codec.Attach) error {
@@ -109,18 +109,18 @@ func (l *link) fail(err error) {
 	}
 	if !l.released {
 		l.release(false)
-		l.s.c.soonAfter(&l.pending, func() { l.sendDetach(true) })
+		l.s.c.whenDoneOrTimeout(&l.pending, func() { l.sendDetach(true) })
 	}
 }
 
 func (l *link) detachedByClient(p *codec.Detach) {
-	l.detachCame = true
+	l.detachReceived = true
 	delete(l.s.links, l.peerHandle)
 	l.s.c.links--
 	l.freeHandle()
 	if !l.released {
 		l.release(p.Closed)
-		l.s.c.soonAfter(&l.pending, func() { l.sendDetach(p.Closed) })
+		l.s.c.whenDoneOrTimeout(&l.pending, func() { l.sendDetach(p.Closed) })
 	}
 }
 
@@ -159,7 +159,7 @@ func (l *link) sendDetach(closed bool) {
 }
 
 func (l *link) freeHandle() {
-	if l.detachSent && l.detachCame {
+	if l.detachSent && l.detachReceived {
 		l.s.handles.put(l.handle)
 	}
 }

@@ -73,7 +73,8 @@ func (s *amqpSession) dispose(p *codec.Disposition) {
 		return
 	}
 	tx := s.c.transactions[p.State.Transaction]
-	if p.State.Transaction != "" && tx == nil && slices.ContainsFunc(s.inRange(p), isFree) {
+	if p.State.Transaction != "" && tx == nil &&
+		slices.ContainsFunc(s.inRange(p), func(d *delivery) bool { return d.tx == nil }) {
 		s.refuse(unknownTransaction())
 		return
 	}
@@ -92,8 +93,6 @@ func (s *amqpSession) dispose(p *codec.Disposition) {
 		tx.failure = codec.Errorf(codec.IllegalState, "no attached link holds delivery %d", p.First)
 	}
 }
-
-func isFree(d *delivery) bool { return d.tx == nil }
 
 // inRange returns the unsettled deliveries that a disposition names, in order. Ids wrap around.
 func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {

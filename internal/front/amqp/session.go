@@ -15,13 +15,13 @@ const window = math.MaxInt32
 
 // amqpSession is a session of a connection.
 type amqpSession struct {
-	c                   *connection
-	channel, peerNumber uint16
-	links               map[uint32]*link // by the client's handle
-	handles             numbers
-	pending             outstanding
-	ending              bool // its links are released, and the client's frames are ignored
-	endSent, endCame    bool
+	c                    *connection
+	channel, peerNumber  uint16
+	links                map[uint32]*link // by the client's handle
+	handles              numbers
+	pending              outstanding
+	ending               bool // its links are released, and the client's frames are ignored
+	endSent, endReceived bool
 
 	// From the client:
 	nextIncomingID uint32
@@ -74,7 +74,7 @@ func (c *connection) begin(peerNumber uint16, p *codec.Begin) error {
 // execute handles a frame. An error closes the connection.
 func (s *amqpSession) execute(body codec.Performative) error {
 	if _, isEnd := body.(*codec.End); isEnd {
-		s.endCame = true
+		s.endReceived = true
 		delete(s.c.sessions, s.peerNumber)
 		s.freeChannel()
 		s.end(nil)
@@ -140,7 +140,7 @@ func (s *amqpSession) end(err *codec.Error) {
 		return
 	}
 	s.release()
-	s.c.soonAfter(&s.pending, func() {
+	s.c.whenDoneOrTimeout(&s.pending, func() {
 		s.send(&codec.End{Error: err})
 		s.endSent = true
 		s.freeChannel()
@@ -148,7 +148,7 @@ func (s *amqpSession) end(err *codec.Error) {
 }
 
 func (s *amqpSession) freeChannel() {
-	if s.endSent && s.endCame {
+	if s.endSent && s.endReceived {
 		s.c.channels.put(uint32(s.channel))
 	}
 }

@@ -28,18 +28,22 @@ type Candidate struct {
 func Protocol(all ...Candidate) front.Protocol {
 	return front.Protocol{Name: "auto", Select: func(o transport.Options) (front.Selector, error) {
 		d := &detector{all: all, choices: make([]front.Choice, len(all))}
-		enabled := enabledBy(o.Protocol["auto.protocols"])
+		// As in ActiveMQ, a name that is not exactly a key enables nothing.
+		list := o.Protocol["auto.protocols"]
+		enabled := func(c Candidate) bool {
+			return list == "" || slices.Contains(strings.Split(list, ","), c.Key)
+		}
 		for i, c := range all {
-			if !enabled(c.Key) {
+			if !enabled(c) {
 				continue
 			}
-			accept, err := c.Protocol.Configure(d.optionsOf(c.Key, o))
+			accept, err := c.Protocol.Configure(optionsOf(c.Key, o))
 			if err != nil {
 				return nil, err
 			}
 			d.choices[i] = front.Choice{Name: c.Protocol.Name, Accept: accept}
 		}
-		if !slices.ContainsFunc(all, func(c Candidate) bool { return enabled(c.Key) }) {
+		if !slices.ContainsFunc(all, enabled) {
 			return nil, advice.Add(
 				message.Errorf(message.Protocol, "option auto.protocols names no protocol"),
 				"list some of default, stomp, mqtt and amqp")
@@ -48,20 +52,13 @@ func Protocol(all ...Candidate) front.Protocol {
 	}}
 }
 
-// enabledBy returns whether a value of auto.protocols includes a key. As in ActiveMQ, a name that
-// is not exactly a key enables nothing.
-func enabledBy(list string) func(key string) bool {
-	keys := strings.Split(list, ",")
-	return func(key string) bool { return list == "" || slices.Contains(keys, key) }
-}
-
 type detector struct {
 	all     []Candidate
-	choices []front.Choice // of all; the zero value for one that is switched off
+	choices []front.Choice // one for each candidate; the zero value if it is switched off
 }
 
 // optionsOf returns the options for one protocol: its own wireFormat.KEY.x overrides wireFormat.x.
-func (d *detector) optionsOf(key string, o transport.Options) transport.Options {
+func optionsOf(key string, o transport.Options) transport.Options {
 	all := o.WireFormat
 	o.WireFormat = maps.Clone(all)
 	maps.DeleteFunc(o.WireFormat, func(name, _ string) bool { return strings.Contains(name, ".") })

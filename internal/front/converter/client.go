@@ -40,7 +40,7 @@ type Client struct {
 	*front.Conn
 	// ID is the connection's id. It is unique in a network, also across restarts.
 	ID message.ConnectionID
-	// OtherLogin, if set before Login, is tried if the credentials given to that are denied.
+	// OtherLogin, if set before Login, is tried if the credentials given to Login are denied.
 	OtherLogin *Credentials
 
 	protocol Protocol
@@ -57,7 +57,7 @@ type Client struct {
 	scheduled bool
 
 	holding bool   // see HoldDeliveries
-	onRoom  func() // the broker's
+	onRoom  func() // the broker's callback, to resume deliveries
 
 	deliveries uint64
 	unwritten  []autoAck
@@ -199,7 +199,7 @@ func (c *Client) Logout(done func(*message.Throwable)) {
 	c.Execute(&message.RemoveInfo{Object: c.ID, LastDelivered: message.LastDeliveredUnknown}, done)
 }
 
-// sessionNumber is that of a connection's only session.
+// sessionNumber identifies a connection's only session.
 const sessionNumber = 1
 
 func (c *Client) producer() message.ProducerID {
@@ -212,7 +212,7 @@ func (c *Client) Send(m *message.Message, done func(*message.Throwable)) {
 	c.Execute(m, done)
 }
 
-// Number is the first half of Send.
+// Number gives a message its producer and sequence without executing it.
 func (c *Client) Number(m *message.Message) {
 	c.sequence++
 	m.Producer = c.producer()

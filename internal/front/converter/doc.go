@@ -1,4 +1,4 @@
-// Package converter is what the fronts of STOMP, MQTT and AMQP share. Like ActiveMQ's protocol
+// Package converter is the common part of the STOMP, MQTT and AMQP fronts. Like ActiveMQ's protocol
 // converters, they translate their frames into the commands of an OpenWire client, so that logins,
 // permissions, flow control and management are the same for all protocols.
 //

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/netio/transport"
 )
 
-// defaultFrameLimit is that of OpenWire connectors.
+// defaultFrameLimit is the same as for OpenWire connectors.
 const defaultFrameLimit = 100 << 20
 
 // largestFrame is the limit if a connector asks for none. Sizes are 32-bit numbers.

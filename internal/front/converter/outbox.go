@@ -93,7 +93,8 @@ func (o outbox) Finish() {
 	o.Session.Finish()
 }
 
-// Windowed is a Protocol whose client can make it keep deliveries outside the session's queue.
+// Windowed is a Protocol that keeps deliveries outside the session's queue while the client's
+// window is closed.
 type Windowed interface {
 	// KeepsBrowsed reports whether it keeps a message for a queue browser.
 	KeepsBrowsed() bool

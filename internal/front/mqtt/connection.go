@@ -213,7 +213,6 @@ func (c *connection) Fail(err *message.Throwable) {
 		c.abort(refuse(takenOver, "%s", err.Message))
 	case message.Internal: // the broker closes the connection
 		c.abort(refuse(administrative, "%s", err.Message))
-	default:
 	}
 }
 

@@ -234,7 +234,6 @@ func (r *reply) appendOldCodes(b []byte, codes []code) []byte {
 		for _, c := range codes {
 			b = append(b, byte(min(c, unspecified)))
 		}
-	default:
 	}
 	return b
 }

@@ -13,8 +13,9 @@ import (
 	"hopwire/internal/front/converter"
 )
 
-// maxUnacked limits what a subscription remembers for open transactions. The prefetch size does
-// not, because the broker counts a topic's message as acknowledged before the commit.
+// maxUnacked limits the deliveries that a subscription tracks for open transactions. The prefetch
+// size is no limit there, because the broker counts a topic message as acknowledged before the
+// commit.
 const maxUnacked = 1_000_000
 
 // unacked is a delivery that the client has to acknowledge.
@@ -65,7 +66,7 @@ func (l *unackedList) Pop() any {
 	return u
 }
 
-// ackKey is how an ACK names a delivery. No two deliveries that a client holds have the same.
+// ackKey is how an ACK names a delivery. It is unique among the deliveries that a client holds.
 type ackKey struct {
 	subscription string // only in 1.1; a client of 1.0 need not name it
 	id           string // the header ack in 1.2, and message-id before
@@ -127,7 +128,7 @@ func (t *ackTable) forget(u *unacked) {
 	}
 }
 
-// forgetAll forgets the deliveries of a closed subscription. Those in a transaction end with that.
+// forgetAll forgets the deliveries of a closed subscription, except those in open transactions.
 func (t *ackTable) forgetAll(s *subscription) {
 	for _, list := range []*unackedList{&s.open, &s.uncommitted} {
 		for len(*list) > 0 {
@@ -196,9 +197,9 @@ func (c *connection) keyOf(f *frame) (key ackKey, err error) {
 	return key, err
 }
 
-// checkUnmatched judges an ACK or NACK that names no delivery. One that may repeat an earlier one,
-// or follows the end of its subscription, is no error. But if its message has returned to the queue
-// it fails its transaction, whose commit would let the message be processed twice. tx may be nil.
+// checkUnmatched handles an ACK or NACK that matches no delivery. That is no error if it may be a
+// repetition, or follows the end of its subscription. But if the message has returned to the queue,
+// tx fails, because its commit would let the message be processed twice. tx may be nil.
 func (c *connection) checkUnmatched(f *frame, key ackKey, tx *transaction) error {
 	plausible, returned := strings.HasPrefix(key.id, "ID:"), c.acks.returned
 	if c.version == v12 {

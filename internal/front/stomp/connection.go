@@ -40,8 +40,8 @@ type connection struct {
 	temps         map[string]message.Destination // by the client's name
 	tempNames     map[message.Destination]string
 
-	onlyErrors func(*message.Throwable) // the callback of a frame without a receipt
-	onlyLosses func(*message.Throwable) // the same, if the receipt of DISCONNECT confirms the frame
+	reportError func(*message.Throwable) // the callback of a frame without a receipt
+	reportLoss  func(*message.Throwable) // the same, but it also sets unconfirmed
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
@@ -49,12 +49,12 @@ func newConnection(conn *front.Conn, s *Settings) *connection {
 		consumers: map[int64]*subscription{}, transactions: map[string]*transaction{},
 		temps: map[string]message.Destination{}, tempNames: map[message.Destination]string{}}
 	c.client = converter.New(conn, c)
-	c.onlyErrors = func(err *message.Throwable) {
+	c.reportError = func(err *message.Throwable) {
 		if err != nil {
 			c.Fail(err)
 		}
 	}
-	c.onlyLosses = func(err *message.Throwable) {
+	c.reportLoss = func(err *message.Throwable) {
 		if err != nil {
 			c.unconfirmed = cmp.Or(c.unconfirmed, error(err))
 			c.Fail(err)
@@ -179,12 +179,12 @@ func (c *connection) receipt(f *frame) func(*message.Throwable) {
 	}
 }
 
-// awaited is receipt for a frame whose result a DISCONNECT must wait for in any case.
-func (c *connection) awaited(f *frame) func(*message.Throwable) {
+// receiptOrError is like receipt but never returns nil, so that a DISCONNECT waits for the result.
+func (c *connection) receiptOrError(f *frame) func(*message.Throwable) {
 	if done := c.receipt(f); done != nil {
 		return done
 	}
-	return c.onlyErrors
+	return c.reportError
 }
 
 func (c *connection) reply(command, body string, headers ...header) {
@@ -241,7 +241,7 @@ func (c *connection) Down(error) {
 func (c *connection) disconnect(f *frame) {
 	c.closing, c.leaving = true, true
 	c.client.Session.Cut() // the client may have stopped reading
-	done := c.awaited(f)
+	done := c.receiptOrError(f)
 	_, confirms := f.lookup("receipt")
 	c.client.WhenAnswered(func() {
 		c.client.Logout(func(err *message.Throwable) {
@@ -275,7 +275,7 @@ func (c *connection) send(f *frame) (err error) {
 	if tx != nil {
 		m.Transaction, done = tx.id, tx.awaitSend(done)
 	} else if m.Persistent && done == nil {
-		done = c.onlyLosses
+		done = c.reportLoss
 	}
 	c.client.Send(m, done)
 	return nil

@@ -7,7 +7,7 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// prefixes are those of destinations in headers. A client names a temporary destination of its own
+// prefixes begin the destinations in headers. A client names a temporary destination of its own
 // with tempPrefixes and a name that it chooses; all others see the broker's name for it.
 var (
 	prefixes = [...]string{message.Queue: "/queue/", message.Topic: "/topic/",

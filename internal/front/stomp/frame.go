@@ -194,8 +194,8 @@ func endOfHeaders(buf []byte, from int) int {
 	}
 }
 
-// commands are those of a client. ActiveMQ recognises each by the beginning that stands here.
-var commands = [...]struct{ beginning, name string }{{"SEND", "SEND"}, {"ACK", "ACK"},
+// commands are the commands of a client, with the prefix by which ActiveMQ recognises each.
+var commands = [...]struct{ prefix, name string }{{"SEND", "SEND"}, {"ACK", "ACK"},
 	{"NACK", "NACK"}, {"BEGIN", "BEGIN"}, {"COMMIT", "COMMIT"}, {"ABORT", "ABORT"},
 	{"SUB", "SUBSCRIBE"}, {"UNSUB", "UNSUBSCRIBE"}, {"DISCONNECT", "DISCONNECT"}}
 
@@ -272,7 +272,7 @@ func (r *reader) checkCommand() error {
 		return refuse("Not connected: the first frame must be CONNECT, not %.20q", f.command)
 	}
 	for _, c := range commands {
-		if strings.HasPrefix(f.command, c.beginning) {
+		if strings.HasPrefix(f.command, c.prefix) {
 			f.command = c.name
 			return nil
 		}

@@ -56,7 +56,7 @@ func (c *connection) subscribe(f *frame) error {
 	if s.hasID {
 		c.subscriptions[s.id] = append(c.subscriptions[s.id], s)
 	}
-	info, done := s.info, c.awaited(f)
+	info, done := s.info, c.receiptOrError(f)
 	// The receipt of a durable subscription waits for the store, and no message may overtake it.
 	_, paused := f.lookup("receipt")
 	if paused = paused && info.SubscriptionName != ""; paused {
@@ -155,7 +155,7 @@ func setConsumerOptions(info *message.ConsumerInfo, f *frame) error {
 func (c *connection) unsubscribe(f *frame) error {
 	if durable := f.get("activemq.subscriptionName"); durable != "" {
 		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID, ClientID: c.clientID,
-			SubscriptionName: strings.Clone(durable)}, c.awaited(f))
+			SubscriptionName: strings.Clone(durable)}, c.receiptOrError(f))
 		return nil
 	}
 	var s *subscription

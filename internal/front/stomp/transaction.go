@@ -13,14 +13,14 @@ type transaction struct {
 	acked, refused []*unacked
 
 	failure error  // the first failure of one of its frames; it makes COMMIT fail
-	sends   int    // that have a receipt and no result yet
+	sends   int    // sends that asked for a receipt and have no result yet
 	commit  func() // a COMMIT that waits for them
 }
 
 func (tx *transaction) fail(err error) { tx.failure = cmp.Or(tx.failure, err) }
 
-// awaitSend returns the callback of a SEND, given that of its receipt. If a send without a callback
-// fails, the broker itself refuses the commit. One with a callback it leaves to its client.
+// awaitSend returns the callback of a SEND, given that of its receipt. The broker refuses the
+// commit only after a failed send without a callback, so any other failure is recorded here.
 func (tx *transaction) awaitSend(receipt func(*message.Throwable)) func(*message.Throwable) {
 	if receipt == nil {
 		return nil
@@ -61,7 +61,7 @@ func (c *connection) begin(f *frame) error {
 		return refuse("header transaction exceeds %d bytes", maxName)
 	}
 	name = strings.Clone(name)
-	tx, done := &transaction{}, c.awaited(f)
+	tx, done := &transaction{}, c.receiptOrError(f)
 	c.transactions[name] = tx
 	tx.id = c.client.Begin(func(err *message.Throwable) {
 		if err != nil {
@@ -84,9 +84,9 @@ func (c *connection) end(f *frame) error {
 		return err
 	}
 	delete(c.transactions, name)
-	done := c.awaited(f)
+	done := c.receiptOrError(f)
 	if f.reliesOnDisconnect() {
-		done = c.onlyLosses
+		done = c.reportLoss
 	}
 	switch {
 	case f.command == "ABORT":
@@ -125,7 +125,7 @@ func (c *connection) commit(tx *transaction, done func(*message.Throwable)) {
 			c.acks.forget(u)
 		}
 		for _, u := range tx.refused { // the broker cannot dead-letter within a transaction
-			c.settle(u, message.PoisonAck, nil, c.onlyErrors)
+			c.settle(u, message.PoisonAck, nil, c.reportError)
 		}
 		done(nil)
 	})

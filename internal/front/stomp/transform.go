@@ -33,8 +33,8 @@ type body struct {
 	problem        string // why the body is not what the client has asked for
 }
 
-// bodyOf converts a body. ActiveMQ drops that of any message other than text and bytes unless the
-// subscription names a transformation. Here a map is then sent as JSON, and any other as its bytes.
+// bodyOf converts a body. Without a transformation, ActiveMQ drops any body other than text and
+// bytes. Hopwire sends a map as JSON instead, and an object or stream as its bytes.
 func bodyOf(m *message.Message, transformation string) (b body) {
 	var err error
 	asXML := strings.HasSuffix(transformation, "xml")

@@ -60,9 +60,8 @@ func parseOrigin(text string) (origin, bool) {
 		u.Path != "" && u.Path != "/" {
 		return origin{}, false
 	}
-	o := origin{scheme: u.Scheme, host: u.Hostname(), port: u.Port()}
-	o.port = cmp.Or(o.port, defaultPorts[o.scheme])
-	return o, true
+	port := cmp.Or(u.Port(), defaultPorts[u.Scheme])
+	return origin{scheme: u.Scheme, host: u.Hostname(), port: port}, true
 }
 
 func (p origin) matches(site origin) bool {

@@ -55,7 +55,7 @@ func Protocol(served ...Subprotocol) front.Protocol {
 // server is one connector.
 type server struct {
 	served  []Subprotocol
-	choices []front.Choice // of served
+	choices []front.Choice // one for each of served
 	origins Origins
 }
 

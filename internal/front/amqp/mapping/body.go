@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"bytes"
 	"mime"
 	"slices"
 	"strings"
@@ -69,9 +68,8 @@ func (in *Inbound) setData(data []byte, isText bool) {
 		converter.SetText(in.m, data)
 		return
 	}
-	in.m.Body, in.m.Content = message.BytesBody, bytes.Clone(data)
-	if in.contentType ==
-		serializedObject {
+	converter.SetBytes(in.m, data)
+	if in.contentType == serializedObject {
 		in.m.Body = message.ObjectBody
 	}
 }
