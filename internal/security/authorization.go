@@ -29,7 +29,7 @@ func (r *Rights) of(right access.Right) Roles {
 	return [...]Roles{access.Read: r.Read, access.Write: r.Write, access.Admin: r.Admin}[right]
 }
 
-func (r *Rights) give(p *message.Principal, right access.Right) bool {
+func (r *Rights) grant(p *message.Principal, right access.Right) bool {
 	if r.OfUsers {
 		return r.of(right).include(p, p.Names)
 	}
@@ -59,14 +59,14 @@ var _ broker.Authorizer = (*Map)(nil)
 // May implements broker.Authorizer.
 func (m *Map) May(p *message.Principal, right access.Right, d message.Destination) bool {
 	if d.IsTemp() {
-		return m.Temp == nil || m.Temp.give(p, right)
+		return m.Temp == nil || m.Temp.grant(p, right)
 	}
 	for i := range m.Entries {
-		if e := &m.Entries[i]; takes(e.Destination, d) && e.give(p, right) {
+		if e := &m.Entries[i]; applies(e.Destination, d) && e.grant(p, right) {
 			return true
 		}
 	}
-	return m.Default != nil && m.Default.give(p, right)
+	return m.Default != nil && m.Default.grant(p, right)
 }
 
 // Groups implements broker.Authorizer.
@@ -80,7 +80,7 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 		from(m.Temp)
 	} else {
 		for i := range m.Entries {
-			if e := &m.Entries[i]; takes(e.Destination, d) {
+			if e := &m.Entries[i]; applies(e.Destination, d) {
 				from(&e.Rights)
 			}
 		}
@@ -92,11 +92,11 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 
 // Readable implements broker.Authorizer.
 func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
-	if m.Default != nil && m.Default.give(p, access.Read) {
+	if m.Default != nil && m.Default.grant(p, access.Read) {
 		return []message.Destination{{Kind: message.Topic, Name: ">"}}
 	}
 	for i := range m.Entries {
-		if e := &m.Entries[i]; e.give(p, access.Read) {
+		if e := &m.Entries[i]; e.grant(p, access.Read) {
 			out = append(out, e.Destination.Split()...)
 		}
 	}
@@ -138,23 +138,23 @@ func (m *Map) readGrants() map[readGrant]bool {
 	return grants
 }
 
-// takes reports whether an entry's pattern applies to d, which may itself be a consumer's pattern.
+// applies reports whether an entry's pattern covers d, which may itself be a consumer's pattern.
 // As in ActiveMQ, a "*" in d matches any element of the entry's name. Delivery to such a consumer
 // is then authorized separately for each destination.
-func takes(entry, d message.Destination) bool {
+func applies(entry, d message.Destination) bool {
 	if entry.IsComposite() {
 		return slices.ContainsFunc(entry.Split(), func(e message.Destination) bool {
-			return takes(e, d)
+			return applies(e, d)
 		})
 	}
 	if policy.Matches(entry, d) {
 		return true
 	}
 	return entry.Kind == d.Kind && strings.Contains(d.Name, "*") &&
-		fits(strings.Split(entry.Name, "."), strings.Split(d.Name, "."))
+		elementsMatch(strings.Split(entry.Name, "."), strings.Split(d.Name, "."))
 }
 
-func fits(entry, name []string) bool {
+func elementsMatch(entry, name []string) bool {
 	for i, e := range entry {
 		switch {
 		case e == ">":

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -65,14 +66,8 @@ func NewSimple(o SimpleOptions) (*Simple, error) {
 	}
 	s.nobody = newEntry(User{Password: rand.Text()})
 	if o.AnonymousAccessAllowed {
-		p := message.Principal{User: o.AnonymousUser, Groups: []string{o.AnonymousGroup}}
-		if p.User == "" {
-			p.User = "anonymous"
-		}
-		if o.AnonymousGroup == "" {
-			p.Groups[0] = "anonymous"
-		}
-		s.anonymous = &p
+		s.anonymous = &message.Principal{User: cmp.Or(o.AnonymousUser, "anonymous"),
+			Groups: []string{cmp.Or(o.AnonymousGroup, "anonymous")}}
 	}
 	simple := new(Simple)
 	simple.current.Store(s)

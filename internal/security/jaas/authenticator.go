@@ -111,7 +111,7 @@ func (a *Authenticator) principal(c credentials, identities []identity) message.
 // a change has lasted from one call to the next, so that a half-written file disconnects nobody.
 // Calls must not overlap.
 func (a *Authenticator) Poll() (changed []string) {
-	var files []polled
+	var files []polledFile
 	a.mu.Lock()
 	for _, r := range a.realms {
 		files = append(files, r.files...)

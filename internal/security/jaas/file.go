@@ -16,8 +16,8 @@ import (
 	"hopwire/internal/java/properties"
 )
 
-// polled is a file of any content.
-type polled interface {
+// polledFile is a file[T] of any T, as Poll and Check use it.
+type polledFile interface {
 	name() string
 	// poll reloads the file if necessary, and reports whether it is as at the previous call.
 	poll() (settled bool)

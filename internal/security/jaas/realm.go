@@ -35,7 +35,7 @@ var errIgnored = errors.New("ignored")
 // realm is an entry of login.config.
 type realm struct {
 	steps []step
-	files []polled
+	files []polledFile
 }
 
 type step struct {

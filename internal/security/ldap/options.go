@@ -148,12 +148,12 @@ func (f filter) with(values ...string) string {
 			out.WriteString(goldap.EscapeFilter(values[p.argument]))
 		}
 	}
-	return strict(out.String())
+	return toRFC4515(out.String())
 }
 
-// strict rewrites what JNDI accepts beyond RFC 4515: blanks between the parts of a filter and, in a
+// toRFC4515 rewrites the extensions of JNDI: blanks between the parts of a filter and, in a
 // value, pairs of parentheses and a backslash before a character that stands for itself.
-func strict(text string) string {
+func toRFC4515(text string) string {
 	var out []byte
 	depth := 0 // of parentheses since the start of a comparison; 0 outside any
 	for i := 0; i < len(text); i++ {

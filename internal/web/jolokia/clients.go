@@ -23,9 +23,9 @@ type subscription struct {
 
 // subscriptions are all subscriptions of a broker, indexed by destination.
 type subscriptions struct {
-	all    []*subscription
-	single map[message.Destination][]objectName
-	wide   []*subscription // of patterns and lists
+	all      []*subscription
+	single   map[message.Destination][]objectName
+	patterns []*subscription // those of a pattern or a list
 }
 
 func durableID(clientID, name string) string { return "Durable(" + clientID + ":" + name + ")" }
@@ -71,7 +71,7 @@ func (l *subscriptions) add(s *subscription, consumerID string) {
 	s.name = s.v.subscriptionName(s.Destination, s.ClientID, consumerID)
 	l.all = append(l.all, s)
 	if d := parseDestination(s.Destination); d.IsPattern() || d.IsComposite() {
-		l.wide = append(l.wide, s)
+		l.patterns = append(l.patterns, s)
 	} else {
 		l.single[d] = append(l.single[d], s.name)
 	}
@@ -80,7 +80,7 @@ func (l *subscriptions) add(s *subscription, consumerID string) {
 // of returns the names of the subscriptions that consume from a destination.
 func (l *subscriptions) of(d message.Destination) []objectName {
 	names := slices.Clip(l.single[d])
-	for _, s := range l.wide {
+	for _, s := range l.patterns {
 		if s.v.spend(1) && covers(parseDestination(s.Destination), d) {
 			names = append(names, s.name)
 		}

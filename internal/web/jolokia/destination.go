@@ -161,7 +161,8 @@ func queryDestinations(v *view, kind operate.Kind, a arguments) (string, error) 
 	var beans []bean
 	list := v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}, Search: q.Name})
 	for i := range list {
-		if d := &list[i]; v.spend(1) && strings.Contains(d.PhysicalName, q.Name) && passes(d, q.Filter) {
+		d := &list[i]
+		if v.spend(1) && strings.Contains(d.PhysicalName, q.Name) && passesFilter(d, q.Filter) {
 			beans = append(beans, v.destinationBean(d))
 		}
 	}
@@ -182,7 +183,7 @@ func queryDestinations(v *view, kind operate.Kind, a arguments) (string, error) 
 	return jsonText(object{"data": data, "count": count}), nil
 }
 
-func passes(d *operate.Destination, filter string) bool {
+func passesFilter(d *operate.Destination, filter string) bool {
 	switch filter {
 	case "empty":
 		return d.Size == 0
