@@ -95,22 +95,15 @@ func (x *attempt) open(ctx context.Context) (*transport.Conn, wire.Offer, error)
 	if err != nil {
 		return nil, wire.Offer{}, err
 	}
-	offer, err := offerTo(c, x.uri)
-	if err != nil {
-		_ = c.Close()
-	}
-	return c, offer, err
-}
-
-func offerTo(c *transport.Conn, uri string) (wire.Offer, error) {
 	offer, err := wire.OfferOf(c.Options().WireFormat)
 	if err != nil {
-		return offer, err
+		_ = c.Close()
+		return nil, wire.Offer{}, err
 	}
-	if u, err := transport.ParseURI(uri); err == nil && offer.Options.Host == "" {
+	if u, err := transport.ParseURI(x.uri); err == nil && offer.Options.Host == "" {
 		offer.Options.Host = u.Host
 	}
-	return offer, nil
+	return c, offer, nil
 }
 
 // startSession runs on the loop.
@@ -205,14 +198,11 @@ func (x *attempt) report(phase string, err error) {
 	x.down(linkError(where, phase, err))
 }
 
-// linkError formats the end of a link as one line: address, phase if any, and cause.
+// linkError formats the end of a link as one line: address, phase and cause.
 func linkError(where, phase string, err error) error {
 	kind := message.Unavailable
 	if e, ok := errors.AsType[*message.Error](err); ok {
 		kind = e.Kind
 	}
-	if phase != "" {
-		where += ": " + phase
-	}
-	return &message.Error{Kind: kind, Text: where + ": " + describe(err), Cause: err}
+	return &message.Error{Kind: kind, Text: where + ": " + phase + ": " + describe(err), Cause: err}
 }

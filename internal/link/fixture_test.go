@@ -78,7 +78,7 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 	var err error
 	h.listener, err = front.Listen(front.Options{
 		Protocol: owfront.Protocol, Name: name, URI: "tcp://127.0.0.1:0" + options,
-		Broker: h.broker, Hub: hub, Group: group, Peers: NewPeers(h.home, nil),
+		Broker: h.broker, Hub: hub, Group: group, Peers: NewPeers(h.home),
 		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

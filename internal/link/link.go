@@ -3,7 +3,6 @@ package link
 import (
 	"errors"
 	"io"
-	"log/slog"
 
 	"hopwire/internal/base/platform"
 	"hopwire/internal/bridge"
@@ -15,18 +14,10 @@ import (
 var _ bridge.Link = (*session.Session)(nil)
 
 // Peers hands inbound duplex connections to a bridge manager. It implements front.Peers.
-type Peers struct {
-	home *bridge.Manager
-	log  *slog.Logger
-}
+type Peers struct{ manager *bridge.Manager }
 
-// NewPeers returns the Peers of a bridge manager. log may be nil.
-func NewPeers(home *bridge.Manager, log *slog.Logger) *Peers {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	return &Peers{home: home, log: log}
-}
+// NewPeers returns the Peers of a bridge manager.
+func NewPeers(manager *bridge.Manager) *Peers { return &Peers{manager} }
 
 // Adopt starts the accepting half of a duplex bridge on the session of a peer that has logged in.
 func (p *Peers) Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
@@ -34,7 +25,7 @@ func (p *Peers) Adopt(s *session.Session, info *message.BrokerInfo, as message.P
 ) {
 	hello := helloOf(s)
 	hello.As = as
-	a, err := p.home.Accept(s, hello, info)
+	a, err := p.manager.Accept(s, hello, info)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -48,7 +48,7 @@ func dialAddress(u *config.URI, port string) string {
 // listen opens the ports, and returns the listener for connections from within the process.
 func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group, Version: Version,
-		Peers: link.NewPeers(b.bridgeManager, b.log), Log: b.log}
+		Peers: link.NewPeers(b.bridgeManager), Log: b.log}
 	all := configcheck.Opened(b.config)
 	for _, essential := range []bool{true, false} { // the essential ones get their ports first
 		for _, t := range all {
