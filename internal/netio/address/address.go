@@ -126,14 +126,11 @@ func (a *Address) setHostPort(text string) error {
 // shownPort describes an invalid port for an error. It shows only digits, because other text may be
 // part of an unescaped password.
 func shownPort(text string) string {
-	if isNumber(text) {
+	if strings.Trim(text, "0123456789") == "" {
 		return strconv.Quote(text)
 	}
 	return "the text after the host's colon"
 }
-
-// isNumber reports whether text has only digits.
-func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" }
 
 func syntaxError(format string, args ...any) error {
 	return advice.Add(fmt.Errorf(format, args...), "use tcp://host:port")
@@ -257,8 +254,8 @@ var hostPort = regexp.MustCompile(
 // "...".
 func Shown(uri string) string {
 	var out strings.Builder
-	zone, _, _ := strings.Cut(uri, "//")
-	if at := strings.LastIndexByte(zone, '@'); at >= 0 { // a URI without its scheme
+	start, _, _ := strings.Cut(uri, "//")
+	if at := strings.LastIndexByte(start, '@'); at >= 0 { // a URI without its scheme
 		out.WriteString(listStart.FindString(uri))
 		uri = uri[at+1:]
 	}
@@ -276,22 +273,19 @@ func Shown(uri string) string {
 			break
 		}
 		out.WriteString(uri[:i])
-		if uri = uri[i:]; strings.ContainsAny(uri, "),") {
-			uri = uri[strings.IndexAny(uri, "),"):]
-		} else {
-			uri = ""
-		}
+		options := untilAny(uri[i:], "),")
+		uri = uri[i+len(options):]
 	}
 	return out.String()
 }
 
 // shownHost returns the displayable host:port at the start of the text after "//", and the rest.
 func shownHost(text string) (host, rest string) {
-	zone, _, _ := strings.Cut(text, "//") // the next URI has its own host
-	before, _, _ := strings.Cut(zone, "?")
+	member, _, _ := strings.Cut(text, "//") // the next URI has its own host
+	before, _, _ := strings.Cut(member, "?")
 	at := strings.LastIndexByte(before, '@')
 	if at < 0 && !hostPort.MatchString(untilAny(before, "/(),")) {
-		at = strings.LastIndexByte(zone, '@') // the "?" is part of the password
+		at = strings.LastIndexByte(member, '@') // the "?" is part of the password
 	}
 	text = text[at+1:]
 	if host = untilAny(text, "/(),?"); hostPort.MatchString(host) {

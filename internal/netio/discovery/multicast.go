@@ -74,12 +74,12 @@ func (m Multicast) listen(ctx context.Context, r *roster, report func(View)) err
 // receive reads one datagram. The socket also gets datagrams for other multicast addresses, and
 // unicast ones from any distance, so the destination is checked.
 func receive(conn *ipv4.PacketConn, group net.IP, buf []byte, r *roster) error {
-	n, about, from, err := conn.ReadFrom(buf)
+	n, control, from, err := conn.ReadFrom(buf)
 	switch {
 	case err != nil:
-	case about == nil || about.Dst.Equal(group):
+	case control == nil || control.Dst.Equal(group):
 		r.record(string(buf[:n]), from, time.Now())
-	case !about.Dst.IsMulticast():
+	case !control.Dst.IsMulticast():
 		r.view.refuse(fmt.Sprintf("a datagram from %v was not sent to the multicast group", from))
 	}
 	return err
@@ -173,10 +173,10 @@ func firstUp(all []net.Interface) (*net.Interface, error) {
 	return nil, errors.New("no network interface is up and has an IPv4 address")
 }
 
-func hasAddress(x net.Interface, such func(net.IP) bool) bool {
+func hasAddress(x net.Interface, match func(net.IP) bool) bool {
 	own, err := x.Addrs()
 	return err == nil && slices.ContainsFunc(own, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
-		return ok && such(n.IP)
+		return ok && match(n.IP)
 	})
 }

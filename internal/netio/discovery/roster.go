@@ -80,9 +80,9 @@ func (r *roster) apply(text string, now time.Time) error {
 	return nil
 }
 
-// expire forgets the brokers that have been silent since then, and returns the view.
-func (r *roster) expire(then time.Time) View {
-	maps.DeleteFunc(r.lastSeen, func(_ string, at time.Time) bool { return at.Before(then) })
+// expire forgets the brokers that have been silent since cutoff, and returns the view.
+func (r *roster) expire(cutoff time.Time) View {
+	maps.DeleteFunc(r.lastSeen, func(_ string, at time.Time) bool { return at.Before(cutoff) })
 	r.view.Peers = slices.Sorted(maps.Keys(r.lastSeen))
 	return r.view
 }

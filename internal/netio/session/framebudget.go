@@ -73,156 +73,156 @@ func (h *Hub) LimitFrames(n int64) { h.frames.limit = n }
 
 // FrameStats returns the state of the budget for large frames. It may be called from any goroutine.
 func (h *Hub) FrameStats() FrameStats {
-	r := &h.frames
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return FrameStats{Bytes: r.used + r.smallUsed, LimitBytes: r.limit, Waiting: len(r.waiting),
-		Waited: r.waits, Slow: r.slow}
+	b := &h.frames
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return FrameStats{Bytes: b.used + b.smallUsed, LimitBytes: b.limit, Waiting: len(b.waiting),
+		Waited: b.waits, Slow: b.slow}
 }
 
 // request reserves n more bytes for a frame of size bytes. It returns nil if they were granted at
 // once, and otherwise a channel that is closed when they are.
-func (r *frameBudget) request(l *reservation, n, size int64) <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.reading == nil {
-		r.reading = map[*reservation]bool{}
+func (b *frameBudget) request(r *reservation, n, size int64) <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.reading == nil {
+		b.reading = map[*reservation]bool{}
 	}
-	r.reading[l] = true
-	l.want, l.size = n, size
-	if r.grantSmall(l) {
+	b.reading[r] = true
+	r.want, r.size = n, size
+	if b.grantSmall(r) {
 		return nil
 	}
-	if l == r.overdraft || len(r.waiting) == 0 && r.fits(l) {
-		r.grant(l)
+	if r == b.overdraft || len(b.waiting) == 0 && b.fits(r) {
+		b.grant(r)
 		return nil
 	}
 	granted := make(chan struct{})
-	l.granted = granted
-	r.waiting = append(r.waiting, l)
-	r.advance()
-	if l.granted != nil && !l.waited {
-		l.waited = true
-		r.waits++
+	r.granted = granted
+	b.waiting = append(b.waiting, r)
+	b.advance()
+	if r.granted != nil && !r.waited {
+		r.waited = true
+		b.waits++
 	}
 	return granted
 }
 
-func (r *frameBudget) fits(l *reservation) bool { return r.limit == 0 || r.used+l.want <= r.limit }
+func (b *frameBudget) fits(r *reservation) bool { return b.limit == 0 || b.used+r.want <= b.limit }
 
-func (r *frameBudget) grant(l *reservation) {
-	r.used += l.want
-	l.complete()
+func (b *frameBudget) grant(r *reservation) {
+	b.used += r.want
+	r.complete()
 }
 
 // isSmall reports whether the pending request may be served from the pool for small frames.
-func (r *frameBudget) isSmall(l *reservation) bool {
-	return l.size <= smallFrame && l.want <= r.limit/smallShare
+func (b *frameBudget) isSmall(r *reservation) bool {
+	return r.size <= smallFrame && r.want <= b.limit/smallShare
 }
 
 // grantSmall serves the pending request from the pool for small frames, if it can.
-func (r *frameBudget) grantSmall(l *reservation) bool {
-	if !r.isSmall(l) || r.smallUsed+l.want > r.limit/smallShare {
+func (b *frameBudget) grantSmall(r *reservation) bool {
+	if !b.isSmall(r) || b.smallUsed+r.want > b.limit/smallShare {
 		return false
 	}
-	r.smallUsed += l.want
-	l.heldSmall += l.want
-	l.complete()
+	b.smallUsed += r.want
+	r.heldSmall += r.want
+	r.complete()
 	return true
 }
 
 // complete records that the pending request was granted, and wakes the reader.
-func (l *reservation) complete() {
-	l.held += l.want
-	l.want, l.lastReceived = 0, -1
-	if l.granted != nil {
-		close(l.granted)
-		l.granted = nil
+func (r *reservation) complete() {
+	r.held += r.want
+	r.want, r.lastReceived = 0, -1
+	if r.granted != nil {
+		close(r.granted)
+		r.granted = nil
 	}
 }
 
 // advance grants the waiting requests that fit either pool, and lets one more exceed the limit. It
 // runs the timer for slow frames only while requests wait.
-func (r *frameBudget) advance() {
-	r.waiting = slices.DeleteFunc(r.waiting, r.grantSmall)
-	for len(r.waiting) > 0 {
-		l := r.waiting[0]
-		if !r.fits(l) {
-			if r.overdraft != nil {
+func (b *frameBudget) advance() {
+	b.waiting = slices.DeleteFunc(b.waiting, b.grantSmall)
+	for len(b.waiting) > 0 {
+		r := b.waiting[0]
+		if !b.fits(r) {
+			if b.overdraft != nil {
 				break
 			}
-			r.overdraft = l
+			b.overdraft = r
 		}
-		r.waiting = slices.Delete(r.waiting, 0, 1)
-		r.grant(l)
+		b.waiting = slices.Delete(b.waiting, 0, 1)
+		b.grant(r)
 	}
 	switch {
-	case len(r.waiting) == 0 && r.slowTimer != nil:
-		r.slowTimer.Stop()
-		r.slowTimer = nil
-		for l := range r.reading {
-			l.lastReceived = -1
+	case len(b.waiting) == 0 && b.slowTimer != nil:
+		b.slowTimer.Stop()
+		b.slowTimer = nil
+		for r := range b.reading {
+			r.lastReceived = -1
 		}
-	case len(r.waiting) > 0 && r.slowTimer == nil:
-		r.slowTimer = time.AfterFunc(slowCheck, r.closeSlow)
+	case len(b.waiting) > 0 && b.slowTimer == nil:
+		b.slowTimer = time.AfterFunc(slowCheck, b.closeSlow)
 	}
 }
 
 // closeSlow closes the connections of frames that arrive too slowly while others wait for their
 // memory. Memory from the pool for small frames counts only if a small frame waits.
-func (r *frameBudget) closeSlow() {
+func (b *frameBudget) closeSlow() {
 	var slow []func()
-	r.mu.Lock()
-	if r.slowTimer != nil {
-		r.slowTimer.Reset(slowCheck)
-		smallWaits := slices.ContainsFunc(r.waiting, r.isSmall)
-		for l := range r.reading {
-			received, least := l.received.Load(), max(slowBytes, l.held/slowShare)
-			waitedFor := l.held > l.heldSmall || smallWaits
-			if waitedFor && l.want == 0 && l.lastReceived >= 0 && received-l.lastReceived < least {
+	b.mu.Lock()
+	if b.slowTimer != nil {
+		b.slowTimer.Reset(slowCheck)
+		smallWaits := slices.ContainsFunc(b.waiting, b.isSmall)
+		for r := range b.reading {
+			received, least := r.received.Load(), max(slowBytes, r.held/slowShare)
+			waitedFor := r.held > r.heldSmall || smallWaits
+			if waitedFor && r.want == 0 && r.lastReceived >= 0 && received-r.lastReceived < least {
 				slow = append(slow, func() {
-					l.fail(message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
+					r.fail(message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
 						" so far, fewer than %d in the last %v) while other connections wait for its memory",
 						message.FrameSlow, received, least,
 						slowCheck))
 				})
-				r.slow++
-				delete(r.reading, l) // report it only once
+				b.slow++
+				delete(b.reading, r) // report it only once
 			}
-			l.lastReceived = received
+			r.lastReceived = received
 		}
 	}
-	r.mu.Unlock()
+	b.mu.Unlock()
 	for _, end := range slow {
 		end()
 	}
 }
 
 // arrived records that the frame is complete, which ends the checks of its progress.
-func (r *frameBudget) arrived(l *reservation) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.reading, l)
+func (b *frameBudget) arrived(r *reservation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.reading, r)
 }
 
-// release returns a reservation's memory. l may be nil.
-func (r *frameBudget) release(l *reservation) {
-	if l == nil {
+// release returns a reservation's memory. r may be nil.
+func (b *frameBudget) release(r *reservation) {
+	if r == nil {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.reading, l)
-	if i := slices.Index(r.waiting, l); i >= 0 {
-		r.waiting = slices.Delete(r.waiting, i, i+1)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.reading, r)
+	if i := slices.Index(b.waiting, r); i >= 0 {
+		b.waiting = slices.Delete(b.waiting, i, i+1)
 	}
-	r.used -= l.held - l.heldSmall
-	r.smallUsed -= l.heldSmall
-	l.held, l.heldSmall = 0, 0
-	if r.overdraft == l {
-		r.overdraft = nil
+	b.used -= r.held - r.heldSmall
+	b.smallUsed -= r.heldSmall
+	r.held, r.heldSmall = 0, 0
+	if b.overdraft == r {
+		b.overdraft = nil
 	}
-	r.advance()
+	b.advance()
 }
 
 // frameReserver is one session's FrameBudget.
@@ -258,10 +258,10 @@ func (b *frameReserver) Came(n int) { b.current.received.Add(int64(n)) }
 
 // detach returns the reservation of the frame just read, if any. The caller must release it.
 func (b *frameReserver) detach() *reservation {
-	l := b.current
+	r := b.current
 	b.current = nil
-	if l != nil {
-		b.budget.arrived(l)
+	if r != nil {
+		b.budget.arrived(r)
 	}
-	return l
+	return r
 }

@@ -77,11 +77,11 @@ func (h *Hub) Flushed(ctx context.Context) error {
 		h.mu.Unlock()
 		return nil
 	}
-	none := make(chan struct{})
-	h.flushed = append(h.flushed, none)
+	done := make(chan struct{})
+	h.flushed = append(h.flushed, done)
 	h.mu.Unlock()
 	select {
-	case <-none:
+	case <-done:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -95,8 +95,8 @@ func (h *Hub) addClosing(n int) {
 	if h.closing += n; h.closing > 0 {
 		return
 	}
-	for _, none := range h.flushed {
-		close(none)
+	for _, done := range h.flushed {
+		close(done)
 	}
 	h.flushed = nil
 }

@@ -185,11 +185,11 @@ const (
 
 // observe takes the commands of one read and the session's number of deliveries, and reports
 // whether the reader should pause before the next read.
-func (t *ackTrickle) observe(cmds []message.Command, written uint64) (rest bool) {
+func (t *ackTrickle) observe(cmds []message.Command, written uint64) (pause bool) {
 	if written != t.written {
 		*t = ackTrickle{written: written}
 	}
-	idle := t.acks // those that the loop has already handled
+	handled := t.acks // by the loop, before this read
 	for _, c := range cmds {
 		a, ok := c.(*message.MessageAck)
 		if !ok || a.ResponseRequired || !a.Transaction.IsZero() {
@@ -198,5 +198,5 @@ func (t *ackTrickle) observe(cmds []message.Command, written uint64) (rest bool)
 		}
 	}
 	t.acks += len(cmds)
-	return idle >= trickleAcks && len(cmds) < trickleFlood
+	return handled >= trickleAcks && len(cmds) < trickleFlood
 }

@@ -176,7 +176,7 @@ func (s *Session) Codec() Codec { return s.cfg.Codec }
 // Remote returns the peer's address.
 func (s *Session) Remote() string { return s.conn.Remote() }
 
-// Shaper returns what compresses or limits the session, or nil. It is valid from Handler.Up on.
+// Shaper returns the compression and bandwidth limit, or nil. It is valid from Handler.Up on.
 func (s *Session) Shaper() *transport.Shaper { return s.shaper }
 
 // PeerCertificates returns the peer's verified chain, or nil if it has presented none.

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// checkPurpose reports whether the key usage and Netscape's certificate type allow an issued
+// checkPurpose fails unless the key usage and Netscape's certificate type allow an issued
 // certificate for one side of a connection. Package x509 checks the extended key usage only.
 func checkPurpose(c *x509.Certificate, use x509.ExtKeyUsage) error {
 	usage, netscapeBit := x509.KeyUsageDigitalSignature, 0

@@ -116,7 +116,7 @@ func (c *Credentials) buildChains(presented []*x509.Certificate, use x509.ExtKey
 	return chains, err
 }
 
-// canIssue reports whether a certificate may be an issuer. Before version 3, none could say.
+// canIssue reports whether a certificate may be an issuer. X.509 has a CA flag since version 3.
 func canIssue(c *x509.Certificate) bool { return c.IsCA || c.Version < 3 }
 
 // CheckHostName is checkName for an address that has the option verifyHostName.
@@ -127,7 +127,7 @@ func CheckHostName(c *x509.Certificate, host string) error {
 	return nil
 }
 
-// checkName reports whether a certificate is for a host. As in Java, the common name counts if the
+// checkName fails unless a certificate is for a host. As in Java, the common name counts if the
 // certificate has no DNS names, and an IP address must be among its alternative names.
 func checkName(c *x509.Certificate, host string) error {
 	named := *c

@@ -214,8 +214,7 @@ func (w *watcher) check() {
 	case n != w.reads:
 		w.reads, w.lastRead = n, now
 	case w.c.held.Load() > 0:
-		since, _ := unackedFor(w.c.socket().Conn)
-		if at := now.Add(-since); at.After(w.lastRead) {
+		if at := now.Add(-unackedFor(w.c.socket().Conn)); at.After(w.lastRead) {
 			w.lastRead = at
 		}
 	}

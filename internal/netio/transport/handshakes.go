@@ -22,8 +22,8 @@ const (
 	// place to a new connection. Time spent waiting for a processor does not count, so a crowd of
 	// honest clients is served in turn.
 	slowHandshake = time.Second
-	// lookAgain is how often a full listener looks for such a peer.
-	lookAgain = 20 * time.Millisecond
+	// slowPeerPoll is how often a full listener looks for such a peer.
+	slowPeerPoll = 20 * time.Millisecond
 	// alertLinger is how long a refused peer has to read the alert. Closing at once would reset the
 	// connection, and the peer would not learn the cause.
 	alertLinger = time.Second
@@ -86,7 +86,7 @@ func (hs *handshakes) start(socket *Conn, handle func(*Conn)) {
 	for ctx := hs.group.Context(); !hs.add(h) && ctx.Err() == nil; {
 		select {
 		case <-hs.freed:
-		case <-time.After(lookAgain):
+		case <-time.After(slowPeerPoll):
 		}
 	}
 	if !hs.group.Go("TLS handshake", func(ctx context.Context) error {
@@ -230,7 +230,7 @@ func (h *pendingHandshake) setWaiting(on bool) {
 	if !h.waitingSince.IsZero() {
 		h.waited += now.Sub(h.waitingSince)
 	}
-	h.waitingSince = (time.Time{})
+	h.waitingSince = time.Time{}
 	if on {
 		h.waitingSince = now
 	}

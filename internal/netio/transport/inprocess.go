@@ -96,11 +96,6 @@ func (i *InProcess) Dial(ctx context.Context) (net.Conn, error) {
 
 // ListenInProcess returns a Listener for i, with the default options. log may be nil.
 func ListenInProcess(i *InProcess, log *slog.Logger) *Listener {
-	u := URI{Scheme: vmAddr("").Network(), Host: i.name, text: "vm://" + i.name}
+	u := URI{Scheme: "vm", Host: i.name, text: "vm://" + i.name}
 	return NewListener(i, u, DefaultOptions(), log)
 }
-
-var (
-	_ net.Listener = (*InProcess)(nil)
-	_ net.Addr     = vmAddr("")
-)

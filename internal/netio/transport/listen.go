@@ -36,9 +36,9 @@ type Listener struct {
 
 	handshakes *handshakes // nil without TLS
 
-	files          func() uint64 // returns the limit of open files; 0 is none
-	refused        atomic.Int64
-	reported, full time.Time
+	files                    func() uint64 // returns the limit of open files; 0 is none
+	refused                  atomic.Int64
+	lastFailure, lastRefusal time.Time // when each was last logged
 }
 
 // Listen opens the port of a connector's URI. Port 0 selects a free one. log may be nil.
@@ -117,21 +117,17 @@ func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 		}
 		pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
 		l.report(err, pause)
-		wait := time.NewTimer(pause)
-		select {
-		case <-wait.C:
-		case <-ctx.Done():
-			wait.Stop()
-			return nil
+		if rungroup.Sleep(ctx, pause) != nil {
+			return nil //nolint:nilerr // the end of ctx is no failure
 		}
 	}
 }
 
 func (l *Listener) report(err error, pause time.Duration) {
-	if time.Since(l.reported) < reportEvery {
+	if time.Since(l.lastFailure) < reportEvery {
 		return
 	}
-	l.reported = time.Now()
+	l.lastFailure = time.Now()
 	if errors.Is(err, platform.TooManySockets) || errors.Is(err, syscall.ENFILE) {
 		l.log.Error("too many open files: new connections wait; raise the limit of open "+
 			"files (ulimit -n, LimitNOFILE) or set maximumConnections",
@@ -151,7 +147,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 		l.refuse(c, "connections are refused: maximumConnections is reached; raise it in the uri",
 			slog.Int("maximumConnections", most))
 		return
-	case leavesTooFew(c, limit):
+	case usesReservedFile(c, limit):
 		l.refuse(c, "connections are refused: the remaining open files are reserved for the store and"+
 			" bridges; raise their limit (ulimit -n, LimitNOFILE)", slog.Uint64("limit", limit),
 			slog.Uint64("kept", ReservedFiles(limit)))
@@ -166,8 +162,8 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 	l.open.Add(-1)
 	l.refused.Add(1)
-	if time.Since(l.full) >= reportEvery {
-		l.full = time.Now()
+	if time.Since(l.lastRefusal) >= reportEvery {
+		l.lastRefusal = time.Now()
 		l.log.Warn(why, append(limits, slog.String("connector", l.uri.String()),
 			slog.String("remote", c.RemoteAddr().String()))...)
 	}
@@ -287,9 +283,9 @@ func ReservedFiles(limit uint64) uint64 {
 	return min(max(limit/reserveShare, min(limit/2, minReserve)), maxReserve)
 }
 
-// leavesTooFew reports whether c uses one of the reserved files. The system assigns the lowest free
-// descriptor, so its number is the count of open files.
-func leavesTooFew(c net.Conn, limit uint64) bool {
+// usesReservedFile reports whether c uses one of the reserved files. The system assigns the
+// lowest free descriptor, so its number is the count of open files.
+func usesReservedFile(c net.Conn, limit uint64) bool {
 	x, ok := c.(syscall.Conn)
 	if !ok || limit == 0 {
 		return false
@@ -298,7 +294,7 @@ func leavesTooFew(c net.Conn, limit uint64) bool {
 	if err != nil {
 		return false
 	}
-	few := false
-	err = raw.Control(func(fd uintptr) { few = uint64(fd) >= limit-ReservedFiles(limit) })
-	return err == nil && few
+	reserved := false
+	err = raw.Control(func(fd uintptr) { reserved = uint64(fd) >= limit-ReservedFiles(limit) })
+	return err == nil && reserved
 }

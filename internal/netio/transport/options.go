@@ -72,7 +72,7 @@ func ParseOptions(u URI) (Options, error) {
 			o.AMQPWireFormat[wire] = value
 			continue
 		}
-		if inactivity[name] {
+		if inactivityOptions[name] {
 			// ActiveMQ accepts these on a connector without the prefix wireFormat.
 			if _, set := u.Options["wireFormat."+name]; !set {
 				o.WireFormat[name] = value
@@ -136,7 +136,7 @@ func (o *Options) handshakeTimeout() time.Duration {
 	return cmp.Or(o.ConnectionTimeout, DefaultConnectionTimeout)
 }
 
-var inactivity = map[string]bool{
+var inactivityOptions = map[string]bool{
 	"maxInactivityDuration":            true,
 	"maxInactivityDurationInitalDelay": true, "minmumWireFormatVersion": true,
 }

@@ -43,7 +43,7 @@ type Shaper struct {
 
 	// Owned by the writer.
 	history []byte
-	due     time.Time // when the bytes written so far have been paid for
+	due     time.Time // when the bandwidth limit allows all bytes written so far
 }
 
 // Shape applies s to all later output of Fill, and returns the Shaper. Call it at most once, before

@@ -20,7 +20,7 @@ type secured struct {
 	*tls.Conn
 	records   *recordSocket
 	handshake *tlsconfig.Handshake
-	confirmed bool // data has arrived, so the peer has accepted the handshake; owned by the reader
+	accepted  bool // data has arrived, so the peer has accepted the handshake; owned by the reader
 }
 
 // recordSocket is the socket as crypto/tls sees it. It keeps the raw system calls, and applies
@@ -91,12 +91,12 @@ func (s *secured) conn() *Conn {
 func (s *secured) Read(p []byte) (int, error) {
 	n, err := s.Conn.Read(p)
 	if err != nil {
-		if n == 0 && !s.confirmed && tlsconfig.Alert(err) != "" {
+		if n == 0 && !s.accepted && tlsconfig.Alert(err) != "" {
 			err = s.handshake.Explain(err)
 		}
 		return n, err
 	}
-	s.confirmed, s.records.buffered = true, true
+	s.accepted, s.records.buffered = true, true
 	for more := 0; err == nil && n < len(p); n += more {
 		more, err = s.Conn.Read(p[n:]) // a real error is returned again by the next call
 	}

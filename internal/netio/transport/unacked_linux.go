@@ -9,24 +9,24 @@ import (
 
 // unackedFor returns how long the peer's TCP stack has acknowledged nothing, or 0 if no
 // acknowledgement is outstanding. A live machine acknowledges data and window probes even if its
-// program does not read. ok is false if this is unknown.
-func unackedFor(c net.Conn) (since time.Duration, ok bool) {
+// program does not read. It also returns 0 if the system does not say.
+func unackedFor(c net.Conn) time.Duration {
 	t, ok := c.(*net.TCPConn)
 	if !ok {
-		return 0, false
+		return 0
 	}
 	raw, err := t.SyscallConn()
 	if err != nil {
-		return 0, false
+		return 0
 	}
 	var info *unix.TCPInfo
 	if e := raw.Control(func(fd uintptr) {
 		info, err = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 	}); e != nil || err != nil {
-		return 0, false
+		return 0
 	}
 	if info.Unacked == 0 && info.Notsent_bytes == 0 && info.Probes == 0 {
-		return 0, true
+		return 0
 	}
-	return time.Duration(info.Last_ack_recv) * time.Millisecond, true
+	return time.Duration(info.Last_ack_recv) * time.Millisecond
 }

@@ -8,4 +8,4 @@ import (
 )
 
 // unackedFor is available only on Linux.
-func unackedFor(net.Conn) (since time.Duration, ok bool) { return 0, false }
+func unackedFor(net.Conn) time.Duration { return 0 }

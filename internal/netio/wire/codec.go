@@ -94,7 +94,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	frames.SetLimit(openwire.HelloLimit)
 	frames.SetRoom(s.FrameBudget())
 	enc := NewEncoder(peer.Format)
-	enc.SetApart(s.WriteApart)
+	enc.apart = s.WriteApart
 	enc.jakarta = needsJakartaNames(peer.Options)
 	return session.Agreement{
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),

@@ -118,7 +118,7 @@ type opaque struct {
 // nestedIn translates the structure inside a message or a response.
 func nestedIn(d *Decoder, x openwire.DataStructure) message.Command {
 	c := d.commandIn(x)
-	if _, no := c.(*message.Unknown); no {
+	if _, unknown := c.(*message.Unknown); unknown {
 		return &opaque{x: x}
 	}
 	return c

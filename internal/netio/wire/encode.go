@@ -17,7 +17,7 @@ type Encoder struct {
 	fast     *fastpath.Encoder // nil if the format has no fast path
 	s        *scratch          // nil until a message does not take the fast path
 	response openwire.Response
-	apart    func(at int, b []byte) // may be nil
+	apart    func(at int, b []byte) // see session.Stream.WriteApart; nil copies large bodies
 
 	jakarta bool // see needsJakartaNames
 }
@@ -30,10 +30,6 @@ func NewEncoder(f openwire.Format) *Encoder {
 	}
 	return e
 }
-
-// SetApart makes the encoder pass large bodies to apart instead of copying them. at is the body's
-// offset in the encoded output.
-func (e *Encoder) SetApart(apart func(at int, b []byte)) { e.apart = apart }
 
 func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 	if e.apart == nil {

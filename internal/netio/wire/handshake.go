@@ -89,11 +89,9 @@ func (o *Offer) set(name, value string) (allowed string) {
 	case "version":
 		allowed = integer(value, 1, openwire.MaxVersion, &n)
 		o.Version = int(n)
-		return allowed
 	case "minmumWireFormatVersion", "minimumWireFormatVersion":
 		allowed = integer(value, 0, openwire.MaxVersion, &n)
 		o.MinVersion = int(n)
-		return allowed
 	case "tightEncodingEnabled":
 		return boolean(value, &h.TightEncodingEnabled)
 	case "cacheEnabled":
@@ -101,7 +99,6 @@ func (o *Offer) set(name, value string) (allowed string) {
 	case "cacheSize":
 		allowed = integer(value, 0, math.MaxInt16, &n)
 		h.CacheSize = int32(n)
-		return allowed
 	case "tcpNoDelayEnabled":
 		return boolean(value, &h.TCPNoDelayEnabled)
 	case "sizePrefixDisabled":
@@ -111,15 +108,12 @@ func (o *Offer) set(name, value string) (allowed string) {
 	case "maxInactivityDuration":
 		allowed = integer(value, math.MinInt32, math.MaxInt32, &n)
 		h.MaxInactivityDuration = time.Duration(max(n, 0)) * time.Millisecond
-		return allowed
 	case "maxInactivityDurationInitalDelay":
 		allowed = integer(value, 0, math.MaxInt32, &n)
 		h.MaxInactivityDurationInitialDelay = time.Duration(n) * time.Millisecond
-		return allowed
 	case "maxFrameSize":
 		allowed = integer(value, 1, math.MaxInt64, &n)
 		h.MaxFrameSize, o.FrameLimit = n, n
-		return allowed
 	case "compress":
 		return boolean(value, &o.Shape.Compress)
 	case "maxBytesPerSecond":
@@ -129,7 +123,7 @@ func (o *Offer) set(name, value string) (allowed string) {
 	case "maxFrameSizeEnabled":
 		return boolean(value, &h.MaxFrameSizeEnabled)
 	}
-	return ""
+	return allowed
 }
 
 // integer parses a number from low to high. It returns "" or a description of the allowed values.
@@ -156,7 +150,6 @@ type Peer struct {
 	Remote       string // the peer's address
 	Format       openwire.Format
 	Options      openwire.HelloOptions // as the peer offered them
-	Version      int                   // as the peer offered it
 	HopwireLevel int                   // the lower of both levels; 0 if the peer is not Hopwire
 	HopwireRun   int64                 // changes at each start of the peer; 0 if not sent
 	HopwireClock int64                 // ms since the epoch; 0 if not sent
@@ -184,7 +177,7 @@ func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote st
 	if err != nil {
 		return Peer{}, err
 	}
-	p := Peer{Remote: remote, Format: f, Version: int(theirs.Version)}
+	p := Peer{Remote: remote, Format: f}
 	if p.Options, err = theirs.Options(); err != nil {
 		return Peer{}, err
 	}

@@ -234,6 +234,7 @@ func cutOptions(text string) (name, options string) {
 	return strings.Join(names, ","), options
 }
 
+// plainIn is destinationIn without the options.
 func plainIn(x *openwire.Destination) message.Destination {
 	d, _ := destinationIn(x)
 	return d

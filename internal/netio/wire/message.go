@@ -59,13 +59,13 @@ func (d *Decoder) messageIn(x *openwire.Message, m *message.Message) *message.Me
 	}
 	if x.OriginalTransactionID != nil || x.Cluster != nil || x.TargetConsumerID != nil ||
 		x.Type == openwire.TypeBlobMessage {
-		m.SetExtra(d.rareIn(x))
+		m.SetExtra(d.extraIn(x))
 	}
 	m.Empty |= nulls(x)
 	return m
 }
 
-func (d *Decoder) rareIn(x *openwire.Message) message.Extra {
+func (d *Decoder) extraIn(x *openwire.Message) message.Extra {
 	r := message.Extra{OriginalTransaction: transactionIn(x.OriginalTransactionID),
 		Cluster: d.clusters.in(x.Cluster), TargetConsumer: consumerIn(x.TargetConsumerID)}
 	if x.Type == openwire.TypeBlobMessage {
@@ -175,7 +175,7 @@ type scratch struct {
 	producer, origin  openwire.ProducerId
 	dest, orig, reply openwire.Destination
 	target            openwire.ConsumerId
-	tx, otx           scratchTx
+	tx, originalTx    scratchTx
 	path, cluster     scratchPath
 	dispatch          openwire.MessageDispatch
 	consumer          openwire.ConsumerId
@@ -257,15 +257,15 @@ func consumerTo(x *openwire.ConsumerId, id message.ConsumerID, nulls bool) *open
 	return x
 }
 
-// noRare stands in for a nil Message.Rare.
-var noRare message.Extra
+// noExtra stands in for a nil Message.Extra.
+var noExtra message.Extra
 
 // message translates m into the scratch message, which is valid until the next call.
 func (s *scratch) message(m *message.Message) *openwire.Message {
 	is := func(bit uint16) bool { return m.Empty&bit != 0 }
-	rare := m.Extra
-	if rare == nil {
-		rare = &noRare
+	extra := m.Extra
+	if extra == nil {
+		extra = &noExtra
 	}
 	s.msg = openwire.Message{
 		BaseCommand:               headOut(&m.Header),
@@ -275,7 +275,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		TransactionID:             s.tx.out(m.Transaction, is(nullsTransaction)),
 		OriginalDestination:       destinationTo(&s.orig, m.OriginalDestination),
 		MessageID:                 s.messageID(m),
-		OriginalTransactionID:     s.otx.out(rare.OriginalTransaction, is(nullsOriginal)),
+		OriginalTransactionID:     s.originalTx.out(extra.OriginalTransaction, is(nullsOriginal)),
 		GroupID:                   m.GroupID,
 		GroupSequence:             m.GroupSequence,
 		CorrelationID:             m.CorrelationID,
@@ -287,7 +287,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		JMSType:                   m.Type,
 		Content:                   m.Content,
 		MarshalledProperties:      m.Properties,
-		TargetConsumerID:          consumerTo(&s.target, rare.TargetConsumer, is(nullsTarget)),
+		TargetConsumerID:          consumerTo(&s.target, extra.TargetConsumer, is(nullsTarget)),
 		Compressed:                m.Compressed,
 		RedeliveryCounter:         m.RedeliveryCounter,
 		BrokerPath:                s.path.out(m.BrokerPath),
@@ -295,7 +295,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		UserID:                    m.UserID,
 		ReceivedByDFBridge:        m.ReceivedByDFBridge,
 		Droppable:                 m.Droppable,
-		Cluster:                   s.cluster.out(rare.Cluster),
+		Cluster:                   s.cluster.out(extra.Cluster),
 		BrokerInTime:              m.BrokerInTime,
 		BrokerOutTime:             m.BrokerOutTime,
 		JMSXGroupFirstForConsumer: m.GroupFirst,
@@ -307,7 +307,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 	if m.Data != nil {
 		s.msg.DataStructure = nestedOut(m.Data)
 	}
-	if x := rare.Blob; x != nil {
+	if x := extra.Blob; x != nil {
 		s.msg.RemoteBlobURL, s.msg.MIMEType = x.URL, x.MIMEType
 		s.msg.DeletedByBroker = x.DeletedByBroker
 	}

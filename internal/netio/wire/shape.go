@@ -17,7 +17,7 @@ const (
 	shapeLevel     = 3
 )
 
-// MinBytesPerSecond is the lowest bandwidth limit. A peer's lower wish is raised to it.
+// MinBytesPerSecond is the lowest bandwidth limit. A peer that asks for less gets this.
 const MinBytesPerSecond = 1000
 
 // withShape adds the offer's Shape to its handshake properties.

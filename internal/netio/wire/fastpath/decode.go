@@ -23,7 +23,7 @@ type Decoder struct {
 		group, jmsType, user                  string
 	}
 	path  []message.BrokerID // the previous broker path; immutable
-	rare  *message.Extra     // the previous one; immutable
+	extra *message.Extra     // the previous one; immutable
 	names *[keptNames]string // interned by hash; allocated when a field first changes
 
 	// These are allocated with the first message and the first acknowledgement.
@@ -344,10 +344,10 @@ func (d *Decoder) transaction() (id message.TransactionID) {
 // originalTransaction returns a value that all messages of one original transaction share.
 func (d *Decoder) originalTransaction(id message.TransactionID) *message.Extra {
 	d.require(len(id.Connection) <= keptNameBytes)
-	if !d.declined && (d.rare == nil || d.rare.OriginalTransaction != id) {
-		d.rare = &message.Extra{OriginalTransaction: id}
+	if !d.declined && (d.extra == nil || d.extra.OriginalTransaction != id) {
+		d.extra = &message.Extra{OriginalTransaction: id}
 	}
-	return d.rare
+	return d.extra
 }
 
 // brokerPath returns a shared path. It has no spare capacity, so appending to it copies it.
