@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -171,10 +172,8 @@ func (x *reader) readHeader(p *parser, prepared bool) *dest {
 // dest reads the id of a destination that must have one of the roles.
 func (x *reader) dest(p *parser, roles ...record.Role) *dest {
 	id := store.DestID(p.number())
-	for _, role := range roles {
-		if d := x.dests[id]; d != nil && d.role == role {
-			return d
-		}
+	if d := x.dests[id]; d != nil && slices.Contains(roles, d.role) {
+		return d
 	}
 	p.fail(fmt.Errorf("destination %d is unknown or of another kind", id))
 	return &dest{}
@@ -246,7 +245,7 @@ func (x *reader) readPeer(p *parser) error {
 		if r.N <= last || r.N >= next {
 			p.fail(fmt.Errorf("record %d is out of order", r.N))
 		}
-		if p.failed() {
+		if p.err != nil {
 			break
 		}
 		add(store.PutDedup, r)
@@ -310,7 +309,7 @@ func (x *reader) readLoss(p *parser) error {
 	if len(x.summary.Losses) < maxLosses {
 		x.summary.Losses = append(x.summary.Losses, l)
 	}
-	if p.failed() || x.onLoss == nil {
+	if p.err != nil || x.onLoss == nil {
 		return nil
 	}
 	return x.onLoss(&l)

@@ -96,7 +96,7 @@ func Read(ctx context.Context, f *Files, o Options) (*Content, error) {
 		s.collectBranches(branches)
 		for _, d := range s.destinations {
 			d.finish()
-			if d.matters() {
+			if d.needsImport() {
 				c.Destinations = append(c.Destinations, d)
 			}
 		}

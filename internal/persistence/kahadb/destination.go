@@ -173,9 +173,9 @@ func (d *Destination) finish() {
 	d.entries, d.subscriptions, d.unknown = nil, nil, nil
 }
 
-// matters reports whether a destination has anything to import; call it after finish. An empty
+// needsImport reports whether a destination has anything to import; call it after finish. An empty
 // queue is imported because a virtual topic may feed it, unless its name is a consumer's wildcard.
-func (d *Destination) matters() bool {
+func (d *Destination) needsImport() bool {
 	return !d.Name.IsTemp() && (len(d.Messages) > 0 || len(d.Subscriptions) > 0 ||
 		d.Name.IsQueue() && !d.Name.IsPattern())
 }

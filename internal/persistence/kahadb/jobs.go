@@ -52,7 +52,6 @@ func (t jobTable) apply(at location, r *record) error {
 		}
 	case kindDestroyScheduler:
 		clear(t)
-	default:
 	}
 	return nil
 }

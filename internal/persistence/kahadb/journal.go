@@ -104,13 +104,6 @@ func (j *journal) has(number uint32) bool {
 	return found
 }
 
-func (j *journal) bytes() (sum int64) {
-	for _, f := range j.files {
-		sum += f.size
-	}
-	return sum
-}
-
 func (j *journal) damage(at location, reason string) *Damage {
 	return &Damage{Path: j.path(at.file()), Offset: at.offset(), Reason: reason}
 }

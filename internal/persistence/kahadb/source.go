@@ -120,7 +120,9 @@ func (f *Files) HasStore() bool { return len(f.stores) > 0 || f.decisions != nil
 // Size returns the number of journal files and their bytes.
 func (f *Files) Size() (count int, bytes int64) {
 	for _, j := range f.all() {
-		count, bytes = count+len(j.files), bytes+j.bytes()
+		for _, file := range j.files {
+			count, bytes = count+1, bytes+file.size
+		}
 	}
 	return count, bytes
 }

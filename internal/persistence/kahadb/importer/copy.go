@@ -30,9 +30,9 @@ type copier struct {
 
 	lists         map[message.Destination]*list
 	subscriptions map[subscriptionKey]*subscription
-	// withheld has a key for each message that a prepared branch has acknowledged. The value is nil
-	// until the message has been written to the new store.
-	withheld map[ackKey]*store.AckRef
+	// preparedAcks has a key for each message that a prepared branch has acknowledged. The value is
+	// nil until the message has been written to the new store.
+	preparedAcks map[ackKey]*store.AckRef
 }
 
 type subscriptionKey struct{ clientID, name string }
@@ -54,10 +54,10 @@ func Copy(ctx context.Context, content *kahadb.Content, to Target, now int64,
 	c := &copier{writer: writer{target: to}, content: content, now: now, progress: progress,
 		report: &Report{Warnings: slices.Clone(content.Warnings)},
 		lists:  map[message.Destination]*list{}, subscriptions: map[subscriptionKey]*subscription{},
-		withheld: map[ackKey]*store.AckRef{}}
+		preparedAcks: map[ackKey]*store.AckRef{}}
 	for _, b := range content.Branches {
 		for _, ack := range b.Acks {
-			c.withheld[ackKey{ack.Entry, ack.Subscription}] = nil
+			c.preparedAcks[ackKey{ack.Entry, ack.Subscription}] = nil
 		}
 	}
 	c.defineSubscriptions()
@@ -157,7 +157,7 @@ func (c *copier) copyDestination(ctx context.Context, d *kahadb.Destination) err
 		if d.Name.IsQueue() {
 			seq := c.claim(l, m, l.next(m, prioritized), prioritized)
 			c.put(l, seq, m)
-			c.withhold(ackKey{entry: e}, l, seq, m)
+			c.notePreparedAck(ackKey{entry: e}, l, seq, m)
 			item.Messages++
 		} else if c.publish(l, subscribers, e, m, prioritized) {
 			item.Messages++
@@ -208,15 +208,15 @@ func (c *copier) publish(log *list, subscribers []subscriber, e *kahadb.Entry, m
 		seq := c.claim(s.list, m, m.BrokerSequence, prioritized)
 		c.add(store.Op{Kind: store.PutReference, Dest: s.header.ID, Seq: seq, Source: log.header.ID,
 			Expiration: m.Expiration}, 0)
-		c.withhold(ackKey{e, s.stored}, s.list, seq, m)
+		c.notePreparedAck(ackKey{e, s.stored}, s.list, seq, m)
 	}
 	return stored
 }
 
-// withhold notes where a message is stored, if a prepared branch has acknowledged it.
-func (c *copier) withhold(key ackKey, l *list, seq store.Seq, m *message.Message) {
-	if _, ok := c.withheld[key]; ok {
-		c.withheld[key] = &store.AckRef{Dest: l.header.ID, Seq: seq, Expiration: m.Expiration,
+// notePreparedAck records where a message is stored, if a prepared branch has acknowledged it.
+func (c *copier) notePreparedAck(key ackKey, l *list, seq store.Seq, m *message.Message) {
+	if _, ok := c.preparedAcks[key]; ok {
+		c.preparedAcks[key] = &store.AckRef{Dest: l.header.ID, Seq: seq, Expiration: m.Expiration,
 			Size: m.Size(), Redelivery: m.RedeliveryCounter}
 	}
 }
@@ -227,9 +227,9 @@ func (c *copier) copyBranch(ctx context.Context, b *kahadb.Branch) error {
 	p := &store.Prepared{ID: b.ID, Time: c.now}
 	for _, ack := range b.Acks {
 		key := ackKey{ack.Entry, ack.Subscription}
-		if ref := c.withheld[key]; ref != nil {
+		if ref := c.preparedAcks[key]; ref != nil {
 			p.Acks = append(p.Acks, *ref)
-			delete(c.withheld, key)
+			delete(c.preparedAcks, key)
 		}
 	}
 	var sends []*message.Message
