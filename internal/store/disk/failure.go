@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/disk/retryfs"
@@ -86,7 +87,7 @@ func (s *Store) onUnreadable(err error) {
 // withRemedy appends advice to an error that says that the disk cannot read a file.
 func (s *Store) withRemedy(err error) error {
 	switch {
-	case !integrity.IsUnreadable(err):
+	case !platform.IsUnreadable(err):
 		return err
 	case s.opts.Volatile:
 		return fmt.Errorf("%w; check the disk, then restart the broker", err)

@@ -18,9 +18,7 @@ type BoundsChecker struct {
 
 // NewBoundsChecker returns a BoundsChecker.
 func NewBoundsChecker() *BoundsChecker {
-	o := &pebble.Options{}
-	o.EnsureDefaults()
-	return &BoundsChecker{o.MakeReaderOptions()}
+	return &BoundsChecker{pebble.DefaultOptions().MakeReaderOptions()}
 }
 
 // Bounds returns the first and the last key of a table. A key that cannot be read is nil: damage is

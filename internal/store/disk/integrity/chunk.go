@@ -136,19 +136,19 @@ func fixFlippedBit(b []byte, num uint32) bool {
 	if end <= 6 || end > len(b) {
 		return false
 	}
-	differs := crc32.Checksum(b[6:end], castagnoli) ^ unmasked(binary.LittleEndian.Uint32(b))
-	var of [8]uint32
-	for bit := range of {
-		of[bit] = castagnoli[1<<bit]
+	difference := crc32.Checksum(b[6:end], castagnoli) ^ unmasked(binary.LittleEndian.Uint32(b))
+	var effect [8]uint32 // of flipping each bit of byte i
+	for bit := range effect {
+		effect[bit] = castagnoli[1<<bit]
 	}
 	for i := end - 1; i >= 6; i-- {
-		for bit, c := range of {
-			if c == differs {
+		for bit, c := range effect {
+			if c == difference {
 				b[i] ^= 1 << bit
 				_, v := chunkAt(b, num)
 				return v == chunkValid
 			}
-			of[bit] = castagnoli[byte(c)] ^ c>>8
+			effect[bit] = castagnoli[byte(c)] ^ c>>8
 		}
 	}
 	return false

@@ -112,7 +112,7 @@ func ContentOf(fs vfs.FS, dir string) (Content, error) {
 	has := Nothing
 	for _, name := range names {
 		switch {
-		case strings.HasPrefix(name, manifestPrefix), strings.HasSuffix(name, ".sst"):
+		case strings.HasPrefix(name, manifestPrefix), strings.HasSuffix(name, tableSuffix):
 			return Database, nil
 		case name == ledgerName:
 			has = LedgerOnly

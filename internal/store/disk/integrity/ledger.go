@@ -154,7 +154,7 @@ func parseTail(b []byte) (l tailRecord, bad bool) {
 	}
 	intact := has(tailSize)
 	if !intact && !has(oldTailSize) {
-		return l, slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
+		return l, !allZero(b)
 	}
 	l.num = uint32(binary.BigEndian.Uint64(b[4:]))
 	l.size = int64(binary.BigEndian.Uint64(b[12:]))

@@ -20,7 +20,7 @@ type RecoveredFS struct {
 	vfs.FS
 	mem    *vfs.MemFS        // holds the corrected files
 	shown  map[string]string // from a path to its replacement in mem
-	more   []string          // names that are listed although they do not exist
+	added  []string          // names that are listed although they do not exist
 	hidden []string
 	sizes  map[string]int64  // table sizes according to the manifest, by path
 	tails  map[string][]byte // bytes that appear after a table's own, by path
@@ -51,7 +51,7 @@ func (fs *RecoveredFS) List(dir string) ([]string, error) {
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return slices.Contains(fs.hidden, name)
 	})
-	return append(names, fs.more...), err
+	return append(names, fs.added...), err
 }
 
 // Logs returns the paths of the needed write-ahead logs, oldest first.
@@ -131,14 +131,14 @@ func Recover(fs vfs.FS, db string) (*RecoveredFS, []string, error) {
 	current := s.current
 	if best := bestManifest(fs, db, &s); best != current {
 		current = best
-		out.more = append(out.more, fmt.Sprintf("%s%06d.%s", markerPrefix, lastMarker, current))
+		out.added = append(out.added, fmt.Sprintf("%s%06d.%s", markerPrefix, lastMarker, current))
 	}
 	out.ManifestLost = current == "" || s.ledger.current != "" && current != s.ledger.current
 	if !slices.ContainsFunc(s.names, func(name string) bool {
 		return strings.HasPrefix(name, formatMarker)
 	}) {
 		report = append(report, DB+"/"+formatMarker+"* is missing")
-		out.more = append(out.more, fmt.Sprintf("%s%06d.%03d", formatMarker, lastMarker,
+		out.added = append(out.added, fmt.Sprintf("%s%06d.%03d", formatMarker, lastMarker,
 			pebble.FormatTableFormatV6))
 	}
 	if name, why := BadOptions(fs, db); why != nil {
@@ -178,14 +178,12 @@ func (fs *RecoveredFS) recoverLogs(db string, s *dirScan, below uint64) (report 
 		return !strings.HasSuffix(name, logSuffix) || isFlushed(name, below)
 	})
 	for name := range s.ledger.durable {
-		fs.WritesLost = fs.WritesLost || strings.HasSuffix(name, logSuffix) && !slices.Contains(s.names,
-			name) &&
-			!isFlushed(name, below)
+		needed := strings.HasSuffix(name, logSuffix) && !isFlushed(name, below)
+		fs.WritesLost = fs.WritesLost || needed && !slices.Contains(s.names, name)
 	}
 	for i, name := range logs {
-		m, err := fs.recoverFile(db, name, logFixer{num: fileNumber(name),
-			durable: s.ledger.durable[name]},
-			i < len(logs)-1)
+		fixer := logFixer{num: fileNumber(name), durable: s.ledger.durable[name]}
+		m, err := fs.recoverFile(db, name, fixer, i < len(logs)-1)
 		if err != nil {
 			return nil, err
 		}
@@ -264,9 +262,7 @@ func BadOptions(fs vfs.FS, db string) (name string, why error) {
 	if err != nil {
 		return "", nil //nolint:nilerr // pebble reports it
 	}
-	o := &pebble.Options{}
-	o.EnsureDefaults()
-	return last, o.CheckCompatibility(db, string(text))
+	return last, pebble.DefaultOptions().CheckCompatibility(db, string(text))
 }
 
 // logFixer recovers one log or manifest.
@@ -392,7 +388,7 @@ func (m *logFixer) nextChunk(at int) (next int, isDamage bool) {
 	next = len(m.data)
 	for i := at + 1; i < len(m.data); {
 		c, v := chunkAt(m.rest(i), m.num)
-		if v != chunkValid || c.size > len(m.rest(i)) {
+		if v != chunkValid {
 			i++
 			continue
 		}

@@ -75,7 +75,7 @@ func (h sources) Less(i, j int) bool {
 	return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(b.seq, a.seq),
 		cmp.Compare(b.rank, a.rank)) < 0
 }
-func (h *sources) Push(x any) { *h = append(*h, x.(*source)) } //nolint:forcetypeassert // of heap
+func (h *sources) Push(x any) { *h = append(*h, x.(*source)) }
 func (h *sources) Pop() any {
 	last := len(*h) - 1
 	x := (*h)[last]
@@ -175,12 +175,12 @@ func (m *merger) add(t Table, rank int) error {
 		kv := it.SeekGE(t.Lo, 0)
 		// An older version of a key, kept for a snapshot, has its value in a separate value block. It is
 		// used only if the newest version is lost.
-		leads := r.Attributes.Has(sstable.AttributeValueBlocks)
+		hasValueBlocks := r.Attributes.Has(sstable.AttributeValueBlocks)
 		var last []byte // the last key that was returned
 		s.next = func() (e entry, ok bool, err error) {
 			for ; kv != nil && bytes.Compare(kv.K.UserKey, t.Hi) <= 0; kv = it.Next() {
-				apart := !kv.V.IsInPlaceValue()
-				if last != nil && bytes.Equal(kv.K.UserKey, last) || apart && !leads {
+				inValueBlock := !kv.V.IsInPlaceValue()
+				if last != nil && bytes.Equal(kv.K.UserKey, last) || inValueBlock && !hasValueBlocks {
 					continue
 				}
 				e = entry{key: kv.K.UserKey, seq: uint64(kv.SeqNum())}
@@ -190,7 +190,7 @@ func (m *merger) add(t Table, rank int) error {
 				default:
 					e.deleted = true
 				}
-				if apart && err != nil && IsDamage(err) {
+				if inValueBlock && err != nil && IsDamage(err) {
 					continue // its value is lost too
 				}
 				last = append(last[:0], e.key...)
@@ -233,15 +233,15 @@ func (m *merger) addTombstones(r *sstable.Reader) error {
 	return err
 }
 
-// addLogs adds the entries of the logs whose sequence number is above than.
-func (m *merger) addLogs(paths []string, than uint64, rank int) error {
+// addLogs adds the entries of the logs whose sequence number is above flushed.
+func (m *merger) addLogs(paths []string, flushed uint64, rank int) error {
 	var list []entry
 	for _, path := range paths {
 		data, err := Read(m.fs, path)
 		if err != nil {
 			return err
 		}
-		list = m.entriesOf(list, data, path, than)
+		list = m.entriesOf(list, data, path, flushed)
 	}
 	if len(list) == 0 {
 		return nil
@@ -261,7 +261,7 @@ func (m *merger) addLogs(paths []string, than uint64, rank int) error {
 }
 
 // entriesOf appends the entries of a log, up to the first damage.
-func (m *merger) entriesOf(list []entry, data []byte, path string, than uint64) []entry {
+func (m *merger) entriesOf(list []entry, data []byte, path string, flushed uint64) []entry {
 	for _, rec := range records(data, fileNumber(m.fs.PathBase(path))) {
 		h, ok := batchrepr.ReadHeader(rec)
 		if !ok {
@@ -277,7 +277,7 @@ func (m *merger) entriesOf(list []entry, data []byte, path string, than uint64) 
 				continue
 			}
 			switch {
-			case seq <= than:
+			case seq <= flushed:
 			case kind == pebble.InternalKeyKindRangeDelete:
 				m.tombstones = append(m.tombstones, tombstone{key, value, seq})
 			case kind == pebble.InternalKeyKindSet:
@@ -322,9 +322,7 @@ type newestFirst []tombstone
 func (h newestFirst) Len() int           { return len(h) }
 func (h newestFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h newestFirst) Less(i, j int) bool { return h[i].seq > h[j].seq }
-func (h *newestFirst) Push(x any) {
-	*h = append(*h, x.(tombstone)) //nolint:forcetypeassert // of heap
-}
+func (h *newestFirst) Push(x any)        { *h = append(*h, x.(tombstone)) }
 func (h *newestFirst) Pop() any {
 	last := len(*h) - 1
 	x := (*h)[last]

@@ -96,17 +96,15 @@ func shape(b []byte, at int) string {
 type Salvager struct {
 	options          *pebble.Options
 	properties       []byte // the sample's properties block, with its trailer
-	valued           []byte // the same for a table that has value blocks
+	valueProperties  []byte // the same for a table that has value blocks
 	records, ranges  string // the shapes of the kinds of blocks
 	index, metaIndex string
 }
 
 // NewSalvager returns a Salvager.
 func NewSalvager(ctx context.Context) (*Salvager, error) {
-	o := &pebble.Options{}
-	o.EnsureDefaults()
-	p := &Salvager{options: o}
-	r, _, valued, err := p.sampleTable(2)
+	p := &Salvager{options: pebble.DefaultOptions()}
+	r, _, valueProperties, err := p.sampleTable(2)
 	if err == nil {
 		err = r.Close()
 	}
@@ -118,7 +116,7 @@ func NewSalvager(ctx context.Context) (*Salvager, error) {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	p.properties, p.valued = properties, valued
+	p.properties, p.valueProperties = properties, valueProperties
 	for _, x := range []struct {
 		h     block.Handle
 		at    int
@@ -137,8 +135,7 @@ func NewSalvager(ctx context.Context) (*Salvager, error) {
 
 // sampleTable writes a table with several versions of one key, and a range tombstone.
 func (p *Salvager) sampleTable(records int) (r *sstable.Reader, l *sstable.Layout,
-	properties []byte,
-	err error) {
+	properties []byte, err error) {
 	mem := vfs.NewMem()
 	f, err := mem.Create("t", vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -180,16 +177,16 @@ func readBlock(ctx context.Context, r *sstable.Reader, h block.Handle) (b []byte
 
 // blocks is the result of scanning a table.
 type blocks struct {
-	records []block.Handle
-	last    [][]byte // the last key of each data block
-	ranges  block.Handle
-	values  []byte        // the meta-index entry for the value blocks
-	index   *block.Handle // the first index block
-	listed  bool          // the meta-index was found
-	ranged  bool          // the meta-index lists range tombstones
-	other   block.Handle  // the last unclassified block: the properties, which follow range tombstones
-	bytes   int64         // total size of the valid blocks
-	gapless uint64        // the offset of the first gap between them
+	records      []block.Handle
+	last         [][]byte // the last key of each data block
+	ranges       block.Handle
+	values       []byte        // the meta-index entry for the value blocks
+	index        *block.Handle // the first index block
+	hasMetaIndex bool          // the meta-index was found
+	listsRanges  bool          // the meta-index lists range tombstones
+	other        block.Handle  // the last unclassified block: the properties, after the tombstones
+	bytes        int64         // total size of the valid blocks
+	firstGap     uint64        // the offset of the first gap between them
 }
 
 // find scans a table for its blocks.
@@ -209,8 +206,8 @@ func (p *Salvager) find(ctx context.Context, data []byte) (out blocks, err error
 	defer func() { _ = r.Close() }()
 	for _, h := range found {
 		out.bytes += int64(h.Length) + blockTrailer
-		if h.Offset == out.gapless {
-			out.gapless += h.Length + blockTrailer
+		if h.Offset == out.firstGap {
+			out.firstGap += h.Length + blockTrailer
 		}
 		b, done, err := readBlock(ctx, r, h)
 		if err != nil {
@@ -226,7 +223,7 @@ func (p *Salvager) find(ctx context.Context, data []byte) (out blocks, err error
 func (p *Salvager) classify(out *blocks, h block.Handle, b []byte) {
 	switch {
 	case shape(b, dataHeader) == p.records:
-		if key := p.lastKey(b); key != nil {
+		if _, key := p.keysOf(b); key != nil {
 			out.records, out.last = append(out.records, h), append(out.last, key)
 		}
 	case shape(b, dataHeader) == p.ranges:
@@ -236,9 +233,9 @@ func (p *Salvager) classify(out *blocks, h block.Handle, b []byte) {
 	case shape(b, 0) == p.metaIndex:
 		var list colblk.KeyValueBlockDecoder
 		list.Init(b)
-		out.listed = true
+		out.hasMetaIndex = true
 		for name := range list.All() {
-			out.ranged = out.ranged || string(name) == listRanges
+			out.listsRanges = out.listsRanges || string(name) == listRanges
 		}
 		out.values = valuesIn(b)
 	default:
@@ -256,11 +253,6 @@ func valuesIn(b []byte) []byte {
 		}
 	}
 	return nil
-}
-
-func (p *Salvager) lastKey(b []byte) []byte {
-	_, last := p.keysOf(b)
-	return last
 }
 
 // keysOf returns the first and last key of a data block, or nil if it is not one.
@@ -297,7 +289,7 @@ func (p *Salvager) tail(at int, of blocks) (out []byte) {
 	}
 	out = append(out, p.properties...)
 	if of.values != nil {
-		out = append(out[:0], p.valued...)
+		out = append(out[:0], p.valueProperties...)
 	}
 	properties := block.Handle{Offset: uint64(at), Length: uint64(len(out) - blockTrailer)}
 
@@ -310,7 +302,7 @@ func (p *Salvager) tail(at int, of blocks) (out []byte) {
 	if of.ranges.Length > 0 {
 		list.AddKV([]byte(listRanges), varints(of.ranges))
 	}
-	listed := put(list.Finish(list.Rows()))
+	metaIndex := put(list.Finish(list.Rows()))
 
 	var index colblk.IndexBlockWriter
 	index.Init()
@@ -322,7 +314,7 @@ func (p *Salvager) tail(at int, of blocks) (out []byte) {
 	magic, version := tableFormat.AsTuple()
 	footer := make([]byte, tableFormat.FooterSize())
 	footer[0] = byte(block.ChecksumTypeCRC32c)
-	copy(footer[1:], append(varints(listed), varints(indexed)...))
+	copy(footer[1:], append(varints(metaIndex), varints(indexed)...))
 	end := len(footer) - len(magic) // the footer ends with a checksum, the version and the magic
 	copy(footer[end:], magic)
 	binary.LittleEndian.PutUint32(footer[end-4:], version)
@@ -343,8 +335,8 @@ func (b *blocks) complete(largest []byte) bool {
 	}
 	isLast := b.index != nil && b.index.Offset == end ||
 		len(b.last) > 0 && bytes.Equal(b.last[len(b.last)-1], largest)
-	return isLast && (b.ranges.Length > 0 || b.listed && !b.ranged ||
-		b.other.Length > 0 && b.other.Offset < b.gapless)
+	return isLast && (b.ranges.Length > 0 || b.hasMetaIndex && !b.listsRanges ||
+		b.other.Length > 0 && b.other.Offset < b.firstGap)
 }
 
 // Tail is a rebuilt end of a table.
@@ -459,8 +451,8 @@ func (p *Salvager) Reader(ctx context.Context, f vfs.File) (*sstable.Reader, err
 }
 
 // Check reports whether a data block of a table is damaged (bad), and whether its tail or its range
-// tombstones are (tailless), without which pebble reads nothing. It closes the file.
-func (p *Salvager) Check(ctx context.Context, file vfs.File, path string) (bad, tailless bool,
+// tombstones are (badTail), without which pebble reads nothing. It closes the file.
+func (p *Salvager) Check(ctx context.Context, file vfs.File, path string) (bad, badTail bool,
 	err error) {
 	f := &checkedFile{file, path}
 	reader, err := p.Reader(ctx, f)
@@ -494,7 +486,7 @@ func blockIntact(ctx context.Context, f vfs.File, h block.Handle) (bool, error) 
 		return true, err
 	}
 	b := make([]byte, h.Length+blockTrailer)
-	_, err := f.ReadAt(b, int64(h.Offset)) //nolint:gosec // below its size
+	_, err := f.ReadAt(b, int64(h.Offset))
 	return checksumOK(b), err
 }
 

@@ -90,7 +90,7 @@ func Obstacle(fs vfs.FS, dir string) string {
 // Swap replaces the old database, which is renamed to kept, with the new one.
 func Swap(fs vfs.FS, dir, kept string) error {
 	db := DBName(fs, dir)
-	for i, x := range [][2]string{{New, ready}, {db, kept}, {ready, db}} {
+	for _, x := range [][2]string{{New, ready}, {db, kept}, {ready, db}} {
 		if err := SyncDir(fs, fs.PathJoin(dir, x[0])); err != nil {
 			return err
 		}
@@ -100,10 +100,8 @@ func Swap(fs vfs.FS, dir, kept string) error {
 		if err := SyncDir(fs, dir); err != nil {
 			return err
 		}
-		if i == 2 {
-			unmark(fs, dir)
-		}
 	}
+	unmark(fs, dir)
 	return nil
 }
 
@@ -117,9 +115,9 @@ func unmark(fs vfs.FS, dir string) {
 // Obstacle.
 func FinishSwap(fs vfs.FS, dir string) error {
 	ready := fs.PathJoin(dir, ready)
-	_, noDB := fs.Stat(fs.PathJoin(dir, DBName(fs, dir)))
-	_, noReady := fs.Stat(ready)
-	if Missing(noDB) && noReady == nil {
+	_, dbErr := fs.Stat(fs.PathJoin(dir, DBName(fs, dir)))
+	_, readyErr := fs.Stat(ready)
+	if Missing(dbErr) && readyErr == nil {
 		defer unmark(fs, dir)
 		return errors.Join(fs.Rename(ready, fs.PathJoin(dir, DB)), SyncDir(fs, dir))
 	}

@@ -13,9 +13,6 @@ import (
 // sectorBytes is the smallest unit in which a disk fails.
 const sectorBytes = 512
 
-// IsUnreadable reports whether a read failed because the disk cannot deliver the data.
-func IsUnreadable(err error) bool { return platform.IsUnreadable(err) }
-
 // UnreadableError says that the disk cannot deliver a block of a table.
 type UnreadableError struct {
 	Path   string
@@ -66,7 +63,7 @@ func (f *forgivingFile) Read(b []byte) (int, error) {
 // disk has lost.
 func (f *forgivingFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(b, at)
-	if !IsUnreadable(err) {
+	if !platform.IsUnreadable(err) {
 		return n, err
 	}
 	info, err := f.Stat()
@@ -78,7 +75,7 @@ func (f *forgivingFile) ReadAt(b []byte, at int64) (int, error) {
 		to := min(end, from-from%sectorBytes+sectorBytes)
 		sector := b[from-at : to-at]
 		switch _, err := f.File.ReadAt(sector, from); {
-		case IsUnreadable(err):
+		case platform.IsUnreadable(err):
 			for i := range sector {
 				sector[i] = 0xff // zeros would pass for the padding of a write-ahead log
 			}

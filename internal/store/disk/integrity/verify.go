@@ -66,10 +66,9 @@ func findProblems(fs vfs.FS, db string, s *dirScan) ([]problem, error) {
 		return out, nil
 	case fileNumber(s.current) < fileNumber(n.current):
 		if !slices.Contains(s.names, n.current) {
-			return append(out, problem{n.current, "is missing, and the older" +
-				" " + s.current + " is marked as the current manifest:" +
-				" " + DB + "/" + ledgerName + " comes from a newer copy of the directory, or the newer" +
-				" files were removed"}), nil
+			return append(out, problem{n.current, "is missing, and the older " + s.current +
+				" is marked as the current manifest: " + DB + "/" + ledgerName +
+				" comes from a newer copy of the directory, or the newer files were removed"}), nil
 		}
 		return append(out, problem{n.current, "is the current manifest, but the older " + s.current +
 			" is marked as current"}), nil
@@ -243,7 +242,7 @@ type dirScan struct {
 // are reported in irregular and left out of names. A damaged or outdated ledger yields an empty
 // state.
 func scanDir(fs vfs.FS, db string) (s dirScan, err error) {
-	odd := "" // set if the ledger is not a regular file
+	irregularLedger := "" // what the ledger is, if it is not a regular file
 	s.names, err = fs.List(db)
 	if Missing(err) {
 		return s, nil
@@ -260,7 +259,7 @@ func scanDir(fs vfs.FS, db string) (s dirScan, err error) {
 		what = "is " + what + " instead of a file"
 		s.irregular = append(s.irregular, problem{name, what})
 		if name == ledgerName {
-			odd = what
+			irregularLedger = what
 		}
 	}
 	s.names = slices.DeleteFunc(s.names, func(name string) bool {
@@ -272,8 +271,8 @@ func scanDir(fs vfs.FS, db string) (s dirScan, err error) {
 	}
 	_, isKnown := s.ledger.durable[s.current]
 	switch {
-	case odd != "":
-		s.noLedger = odd
+	case irregularLedger != "":
+		s.noLedger = irregularLedger
 		s.irregular = slices.DeleteFunc(s.irregular, func(t problem) bool { return t.file == ledgerName })
 	case s.noLedger != "":
 		if s.isUnfinished() {
@@ -323,7 +322,7 @@ func readLedger(fs vfs.FS, db string) (n LedgerState, why string, err error) {
 		if m, ok := parseSlot(slot); ok && (!intact || m.generation >= n.generation) {
 			n, intact = m, true
 		}
-		empty = empty && !slices.ContainsFunc(slot, func(c byte) bool { return c != 0 })
+		empty = empty && allZero(slot)
 	}
 	last, bad := parseTail(data[min(len(data), tailOffset):])
 	summed := false

@@ -46,7 +46,7 @@ func (r *repairer) reconcileJobs() error {
 		if _, known := before[to]; !known && unsure {
 			d.Made, d.Lost = true, -1
 		}
-		r.reportDest(d)
+		r.report.Destinations = append(r.report.Destinations, d)
 		if t.Count > 0 {
 			err = errors.Join(err,
 				r.put(keys.JobTotal(nil, keys.JobNameOf(to)), record.AppendJobTotal(nil, &t)))
@@ -55,8 +55,8 @@ func (r *repairer) reconcileJobs() error {
 	if unsure && len(all) > 0 || slices.ContainsFunc(r.lost, func(s lostSpan) bool {
 		return s.Lo[0] == keys.KindJob
 	}) {
-		r.report.Others = append(r.report.Others, "scheduled messages may be lost, and some that were"+
-			" delivered or removed may be delivered again")
+		r.note("scheduled messages may be lost, and some that were delivered or removed may be" +
+			" delivered again")
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -46,8 +45,7 @@ func (r *repairer) reconcile() error {
 	}
 	r.reportLostBlocks()
 	slices.SortFunc(r.report.Destinations, func(a, b Destination) int {
-		return cmp.Or(strings.Compare(a.Name(), b.Name()),
-			cmp.Compare(a.Header.ID, b.Header.ID))
+		return cmp.Or(strings.Compare(a.Name(), b.Name()), cmp.Compare(a.Header.ID, b.Header.ID))
 	})
 	return r.dropOrphans()
 }
@@ -70,9 +68,8 @@ func (r *repairer) dropSuperseded() error {
 	all := store.Older(maps.Values(r.headers))
 	for _, older := range slices.Sorted(maps.Keys(all)) {
 		h := r.headers[older]
-		r.report.Others = append(r.report.Others, fmt.Sprintf("%s was removed and created again, but the"+
-			" record of the removal is lost; messages from before the removal, not copied:"+
-			" %d", nameOf(&h), r.counts[older]))
+		r.note("%s was removed and created again, but the record of the removal is lost; messages from"+
+			" before the removal, not copied: %d", nameOf(&h), r.counts[older])
 		r.report.Dropped += r.counts[older]
 		if err := r.dropAll(older); err != nil {
 			return err
@@ -116,8 +113,7 @@ func (r *repairer) rebuildHeaders() error {
 			if err != nil {
 				return err
 			}
-			r.report.Others = append(r.report.Others, fmt.Sprintf("messages of %s, not copied: %d",
-				what, r.counts[id]))
+			r.note("messages of %s, not copied: %d", what, r.counts[id])
 			r.report.Dropped += r.counts[id]
 			if err := r.dropAll(id); err != nil {
 				return err
@@ -217,41 +213,43 @@ func (r *repairer) eachNew(lo, hi []byte, f func(key, value []byte) error) error
 	return errors.Join(err, it.Close())
 }
 
+// destKinds are the kinds of keys that begin with a destination's id.
+var destKinds = []byte{keys.KindDedup, keys.KindBody, keys.KindPieceCount, keys.KindRedelivery,
+	keys.KindHeader, keys.KindMessage, keys.KindWindow, keys.KindPiece, keys.KindDedupLow,
+	keys.KindDefinition}
+
 // dropAll removes all records of a destination.
 func (r *repairer) dropAll(id store.DestID) error {
-	for _, kind := range kinds {
-		if kind == keys.KindMeta || kind == keys.KindExpiry {
-			continue
-		}
+	for _, kind := range destKinds {
 		if err := r.b.DeleteRange(keys.Dest(nil, kind, id), keys.Dest(nil, kind, id+1), nil); err != nil {
 			return err
 		}
 	}
-	return r.write(1)
+	return r.commit()
 }
 
 // dropOrphans removes the bodies, counts and expiry keys of lost messages.
 func (r *repairer) dropOrphans() error {
-	if err := r.write(1); err != nil { // commit pending deletes, so that the scan sees them
+	if err := r.commit(); err != nil { // so that the scan sees the pending deletes
 		return err
 	}
 	for _, kind := range []byte{keys.KindBody, keys.KindPieceCount, keys.KindRedelivery,
 		keys.KindPiece, keys.KindExpiry} {
-		last, there := []byte(nil), false
+		last, exists := []byte(nil), false
 		err := r.eachNew([]byte{kind}, []byte{kind + 1}, func(key, _ []byte) error {
-			of := append([]byte{keys.KindMessage}, key[1:]...)
+			owner := append([]byte{keys.KindMessage}, key[1:]...) // the key of its message
 			if kind == keys.KindExpiry {
-				of = append([]byte{keys.KindMessage}, key[9:]...)
+				owner = append([]byte{keys.KindMessage}, key[9:]...)
 			}
-			of = of[:min(len(of), keys.SeqSize)]
-			if !bytes.Equal(of, last) {
-				value, err := r.get(of)
+			owner = owner[:min(len(owner), keys.SeqSize)]
+			if !bytes.Equal(owner, last) {
+				value, err := r.get(owner)
 				if err != nil {
 					return err
 				}
-				last, there = of, value != nil
+				last, exists = owner, value != nil
 			}
-			if there {
+			if exists {
 				return nil
 			}
 			return r.b.Delete(bytes.Clone(key), nil)
@@ -260,7 +258,7 @@ func (r *repairer) dropOrphans() error {
 			return err
 		}
 	}
-	return r.write(1)
+	return r.commit()
 }
 
 func (r *repairer) get(key []byte) ([]byte, error) { return r.store.Get(r.to, key) }
@@ -289,7 +287,7 @@ func (r *repairer) reconcileDest(h store.Header) error {
 		d.Lost = -1
 	}
 	if role != record.RoleLog && (d.Lost != 0 || d.Copied > 0) {
-		r.reportDest(d)
+		r.report.Destinations = append(r.report.Destinations, d)
 	}
 	if h.Subscription != nil {
 		if err := r.put(keys.Dest(nil, keys.KindDefinition, h.ID), record.AppendDefinition(nil,
@@ -304,14 +302,12 @@ func (r *repairer) reconcileDest(h store.Header) error {
 		}
 		d.Header.Prepared.Lost = d.Lost
 		if d.Lost > 0 && !h.Prepared.ID.XA {
-			r.report.Others = append(r.report.Others,
-				fmt.Sprintf("%s is part of a large transaction and has"+
-					" lost messages: %d; if the transaction was committed they are missing, and if it is"+
-					" prepared it can only be rolled back",
-					nameOf(&h), d.Lost))
+			r.note("%s is part of a large transaction and has lost messages: %d; if the transaction was"+
+				" committed they are missing, and if it is prepared it can only be rolled back",
+				nameOf(&h), d.Lost)
 		} else if d.Lost > 0 {
-			r.report.Others = append(r.report.Others, fmt.Sprintf("%s cannot be committed, because messages"+
-				" that it sent are lost: %d; roll it back", nameOf(&h), d.Lost))
+			r.note("%s cannot be committed, because messages that it sent are lost: %d; roll it back",
+				nameOf(&h), d.Lost)
 		}
 	}
 	return r.put(keys.Dest(nil, keys.KindHeader, h.ID), record.AppendHeader(nil, &d.Header))
@@ -320,23 +316,23 @@ func (r *repairer) reconcileDest(h store.Header) error {
 // dropAcks removes a branch's acknowledgements of lost messages. Otherwise completing the branch
 // would subtract them from the queue's count a second time, and hide the queue's last message.
 func (r *repairer) dropAcks(h *store.Header) error {
-	if err := r.write(1); err != nil { // commit pending deletes, so that the reads see them
+	if err := r.commit(); err != nil { // so that the reads see the pending deletes
 		return err
 	}
 	p := *h.Prepared
 	p.Acks = nil
 	for _, a := range h.Prepared.Acks {
-		there, err := r.get(keys.Seq(nil, keys.KindMessage, a.Dest, a.Seq))
+		value, err := r.get(keys.Seq(nil, keys.KindMessage, a.Dest, a.Seq))
 		if err != nil {
 			return err
 		}
-		if there != nil {
+		if value != nil {
 			p.Acks = append(p.Acks, a)
 		}
 	}
 	if n := len(h.Prepared.Acks) - len(p.Acks); n > 0 {
-		r.report.Others = append(r.report.Others, fmt.Sprintf("%s acknowledged messages that are"+
-			" unreadable, and will complete without them: %d", nameOf(h), n))
+		r.note("%s acknowledged messages that are unreadable, and will complete without them: %d",
+			nameOf(h), n)
 	}
 	h.Prepared = &p
 	return nil
@@ -348,21 +344,21 @@ func (r *repairer) recount(d *Destination, role record.Role) error {
 	h.Count, h.Bytes, d.Copied, h.Bands = 0, 0, 0, slices.Clone(h.Bands)
 	err := r.eachMessage(h.ID, func(seq store.Seq, rec []byte) error {
 		reserve(h, seq)
-		id, at, of := h.ID, seq, rec
+		id, at, target := h.ID, seq, rec // the message itself, if rec is a reference
 		if record.IsReference(rec) {
 			source, err := record.DecodeReference(rec)
 			if err == nil {
 				id, at = source, seq.Position()
-				of, err = r.get(keys.Seq(nil, keys.KindMessage, source, at))
+				target, err = r.get(keys.Seq(nil, keys.KindMessage, source, at))
 			}
 			if err != nil {
 				return err
 			}
-			if of == nil || at < r.headers[source].Head { // readers see nothing below the head
+			if target == nil || at < r.headers[source].Head { // readers see nothing below the head
 				return r.remove(h.ID, seq, 0)
 			}
 		}
-		p, err := record.DecodePrefix(of)
+		p, err := record.DecodePrefix(target)
 		m := p.Message
 		if err != nil { // the store reports it when it is read
 			m = &message.Message{}
@@ -385,12 +381,12 @@ func (r *repairer) recount(d *Destination, role record.Role) error {
 		if m.Expiration == 0 || role == record.RoleLog || role == record.RolePrepared {
 			return nil
 		}
-		if there, err := r.get(key); err != nil || there != nil {
+		if value, err := r.get(key); err != nil || value != nil {
 			return err // a key is written only once
 		}
 		return r.put(key, nil)
 	})
-	return errors.Join(err, r.write(1))
+	return errors.Join(err, r.commit())
 }
 
 // reserve extends a header to a sequence that was reserved by a header that is lost. Calls are in
@@ -417,16 +413,16 @@ func reserve(h *store.Header, seq store.Seq) {
 // remove deletes a message or reference with its records. dropOrphans finds any that remain.
 func (r *repairer) remove(id store.DestID, seq store.Seq, expiration int64) error {
 	var err error
-	for _, kind := range []byte{keys.KindMessage, keys.KindBody, keys.KindPieceCount} {
+	for _, kind := range []byte{keys.KindMessage, keys.KindBody, keys.KindPieceCount,
+		keys.KindRedelivery} {
 		err = errors.Join(err, r.b.Delete(keys.Seq(nil, kind, id, seq), nil))
 	}
-	err = errors.Join(err, r.b.Delete(keys.Seq(nil, keys.KindRedelivery, id, seq), nil),
-		r.b.DeleteRange(keys.Seq(nil, keys.KindPiece, id, seq), keys.Seq(nil, keys.KindPiece, id, seq+1),
-			nil))
+	err = errors.Join(err, r.b.DeleteRange(keys.Seq(nil, keys.KindPiece, id, seq),
+		keys.Seq(nil, keys.KindPiece, id, seq+1), nil))
 	if ref := (store.ExpiredRef{Expiration: expiration, Dest: id, Seq: seq}); expiration != 0 {
 		err = errors.Join(err, r.b.Delete(keys.Expiry(nil, ref), nil))
 	}
-	return errors.Join(err, r.write(batchBytes))
+	return errors.Join(err, r.commitIfFull())
 }
 
 // hasBody reports whether the properties and content of a message are complete.

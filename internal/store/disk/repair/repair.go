@@ -55,10 +55,7 @@ type Options struct {
 // either unchanged or repaired.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	r := &repairer{o: o, ctx: ctx, store: disk.NewOffline(o.Dir, o.FS),
-		fs: o.FS, failed: make(chan error, 1)}
-	if r.fs == nil {
-		r.fs = vfs.Default
-	}
+		fs: cmp.Or(o.FS, vfs.Default), failed: make(chan error, 1)}
 	r.db = integrity.DBName(r.fs, o.Dir)
 	r.fs = integrity.AsDamage(r.fs, r.path(r.db))
 	if has, err := integrity.ContentOf(r.fs, o.Dir); err != nil || has == integrity.Nothing {
@@ -108,7 +105,7 @@ type repairer struct {
 	logs     []string
 	unlisted bool // the manifest is unusable, so tables may include obsolete ones
 	lost     []lostSpan
-	tailless []lostTable
+	badTails []lostTable
 
 	headers      map[store.DestID]store.Header
 	counts       map[store.DestID]int64 // messages copied
@@ -161,7 +158,7 @@ func (r *repairer) replace() (err error) {
 		err = r.reconcile()
 	}
 	if err == nil {
-		err = r.write(0)
+		err = r.commit()
 	}
 	if err == nil {
 		err = r.to.Flush()
@@ -207,12 +204,12 @@ func (r *repairer) openOld() (*pebble.DB, error) {
 	}
 	db, err := open()
 	if err != nil && r.old.ShowSizes(err) { // those tables are scanned like any other
-		r.report.Others = append(r.report.Others, disk.OneLine(err).Error())
+		r.note("%s", disk.OneLine(err).Error())
 		db, err = open()
 	}
 	if err != nil && integrity.IsDamage(err) {
 		r.report.Cut = r.report.Cut || integrity.LacksTable(err)
-		r.report.Others = append(r.report.Others, disk.OneLine(err).Error())
+		r.note("%s", disk.OneLine(err).Error())
 		return nil, nil
 	}
 	if err != nil {
@@ -276,17 +273,21 @@ func (r *repairer) checkNotLinked() error {
 
 // put writes a record to the new database.
 func (r *repairer) put(key, value []byte) error {
-	return errors.Join(r.b.Set(key, value, nil), r.write(batchBytes))
+	return errors.Join(r.b.Set(key, value, nil), r.commitIfFull())
 }
 
 // batchBytes is the size at which a batch is committed.
 const batchBytes = 1 << 20
 
-// write commits the batch if it has at least this many bytes.
-func (r *repairer) write(limit int) error {
-	if r.b.Len() < limit {
+func (r *repairer) commitIfFull() error {
+	if r.b.Len() < batchBytes {
 		return nil
 	}
+	return r.commit()
+}
+
+// commit makes the pending writes visible to reads of the new database.
+func (r *repairer) commit() error {
 	if err := errors.Join(r.b.Commit(pebble.NoSync), r.b.Close(), r.ctx.Err()); err != nil {
 		return err
 	}
@@ -294,41 +295,35 @@ func (r *repairer) write(limit int) error {
 	return nil
 }
 
+// note adds a line to Report.Others.
+func (r *repairer) note(format string, args ...any) {
+	r.report.Others = append(r.report.Others, fmt.Sprintf(format, args...))
+}
+
 // reportLostKinds reports the possible loss of records that are not counted individually.
 func (r *repairer) reportLostKinds() {
 	if r.report.Cut {
-		r.report.Others = append(r.report.Others,
-			"acknowledgements may be lost: recently consumed messages"+
-				" may be delivered again")
+		r.note("acknowledgements may be lost: recently consumed messages may be delivered again")
 	}
 	for _, x := range []struct {
 		kinds []byte
 		what  string
 	}{
-		{[]byte{keys.KindDedup, keys.KindDedupLow},
-			"duplicate-detection records of peers may be lost: a message" +
-				" that a bridge resends may be stored twice"},
+		{[]byte{keys.KindDedup, keys.KindDedupLow}, "duplicate-detection records of peers may be lost:" +
+			" a message that a bridge resends may be stored twice"},
 		{[]byte{keys.KindWindow}, "duplicate-detection records of producers may be lost: a message" +
-			" that a" +
-			" client resends may be stored twice"},
+			" that a client resends may be stored twice"},
 		{[]byte{keys.KindRedelivery}, "redelivery counts may be lost: some messages start again at zero"},
-		{[]byte{keys.KindHeader, keys.KindDefinition},
-			"empty destinations may be lost: queues and topics are" +
-				" recreated on first use, but a lost durable subscription collects no messages until its" +
-				" client subscribes again"},
+		{[]byte{keys.KindHeader, keys.KindDefinition}, "empty destinations may be lost: queues and" +
+			" topics are recreated on first use, but a lost durable subscription collects no messages" +
+			" until its client subscribes again"},
 		{[]byte{keys.KindHeader}, "prepared transactions may be lost: their transaction managers will" +
-			" not" +
-			" find them"},
+			" not find them"},
 	} {
 		if r.mayHaveLost(x.kinds...) {
-			r.report.Others = append(r.report.Others, x.what)
+			r.note("%s", x.what)
 		}
 	}
-}
-
-// reportDest adds a destination to the report.
-func (r *repairer) reportDest(d Destination) {
-	r.report.Destinations = append(r.report.Destinations, d)
 }
 
 // nameOf returns a destination's name for the report.

@@ -25,11 +25,6 @@ import (
 // therefore hides nothing else. But the records that it replaced or deleted reappear, which the
 // report says.
 
-// kinds lists all kinds of keys, in key order.
-var kinds = []byte{keys.KindMeta, keys.KindDedup, keys.KindBody, keys.KindPieceCount,
-	keys.KindRedelivery, keys.KindExpiry, keys.KindHeader,
-	keys.KindMessage, keys.KindWindow, keys.KindPiece, keys.KindDedupLow, keys.KindDefinition}
-
 // lostSpan is the key range of a lost block. newest is the highest pebble sequence number in its
 // table.
 type lostSpan struct {
@@ -106,9 +101,9 @@ func (r *repairer) scanUnlisted() error {
 		return message.Errorf(message.Corrupt, "store %s: it has no table and no write-ahead log, so"+
 			" nothing can be copied: restore the directory from a backup", r.o.Dir)
 	}
-	r.report.Others = append(r.report.Others, fmt.Sprintf("the manifest is incomplete, so all tables"+
-		" (%d) and write-ahead logs (%d) in the directory were used; consumed or removed messages may"+
-		" be delivered again", len(r.tables), len(r.logs)))
+	r.note("the manifest is incomplete, so all tables (%d) and write-ahead logs (%d) in the"+
+		" directory were used; consumed or removed messages may be delivered again",
+		len(r.tables), len(r.logs))
 	return nil
 }
 
@@ -118,10 +113,10 @@ func (r *repairer) scanTable(t integrity.Table) (damaged bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	bad, tailless, err := r.salvager.Check(r.ctx, file, t.Path)
+	bad, badTail, err := r.salvager.Check(r.ctx, file, t.Path)
 	switch {
 	case err != nil:
-	case tailless:
+	case badTail:
 		err = r.rebuildTail(t)
 	case bad:
 		err = r.hideDamagedBlocks(t)
@@ -130,7 +125,7 @@ func (r *repairer) scanTable(t integrity.Table) (damaged bool, err error) {
 		t, err = r.salvager.Bounds(r.ctx, r.old, t.Path)
 	}
 	r.tables = append(r.tables, t)
-	return bad || tailless, err
+	return bad || badTail, err
 }
 
 // hideDamagedBlocks gives a table an index that omits its damaged blocks.
@@ -171,9 +166,8 @@ func (r *repairer) rebuildTail(t integrity.Table) error {
 	}
 	lost := lostTable{name: r.fs.PathBase(t.Path), lo: t.Lo, hi: t.Hi, bytes: tail.Lost,
 		whole: tail.Complete}
-	r.tailless = append(r.tailless, lost)
-	// any of its keys may be lost
-	r.report.Cut = r.report.Cut || !lost.whole
+	r.badTails = append(r.badTails, lost)
+	r.report.Cut = r.report.Cut || !lost.whole // any of its keys may be lost
 	if !lost.whole && t.Lo != nil {
 		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
 	}
@@ -202,15 +196,15 @@ func (r *repairer) readHeaders(from pebble.Reader) (headers map[store.DestID]sto
 			continue
 		}
 		id := destOf(it.Key())
-		h, no := record.DecodeHeader(id, it.Value())
-		if no == nil {
-			no = r.store.LoadDefinition(from, &h)
+		h, bad := record.DecodeHeader(id, it.Value())
+		if bad == nil {
+			bad = r.store.LoadDefinition(from, &h)
 		}
 		switch {
-		case no == nil:
+		case bad == nil:
 			headers[id] = h
-		case message.KindOf(no) == message.Unavailable:
-			err = no
+		case message.KindOf(bad) == message.Unavailable:
+			err = bad
 		default:
 			undecodable = append(undecodable, id)
 		}
@@ -223,7 +217,7 @@ func (r *repairer) copy() error {
 	r.counts, r.stale = map[store.DestID]int64{}, map[store.DestID]bool{}
 	r.unsure, r.has = map[store.DestID]bool{}, map[byte]bool{}
 	r.unsureSeqs = map[store.DestID]spans{}
-	metas := map[string]bool{}
+	metas := map[string]bool{} // whether each copied metadata entry is known to be the newest
 	lost := sweep{rest: r.lost}
 	err := r.salvager.Merge(r.ctx, r.old, r.tables, r.logs, func(key, value []byte, seq uint64) error {
 		older := lost.at(key, seq)
@@ -250,12 +244,11 @@ func (r *repairer) copy() error {
 	for _, name := range r.o.Metas {
 		key := keys.Meta(name)
 		hidden := (&sweep{rest: r.lost}).at(key, 0)
-		if there, has := metas[string(key)]; !there && (hidden || has) {
-			r.report.Others = append(r.report.Others, "the metadata entry"+
-				" "+name+" is unreadable or out of date")
+		if newest, copied := metas[string(key)]; !newest && (hidden || copied) {
+			r.note("the metadata entry %s is unreadable or out of date", name)
 		}
 	}
-	if err := r.write(1); err != nil {
+	if err := r.commit(); err != nil {
 		return err
 	}
 	var undecodable []store.DestID
@@ -267,7 +260,7 @@ func (r *repairer) copy() error {
 			return err
 		}
 	}
-	return r.write(1)
+	return r.commit()
 }
 
 // spans is a set of sequences, as ascending ranges.
@@ -324,46 +317,47 @@ func (r *repairer) mayHaveLost(kinds ...byte) bool {
 // reportLostBlocks reports lost blocks, and tables with a damaged index or footer.
 func (r *repairer) reportLostBlocks() {
 	if r.unsureCopied > 0 {
-		r.report.Others = append(r.report.Others,
-			fmt.Sprintf("messages copied whose acknowledgements may"+
-				" have been in damaged blocks: %d; any that were already consumed will be delivered"+
-				" again", r.unsureCopied))
+		r.note("messages copied whose acknowledgements may have been in damaged blocks: %d; any that"+
+			" were already consumed will be delivered again", r.unsureCopied)
 	}
 	if r.has[keys.KindRecord] && r.mayHaveLost(keys.KindRecord) || slices.ContainsFunc(r.lost,
 		func(s lostSpan) bool { return s.Lo[0] == keys.KindRecord }) {
-		r.report.Others = append(r.report.Others, "retained messages and the state of MQTT sessions"+
-			" may be lost or out of date")
+		r.note("retained messages and the state of MQTT sessions may be lost or out of date")
 	}
-	for _, t := range r.tailless {
+	for _, t := range r.badTails {
 		what := "all of its blocks were found"
 		if !t.whole {
-			what = fmt.Sprintf("%d bytes of it could not be read", max(0, t.bytes))
+			what = fmt.Sprintf("%d bytes of it could not be read", t.bytes)
 			if t.lo != nil {
 				what += "; its records are from " + r.describeKey(t.lo) + " to " + r.describeKey(t.hi)
 			}
 			what += ": some of these may be lost, and messages that they deleted may be delivered again"
 		}
-		r.report.Others = append(r.report.Others, fmt.Sprintf(
-			"%s/%s: its index or footer is damaged; %s", r.db, t.name, what))
+		r.note("%s/%s: its index or footer is damaged; %s", r.db, t.name, what)
 	}
 }
 
 // describeKey says what a key belongs to, for the report.
 func (r *repairer) describeKey(key []byte) string {
-	what := map[byte]string{keys.KindMeta: "metadata",
-		keys.KindDedup: "peer duplicate-detection records of" +
-			" ", keys.KindDedupLow: "peer duplicate-detection records of ",
-		keys.KindExpiry: "expirations", keys.KindHeader: "the header of ", keys.KindWindow: "producer" +
-			" duplicate-detection records of ",
-		keys.KindDefinition: "the definition of "}[key[0]]
-	switch {
-	case key[0] == keys.KindJob || key[0] == keys.KindJobTime || key[0] == keys.KindJobTotal:
+	var what string
+	switch key[0] {
+	case keys.KindMeta:
+		return "metadata"
+	case keys.KindExpiry:
+		return "expirations"
+	case keys.KindJob, keys.KindJobTime, keys.KindJobTotal:
 		return "scheduled messages"
-	case key[0] == keys.KindRecord:
+	case keys.KindRecord:
 		return "retained messages and MQTT sessions"
-	case key[0] == keys.KindMeta || key[0] == keys.KindExpiry:
-		return what
-	case what == "":
+	case keys.KindDedup, keys.KindDedupLow:
+		what = "peer duplicate-detection records of "
+	case keys.KindWindow:
+		what = "producer duplicate-detection records of "
+	case keys.KindHeader:
+		what = "the header of "
+	case keys.KindDefinition:
+		what = "the definition of "
+	default:
 		what = fmt.Sprintf("message %d of ", seqOfPrefix(key))
 	}
 	if h, known := r.headers[destOf(key)]; known {
@@ -394,13 +388,13 @@ func seqOfPrefix(key []byte) store.Seq {
 // another table's name is used in its proper place. A table that matches no entry is skipped, and
 // the keys of the entry are recorded as lost.
 func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.Table) {
-	ends := integrity.NewBoundsChecker()
+	checker := integrity.NewBoundsChecker()
 	var wrong []int
 	for _, level := range slices.Backward(levels) { // higher levels are newer
 		for i := range level {
 			t := &level[i]
 			path := r.fs.PathJoin(r.path(r.db), integrity.TableName(t))
-			if !t.Virtual && ends.Mismatch(r.ctx, r.old, path, t.Smallest, t.Largest) {
+			if !t.Virtual && checker.Mismatch(r.ctx, r.old, path, t.Smallest, t.Largest) {
 				wrong = append(wrong, len(out))
 			}
 			out = append(out, integrity.Table{Path: path, Lo: t.Smallest.UserKey, Hi: t.Largest.UserKey,
@@ -411,19 +405,17 @@ func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.
 	paths := map[int]string{} // the real files of the entries in wrong
 	for _, place := range wrong {
 		path := out[place].Path
-		lo, hi := ends.Bounds(r.ctx, r.old, path)
-		of := slices.IndexFunc(wrong, func(i int) bool {
+		lo, hi := checker.Bounds(r.ctx, r.old, path)
+		match := slices.IndexFunc(wrong, func(i int) bool {
 			return lo != nil && hi != nil && bytes.Equal(lo.UserKey, out[i].Lo) &&
 				bytes.Equal(hi.UserKey, out[i].Hi)
 		})
 		what := "; it is skipped"
-		if of >= 0 && paths[wrong[of]] == "" {
-			paths[wrong[of]] = path
-			what = "; it is used as " + r.fs.PathBase(out[wrong[of]].Path)
+		if match >= 0 && paths[wrong[match]] == "" {
+			paths[wrong[match]] = path
+			what = "; it is used as " + r.fs.PathBase(out[wrong[match]].Path)
 		}
-		r.report.Others = append(r.report.Others, fmt.Sprintf("%s/%s %s%s", r.db,
-			r.fs.PathBase(path),
-			integrity.WrongTable, what))
+		r.note("%s/%s %s%s", r.db, r.fs.PathBase(path), integrity.WrongTable, what)
 	}
 	for _, place := range wrong {
 		t := &out[place]
@@ -431,9 +423,7 @@ func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.
 			t.Path = path
 			continue
 		}
-		r.report.Others = append(r.report.Others, fmt.Sprintf("the contents of %s/%s are lost",
-			r.db,
-			r.fs.PathBase(t.Path)))
+		r.note("the contents of %s/%s are lost", r.db, r.fs.PathBase(t.Path))
 		missing[t.Path] = true
 		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/store/disk/integrity"
 )
 
@@ -23,7 +24,7 @@ type DamagedTables struct {
 	sync.Mutex
 	flags   map[string]*atomic.Bool // by file name, for each table that has been opened
 	all     bool                    // treat every table as damaged
-	stop    <-chan struct{}         // ends the stalled compactions
+	stop    <-chan struct{}         // ends the stalled compactions; may be nil
 	warn    func(error)             // reports a stalled compaction
 	stalled atomic.Int32            // the number of stalled compactions
 	cancel  chan struct{}           // closed to cancel the stalled compactions
@@ -61,13 +62,13 @@ func (s *DamagedTables) Stalled() int { return int(s.stalled.Load()) }
 
 // stall blocks a compaction that has reached damage (see Scheduler), and returns the error with
 // which it should end.
-func (s *DamagedTables) stall(what error) error {
+func (s *DamagedTables) stall(damage error) error {
 	s.Lock()
-	free, onStall := s.cancel, s.onStall
+	cancel, onStall := s.cancel, s.onStall
 	s.Unlock()
 	defer s.stalled.Add(-1)
 	if s.stalled.Add(1) > maxStalled {
-		return what
+		return damage
 	}
 	if onStall != nil {
 		onStall()
@@ -75,16 +76,16 @@ func (s *DamagedTables) stall(what error) error {
 	tick := time.NewTicker(warnEvery)
 	defer tick.Stop()
 	for end := time.Now().Add(stallTime); time.Now().Before(end); {
-		s.warn(what)
+		s.warn(damage)
 		select {
 		case <-tick.C:
-		case <-free:
+		case <-cancel:
 			return errCancelled
 		case <-s.stop:
-			return what
+			return damage
 		}
 	}
-	return what
+	return damage
 }
 
 // Any reports whether damage was found in a table that still exists.
@@ -135,7 +136,7 @@ type tableFile struct {
 // ReadAt implements vfs.File.
 func (f *tableFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(b, at)
-	if integrity.IsUnreadable(err) {
+	if platform.IsUnreadable(err) {
 		return n, &integrity.UnreadableError{Path: f.path, Offset: at, Err: err}
 	}
 	if err != nil || !f.compacts && !f.damaged.Load() {

@@ -101,21 +101,18 @@ const compaction vfs.DiskWriteCategory = "pebble-compaction"
 
 // Create implements vfs.FS.
 func (fs FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if c == compaction {
-		f, err := fs.file(func() (vfs.File, error) { return fs.FS.Create(name, c) })
-		if err != nil {
+	if c != compaction {
+		if err := fs.Ledger.BeforeCreate(fs, name); err != nil {
 			return nil, err
 		}
-		return &compactionFile{f, fs}, nil
-	}
-	if err := fs.Ledger.BeforeCreate(fs, name); err != nil {
-		return nil, err
 	}
 	f, err := fs.file(func() (vfs.File, error) { return fs.FS.Create(name, c) })
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	if strings.HasSuffix(name, ".sst") {
+	case c == compaction:
+		return &compactionFile{f, fs}, nil
+	case strings.HasSuffix(name, ".sst"):
 		return buffered(f), nil
 	}
 	return fs.Ledger.Opened(fs, name, f)
@@ -249,7 +246,7 @@ func (f *retryFile) Sync() error {
 	if f.fs.volatile {
 		return nil
 	}
-	return f.failed(f.File.Sync())
+	return f.fatalOn(f.File.Sync())
 }
 
 // SyncData implements vfs.File.
@@ -257,7 +254,7 @@ func (f *retryFile) SyncData() error {
 	if f.fs.volatile {
 		return nil
 	}
-	return f.failed(f.File.SyncData())
+	return f.fatalOn(f.File.SyncData())
 }
 
 // SyncTo implements vfs.File.
@@ -266,10 +263,10 @@ func (f *retryFile) SyncTo(length int64) (bool, error) {
 		return false, nil
 	}
 	full, err := f.File.SyncTo(length)
-	return full, f.failed(err)
+	return full, f.fatalOn(err)
 }
 
-func (f *retryFile) failed(err error) error {
+func (f *retryFile) fatalOn(err error) error {
 	if err != nil {
 		f.fs.p.broken(err)
 	}
@@ -293,7 +290,5 @@ func (h failFast) broken(err error) {
 // FailFast returns an FS for repair. It never waits for space, checks every block that is read, and
 // passes fatal errors to fail.
 func FailFast(fs vfs.FS, fail func(error)) FS {
-	never := make(chan struct{})
-	return FS{FS: fs, p: failFast{fail},
-		Damaged: &DamagedTables{stop: never, all: true, warn: func(error) {}}}
+	return FS{FS: fs, p: failFast{fail}, Damaged: &DamagedTables{all: true, warn: func(error) {}}}
 }

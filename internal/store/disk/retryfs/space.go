@@ -43,7 +43,7 @@ type SpaceMonitor struct {
 	ticks chan struct{} // see Ticks
 	soon  chan struct{} // requests an early tick
 
-	unseen atomic.Int64 // bytes written since the last tick
+	sinceTick atomic.Int64 // bytes written since the last tick
 	// wanted is the space that the last put needed if it was refused, and otherwise 0.
 	wanted        atomic.Int64
 	refused       atomic.Bool  // a put was refused since the last tick
@@ -104,7 +104,7 @@ func (s *SpaceMonitor) Wrote(n int64) {
 		s.used.Add(n)
 	}
 	// A fast producer fills a small store between two ticks, mostly with consumed messages.
-	if limit := s.opts.LimitBytes; limit > 0 && s.unseen.Add(n) > limit/8 {
+	if limit := s.opts.LimitBytes; limit > 0 && s.sinceTick.Add(n) > limit/8 {
 		s.RefreshSoon()
 	}
 }
@@ -144,7 +144,7 @@ func (s *SpaceMonitor) Watch(used, logs func() int64, flush func()) {
 	tick := time.NewTicker(s.opts.Poll)
 	defer tick.Stop()
 	for {
-		s.unseen.Store(0)
+		s.sinceTick.Store(0)
 		s.used.Store(used())
 		s.logs.Store(logs())
 		free, need := s.measureFree(), s.Needs()
@@ -235,8 +235,7 @@ func (s *SpaceMonitor) begin() {
 	s.mu.Unlock()
 	if first && s.opts.OnFull != nil {
 		s.opts.OnFull(fmt.Sprintf("store %s: the disk is full and all writes are blocked: free some"+
-			" space",
-			s.opts.Dir))
+			" space", s.opts.Dir))
 	}
 }
 
@@ -256,10 +255,8 @@ func (s *SpaceMonitor) pause() bool {
 	if s.releaseBallast() {
 		return true
 	}
-	t := time.NewTimer(s.opts.Poll)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(s.opts.Poll):
 		return true
 	case <-s.stop:
 		return false
