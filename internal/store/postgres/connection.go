@@ -47,7 +47,7 @@ func connect(ctx context.Context, config *pgx.ConnConfig, timeout time.Duration,
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	// A pooler greets with a process id of its own making.
+	// A pooler announces a process id of its own instead of the server's.
 	var pid uint32
 	err = conn.QueryRow(ctx, `SELECT pg_backend_pid()`, pgx.QueryExecModeExec).Scan(&pid)
 	c := &connection{pgx: conn, pooled: pid != conn.PgConn().PID() || withoutPrepare(config)}

@@ -28,9 +28,9 @@ const (
 	invalidAuthorization  = "28" // a class
 )
 
-// passingStates begin the codes of errors that may end by themselves: connection failures, a
+// transientStates begin the codes of errors that may end by themselves: connection failures, a
 // read-only server, deadlocks, a lack of resources, lock timeouts, shutdowns, and I/O errors.
-var passingStates = []string{"08", "25", "40", "53", "55", "57", "58"}
+var transientStates = []string{"08", "25", "40", "53", "55", "57", "58"}
 
 // sqlState returns the code of an error that the server has sent, or "".
 func sqlState(err error) string {
@@ -40,10 +40,10 @@ func sqlState(err error) string {
 	return ""
 }
 
-// mayPass reports whether an attempt that failed on conn should be repeated on a new connection.
-func mayPass(err error, conn *connection) bool {
+// isTransient reports whether an attempt that failed on conn should be repeated on a new one.
+func isTransient(err error, conn *connection) bool {
 	if code := sqlState(err); code != "" {
-		return slices.Contains(passingStates, code[:min(2, len(code))])
+		return slices.Contains(transientStates, code[:min(2, len(code))])
 	}
 	return conn.pgx.IsClosed() || errors.Is(err, errLagging) || pgconn.Timeout(err) ||
 		errors.Is(err, context.Canceled)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -30,11 +31,11 @@ type lease struct {
 	epoch int64
 	// predecessor is the epoch of a broker that is known to have ended, or 0.
 	predecessor int64
-	unlock      func()                    // see succeed
+	unlock      func()                    // see findPredecessor
 	until       atomic.Pointer[time.Time] // until when it may be trusted
-	shared      atomic.Bool               // a slave has waited within the last day
+	slaveSeen   atomic.Bool               // a slave has waited within the last day
 
-	interrupted atomic.Bool // an outage is the last reason for waiting that was reported
+	interrupted atomic.Bool // an outage was reported, so OnWait must be called again
 }
 
 // Leased implements store.Leased.
@@ -44,22 +45,22 @@ func (s *Store) Leased(now time.Time) bool {
 	return now.Before(until) && now.Round(0).Before(until.Round(0)) && s.ctx.Err() == nil
 }
 
-// extend takes the lease or renews it. It returns false if another broker has it. If orExpired is
+// extend takes the lease or renews it. It returns false if another broker has it. If mayTake is
 // not set, it also returns false if another broker has had it meanwhile.
-func (s *Store) extend(ctx context.Context, conn *connection, orExpired bool) (bool, error) {
-	sent, shared := time.Now(), false
+func (s *Store) extend(ctx context.Context, conn *connection, mayTake bool) (bool, error) {
+	sent, slaveSeen := time.Now(), false
 	err := conn.queryRow(ctx, s.prefix.in(`
 		UPDATE hopwire_lease SET epoch = $1, holder = $2, expires = clock_timestamp() + $3
 		WHERE epoch = $1 OR $4 AND (expires < clock_timestamp() OR epoch = $5)
 		RETURNING slave_seen > clock_timestamp() - interval '1 day'`),
-		s.lease.epoch, s.opts.Holder, s.opts.Lease, orExpired, s.lease.predecessor).Scan(&shared)
+		s.lease.epoch, s.opts.Holder, s.opts.Lease, mayTake, s.lease.predecessor).Scan(&slaveSeen)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
 	until := sent.Add(s.opts.Lease - s.opts.Lease/10) // the clocks may run at different rates
-	s.lease.shared.Store(shared)
+	s.lease.slaveSeen.Store(slaveSeen)
 	s.lease.until.Store(&until)
 	return true, nil
 }
@@ -90,7 +91,7 @@ func (s *Store) observe(ctx context.Context, conn *connection, announce bool,
 func (s *Store) acquire(ctx context.Context) error {
 	var last holder
 	began, renewals := time.Now(), -1
-	for reported := ""; ; sleep(ctx, slavePoll) {
+	for reported := ""; ; _ = rungroup.Sleep(ctx, slavePoll) {
 		var taken bool
 		var h holder
 		err := s.leasing.run(ctx, 0, func(ctx context.Context, conn *connection) (err error) {
@@ -125,7 +126,7 @@ func (s *Store) renew(context.Context) error {
 	if s.opts.Renewal > 0 {
 		period = min(period, s.opts.Renewal)
 	}
-	for sleep(s.ctx, period); s.ctx.Err() == nil; sleep(s.ctx, period) {
+	for rungroup.Sleep(s.ctx, period) == nil {
 		var held bool
 		err := s.leasing.run(s.ctx, 0, func(ctx context.Context, conn *connection) (err error) {
 			held, err = s.extend(ctx, conn, false)
@@ -150,13 +151,13 @@ func (s *Store) watchLease(context.Context) error {
 		left := time.Until(*s.lease.until.Load())
 		switch {
 		case left > 0:
-		case s.lease.shared.Load():
+		case s.lease.slaveSeen.Load():
 			s.fail(fmt.Errorf("%w: it was not renewed within %v", store.ErrLeaseLost, s.opts.Lease))
 		default:
 			s.outage.setExpired(true)
 			left = slavePoll
 		}
-		sleep(s.ctx, left)
+		_ = rungroup.Sleep(s.ctx, left)
 	}
 	return nil
 }

@@ -151,7 +151,7 @@ func (d *destPlan) put(op *store.Op) error {
 	}
 	r := row{log: op.Source, expiration: op.Expiration}
 	if op.Kind == store.PutMessage {
-		r = (row{message: op.Message})
+		r = row{message: op.Message}
 		if d.role == record.RoleQueue && !op.NoExpiry {
 			r.expiration = op.Message.Expiration
 		}

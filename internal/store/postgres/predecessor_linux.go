@@ -10,14 +10,14 @@ import (
 	"syscall"
 )
 
-// succeed locks the file at path, and writes epoch into it. It returns the epoch that was there if
-// its owner is certain to have ended, and otherwise 0. The lock lasts until release is called.
+// findPredecessor locks the file at path, and writes epoch into it. It returns the epoch that was
+// there if its owner is certain to have ended, and otherwise 0. The lock lasts until release.
 //
 // A free lock proves that only for the same file under the same kernel: the file may have been
 // copied, or be on a shared disk. So it also says which file and kernel it was written on.
 //
 // Any failure only means that a lease is waited for.
-func succeed(path string, epoch int64) (predecessor int64, release func()) {
+func findPredecessor(path string, epoch int64) (predecessor int64, release func()) {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if path == "" || err != nil || os.MkdirAll(filepath.Dir(path), 0o750) != nil {
 		return 0, func() {}

@@ -27,14 +27,6 @@ type tablePrefix string
 // validPrefix keeps names within PostgreSQL's 63 bytes, and the prefix free of any other SQL.
 var validPrefix = regexp.MustCompile(`^([a-z_][a-z0-9_]{0,47})?$`)
 
-func checkPrefix(text string) error {
-	if !validPrefix.MatchString(text) {
-		return fmt.Errorf("tablePrefix %q is not valid: use up to 48 letters,"+
-			" digits and underscores", text)
-	}
-	return nil
-}
-
 // in returns a statement with the prefix in its table names.
 func (p tablePrefix) in(sql string) string {
 	return strings.ReplaceAll(sql, "hopwire_", string(p)+"hopwire_")
@@ -79,8 +71,8 @@ func (s *Store) prepareTables(ctx context.Context, conn *connection) error {
 	default:
 		// The statements are one transaction. If two brokers run it at once, the second one fails.
 		_, err := conn.pgx.Exec(ctx, s.prefix.in(schema))
-		second := []string{duplicateTable, duplicateObject, uniqueViolation}
-		if err != nil && !slices.Contains(second, sqlState(err)) {
+		lostRace := []string{duplicateTable, duplicateObject, uniqueViolation}
+		if err != nil && !slices.Contains(lostRace, sqlState(err)) {
 			return fmt.Errorf("cannot create the tables: %w", err)
 		}
 	}

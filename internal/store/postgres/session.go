@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"hopwire/internal/base/rungroup"
 )
 
 // The pause before another attempt starts at firstPause, and doubles up to lastPause.
@@ -31,7 +33,7 @@ type session struct {
 	conn *connection
 }
 
-// try makes one attempt. again means that it failed for a reason that may pass.
+// try makes one attempt. again means that it failed for a transient reason.
 func (s *session) try(ctx context.Context, timeout time.Duration, f attempt,
 ) (again bool, err error) {
 	s.mu.Lock()
@@ -49,7 +51,7 @@ func (s *session) try(ctx context.Context, timeout time.Duration, f attempt,
 	if err = f(ctx, s.conn); err == nil {
 		return false, nil
 	}
-	if again = mayPass(err, s.conn); again || s.conn.pgx.IsClosed() {
+	if again = isTransient(err, s.conn); again || s.conn.pgx.IsClosed() {
 		s.conn.discard()
 		s.conn = nil
 	}
@@ -79,7 +81,7 @@ func (s *session) run(ctx context.Context, work time.Duration, f attempt) error 
 		if _, connecting := errors.AsType[*pgconn.ConnectError](err); pgconn.Timeout(err) && !connecting {
 			timeout = min(2*timeout, time.Hour)
 		}
-		sleep(ctx, pause)
+		_ = rungroup.Sleep(ctx, pause) // try notices the end of ctx
 	}
 }
 
@@ -90,15 +92,5 @@ func (s *session) close() {
 	if s.conn != nil {
 		s.conn.discard()
 		s.conn = nil
-	}
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
 	}
 }

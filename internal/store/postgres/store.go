@@ -74,7 +74,7 @@ type Store struct {
 	name string // for messages
 
 	// ctx ends when the store is closed or has failed. Its cause is the error of all later calls.
-	ctx    context.Context //nolint:containedctx // the methods of store.Store have none
+	ctx    context.Context // kept, because the methods of store.Store take none
 	cancel context.CancelCauseFunc
 	group  *rungroup.Group
 	open   atomic.Bool // Open has succeeded, and Close was not called
@@ -97,7 +97,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		group: rungroup.New(context.Background())}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.lease.epoch = 1 + rand.Int64N(math.MaxInt64)
-	s.lease.predecessor, s.lease.unlock = succeed(o.LockFile, s.lease.epoch)
+	s.lease.predecessor, s.lease.unlock = findPredecessor(o.LockFile, s.lease.epoch)
 	s.outage.changed = s.outageChanged
 	for p, session := range []*session{writing: &s.writing, reading: &s.reading, leasing: &s.leasing} {
 		session.config, session.timeout = s.opts.Config, max(s.opts.Lease/2, time.Second)
@@ -127,8 +127,9 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 }
 
 func (s *Store) start() error {
-	if err := checkPrefix(s.opts.TablePrefix); err != nil {
-		return err
+	if !validPrefix.MatchString(s.opts.TablePrefix) {
+		return fmt.Errorf("tablePrefix %q is not valid: use up to 48 letters, digits and underscores",
+			s.opts.TablePrefix)
 	}
 	again, err := s.leasing.try(s.ctx, s.leasing.timeout, s.prepareTables)
 	if again && (s.opts.NoWait || misconfigured(err)) {
