@@ -143,8 +143,8 @@ func (s *Store) Meta(name string) ([]byte, error) {
 func (s *Store) Records() (out []store.Record, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(s.now.keyed)) {
-		out = append(out, s.now.keyed[key])
+	for _, key := range slices.Sorted(maps.Keys(s.now.records)) {
+		out = append(out, s.now.records[key])
 	}
 	return out, s.checkOpen()
 }

@@ -27,25 +27,23 @@ type peerDedup struct {
 
 // state is the content of a store at one moment.
 type state struct {
-	dests map[store.DestID]*dest
-	meta  map[string][]byte
-	jobs  jobs
-	keyed map[string]store.Record
-	used  int64 // total size of the messages
+	dests   map[store.DestID]*dest
+	meta    map[string][]byte
+	jobs    jobs
+	records map[string]store.Record
+	used    int64 // total size of the messages
 
-	// expiring lists every stored message that expires, and removed ones until the next sweep. Its
-	// first sorted entries are in order.
+	// expiring lists every stored message that expires, and removed ones until the next sweep.
 	expiring []store.ExpiredRef
-	sorted   int
-	removed  int
-
+	sorted   int // expiring[:sorted] is in order
+	removed  int // entries of expiring whose message is gone
 	// released holds the log messages that the current batch put or deleted a reference to.
 	released []logged
 }
 
 func newState() *state {
 	return &state{dests: map[store.DestID]*dest{}, meta: map[string][]byte{},
-		keyed: map[string]store.Record{}}
+		records: map[string]store.Record{}}
 }
 
 func (s *state) dest(id store.DestID) *dest {
@@ -121,9 +119,9 @@ func (s *state) op(op *store.Op) error {
 	case store.DeleteJob:
 		return s.deleteJob(op.Job)
 	case store.PutRecord:
-		s.keyed[op.Name] = store.Record{Key: op.Name, Value: op.Value, Message: op.Message}
+		s.records[op.Name] = store.Record{Key: op.Name, Value: op.Value, Message: op.Message}
 	case store.DeleteRecord:
-		delete(s.keyed, op.Name)
+		delete(s.records, op.Name)
 	case store.PutMeta:
 		if op.Value == nil {
 			delete(s.meta, op.Name)
@@ -319,8 +317,7 @@ func (s *state) putDedup(op *store.Op) error {
 	if put || op.Dedup.N < max(1, p.low) {
 		return message.Errorf(message.Internal,
 			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
-				" deleted",
-			op.Dedup.N, op.Dest, op.Peer)
+				" deleted", op.Dedup.N, op.Dest, op.Peer)
 	}
 	p.List, p.Next = slices.Insert(p.List, i, op.Dedup), max(p.Next, op.Dedup.N+1)
 	return nil
@@ -480,7 +477,7 @@ func (s *state) clone() *state {
 		dests:    make(map[store.DestID]*dest, len(s.dests)),
 		meta:     maps.Clone(s.meta),
 		jobs:     s.jobs.clone(),
-		keyed:    maps.Clone(s.keyed),
+		records:  maps.Clone(s.records),
 		used:     s.used,
 		expiring: slices.Clone(s.expiring),
 		sorted:   s.sorted,

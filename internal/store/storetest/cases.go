@@ -59,20 +59,11 @@ func pageBounds(t *testing.T, s store.Store) {
 		for _, m := range got {
 			seqs = append(seqs, m.Seq)
 		}
-		if len(seqs) != len(c.want) || len(seqs) > 0 && !equal(seqs, c.want) {
+		if !slices.Equal(seqs, c.want) {
 			t.Errorf("%s: page is %v, want %v", c.name, seqs, c.want)
 		}
 	}
 	closeStore(t, s)
-}
-
-func equal(a, b []store.Seq) bool {
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return true
 }
 
 func putsNeedHeader(t *testing.T, fresh func() World) {
@@ -277,10 +268,8 @@ func isWindow(s store.Store, id store.DestID, width int) error {
 				i, st.Seq, st.Redelivery, len(st.Message.Content), want)
 		}
 	}
-	if _, err := s.Expired(nil, int64(p[0].Seq+1), 10); err != nil {
-		return err
-	}
-	return nil
+	_, err = s.Expired(nil, int64(p[0].Seq+1), 10)
+	return err
 }
 
 // branchesAreWhole checks that prepared branches of several sizes survive a reopen, cannot be

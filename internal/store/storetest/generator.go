@@ -65,10 +65,6 @@ func (k *generator) batch() *store.Batch {
 	for range 1 + k.r.IntN(5) {
 		k.action(b)
 	}
-	return k.finish(b)
-}
-
-func (k *generator) finish(b *store.Batch) *store.Batch {
 	k.made = append(k.made, b)
 	k.add(b, store.Op{Kind: store.PutMeta, Name: batchCountMeta, Value: fmt.Append(nil, len(k.made))})
 	k.m.reclaim()
@@ -128,7 +124,7 @@ func (k *generator) action(b *store.Batch) {
 func (k *generator) messages(b *store.Batch, id store.DestID) {
 	put := k.put
 	if k.m.dests[id].header.Subscription != nil {
-		put = k.refer
+		put = k.putReferences
 	}
 	switch p := k.r.IntN(70); {
 	case p < 33:
@@ -402,8 +398,8 @@ func (k *generator) reference(sub, log store.DestID, seq store.Seq, m *message.M
 		Expiration: m.Expiration}
 }
 
-// refer gives a subscription new references to existing messages.
-func (k *generator) refer(b *store.Batch, id store.DestID, n int) {
+// putReferences gives a subscription new references to existing messages.
+func (k *generator) putReferences(b *store.Batch, id store.DestID, n int) {
 	h := k.m.dests[id].header
 	for _, log := range k.logs() {
 		if of := k.topics.of[id]; of != 0 && of != log {
@@ -425,11 +421,11 @@ func (k *generator) consume(b *store.Batch, id store.DestID) {
 	if len(all) == 0 {
 		return
 	}
-	k.unrefer(b, id, all[k.r.IntN(len(all))].Seq+1)
+	k.deleteReferences(b, id, all[k.r.IntN(len(all))].Seq+1)
 }
 
-// unrefer deletes all references to a topic log's messages below a sequence.
-func (k *generator) unrefer(b *store.Batch, id store.DestID, below store.Seq) {
+// deleteReferences deletes all references to a topic log's messages below a sequence.
+func (k *generator) deleteReferences(b *store.Batch, id store.DestID, below store.Seq) {
 	for _, sub := range k.subscribers(id) {
 		msgs := k.m.dests[sub].msgs
 		for _, seq := range slices.Sorted(maps.Keys(msgs)) {
@@ -477,7 +473,7 @@ func (k *generator) drop(b *store.Batch, id store.DestID) {
 				drop = append(drop, store.Op{Kind: store.DropDestination, Dest: sub})
 			}
 		}
-		k.unrefer(b, id, k.topics.next)
+		k.deleteReferences(b, id, k.topics.next)
 		k.r.Shuffle(len(drop), func(i, j int) { drop[i], drop[j] = drop[j], drop[i] })
 	}
 	k.add(b, drop...)

@@ -28,84 +28,63 @@ type World interface {
 
 // Run checks a durable store against the whole contract. fresh returns a new, empty world.
 func Run(t *testing.T, fresh func() World) {
-	t.Run("what was applied is read, also after reopening", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { readsWhatWasApplied(t, fresh()) })
-	})
-	t.Run("a crash leaves a prefix with every confirmed batch", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { crashLeavesPrefix(t, fresh()) })
-	})
-	t.Run("a full store refuses puts whole and takes deletes", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { fullRefusesPuts(t, fresh()) })
-	})
-	runOpen(t, fresh)
-	t.Run("an invalid put to a topic is refused", func(t *testing.T) {
-		topicPutsAreValidated(t, fresh)
-	})
-	t.Run("a dangling reference is reported and affects no other", func(t *testing.T) {
-		danglingIsReported(t, fresh())
-	})
-	t.Run("a subscription's definition cannot change", func(t *testing.T) {
-		definitionIsImmutable(t, fresh)
-	})
-	t.Run("a prepared branch is put once and dropped whole", func(t *testing.T) {
-		branchesAreWhole(t, fresh())
-	})
-	t.Run("priority bands are kept, and their references name positions", func(t *testing.T) {
-		bandsAreKept(t, fresh())
-	})
-	t.Run("a put outside of the header's bands is refused", func(t *testing.T) {
-		putsNeedTheirBand(t, fresh)
-	})
-	t.Run("a pattern reads many logs", func(t *testing.T) {
-		patternReadsManyLogs(t, fresh())
-	})
-	t.Run("a read of a topic beside Apply sees whole batches", func(t *testing.T) {
-		topicReadsSeeWholeBatches(t, open(t, fresh()))
-	})
-	t.Run("a dedup number cannot be used twice", func(t *testing.T) {
-		dedupNumbersAreUnique(t, fresh())
-	})
-	t.Run("jobs are read by time and by id, also after a crash", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { jobsMatchModel(t, fresh()) })
-	})
-	t.Run("producer windows survive a restart", func(t *testing.T) {
-		windowsSurviveReopen(t, fresh())
-	})
-	t.Run("a snapshot does not change with the store", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { snapshotsStayTheSame(t, fresh()) })
-	})
-	t.Run("a store closes although a snapshot is open", func(t *testing.T) {
-		storeClosesBesideSnapshot(t, open(t, fresh()))
-	})
+	s := suite{t, fresh}
+	s.property("what was applied is read, also after reopening", readsWhatWasApplied)
+	s.property("a crash leaves a prefix with every confirmed batch", crashLeavesPrefix)
+	s.property("a full store refuses puts whole and takes deletes", fullRefusesPuts)
+	s.runOpen()
+	s.inWorlds("an invalid put to a topic is refused", topicPutsAreValidated)
+	s.inWorld("a dangling reference is reported and affects no other", danglingIsReported)
+	s.inWorlds("a subscription's definition cannot change", definitionIsImmutable)
+	s.inWorld("a prepared branch is put once and dropped whole", branchesAreWhole)
+	s.inWorld("priority bands are kept, and their references name positions", bandsAreKept)
+	s.inWorlds("a put outside of the header's bands is refused", putsNeedTheirBand)
+	s.inWorld("a pattern reads many logs", patternReadsManyLogs)
+	s.onStore("a read of a topic beside Apply sees whole batches", topicReadsSeeWholeBatches)
+	s.inWorld("a dedup number cannot be used twice", dedupNumbersAreUnique)
+	s.property("jobs are read by time and by id, also after a crash", jobsMatchModel)
+	s.inWorld("producer windows survive a restart", windowsSurviveReopen)
+	s.property("a snapshot does not change with the store", snapshotsStayTheSame)
+	s.onStore("a store closes although a snapshot is open", storeClosesBesideSnapshot)
 }
 
 // RunVolatile checks the part of the contract that applies to a store whose content is lost when it
 // is closed.
 func RunVolatile(t *testing.T, fresh func() World) {
-	t.Run("what was applied is read", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { readsWhileOpen(t, fresh()) })
-	})
-	runOpen(t, fresh)
+	s := suite{t, fresh}
+	s.property("what was applied is read", readsWhileOpen)
+	s.runOpen()
+}
+
+// suite runs each case as a subtest, with the argument that the case takes.
+type suite struct {
+	t     *testing.T
+	fresh func() World
+}
+
+func (s suite) inWorlds(name string, f func(*testing.T, func() World)) {
+	s.t.Run(name, func(t *testing.T) { f(t, s.fresh) })
+}
+
+func (s suite) inWorld(name string, f func(*testing.T, World)) {
+	s.t.Run(name, func(t *testing.T) { f(t, s.fresh()) })
+}
+
+func (s suite) onStore(name string, f func(*testing.T, store.Store)) {
+	s.t.Run(name, func(t *testing.T) { f(t, open(t, s.fresh())) })
+}
+
+func (s suite) property(name string, f func(*rapid.T, World)) {
+	s.t.Run(name, func(t *testing.T) { rapid.Check(t, func(t *rapid.T) { f(t, s.fresh()) }) })
 }
 
 // runOpen runs the cases that need no reopen.
-func runOpen(t *testing.T, fresh func() World) {
-	t.Helper()
-	t.Run("a page ends at its bounds and holds at least one", func(t *testing.T) {
-		pageBounds(t, open(t, fresh()))
-	})
-	t.Run("a read beside Apply sees whole batches", func(t *testing.T) {
-		readsSeeWholeBatches(t, open(t, fresh()))
-	})
-	t.Run("a put outside of its header is refused", func(t *testing.T) {
-		putsNeedHeader(t, fresh)
-	})
-	t.Run("a closed store fails every call", func(t *testing.T) {
-		closedFailsEveryCall(t, open(t, fresh()))
-	})
-	t.Run("a NoExpiry message is not reported as expired", func(t *testing.T) {
-		noExpiryIsNotExpired(t, open(t, fresh()))
-	})
+func (s suite) runOpen() {
+	s.onStore("a page ends at its bounds and holds at least one", pageBounds)
+	s.onStore("a read beside Apply sees whole batches", readsSeeWholeBatches)
+	s.inWorlds("a put outside of its header is refused", putsNeedHeader)
+	s.onStore("a closed store fails every call", closedFailsEveryCall)
+	s.onStore("a NoExpiry message is not reported as expired", noExpiryIsNotExpired)
 }
 
 // readsWhileOpen applies batches, sometimes to a full store, and verifies the reads.
@@ -197,40 +176,40 @@ func readsWhatWasApplied(t *rapid.T, w World) {
 	closeStore(t, s)
 }
 
-// crashed is a world after a crash. It must contain at least confirmed and at most handed batches.
+// crashed is a world after a crash. It must contain from confirmed to submitted batches.
 type crashed struct {
-	world             World
-	confirmed, handed int
+	world                World
+	confirmed, submitted int
 }
 
 func crashLeavesPrefix(t *rapid.T, w World) {
 	k := draw(t)
 	s := open(t, w)
 	var all []crashed
-	var confirmed, handed int
+	var confirmed, submitted int
 	crashRand := rand.New(rand.NewPCG(k.r.Uint64(), 1))
-	snap := newSampler(func() {
-		all = append(all, crashed{w.Crash(crashRand), confirmed, handed})
-	}, rapid.IntRange(0, 5).Draw(t, "skip"))
+	snap := &sampler{take: func() {
+		all = append(all, crashed{w.Crash(crashRand), confirmed, submitted})
+	}, skip: rapid.IntRange(0, 5).Draw(t, "skip")}
 	w.Watch(snap.point)
 	for range rapid.IntRange(1, 8).Draw(t, "applies") {
 		var batches []*store.Batch
 		for range 1 + k.r.IntN(4) {
 			batches = append(batches, k.batch())
 		}
-		snap.locked(func() { handed = len(k.made) })
+		snap.locked(func() { submitted = len(k.made) })
 		apply(t, s, batches...)
-		snap.locked(func() { confirmed = handed })
+		snap.locked(func() { confirmed = submitted })
 	}
-	snap.locked(func() { all = append(all, crashed{w.Crash(crashRand), confirmed, handed}) })
+	snap.locked(func() { all = append(all, crashed{w.Crash(crashRand), confirmed, submitted}) })
 	closeStore(t, s)
 	snap.stop()
 	for _, c := range all {
 		s := open(t, c.world)
 		n := batchCount(t, s)
-		if n < c.confirmed || n > c.handed {
+		if n < c.confirmed || n > c.submitted {
 			t.Fatalf("%d batches survived the crash, %d were confirmed, %d handed over",
-				n, c.confirmed, c.handed)
+				n, c.confirmed, c.submitted)
 		}
 		verify(t, k.modelAfter(n), s, k.r)
 		k2 := *k // the recovered store must accept further batches
@@ -300,8 +279,6 @@ type sampler struct {
 	skip    int
 	stopped bool
 }
-
-func newSampler(take func(), skip int) *sampler { return &sampler{take: take, skip: skip} }
 
 func (s *sampler) point() {
 	s.mu.Lock()

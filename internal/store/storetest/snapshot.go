@@ -46,12 +46,7 @@ func snapshotsStayTheSame(t *rapid.T, w World) {
 		t.Fatal("snapshot:", err)
 	}
 	jobsThen.verify(t, v)
-	var want []string
-	for _, name := range slices.Sorted(maps.Keys(then.meta)) {
-		if then.meta[name] != nil {
-			want = append(want, name)
-		}
-	}
+	want := slices.Sorted(maps.Keys(then.meta))
 	if got, err := v.MetaNames(); err != nil || !slices.Equal(got, want) {
 		t.Fatalf("MetaNames() = %q, %v; want %q", got, err, want)
 	}
