@@ -104,7 +104,8 @@ func dedupNumbersAreUnique(t *testing.T, w World) {
 	}
 	refused := func(s store.Store, n uint64) {
 		t.Helper()
-		if err := s.Apply([]*store.Batch{put(n)}); message.KindOf(err) != message.Internal {
+		err := s.Apply([]*store.Batch{put(n)})
+		if err == nil || message.KindOf(err) != message.Internal {
 			t.Errorf("%d was given twice: %v, want an Internal error", n, err)
 		}
 	}

@@ -63,7 +63,7 @@ func putsNeedTheirBand(t *testing.T, fresh func() World) {
 		apply(t, s, banded())
 		err := s.Apply([]*store.Batch{{Ops: []store.Op{
 			{Kind: store.PutMessage, Dest: 3, Seq: seq, Message: &message.Message{}}}}})
-		if message.KindOf(err) != message.Internal {
+		if err == nil || message.KindOf(err) != message.Internal {
 			t.Errorf("a put at position %d of band %d: %v", seq.Position(), seq.Band(), err)
 		}
 		_ = s.Close() // a store may have failed for good
