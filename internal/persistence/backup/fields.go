@@ -70,3 +70,6 @@ func (p *parser) message(rec []byte) *message.Message {
 	}
 	return m
 }
+
+// failed reports whether the frame is malformed. The reader reports that after the frame.
+func (p *parser) failed() bool { return p.err != nil }

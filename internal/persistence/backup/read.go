@@ -245,7 +245,7 @@ func (x *reader) readPeer(p *parser) error {
 		if r.N <= last || r.N >= next {
 			p.fail(fmt.Errorf("record %d is out of order", r.N))
 		}
-		if p.err != nil {
+		if p.failed() {
 			break
 		}
 		add(store.PutDedup, r)
@@ -309,7 +309,7 @@ func (x *reader) readLoss(p *parser) error {
 	if len(x.summary.Losses) < maxLosses {
 		x.summary.Losses = append(x.summary.Losses, l)
 	}
-	if p.err != nil || x.onLoss == nil {
+	if p.failed() || x.onLoss == nil {
 		return nil
 	}
 	return x.onLoss(&l)

@@ -201,7 +201,9 @@ func (s *sampler) each(name string, sample func(context.Context) time.Duration) 
 		for {
 			began := time.Now()
 			period := sample(ctx)
-			if rungroup.Sleep(ctx, period-time.Since(began)) != nil {
+			select {
+			case <-time.After(period - time.Since(began)):
+			case <-ctx.Done():
 				return nil
 			}
 		}
