@@ -38,8 +38,10 @@ const (
 // TestN065FaultsNeitherLoseNorDouble sends 10,000 persistent messages over a bridge and breaks
 // first the link, then the sender, then the receiver. Consumers start receiving only afterwards, so
 // only the receiving broker can have removed duplicates.
+//
+// It is not parallel: on a starved machine ActiveMQ's bridge starts so slowly that a cut hits its
+// start-up, after which it may never answer again.
 func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
-	t.Parallel()
 	for _, p := range pairs {
 		if p.a.Real() && p.b.Real() {
 			continue // Hopwire makes no guarantee about two ActiveMQ brokers
