@@ -287,7 +287,7 @@ type Refusal struct {
 	What     string `json:"what"`               // the denied operation
 	Who      string `json:"who"`                // the client or bridge that was refused last
 	Right    string `json:"right,omitempty"`    // "read", "write" or "admin"
-	IsBridge bool   `json:"isBridge,omitempty"` // Who is a bridge
+	IsBridge bool   `json:"isBridge,omitempty"` // the refused party is a bridge
 	Count    int64  `json:"count"`
 	AgoMs    int64  `json:"agoMs"` // since the last refusal
 	Releases string `json:"releases"`

@@ -295,7 +295,8 @@ func (n *Node) Stop(done func()) {
 		halves := p.bridges.Accepted()
 		left := len(p.connectors) + len(halves) + 1
 		ended := func() {
-			if left--; left == 0 && !p.env.dead {
+			left--
+			if left == 0 && !p.env.dead {
 				p.core.Stop(func() {}, func() { p.down(done) })
 			}
 		}

@@ -153,7 +153,8 @@ func (w *World) step(e occurrence) {
 	if e.at > w.now {
 		w.now, w.sameTime = e.at, 0
 	}
-	if w.sameTime++; w.sameTime > livelockEvents {
+	w.sameTime++
+	if w.sameTime > livelockEvents {
 		panic(fmt.Sprintf("sim: %d events at %v without an end", w.sameTime, w.now))
 	}
 	e.action.run()

@@ -9,7 +9,7 @@ import (
 
 // Advice describes a fault. Both fields are clauses without a full stop.
 type Advice struct {
-	Text string // what is wrong
+	Text string // the fault
 	Fix  string // what to do about it; may be ""
 }
 

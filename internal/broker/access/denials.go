@@ -36,7 +36,7 @@ type Refusal struct {
 	What     string // the action and its destination
 	Who      string // the client or bridge that was denied last
 	Right    Right  // that the action needs
-	IsBridge bool   // Who is a bridge
+	IsBridge bool   // the refused party is a bridge
 	Count    int64
 	Ago      time.Duration // since the last denial
 	// Groups are the user's groups. Given are the groups that have the right; "*" stands for any

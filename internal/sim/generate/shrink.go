@@ -147,7 +147,8 @@ func joinRuns(lines Script) (out Script) {
 	var sum time.Duration
 	for i, command := range lines {
 		d, runs := runOf(command)
-		if sum += d; sum > 0 && (!runs || i == len(lines)-1) {
+		sum += d
+		if sum > 0 && (!runs || i == len(lines)-1) {
 			out, sum = append(out, "run "+sum.String()), 0
 		}
 		if !runs {
