@@ -103,7 +103,7 @@ linters:
         broker-below-destinations:
           list-mode: lax
           files: ["!$test", &broker-base
-            "${config-path}/internal/broker/{access,cluster,conn,core,journal,peers}/**"]
+            "${config-path}/internal/broker/{access,channels,cluster,conn,core,journal,peers}/**"]
           deny: [{pkg: hopwire/internal/broker/dest}, {pkg: hopwire/internal/broker/deadletter}]
         broker-below-clients:
           list-mode: lax

@@ -240,6 +240,10 @@ func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error
 	return nil
 }
 
+func (*fakeLocal) OpenChannel(*network.Channel)                 {}
+func (*fakeLocal) CloseChannel(*network.Channel)                {}
+func (*fakeLocal) ChannelCommand(*network.Channel, string) bool { return true }
+
 func (h *fakeLocal) Mirror(_ network.Peer, info *message.DestinationInfo, _ bool) error {
 	h.note("mirror %v op %d path %v", info.Destination, info.Op, info.BrokerPath)
 	return nil

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/advisory"
+	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/cluster"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -39,6 +40,7 @@ type Broker struct {
 	access       *access.Control
 	conns        *conn.Table
 	peers        *peers.Directory
+	channels     *channels.Table
 	dests        *dest.Registry
 	consumers    *consumer.Manager
 	ingress      *ingress.Ingress
@@ -97,6 +99,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		journal.Config{Linger: o.AckLinger, NextID: o.Stored.NextID})
 	b.journal.RestoreJobs(o.Stored.Jobs)
 	b.conns = conn.NewTable()
+	b.channels = &channels.Table{}
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
@@ -119,7 +122,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
-		Advisories: b.advisories},
+		Advisories: b.advisories, Channels: b.channels},
 		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,

@@ -69,7 +69,7 @@ func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
-	level := network.BalanceLevel
+	level := network.DeviceLevel
 	if p.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
 		level = 0
 	}
@@ -212,7 +212,8 @@ func (s *session) receive(cmd message.Command) {
 			}
 		case *message.ControlCommand:
 			t, err := network.ParseControl(c.Command)
-			if err == nil && t.Kind != network.Ask || network.IsLevel3(c.Command) {
+			if err == nil && t.Kind != network.Ask || network.IsLevel3(c.Command) ||
+				network.IsLevel4(c.Command) {
 				s.acceptor.Receive(c)
 				return
 			}

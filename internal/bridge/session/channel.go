@@ -6,20 +6,46 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// openChannel offers the link to surveys, if the peer is a Hopwire broker.
+// openChannel offers the link to surveys and to the local broker, if the peer is a Hopwire broker.
 func (s *Session) openChannel() {
 	if s.hello.HopwireLevel == 0 {
 		return
 	}
 	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
-		Dialled: !s.accepted, As: s.principal, Out: s.link}
-	rules, static := s.table.Rules, s.opts.StaticBridge
-	if !s.accepted && (static || len(rules.Dynamic)+len(rules.Excluded) > 0) {
+		Dialled: !s.accepted, As: s.principal, Out: s.link, Forwards: true, Receives: s.duplex}
+	o, rules, terms := s.opts, s.table.Rules, &s.channel.Terms
+	*terms = network.LinkTerms{Connector: o.Name, Dynamic: rules.Dynamic, Static: rules.Static,
+		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
+		ConsumerTTL: o.ConsumerTTL, MessageTTL: o.MessageTTL}
+	if !s.accepted && terms.HasLists() {
 		s.channel.Carries = func(d message.Destination) bool {
-			return !d.IsPattern() && !d.IsTemp() && !d.IsAdvisory() && rules.Refuses(d) == "" &&
-				(!static || rules.Static.Matches(d))
+			return !d.IsPattern() && !d.IsTemp() && !d.IsAdvisory() && terms.Permits(d)
 		}
 	}
+	if s.hello.HopwireLevel >= network.DeviceLevel {
+		if !s.duplex {
+			s.sendText(terms.Encode())
+		}
+		s.group.local.OpenChannel(s.channel)
+	}
+}
+
+func (s *Session) closeChannel() {
+	if s.channel != nil {
+		s.channel.Closed = true
+		s.group.local.CloseChannel(s.channel)
+	}
+}
+
+// onLevel4 passes on a command of protocol level 4, and reports whether text is one.
+func (s *Session) onLevel4(text string) bool {
+	if s.hello.HopwireLevel < network.DeviceLevel || !network.IsLevel4(text) {
+		return false
+	}
+	if !s.group.local.ChannelCommand(s.channel, text) {
+		s.reportInvalid("the peer sent the invalid control command %.60q", text)
+	}
+	return true
 }
 
 // onSurvey passes on a survey command, and reports whether text is one.

@@ -166,7 +166,7 @@ func (s *Session) onControl(text string) {
 		s.ignore(message.NotTarget)
 		return
 	}
-	if s.onSurvey(text) || s.onLevel3(text) || s.clock.onControl(s, text) {
+	if s.onSurvey(text) || s.onLevel3(text) || s.onLevel4(text) || s.clock.onControl(s, text) {
 		return
 	}
 	t, err := network.ParseControl(text)

@@ -52,6 +52,11 @@ type Local interface {
 	// Control handles a peer's network.CapacityQuery or network.SkipQuery, which it answers through
 	// reply, or its network.CapacityReport. It reports whether text is valid.
 	Control(from network.Peer, text string, reply func(text string)) (valid bool)
+	// OpenChannel and CloseChannel report the start and the end of a link of network.DeviceLevel.
+	// ChannelCommand handles a command of that level, and reports whether it is valid.
+	OpenChannel(c *network.Channel)
+	CloseChannel(c *network.Channel)
+	ChannelCommand(c *network.Channel, text string) (valid bool)
 	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each
 	// consumer (priorityNetworkDispatchPolicy).
 	BestRouteOnly(d message.Destination) bool

@@ -354,7 +354,6 @@ func (s *Session) setUp() {
 		s.openAdvisories(false)
 	}
 	s.table.AddStatic()
-	s.openChannel()
 	s.group.join(s)
 	s.restoreDurables()
 	s.sendSubscribers()
@@ -363,6 +362,7 @@ func (s *Session) setUp() {
 		Duplex:          s.accepted || s.opts.Duplex,
 		RemoteIP:        s.hello.Remote,
 		Temps:           s.bridgesTemps()})
+	s.openChannel()
 	s.scheduleTick()
 	s.enter(Resolving)
 	s.resolve()
@@ -499,9 +499,7 @@ func (s *Session) End(err error) {
 	s.phase = Ended
 	loop.Stop(&s.deadline)
 	loop.Stop(&s.probe.timer)
-	if s.channel != nil {
-		s.channel.Closed = true
-	}
+	s.closeChannel()
 	if s.ticker != nil {
 		s.ticker.Stop()
 		s.group.leave(s)

@@ -12,14 +12,49 @@ func (b *Inbound) openChannel() {
 	c := b.conn
 	if c.IsHopwire() && b.isOneWay() && !strings.HasPrefix(string(c.Peer.ID), network.DrainPrefix) {
 		b.channel = &network.Channel{Peer: c.Peer.ID, PeerName: c.Peer.Name,
-			Level: c.Remote.HopwireLevel, As: new(c.Principal), Out: c.Out}
+			Level: c.Remote.HopwireLevel, As: new(c.Principal), Out: c.Out, Receives: true}
 	}
 }
 
 func (b *Inbound) closeChannel() {
 	if b.channel != nil {
-		b.channel.Closed, b.channel = true, nil
+		b.channel.Closed = true
+		b.p.channels.Close(b.channel)
+		b.channel = nil
 	}
+}
+
+// onLevel4 handles a valid command of protocol level 4, and reports whether text is one. The first
+// has the terms of the peer's connector, with which the channel opens.
+func (b *Inbound) onLevel4(text string) bool {
+	if b.conn.Remote.HopwireLevel < network.DeviceLevel || !network.IsLevel4(text) {
+		return false
+	}
+	if b.channel == nil {
+		return true
+	}
+	if b.channel.Terms.Connector != "" {
+		return b.p.channels.Receive(b.channel, text)
+	}
+	terms, ok := network.ParseLinkTerms(text)
+	if ok && terms.Connector != "" {
+		b.channel.Terms = terms
+		b.p.channels.Open(b.channel, b.conn.Rights)
+	}
+	return ok
+}
+
+// OpenChannel implements bridge.Local.
+func (p *Peering) OpenChannel(c *network.Channel) {
+	p.channels.Open(c, p.ingress.BridgeRights(c.As, c.Peer))
+}
+
+// CloseChannel implements bridge.Local.
+func (p *Peering) CloseChannel(c *network.Channel) { p.channels.Close(c) }
+
+// ChannelCommand implements bridge.Local.
+func (p *Peering) ChannelCommand(c *network.Channel, text string) (valid bool) {
+	return p.channels.Receive(c, text)
 }
 
 // onSurvey passes on a survey command, and reports whether text is one.

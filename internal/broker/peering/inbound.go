@@ -146,7 +146,7 @@ func (b *Inbound) syncDurables() {
 func (b *Inbound) Control(cmd *message.ControlCommand) {
 	p, c := b.p, b.conn
 	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) ||
-		b.onLevel3(cmd.Command) {
+		b.onLevel3(cmd.Command) || b.onLevel4(cmd.Command) {
 		return
 	}
 	if cmd.Command == network.TimeRequest {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/advisory"
+	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/core"
@@ -68,6 +69,7 @@ type Deps struct {
 	Consumers  *consumer.Manager
 	Ingress    *ingress.Ingress
 	Advisories *advisory.Publisher
+	Channels   *channels.Table
 }
 
 // Peering is the network state of one broker's core.
@@ -84,6 +86,7 @@ type Peering struct {
 	consumers  *consumer.Manager
 	ingress    *ingress.Ingress
 	advisories *advisory.Publisher
+	channels   *channels.Table
 
 	subs      index
 	doubts    inDoubt
@@ -113,7 +116,8 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
+		channels: d.Channels,
+		subs:     newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}

@@ -16,8 +16,8 @@ const SurveyPrefix = controlPrefix + "2 "
 // IsSurvey reports whether the text of a ControlCommand belongs to a survey.
 func IsSurvey(text string) bool { return strings.HasPrefix(text, SurveyPrefix) }
 
-// Channel is a link to a Hopwire peer as surveys use it. It works in both directions, also on a
-// one-way bridge. Only Closed ever changes.
+// Channel is a link to a Hopwire peer as surveys and package broker/channels use it. It works in
+// both directions, also on a one-way bridge.
 type Channel struct {
 	Peer     message.BrokerID
 	PeerName string
@@ -28,8 +28,12 @@ type Channel struct {
 	// Carries reports whether the network connector's included and excluded destinations permit a
 	// destination. It is nil if the connector has no such lists, or belongs to the peer.
 	Carries func(message.Destination) bool
-	Out     Output
-	Closed  bool
+	// Terms are known from DeviceLevel on.
+	Terms LinkTerms
+	// Forwards and Receives are the directions in which messages cross.
+	Forwards, Receives bool
+	Out                Output
+	Closed             bool
 }
 
 // Output is the sending side of a Channel.

@@ -1,0 +1,83 @@
+// Package channels lets the parts of the core exchange commands with the same parts of neighbouring
+// Hopwire brokers. It owns the list of links that have network.DeviceLevel.
+//
+// A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
+// Commands go in both directions, also on a one-way bridge. They arrive in order, and are lost only
+// when their link closes. Each part applies the link's terms and rights itself.
+package channels
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// Link is one connection to a peer. There may be several to the same peer.
+type Link struct {
+	*network.Channel
+	// Rights are those of the bridge's user on this broker.
+	Rights *access.Rights
+}
+
+// Send queues a command. It does nothing on a closed link.
+func (l *Link) Send(kind, body string) {
+	if !l.Closed {
+		l.Out.Send(&message.ControlCommand{Command: network.Level4(kind, body)})
+	}
+}
+
+// Handler handles a peer's command, and reports whether it is valid.
+type Handler func(from *Link, body string) (valid bool)
+
+// Table has the open links of one broker. The zero value is ready to use.
+type Table struct {
+	Opened, Closed core.Listeners[*Link]
+
+	all       []*Link
+	byChannel map[*network.Channel]*Link
+	handlers  map[string]Handler
+}
+
+// Handle registers the handler of a kind of command. kind is one word.
+func (t *Table) Handle(kind string, h Handler) {
+	if t.handlers == nil {
+		t.handlers = map[string]Handler{}
+	}
+	t.handlers[kind] = h
+}
+
+// All returns the open links, oldest first. Later changes do not affect the result.
+func (t *Table) All() []*Link { return slices.Clip(t.all) }
+
+// Open adds a link.
+func (t *Table) Open(c *network.Channel, rights *access.Rights) {
+	if t.byChannel == nil {
+		t.byChannel = map[*network.Channel]*Link{}
+	}
+	l := &Link{Channel: c, Rights: rights}
+	t.all, t.byChannel[c] = append(t.all, l), l
+	t.Opened.Notify(l)
+}
+
+// Close removes a link, if it is in the table.
+func (t *Table) Close(c *network.Channel) {
+	l := t.byChannel[c]
+	if l == nil {
+		return
+	}
+	i := slices.Index(t.all, l)
+	t.all = slices.Concat(t.all[:i], t.all[i+1:])
+	delete(t.byChannel, c)
+	t.Closed.Notify(l)
+}
+
+// Receive passes a command to its handler, and reports whether it is valid. A command of an unknown
+// kind is ignored, so that later releases can add kinds.
+func (t *Table) Receive(c *network.Channel, text string) (valid bool) {
+	kind, body, ok := network.ParseLevel4(text)
+	l, h := t.byChannel[c], t.handlers[kind]
+	return ok && (l == nil || h == nil || h(l, body))
+}
