@@ -29,6 +29,13 @@ type Conn struct {
 	remote   string
 }
 
+// Simulated returns a Conn that has no socket, no Session and no log, for the simulation.
+func Simulated(b *broker.Broker, protocol, remote string) *Conn {
+	log := &closeLog{log: slog.New(slog.DiscardHandler)}
+	return &Conn{Options: &Options{Name: protocol, Broker: b, Log: log.log}, closeLog: log,
+		refusals: log, protocol: protocol, remote: remote}
+}
+
 // Up implements session.Handler. It registers a client connection with the broker.
 func (c *Conn) Up() { c.Connect(0, nil) }
 
@@ -44,10 +51,13 @@ func (c *Conn) ConnectThrough(out conn.Outbox) { c.connect(out, 0, nil) }
 
 func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
-	c.Core = o.Broker.Connect(out, broker.Remote{Address: c.remote, Connector: o.Name,
-		Protocol: c.protocol, HopwireLevel: hopwireLevel, Quota: o.Quota,
-		LinkStealing: o.LinkStealing || c.LinkStealing, Paced: c.Paced,
-		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
+	r := broker.Remote{Address: c.remote, Connector: o.Name, Protocol: c.protocol,
+		HopwireLevel: hopwireLevel, Quota: o.Quota, LinkStealing: o.LinkStealing || c.LinkStealing,
+		Paced: c.Paced}
+	if c.socket != nil {
+		r.TLS, r.PeerCertificates = c.socket.Encrypted(), c.socket.PeerCertificates()
+	}
+	c.Core = o.Broker.Connect(out, r, duplex)
 }
 
 // Receive implements session.Handler.

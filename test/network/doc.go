@@ -3,7 +3,7 @@
 //
 // A file tests one rule and is named for its scenario. n001.txt is N001 of the catalogue of
 // ActiveMQ's network behaviour, and b026.txt is B026, a problem that users have reported. Where
-// Hopwire deliberately differs from the catalogue, the file's comment says so. Numbers from n800 on
+// Hopwire deliberately differs from the catalogue, the file's comment says so. Numbers from n600 on
 // are Hopwire's own rules.
 //
 // The scripts run in the simulated world of package sim: brokers and bridges are the real code,
@@ -120,6 +120,27 @@
 //	    With tries, the command does nothing if the broker is down or refuses.
 //	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME
 //	    Act like hopwire adopt-durable and hopwire remove-durable.
+//
+// # MQTT devices
+//
+// A device speaks MQTT 5 to the real front. Its topics are written as in MQTT.
+//
+//	connect a as D [id=D] [clean] [expiry=1h] [user=u] [will=TOPIC] [willDelay=5s] [willRetain]
+//	    [keepAlive=60s] [window=10] [work=10ms] [virtual]
+//	    Connects with a session that never expires or, with clean, ends with the connection. An
+//	    earlier connection falls silent, and its broker is not told. The will is "offline". window is
+//	    the Receive Maximum, work delays each acknowledgement, and virtual selects
+//	    mqtt-virtual-topic-subscriptions. Commands wait for the CONNACK.
+//	disconnect D [abruptly] [old]
+//	    abruptly closes the socket without a DISCONNECT; old does that to the silent connections.
+//	filter D a/# [qos=1] [remove]
+//	    Subscribes or unsubscribes.
+//	publish D a/b [text=online] [n=30] [every=10ms] [qos=1] [retain] [empty]
+//	    Without text, the payloads are p0, p1 … in the order of the commands.
+//	heard D E [topics]
+//	    Prints the payloads that arrived since the last heard. A retained one has an asterisk.
+//	devices [D E]
+//	    Prints the state of each device's connections.
 //
 // # Time and queries
 //

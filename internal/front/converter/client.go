@@ -38,11 +38,14 @@ type Credentials struct{ User, Password string }
 // Client is one connection's client of the broker, and its session.Handler. It belongs to the loop.
 type Client struct {
 	*front.Conn
+	// Session is that of the Conn, from Up on.
+	Session Session
 	// ID is the connection's id. It is unique in a network, also across restarts.
 	ID message.ConnectionID
 	// OtherLogin, if set before Login, is tried if the credentials given to Login are denied.
 	OtherLogin *Credentials
 
+	env      loop.Env
 	protocol Protocol
 	lastID   int32                              // of a command
 	pending  map[int32]func(*message.Throwable) // by command id
@@ -76,10 +79,14 @@ func New(c *front.Conn, p Protocol) *Client {
 }
 
 // Loop returns the broker's loop, for its clock and timers.
-func (c *Client) Loop() *loop.Loop { return c.Options.Hub.Loop() }
+func (c *Client) Loop() loop.Env { return c.env }
 
 // Up implements session.Handler.
-func (c *Client) Up() {
+func (c *Client) Up() { c.UpOn(c.Conn.Session, c.Options.Hub.Loop()) }
+
+// UpOn is Up for a connection without a socket.
+func (c *Client) UpOn(s Session, env loop.Env) {
+	c.Session, c.env = s, env
 	c.ConnectThrough(outbox{c.Session, c})
 	c.Session.OnWritten(c.ackWritten)
 }

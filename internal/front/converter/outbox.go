@@ -4,14 +4,32 @@ import (
 	"errors"
 	"time"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
 )
 
+// Session is what a Client uses of a session.Session. The simulation has one of its own.
+type Session interface {
+	conn.LoginGate
+	conn.Pauser
+	conn.Buffered
+	Room() bool
+	OnRoom(f func())
+	Send(frame message.Command)
+	DeliverFrame(frame message.Command, m *message.Message)
+	Written() uint64
+	OnWritten(f func())
+	Watch(silence, keepAlive time.Duration)
+	OnSilence(silence time.Duration, f func())
+	Cut()
+	Finish()
+	Close(why string)
+}
+
 // outbox is the broker's side of a Client. The Session provides the rest of conn.Outbox.
 type outbox struct {
-	*session.Session
+	Session
 	c *Client
 }
 

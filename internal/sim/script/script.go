@@ -30,6 +30,12 @@ var verbs = map[string]func(*Script, line) error{
 	"clock":           (*Script).clock,
 	"clog":            (*Script).clog,
 	"close":           (*Script).close,
+	"connect":         (*Script).connect,
+	"devices":         (*Script).showDevices,
+	"disconnect":      (*Script).disconnect,
+	"filter":          (*Script).filter,
+	"heard":           (*Script).heard,
+	"publish":         (*Script).publish,
 	"converse":        (*Script).converse,
 	"count":           (*Script).count,
 	"crash":           (*Script).crash,
@@ -99,6 +105,8 @@ type Script struct {
 	monitor  *check.Monitor // nil until the checkers are started
 	out      strings.Builder
 	clients  map[string]*client
+	devices  map[string]*sim.Device
+	payloads int                       // that publish has numbered
 	sender   map[string]*sim.Client    // by name
 	numbers  map[message.MessageID]int // in the order of sending; number 3 is printed as m3
 	captured []capture
@@ -152,7 +160,7 @@ type Options struct {
 
 // New returns a script with an empty world.
 func New(o Options) *Script {
-	s := &Script{opt: o, clients: map[string]*client{},
+	s := &Script{opt: o, clients: map[string]*client{}, devices: map[string]*sim.Device{},
 		sender: map[string]*sim.Client{}, numbers: map[message.MessageID]int{},
 		rights: map[string]sim.Rights{}}
 	s.begin(1, sim.Options{})
