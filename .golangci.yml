@@ -86,11 +86,17 @@ linters:
         # The core. A broker and its bridges do not import each other: they share package network.
         broker:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/broker/**"]
+          files: ["!$test", "${config-path}/internal/broker/**",
+            "!${config-path}/internal/broker/retained/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/plural, hopwire/internal/broker, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/store$]
+        broker-retained: # it sends messages to peers in the store's encoding
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/broker/retained/**"]
+          allow: [hopwire/internal/base/loop, hopwire/internal/broker, hopwire/internal/domain,
+            hopwire/internal/store$, hopwire/internal/store/record]
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
@@ -119,7 +125,7 @@ linters:
         broker-below-plugins:
           list-mode: lax
           files: ["!$test", *broker-base, *broker-dest, *broker-clients,
-            "${config-path}/internal/broker/{advisory,peering}/**"]
+            "${config-path}/internal/broker/{advisory,peering,retained}/**"]
           deny: [{pkg: hopwire/internal/broker/plugin}, {pkg: hopwire/internal/broker/admin},
             {pkg: hopwire/internal/broker/inspect}]
         bridge:

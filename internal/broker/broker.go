@@ -22,6 +22,7 @@ import (
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/retained"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
@@ -46,6 +47,7 @@ type Broker struct {
 	ingress      *ingress.Ingress
 	transactions *txn.Manager
 	advisories   *advisory.Publisher
+	retained     *retained.Table
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
 	mqtt         *mqttsession.Table
@@ -79,7 +81,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.dests.RestoreOwners(o.Stored.Records, b.access)
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
-	b.dests.RestoreRetained(o.Stored.Records)
+	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering}
@@ -127,6 +129,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns}, o.OfflineDurableTimeout)
+	b.retained = retained.New(retained.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
+		Peers: b.peers, Channels: b.channels, Consumers: b.consumers, Ingress: b.ingress})
 	b.cluster = cluster.NewUpdates(rt, b.conns)
 	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
@@ -138,11 +142,12 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 func (b *Broker) connectParts() {
 	hooks := b.Hooks()
 	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions,
-		Groups: b.mqtt})
+		Groups: b.mqtt, Retainer: b.retained})
 	b.consumers.SetGroupOwners(hooks)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()
 	b.LinkChanged.Add(b.cluster.LinkChanged)
+	b.LinkChanged.Add(b.retained.LinkChanged)
 }
 
 // journalHost implements journal.Host.

@@ -75,6 +75,12 @@ func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Sessio
 	return c.b.mqtt.Open(c.conn, r, c.sender.SendWill)
 }
 
+// AwaitRetained fetches the retained messages for a subscription that is about to be made; see
+// retained.Table.Await.
+func (c *Connection) AwaitRetained(filters []message.Destination, done func()) (waits bool) {
+	return c.b.retained.Await(filters, c.conn.Rights, done)
+}
+
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {

@@ -10,6 +10,7 @@
 //	inspect, admin     hopwire status and explain; purge and remove
 //	plugin, plugin/... the plugin host and the built-in plugins
 //	peering            bridges' subscriptions, in-doubt messages, routing
+//	retained           retained messages in the store and in a network
 //	advisory           advisory messages
 //	txn                local and XA transactions
 //	ingress            producers, the steps of a send, flow control, duplicate detection

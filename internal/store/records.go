@@ -7,8 +7,8 @@ import "hopwire/internal/domain/message"
 // their keys need not be known to read them.
 //
 // The first element of a key, up to "/", says what the record is: "retained" is a topic's retained
-// message, "mqtt" is part of an MQTT session, "owner" is the user of a durable subscription, and
-// "xa" is the user of a prepared branch.
+// message, "clock" dates those in a network, "mqtt" is part of an MQTT session, "owner" is the user
+// of a durable subscription, and "xa" is the user of a prepared branch.
 type Record struct {
 	Key     string
 	Value   []byte           // empty is the same as nil

@@ -38,6 +38,7 @@ type Table struct {
 
 	all       []*Link
 	byChannel map[*network.Channel]*Link
+	byPeer    map[message.BrokerID]int // the number of links
 	handlers  map[string]Handler
 }
 
@@ -52,11 +53,15 @@ func (t *Table) Handle(kind string, h Handler) {
 // All returns the open links, oldest first. Later changes do not affect the result.
 func (t *Table) All() []*Link { return slices.Clip(t.all) }
 
+// Has reports whether there is a link to a peer.
+func (t *Table) Has(peer message.BrokerID) bool { return t.byPeer[peer] > 0 }
+
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	if t.byChannel == nil {
-		t.byChannel = map[*network.Channel]*Link{}
+		t.byChannel, t.byPeer = map[*network.Channel]*Link{}, map[message.BrokerID]int{}
 	}
+	t.byPeer[c.Peer]++
 	l := &Link{Channel: c, Rights: rights}
 	t.all, t.byChannel[c] = append(t.all, l), l
 	t.Opened.Notify(l)
@@ -71,6 +76,9 @@ func (t *Table) Close(c *network.Channel) {
 	i := slices.Index(t.all, l)
 	t.all = slices.Concat(t.all[:i], t.all[i+1:])
 	delete(t.byChannel, c)
+	if t.byPeer[c.Peer]--; t.byPeer[c.Peer] == 0 {
+		delete(t.byPeer, c.Peer)
+	}
 	t.Closed.Notify(l)
 }
 

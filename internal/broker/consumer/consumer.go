@@ -38,6 +38,7 @@ type Consumer struct {
 	members  []message.Destination // of info.Destination
 	mixed    bool                  // members has queues and topics
 	closed   bool
+	resumes  bool // its durable subscription is older than it
 
 	window  *inflight.Window[*queue.Entry]
 	cursors []cursor
@@ -151,11 +152,12 @@ func (c *Consumer) start() {
 	isNew := false
 	if info.SubscriptionName != "" {
 		c.durable, isNew = m.dests.Subscribe(c, c.selector)
+		c.resumes = !isNew
 	}
 	c.attachMembers()
 	if c.durable != nil {
 		if info.Retroactive {
-			c.durable.Recover(info.RetainedOnly || isNew && c.durable.Inherit())
+			c.durable.Recover(info.RetainedOnly || isNew && c.durable.Inherit(), false)
 		}
 		d := c.durable.Dest
 		c.cursors = []cursor{{d, d.Queue.Attach(c, queue.Traits{Priority: d.Priority(info)})}}

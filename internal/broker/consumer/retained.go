@@ -14,10 +14,8 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 	s.m.dests.EachRetained(cmd.Topic, func(t dest.Target) {
 		switch {
 		case !s.conn.Rights.MayReceive(t.Dest.Name):
-		case c.durable != nil:
-			c.durable.PutRetained(t)
 		case c.info.Destination.IsTopic():
-			c.Publish(t.Dest, t.Message)
+			c.GiveRetained(t)
 		default:
 			if q := s.m.dests.Find(c.info.Destination); q != nil {
 				m := t.Message.Clone()
@@ -29,3 +27,18 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 		}
 	})
 }
+
+// GiveRetained offers a topic's retained message to this one consumer of the topic.
+func (c *Consumer) GiveRetained(t dest.Target) {
+	if c.durable != nil {
+		c.durable.PutRetained(t)
+	} else {
+		c.Publish(t.Dest, t.Message)
+	}
+}
+
+// Topics returns the topics that the consumer is attached to. The list must not be modified.
+func (c *Consumer) Topics() []*dest.Destination { return c.topics }
+
+// Resumes reports whether the consumer's durable subscription existed before it.
+func (c *Consumer) Resumes() bool { return c.resumes }

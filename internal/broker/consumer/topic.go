@@ -16,7 +16,7 @@ func (c *Consumer) Backlog() *dest.Backlog { return &c.backlog }
 
 // Publish implements dest.Consumer.
 func (c *Consumer) Publish(topic *dest.Destination, m *message.Message) bool {
-	if c.durable != nil {
+	if c.durable != nil || topic.Repeats != nil && topic.Repeats(c, m) {
 		return false
 	}
 	if topic.Withholds(m, c.conn.ClientID) {

@@ -41,6 +41,8 @@ type Destination struct {
 	BrowserCount  int
 	// RemovedFor is the reason for the removal, once the destination is Gone.
 	RemovedFor message.Reason
+	// Repeats, if not nil, reports whether a consumer already has a peer's message as a retained one.
+	Repeats func(Consumer, *message.Message) bool
 
 	r                *Registry
 	pins             int    // see Pin
@@ -53,14 +55,14 @@ type Destination struct {
 	spilled          spilled
 	attached         []any // see Attachment
 
-	bySelector     selectorIndexes
-	fanOut         *fanOut          // nil unless it is a virtual destination
-	fedByPeer      bool             // a virtual topic has given it a copy of a peer's message
-	warnedFed      bool             // see warnFedTwice
-	recovery       *recovery.Buffer // messages for retroactive consumers, or nil
-	trimming       bool             // a timer will trim recovery
-	storedRetained *message.Message // the retained message as it is in the store
-	deadLetter     *audit.Producers // topic messages that have expired and been dead-lettered
+	bySelector selectorIndexes
+	fanOut     *fanOut          // nil unless it is a virtual destination
+	fedByPeer  bool             // a virtual topic has given it a copy of a peer's message
+	warnedFed  bool             // see warnFedTwice
+	recovery   *recovery.Buffer // messages for retroactive consumers, or nil
+	trimming   bool             // a timer will trim recovery
+	retaining  bool             // recovery has a retained message
+	deadLetter *audit.Producers // topic messages that have expired and been dead-lettered
 }
 
 // Counts are a destination's totals since the broker's start.

@@ -43,7 +43,8 @@ func (d *Destination) storeForDurables(k Deposit) {
 func (k *Deposit) offer(h *Binding) {
 	if why := h.Sub.Refuses(k.Message); why != "" {
 		h.Sub.Dest.Reasons[why]++
-	} else {
+	} else if c := h.Sub.Consumer; h.Topic.Repeats == nil || c == nil ||
+		!h.Topic.Repeats(c, k.Message) {
 		k.Add(h)
 	}
 }

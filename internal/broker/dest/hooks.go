@@ -18,6 +18,13 @@ type Hooks struct {
 	Router       Router
 	Transactions Transactions
 	Groups       Groups
+	Retainer     Retainer
+}
+
+// Retainer is implemented by package retained.
+type Retainer interface {
+	// RetainedTime returns the Arrival for a message that is to be retained, or 0.
+	RetainedTime(topic message.Destination) int64
 }
 
 // Groups is implemented by package mqttsession.
@@ -137,6 +144,9 @@ type Events struct {
 	DispatchEnded core.Listeners[*Destination]
 	// Unsubscribed is notified after a durable subscription has been removed.
 	Unsubscribed core.Listeners[*Durable]
+	// RetainedChanged is notified of the message that has replaced or cleared a topic's retained one.
+	// There is no message if that has expired or was dropped for lack of memory.
+	RetainedChanged core.Listeners[Target]
 
 	Enqueued   core.Listeners[Enqueued]
 	Dispatched core.Listeners[Dispatched]

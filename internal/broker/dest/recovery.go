@@ -47,6 +47,8 @@ func (d *Destination) keepForRecovery(m *message.Message) *message.Message {
 		}
 		m = plain
 		d.recovery.Retain(retained)
+		d.retaining = retained != nil
+		d.r.Events.RetainedChanged.Notify(Target{d, m})
 	}
 	d.recovery.Add(m, d.r.rt.Mono())
 	d.chargeRecovery(before)
@@ -65,9 +67,12 @@ func WithoutRetainFlag(m *message.Message) *message.Message {
 	return m
 }
 
-// chargeRecovery updates the store and the memory accounts after the recovery buffer has changed.
+// chargeRecovery updates the memory accounts after the recovery buffer has changed.
 func (d *Destination) chargeRecovery(before int64) {
-	d.storeRetained()
+	if d.retaining && d.Retained() == nil {
+		d.retaining = false
+		d.r.Events.RetainedChanged.Notify(Target{Dest: d})
+	}
 	change := d.recovery.Bytes() - before
 	d.Usage.Add(change)
 	d.r.recoveryBytes += change
@@ -166,9 +171,10 @@ func (d *Destination) EachRecoverable(retainedOnly bool, f func(*message.Message
 	}
 }
 
-// Recover adds kept messages to a durable subscription: the retained message of each topic, and the
-// others if the subscription has nothing pending from that topic and retainedOnly is not set.
-func (s *Durable) Recover(retainedOnly bool) {
+// Recover adds kept messages to a durable subscription: the retained message of each topic unless
+// skipRetained is set, and the others if the subscription has nothing pending from that topic and
+// retainedOnly is not set.
+func (s *Durable) Recover(retainedOnly, skipRetained bool) {
 	r, hasPending := s.Dest.r, s.pendingTopics()
 	for _, h := range s.bindings {
 		topic := h.Topic
@@ -181,11 +187,11 @@ func (s *Durable) Recover(retainedOnly bool) {
 				s.Dest.Reasons[why]++
 				return
 			}
-			if m == retained {
-				h.Put(m, nil)
-			} else {
+			if m != retained {
 				m, seq := r.resequence(m)
 				s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
+			} else if !skipRetained {
+				h.Put(m, nil)
 			}
 		})
 	}

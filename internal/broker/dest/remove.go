@@ -95,7 +95,6 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	}
 	r.Memory.Add(-d.Usage.Used())
 	d.Gone, d.RemovedFor = true, reason
-	d.storeRetained()
 	d.leaveOwner()
 	delete(r.byName, d.Name)
 	if r.names != nil {

@@ -1,64 +1,40 @@
 package dest
 
 import (
-	"strings"
-
-	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/store"
 )
 
-// A topic's retained message is in its recovery buffer, and in a record of the store whose key is
-// retainedPrefix and the topic's name.
-const retainedPrefix = "retained/"
+// A topic's retained message is in its recovery buffer. Package retained stores and shares it.
 
-// RestoreRetained gives the topics the retained messages that are among a store's records.
-func (r *Registry) RestoreRetained(records []store.Record) {
-	for _, rec := range records {
-		name, ok := strings.CutPrefix(rec.Key, retainedPrefix)
-		if !ok {
-			continue
-		}
-		topic := message.Destination{Kind: message.Topic, Name: name}
-		if rec.Damage != nil {
-			r.rt.Report(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Dest: topic,
-				Count: 1, Text: "the topic's retained message is lost: " + rec.Damage.Error()})
-		}
-		if rec.Message == nil || rec.Message.Expired(r.rt.Wall()) {
-			r.journal.DeleteRecord(rec.Key)
-			continue
-		}
-		d := r.Get(topic)
-		if d.recovery == nil {
-			d.recovery = recovery.New(d.Policy.Recovery)
-		}
-		d.recovery.Retain(rec.Message)
-		d.storedRetained = rec.Message
-		d.chargeRecovery(0)
-		d.limitRecovery()
+// Retained returns the topic's retained message, which may have expired, or nil.
+func (d *Destination) Retained() *message.Message {
+	if d.recovery == nil {
+		return nil
 	}
+	return d.recovery.Retained()
 }
 
-// storeRetained brings the topic's record up to date with its retained message.
-func (d *Destination) storeRetained() {
-	r := d.r
-	var m *message.Message
-	if d.recovery != nil && !d.Gone {
-		m = d.recovery.Retained()
+// SetRetained replaces the retained message without publishing it. nil removes it.
+func (d *Destination) SetRetained(m *message.Message) {
+	if d.recovery == nil {
+		d.recovery = recovery.New(d.Policy.Recovery)
 	}
-	if m == d.storedRetained || !r.rt.Persistent || d.Name.Kind != message.Topic {
-		return
+	before := d.recovery.Bytes()
+	d.recovery.Retain(m)
+	d.retaining = m != nil
+	d.chargeRecovery(before)
+	d.limitRecovery()
+}
+
+// dateRetained gives a message with the retain flag its Arrival, and returns WithoutRetainFlag.
+func (d *Destination) dateRetained(m *message.Message) *message.Message {
+	if !recovery.Marked(m) {
+		return m
 	}
-	// Flow control keeps persistent messages from a full disk, but not the others.
-	if m != nil && (m.Persistent || !r.journal.DiskFullWith(0)) {
-		r.journal.PutRecord(retainedPrefix+d.Name.Name, nil, m)
-		d.storedRetained = m
-	} else if d.storedRetained != nil {
-		r.journal.DeleteRecord(retainedPrefix + d.Name.Name)
-		d.storedRetained = nil
-	}
+	m.Arrival = d.r.hooks.Retainer.RetainedTime(d.Name)
+	return WithoutRetainFlag(m)
 }
 
 // retains reports whether a message becomes the stored retained message of d.

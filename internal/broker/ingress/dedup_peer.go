@@ -164,7 +164,8 @@ func (in *Ingress) raiseLimitForDetours(d *dest.Destination, s *Send) {
 // the original, and reports whether there are any. A peer resends it for a retroactive consumer.
 func (in *Ingress) offerToNewSubscribers(d *dest.Destination, s *Send) (offered bool) {
 	m := s.Message
-	if !d.Name.IsTopic() || s.purpose != Now || m.Expired(in.rt.Wall()) {
+	isRetained := m.Arrival != 0 // package retained serves the new subscribers
+	if !d.Name.IsTopic() || s.purpose != Now || isRetained || m.Expired(in.rt.Wall()) {
 		return false
 	}
 	sequence := d.Dedup.Admitted(s.key)

@@ -190,6 +190,9 @@ func (in *Ingress) checkDuplicate(s *Send) outcome {
 
 func (in *Ingress) stamp(s *Send) outcome {
 	in.Stamp(s.Message, s.Peer != nil)
+	if s.Peer == nil {
+		s.Message.Arrival = 0 // a client may send a message that it has received
+	}
 	return proceed
 }
 

@@ -109,7 +109,7 @@ func (n *subscription) attachNetworkDurable() error {
 		s = dests.CreateDurable(info.Destination,
 			store.Subscription{ClientID: info.ClientID, Name: info.SubscriptionName})
 		if (info.Retroactive || s.Dest.Policy.AlwaysRetroactive) && (terms.Direct() || !terms.Routed) {
-			s.Recover(s.Dest.RetainedOnlyFor(info))
+			s.Recover(s.Dest.RetainedOnlyFor(info), n.p.channels.Has(n.sub.Peer))
 		}
 	case s.InUse():
 		return s.CheckFree()

@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -29,6 +30,9 @@ func (n *subscription) Publish(topic *dest.Destination, m *message.Message) {
 
 // Republish implements dest.Bridge.
 func (n *subscription) Republish(topic *dest.Destination, m *message.Message) {
+	if n.sub.Addresser != nil && len(m.BrokerPath) > 0 && m == topic.Retained() {
+		m = withTargets(m, []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)}) // another broker's
+	}
 	n.offer(topic, m, 0)
 }
 
@@ -37,12 +41,17 @@ func (n *subscription) Missed(sequence int64) bool {
 	return n.startSequence >= sequence && n.sub.Addresser == nil
 }
 
-// recover forwards the messages that a topic has kept, for a remote retroactive consumer.
+// recover forwards the messages that a topic has kept, for a remote retroactive consumer. A peer
+// of network.DeviceLevel gets the retained message from package retained instead.
 func (n *subscription) recover(topic *dest.Destination) {
 	retroactive := n.sub.Info.Retroactive || topic.Policy.AlwaysRetroactive
 	if !n.sub.Renewed && retroactive && topic.PrepareRecovery() {
-		topic.EachRecoverable(topic.RetainedOnlyFor(n.sub.Info),
-			func(m *message.Message) { n.Republish(topic, m) })
+		shared := topic.Name.Kind == message.Topic && n.p.channels.Has(n.sub.Peer)
+		topic.EachRecoverable(topic.RetainedOnlyFor(n.sub.Info), func(m *message.Message) {
+			if !shared || m != topic.Retained() {
+				n.Republish(topic, m)
+			}
+		})
 	}
 }
 

@@ -67,6 +67,10 @@ func (k *Buffer) Add(m *message.Message, now time.Duration) {
 	if !k.rule.keeps {
 		return
 	}
+	if m.Arrival != 0 { // see Unmark
+		m = m.Clone()
+		m.Arrival = 0
+	}
 	k.kept = append(k.kept, entry{m, now})
 	k.sum += m.Size()
 	for k.rule.count > 0 && k.Len() > k.rule.count || k.rule.bytes > 0 && k.sum > k.rule.bytes {

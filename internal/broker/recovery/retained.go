@@ -38,6 +38,7 @@ func Unmark(m *message.Message) (plain, image *message.Message, err error) {
 		return plain, nil, nil
 	}
 	image = plain.Clone()
+	image.Arrival = 0 // it marks the copy for current consumers; see package retained
 	if err := image.SetProperties(message.Property{Name: Retained, Value: true}); err != nil {
 		return nil, nil, err
 	}

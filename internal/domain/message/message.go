@@ -33,8 +33,8 @@ type Message struct {
 	UserID              string // JMSXUserID
 	Expiration          int64  // ms since the epoch; 0 is never
 	Timestamp           int64  // ms since the epoch, the producer's clock
-	Arrival             int64
-	BrokerInTime        int64 // ms since the epoch, set by each broker on arrival
+	Arrival             int64  // unused by ActiveMQ; see package broker/retained
+	BrokerInTime        int64  // ms since the epoch, set by each broker on arrival
 	BrokerOutTime       int64
 	BrokerSequence      int64 // messageId.brokerSequenceId
 	RedeliveryCounter   int32

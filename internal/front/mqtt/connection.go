@@ -27,6 +27,7 @@ type connection struct {
 	consumers     map[int64]*subscription  // the same subscriptions, by ConsumerID.Value
 	in            inbound
 	out           outbound
+	held          *held // nil unless a SUBSCRIBE waits for retained messages
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
@@ -43,6 +44,7 @@ func (c *connection) Frame(frame message.Command) {
 	}
 	switch f := frame.(type) {
 	case *refusal:
+		c.executeHeld()
 		if c.peer == nil && f.version != 0 {
 			c.peer = &peer{version: f.version, packetLimit: maxPacket}
 		}
@@ -52,7 +54,7 @@ func (c *connection) Frame(frame message.Command) {
 		c.connect(f)
 	default:
 		if c.state != nil { // nil if a stopping broker has not answered the login
-			c.execute(frame)
+			c.executeOrHold(frame)
 		}
 	}
 }
@@ -234,6 +236,7 @@ func (c *connection) Notify(cmd message.Command) {
 // even if the client closed the socket early, so its sends that are blocked by flow control are
 // still delivered.
 func (c *connection) Down(error) {
+	c.executeHeld()
 	c.closing = true
 	if c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)

@@ -1,0 +1,282 @@
+package retained
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/store/record"
+)
+
+// cause is why an entry is sent. The receiver concludes from it whether a live copy will follow.
+// Of two causes, the higher applies.
+type cause byte
+
+const (
+	noticeOnly cause = iota // the peer only needs the version; never sent
+	changed                 // it has just been published
+	missed                  // a link was missing then
+	asked                   // it answers a want
+)
+
+// demandDelay is how long the subscribers behind a new link or subscription may be unknown to the
+// publisher's broker.
+const demandDelay = 5 * time.Second
+
+// minSkewMs is the least difference between two wall clocks by which an expiration is adjusted.
+const minSkewMs = 1000
+
+// share passes a changed entry on to the peers that want it, or that store an older version.
+func (t *Table) share(e *entry, why cause) {
+	if len(t.links) == 0 || e.cached {
+		return
+	}
+	lacks := func(l *link) bool { return !message.Visited(e.path, l.Peer) }
+	for _, l := range t.hubLinks {
+		if lacks(l) {
+			l.queue(e, why)
+		}
+	}
+	var wanting, holding []*link
+	for _, w := range t.wants.Overlapping(e.name) {
+		if lacks(w.link) && policy.Matches(w.filter, e.name) {
+			wanting = append(wanting, w.link)
+		}
+	}
+	holding, e.holders = e.holders, nil
+	if !t.hub {
+		holding = t.links
+	}
+	holding = slices.DeleteFunc(slices.Clone(holding),
+		func(l *link) bool { return l.peerIsHub || !lacks(l) })
+	if len(wanting)+len(holding) == 0 {
+		return
+	}
+	t.whenSafe(e, func() {
+		for _, l := range wanting {
+			l.queue(e, why)
+		}
+		for _, l := range holding {
+			l.queue(e, noticeOnly)
+		}
+	})
+}
+
+// whenSafe calls f when no crash of this broker can take an entry out of the network. A spoke must
+// not hear of it sooner, because it drops its older message and would not give the new one back.
+func (t *Table) whenSafe(e *entry, f func()) {
+	if len(e.path) > 0 {
+		f()
+	} else {
+		t.Journal.WhenDurable(f)
+	}
+}
+
+// queue sends the state that an entry has when its turn comes.
+func (l *link) queue(e *entry, why cause) {
+	if l.Closed || !l.Forwards {
+		return
+	}
+	if why == changed && l.t.Runtime.Mono()-l.opened < demandDelay {
+		why = missed
+	}
+	earlier, queued := l.queued[e]
+	if !queued {
+		l.changes = append(l.changes, e)
+	}
+	l.queued[e] = max(why, earlier)
+	l.wake()
+}
+
+// encodeNext takes the next change and the next step of a scan, so that neither holds up the other.
+// It reports whether there was any.
+func (l *link) encodeNext() (more bool) {
+	if more = len(l.changes) > 0; more {
+		e := l.changes[0]
+		l.changes[0], l.changes = nil, l.changes[1:]
+		l.encodeEntry(e, l.queued[e])
+		delete(l.queued, e)
+	}
+	if len(l.scans) == 0 {
+		return more
+	}
+	switch s := l.scans[0]; {
+	case s.notices && !l.announces():
+		l.scans = nil
+	case !s.begun:
+		s.begun, s.left = true, l.t.candidates(s.filter)
+	case len(s.left) > 0:
+		e := s.left[0]
+		s.left = s.left[1:]
+		if s.notices {
+			l.encodeEntry(e, noticeOnly)
+		} else if policy.Matches(s.filter, e.name) {
+			l.encodeEntry(e, asked)
+		}
+	case s.notices:
+		l.scans = nil
+	default:
+		l.scans[0], l.scans = nil, l.scans[1:]
+		l.wantBytes -= wantBytes + len(s.filter.Name)
+		l.out = appendFrame(l.out, doneFrame, []byte(s.filter.Name))
+	}
+	return true
+}
+
+// encodeEntry adds an entry to the stream, if it may cross the link. The payload is the cause, the
+// topic with a length prefix, and a record.AppendKeyed of the stamp and the message. A noticeFrame
+// leaves the message out. In an entryFrame, no message or an empty one is a tombstone.
+func (l *link) encodeEntry(e *entry, why cause) {
+	t := l.t
+	s, crosses := e.over(&l.Terms, e.name, t.Runtime.ID)
+	if !crosses || e.cached || !t.has(e) || !l.Terms.Permits(e.name) ||
+		!l.Rights.Has(access.Read, e.name) {
+		return
+	}
+	if s.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
+		s.live = noCopies
+	}
+	kind, m := entryFrame, e.published()
+	switch {
+	case m != nil && m.Expired(t.Runtime.Wall()):
+		m = nil
+	case why == noticeOnly && e.message != nil:
+		kind, m = noticeFrame, nil
+	}
+	if why == noticeOnly {
+		why = missed
+	}
+	head, _ := record.AppendKeyed(appendText([]byte{byte(why)}, e.name.Name), nil, s.encode(), m)
+	if m == nil {
+		l.out = appendFrame(l.out, kind, head)
+	} else {
+		l.out = appendFrame(l.out, kind, head, m.Properties, m.Content)
+	}
+}
+
+// arrival is a peer's entry.
+type arrival struct {
+	stamp
+	topic   message.Destination
+	why     cause
+	notice  bool
+	message *message.Message // as in an entryFrame
+}
+
+func (a *arrival) hasMessage() bool { return a.message != nil && len(a.message.Content) > 0 }
+
+func decodeEntry(kind frameKind, payload []byte) (a arrival, ok bool) {
+	if len(payload) == 0 {
+		return a, false
+	}
+	name, rest, ok := cutText(payload[1:])
+	rec, err := record.DecodeKeyed("", rest)
+	s, stamped := decodeStamp(rec.Value)
+	a = arrival{s, topicNamed(name), cause(payload[0]), kind == noticeFrame, rec.Message}
+	if m := a.message; m != nil &&
+		(a.notice || m.Body < message.PlainBody || m.Body > message.BlobBody) {
+		return a, false
+	}
+	return a, ok && err == nil && stamped && len(s.path) > 0 && isFilter(a.topic) &&
+		changed <= a.why && a.why <= asked
+}
+
+// receiveEntry handles an entryFrame or a noticeFrame, and reports whether it is valid.
+func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
+	t := l.t
+	a, ok := decodeEntry(kind, payload)
+	if !ok || a.time > t.wall()+2*maxLead {
+		return false
+	}
+	if !l.Terms.Permits(a.topic) || !l.Rights.Has(access.Write, a.topic) ||
+		(a.notice || a.hasMessage()) && !l.Rights.MayAutoCreate(a.topic) {
+		return true
+	}
+	l.adopt(&a)
+	e, order := t.entries[a.topic.Name], 1
+	if e != nil {
+		order = a.compare(e.version)
+	}
+	switch {
+	case order < 0 && l.peerIsHub: // it gets this version as a change, or from the scan
+	case order < 0:
+		t.whenSafe(e, func() { l.queue(e, noticeOnly) })
+	case order == 0 && (e.message != nil || !a.notice && !a.hasMessage()):
+		if e.widen(a.stamp) {
+			t.store(e)
+			t.share(e, missed)
+		}
+		l.hold(e)
+	case !t.hub && !t.interestedIn(a.topic):
+		if order > 0 && e != nil {
+			t.forget(e)
+		}
+	case a.notice:
+		l.request(a.topic)
+	default:
+		l.hold(t.learn(&a))
+	}
+	return true
+}
+
+// request asks for the message of a notice. A peer that sends notices and reads nothing is ignored.
+func (l *link) request(topic message.Destination) {
+	if len(l.out) < maxFrameBytes {
+		l.sendFrame(needFrame, topic.Name)
+	}
+}
+
+// hold records that the peer stores an entry's version, if this hub has to tell it of the next.
+func (l *link) hold(e *entry) {
+	if l.t.hub && !l.peerIsHub && l.Forwards && !slices.Contains(e.holders, l) {
+		e.holders = append(slices.DeleteFunc(e.holders, func(x *link) bool { return x.Closed }), l)
+	}
+}
+
+// adopt makes a peer's message one of this broker.
+func (l *link) adopt(a *arrival) {
+	m, t := a.message, l.t
+	if m == nil {
+		return
+	}
+	if skew := l.peerAheadMs; m.Expiration > 0 && m.Expiration < maxTime &&
+		max(skew, -skew) >= minSkewMs {
+		m.Expiration = max(1, m.Expiration-skew)
+	}
+	m.Destination, m.BrokerPath, m.Arrival = a.topic, a.path, 0
+	m.SetExtra(message.Extra{TargetConsumer: m.Extras().TargetConsumer, Blob: m.Extras().Blob})
+	if m.Expired(t.Runtime.Wall()) {
+		a.message = nil
+	}
+}
+
+// learn replaces an entry with a peer's.
+func (t *Table) learn(a *arrival) *entry {
+	e := t.entry(a.topic)
+	had, isNew := e.message != nil, e.version != a.version
+	d := t.Dests.Find(a.topic)
+	if a.hasMessage() {
+		d = t.Dests.Get(a.topic)
+	}
+	e.stamp, e.cached, e.since = a.stamp, !t.hub, t.Runtime.Mono()
+	e.message, e.clearing = nil, nil
+	if a.hasMessage() {
+		e.message = a.message
+	} else if a.message != nil {
+		e.clearing = clearingOf(a.message)
+	}
+	if m := e.published(); m != nil {
+		t.Ingress.Stamp(m, false)
+	}
+	t.store(e)
+	if d != nil && (had || e.message != nil) {
+		d.SetRetained(e.message) // may drop it again, for lack of memory
+		t.catchUp(d, e, a.why)
+	}
+	if isNew || e.message != nil {
+		t.share(e, min(a.why, missed))
+	}
+	return e
+}

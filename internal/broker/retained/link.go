@@ -1,0 +1,226 @@
+package retained
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/domain/message"
+)
+
+// frameKind is the first byte of a frame. Unknown kinds are ignored.
+type frameKind byte
+
+const (
+	// hubFrame or spokeFrame begins a stream, and is sent again when the role changes. It ends all
+	// earlier wants of its sender.
+	hubFrame   frameKind = 'H'
+	spokeFrame frameKind = 'S'
+	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
+	// doneFrame follows the former.
+	wantFrame   frameKind = 'W'
+	unwantFrame frameKind = 'U'
+	doneFrame   frameKind = 'D'
+	// entryFrame and noticeFrame are described at encodeEntry. needFrame asks for the message of a
+	// notice.
+	entryFrame  frameKind = 'E'
+	noticeFrame frameKind = 'N'
+	needFrame   frameKind = 'G'
+)
+
+// A peer's wants and waiting scans may take maxWantBytes, where each counts as wantBytes plus the
+// length of its filter.
+const (
+	maxWantBytes = 64 << 20
+	wantBytes    = 256
+)
+
+// link is the state of the exchange with one peer. It ends with the connection.
+type link struct {
+	*channels.Link
+	stream
+	t      *Table
+	opened time.Duration // monotonic, like heard
+	heard  time.Duration // the peer's last command, or the question that it has to answer
+
+	peerKnown, peerIsHub bool
+	unanswered           map[string]*interest // by filter
+	wants                map[string]*want     // the peer's, by filter
+	wantBytes            int
+
+	changes []*entry
+	queued  map[*entry]cause // those in changes
+	scans   []*scan
+}
+
+// want is a filter that a spoke has asked this broker for.
+type want struct {
+	filter message.Destination
+	number uint64
+	link   *link
+}
+
+// Number implements lists.Numbered.
+func (w *want) Number() uint64 { return w.number }
+
+// scan sends the entries that a filter matches, or a notice of each stored entry.
+type scan struct {
+	filter  message.Destination
+	notices bool
+	begun   bool
+	left    []*entry
+}
+
+func (t *Table) linkOpened(c *channels.Link) {
+	l := &link{Link: c, t: t, opened: t.Runtime.Mono(), unanswered: map[string]*interest{},
+		wants: map[string]*want{}, queued: map[*entry]cause{}}
+	t.links, t.byChannel[c], t.linked = append(t.links, l), l, true
+	wasHub := t.hub
+	t.updateRole()
+	if t.hub == wasHub {
+		l.introduce()
+	}
+}
+
+func (t *Table) linkClosed(c *channels.Link) {
+	l := t.byChannel[c]
+	t.updateRole() // while it counts, so that a hub lingers from now on
+	delete(t.byChannel, c)
+	lists.Remove(&t.links, l)
+	lists.Remove(&t.hubLinks, l)
+	l.dropWants()
+	l.dropQuestions()
+	*l = link{Link: c, t: t} // entries may still list it as a holder
+}
+
+// introduce sends this broker's role and, as a spoke, its interests.
+func (l *link) introduce() {
+	l.dropQuestions()
+	if l.t.hub {
+		l.sendFrame(hubFrame, "")
+		return
+	}
+	l.sendFrame(spokeFrame, "")
+	for _, i := range l.t.interestOrder {
+		l.ask(i)
+	}
+	if l.announces() {
+		l.announceAll()
+	}
+}
+
+// mayBring reports whether the link can bring any message of a filter.
+func (l *link) mayBring(filter message.Destination) bool {
+	t := &l.Terms
+	return l.Receives && !t.Excluded.Covers(filter) && (t.Static.Overlaps(filter) ||
+		!t.StaticBridge && (len(t.Dynamic) == 0 || t.Dynamic.Overlaps(filter)))
+}
+
+func (l *link) ask(i *interest) {
+	if !l.mayBring(i.filter) {
+		return
+	}
+	if len(l.unanswered) == 0 {
+		l.heard = l.t.Runtime.Mono()
+	}
+	l.unanswered[i.filter.Name] = i
+	i.unanswered++
+	l.sendFrame(wantFrame, i.filter.Name)
+}
+
+func (l *link) withdraw(i *interest) {
+	if l.mayBring(i.filter) {
+		l.sendFrame(unwantFrame, i.filter.Name)
+	}
+}
+
+func (l *link) dropQuestions() {
+	for _, filter := range slices.Sorted(maps.Keys(l.unanswered)) {
+		l.t.answered(l.unanswered[filter])
+	}
+	clear(l.unanswered)
+}
+
+// receiveFrame handles a frame, and reports whether it is valid.
+func (l *link) receiveFrame(kind frameKind, payload []byte) (valid bool) {
+	switch kind {
+	case hubFrame, spokeFrame:
+		l.setPeerRole(kind == hubFrame)
+	case entryFrame, noticeFrame:
+		return l.Receives && l.receiveEntry(kind, payload)
+	case wantFrame:
+		return l.Forwards && l.addWant(topicNamed(string(payload)))
+	case unwantFrame:
+		if w := l.wants[string(payload)]; w != nil {
+			l.dropWant(w)
+		}
+	case doneFrame:
+		if i := l.unanswered[string(payload)]; i != nil {
+			delete(l.unanswered, i.filter.Name)
+			l.t.answered(i)
+		}
+	case needFrame:
+		if e := l.t.entries[string(payload)]; e != nil {
+			l.queue(e, missed)
+		}
+	}
+	return true
+}
+
+func (l *link) setPeerRole(hub bool) {
+	l.dropWants()
+	lists.Remove(&l.t.hubLinks, l)
+	l.peerKnown, l.peerIsHub = true, hub
+	if hub && l.Forwards {
+		l.t.hubLinks = append(l.t.hubLinks, l)
+	}
+	if l.announces() {
+		l.announceAll()
+	}
+}
+
+// announces reports whether the peer must hear of every stored entry.
+func (l *link) announces() bool { return l.Forwards && l.peerKnown && (l.peerIsHub || !l.t.hub) }
+
+// announceAll replaces any earlier scan of notices.
+func (l *link) announceAll() {
+	l.scans = slices.DeleteFunc(l.scans, func(s *scan) bool { return s.notices })
+	l.scans = append(l.scans, &scan{filter: everything, notices: true})
+	l.wake()
+}
+
+func (l *link) addWant(filter message.Destination) (valid bool) {
+	size := wantBytes + len(filter.Name)
+	if !isFilter(filter) || l.wantBytes+2*size > maxWantBytes {
+		return false
+	}
+	if l.wants[filter.Name] == nil {
+		w := &want{filter: filter, number: l.t.nextNumber(), link: l}
+		l.wants[filter.Name] = w
+		l.t.wants.Add(filter, w)
+		l.wantBytes += size
+	}
+	// An answer goes ahead of the notices, which are always the last scan, since subscribers wait.
+	at := len(l.scans)
+	if at > 0 && l.scans[at-1].notices {
+		at--
+	}
+	l.scans = slices.Insert(l.scans, at, &scan{filter: filter})
+	l.wantBytes += size
+	l.wake()
+	return true
+}
+
+func (l *link) dropWant(w *want) {
+	delete(l.wants, w.filter.Name)
+	l.t.wants.Remove(w.filter, w)
+	l.wantBytes -= wantBytes + len(w.filter.Name)
+}
+
+func (l *link) dropWants() {
+	for _, w := range l.wants { // the order has no effect
+		l.dropWant(w)
+	}
+}

@@ -1,0 +1,192 @@
+package routing
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/sim"
+)
+
+// retainer publishes and clears retained messages, and knows which may be the latest. A payload is
+// a number that grows with time.
+type retainer struct {
+	*mesh
+	published int
+	// latest has, by topic, the last confirmed payload and all later ones. "" is a cleared topic.
+	latest      map[string][]string
+	subscribers []*sim.Device
+	persistent  map[*sim.Device]bool
+}
+
+var retainedTopics = []string{"t/a", "t/b", "t/c"}
+
+func newRetainer(m *mesh) *retainer {
+	r := &retainer{mesh: m, latest: map[string][]string{}, persistent: map[*sim.Device]bool{}}
+	for _, topic := range retainedTopics {
+		r.latest[topic] = []string{""}
+	}
+	for _, n := range m.Nodes() {
+		n.Skew(pick(m, []time.Duration{0, 0, time.Hour, -time.Hour}))
+		r.device(n, 0).Publish(retainedAs("own/"+n.Name(), "x"), nil)
+	}
+	m.Run(2 * time.Second)
+	return r
+}
+
+func retainedAs(topic, payload string) sim.Publication {
+	return sim.Publication{Topic: topic, Payload: payload, QoS: 1, Retain: true}
+}
+
+func (m *mesh) device(at *sim.Node, expiry uint32) *sim.Device {
+	m.clients++
+	d := m.Device(fmt.Sprint("d", m.clients))
+	d.Connect(at, sim.DeviceSpec{CleanStart: true, Expiry: expiry})
+	return d
+}
+
+// publish replaces or clears a topic's message at any broker.
+func (r *retainer) publish(topic string) {
+	r.published++
+	payload := strconv.Itoa(r.published)
+	if r.Rand().IntN(4) == 0 {
+		payload = ""
+	}
+	r.latest[topic] = append(r.latest[topic], payload)
+	r.device(pick(r.mesh, r.Nodes()), 0).Publish(retainedAs(topic, payload), func() {
+		r.latest[topic] = []string{payload}
+	})
+}
+
+func (r *retainer) subscribe(at *sim.Node, filter string) *sim.Device {
+	expiry := pick(r.mesh, []uint32{0, 0, 3600})
+	d := r.device(at, expiry)
+	r.persistent[d] = expiry > 0
+	d.Subscribe(filter, 1, nil)
+	r.subscribers = append(r.subscribers, d)
+	return d
+}
+
+// race publishes and subscribes at almost the same moment.
+func (r *retainer) race() {
+	for _, topic := range retainedTopics {
+		r.After(time.Duration(r.Rand().IntN(60))*time.Millisecond, func() { r.publish(topic) })
+		r.subscribe(pick(r.mesh, r.Nodes()), pick(r.mesh, []string{"t/#", "t/+", topic}))
+	}
+	r.Run(400 * time.Millisecond) // the brokers' clocks differ by less than this
+}
+
+func lastHeard(d *sim.Device, topic string) (payload string) {
+	for _, p := range d.Heard {
+		if p.Topic == topic {
+			payload = p.Payload
+		}
+	}
+	return payload
+}
+
+// wantAgreement subscribes on each broker, and returns what they all retain.
+func (r *retainer) wantAgreement() map[string]string {
+	agreed := map[string]string{}
+	for i, n := range r.Nodes() {
+		d := r.subscribe(n, "t/#")
+		r.Run(200 * time.Millisecond)
+		count := 0
+		for _, topic := range retainedTopics {
+			got := lastHeard(d, topic)
+			if i == 0 {
+				agreed[topic] = got
+			}
+			if got != agreed[topic] || !slices.Contains(r.latest[topic], got) {
+				r.t.Errorf("%s retains %q in %s, the first broker %q, and the latest is one of %q",
+					n.Name(), got, topic, agreed[topic], r.latest[topic])
+			}
+			if got != "" {
+				count++
+			}
+		}
+		if len(d.Heard) != count ||
+			slices.ContainsFunc(d.Heard, func(p sim.Publication) bool { return !p.Retain }) {
+			r.t.Errorf("a new subscriber of %s heard %v", n.Name(), d.Heard)
+		}
+	}
+	return agreed
+}
+
+// wantOnceAndInOrder checks that no subscriber got a message twice, or a retained one after a newer
+// one. A persistent session gets a retained message again after older ones that it had overtaken.
+func (r *retainer) wantOnceAndInOrder() {
+	for _, d := range r.subscribers {
+		seen, newest := map[int]bool{}, map[string]int{}
+		last := map[string]sim.Publication{}
+		for _, p := range d.Heard {
+			before := last[p.Topic]
+			last[p.Topic] = p
+			n, err := strconv.Atoi(p.Payload)
+			if err != nil {
+				continue
+			}
+			corrects := r.persistent[d] && !p.Retain && !before.Retain && before.Payload != p.Payload
+			if seen[n] && !corrects || p.Retain && n < newest[p.Topic] {
+				r.t.Errorf("a subscriber of %s got %d again or too late: %v",
+					d.Connections[0].Node.Name(), n, d.Heard)
+			}
+			seen[n], newest[p.Topic] = true, max(n, newest[p.Topic])
+		}
+	}
+}
+
+// wantNoCopiesOnSpokes checks the topics that nobody subscribes to.
+func (r *retainer) wantNoCopiesOnSpokes() {
+	for _, n := range r.Nodes() {
+		neighbours := 0
+		for _, hops := range r.distances(n) {
+			if hops == 1 {
+				neighbours++
+			}
+		}
+		for _, other := range r.Nodes() {
+			name := message.Destination{Kind: message.Topic, Name: "own." + other.Name()}
+			if has := status(n, name).Name == name; has != (neighbours > 1 || other == n) {
+				r.t.Errorf("%s with %d neighbours has %v: %t", n.Name(), neighbours, name, has)
+			}
+		}
+	}
+}
+
+func TestBrokersAgreeOnRetainedMessagesAfterCrashesAndCuts(t *testing.T) {
+	eachMesh(t, policy.NewEntry(), func(m *mesh) {
+		r := newRetainer(m)
+		m.injectFaults(nil, r.race)
+		r.wantAgreement()
+		r.wantOnceAndInOrder()
+		r.wantNoCopiesOnSpokes()
+	})
+}
+
+func TestASubscriberThatRacesWithAPublisherEndsWithTheLatestRetainedMessage(t *testing.T) {
+	eachMesh(t, policy.NewEntry(), func(m *mesh) {
+		r := newRetainer(m)
+		for range 4 {
+			r.race()
+			m.Run(3 * time.Second)
+			for i, d := range r.subscribers[len(r.subscribers)-len(retainedTopics):] {
+				topic := retainedTopics[i]
+				if got := lastHeard(d, topic); got != r.latest[topic][0] {
+					m.t.Errorf("%s is %q, but a subscriber heard %v", topic, r.latest[topic], d.Heard)
+				}
+			}
+			for _, d := range r.subscribers {
+				if m.Rand().IntN(2) == 0 {
+					d.Disconnect(false)
+				}
+			}
+		}
+		r.wantAgreement()
+		r.wantOnceAndInOrder()
+	})
+}
