@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 )
@@ -189,4 +191,63 @@ func TestASubscriberThatRacesWithAPublisherEndsWithTheLatestRetainedMessage(t *t
 		r.wantAgreement()
 		r.wantOnceAndInOrder()
 	})
+}
+
+// retainedTraffic counts the bytes that package retained sends to each broker.
+func (m *mesh) retainedTraffic() map[string]int {
+	bytes := map[string]int{}
+	m.Tap(func(_, to string, cmd any) {
+		if c, ok := cmd.(*message.ControlCommand); ok {
+			if kind, body, _ := network.ParseLevel4(c.Command); kind == "retained" {
+				bytes[to] += len(body)
+			}
+		}
+	})
+	return bytes
+}
+
+func TestManyRetainedMessagesCrossOnlyOnceAndAsFastAsTheLinkTakesThem(t *testing.T) {
+	const topics, devices, size = 3000, 300, 1000
+	m := newMesh(t, 1, shapes[2], 4, policy.NewEntry())
+	hub, source, reader, idle := m.Nodes()[0], m.Nodes()[1], m.Nodes()[2], m.Nodes()[3]
+	bytes := m.retainedTraffic()
+	m.Clog(source.Name(), hub.Name())
+	publisher := m.device(source, 0)
+	for i := range topics {
+		publisher.Publish(sim.Publication{Topic: fmt.Sprint("d/", i, "/state"), Retain: true,
+			Payload: strings.Repeat("x", size)}, nil)
+	}
+	m.Run(5 * time.Second)
+	if bytes[hub.Name()] > topics*size/5 {
+		t.Errorf("%d bytes were sent into a clogged link", bytes[hub.Name()])
+	}
+	m.endFaults()
+	m.Run(10 * time.Second)
+
+	var all []*sim.Device
+	for i := range devices {
+		all = append(all, m.device(reader, 0))
+		all[i].Subscribe(fmt.Sprint("d/", i/3, "/#"), 0, nil)
+	}
+	m.Run(5 * time.Second)
+	if i := slices.IndexFunc(all, func(d *sim.Device) bool { return len(d.Heard) != 1 }); i >= 0 {
+		t.Errorf("device %d heard %d messages", i, len(all[i].Heard))
+	}
+	if got := bytes[reader.Name()]; got > 2*size*devices/3 || bytes[idle.Name()] > size {
+		t.Errorf("the spoke with subscribers got %d bytes, and the other %d", got, bytes[idle.Name()])
+	}
+
+	clear(bytes)
+	hub.Crash(false, 0)
+	hub.Start()
+	m.Run(10 * time.Second)
+	if bytes[hub.Name()] > topics*size/5 {
+		t.Errorf("a hub that has all messages got %d bytes after its restart", bytes[hub.Name()])
+	}
+	everything := m.device(idle, 0)
+	everything.Subscribe("#", 0, nil)
+	m.Run(10 * time.Second)
+	if len(everything.Heard) != topics {
+		t.Errorf("a subscriber of all topics heard %d of %d", len(everything.Heard), topics)
+	}
 }

@@ -5,6 +5,7 @@ package nameindex
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -68,8 +69,22 @@ func (x *Index[T]) Remove(name message.Destination, v T) {
 // much as there are different elements in its place.
 func (x *Index[T]) Overlapping(names ...message.Destination) (found []T) {
 	for _, name := range names {
-		found = x.roots[name.Kind].collect(found, path{rest: name.Name})
+		found = x.roots[name.Kind].collect(found, path{rest: name.Name}, math.MaxInt)
 	}
+	return sorted(found)
+}
+
+// Few is Overlapping for one name. It gives up early, and reports false, if there are more values
+// than limit.
+func (x *Index[T]) Few(name message.Destination, limit int) (found []T, ok bool) {
+	found = x.roots[name.Kind].collect(nil, path{rest: name.Name}, limit)
+	if len(found) > limit {
+		return nil, false
+	}
+	return sorted(found), true
+}
+
+func sorted[T lists.Numbered](found []T) []T {
 	slices.SortFunc(found, func(a, b T) int { return cmp.Compare(a.Number(), b.Number()) })
 	return slices.CompactFunc(found, func(a, b T) bool { return a.Number() == b.Number() })
 }
@@ -128,8 +143,8 @@ func (n *node[T]) empty() bool {
 	return n.first == nil && len(n.here)+len(n.below)+len(n.others) == 0
 }
 
-// collect accepts a nil node.
-func (n *node[T]) collect(out []T, p path) []T {
+// collect accepts a nil node. It stops once out is longer than limit.
+func (n *node[T]) collect(out []T, p path, limit int) []T {
 	if n == nil {
 		return out
 	}
@@ -138,18 +153,21 @@ func (n *node[T]) collect(out []T, p path) []T {
 	case p.ended:
 		return append(out, n.here...)
 	case p.open():
-		return n.collectChildren(append(out, n.here...), path{rest: ">"})
+		return n.collectChildren(append(out, n.here...), path{rest: ">"}, limit)
 	case element == "*":
-		return n.collectChildren(out, rest)
+		return n.collectChildren(out, rest, limit)
 	default:
-		return n.child("*").collect(n.child(element).collect(out, rest), rest)
+		return n.child("*").collect(n.child(element).collect(out, rest, limit), rest, limit)
 	}
 }
 
-func (n *node[T]) collectChildren(out []T, p path) []T {
-	out = n.first.collect(out, p)
+func (n *node[T]) collectChildren(out []T, p path, limit int) []T {
+	out = n.first.collect(out, p, limit)
 	for _, c := range n.others {
-		out = c.collect(out, p)
+		if len(out) > limit {
+			break
+		}
+		out = c.collect(out, p, limit)
 	}
 	return out
 }

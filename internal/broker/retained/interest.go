@@ -50,6 +50,7 @@ func (t *Table) interest(filter message.Destination) *interest {
 		if !t.hub {
 			for _, l := range t.links {
 				l.ask(i)
+				l.flush() // ahead of the consumer's advisory, so that the answer precedes live messages
 			}
 		}
 		t.scheduleSweep()

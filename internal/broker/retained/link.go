@@ -76,7 +76,8 @@ type scan struct {
 func (t *Table) linkOpened(c *channels.Link) {
 	l := &link{Link: c, t: t, opened: t.Runtime.Mono(), unanswered: map[string]*interest{},
 		wants: map[string]*want{}, queued: map[*entry]cause{}}
-	t.links, t.byChannel[c], t.linked = append(t.links, l), l, true
+	t.links, t.byChannel[c] = append(t.links, l), l
+	t.joinNetwork()
 	wasHub := t.hub
 	t.updateRole()
 	if t.hub == wasHub {
@@ -97,6 +98,7 @@ func (t *Table) linkClosed(c *channels.Link) {
 
 // introduce sends this broker's role and, as a spoke, its interests.
 func (l *link) introduce() {
+	defer l.flush() // ahead of the advisories; see Table.interest
 	l.dropQuestions()
 	if l.t.hub {
 		l.sendFrame(hubFrame, "")

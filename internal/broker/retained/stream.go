@@ -69,15 +69,18 @@ func (l *link) sendFrame(kind frameKind, payload string) {
 func (l *link) wake() {
 	if !l.flushing {
 		l.flushing = true
-		l.t.Runtime.Soon(l.flush)
+		l.t.Runtime.Soon(func() {
+			l.flushing = false
+			l.flush()
+		})
 	}
 }
 
 // flushSteps is the number of entries that one event examines.
 const flushSteps = 500
 
+// flush sends as much as the window allows.
 func (l *link) flush() {
-	l.flushing = false
 	window := windowBytes
 	if len(l.t.links) > manyLinks {
 		window = hubWindowBytes
@@ -129,15 +132,13 @@ func (t *Table) receive(from *channels.Link, body string) (valid bool) {
 	}
 	t.follow(numbers[0])
 	l.heard, l.peerAheadMs = t.Runtime.Mono(), numbers[1]-t.Runtime.Wall()
-	if acks > 0 {
-		l.inFlight -= int(acks)
-		l.wake()
-	}
+	l.inFlight -= int(acks)
 	group := t.Journal.Begin()
 	valid = l.receiveChunk(chunk)
 	t.Journal.AllowLinger()
 	t.Journal.End(group)
 	l.acknowledge(len(chunk))
+	l.flush() // an answer goes ahead of the live messages for its subscriber
 	return valid
 }
 
