@@ -125,7 +125,7 @@ linters:
         broker-below-plugins:
           list-mode: lax
           files: ["!$test", *broker-base, *broker-dest, *broker-clients,
-            "${config-path}/internal/broker/{advisory,peering,retained}/**"]
+            "${config-path}/internal/broker/{advisory,peering,retained,sharing}/**"]
           deny: [{pkg: hopwire/internal/broker/plugin}, {pkg: hopwire/internal/broker/admin},
             {pkg: hopwire/internal/broker/inspect}]
         bridge:

@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/retained"
+	"hopwire/internal/broker/sharing"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
@@ -42,6 +43,7 @@ type Broker struct {
 	conns        *conn.Table
 	peers        *peers.Directory
 	channels     *channels.Table
+	sharing      *sharing.Table
 	dests        *dest.Registry
 	consumers    *consumer.Manager
 	ingress      *ingress.Ingress
@@ -83,6 +85,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.transactions.RestoreWork(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
+	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering}
 	for _, p := range o.plugins() {
@@ -131,6 +134,9 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Conns: b.conns}, o.OfflineDurableTimeout)
 	b.retained = retained.New(retained.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Peers: b.peers, Channels: b.channels, Consumers: b.consumers, Ingress: b.ingress})
+	b.sharing = sharing.New(sharing.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
+		Consumers: b.consumers, Ingress: b.ingress, Sessions: b.mqtt, Channels: b.channels},
+		o.Advisories)
 	b.cluster = cluster.NewUpdates(rt, b.conns)
 	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
@@ -142,7 +148,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 func (b *Broker) connectParts() {
 	hooks := b.Hooks()
 	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions,
-		Groups: b.mqtt, Retainer: b.retained})
+		Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing})
+	b.Borrow = b.sharing.Borrow
 	b.consumers.SetGroupOwners(hooks)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()

@@ -11,6 +11,7 @@
 //	plugin, plugin/... the plugin host and the built-in plugins
 //	peering            bridges' subscriptions, in-doubt messages, routing
 //	retained           retained messages in the store and in a network
+//	sharing            shared subscriptions as one group across brokers
 //	advisory           advisory messages
 //	txn                local and XA transactions
 //	ingress            producers, the steps of a send, flow control, duplicate detection

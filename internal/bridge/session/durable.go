@@ -193,6 +193,9 @@ func (d *demandSub) metadata() network.DurableMetadata {
 			t.Excluded = append(t.Excluded, x.Name)
 		}
 	}
+	if (lender{s}).Follows(d.Dest) {
+		t.Groups = d.onlyGroups()
+	}
 	if s.hello.HopwireLevel > 0 {
 		return t
 	}

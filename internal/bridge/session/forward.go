@@ -114,7 +114,9 @@ func (s *Session) onResponse(r *message.Response) {
 	}
 	p, ok := s.pending[r.Correlation]
 	if !ok {
-		s.onUnexpectedResponse(r)
+		if !s.onLoanResponse(r) {
+			s.onUnexpectedResponse(r)
+		}
 		return
 	}
 	if r.Exception != nil && slices.Contains(s.reclaim.asked, r.Correlation) {

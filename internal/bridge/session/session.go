@@ -94,7 +94,8 @@ type Session struct {
 	degraded   string // why demand may be invisible; "" if advisories work
 
 	// Forwarding.
-	pending      map[int32]pending                    // by command id
+	pending      map[int32]pending // by command id
+	loans        loans
 	lastPath     struct{ in, out []message.BrokerID } // of the last forward, for reuse
 	lastResponse time.Duration                        // or the first send after an idle period
 	suspended    suspensions
@@ -131,7 +132,7 @@ func New(g *Group, c Config) *Session {
 		onPhase: c.OnPhase, onEnd: c.OnEnd, duplex: o.Duplex, principal: o.As,
 		self: g.local.Info(), began: g.env.Mono(),
 		pending: map[int32]pending{}, suspended: suspensions{}, unsendable: unsendable{},
-		skipQueries: map[uint64]*demandSub{}}
+		skipQueries: map[uint64]*demandSub{}, loans: loans{}}
 	c.Link.OnRoom(s.resumeAll)
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,

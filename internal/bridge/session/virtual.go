@@ -41,6 +41,12 @@ func (s *Session) advisorySubject(m *message.Message) message.Command {
 func (s *Session) filterFedQueues(m *message.Message) {
 	var left []network.FedQueue
 	for _, f := range network.FedQueues(m) {
+		if f.IsGroup() {
+			if (lender{s}).Follows(m.Destination) {
+				left = append(left, f)
+			}
+			continue
+		}
 		for _, link := range s.group.byPeer[s.peer.ID] {
 			if s.hello.HopwireLevel == 0 {
 				continue

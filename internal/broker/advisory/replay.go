@@ -182,7 +182,7 @@ func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 // do this, so only Hopwire peers get them. ofBridges includes the network durables.
 func (p *Publisher) emitOffline(emit emitter, ofBridges bool) {
 	for _, s := range p.dests.Durables() {
-		if !s.InUse() && (ofBridges || s.Metadata.Peer == "") {
+		if !s.InUse() && !s.Remote && (ofBridges || s.Metadata.Peer == "") {
 			p.emitConsumer(emit, s.ConsumerInfo(), false, nil)
 		}
 	}
@@ -211,7 +211,7 @@ func (p *Publisher) DurableSubscribers(to network.Peer,
 	}
 	for _, s := range p.dests.Durables() {
 		// Compare names, because an ActiveMQ peer has a new id after each restart.
-		if s.Metadata.Peer != "" && s.Metadata.PeerName == to.Name {
+		if s.Remote || s.Metadata.Peer != "" && s.Metadata.PeerName == to.Name {
 			continue
 		}
 		add(s.ConsumerInfo())

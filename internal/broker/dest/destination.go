@@ -36,6 +36,7 @@ type Destination struct {
 	Bridges      []Bridge
 	Bindings     []*Binding // a topic's durable subscriptions
 	PeerBindings []*Binding // those of Bindings that are named like a bridge's
+	Shared       []*Binding // those of Bindings that are shared subscriptions
 
 	ProducerCount int
 	BrowserCount  int

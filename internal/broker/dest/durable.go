@@ -37,12 +37,16 @@ type Durable struct {
 
 	Since     time.Duration // when the consumer or bridge came or left; monotonic
 	Successor *Successor    // nil without followDurable
+	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
+	// advertised as demand.
+	Remote bool
 
 	members  []message.Destination
 	patterns []message.Destination // the wildcards among members
 	selector *selector.Selector
 	bindings []*Binding
 	others   []Consumer    // of a shared subscription, beside Consumer
+	lending  bool          // see SetLending
 	owner    *access.Owner // may be nil; see durable_owner.go
 }
 
@@ -369,7 +373,8 @@ func (r *Registry) scheduleOfflineCheck() {
 			return
 		}
 		for _, s := range slices.Clone(r.durables.list) {
-			if offline := r.rt.Mono() - s.Since; !s.InUse() && offline >= r.cfg.OfflineTimeout {
+			if offline := r.rt.Mono() - s.Since; !s.InUse() && !s.lending &&
+				offline >= r.cfg.OfflineTimeout {
 				s.Remove(message.OfflineTimeout, "was removed because its subscriber has been offline"+
 					" for "+offline.Round(time.Second).String()+" (offlineDurableSubscriberTimeout)")
 			}

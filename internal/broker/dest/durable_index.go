@@ -144,12 +144,16 @@ func (s *Durable) join(topic *Destination) {
 	if s.Key.IsProxy() {
 		topic.PeerBindings = append(topic.PeerBindings, h)
 	}
+	if s.IsShared() {
+		topic.Shared = append(topic.Shared, h)
+	}
 	topic.bySelector.addBinding(h)
 }
 
 func (h *Binding) leaveTopic() {
 	lists.Delete(&h.Topic.Bindings, h)
 	lists.Delete(&h.Topic.PeerBindings, h)
+	lists.Delete(&h.Topic.Shared, h)
 	h.Topic.bySelector.removeBinding(h)
 }
 

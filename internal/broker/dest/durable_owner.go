@@ -93,7 +93,8 @@ func (s *Durable) keeps(topic message.Destination) bool {
 	if s.owner != nil {
 		return s.owner.Keeps(topic)
 	}
-	return !s.Dest.r.durables.owned || !s.IsShared() || s.anyMemberMayRead(topic)
+	return !s.Dest.r.durables.owned || !s.IsShared() || s.MembersMayRead(topic) ||
+		s.Dest.r.hooks.Sharing.WantedElsewhere(s, topic)
 }
 
 // NeverDelivers reports whether the subscription's messages from a topic are for nobody, because

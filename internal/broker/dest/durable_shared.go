@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 )
 
@@ -27,15 +28,48 @@ func (s *Durable) Leave(c Consumer) {
 	}
 }
 
-// anyMemberMayRead reports whether a member of a shared subscription, connected or not, may read a
-// topic.
-func (s *Durable) anyMemberMayRead(topic message.Destination) bool {
+// ConnectedMayRead reports whether a connected member may read a topic.
+func (s *Durable) ConnectedMayRead(topic message.Destination) bool {
 	mayRead := func(c Consumer) bool { return c.Conn().Rights.Has(access.Read, topic) }
-	if s.Consumer != nil && mayRead(s.Consumer) {
+	return s.Consumer != nil && (mayRead(s.Consumer) || slices.ContainsFunc(s.others, mayRead))
+}
+
+// MembersMayRead reports whether a member on this broker, connected or not, may read a topic.
+func (s *Durable) MembersMayRead(topic message.Destination) bool {
+	if s.ConnectedMayRead(topic) {
 		return true
 	}
 	reads, exists := s.Dest.r.hooks.Groups.GroupReads(s.Key.Name, topic)
-	return reads || !exists && s.Consumer == nil || slices.ContainsFunc(s.others, mayRead)
+	return reads || !exists && s.Consumer == nil
+}
+
+// SetLending records whether members on other brokers read from the subscription, which is then not
+// offline.
+func (s *Durable) SetLending(on bool) {
+	if s.lending && !on && !s.InUse() {
+		s.Since = s.Dest.r.rt.Mono()
+	}
+	s.lending = on
+}
+
+// FeedGroups is Sharing.Feed for a topic that may have no shared subscriptions.
+func (d *Destination) FeedGroups(m *message.Message) []*Binding {
+	if len(d.Shared) == 0 {
+		return nil
+	}
+	return d.r.hooks.Sharing.Feed(d, m)
+}
+
+// AddInMemory adds a message that another broker stores. It returns nil if the subscription does
+// not cover the topic.
+func (s *Durable) AddInMemory(topic *Destination, m *message.Message) *queue.Entry {
+	if s.bindingOf(topic) == nil {
+		return nil
+	}
+	topic.Counts.Enqueued++
+	e := s.Dest.Queue.AddAt(topic.r.logSequence(m), m, topic.r.rt.Mono())
+	s.added(e, nil, nil)
+	return e
 }
 
 // MembersNarrowed makes the consumers of a shared subscription release the messages that only a

@@ -23,9 +23,16 @@ func (k *Deposit) With(m *message.Message) Deposit {
 }
 
 // storeForDurables adds a topic message to every durable subscription that wants it.
-func (d *Destination) storeForDurables(k Deposit) {
+func (d *Destination) storeForDurables(m *message.Message, k Deposit) {
+	groups := d.FeedGroups(m)
+	k.Message = d.dateRetained(m)
+	for _, h := range groups {
+		k.Add(h)
+	}
 	for _, h := range d.candidateBindings(k.Message) {
-		k.offer(h)
+		if !h.Sub.IsShared() {
+			k.offer(h)
+		}
 	}
 	forPeers := false
 	for _, h := range d.PeerBindings {
@@ -54,7 +61,7 @@ func (k *Deposit) Add(h *Binding) {
 	s, m := h.Sub, k.Message
 	d, r := s.Dest, s.Dest.r
 	stored := m.Persistent && r.rt.Persistent
-	if !s.InUse() && !stored && d.Usage.Full() && !h.hasTransitSpace(m) {
+	if !s.InUse() && !s.lending && !stored && d.Usage.Full() && !h.hasTransitSpace(m) {
 		d.ReportDrop(message.MemoryFull, m) // the subscriber may never return to free the memory
 		return
 	}

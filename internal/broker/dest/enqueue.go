@@ -17,7 +17,7 @@ func (d *Destination) Put(m *message.Message, w journal.Waiter) {
 		return
 	}
 	if d.Queue == nil {
-		d.storeForDurables(Deposit{Message: d.dateRetained(m), Waiter: w})
+		d.storeForDurables(m, Deposit{Waiter: w})
 		d.publish(m)
 		return
 	}
@@ -222,7 +222,7 @@ func (s *Staged) Put(t Target) {
 	if d.Queue == nil || s.r.handlerFor(t) != nil {
 		s.later = append(s.later, t)
 		d.Pin()
-		d.storeForDurables(Deposit{Message: d.dateRetained(m), staged: s})
+		d.storeForDurables(m, Deposit{staged: s})
 		return
 	}
 	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)

@@ -18,6 +18,7 @@ type Hooks struct {
 	Router       Router
 	Transactions Transactions
 	Groups       Groups
+	Sharing      Sharing
 	Retainer     Retainer
 }
 
@@ -25,6 +26,15 @@ type Hooks struct {
 type Retainer interface {
 	// RetainedTime returns the Arrival for a message that is to be retained, or 0.
 	RetainedTime(topic message.Destination) int64
+}
+
+// Sharing is implemented by package sharing.
+type Sharing interface {
+	// Feed returns the shared subscriptions to which the caller must add a topic's message, and lists
+	// them in the message, which must not be shared.
+	Feed(topic *Destination, m *message.Message) []*Binding
+	// WantedElsewhere reports whether members on other brokers receive a topic.
+	WantedElsewhere(s *Durable, topic message.Destination) bool
 }
 
 // Groups is implemented by package mqttsession.

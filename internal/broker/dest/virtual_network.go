@@ -86,6 +86,9 @@ func (d *Destination) leadsBeyond(reach network.Reach, m *message.Message) bool 
 // annotate lists the fed queues in a topic message that may cross a bridge.
 func (f *feeding) annotate(t Target, copies []virtual.Target) {
 	var all []network.FedQueue
+	if len(t.Dest.Shared) > 0 {
+		all = f.fed
+	}
 	if d := t.Dest; d.Name.IsTopic() && (len(d.Bridges) > 0 ||
 		slices.ContainsFunc(d.PeerBindings, func(h *Binding) bool { return h.Sub.Metadata.Peer != "" })) {
 		all = slices.Clip(f.fed)

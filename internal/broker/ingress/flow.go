@@ -5,6 +5,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file decides whether there is space for a send. flow_blocked.go keeps the sends for which
@@ -40,7 +41,8 @@ func classOf(d *dest.Destination, s *Send) class {
 
 // awaitSpace is the flow control step. It lets a send proceed, blocks it, or refuses it.
 func (in *Ingress) awaitSpace(s *Send) outcome {
-	if s.internal || s.purpose == Management || s.Message.Destination.IsAdvisory() {
+	if s.internal || s.purpose == Management || s.Message.Destination.IsAdvisory() ||
+		network.IsLoan(s.Message) { // package sharing returns a loan for which it has no space
 		return proceed
 	}
 	d := s.Dest()

@@ -255,10 +255,11 @@ func (sd *Sender) checkSend(s *Send) error {
 	case s.producer == nil:
 		return message.Errorf(message.IllegalState,
 			"Cannot send: producer %s had not been registered", s.Message.Producer)
-	case !sd.conn.IsBridge && IsHandover(s.Message):
+	case !sd.conn.IsBridge && (IsHandover(s.Message) || network.IsLoan(s.Message)):
 		// A peer would refuse the message, and the destination's others would be stuck behind it.
 		return message.Errorf(message.Protocol,
-			"Cannot send: only a bridge may set the target consumer %s", SuccessorConnection)
+			"Cannot send: only a bridge may set the target consumer %s",
+			s.Message.Extra.TargetConsumer.Connection)
 	}
 	return nil
 }

@@ -248,6 +248,8 @@ func (x *explainer) holderOf(e *queue.Entry) (reason message.Reason, who string)
 			return message.InTransaction, tx.String()
 		}
 		return message.InTransaction, owner.Label()
+	case interface{ Label() string }: // members of a shared subscription on another broker
+		return message.InFlight, owner.Label()
 	}
 	return message.Committing, ""
 }

@@ -103,12 +103,6 @@ func (t *Table) Restore(records []store.Record) {
 		}
 		t.scheduleExpiry(s)
 	}
-	for _, d := range slices.Clone(t.dests.Durables()) {
-		if d.IsShared() && strings.HasPrefix(d.Key.Name, message.SharedClientID+"/") &&
-			t.groups[d.Key.Name] == nil {
-			d.Remove(message.Unsubscribed, "was removed because none of its sessions is left")
-		}
-	}
 }
 
 var errMalformed = errors.New("its record is malformed")

@@ -1,7 +1,9 @@
 package mqttsession
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
@@ -105,9 +107,11 @@ func (t *Table) joinGroup(sub *Subscription) {
 	for _, name := range sub.reads() {
 		g.reads[name]++
 	}
+	t.GroupChanged.Notify(sub.Durable)
 }
 
 func (t *Table) leaveGroup(sub *Subscription) {
+	defer t.GroupChanged.Notify(sub.Durable)
 	g, narrowed := t.groups[sub.Durable], false
 	if g.members--; g.members == 0 {
 		delete(t.groups, sub.Durable)
@@ -122,6 +126,31 @@ func (t *Table) leaveGroup(sub *Subscription) {
 	if d := t.dests.FindDurable(message.SharedClientID, sub.Durable); d != nil && narrowed {
 		d.MembersNarrowed()
 	}
+}
+
+// groupHold is how long a session that has moved still counts as a member of its groups.
+const groupHold = 10 * time.Second
+
+// holdGroups is called before a session ends because it has moved. Its groups would otherwise end,
+// with their messages, if the news of the new broker's member is slower than that of the move.
+func (s *Session) holdGroups() {
+	for _, sub := range s.Subscriptions() {
+		if sub.Shared {
+			s.t.joinGroup(sub)
+			s.t.rt.After(groupHold, func() { s.t.leaveGroup(sub) })
+		}
+	}
+}
+
+// HasGroup reports whether a session has a shared subscription.
+func (t *Table) HasGroup(name string) bool { return t.groups[name] != nil }
+
+// GroupTopics returns the sorted names and patterns that the sessions of a group receive.
+func (t *Table) GroupTopics(name string) []string {
+	if g := t.groups[name]; g != nil {
+		return slices.Sorted(maps.Keys(g.reads))
+	}
+	return nil
 }
 
 // GroupReads implements dest.Groups.

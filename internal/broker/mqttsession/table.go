@@ -28,6 +28,10 @@ type Deps struct {
 
 // Table holds the MQTT sessions of one broker.
 type Table struct {
+	// GroupChanged is notified of the name of a shared subscription that a session has joined or left.
+	// Package sharing removes the subscription when no broker has a member.
+	GroupChanged core.Listeners[string]
+
 	rt             *core.Runtime
 	journal        *journal.Journal
 	dests          *dest.Registry
@@ -216,16 +220,13 @@ func (t *Table) end(s *Session) {
 // deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
 // another client uses it or the session's user may not delete it.
 func (s *Session) deleteMessages(sub *Subscription) {
-	t, clientID := s.t, s.header.ClientID
+	t := s.t
 	if sub.Shared {
 		t.leaveGroup(sub)
-		if t.groups[sub.Durable] != nil {
-			return
-		}
-		clientID = message.SharedClientID
+		return
 	}
-	d := t.dests.FindDurable(clientID, sub.Durable)
-	if d != nil && (sub.Shared || d.CheckDelete(s.rights) == nil) {
+	d := t.dests.FindDurable(s.header.ClientID, sub.Durable)
+	if d != nil && d.CheckDelete(s.rights) == nil {
 		if d.HandingOver() {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}

@@ -76,6 +76,8 @@ type Deps struct {
 type Peering struct {
 	// LinkChanged is notified when a link of one of this broker's bridges starts or stops.
 	LinkChanged core.Listeners[network.Event]
+	// Borrow takes a peer's message for which network.IsLoan is true. The broker sets it.
+	Borrow func(topic *dest.Destination, s *ingress.Send)
 
 	rt         *core.Runtime
 	cfg        Config
@@ -139,6 +141,8 @@ func (p *Peering) Hooks() Hooks { return Hooks{p} }
 func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 	p, m := h.p, s.Message
 	switch {
+	case network.IsLoan(m):
+		p.Borrow(d, s)
 	case ingress.IsHandover(m):
 		p.receiveHandover(d, s)
 	case m.Extra != nil && p.receiveShortcut(d, s):

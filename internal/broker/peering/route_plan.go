@@ -47,6 +47,7 @@ type addressed struct {
 	// published says that it is published on this broker, not only relayed. Only then does it go to
 	// subscriptions that follow a TTL.
 	published bool
+	groups    []string // the shared subscriptions that have had it; set by planFor
 }
 
 func published(m *message.Message) addressed {
@@ -76,11 +77,15 @@ func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
 	clear(pl.byPeer)
 	clear(pl.byBroker)
+	if len(topic.Shared) > 0 {
+		a.groups = network.FedGroups(a.m)
+	}
 	for _, h := range topic.PeerBindings {
 		switch s := h.Sub; {
 		case s.Metadata.Routed:
 			pl.addRouted(h, &a)
-		case s.Metadata.Peer != "" && a.published && s.Refuses(a.m) == "":
+		case s.Metadata.Peer != "" && a.published && s.Refuses(a.m) == "" &&
+			!network.ServesOnly(&s.Metadata, a.groups):
 			pl.legs[pl.legFor(h)].forPeer = true
 		}
 	}
@@ -146,7 +151,7 @@ func (pl *plan) addRouted(h *dest.Binding, a *addressed) {
 			l.forPeer, l.beyond = true, everybody
 		}
 		return
-	case !t.Direct() || !a.includes(t.Peer):
+	case !t.Direct() || !a.includes(t.Peer) || network.ServesOnly(t, a.groups):
 	case t.Bypassed:
 		pl.addGoal(goal{broker: t.Peer, topic: s.Dest.Name, leg: i})
 	default:
@@ -238,7 +243,11 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) {
 			continue
 		}
 		if l := pl.toward(s.Metadata.Peer); l == nil || l.binding != h {
-			s.Dest.Reasons[cmp.Or(s.Refuses(m), message.DuplicateMessage)]++
+			why := message.DuplicateMessage
+			if len(s.Metadata.Groups) > 0 {
+				why = message.FedElsewhere
+			}
+			s.Dest.Reasons[cmp.Or(s.Refuses(m), why)]++
 		}
 	}
 	pl.store(k)

@@ -34,14 +34,22 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	if !passing && topic.IsVirtual() && !s.IsPeerDuplicate(topic) {
 		topic.PredictFed(a.m)
 	}
+	groups := topic.FeedGroups(a.m) // here, because the other targets must not feed them too
+	if len(groups) > 0 {
+		network.SetFedGroups(s.Message, network.FedGroups(a.m))
+	}
 	pl := p.planFor(topic, a)
 	pl.addNonDurable(topic, a.m, p.rt.Mono())
 	if passing {
 		pl.addUnrouted(topic, a)
 	}
-	if slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
+	if len(groups) > 0 || slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
 		if s.RecordRelay(topic, a.m, a.to) {
-			pl.store(dest.Deposit{Message: dest.WithoutRetainFlag(a.m)})
+			k := dest.Deposit{Message: dest.WithoutRetainFlag(a.m)}
+			for _, h := range groups {
+				k.Add(h)
+			}
+			pl.store(k)
 		} else if passing {
 			s.CountDuplicate(topic)
 		}

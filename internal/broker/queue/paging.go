@@ -489,7 +489,7 @@ func (q *Queue) EachSpillable(page int64, f func(*Entry) bool) {
 			case e == nil:
 			case e.key < floor:
 				return
-			case e.Stored, e.Spilled, e.PendingWrite != nil, e.Redelivery != 0:
+			case e.Stored, e.Spilled, e.PendingWrite != nil, e.Redelivery != 0, e.Arrival != nil:
 			case !f(e):
 				return
 			}

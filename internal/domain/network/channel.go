@@ -33,6 +33,7 @@ type Channel struct {
 	// Forwards and Receives are the directions in which messages cross.
 	Forwards, Receives bool
 	Out                Output
+	Lender             Lender // set if Forwards is
 	Closed             bool
 }
 

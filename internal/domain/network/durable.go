@@ -118,6 +118,8 @@ type DurableMetadata struct {
 	Closed bool `json:"closed,omitempty"`
 	// Selective means that all subscribers had selectors, so a new link waits to learn them.
 	Selective bool `json:"selective,omitempty"`
+	// Groups names the subscribers on the peer itself, if they are all shared subscriptions.
+	Groups []string `json:"groups,omitempty"`
 	// Heir is the client id of the bridge that has adopted the subscription as an orphan, and
 	// forwards its remaining messages.
 	Heir string `json:"heir,omitempty"`
