@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -26,7 +27,7 @@ const MaxAdvisoryBacklogBytes = 64 << 20
 type Backlog struct {
 	r             *Registry
 	loaded        func()
-	head          fifo[BacklogItem]
+	head          lists.FIFO[BacklogItem]
 	messages      int   // items in head that are not advisories
 	bytes         int64 // in memory, without advisories
 	advisoryBytes int64
@@ -51,8 +52,8 @@ type backlogSpill struct {
 	next       store.Seq // for the next record or pinned item
 	records    int64
 	byTopic    map[message.Destination]topicRecords
-	pinned     fifo[pinnedItem]
-	tail       fifo[BacklogItem]
+	pinned     lists.FIFO[pinnedItem]
+	tail       lists.FIFO[BacklogItem]
 	writing    []spilling // the first items of tail
 	restBytes  int64      // of pinned and tail
 	pageBytes  int64
@@ -88,10 +89,10 @@ func (q *Backlog) AllowSpill(members []message.Destination) {
 }
 
 // Len returns the number of items.
-func (q *Backlog) Len() int { return q.Ready() + int(q.records) + q.pinned.len() + q.tail.len() }
+func (q *Backlog) Len() int { return q.Ready() + int(q.records) + q.pinned.Len() + q.tail.Len() }
 
 // Ready returns how many items Pop can return without a read.
-func (q *Backlog) Ready() int { return q.head.len() }
+func (q *Backlog) Ready() int { return q.head.Len() }
 
 // ReadyMessages is Ready without advisories.
 func (q *Backlog) ReadyMessages() int { return q.messages }
@@ -101,7 +102,7 @@ func (q *Backlog) First() (it BacklogItem, ok bool) {
 	if q.Ready() == 0 {
 		return it, false
 	}
-	return *q.head.at(0), true
+	return *q.head.At(0), true
 }
 
 // AwaitsRead reports whether the next item has to be read from the temp store.
@@ -117,12 +118,12 @@ func (q *Backlog) AdvisoryBytes() int64 { return q.advisoryBytes }
 func (q *Backlog) Push(it BacklogItem) {
 	q.charge(it, 1)
 	if it.Dest == nil || q.Len() == q.Ready() {
-		q.head.push(it)
+		q.head.Push(it)
 		if it.Dest != nil {
 			q.messages++
 		}
 	} else {
-		q.tail.push(it)
+		q.tail.Push(it)
 		q.restBytes += it.Message.Size()
 	}
 	if q.maySpill && it.Dest != nil && q.r.Temp.Accepts(it.Dest) {
@@ -132,7 +133,7 @@ func (q *Backlog) Push(it BacklogItem) {
 
 // Pop removes the first item. Ready must be positive.
 func (q *Backlog) Pop() BacklogItem {
-	it := q.head.pop()
+	it := q.head.Pop()
 	q.leftHead(it)
 	q.refill()
 	return it
@@ -162,7 +163,7 @@ func (q *Backlog) charge(it BacklogItem, sign int64) {
 // Clear discards all items.
 func (q *Backlog) Clear() {
 	q.Each(func(it BacklogItem) { q.charge(it, -1) })
-	q.head, q.messages = fifo[BacklogItem]{}, 0
+	q.head, q.messages = lists.FIFO[BacklogItem]{}, 0
 	if q.dest != nil {
 		q.r.Temp.drop(q.dest)
 		q.dest.Gone = true
@@ -173,13 +174,13 @@ func (q *Backlog) Clear() {
 
 // Each calls f for the items in memory.
 func (q *Backlog) Each(f func(BacklogItem)) {
-	for _, it := range q.head.all() {
+	for _, it := range q.head.All() {
 		f(it)
 	}
-	for _, it := range q.pinned.all() {
+	for _, it := range q.pinned.All() {
 		f(it.BacklogItem)
 	}
-	for _, it := range q.tail.all() {
+	for _, it := range q.tail.All() {
 		f(it)
 	}
 }
@@ -206,8 +207,8 @@ func (q *Backlog) SpillRange() (d *Destination, first, end store.Seq) {
 func (q *Backlog) spill(b *tempBatch, need, pageBytes int64) (added int64) {
 	q.splitHead(pageBytes)
 	skipped := 0
-	for len(q.writing) < q.tail.len() && added < need && !b.full() && skipped < maxSkipped {
-		it, seq := q.tail.at(len(q.writing)), q.next
+	for len(q.writing) < q.tail.Len() && added < need && !b.full() && skipped < maxSkipped {
+		it, seq := q.tail.At(len(q.writing)), q.next
 		q.next++
 		switch {
 		case q.r.Temp.Accepts(it.Dest):
@@ -217,7 +218,7 @@ func (q *Backlog) spill(b *tempBatch, need, pageBytes int64) (added int64) {
 			b.add(p)
 			added += p.size
 		case len(q.writing) == 0: // pin it at once, so that the next spill need not pass it again
-			q.pinned.push(pinnedItem{q.tail.pop(), seq})
+			q.pinned.Push(pinnedItem{q.tail.Pop(), seq})
 		default:
 			q.writing = append(q.writing, spilling{seq: seq})
 			skipped++
@@ -229,7 +230,7 @@ func (q *Backlog) spill(b *tempBatch, need, pageBytes int64) (added int64) {
 // splitHead moves everything after the first page to the tail, unless the backlog is split already.
 func (q *Backlog) splitHead(pageBytes int64) {
 	if q.dest == nil {
-		q.dest = q.r.newDestination(q.head.at(0).Name, q.r.journal.NewID(), policy.NewEntry())
+		q.dest = q.r.newDestination(q.head.At(0).Name, q.r.journal.NewID(), policy.NewEntry())
 		q.first, q.end, q.next = 1, 1, 1
 		q.byTopic = map[message.Destination]topicRecords{}
 	}
@@ -238,20 +239,20 @@ func (q *Backlog) splitHead(pageBytes int64) {
 		return
 	}
 	i, bytes := 0, int64(0)
-	for ; i < q.head.len() && bytes < q.pageBytes; i++ {
-		bytes += q.head.at(i).Message.Size()
+	for ; i < q.head.Len() && bytes < q.pageBytes; i++ {
+		bytes += q.head.At(i).Message.Size()
 	}
-	q.tail = q.head.split(i)
-	q.messages -= q.tail.len()
+	q.tail = q.head.Split(i)
+	q.messages -= q.tail.Len()
 	q.restBytes = q.bytes - bytes
 }
 
 // written releases the memory of the items that the temp store has accepted.
 func (q *Backlog) written() {
 	for _, w := range q.writing {
-		it := q.tail.pop()
+		it := q.tail.Pop()
 		if w.put == nil {
-			q.pinned.push(pinnedItem{it, w.seq})
+			q.pinned.Push(pinnedItem{it, w.seq})
 			continue
 		}
 		q.charge(it, -1)
@@ -272,18 +273,18 @@ func (q *Backlog) refill() {
 		if q.headIsLow() {
 			q.read()
 		}
-	case q.pinned.len() > 0:
-		for q.pinned.len() > 0 && q.headIsLow() {
+	case q.pinned.Len() > 0:
+		for q.pinned.Len() > 0 && q.headIsLow() {
 			q.unpin()
 		}
-	case q.Ready() == 0 && q.tail.len() > 0:
+	case q.Ready() == 0 && q.tail.Len() > 0:
 		for _, w := range q.writing {
 			if w.put != nil {
 				w.put.obsolete = true
 			}
 		}
-		q.head, q.messages = q.tail, q.tail.len()
-		q.tail, q.restBytes, q.writing = fifo[BacklogItem]{}, 0, nil
+		q.head, q.messages = q.tail, q.tail.Len()
+		q.tail, q.restBytes, q.writing = lists.FIFO[BacklogItem]{}, 0, nil
 		q.first, q.end = q.next, q.next
 	}
 }
@@ -292,8 +293,8 @@ func (q *Backlog) headIsLow() bool { return q.bytes-q.restBytes <= q.pageBytes/2
 
 // unpin moves the first pinned item to the head.
 func (q *Backlog) unpin() {
-	it := q.pinned.pop().BacklogItem
-	q.head.push(it)
+	it := q.pinned.Pop().BacklogItem
+	q.head.Push(it)
 	q.messages++
 	q.restBytes -= it.Message.Size()
 }
@@ -328,7 +329,7 @@ func (q *Backlog) load(page []store.Stored, to store.Seq) {
 	for i := range page {
 		s := &page[i]
 		q.first = s.Next()
-		for q.pinned.len() > 0 && q.pinned.at(0).seq < s.Seq {
+		for q.pinned.Len() > 0 && q.pinned.At(0).seq < s.Seq {
 			q.unpin()
 		}
 		if s.To > 0 || s.Message == nil {
@@ -345,7 +346,7 @@ func (q *Backlog) load(page []store.Stored, to store.Seq) {
 		q.records--
 		it := BacklogItem{topic.dest, name, s.Message}
 		q.charge(it, 1)
-		q.head.push(it)
+		q.head.Push(it)
 		q.messages++
 		q.r.Temp.delete(q.dest, s.Seq, 0, s.Message.Size())
 	}

@@ -15,7 +15,7 @@ const maxEvictionScan = 1000
 
 // RemoveIf removes and returns the items that pass a test. It tests them in order.
 func (q *Backlog) RemoveIf(test func(*BacklogItem) bool) (out []BacklogItem) {
-	all := q.head.all()
+	all := q.head.All()
 	kept := all[:0]
 	for _, it := range all {
 		if test(&it) {
@@ -25,7 +25,7 @@ func (q *Backlog) RemoveIf(test func(*BacklogItem) bool) (out []BacklogItem) {
 		kept = append(kept, it)
 	}
 	clear(all[len(kept):])
-	q.head.list = q.head.list[:q.head.start+len(kept)]
+	q.head.Truncate(len(kept))
 	for _, it := range out {
 		q.leftHead(it)
 	}
@@ -49,7 +49,7 @@ func (q *Backlog) Evict(strategy *policy.Eviction, values *LastValues) []Backlog
 // oldest returns the index of the first item that is not an advisory.
 func (q *Backlog) oldest() int {
 	i := 0
-	for q.head.at(i).Dest == nil {
+	for q.head.At(i).Dest == nil {
 		i++
 	}
 	return i
@@ -57,9 +57,9 @@ func (q *Backlog) oldest() int {
 
 func (q *Backlog) lowestPriority() int {
 	lowest := q.oldest()
-	for i := lowest; i < min(q.head.len(), maxEvictionScan); i++ {
-		if it := q.head.at(i); it.Dest != nil &&
-			it.Message.Priority < q.head.at(lowest).Message.Priority {
+	for i := lowest; i < min(q.head.Len(), maxEvictionScan); i++ {
+		if it := q.head.At(i); it.Dest != nil &&
+			it.Message.Priority < q.head.At(lowest).Message.Priority {
 			lowest = i
 		}
 	}
@@ -68,7 +68,7 @@ func (q *Backlog) lowestPriority() int {
 
 // removeAt removes one item. Its cost grows with i.
 func (q *Backlog) removeAt(i int) BacklogItem {
-	all := q.head.all()
+	all := q.head.All()
 	it := all[i]
 	copy(all[1:], all[:i])
 	all[0] = it
@@ -91,7 +91,7 @@ type version struct{ sequence, timestamp int64 }
 func (q *Backlog) removeSuperseded(values *LastValues, property string) (out []BacklogItem) {
 	n := min(q.Ready(), maxEvictionScan)
 	next := n
-	for next > 0 && !q.head.at(next-1).is(values.examined) {
+	for next > 0 && !q.head.At(next-1).is(values.examined) {
 		next--
 	}
 	if next == 0 || len(values.newest) > 2*maxEvictionScan {
@@ -103,7 +103,7 @@ func (q *Backlog) removeSuperseded(values *LastValues, property string) (out []B
 		next--
 	}
 	for ; next < n; next++ {
-		it := *q.head.at(next)
+		it := *q.head.At(next)
 		if it.Dest == nil {
 			continue
 		}
@@ -111,7 +111,7 @@ func (q *Backlog) removeSuperseded(values *LastValues, property string) (out []B
 		has := value != nil && reflect.TypeOf(value).Comparable()
 		if has && len(values.newest) == 0 {
 			for i := 0; i < next; {
-				if q.head.at(i).Dest == nil {
+				if q.head.At(i).Dest == nil {
 					i++
 					continue
 				}
@@ -137,11 +137,11 @@ func (q *Backlog) removeSuperseded(values *LastValues, property string) (out []B
 // supersede records the value of item i. It returns the index of the older of two items with that
 // value, or -1 if there is only one.
 func (q *Backlog) supersede(values *LastValues, value any, i int) int {
-	m := q.head.at(i).Message
+	m := q.head.At(i).Message
 	now := version{m.BrokerSequence, m.Timestamp}
 	before, again := values.newest[value]
 	j := i - 1
-	for again && j >= 0 && !q.head.at(j).is(before.sequence) {
+	for again && j >= 0 && !q.head.At(j).is(before.sequence) {
 		j--
 	}
 	switch {

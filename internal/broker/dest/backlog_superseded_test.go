@@ -14,7 +14,7 @@ import (
 // remove. It keeps no state between calls.
 func supersededByFullScan(q *Backlog) (out []int64) {
 	newest := map[any]*message.Message{}
-	front := q.head.all()[:min(q.head.len(), maxEvictionScan)]
+	front := q.head.All()[:min(q.head.Len(), maxEvictionScan)]
 	value := func(m *message.Message) any { return message.View{Message: m}.Field("k") }
 	for _, it := range front {
 		if it.Dest == nil || value(it.Message) == nil {

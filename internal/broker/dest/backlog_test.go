@@ -35,7 +35,7 @@ func TestSpillDoesNotMoveRestOfBacklog(t *testing.T) {
 	var last *BacklogItem
 	for range 10 {
 		q.spill(&tempBatch{}, 1000, 1)
-		if now := q.tail.at(q.tail.len() - 1); last != nil && now != last {
+		if now := q.tail.At(q.tail.Len() - 1); last != nil && now != last {
 			t.Fatalf("the tail was moved, with %d messages spilled", q.records)
 		} else {
 			last = now
@@ -45,7 +45,7 @@ func TestSpillDoesNotMoveRestOfBacklog(t *testing.T) {
 	if q.records < 10 || q.Len() != 1000 {
 		t.Errorf("%d of %d messages are spilled", q.records, q.Len())
 	}
-	if next := q.head.at(0).Message.ID; next != (message.MessageID{Sequence: 1}) {
+	if next := q.head.At(0).Message.ID; next != (message.MessageID{Sequence: 1}) {
 		t.Errorf("%s is next", next)
 	}
 	q.Clear()

@@ -1,4 +1,4 @@
-package dest
+package lists
 
 import (
 	"slices"
@@ -9,44 +9,44 @@ import (
 
 func TestFifoKeepsOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var f, front fifo[int]
+		var f, front FIFO[int]
 		var want []int
 		n := 0
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
 				for range rapid.SampledFrom([]int{1, 100, 3000}).Draw(t, "n") {
 					n++
-					f.push(n)
+					f.Push(n)
 					want = append(want, n)
 				}
 			},
 			"drop": func(t *rapid.T) {
 				k := rapid.IntRange(0, len(want)).Draw(t, "n")
-				f.drop(k)
+				f.Drop(k)
 				want = want[k:]
 			},
 			"pop": func(t *rapid.T) {
 				if len(want) == 0 {
 					t.Skip()
 				}
-				if x := f.pop(); x != want[0] {
+				if x := f.Pop(); x != want[0] {
 					t.Fatalf("popped %d, want %d", x, want[0])
 				}
 				want = want[1:]
 			},
 			"split": func(t *rapid.T) {
 				k := rapid.IntRange(0, len(want)).Draw(t, "at")
-				rest := f.split(k)
+				rest := f.Split(k)
 				front, f = f, rest
-				front.push(-1)
-				if !slices.Equal(front.all()[:k], want[:k]) {
-					t.Fatalf("the items before index %d are %v", k, front.all())
+				front.Push(-1)
+				if !slices.Equal(front.All()[:k], want[:k]) {
+					t.Fatalf("the items before index %d are %v", k, front.All())
 				}
 				want = want[k:]
 			},
 			"": func(t *rapid.T) {
-				if !slices.Equal(f.all(), want) || f.len() != len(want) {
-					t.Fatalf("the fifo has %d items, want %d", f.len(), len(want))
+				if !slices.Equal(f.All(), want) || f.Len() != len(want) {
+					t.Fatalf("the fifo has %d items, want %d", f.Len(), len(want))
 				}
 				if slices.ContainsFunc(f.list[:f.start], func(x int) bool { return x != 0 }) {
 					t.Fatal("a removed item is still in the array")
@@ -59,16 +59,16 @@ func TestFifoKeepsOrder(t *testing.T) {
 // At a constant length of n, the items are moved about once in n pops.
 func TestFifoRarelyMovesItems(t *testing.T) {
 	const length, pops = 10_000, 100_000
-	var f fifo[int]
+	var f FIFO[int]
 	for i := range length {
-		f.push(i)
+		f.Push(i)
 	}
 	moved := 0
 	for i := range pops {
-		last := f.at(f.len() - 1)
-		f.push(i)
-		f.pop()
-		if f.at(f.len()-2) != last {
+		last := f.At(f.Len() - 1)
+		f.Push(i)
+		f.Pop()
+		if f.At(f.Len()-2) != last {
 			moved++
 		}
 	}
@@ -79,15 +79,15 @@ func TestFifoRarelyMovesItems(t *testing.T) {
 
 // The front is a backlog's first page and lives long, so it must not keep the large array alive.
 func TestFifoSplitCopiesFront(t *testing.T) {
-	var f fifo[int]
+	var f FIFO[int]
 	for i := range 10_000 {
-		f.push(i)
+		f.Push(i)
 	}
-	rest := f.split(100)
+	rest := f.Split(100)
 	if cap(f.list) > 200 || &rest.list[0] == &f.list[0] {
 		t.Errorf("the front's array has capacity %d", cap(f.list))
 	}
-	if f.len() != 100 || rest.len() != 9_900 || *f.at(99) != 99 || *rest.at(0) != 100 {
-		t.Errorf("the front has %d items and the rest %d", f.len(), rest.len())
+	if f.Len() != 100 || rest.Len() != 9_900 || *f.At(99) != 99 || *rest.At(0) != 100 {
+		t.Errorf("the front has %d items and the rest %d", f.Len(), rest.Len())
 	}
 }
