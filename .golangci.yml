@@ -114,7 +114,7 @@ linters:
         broker-below-clients:
           list-mode: lax
           files: ["!$test", *broker-base,
-            &broker-dest "${config-path}/internal/broker/{dest,deadletter}/**"]
+            &broker-dest "${config-path}/internal/broker/{dest,deadletter,roaming}/**"]
           deny: [{pkg: hopwire/internal/broker/consumer}, {pkg: hopwire/internal/broker/ingress},
             {pkg: hopwire/internal/broker/txn}]
         broker-below-network:

@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/retained"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/broker/sharing"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
@@ -125,13 +126,15 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress},
 		advisory.Config{Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
+	devices := roaming.New(rt, b.channels)
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
-		Advisories: b.advisories, Channels: b.channels},
+		Advisories: b.advisories, Channels: b.channels, Roaming: devices},
 		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
-		Conns: b.conns}, o.OfflineDurableTimeout)
+		Conns: b.conns, Network: devices, Handovers: b.Peering},
+		mqttsession.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable})
 	b.retained = retained.New(retained.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Peers: b.peers, Channels: b.channels, Consumers: b.consumers, Ingress: b.ingress})
 	b.sharing = sharing.New(sharing.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,

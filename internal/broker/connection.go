@@ -66,6 +66,12 @@ func (c *Connection) DurableSubscription(name string) (info message.ConsumerInfo
 		Selector: sub.Dest.Record.Selector, NoLocal: sub.Dest.Record.NoLocal}, true
 }
 
+// ClaimMQTTSession asks the other brokers for the session of the connection's client id; see
+// mqttsession.Table.Claim.
+func (c *Connection) ClaimMQTTSession(r mqttsession.Request, ready func()) (waits bool) {
+	return c.conn.CheckOpen(c.conn.ID) == nil && c.b.mqtt.Claim(c.conn, r, ready)
+}
+
 // OpenMQTTSession attaches the connection to the MQTT session of its client id; see
 // mqttsession.Table.Open.
 func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Session, bool, error) {

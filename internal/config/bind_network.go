@@ -124,6 +124,7 @@ func (b *builder) network(n *bean) *Network {
 		AutoStart:                        n.bool("autoStart"),
 		InDoubtTimeout:                   n.timeout("inDoubtTimeout"),
 		ForwardAhead:                     n.bool("forwardAhead"),
+		FollowDevices:                    strings.ToLower(n.text("followDevices")),
 	}
 	if !out.AutoStart {
 		b.Risk(n.at("autoStart"), "network connector %s stays stopped, because autoStart is false",

@@ -84,6 +84,7 @@ type Network struct {
 
 	InDoubtTimeout time.Duration // -1 ms is no limit
 	ForwardAhead   bool
+	FollowDevices  string // auto, true or false
 }
 
 // LinkTo returns the link to an address that the Agent has discovered.

@@ -108,6 +108,8 @@ type Options struct {
 	InDoubtTimeout time.Duration
 	// ForwardAhead forwards persistent messages before they are on the local disk. Default false.
 	ForwardAhead bool
+	// FollowDevices is "true", "false" or "auto"; see FollowsDevices. Default "auto".
+	FollowDevices string
 	// InitialReconnectDelay is the wait after the first failure. Default 1 s.
 	InitialReconnectDelay time.Duration
 	// MaxReconnectDelay bounds the wait. Default 30 s.
@@ -145,6 +147,7 @@ func Default(compat int) Options {
 		AdvisoryAckPercentage:               75,
 		AlwaysSyncSend:                      true,
 		AdjustExpiration:                    AdjustLater,
+		FollowDevices:                       followAuto,
 		SuppressDuplicateTopicSubscriptions: true,
 		ClientIDToken:                       "_",
 		InDoubtTimeout:                      DefaultInDoubtTimeout,
@@ -270,6 +273,18 @@ func (o *Options) RemoteLogin() (user, password string) {
 // ForcesDurable reports whether all demand for a destination is durable.
 func (o *Options) ForcesDurable(d message.Destination) bool {
 	return d.Kind == message.Topic && !d.IsAdvisory() && policy.List(o.ForceDurable).Covers(d)
+}
+
+const followAuto = "auto"
+
+// FollowsDevices reports whether an MQTT client id means the same device on both brokers. A
+// connector that selects destinations usually joins separate sites, so by default it does not.
+func (o *Options) FollowsDevices() bool {
+	if o.FollowDevices != followAuto {
+		return o.FollowDevices == "true"
+	}
+	return !o.StaticBridge &&
+		len(o.DynamicallyIncluded)+len(o.StaticallyIncluded)+len(o.Excluded) == 0
 }
 
 // The values of Options.AdjustExpiration.

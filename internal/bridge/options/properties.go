@@ -127,6 +127,8 @@ func (o *Options) ownField(name string) any {
 		return &o.RemoteUserName
 	case "remotePassword":
 		return &o.RemotePassword
+	case "followDevices":
+		return &o.FollowDevices
 	case "forwardAhead":
 		return &o.ForwardAhead
 	case "initialReconnectDelay":
@@ -248,6 +250,9 @@ func (o *Options) Properties(self message.BrokerInfo) string {
 	}
 	if o.Routed {
 		values[routedProperty] = "true"
+	}
+	if o.FollowDevices != followAuto {
+		values["followDevices"] = o.FollowDevices
 	}
 	if o.Unbalanced {
 		values["balanceQueues"] = "false"

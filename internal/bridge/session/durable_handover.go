@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -99,8 +100,7 @@ func (all *handovers) poll() {
 // Decide implements network.Filter. Path and TTL are ignored, because the message goes no further
 // than the peer.
 func (h *handover) Decide(c network.Candidate) message.Decision {
-	s, m := h.session, c.Message()
-	if r := cmp.Or(s.table.Rules.Refuses(m.Destination), s.cannotCarry(m)); r != "" {
+	if r := (carrier{h.session}).Refuses(c.Message()); r != "" {
 		return message.Refused(r)
 	}
 	return message.Decision{}
@@ -123,4 +123,59 @@ func (s *Session) onHandoverRefused(d *demandSub, x *message.Throwable) {
 	d.handover.Closed("")
 	d.handover.again = s.group.env.Mono() + maxRetryDelay
 	s.report(Event{Kind: ForwardRefused, Destination: d.Dest, Reason: reasonOf(x), Text: x.Error()})
+}
+
+// carrier is the network.Carrier of a session. It serves the handovers of MQTT sessions, which the
+// local broker starts itself, and which may pass through it.
+type carrier struct{ *Session }
+
+// maxCarried limits the unanswered messages of a carrier, which those of a peer could fill.
+const maxCarried = 1 << 18
+
+// Refuses implements network.Carrier.
+func (s carrier) Refuses(m *message.Message) message.Reason {
+	return cmp.Or(s.table.Rules.Refuses(m.Destination), s.cannotCarry(m))
+}
+
+// Carry implements network.Carrier.
+func (s carrier) Carry(m *message.Message, done func(error)) {
+	if s.stopping || len(s.durables.carried) >= maxCarried {
+		s.fail(done)
+		return
+	}
+	if s.durables.carried == nil {
+		s.durables.carried = map[int32]func(error){}
+	}
+	m = s.outgoing(network.Delivery{Message: m, Redelivery: m.RedeliveryCounter})
+	m.ResponseRequired = true
+	s.durables.carried[s.send(m)] = done
+}
+
+func (s carrier) fail(done func(error)) {
+	s.group.env.Soon(func() {
+		done(message.Errorf(message.Unavailable, "the bridge to %s is down or busy", s.peer.Name))
+	})
+}
+
+// onResponse reports whether a response is to a message of Carry, and passes it on if so.
+func (s carrier) onResponse(r *message.Response) bool {
+	done := s.durables.carried[r.Correlation]
+	delete(s.durables.carried, r.Correlation)
+	switch {
+	case done == nil:
+		return false
+	case r.Exception != nil:
+		done(r.Exception)
+	default:
+		s.counters.forwarded++
+		done(nil)
+	}
+	return true
+}
+
+func (s carrier) abandon() {
+	for _, id := range slices.Sorted(maps.Keys(s.durables.carried)) {
+		s.fail(s.durables.carried[id])
+	}
+	s.durables.carried = nil
 }

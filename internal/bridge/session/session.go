@@ -514,6 +514,7 @@ func (s *Session) End(err error) {
 		d.withdraw()
 	}
 	s.durables.handovers.closeAll()
+	carrier{s}.abandon()
 	if inDoubt || s.resolution.begun {
 		s.group.outages.LinkEnded(s, inDoubt)
 	}

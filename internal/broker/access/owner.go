@@ -100,6 +100,14 @@ func (r *Rights) Readable(topics message.Destination) (names []string) {
 	return slices.Compact(names)
 }
 
+// ReadableTopics returns the names and patterns of all topics that the user may read. r is not nil.
+func (r *Rights) ReadableTopics() []string {
+	if !r.control.authenticated {
+		return nil
+	}
+	return r.readableOf(message.Destination{Kind: message.Topic, Name: ">"})
+}
+
 func (r *Rights) readableOf(pattern message.Destination) (names []string) {
 	for _, granted := range r.control.authorizer.Readable(&r.user) {
 		if policy.Covers(granted, pattern) {

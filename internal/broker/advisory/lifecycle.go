@@ -168,7 +168,7 @@ func (p *Publisher) consumerCount(name message.Destination) []message.Property {
 // consumerExtras returns the properties that only Hopwire peers read.
 func consumerExtras(c *consumer.Consumer, demand network.RemoteDemand) []message.Property {
 	props := demand.Properties()
-	if s := c.Durable(); s != nil && s.Successor != nil {
+	if s := c.Durable(); s != nil && s.Successor != nil && !s.Roams {
 		props = append(props, message.Property{Name: network.SuccessorProperty, Value: int64(s.Dest.ID)})
 	}
 	return props

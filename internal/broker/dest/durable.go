@@ -35,8 +35,11 @@ type Durable struct {
 	// Diversion is the cursor through which package peering moves messages to other routes.
 	Diversion *queue.Cursor
 
-	Since     time.Duration // when the consumer or bridge came or left; monotonic
-	Successor *Successor    // nil without followDurable
+	Since     time.Duration     // when the consumer or bridge came or left; monotonic
+	Successor *audit.Succession // nil unless it takes messages that are handed over
+	// Roams is set once an MQTT session moves the subscription, which followDurable then leaves alone.
+	// While Frozen is set too, it gets nothing that is published.
+	Roams, Frozen bool
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
 	// advertised as demand.
 	Remote bool
@@ -49,11 +52,6 @@ type Durable struct {
 	lending  bool          // see SetLending
 	owner    *access.Owner // may be nil; see durable_owner.go
 }
-
-// Successor is the state of a subscription to which its subscriber's subscriptions on neighbouring
-// brokers may be handed over (followDurable). For a while both sides get what is published, so the
-// successor remembers what it has had.
-type Successor struct{ Published, Handed audit.Recent }
 
 // Durables returns all durable subscriptions in creation order.
 func (r *Registry) Durables() []*Durable { return r.durables.list }
@@ -116,9 +114,6 @@ func (s *Durable) Refuses(m *message.Message) message.Reason {
 	if why := s.Denies(m); why != "" {
 		return why
 	}
-	if s.Successor != nil && s.Successor.Handed.Has(m) {
-		return message.DuplicateMessage
-	}
 	if s.Metadata.Peer != "" {
 		return s.notForPeer(m)
 	}
@@ -174,25 +169,31 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 			r.journal.NewID())
 		r.journal.Touch(&s.Dest.State)
 	}
-	s.endDiversion()
+	s.EndDiversion()
 	if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
 		s.SetRights(c.Conn().Rights)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
 	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() && !s.IsShared() {
-		s.Successor = &Successor{}
-		s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
-			s.Successor.Published.Add(e.Message)
-			return true
-		})
+		s.BeginSuccession(0)
 	}
 	return s, isNew
+}
+
+// BeginSuccession makes the subscription a successor that knows its messages in memory.
+func (s *Durable) BeginSuccession(key int64) {
+	s.Successor = &audit.Succession{Key: key}
+	s.Dest.Queue.EachHeld(func(e *queue.Entry) { s.Successor.Published(e.Message) })
+	s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
+		s.Successor.Published(e.Message)
+		return true
+	})
 }
 
 // AttachBridge makes a bridge the reader of the subscription. A subscription that is being handed
 // over is not a successor itself.
 func (s *Durable) AttachBridge(b Bridge) {
-	s.endDiversion()
+	s.EndDiversion()
 	if b.Subscription().Successor != 0 {
 		s.Successor = nil
 	}
@@ -213,7 +214,8 @@ func (s *Durable) BeginDiversion(reader queue.Subscriber) *queue.Cursor {
 	return s.Diversion
 }
 
-func (s *Durable) endDiversion() {
+// EndDiversion detaches the reader of Diversion, if there is one.
+func (s *Durable) EndDiversion() {
 	if s.Diversion != nil {
 		s.Dest.Queue.Detach(s.Diversion)
 		s.Diversion = nil
@@ -317,7 +319,7 @@ func (s *Durable) PreparedRemark() string {
 
 func (s *Durable) delete() {
 	d, r := s.Dest, s.Dest.r
-	s.endDiversion()
+	s.EndDiversion()
 	r.journal.DropDestination(d.ID)
 	s.setOwner(nil)
 	if s.Metadata.Peer != "" {

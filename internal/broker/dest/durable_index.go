@@ -157,8 +157,8 @@ func (h *Binding) leaveTopic() {
 	h.Topic.bySelector.removeBinding(h)
 }
 
-// bindingOf returns the subscription's link to a topic, or nil. topic may be nil.
-func (s *Durable) bindingOf(topic *Destination) *Binding {
+// BindingOf returns the subscription's link to a topic, or nil. topic may be nil.
+func (s *Durable) BindingOf(topic *Destination) *Binding {
 	shorter := s.bindings
 	if topic != nil && len(topic.Bindings) < len(shorter) {
 		shorter = topic.Bindings

@@ -63,7 +63,7 @@ func (d *Destination) FeedGroups(m *message.Message) []*Binding {
 // AddInMemory adds a message that another broker stores. It returns nil if the subscription does
 // not cover the topic.
 func (s *Durable) AddInMemory(topic *Destination, m *message.Message) *queue.Entry {
-	if s.bindingOf(topic) == nil {
+	if s.BindingOf(topic) == nil {
 		return nil
 	}
 	topic.Counts.Enqueued++

@@ -48,10 +48,14 @@ func (d *Destination) storeForDurables(m *message.Message, k Deposit) {
 }
 
 func (k *Deposit) offer(h *Binding) {
-	if why := h.Sub.Refuses(k.Message); why != "" {
+	switch why := h.Sub.Refuses(k.Message); {
+	case h.Sub.Frozen:
+	case why != "":
 		h.Sub.Dest.Reasons[why]++
-	} else if c := h.Sub.Consumer; h.Topic.Repeats == nil || c == nil ||
-		!h.Topic.Repeats(c, k.Message) {
+	case h.Sub.Successor.WasHanded(k.Message):
+		h.Sub.Dest.Reasons[message.DuplicateMessage]++
+	case h.Topic.Repeats == nil || h.Sub.Consumer == nil ||
+		!h.Topic.Repeats(h.Sub.Consumer, k.Message):
 		k.Add(h)
 	}
 }
@@ -75,7 +79,7 @@ func (k *Deposit) Add(h *Binding) {
 		h.log.Retain(k.seq)
 	}
 	if s.Successor != nil {
-		s.Successor.Published.Add(m)
+		s.Successor.Published(m)
 	}
 	var e *queue.Entry
 	if k.staged == nil {

@@ -206,7 +206,7 @@ func (r *Registry) Stage(owner Transaction) *Staged { return &Staged{r: r, owner
 // PutFor adds a topic message to one durable subscription only. It reports false if the
 // subscription does not cover the message's topic.
 func (s *Staged) PutFor(sub *Durable, m *message.Message) bool {
-	h := sub.bindingOf(s.r.Find(m.Destination))
+	h := sub.BindingOf(s.r.Find(m.Destination))
 	if h != nil {
 		(&Deposit{Message: m, staged: s}).Add(h)
 	}

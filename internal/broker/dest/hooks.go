@@ -25,7 +25,7 @@ type Hooks struct {
 // Retainer is implemented by package retained.
 type Retainer interface {
 	// RetainedTime returns the Arrival for a message that is to be retained, or 0.
-	RetainedTime(topic message.Destination) int64
+	RetainedTime(topic message.Destination, ageMicros int64) int64
 }
 
 // Sharing is implemented by package sharing.

@@ -28,12 +28,13 @@ func (d *Destination) SetRetained(m *message.Message) {
 	d.limitRecovery()
 }
 
-// dateRetained gives a message with the retain flag its Arrival, and returns WithoutRetainFlag.
+// dateRetained gives a message with the retain flag its Arrival, and returns WithoutRetainFlag. A
+// negative Arrival backdates it.
 func (d *Destination) dateRetained(m *message.Message) *message.Message {
 	if !recovery.Marked(m) {
 		return m
 	}
-	m.Arrival = d.r.hooks.Retainer.RetainedTime(d.Name)
+	m.Arrival = d.r.hooks.Retainer.RetainedTime(d.Name, max(0, -m.Arrival))
 	return WithoutRetainFlag(m)
 }
 
@@ -65,7 +66,7 @@ func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {
 
 // PutRetained adds a topic's retained message to this one subscription.
 func (s *Durable) PutRetained(t Target) {
-	if h := s.bindingOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
+	if h := s.BindingOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
 		h.Put(t.Message, nil)
 	}
 }

@@ -191,7 +191,10 @@ func (in *Ingress) checkDuplicate(s *Send) outcome {
 func (in *Ingress) stamp(s *Send) outcome {
 	in.Stamp(s.Message, s.Peer != nil)
 	if s.Peer == nil {
-		s.Message.Arrival = 0 // a client may send a message that it has received
+		// A client may send a message that it has received. Only a will is backdated.
+		if s.producer != nil || s.Message.Arrival > 0 {
+			s.Message.Arrival = 0
+		}
 	}
 	return proceed
 }

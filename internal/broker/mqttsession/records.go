@@ -56,14 +56,18 @@ func (s *Session) erase() {
 	if !s.Stored() {
 		return
 	}
+	s.forgetPacketIDs()
+	s.delete("")
+	s.key = ""
+}
+
+func (s *Session) forgetPacketIDs() {
 	for _, id := range slices.Sorted(maps.Keys(s.received)) {
 		s.Forget(id)
 	}
 	for _, f := range s.Flights() {
 		s.Finish(f)
 	}
-	s.delete("")
-	s.key = ""
 }
 
 // Restore recreates the sessions from a store's records, which must be sorted by key. The
@@ -102,6 +106,7 @@ func (t *Table) Restore(records []store.Record) {
 			s.put("", &s.header)
 		}
 		t.scheduleExpiry(s)
+		s.restoreMove()
 	}
 }
 

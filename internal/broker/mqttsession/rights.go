@@ -3,7 +3,6 @@ package mqttsession
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
@@ -125,20 +124,6 @@ func (t *Table) leaveGroup(sub *Subscription) {
 	}
 	if d := t.dests.FindDurable(message.SharedClientID, sub.Durable); d != nil && narrowed {
 		d.MembersNarrowed()
-	}
-}
-
-// groupHold is how long a session that has moved still counts as a member of its groups.
-const groupHold = 10 * time.Second
-
-// holdGroups is called before a session ends because it has moved. Its groups would otherwise end,
-// with their messages, if the news of the new broker's member is slower than that of the move.
-func (s *Session) holdGroups() {
-	for _, sub := range s.Subscriptions() {
-		if sub.Shared {
-			s.t.joinGroup(sub)
-			s.t.rt.After(groupHold, func() { s.t.leaveGroup(sub) })
-		}
 	}
 }
 

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/domain/message"
 )
@@ -33,6 +35,14 @@ type Session struct {
 	flights       map[uint16]*Flight
 	lastID        uint16
 	lastOrder     uint64
+
+	added        func(*Subscription)      // Request.Added
+	since, heard time.Duration            // when the connection opened and last sent a packet; monotonic
+	consumed     map[string]*audit.Digest // by filter; see Consumed
+	fight        fight
+	// At most one of these is set.
+	arrival   *arrival
+	departure *departure
 }
 
 type header struct {
@@ -44,6 +54,8 @@ type header struct {
 	// Provisional means that the session had no user, and has a subscription that User may not read.
 	// Either the right was withdrawn, or the session is somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
+
+	lineage
 }
 
 // Subscription is one topic filter of a session. At most one of Durable and Queue is set; without
@@ -67,6 +79,8 @@ type Subscription struct {
 	// Reads is the part of a wildcard that this user could read, or nil for all of it. It is not set
 	// if KeepsOwn.
 	Reads []string `json:"reads,omitempty"`
+	// Parts are further durable subscriptions with messages for Durable, while the session moves.
+	Parts []part `json:"parts,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client
@@ -128,6 +142,13 @@ func (s *Session) Subscribe(sub *Subscription) {
 	if s.conn != nil {
 		sub = sub.withRights(s.conn.Rights)
 	}
+	if old := s.subscriptions[sub.Filter]; old != nil {
+		sub.Parts = old.Parts
+	}
+	s.store(sub)
+}
+
+func (s *Session) store(sub *Subscription) {
 	s.add(sub)
 	s.put(subscriptionKey+sub.Filter, sub)
 }
@@ -156,8 +177,10 @@ func (s *Session) Unsubscribe(filter string) {
 
 func (s *Session) remove(sub *Subscription) {
 	delete(s.subscriptions, sub.Filter)
+	delete(s.consumed, sub.Filter)
 	s.delete(subscriptionKey + sub.Filter)
 	s.deleteMessages(sub)
+	s.deleteParts(sub)
 }
 
 // HasReceived reports whether a QoS 2 PUBLISH with this packet id was accepted and its PUBREL has

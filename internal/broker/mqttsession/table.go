@@ -1,6 +1,7 @@
 package mqttsession
 
 import (
+	"cmp"
 	"time"
 
 	"hopwire/internal/base/loop"
@@ -8,6 +9,8 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/recovery"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 )
 
@@ -20,10 +23,21 @@ const willDivisor = 4
 
 // Deps are the parts of the core that a Table uses.
 type Deps struct {
-	Runtime *core.Runtime
-	Journal *journal.Journal
-	Dests   *dest.Registry
-	Conns   *conn.Table
+	Runtime   *core.Runtime
+	Journal   *journal.Journal
+	Dests     *dest.Registry
+	Conns     *conn.Table
+	Network   *roaming.Network
+	Handovers Handovers
+}
+
+// Config configures a Table.
+type Config struct {
+	// OfflineTimeout, if positive, is the longest that a session outlives its connection.
+	OfflineTimeout time.Duration
+	// FollowTimeout is how long a session that has moved away is forwarded to its successor before it
+	// is deleted. Default 10 minutes.
+	FollowTimeout time.Duration
 }
 
 // Table holds the MQTT sessions of one broker.
@@ -32,21 +46,27 @@ type Table struct {
 	// Package sharing removes the subscription when no broker has a member.
 	GroupChanged core.Listeners[string]
 
-	rt             *core.Runtime
-	journal        *journal.Journal
-	dests          *dest.Registry
-	offlineTimeout time.Duration
+	rt        *core.Runtime
+	journal   *journal.Journal
+	dests     *dest.Registry
+	network   *roaming.Network
+	handovers Handovers
+	cfg       Config
 
+	claims     map[string]*claim // by client id
+	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
 	byClientID map[string]*Session
 	groups     map[string]*group // by the name of the shared subscription
 	willBytes  int64             // total size of the wills whose delay is running
 }
 
-// New creates an empty table. A positive offlineTimeout (offlineDurableSubscriberTimeout) is the
-// longest that a session outlives its connection.
-func New(d Deps, offlineTimeout time.Duration) *Table {
-	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, offlineTimeout: offlineTimeout,
+// New creates an empty table.
+func New(d Deps, cfg Config) *Table {
+	cfg.FollowTimeout = cmp.Or(cfg.FollowTimeout, defaultFollowTimeout)
+	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
+		handovers: d.Handovers, cfg: cfg, claims: map[string]*claim{}, twins: map[string]int64{},
 		byClientID: map[string]*Session{}, groups: map[string]*group{}}
+	d.Network.SetSessions(t)
 	d.Conns.Closed.Add(t.connectionClosed)
 	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
 		if sub, ok := parseDurable(s.Key.Name, s.Dest.Name); ok {
@@ -68,6 +88,8 @@ type Request struct {
 	Will       *Will  // may be nil
 	// Detached is called when the connection has closed. The Session must not be used afterwards.
 	Detached func()
+	// Added is called with each subscription that arrives from another broker after Open.
+	Added func(*Subscription)
 }
 
 // Will is the message that is published when a connection ends without a DISCONNECT.
@@ -90,13 +112,21 @@ type pendingWill struct {
 // Denied if the session keeps messages that the connection's user may not read.
 func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	s *Session, present bool, err error) {
+	claim := t.claims[c.ClientID]
+	if claim == nil {
+		claim = t.newClaim(c, r)
+	}
+	if claim.lost {
+		return nil, false, message.Errorf(message.Unavailable,
+			"client %s has connected to another broker meanwhile", c.ClientID)
+	}
 	if s = t.byClientID[c.ClientID]; s != nil && s.header.Expiry > 0 {
 		if err := s.checkUser(c.Rights, r.CleanStart); err != nil {
 			return nil, false, err
 		}
 		s.applyRights(c.Rights)
 	}
-	if s != nil && (r.CleanStart || s.header.Expiry == 0) {
+	if s != nil && (s.header.Stamp < claim.Born || s.header.Expiry == 0) {
 		t.end(s)
 		s = nil
 	}
@@ -113,8 +143,10 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 		}
 		s = t.create(c.ClientID)
 	}
-	s.conn, s.detached, s.rights = c, r.Detached, c.Rights
+	s.conn, s.detached, s.added, s.rights = c, r.Detached, r.Added, c.Rights
 	s.header.OfflineSince, s.header.User = 0, c.Rights.User()
+	delete(t.claims, c.ClientID)
+	present = s.takeOver(claim, present)
 	s.SetExpiry(r.Expiry)
 	if r.Will != nil {
 		s.will = &pendingWill{Will: r.Will, send: send}
@@ -149,6 +181,12 @@ func (s *Session) publishWill() {
 		m.Expiration += rt.Wall() - m.Timestamp
 	}
 	m.Timestamp = rt.Wall()
+	if s.t.network.Joined() && s.roams() {
+		roaming.Mark(m, s.claim(), true)
+		if recovery.Marked(m) { // so that it loses against what a successor has retained since
+			m.Arrival = (s.heard - rt.Mono()).Microseconds()
+		}
+	}
 	w.send(m)
 }
 
@@ -160,12 +198,16 @@ func stopTimer(t *loop.Timer) {
 }
 
 func (t *Table) connectionClosed(c *conn.Conn) {
+	if claim := t.claims[c.ClientID]; claim != nil && claim.conn == c {
+		delete(t.claims, c.ClientID)
+		t.network.Release(c.ClientID)
+	}
 	s := t.byClientID[c.ClientID]
 	if s == nil || s.conn != c {
 		return
 	}
 	s.detached()
-	s.conn, s.detached = nil, nil
+	s.conn, s.detached, s.added = nil, nil, nil
 	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
 		s.rights = nil
 	}
@@ -192,15 +234,17 @@ func (t *Table) limitDelay(w *pendingWill) {
 }
 
 func (t *Table) scheduleExpiry(s *Session) {
+	stopTimer(&s.expiry)
 	limit := time.Duration(s.header.Expiry) * time.Second
-	if t.offlineTimeout > 0 {
-		limit = min(limit, t.offlineTimeout)
+	if t.cfg.OfflineTimeout > 0 {
+		limit = min(limit, t.cfg.OfflineTimeout)
 	} else if s.header.Expiry == Never {
 		return
 	}
 	offline := time.Duration(max(0, t.rt.Wall()-s.header.OfflineSince)) * time.Millisecond
 	s.expiry = t.rt.After(max(0, limit-offline), func() {
 		if !t.rt.Stopping() {
+			s.announceEnd()
 			t.end(s)
 		}
 	})
@@ -209,12 +253,14 @@ func (t *Table) scheduleExpiry(s *Session) {
 // end deletes a session that has no connection, and publishes its will.
 func (t *Table) end(s *Session) {
 	stopTimer(&s.expiry)
+	s.endMove()
 	delete(t.byClientID, s.header.ClientID)
 	for _, sub := range s.Subscriptions() {
 		s.remove(sub)
 	}
 	s.erase()
 	s.publishWill()
+	t.network.Release(s.header.ClientID)
 }
 
 // deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
@@ -255,12 +301,12 @@ func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
 	}
 	delete(s.subscriptions, sub.Filter)
 	s.delete(subscriptionKey + sub.Filter)
+	t.rt.Soon(func() { s.deleteParts(sub) })
 	for _, other := range s.subscriptions {
 		if other.KeepsOwn() {
 			return
 		}
 	}
-	stopTimer(&s.expiry)
 	s.header.Expiry = 0
 	s.save()
 	// The session ends later, because the caller may be iterating over the destinations.

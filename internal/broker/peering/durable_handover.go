@@ -1,24 +1,37 @@
 package peering
 
 import (
-	"slices"
+	"time"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
 // With followDurable, a durable subscription whose subscriber has connected to a neighbour is
 // handed over: a bridge forwards its messages to the subscription there, its successor. For a while
-// both get what is published, so the successor remembers what it has had (dest.Successor). A
+// both get what is published, so the successor remembers what it has had (audit.Succession). A
 // subscription that is being handed over is not a successor itself. Otherwise each of two
 // subscriptions could leave a message to the other.
+//
+// An MQTT session starts the handovers of its subscriptions itself (package mqttsession). Their
+// successors may be several hops away, or on the same broker. A broker on the way stores nothing,
+// and passes the successor's answer back.
+
+// The window of a handover of an MQTT session.
+const (
+	handoverMessages = 256
+	handoverBytes    = 1 << 20
+)
 
 // LeftBehind implements bridge.Durables.
 func (p *Peering) LeftBehind(c *message.ConsumerInfo) (exists, free bool) {
 	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
-	exists = p.cfg.FollowDurable > 0 && s != nil && !s.Key.IsProxy() && s.Matches(c)
+	exists = p.cfg.FollowDurable > 0 && s != nil && !s.Key.IsProxy() && !s.Roams && s.Matches(c)
 	return exists, exists && !s.InUse()
 }
 
@@ -42,29 +55,146 @@ func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Mess
 	return m
 }
 
-// receiveHandover adds a message that a peer hands over to the successor, unless that has had it.
+// receiveHandover takes a message that a peer hands over, or passes it on.
 func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
-	m := send.Message
-	i := slices.IndexFunc(topic.Bindings, func(h *dest.Binding) bool {
-		return h.Sub.Dest.ID == store.DestID(m.Extra.TargetConsumer.Value) && h.Sub.Successor != nil
-	})
-	if i < 0 || topic.Name != send.Name {
-		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
+	m, to := send.Message, send.Message.Extra.TargetConsumer
+	if path := network.Targets(m); len(path) > 0 {
+		if err := p.roaming.Carry(path, m.Clone(), send.Answer); err != nil {
+			send.Refuse(err)
+		}
 		return
 	}
-	h := topic.Bindings[i]
-	why := h.Sub.Refuses(m)
-	if h.Sub.Successor.Published.Has(m) {
+	var h *dest.Binding
+	if d := p.dests.ByID(store.DestID(to.Value)); d != nil && d.Durable != nil {
+		h = d.Durable.BindingOf(topic)
+	}
+	switch {
+	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
+		topic.Name != send.Name:
+		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
+	case admits(h.Sub, m):
+		m = withTargetConsumer(m, message.ConsumerID{})
+		p.ingress.Stamp(m, true)
+		h.Put(m, send)
+		send.ConfirmWhenSafe()
+	default:
+		p.journal.WhenAllDurable(func() { send.Answer(nil) })
+	}
+}
+
+// admits reports whether a successor wants a message that is handed over, and has not had it.
+func admits(s *dest.Durable, m *message.Message) bool {
+	why := s.Refuses(m)
+	if why == "" && !s.Successor.Admit(m) {
 		why = message.DuplicateMessage
 	}
 	if why != "" {
-		h.Sub.Dest.Reasons[why]++
-		p.journal.WhenAllDurable(func() { send.Answer(nil) })
-		return
+		s.Dest.Reasons[why]++
 	}
-	m = withTargetConsumer(m, message.ConsumerID{})
-	p.ingress.Stamp(m, true)
-	h.Sub.Successor.Handed.Add(m)
-	h.Put(m, send)
-	send.ConfirmWhenSafe()
+	return why == ""
+}
+
+// HandOver implements mqttsession.Handovers.
+func (p *Peering) HandOver(from *dest.Durable, path []message.BrokerID, id store.DestID, key int64,
+	settled func(error)) (stop func(), err error) {
+	if from.HandingOver() {
+		from.Bridge.Close("its MQTT session has moved")
+	}
+	if err := from.CheckFree(); err != nil {
+		return nil, err
+	}
+	p.handovers++
+	h := &remoteHandover{p: p, path: path, settled: settled,
+		id: message.ConsumerID{Connection: p.rt.ConnectionID() + "<handover", Value: p.handovers},
+		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
+	// Bridges must still see the subscriber, so that the messages they hold for it come here.
+	info := &message.ConsumerInfo{ID: h.id, Destination: from.Dest.Name, ClientID: from.Key.ClientID,
+		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
+	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
+		Hopwire: true, Successor: h.to.Value})
+}
+
+// remoteHandover is the network.Filter and network.Sink of HandOver.
+type remoteHandover struct {
+	p       *Peering
+	id, to  message.ConsumerID
+	path    []message.BrokerID
+	settled func(error)
+	bytes   int64 // in flight
+}
+
+func (h *remoteHandover) stop() {
+	h.settled = func(error) {}
+	h.p.Unsubscribe(h.id)
+}
+
+// Closed implements network.Closer.
+func (h *remoteHandover) Closed(why string) {
+	h.p.rt.Soon(func() { h.settled(message.Errorf(message.Unavailable, "%s", why)) })
+}
+
+func (*remoteHandover) Gate(time.Duration) message.Decision { return message.Decision{} }
+
+func (*remoteHandover) Took(message.Destination, network.Replay, time.Duration) {}
+
+func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
+	if why := h.p.roaming.Refuses(h.path[0], c.Message()); why != "" {
+		return message.Refused(why)
+	}
+	return message.Decision{}
+}
+
+func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
+	p, m, size := h.p, withTargetConsumer(x.Message, h.to), x.Message.Size()
+	m.RedeliveryCounter = x.Redelivery
+	h.bytes += size
+	done := func(err error) {
+		if !p.Subscribed(h.id) {
+			return
+		}
+		h.bytes -= size
+		if err == nil {
+			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Acked)
+		}
+		h.settled(err)
+	}
+	err := p.roaming.Carry(h.path, m, done)
+	if err != nil {
+		p.rt.Soon(func() { done(err) }) // the queue is still dispatching
+	}
+	return err == nil && h.bytes < handoverBytes
+}
+
+// HandOverLocally implements mqttsession.Handovers.
+func (p *Peering) HandOverLocally(from, to *dest.Durable, emptied func()) {
+	h := &localHandover{diversion: diversion{p: p, from: from}, to: to, emptied: emptied}
+	h.cursor = from.BeginDiversion(h)
+}
+
+// localHandover is a diversion to a successor on the same broker.
+type localHandover struct {
+	diversion
+	to      *dest.Durable
+	emptied func()
+}
+
+// DecideEntry implements queue.Subscriber.
+func (*localHandover) DecideEntry(*queue.Entry, time.Duration) message.Decision {
+	return message.Decision{}
+}
+
+// Take implements queue.Subscriber.
+func (h *localHandover) Take(e *queue.Entry) bool {
+	j, m := h.p.journal, e.Message
+	defer j.End(j.Begin())
+	to := h.to.BindingOf(h.p.dests.Find(m.Destination))
+	if to != nil && !h.to.Dest.Gone && admits(h.to, m) {
+		waiter, _ := e.Arrival.(journal.Waiter)
+		to.Put(m, waiter)
+	}
+	h.from.Dest.Consume(e)
+	if h.from.Size() == 0 {
+		h.emptied()
+	}
+	return h.moved(m)
 }

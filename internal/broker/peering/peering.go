@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -70,6 +71,7 @@ type Deps struct {
 	Ingress    *ingress.Ingress
 	Advisories *advisory.Publisher
 	Channels   *channels.Table
+	Roaming    *roaming.Network
 }
 
 // Peering is the network state of one broker's core.
@@ -89,6 +91,7 @@ type Peering struct {
 	ingress    *ingress.Ingress
 	advisories *advisory.Publisher
 	channels   *channels.Table
+	roaming    *roaming.Network
 
 	subs      index
 	doubts    inDoubt
@@ -97,6 +100,7 @@ type Peering struct {
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
+	handovers int64 // the number of the last one of an MQTT session
 	state     dest.Attachment[destState]
 
 	// Scratch values, reused for every message.
@@ -118,8 +122,8 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		channels: d.Channels,
-		subs:     newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
+		channels: d.Channels, roaming: d.Roaming,
+		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
@@ -145,6 +149,9 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 		p.Borrow(d, s)
 	case ingress.IsHandover(m):
 		p.receiveHandover(d, s)
+	case p.roaming.IsStaleWill(m, s.Peer.ID):
+		d.CountReason(message.Followed, 1)
+		s.Answer(nil)
 	case m.Extra != nil && p.receiveShortcut(d, s):
 	case d.Name.IsTopic() && d.Name == s.Name && len(network.Targets(m)) > 0 && p.relay(d, s):
 		if d.Stores(m) {

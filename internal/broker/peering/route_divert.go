@@ -105,10 +105,15 @@ func (v *diversion) Take(e *queue.Entry) bool {
 	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter})
 	d.Reasons[message.OtherRoute]++
 	d.Consume(e)
+	return v.moved(m)
+}
+
+// moved counts a message, and reports whether more may be moved before the next sync.
+func (v *diversion) moved(m *message.Message) (more bool) {
 	if v.unsynced += m.Size(); v.unsynced < diversionBytes {
 		return true
 	}
-	j.WhenDurable(func() {
+	v.p.journal.WhenDurable(func() {
 		v.unsynced = 0
 		if v.from.Diversion == v.cursor {
 			v.cursor.Ready()

@@ -109,6 +109,8 @@ var connectorAttributes = []Attribute{
 		"for its peer to return. never or -1 means for ever").own(),
 	attr("forwardAhead", Bool, "false", Supported,
 		"forwards persistent messages before they are on this broker's disk").own(),
+	attr("followDevices", Text, "auto", Supported, "lets an MQTT client's session follow it across "+
+		"the bridge; auto means if the connector has no lists").oneOf("auto", "true", "false").own(),
 	attr("adjustExpiration", Text, "later", Supported, "converts expiration times to the peer's "+
 		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
 	attr("objectName", Text, "", NoEffect, "there is no JMX"),

@@ -32,9 +32,20 @@ type Channel struct {
 	Terms LinkTerms
 	// Forwards and Receives are the directions in which messages cross.
 	Forwards, Receives bool
-	Out                Output
-	Lender             Lender // set if Forwards is
-	Closed             bool
+	// Carrier is set if Forwards is.
+	Carrier Carrier
+	Lender  Lender // likewise
+	Out     Output
+	Closed  bool
+}
+
+// Carrier forwards the messages of a durable subscription that is being handed over.
+type Carrier interface {
+	// Refuses returns why the link never carries a message, or "".
+	Refuses(m *message.Message) message.Reason
+	// Carry sends a message. It calls done in a later event, with the peer's answer or with an error
+	// if the link ends first.
+	Carry(m *message.Message, done func(error))
 }
 
 // Output is the sending side of a Channel.

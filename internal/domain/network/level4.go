@@ -40,6 +40,8 @@ type LinkTerms struct {
 	Routed bool
 	// ConsumerTTL and MessageTTL are in hops; -1 is no limit. They do not apply if Routed is set.
 	ConsumerTTL, MessageTTL int32
+	// FollowDevices means that an MQTT client id is the same device on both sides.
+	FollowDevices bool
 }
 
 // HasLists reports whether the connector includes or excludes any destination.

@@ -22,12 +22,19 @@ type connection struct {
 	state    *mqttsession.Session // nil before the CONNACK
 	closing  bool                 // no more packets are executed; state must not be used
 	leaving  bool                 // DISCONNECT has arrived
+	claiming *claiming            // set while the other brokers are asked for the session
 
 	subscriptions map[string]*subscription // subscriptions that have a consumer, by filter
 	consumers     map[int64]*subscription  // the same subscriptions, by ConsumerID.Value
 	in            inbound
 	out           outbound
 	held          *held // nil unless a SUBSCRIBE waits for retained messages
+}
+
+// claiming is a CONNECT that waits for the other brokers, and the frames that have followed it.
+type claiming struct {
+	connect *connectPacket
+	frames  []message.Command
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
@@ -42,6 +49,11 @@ func (c *connection) Frame(frame message.Command) {
 	if c.closing {
 		return
 	}
+	if c.claiming != nil {
+		c.claiming.frames = append(c.claiming.frames, frame)
+		c.client.Session.Hold(true)
+		return
+	}
 	switch f := frame.(type) {
 	case *refusal:
 		c.executeHeld()
@@ -54,6 +66,7 @@ func (c *connection) Frame(frame message.Command) {
 		c.connect(f)
 	default:
 		if c.state != nil { // nil if a stopping broker has not answered the login
+			c.state.Heard()
 			c.executeOrHold(frame)
 		}
 	}
@@ -100,7 +113,7 @@ func (c *connection) connect(p *connectPacket) {
 	}
 	c.client.Login(c.clientID, p.user, p.password, func(err *message.Throwable) {
 		if err == nil {
-			c.client.Defer(func() { c.openSession(p) })
+			c.client.Defer(func() { c.claimSession(p) })
 			return
 		}
 		r := refusalOf(err, connectCodes)
@@ -109,6 +122,28 @@ func (c *connection) connect(p *connectPacket) {
 		}
 		c.abort(r)
 	})
+}
+
+func (c *connection) claimSession(p *connectPacket) {
+	if !c.closing && c.client.Core.ClaimMQTTSession(p.session, c.endClaim) {
+		c.claiming = &claiming{connect: p}
+	} else {
+		c.openSession(p)
+	}
+}
+
+// endClaim opens the session, and executes the frames that have waited for it.
+func (c *connection) endClaim() {
+	waited := c.claiming
+	if waited == nil {
+		return
+	}
+	c.claiming = nil
+	c.client.Session.Hold(false)
+	c.client.Defer(func() { c.openSession(waited.connect) })
+	for _, f := range waited.frames {
+		c.client.Receive(f)
+	}
 }
 
 func (c *connection) openSession(p *connectPacket) {
@@ -125,6 +160,11 @@ func (c *connection) openSession(p *connectPacket) {
 		c.number(will.Message)
 	}
 	p.session.Detached = func() { c.closing = true }
+	p.session.Added = func(sub *mqttsession.Subscription) {
+		if !c.closing {
+			c.restore(sub)
+		}
+	}
 	state, present, err := c.client.Core.OpenMQTTSession(p.session)
 	if err != nil {
 		c.client.Refuse(err)
@@ -182,6 +222,9 @@ func (c *connection) number(m *message.Message) {
 	if c.origin != 0 {
 		m.ID.Producer.Value = c.origin
 	}
+	if c.state != nil {
+		c.state.Publishes(m)
+	}
 }
 
 // abort closes the connection. It first sends the reason, if the client's MQTT version has a packet
@@ -234,8 +277,9 @@ func (c *connection) Notify(cmd message.Command) {
 
 // Down implements converter.Protocol. If the client sent DISCONNECT, the shutdown counts as clean
 // even if the client closed the socket early, so its sends that are blocked by flow control are
-// still delivered.
+// still delivered. A client may also publish and close without waiting for its CONNACK.
 func (c *connection) Down(error) {
+	c.endClaim()
 	c.executeHeld()
 	c.closing = true
 	if c.leaving {

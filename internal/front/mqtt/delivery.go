@@ -200,6 +200,7 @@ func (c *connection) transmit(f *delivery) {
 		c.client.Deliver(f, &f.Delivery)
 		c.countDelivered(f)
 	default:
+		c.state.Consumed(f.options.Filter, &f.Message.ID, f.From)
 		c.client.DeliverAndAck(f, &f.Delivery)
 	}
 }
@@ -236,6 +237,7 @@ func (c *connection) acknowledged(p *ackPacket) {
 		c.Frame(refuse(protocolError, "invalid %s: it does not fit packet id %d", p.kind, p.id))
 	case p.kind == pubRec && p.code < unspecified:
 		if !released {
+			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
 			c.state.Release(f.state)
 			c.client.Acknowledge(f.receipt, nil)
 		}
@@ -245,6 +247,7 @@ func (c *connection) acknowledged(p *ackPacket) {
 		c.out.open--
 		c.state.Finish(f.state)
 		if !released {
+			c.state.Consumed(f.state.Filter, &f.receipt.ID, f.receipt.From)
 			c.client.Acknowledge(f.receipt, nil)
 		}
 		c.pump()

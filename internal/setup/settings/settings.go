@@ -200,7 +200,7 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	if n.InDoubtTimeout < 0 {
 		o.InDoubtTimeout = bridge.NeverTimeout
 	}
-	o.ForwardAhead = n.ForwardAhead
+	o.ForwardAhead, o.FollowDevices = n.ForwardAhead, n.FollowDevices
 	return o
 }
 

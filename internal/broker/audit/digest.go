@@ -1,0 +1,101 @@
+package audit
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"hopwire/internal/domain/message"
+)
+
+// Digest is a bounded set of recent messages, like Recent. It holds 64-bit hashes in place of ids,
+// so that it is small enough to keep for each device and to send to another broker. The zero value
+// is empty.
+type Digest struct{ young, old map[uint64]uint64 }
+
+// digestKey returns the FNV-1a hash of a message's run, and its bit in the run.
+func digestKey(id *message.MessageID, topic string) (key, bit uint64) {
+	const offset, prime = 14695981039346656037, 1099511628211
+	key = offset
+	for _, text := range [...]string{string(id.Producer.Connection), id.Text, topic} {
+		for i := range len(text) {
+			key = (key ^ uint64(text[i])) * prime
+		}
+		key *= prime
+	}
+	for _, n := range [...]int64{id.Producer.Session, id.Producer.Value, id.Sequence >> 6} {
+		for shift := 0; shift < 64; shift += 8 {
+			key = (key ^ uint64(byte(n>>shift))) * prime
+		}
+	}
+	return key, 1 << (id.Sequence & 63)
+}
+
+// Add adds a message of a topic. The set keeps at least the last atLeast messages, and up to 64
+// times as many if their sequence numbers are consecutive.
+func (s *Digest) Add(id *message.MessageID, topic string, atLeast int) {
+	if s.young == nil {
+		s.young = map[uint64]uint64{}
+	} else if len(s.young) >= atLeast {
+		s.young, s.old = map[uint64]uint64{}, s.young
+	}
+	key, bit := digestKey(id, topic)
+	s.young[key] |= bit
+}
+
+// Has reports whether a message is in the set.
+func (s *Digest) Has(m *message.Message) bool {
+	key, bit := digestKey(&m.ID, m.Destination.Name)
+	return (s.young[key]|s.old[key])&bit != 0
+}
+
+// Encode returns the two generations of the set, the older first.
+func (s *Digest) Encode() (out [2][]byte) {
+	for i, runs := range [...]map[uint64]uint64{s.old, s.young} {
+		for _, key := range slices.Sorted(maps.Keys(runs)) {
+			out[i] = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(out[i], key), runs[key])
+		}
+	}
+	return out
+}
+
+// Merge adds the result of another set's Encode, as far as a generation has fewer than limit runs.
+func (s *Digest) Merge(encoded [2][]byte, limit int) {
+	for i, runs := range [...]*map[uint64]uint64{&s.old, &s.young} {
+		for b := encoded[i]; len(b) >= 16 && len(*runs) < limit; b = b[16:] {
+			if *runs == nil {
+				*runs = map[uint64]uint64{}
+			}
+			(*runs)[binary.BigEndian.Uint64(b)] |= binary.BigEndian.Uint64(b[8:])
+		}
+	}
+}
+
+// Succession is the state of a durable subscription to which its subscriber's subscriptions on
+// other brokers may be handed over. For a while both sides get what is published, so the successor
+// remembers what it has had.
+type Succession struct {
+	// Key must be in each message that is handed over. It is 0 for followDurable.
+	Key               int64
+	published, handed Digest
+}
+
+// Consumed adds the encoded Digest of messages that the subscriber has had on any broker.
+func (s *Succession) Consumed(encoded [2][]byte) { s.handed.Merge(encoded, recentRuns) }
+
+// Published records a message that a topic has added.
+func (s *Succession) Published(m *message.Message) {
+	s.published.Add(&m.ID, m.Destination.Name, recentRuns)
+}
+
+// WasHanded reports whether a topic's message has already been handed over. s may be nil.
+func (s *Succession) WasHanded(m *message.Message) bool { return s != nil && s.handed.Has(m) }
+
+// Admit records a message that is handed over, and reports whether it is new.
+func (s *Succession) Admit(m *message.Message) bool {
+	if s.published.Has(m) || s.handed.Has(m) {
+		return false
+	}
+	s.handed.Add(&m.ID, m.Destination.Name, recentRuns)
+	return true
+}

@@ -1,0 +1,397 @@
+package mqttsession
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+)
+
+const (
+	// overlap is how long new messages reach the client through its old broker. By then the
+	// publishers' brokers are expected to know the new subscriptions.
+	overlap = 3 * time.Second
+	// sourceTimeout is how long a source may make no progress before later messages overtake it.
+	sourceTimeout = 3 * time.Second
+)
+
+// arrival is the state of a session that takes messages from its earlier brokers.
+type arrival struct {
+	since   time.Duration
+	holders map[message.BrokerID]roaming.Route // the brokers that have made offers
+	end     loop.Timer                         // forgets what the successors have had
+
+	// The state of lineage.Sources[0].
+	active   bool
+	number   uint64 // of its pull
+	final    bool   // that pull came after the overlap
+	timer    loop.Timer
+	draining []*dest.Durable // if it is on this broker
+}
+
+// takeOver makes a session that has just got its connection the successor of all others. resumed
+// says whether it existed before. The result is the Session Present flag.
+func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
+	h := &s.header
+	before := h.lineage
+	offers := s.usableOffers(x)
+	own := &offer{Stamp: h.Stamp, Taken: h.Taken}
+	if resumed && (len(offers) > 0 || h.left()) {
+		s.describe(own)
+		offers = append(offers, own)
+	}
+	h.lineage = lineage{Login: x.Login, Stamp: x.Stamp, Born: x.Born, Native: x.Native, Pinned: x.pinned,
+		ApartUntil: max(h.ApartUntil, s.t.twins[x.ClientID]), Merged: h.Merged, Sources: h.Sources}
+	s.since = s.t.rt.Mono()
+	s.heard = s.since
+	if len(offers) == 0 {
+		s.resumeArrival(nil)
+		return resumed
+	}
+	slices.SortStableFunc(offers, func(a, b *offer) int { return cmp.Compare(a.Stamp, b.Stamp) })
+	latest := offers[len(offers)-1]
+	if latest == own && !before.left() {
+		for _, o := range offers[:len(offers)-1] {
+			s.merge(o)
+		}
+		s.resumeArrival(offers)
+		return true
+	}
+	s.endMove()
+	s.inherit(offers, own, &before)
+	s.arrive()
+	s.resumeArrival(offers)
+	// Without the packet ids of the last connection, the client could take a new message for an old one.
+	return !latest.Taken ||
+		!slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
+}
+
+// usableOffers returns the offers of sessions that still exist, and ends the others.
+func (s *Session) usableOffers(x *claim) (usable []*offer) {
+	s.fight = fight{}
+	for _, o := range x.offers {
+		if o.Rounds > 0 {
+			s.fight = fight{o.from.Broker(), o.Rounds}
+		}
+		if o.Expiry > 0 && o.Stamp >= x.Born && s.accepts(o) {
+			usable = append(usable, o)
+		}
+	}
+	return usable
+}
+
+// accepts reports whether the bridges' users may read all subscriptions of an offer and the session.
+func (s *Session) accepts(o *offer) bool {
+	return !slices.ContainsFunc(slices.Concat(o.Subscriptions, s.Subscriptions()),
+		func(sub *Subscription) bool { return !s.isReadable(sub, o.from) })
+}
+
+// inherit gives the session the state of the last of some offers, and the subscriptions and sources
+// of those that no successor has taken yet. own describes the session itself.
+func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
+	h, latest := &s.header, offers[len(offers)-1]
+	h.Expiry = latest.Expiry // the session must be stored, whatever its new connection asks for
+	s.save()
+	if latest != own {
+		s.replaceState(latest, own.Taken)
+	}
+	var sources []source
+	for _, o := range offers {
+		h.Merged = max(h.Merged, latest.Stamp, 1)
+		s.merge(o)
+		if o == latest || !o.Taken && !slices.Contains(latest.Sources, o.Sources[0]) {
+			sources = append(sources, o.Sources...)
+		}
+	}
+	live := source{Broker: s.t.rt.ID}
+	if i := slices.Index(sources, live); i >= 0 { // it has everything that the later ones have
+		sources = sources[:i]
+	}
+	sources = sources[:min(len(sources), maxSources)]
+	for _, sub := range s.durableSubscriptions() {
+		s.makeRoom(sub, before.Stamp)
+		for _, p := range s.subscriptions[sub.Filter].Parts {
+			if x := (source{live.Broker, p.Stamp}); x != live && !slices.Contains(sources, x) {
+				sources = append(sources, x)
+			}
+		}
+	}
+	h.Sources = append(sources, live)
+	s.freeze()
+	for _, sub := range s.durableSubscriptions() {
+		s.durable(sub.Durable).Successor = nil
+	}
+}
+
+// replaceState gives the session the subscriptions and packet ids of an offer. If outdated is set,
+// it loses the subscriptions that the offer does not have.
+func (s *Session) replaceState(o *offer, outdated bool) {
+	offered := map[string]bool{}
+	for _, sub := range o.Subscriptions {
+		offered[sub.Filter] = true
+		s.adopt(sub)
+	}
+	for _, sub := range s.Subscriptions() {
+		if outdated && !offered[sub.Filter] {
+			s.remove(sub)
+		}
+	}
+	s.forgetPacketIDs()
+	for _, f := range o.Flights {
+		s.addFlight(f)
+		s.putFlight(f)
+	}
+	for _, id := range o.Received {
+		s.Receive(id)
+	}
+}
+
+// adopt adds another broker's subscription. One that exists keeps the place of its messages.
+func (s *Session) adopt(offered *Subscription) *Subscription {
+	sub, old := new(*offered), s.subscriptions[offered.Filter]
+	sub.Parts, sub.Reads, sub.KeepQueue = nil, nil, false
+	if old != nil && old.KeepsOwn() {
+		sub.Topic, sub.Durable, sub.Queue = old.Topic, old.Durable, old.Queue
+	} else if sub.ownsDurable() {
+		sub.Durable = s.createDurable(sub, false)
+	}
+	s.Subscribe(sub)
+	return s.subscriptions[sub.Filter]
+}
+
+// missing returns the subscriptions of an offer that the session lacks and has not ended itself.
+func (s *Session) missing(o *offer) []*Subscription {
+	return slices.DeleteFunc(slices.Clone(o.Subscriptions), func(sub *Subscription) bool {
+		return s.subscriptions[sub.Filter] != nil || o.Taken && o.Stamp <= s.header.Merged
+	})
+}
+
+// merge takes from an offer the missing subscriptions, which it returns, and the consumed messages.
+func (s *Session) merge(o *offer) (added []*Subscription) {
+	for _, sub := range s.missing(o) {
+		added = append(added, s.adopt(sub))
+	}
+	s.header.Merged, s.header.Born = max(s.header.Merged, o.Stamp, 1), max(s.header.Born, o.Born)
+	for filter, encoded := range o.Consumed {
+		digest := s.digestOf(filter)
+		if digest == nil {
+			continue
+		}
+		digest.Merge(encoded, 2*consumedRuns)
+		if d := s.durable(s.subscriptions[filter].Durable); d != nil && d.Successor != nil {
+			d.Successor.Consumed(encoded)
+		}
+	}
+	return added
+}
+
+// acceptLate handles an offer that comes after the connect. New subscriptions need the rights of
+// the client, so such an offer is left for the next connect if it is offline.
+func (s *Session) acceptLate(o *offer) {
+	switch h := &s.header; {
+	case o.Expiry == 0 || o.Stamp >= h.Stamp || !s.accepts(o):
+	case o.Stamp < h.Born:
+		s.t.network.Answer(o.from, s.claim())
+	case s.conn != nil || len(s.missing(o)) == 0:
+		added := s.merge(o)
+		s.save()
+		s.resumeArrival([]*offer{o})
+		for _, sub := range added {
+			if s.added != nil {
+				s.added(sub)
+			}
+		}
+	}
+}
+
+func (s *Session) arrive() {
+	s.arrival = &arrival{since: s.t.rt.Mono(), holders: map[message.BrokerID]roaming.Route{}}
+}
+
+// resumeArrival answers offers, and goes on with the sources.
+func (s *Session) resumeArrival(offers []*offer) {
+	offers = slices.DeleteFunc(slices.Clone(offers), func(o *offer) bool { return o.from.Path == nil })
+	if s.arrival == nil && len(offers) == 0 {
+		return
+	}
+	if s.arrival == nil {
+		s.arrive()
+	}
+	a := s.arrival
+	s.successors()
+	for _, o := range offers {
+		a.holders[o.from.Broker()] = o.from
+	}
+	s.t.rt.Soon(func() { // after the caller has stored the session
+		s.WhenStored(func() {
+			if s.arrival != a {
+				return
+			}
+			for _, o := range offers {
+				s.answer(o)
+			}
+			s.advance()
+		})
+	})
+}
+
+func (s *Session) answer(o *offer) {
+	a, sources := s.arrival, s.header.Sources
+	switch {
+	case len(sources) == 0:
+		s.pull(o.from, &pull{All: true})
+	case sources[0].Broker != o.from.Broker():
+		s.pull(o.from, &pull{})
+	case a.active: // it may have stopped
+		s.stopSource()
+	}
+}
+
+// successors makes the session's durable subscriptions take messages that are handed over, and
+// returns the value of pull.To.
+func (s *Session) successors() map[string]successor {
+	a, all := s.arrival, map[string]successor{}
+	for _, sub := range s.Subscriptions() {
+		all[sub.Filter] = successor{}
+		d := s.durable(sub.Durable)
+		if d == nil || !sub.ownsDurable() {
+			continue
+		}
+		if d.Successor == nil || d.Successor.Key == 0 {
+			d.BeginSuccession(int64(s.t.rt.Rand()>>1 | 1))
+			d.Successor.Consumed(s.digestOf(sub.Filter).Encode())
+		}
+		d.Roams, all[sub.Filter] = true, successor{d.Dest.ID, d.Successor.Key}
+	}
+	stopTimer(&a.end)
+	a.end = s.t.rt.After(2*s.t.cfg.FollowTimeout, s.endArrival)
+	return all
+}
+
+// endArrival frees the memory of the successors. A broker that still forwards is refused, and makes
+// a new offer.
+func (s *Session) endArrival() {
+	if len(s.header.Sources) > 0 {
+		return
+	}
+	s.arrival = nil
+	for _, sub := range s.durableSubscriptions() {
+		if d := s.durable(sub.Durable); d != nil {
+			d.Successor = nil
+		}
+	}
+}
+
+func (s *Session) pull(from roaming.Route, p *pull) {
+	p.Stamp, p.To = s.header.Stamp, s.successors()
+	s.send(from, note{Pull: p})
+}
+
+// advance starts on the first source. One that cannot be reached is skipped if the client is
+// waiting.
+func (s *Session) advance() {
+	a, h := s.arrival, &s.header
+	if a.active || len(h.Sources) == 0 {
+		return
+	}
+	from, reached := a.holders[h.Sources[0].Broker]
+	switch next := h.Sources[0]; {
+	case next.Broker == s.t.rt.ID:
+		s.drain(next.Stamp)
+	case reached:
+		a.active, a.number = true, s.t.rt.Rand()
+		a.final = next.Stamp != 0 || s.t.rt.Mono() >= a.since+overlap
+		s.pull(from, &pull{Only: &next, Number: a.number})
+		s.awaitProgress()
+	case s.conn != nil:
+		s.nextSource()
+	}
+}
+
+func (s *Session) awaitProgress() {
+	a := s.arrival
+	stopTimer(&a.timer)
+	a.timer = s.t.rt.After(sourceTimeout, func() {
+		delete(a.holders, s.header.Sources[0].Broker)
+		s.stopSource()
+		s.advance()
+	})
+}
+
+func (s *Session) onProgress(p *progress) {
+	switch a := s.arrival; {
+	case a == nil || a.timer == nil || a.number != p.Number:
+	case !p.Done:
+		s.awaitProgress()
+	case a.final:
+		s.nextSource()
+	default:
+		stopTimer(&a.timer)
+		a.timer = s.t.rt.After(max(0, a.since+overlap-s.t.rt.Mono()), func() {
+			s.stopSource()
+			s.advance()
+		})
+	}
+}
+
+func (s *Session) stopSource() {
+	a := s.arrival
+	stopTimer(&a.timer)
+	for _, d := range a.draining {
+		d.EndDiversion()
+	}
+	a.active, a.number, a.draining = false, 0, nil
+}
+
+func (s *Session) nextSource() {
+	a, h := s.arrival, &s.header
+	s.stopSource()
+	h.Sources = h.Sources[1:]
+	s.save()
+	s.advance()
+	if len(h.Sources) == 0 && s.arrival == a {
+		for _, id := range slices.Sorted(maps.Keys(a.holders)) {
+			s.pull(a.holders[id], &pull{All: true})
+		}
+		clear(a.holders)
+	}
+}
+
+// drain moves the session's parts with a stamp into its durable subscriptions, and deletes each as
+// soon as it is empty. It polls too, because a part also empties when its messages expire.
+func (s *Session) drain(stamp roaming.Stamp) {
+	a := s.arrival
+	s.stopSource()
+	s.successors()
+	a.active = true
+	again := func(after time.Duration) {
+		stopTimer(&a.timer)
+		a.timer = s.t.rt.After(after, func() { s.drain(stamp) })
+	}
+	for _, sub := range s.durableSubscriptions() {
+		name := sub.part(stamp)
+		switch from, to := s.durable(name), s.durable(sub.Durable); {
+		case name == "":
+		case from == nil || to == nil || from.Size() == 0:
+			s.dropPart(sub.Filter, name)
+		default:
+			a.draining = append(a.draining, from)
+			s.t.handovers.HandOverLocally(from, to, func() {
+				if stamp == 0 {
+					from.Frozen, to.Frozen = true, false
+				}
+				again(0)
+			})
+		}
+	}
+	if len(a.draining) == 0 {
+		s.nextSource()
+	} else {
+		again(time.Second)
+	}
+}

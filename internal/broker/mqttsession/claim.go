@@ -1,0 +1,297 @@
+package mqttsession
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+)
+
+const (
+	// maxAttempts limits how often a connect repeats its claim because another broker's clock is ahead.
+	maxAttempts = 3
+	// Two devices have the same client id if two brokers take it from each other's open connection
+	// maxRounds times in a row, each within roundTime. They also do if the older connection sends a
+	// packet more than twinMargin after the newer has opened.
+	maxRounds  = 6
+	roundTime  = time.Minute
+	twinMargin = 5 * time.Second
+	// apartTime is how long the session of such a client id then stays where it is.
+	apartTime = 24 * time.Hour
+	// maxTwins limits Table.twins.
+	maxTwins = 100_000
+)
+
+// lineage is the part of a header that relates a session to those of its client on other brokers.
+type lineage struct {
+	Login string        `json:"login,omitempty"` // the user, with or without an authorizer
+	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the latest connection here
+	Born  roaming.Stamp `json:"born,omitempty"`  // as in roaming.Claim
+	// Native is as in roaming.Claim. A session without a Stamp is native too.
+	Native bool `json:"native,omitempty"`
+	// Pinned means that the connector has allowLinkStealing=false, or the client has no id of its own.
+	Pinned     bool  `json:"pinned,omitempty"`
+	ApartUntil int64 `json:"apartUntil,omitempty"` // ms since the epoch; see apartTime
+
+	// Merged is the highest stamp of a session whose subscriptions this one has taken.
+	Merged roaming.Stamp `json:"merged,omitempty"`
+	// Sources hold the messages that have not arrived yet, in their order.
+	Sources []source `json:"sources,omitempty"`
+
+	// Follows, if not 0, is the stamp of the latest connection on another broker: the session has left.
+	Follows roaming.Stamp `json:"follows,omitempty"`
+	// Taken means that a successor has stored the subscriptions, which may be outdated here.
+	Taken bool `json:"taken,omitempty"`
+}
+
+func (l *lineage) left() bool            { return l.Follows != 0 }
+func (l *lineage) latest() roaming.Stamp { return max(l.Stamp, l.Follows) }
+func (l *lineage) native() bool          { return !l.left() && (l.Native || l.Stamp == 0) }
+
+// fight counts the takeovers in a row between this broker and one rival.
+type fight struct {
+	rival  message.BrokerID
+	rounds int
+}
+
+// claim is a connect between Table.Claim and Table.Open.
+type claim struct {
+	roaming.Claim
+	conn   *conn.Conn
+	pinned bool
+	offers []*offer
+	beaten roaming.Stamp // the highest stamp of an earlier connection
+	lost   bool          // a later connect is under way on another broker
+}
+
+func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
+	x := &claim{conn: c,
+		pinned: !c.Remote.LinkStealing || c.ClientID == string(c.ID) && r.Expiry == 0,
+		Claim:  roaming.Claim{ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting}}
+	if s := t.byClientID[c.ClientID]; s != nil {
+		x.beaten, x.Born, x.Native = s.header.latest(), s.header.Born, s.header.native()
+	}
+	x.Stamp = t.network.NextStamp(x.beaten)
+	if r.CleanStart {
+		x.Born, x.Native = x.Stamp, false
+	}
+	if r.Will != nil {
+		x.Will = roaming.WillTopic(r.Will.Message)
+	}
+	return x
+}
+
+// Claim asks the other brokers to give up the session of a connection that has logged in. If it
+// returns true, Open should wait for ready, which is called in a later event unless the connection
+// closes first.
+func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
+	if !t.network.Joined() || t.isApart(c.ClientID) {
+		return false
+	}
+	x := t.newClaim(c, r)
+	if x.pinned {
+		return false
+	}
+	t.claims[c.ClientID] = x
+	attempts, deadline := 1, t.rt.Mono()+roaming.EchoTimeout
+	var echoed func()
+	echoed = func() {
+		if t.claims[c.ClientID] != x {
+			return
+		}
+		if x.beaten >= x.Stamp && !x.lost {
+			x.Stamp = t.network.NextStamp(x.beaten)
+			if r.CleanStart {
+				x.Born = x.Stamp
+			}
+			attempts++
+			if attempts <= maxAttempts && t.rt.Mono() < deadline && t.network.Flood(x.Claim, echoed) {
+				return
+			}
+			t.network.Flood(x.Claim, nil)
+		}
+		ready()
+	}
+	return t.network.Flood(x.Claim, echoed)
+}
+
+// ClientIDs implements roaming.Sessions.
+func (t *Table) ClientIDs() []string { return slices.Sorted(maps.Keys(t.byClientID)) }
+
+// ClaimOf implements roaming.Sessions.
+func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
+	if x := t.claims[clientID]; x != nil {
+		return x.Claim, true
+	}
+	if s := t.byClientID[clientID]; s != nil && s.roams() {
+		return s.claim(), true
+	}
+	return c, false
+}
+
+// roams reports whether the session takes part in the network.
+func (s *Session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.header.ClientID) }
+
+func (s *Session) claim() roaming.Claim {
+	h := &s.header
+	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline, Stamp: h.latest(),
+		Born: h.Born, Native: h.native()}
+	if h.Stamp == 0 {
+		c.Login = h.User
+	}
+	if s.will != nil {
+		c.Will = roaming.WillTopic(s.will.Message)
+	}
+	if h.left() {
+		c.State = roaming.Left
+	} else if s.conn != nil {
+		c.State, c.Age = roaming.Connected, s.t.rt.Mono()-s.since
+	}
+	return c
+}
+
+// Heard records that the client has sent a packet.
+func (s *Session) Heard() { s.heard = s.t.rt.Tick }
+
+// Publishes is called with each message of the client, once it has its id.
+func (s *Session) Publishes(m *message.Message) {
+	if w := s.will; w != nil && s.t.network.Joined() && w.Message.Destination == m.Destination &&
+		s.roams() {
+		roaming.Mark(m, s.claim(), false)
+	}
+}
+
+// sessionFor returns the session that another broker may act on, or nil. The login must be the
+// same, and the bridges' users must be allowed to read all that the session subscribes to.
+func (t *Table) sessionFor(clientID, login string, from roaming.Route) *Session {
+	s := t.byClientID[clientID]
+	if s == nil || !s.roams() || s.header.Provisional || s.claim().Login != login {
+		return nil
+	}
+	for _, sub := range s.subscriptions {
+		if !s.isReadable(sub, from) {
+			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: clientID,
+				Text: "the MQTT session of client " + clientID + " does not follow it to another broker," +
+					" because the user of a bridge on the way may not read all that it subscribes to"})
+			return nil
+		}
+	}
+	return s
+}
+
+func (s *Session) isReadable(sub *Subscription, from roaming.Route) bool {
+	topics := sub.reads()
+	if s.rights != nil {
+		topics = s.rights.Readable(sub.topic())
+	}
+	return !slices.ContainsFunc(topics, func(topic string) bool { return !from.MayRead(topic) })
+}
+
+// Claimed implements roaming.Sessions.
+func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
+	if x := t.claims[c.ClientID]; x != nil && x.Login == c.Login {
+		if c.State != roaming.Connecting {
+			x.beaten = max(x.beaten, c.Stamp)
+		} else if c.Stamp > x.Stamp {
+			x.lost = true
+		}
+	}
+	s := t.sessionFor(c.ClientID, c.Login, from)
+	if s == nil || t.rt.Stopping() {
+		answered()
+		return
+	}
+	switch h := &s.header; {
+	case c.State == roaming.Ended:
+		if s.conn == nil && h.latest() <= c.Stamp {
+			s.DropWill()
+			t.end(s)
+		}
+	case s.isTwin(c, from):
+		t.setApart(c.ClientID)
+		s.send(from, note{Apart: true})
+	case c.State != roaming.Left && c.Stamp > h.Stamp && c.Stamp >= h.Follows:
+		s.leave(c, from, answered)
+		return
+	case c.State == roaming.Connecting, !h.left() && c.Stamp < h.Stamp,
+		c.State == roaming.Left && !h.left() && c.Stamp == h.Stamp:
+		t.network.Answer(from, s.claim())
+	}
+	answered()
+}
+
+// isTwin reports whether a claim is shown to be that of another device.
+func (s *Session) isTwin(c *roaming.Claim, from roaming.Route) bool {
+	switch {
+	case c.Native && s.header.native():
+		return true
+	case s.conn == nil || c.Stamp <= s.header.Stamp:
+		return false
+	case c.State == roaming.Connected:
+		return s.t.rt.Mono()-s.heard+twinMargin < c.Age
+	}
+	return c.State == roaming.Connecting && s.nextRound(from) >= maxRounds
+}
+
+// nextRound returns the number that a takeover by another broker would have in a fight, or 0.
+func (s *Session) nextRound(by roaming.Route) int {
+	switch {
+	case s.conn == nil || s.t.rt.Mono()-s.since > roundTime:
+		return 0
+	case s.fight.rival == by.Broker():
+		return s.fight.rounds + 1
+	}
+	return 1
+}
+
+func (t *Table) isApart(clientID string) bool {
+	until := t.twins[clientID]
+	if s := t.byClientID[clientID]; s != nil {
+		until = max(until, s.header.ApartUntil)
+	}
+	return until != 0 && t.rt.Wall() < until
+}
+
+// setApart leaves the sessions of a client id where they are, for apartTime.
+func (t *Table) setApart(clientID string) {
+	if len(t.twins) >= maxTwins {
+		clear(t.twins)
+	}
+	t.twins[clientID] = t.rt.Wall() + apartTime.Milliseconds()
+	if s := t.byClientID[clientID]; s != nil {
+		s.header.ApartUntil = t.twins[clientID]
+		s.put("", &s.header)
+	}
+	t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.LinkStolen, Of: clientID,
+		Text: "MQTT client id " + clientID + " seems to belong to different devices on this broker and" +
+			" on another, so for a day its session follows neither; give each device its own id, or set" +
+			` followDevices="false" on the network connector`})
+}
+
+// closeForSuccessor closes the connection, without its will.
+func (s *Session) closeForSuccessor() {
+	s.DropWill()
+	c := s.conn
+	if c == nil {
+		return
+	}
+	text := "client " + c.ClientID + " has connected to another broker, which replaces its" +
+		" connection at " + c.Remote.Address + " (followDevices)"
+	s.t.rt.Report(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: c.ClientID,
+		Text: text})
+	c.Out.Send(&message.ConnectionError{Exception: message.Exception(
+		message.Errorf(message.InvalidClientID, "Broker: %s - %s", s.t.rt.Name, text))})
+	c.Close("replaced by a new connection of the same client")
+}
+
+// announceEnd ends what an expiring session has left behind on other brokers.
+func (s *Session) announceEnd() {
+	if c := s.claim(); s.header.Merged != 0 && !s.header.left() && s.roams() {
+		c.State = roaming.Ended
+		s.t.network.Flood(c, nil)
+	}
+}

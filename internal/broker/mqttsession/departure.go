@@ -1,0 +1,277 @@
+package mqttsession
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+const (
+	defaultFollowTimeout = 10 * time.Minute
+	// A session that has left and is not being forwarded looks for its successor at growing intervals.
+	firstSearch, lastSearch = 5 * time.Second, 5 * time.Minute
+	// progressInterval is the least time between two progress notes that are not Done.
+	progressInterval = 500 * time.Millisecond
+)
+
+// Handovers moves the messages of a durable subscription to its successor, as for followDurable.
+type Handovers interface {
+	// HandOver forwards them along a path until stop is called. It calls settled for each message,
+	// in an event of its own. After an error the caller must stop.
+	HandOver(from *dest.Durable, path []message.BrokerID, id store.DestID, key int64,
+		settled func(error)) (stop func(), err error)
+	// HandOverLocally moves them within the broker, until from.EndDiversion. It calls emptied during
+	// the dispatch of from.
+	HandOverLocally(from, to *dest.Durable, emptied func())
+}
+
+// departure is the state of a session that has left.
+type departure struct {
+	pull     *pull // the latest, or nil
+	to       roaming.Route
+	stops    map[*dest.Durable]func()
+	due      map[*dest.Durable]int64 // the messages that pull.Only still waits for
+	reported time.Duration           // the time of the last progress note
+	search   time.Duration           // the next interval
+	timer    loop.Timer              // for the next search, or for the end
+}
+
+// leave gives the session up to a later connection on another broker.
+func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
+	t, h := s.t, &s.header
+	o := &offer{Stamp: h.Stamp, Born: h.Born, Taken: h.Taken, Rounds: s.nextRound(to)}
+	s.closeForSuccessor()
+	if h.Expiry == 0 || h.Stamp < c.Born {
+		s.send(to, note{Offer: o})
+		t.end(s)
+		answered()
+		return
+	}
+	if c.Stamp > h.Follows {
+		s.endMove()
+		h.Follows, h.OfflineSince = c.Stamp, t.rt.Wall()
+		s.save()
+		s.depart()
+	}
+	s.describe(o)
+	send := func() {
+		if !s.send(to, note{Offer: o}) {
+			o.Consumed = nil
+			s.send(to, note{Offer: o})
+		}
+		answered()
+	}
+	if len(o.Received) > 0 { // the successor would confirm messages that a crash can still lose
+		s.WhenStored(send)
+	} else {
+		send()
+	}
+}
+
+func (s *Session) depart() {
+	s.departure = &departure{search: firstSearch}
+	s.stopForwarding()
+	for _, sub := range s.durableSubscriptions() {
+		if d := s.durable(sub.Durable); d != nil {
+			d.Successor = nil
+		}
+	}
+}
+
+// describe fills an offer with the session's state.
+func (s *Session) describe(o *offer) {
+	o.Expiry, o.Flights = s.header.Expiry, s.Flights()
+	o.Received, o.Consumed = slices.Sorted(maps.Keys(s.received)), map[string][2][]byte{}
+	for filter, digest := range s.consumed {
+		o.Consumed[filter] = digest.Encode()
+	}
+	for _, sub := range s.Subscriptions() {
+		sub = new(*sub)
+		sub.Parts, sub.Reads, sub.KeepQueue = nil, nil, false
+		o.Subscriptions = append(o.Subscriptions, sub)
+	}
+	own := source{Broker: s.t.rt.ID}
+	if len(s.header.Sources) > 0 {
+		own.Stamp = s.header.Stamp
+	}
+	o.Sources = append([]source{own}, s.header.Sources...)
+	o.Sources = o.Sources[:min(len(o.Sources), maxSources)]
+}
+
+// stopForwarding ends the handovers, and starts the search for the successor and the expiry.
+func (s *Session) stopForwarding() {
+	d := s.departure
+	s.stopHandovers()
+	s.freeze()
+	s.t.scheduleExpiry(s)
+	d.pull = nil
+	s.searchLater()
+}
+
+func (s *Session) stopHandovers() {
+	d := s.departure
+	for _, durable := range slices.SortedFunc(maps.Keys(d.stops), byNumber) {
+		d.stops[durable]()
+	}
+	d.stops, d.due = map[*dest.Durable]func(){}, nil
+}
+
+func byNumber(a, b *dest.Durable) int { return int(a.Number()) - int(b.Number()) }
+
+func (s *Session) searchLater() {
+	d := s.departure
+	stopTimer(&d.timer)
+	d.timer = s.t.rt.After(d.search, func() {
+		d.search = min(2*d.search, lastSearch)
+		s.t.network.Flood(s.claim(), nil)
+		s.searchLater()
+	})
+}
+
+// onPull starts the handovers that the successor asks for.
+func (s *Session) onPull(p *pull, from roaming.Route) {
+	d, h := s.departure, &s.header
+	if d == nil || p.Stamp != h.Follows {
+		return
+	}
+	if d.pull != nil && !(slices.Equal(d.to.Path, from.Path) && maps.Equal(d.pull.To, p.To)) {
+		s.stopForwarding()
+	}
+	continued := d.pull != nil && d.pull.All
+	d.pull, d.to, d.due = p, from, map[*dest.Durable]int64{}
+	h.Taken, h.OfflineSince, s.consumed = true, s.t.rt.Wall(), nil
+	s.forgetPacketIDs()
+	s.save()
+	stopTimer(&s.expiry)
+	for _, sub := range s.Subscriptions() {
+		to, wanted := p.To[sub.Filter]
+		if !wanted {
+			s.remove(sub)
+		} else if sub.ownsDurable() && to.ID != 0 && !s.handOver(sub, to) {
+			s.handoverFailed()
+			return
+		}
+	}
+	if !p.All {
+		s.t.scheduleExpiry(s)
+		s.searchLater()
+		s.reportProgress()
+	} else if !continued {
+		s.endAfter(s.t.cfg.FollowTimeout)
+	}
+}
+
+// handOver starts the handovers of one subscription, and reports whether it could.
+func (s *Session) handOver(sub *Subscription, to successor) bool {
+	d := s.departure
+	all, stamps := s.durablesOf(sub)
+	for i, durable := range all {
+		awaited := d.pull.Only != nil && d.pull.Only.Stamp == stamps[i]
+		if awaited && durable.Size() > 0 {
+			d.due[durable] = durable.Size()
+		}
+		if d.stops[durable] != nil || !awaited && !d.pull.All {
+			continue
+		}
+		stop, err := s.t.handovers.HandOver(durable, d.to.Path, to.ID, to.Key,
+			func(err error) { s.settled(durable, err) })
+		if err != nil {
+			return false
+		}
+		d.stops[durable] = stop
+	}
+	return true
+}
+
+func (s *Session) settled(durable *dest.Durable, err error) {
+	d := s.departure
+	if err != nil {
+		s.handoverFailed()
+		return
+	}
+	d.search = firstSearch
+	left, awaited := d.due[durable]
+	if !awaited {
+		return
+	}
+	d.due[durable] = left - 1
+	if left == 1 || durable.Size() == 0 {
+		delete(d.due, durable)
+	}
+	s.reportProgress()
+}
+
+// handoverFailed lets the successor go on without the messages, which follow later.
+func (s *Session) handoverFailed() {
+	clear(s.departure.due)
+	s.reportProgress()
+	s.header.OfflineSince = s.t.rt.Wall()
+	s.stopForwarding()
+}
+
+func (s *Session) reportProgress() {
+	d, now := s.departure, s.t.rt.Mono()
+	if d.pull.Only != nil && (len(d.due) == 0 || now >= d.reported+progressInterval) {
+		d.reported = now
+		s.header.OfflineSince = s.t.rt.Wall()
+		s.t.scheduleExpiry(s)
+		s.send(d.to, note{Progress: &progress{Number: d.pull.Number, Done: len(d.due) == 0}})
+	}
+}
+
+// endAfter ends the session once every broker has had time to learn of its successor, and its last
+// messages have followed. A session with a queue stays, because a virtual topic feeds only the
+// queues that exist.
+func (s *Session) endAfter(wait time.Duration) {
+	d := s.departure
+	stopTimer(&d.timer)
+	d.timer = s.t.rt.After(wait, func() {
+		needed := s.t.rt.Stopping()
+		for _, sub := range s.Subscriptions() {
+			needed = needed || sub.Queue != ""
+		}
+		for _, sub := range s.durableSubscriptions() {
+			all, _ := s.durablesOf(sub)
+			for _, durable := range all {
+				durable.Frozen = true
+				needed = needed || durable.Size() > 0
+			}
+		}
+		if needed {
+			s.endAfter(min(time.Minute, s.t.cfg.FollowTimeout))
+			return
+		}
+		s.t.rt.Count(message.Followed)
+		s.t.end(s)
+	})
+}
+
+// endMove stops the session's timers and handovers in both directions.
+func (s *Session) endMove() {
+	if d := s.departure; d != nil {
+		s.stopHandovers()
+		stopTimer(&d.timer)
+	}
+	if a := s.arrival; a != nil {
+		s.stopSource()
+		stopTimer(&a.end)
+	}
+	s.arrival, s.departure = nil, nil
+}
+
+// restoreMove continues a move after a restart.
+func (s *Session) restoreMove() {
+	if s.header.left() {
+		s.depart()
+	} else if len(s.header.Sources) > 0 {
+		s.freeze()
+		s.arrive()
+		s.advance()
+	}
+}

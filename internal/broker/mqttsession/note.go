@@ -1,0 +1,149 @@
+package mqttsession
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+const (
+	// maxSources limits lineage.Sources. The messages of further ones arrive out of order.
+	maxSources = 32
+	// maxOffers limits the offers that a connect collects.
+	maxOffers = 256
+	// maxFilterBytes is the front's limit.
+	maxFilterBytes = 4096
+)
+
+// note is what two brokers say to each other about a session. It has one of the last four fields.
+type note struct {
+	ClientID string `json:"clientId"`
+	Login    string `json:"login,omitempty"`
+
+	Offer    *offer    `json:"offer,omitempty"`
+	Pull     *pull     `json:"pull,omitempty"`
+	Progress *progress `json:"progress,omitempty"`
+	Apart    bool      `json:"apart,omitempty"` // the client id belongs to different devices
+}
+
+// offer is the answer of a session that has left to its successor's claim.
+type offer struct {
+	Stamp  roaming.Stamp `json:"stamp"`
+	Born   roaming.Stamp `json:"born,omitempty"`
+	Taken  bool          `json:"taken,omitempty"`
+	Rounds int           `json:"rounds,omitempty"` // of a fight
+	// Expiry is 0 if the session has ended with its connection. The rest is then empty.
+	Expiry        uint32               `json:"expiry,omitempty"`
+	Subscriptions []*Subscription      `json:"subscriptions,omitempty"`
+	Sources       []source             `json:"sources,omitempty"`
+	Flights       []*Flight            `json:"flights,omitempty"`
+	Received      []uint16             `json:"received,omitempty"`
+	Consumed      map[string][2][]byte `json:"consumed,omitempty"` // an audit.Digest by filter
+
+	from roaming.Route // zero for the state of this broker's own session
+}
+
+// source names one durable subscription for each of a session's filters.
+type source struct {
+	Broker message.BrokerID `json:"broker"`
+	// Stamp is as in part: 0 for those that get what is published on Broker.
+	Stamp roaming.Stamp `json:"stamp,omitempty"`
+}
+
+// pull is the successor's answer to an offer, once it has stored the subscriptions.
+type pull struct {
+	Stamp roaming.Stamp `json:"stamp"`
+	// To has the successor's filters. The value is zero unless it has a durable subscription.
+	To map[string]successor `json:"to"`
+	// Only asks for the messages of one source, and for progress notes with Number. All asks for all
+	// messages. With neither, it is not this broker's turn yet.
+	Only   *source `json:"only,omitempty"`
+	Number uint64  `json:"number,omitempty"`
+	All    bool    `json:"all,omitempty"`
+}
+
+// successor is the address of a durable subscription that takes messages that are handed over.
+type successor struct {
+	ID  store.DestID `json:"id,omitempty"`
+	Key int64        `json:"key,omitempty"`
+}
+
+// progress says that a source is still being handed over or, with Done, that the messages which it
+// had at the time of the pull have been.
+type progress struct {
+	Number uint64 `json:"number"`
+	Done   bool   `json:"done,omitempty"`
+}
+
+// send sends a note, and reports whether it is small enough.
+func (s *Session) send(to roaming.Route, n note) bool {
+	n.ClientID, n.Login = s.header.ClientID, s.claim().Login
+	text, _ := json.Marshal(n) // these structs have only strings and numbers
+	if len(text) <= roaming.MaxNoteBytes {
+		s.t.network.Send(to, text)
+	}
+	return len(text) <= roaming.MaxNoteBytes
+}
+
+// Noted implements roaming.Sessions.
+func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
+	var n note
+	if json.Unmarshal(text, &n) != nil || n.Offer != nil && !n.Offer.valid(n.ClientID) {
+		return false
+	}
+	s, x := t.sessionFor(n.ClientID, n.Login, from), t.claims[n.ClientID]
+	if x != nil && x.Login != n.Login {
+		x = nil
+	}
+	switch o := n.Offer; {
+	case t.rt.Stopping() || s == nil && x == nil:
+	case n.Apart:
+		t.setApart(n.ClientID)
+	case o != nil:
+		o.from = from
+		if x != nil && len(x.offers) < maxOffers {
+			x.offers = append(x.offers, o)
+			if s != nil || t.byClientID[n.ClientID] == nil {
+				x.Born = max(x.Born, min(o.Born, x.Stamp))
+			}
+		} else if s != nil && !s.header.left() {
+			s.acceptLate(o)
+		}
+	case s == nil:
+	case n.Pull != nil:
+		s.onPull(n.Pull, from)
+	case n.Progress != nil:
+		s.onProgress(n.Progress)
+	}
+	return true
+}
+
+func (o *offer) valid(clientID string) bool {
+	return o.Stamp.Valid() && o.Born <= o.Stamp && len(o.Sources) <= maxSources &&
+		(o.Expiry == 0 || len(o.Sources) > 0) &&
+		!slices.ContainsFunc(o.Subscriptions, func(s *Subscription) bool {
+			return s == nil || !s.valid(clientID)
+		}) &&
+		!slices.ContainsFunc(o.Flights, func(f *Flight) bool {
+			return f == nil || f.ID == 0 || f.QoS < 1 || f.QoS > 2
+		})
+}
+
+// valid reports whether the front could have made a subscription for a client.
+func (s *Subscription) valid(clientID string) bool {
+	if s.Filter == "" || len(s.Filter) > maxFilterBytes || s.QoS > 2 ||
+		dest.CheckName(s.topic()) != nil {
+		return false
+	}
+	if s.Shared {
+		return s.Durable == s.Filter && strings.HasPrefix(s.Filter, message.SharedClientID+"/") &&
+			s.Queue == ""
+	}
+	owner, queued, ok := parseQueue(s.Queue)
+	return s.Queue == "" || ok && owner == clientID && queued.Topic == s.Topic && s.Durable == ""
+}

@@ -1,0 +1,155 @@
+package mqttsession
+
+import (
+	"slices"
+	"strconv"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+const (
+	// partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
+	partPrefix = "MOVED:"
+	// consumedRuns is the size of the digest of one subscription, in the terms of audit.Digest.Add.
+	consumedRuns = 512
+)
+
+// part is a durable subscription whose messages belong behind those of Subscription.Durable.
+type part struct {
+	Name string `json:"name"`
+	// Stamp is 0 for the live part, which gets what is published in place of Durable. Any other part
+	// is frozen, and was Durable during the connection with this stamp.
+	Stamp roaming.Stamp `json:"stamp,omitempty"`
+}
+
+func (s *Subscription) ownsDurable() bool { return s.Durable != "" && !s.Shared }
+
+func (s *Subscription) part(stamp roaming.Stamp) (name string) {
+	if i := slices.IndexFunc(s.Parts, func(p part) bool { return p.Stamp == stamp }); i >= 0 {
+		return s.Parts[i].Name
+	}
+	return ""
+}
+
+// durable returns one of the client's durable subscriptions, or nil.
+func (s *Session) durable(name string) *dest.Durable {
+	return s.t.dests.FindDurable(s.header.ClientID, name)
+}
+
+// durableSubscriptions returns the subscriptions that have a durable subscription of their own.
+func (s *Session) durableSubscriptions() []*Subscription {
+	return slices.DeleteFunc(s.Subscriptions(), func(x *Subscription) bool { return !x.ownsDurable() })
+}
+
+// durablesOf returns the durable subscriptions of a subscription, by their stamps as sources.
+func (s *Session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []roaming.Stamp) {
+	own := part{Name: sub.Durable}
+	if sub.part(0) != "" {
+		own.Stamp = s.header.Stamp
+	}
+	for _, p := range append([]part{own}, sub.Parts...) {
+		if d := s.durable(p.Name); d != nil {
+			all, stamps = append(all, d), append(stamps, p.Stamp)
+		}
+	}
+	return all, stamps
+}
+
+// freeze lets only one durable subscription of each filter get what is published.
+func (s *Session) freeze() {
+	for _, sub := range s.durableSubscriptions() {
+		all, stamps := s.durablesOf(sub)
+		for i, d := range all {
+			d.Roams, d.Frozen = true, stamps[i] != 0
+		}
+	}
+}
+
+// createDurable creates a durable subscription for a filter, and returns its name.
+func (s *Session) createDurable(sub *Subscription, isPart bool) string {
+	name := DurableName(sub.Filter, max(1, sub.QoS))
+	for n := 1; isPart && n == 1 || s.durable(name) != nil; n++ {
+		name = partPrefix + strconv.Itoa(n) + ":" + sub.Filter
+	}
+	s.t.dests.CreateDurable(sub.topic(), store.Subscription{ClientID: s.header.ClientID, Name: name}).
+		SetRights(s.rights)
+	return name
+}
+
+// makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
+// before is the stamp of the connection for which it has had its Durable.
+func (s *Session) makeRoom(old *Subscription, before roaming.Stamp) {
+	sub := new(*old)
+	switch d := s.durable(sub.Durable); {
+	case d == nil:
+		sub.Durable = s.createDurable(sub, false)
+	case d.Size() > 0:
+		if sub.part(0) == "" {
+			before = 0
+		}
+		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, part{sub.Durable, before})
+		sub.Durable = s.createDurable(sub, false)
+		d.Successor = nil
+	}
+	if sub.part(0) == "" {
+		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.createDurable(sub, true)})
+	}
+	s.store(sub)
+}
+
+// dropPart deletes a part that is empty.
+func (s *Session) dropPart(filter, name string) {
+	sub := s.subscriptions[filter]
+	if sub == nil {
+		return
+	}
+	sub = new(*sub)
+	sub.Parts = slices.DeleteFunc(slices.Clone(sub.Parts), func(p part) bool { return p.Name == name })
+	s.store(sub)
+	if d := s.durable(name); d != nil && !d.InUse() {
+		d.Delete()
+	}
+	if d := s.durable(sub.Durable); d != nil && sub.part(0) == "" {
+		d.Frozen = false
+	}
+}
+
+// deleteParts deletes the parts of a subscription that has ended.
+func (s *Session) deleteParts(sub *Subscription) {
+	for _, p := range sub.Parts {
+		d := s.durable(p.Name)
+		if d != nil && d.HandingOver() {
+			d.Bridge.Close("the subscriber has unsubscribed")
+		}
+		if d != nil && !d.InUse() {
+			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
+		}
+	}
+}
+
+// Consumed records that the client has acknowledged a subscription's message. A copy that another
+// broker has kept for the client is then not delivered again.
+func (s *Session) Consumed(filter string, id *message.MessageID, topic message.Destination) {
+	if s.t.network.Joined() {
+		if digest := s.digestOf(filter); digest != nil {
+			digest.Add(id, topic.Name, consumedRuns)
+		}
+	}
+}
+
+// digestOf returns the consumed messages of a filter, or nil if it has no durable subscription.
+func (s *Session) digestOf(filter string) *audit.Digest {
+	digest := s.consumed[filter]
+	if sub := s.subscriptions[filter]; digest == nil && sub != nil && sub.ownsDurable() {
+		if s.consumed == nil {
+			s.consumed = map[string]*audit.Digest{}
+		}
+		digest = &audit.Digest{}
+		s.consumed[filter] = digest
+	}
+	return digest
+}

@@ -1,0 +1,186 @@
+package roaming
+
+import (
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/domain/message"
+)
+
+// EchoTimeout is the longest that a connect waits for other brokers.
+const EchoTimeout = 2 * time.Second
+
+// Stamp orders the connections of one client id. It is the time of the connect in milliseconds,
+// followed by 16 bits that tell brokers apart. 0 is older than all others.
+type Stamp int64
+
+const (
+	brokerBits = 16
+	maxStamp   = 1 << 62
+)
+
+// NextStamp returns the stamp of a connect that happens now, or just after another if that is
+// later. Clocks therefore matter only for brokers that cannot reach each other.
+func (w *Network) NextStamp(after Stamp) Stamp {
+	at := max(Stamp(w.rt.Wall()), after>>brokerBits+1)
+	return at<<brokerBits | Stamp(hashOf(string(w.rt.ID))%(1<<brokerBits))
+}
+
+// Valid reports whether a peer's stamp leaves room for later ones.
+func (s Stamp) Valid() bool { return s >= 0 && s < maxStamp }
+
+// State is the state of a claimed session.
+type State string
+
+// The states.
+const (
+	Connecting State = "connecting" // a CONNECT waits for the echo
+	Connected  State = "connected"
+	Offline    State = "offline"
+	Left       State = "left" // it has moved away, and Stamp is that of its successor
+	Ended      State = "ended"
+)
+
+// Claim is a broker's statement about a session.
+type Claim struct {
+	ClientID string `json:"clientId"`
+	Login    string `json:"login,omitempty"` // the user's name
+	State    State  `json:"state"`
+	Stamp    Stamp  `json:"stamp,omitempty"`
+	// Born is the stamp of the latest clean start that the broker knows. Older sessions have ended.
+	Born Stamp `json:"born,omitempty"`
+	// Age is that of the connection, if the state is Connected.
+	Age time.Duration `json:"age,omitempty"`
+	// Native means that the session is older than the brokers' ability to move it.
+	Native bool `json:"native,omitempty"`
+	// Will is the WillTopic of the connection, or 0.
+	Will uint64 `json:"will,omitempty"`
+}
+
+func (c *Claim) valid() bool {
+	return c.ClientID != "" && c.Stamp.Valid() && c.Born.Valid() &&
+		slices.Contains([]State{Connecting, Connected, Offline, Left, Ended}, c.State)
+}
+
+func hashOf(parts ...string) uint64 {
+	h := fnv.New64a()
+	for _, p := range parts {
+		_, _ = h.Write(append([]byte(p), 0)) // it never fails
+	}
+	return h.Sum64()
+}
+
+// echo is a claim that neighbours have not confirmed yet.
+type echo struct {
+	waiting []message.BrokerID // one for each link
+	timer   loop.Timer
+	done    func()
+}
+
+// Flood sends a claim to the brokers that may hold its client id. It returns false if there is
+// none. Otherwise it calls done, unless that is nil, when all have answered or EchoTimeout is over.
+func (w *Network) Flood(c Claim, done func()) (sent bool) {
+	if !w.joined {
+		return false
+	}
+	x := w.newClaim(&c)
+	x.Echo = done != nil
+	return w.await(x, w.pass(x, w.audience(c.ClientID, nil)), done)
+}
+
+func (w *Network) newClaim(c *Claim) *command {
+	w.remember(c)
+	return &command{Claim: c, ID: w.rt.Rand() | 1, Hops: maxHops}
+}
+
+// audience returns the links that get a claim, which has come over from unless that is nil.
+func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
+	for _, n := range w.flooded {
+		if from == nil || from.ours != listed || n.ours != listed {
+			to = append(to, n)
+		}
+	}
+	for _, n := range w.byID[hashOf(clientID)] {
+		if n.isChild() {
+			to = append(to, n)
+		}
+	}
+	return to
+}
+
+func (w *Network) await(x *command, peers []message.BrokerID, done func()) (sent bool) {
+	if x.Echo && len(peers) > 0 {
+		w.echoes[x.ID] = &echo{waiting: peers, done: done, timer: w.rt.After(EchoTimeout, func() {
+			delete(w.echoes, x.ID)
+			done()
+		})}
+	}
+	return len(peers) > 0
+}
+
+func (w *Network) echoed(id uint64, peer message.BrokerID) {
+	e := w.echoes[id]
+	if e == nil {
+		return
+	}
+	if i := slices.Index(e.waiting, peer); i >= 0 {
+		e.waiting = slices.Delete(e.waiting, i, i+1)
+	}
+	if len(e.waiting) == 0 {
+		delete(w.echoes, id)
+		e.timer.Stop()
+		w.rt.Soon(e.done)
+	}
+}
+
+// onFlood handles a flooded claim. It passes a second copy on only if that can go further.
+func (w *Network) onFlood(from *neighbour, x *command) {
+	c, unanswered := x.Claim, 2
+	confirm := func() {
+		unanswered--
+		if n := w.linkTo(from.Peer); n != nil && unanswered == 0 && x.Echo {
+			n.send(&command{Echoed: x.ID})
+		}
+	}
+	if c.State != Ended {
+		w.list(from, c.ClientID)
+	}
+	left := x.Hops - len(x.Path)
+	before, seen := w.seen.get(x.ID)
+	var peers []message.BrokerID
+	if !seen || before < left && x.Hops < maxHops && w.echoes[x.ID] == nil {
+		w.seen.put(x.ID, left)
+		peers = w.pass(x, w.audience(c.ClientID, from))
+	}
+	if !w.await(x, peers, confirm) {
+		confirm()
+	}
+	if seen {
+		confirm()
+		return
+	}
+	w.remember(c)
+	w.sessions.Claimed(c, x.route(), confirm)
+}
+
+// generations is a map that keeps at least its latest generationSize entries.
+type generations[V any] struct{ young, old map[uint64]V }
+
+const generationSize = 1 << 17
+
+func (g *generations[V]) put(key uint64, v V) {
+	if g.young == nil || len(g.young) >= generationSize {
+		g.young, g.old = map[uint64]V{}, g.young
+	}
+	g.young[key] = v
+}
+
+func (g *generations[V]) get(key uint64) (v V, ok bool) {
+	v, ok = g.young[key]
+	if !ok {
+		v, ok = g.old[key]
+	}
+	return v, ok
+}

@@ -1,0 +1,309 @@
+package roaming
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/domain/message"
+)
+
+const (
+	// hubPeers is the number of peers above which a broker is a hub, until it stops.
+	hubPeers = 16
+	// maxListed limits the client ids of one neighbour. Beyond it, the neighbour gets all claims.
+	maxListed = 2_000_000
+	// resyncDelay collects the requests to claim all sessions again.
+	resyncDelay = 500 * time.Millisecond
+	// A broker claims its sessions again in slices, so that its links and its loop stay responsive.
+	announceSlice = 500
+	announcePause = 20 * time.Millisecond
+)
+
+// Sessions is the table of sessions.
+type Sessions interface {
+	// ClientIDs returns the client ids of all sessions, sorted.
+	ClientIDs() []string
+	// ClaimOf returns the claim of a client id that has a session or is connecting.
+	ClaimOf(clientID string) (c Claim, held bool)
+	// Claimed handles another broker's claim, and calls answered when it has sent its answer, if any.
+	Claimed(c *Claim, from Route, answered func())
+	// Noted handles the argument of another broker's Send, and reports whether it is valid.
+	Noted(note []byte, from Route) (valid bool)
+}
+
+// role is what a broker asks of a neighbour.
+type role string
+
+const (
+	listed role = "listed" // only the claims of its own client ids; every link begins so
+	relay  role = "relay"  // all claims
+	hub    role = "hub"    // all claims, and the neighbour may be listed with it
+)
+
+// neighbour is one link that takes part.
+type neighbour struct {
+	*channels.Link
+	reach        int
+	theirs, ours role
+	ids          map[uint64]bool // the hashes of its client ids, if it is listed
+	parts        strings.Builder // of a command that is arriving
+}
+
+// getsAll reports whether every claim of this broker goes to the neighbour.
+func (n *neighbour) getsAll() bool { return n.theirs != listed || n.ours == listed }
+
+// isChild reports whether the neighbour is listed with this broker, which relays for it.
+func (n *neighbour) isChild() bool { return !n.getsAll() }
+
+// Network is one broker's view of the other brokers that may hold sessions.
+type Network struct {
+	rt       *core.Runtime
+	sessions Sessions
+	joined   bool
+	isHub    bool
+
+	links   []*neighbour
+	flooded []*neighbour // those of links that get all claims
+	byLink  map[*channels.Link]*neighbour
+	byPeer  map[message.BrokerID][]*neighbour
+	byID    map[uint64][]*neighbour // the inverse of neighbour.ids
+
+	seen   generations[int] // by the id of a flooded command: the hops that it had left
+	latest generations[connect]
+	echoes map[uint64]*echo
+
+	resync      loop.Timer
+	resyncFlood bool // the timer also asks the other brokers
+}
+
+// New creates a network without neighbours. SetSessions must be called before a link opens.
+func New(rt *core.Runtime, links *channels.Table) *Network {
+	w := &Network{rt: rt, byLink: map[*channels.Link]*neighbour{},
+		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
+		echoes: map[uint64]*echo{}}
+	links.Opened.Add(w.opened)
+	links.Closed.Add(w.closed)
+	links.Handle(commandKind, w.receive)
+	return w
+}
+
+// SetSessions connects the table of sessions.
+func (w *Network) SetSessions(s Sessions) { w.sessions = s }
+
+// Joined reports whether the broker has had a neighbour since it started.
+func (w *Network) Joined() bool { return w.joined }
+
+func (w *Network) opened(l *channels.Link) {
+	n := &neighbour{Link: l, reach: reachOf(l), theirs: listed, ours: listed}
+	if n.reach == 0 {
+		return
+	}
+	if !w.joined {
+		w.joined = true
+		for _, id := range w.sessions.ClientIDs() {
+			c, _ := w.sessions.ClaimOf(id)
+			w.remember(&c)
+		}
+	}
+	w.links, w.flooded = append(w.links, n), append(w.flooded, n)
+	w.byLink[l], w.byPeer[l.Peer] = n, append(w.byPeer[l.Peer], n)
+	if w.isHub {
+		w.setRole(n, hub)
+		return
+	}
+	w.isHub = len(w.byPeer) > hubPeers
+	w.chooseRoles()
+	if n.ours == listed {
+		w.announce(w.sessions.ClientIDs(), n)
+	}
+}
+
+// reachOf returns the longest path that may include a link, in hops.
+func reachOf(l *channels.Link) int {
+	t, reach := &l.Terms, maxHops
+	if !t.FollowDevices {
+		return 0
+	}
+	for _, ttl := range []int32{t.ConsumerTTL, t.MessageTTL} {
+		if ttl >= 0 && !t.Routed {
+			reach = min(reach, int(ttl))
+		}
+	}
+	return reach
+}
+
+func (w *Network) closed(l *channels.Link) {
+	n := w.byLink[l]
+	if n == nil {
+		return
+	}
+	delete(w.byLink, l)
+	w.links, w.flooded = without(w.links, n), without(w.flooded, n)
+	removeFrom(w.byPeer, l.Peer, n)
+	w.unlist(n)
+	if !w.isHub {
+		w.chooseRoles()
+	}
+	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
+		w.echoed(id, l.Peer)
+	}
+}
+
+func without(all []*neighbour, n *neighbour) []*neighbour {
+	return slices.DeleteFunc(all, func(x *neighbour) bool { return x == n })
+}
+
+func removeFrom[K comparable](index map[K][]*neighbour, key K, n *neighbour) {
+	index[key] = without(index[key], n)
+	if len(index[key]) == 0 {
+		delete(index, key)
+	}
+}
+
+// chooseRoles decides what this broker asks of each neighbour. It may be listed with a hub if it
+// knows all client ids that are behind it.
+func (w *Network) chooseRoles() {
+	relays := slices.ContainsFunc(w.links, func(n *neighbour) bool { return n.theirs == relay })
+	for _, n := range w.links {
+		switch {
+		case w.isHub:
+			w.setRole(n, hub)
+		case len(w.byPeer) == 1, n.theirs == hub && !relays:
+			w.setRole(n, listed)
+		default:
+			w.setRole(n, relay)
+		}
+	}
+}
+
+func (w *Network) setRole(n *neighbour, r role) {
+	if n.ours == r {
+		return
+	}
+	n.ours = r
+	n.send(&command{Role: r})
+	w.updateFlooded(n)
+	if r == listed {
+		w.resyncSoon(false)
+	}
+}
+
+func (w *Network) updateFlooded(n *neighbour) {
+	w.flooded = without(w.flooded, n)
+	if n.getsAll() {
+		w.flooded = append(w.flooded, n)
+	}
+}
+
+func (w *Network) onRole(n *neighbour, r role) {
+	if n.theirs == listed && r != listed && n.ours != listed {
+		defer func() { w.resyncSoon(n.ours != listed) }()
+	}
+	n.theirs = r
+	w.unlist(n)
+	w.updateFlooded(n)
+	if !w.isHub {
+		w.chooseRoles()
+	}
+}
+
+// list records that a client id is held by a listed neighbour, or behind it.
+func (w *Network) list(n *neighbour, clientID string) {
+	switch id := hashOf(clientID); {
+	case n.theirs != listed || n.ids[id]:
+	case len(n.ids) == maxListed:
+		w.onRole(n, relay)
+	default:
+		if n.ids == nil {
+			n.ids = map[uint64]bool{}
+		}
+		n.ids[id], w.byID[id] = true, append(w.byID[id], n)
+	}
+}
+
+func (w *Network) unlist(n *neighbour) {
+	for id := range n.ids {
+		removeFrom(w.byID, id, n)
+	}
+	n.ids = nil
+}
+
+// Release takes a client id off the lists of the neighbours, unless it is still held on this broker
+// or behind it.
+func (w *Network) Release(clientID string) {
+	if len(w.flooded) == 0 || slices.ContainsFunc(w.byID[hashOf(clientID)], (*neighbour).isChild) {
+		return
+	}
+	if _, held := w.sessions.ClaimOf(clientID); held {
+		return
+	}
+	for _, n := range w.flooded {
+		if n.ours == listed {
+			n.send(&command{Release: clientID})
+		}
+	}
+}
+
+func (w *Network) onRelease(n *neighbour, clientID string) {
+	id := hashOf(clientID)
+	delete(n.ids, id)
+	removeFrom(w.byID, id, n)
+	if n.isChild() {
+		w.Release(clientID)
+	}
+}
+
+// resyncSoon makes this broker and its children claim their sessions again and, with flood, all
+// other brokers too.
+func (w *Network) resyncSoon(flood bool) {
+	w.resyncFlood = w.resyncFlood || flood
+	if w.resync != nil {
+		return
+	}
+	w.resync = w.rt.After(resyncDelay, func() {
+		request := &command{Resync: w.rt.Rand() | 1}
+		w.seen.put(request.Resync, 0)
+		for _, n := range w.links {
+			if n.isChild() && len(n.ids) > 0 || w.resyncFlood && n.theirs != listed && n.ours != listed {
+				n.send(request)
+			}
+		}
+		w.resync, w.resyncFlood = nil, false
+		w.announce(w.sessions.ClientIDs(), nil)
+	})
+}
+
+func (w *Network) onResync(from *neighbour, request *command) {
+	if _, seen := w.seen.get(request.Resync); seen {
+		return
+	}
+	w.seen.put(request.Resync, 0)
+	for _, n := range w.flooded {
+		if n != from && n.ours != listed {
+			n.send(request)
+		}
+	}
+	w.resyncSoon(false)
+}
+
+// announce claims sessions again, over one link or, if that is nil, over all.
+func (w *Network) announce(clientIDs []string, only *neighbour) {
+	n := min(len(clientIDs), announceSlice)
+	for _, id := range clientIDs[:n] {
+		switch c, held := w.sessions.ClaimOf(id); {
+		case !held:
+		case only == nil:
+			w.Flood(c, nil)
+		default:
+			w.pass(w.newClaim(&c), []*neighbour{only})
+		}
+	}
+	if n < len(clientIDs) && (only == nil || !only.Closed) {
+		w.rt.After(announcePause, func() { w.announce(clientIDs[n:], only) })
+	}
+}

@@ -1,0 +1,77 @@
+package roaming
+
+import (
+	"fmt"
+
+	"hopwire/internal/domain/message"
+)
+
+// A broker that is cut off publishes the will of a device that has connected elsewhere meanwhile.
+// So a will names its connection, and a broker that knows a later one does not take it from a peer.
+// A message that a client publishes to its own will's topic names the connection too, because after
+// a partition it can arrive before the claim.
+
+const (
+	// The session numbers in the ids of these messages. No other message's properties are parsed.
+	willSession, statusSession = -2, -3
+
+	markProperty = "ActiveMQ.MQTT.Connection"
+	markFormat   = "%x-%x" // the hash of client id and login, and the stamp
+)
+
+// connect is the latest known connection of a client id and login.
+type connect struct {
+	stamp Stamp
+	will  uint64
+}
+
+// WillTopic returns the value of Claim.Will for a will message.
+func WillTopic(m *message.Message) uint64 { return hashOf(m.Destination.Name) }
+
+func (w *Network) remember(c *Claim) {
+	key := hashOf(c.ClientID, c.Login)
+	if known, _ := w.latest.get(key); c.Stamp > known.stamp {
+		w.latest.put(key, connect{c.Stamp, c.Will})
+	}
+}
+
+// Mark makes a will, or another message to its topic, name the connection of a claim. The message
+// must not be shared.
+func Mark(m *message.Message, of Claim, isWill bool) {
+	mark := fmt.Sprintf(markFormat, hashOf(of.ClientID, of.Login), of.Stamp)
+	if m.SetProperties(message.Property{Name: markProperty, Value: mark}) != nil {
+		return
+	}
+	m.ID.Producer.Session = statusSession
+	if isWill {
+		m.ID.Producer.Session = willSession
+	}
+}
+
+// IsStaleWill reports whether a peer's message is the will of a connection that has a successor. A
+// connection with a will for another topic may be another device's, and does not count. A message
+// that comes over a link without followDevices loses its mark.
+func (w *Network) IsStaleWill(m *message.Message, from message.BrokerID) bool {
+	kind := m.ID.Producer.Session
+	if kind != willSession && kind != statusSession {
+		return false
+	}
+	value, _ := m.Property(markProperty)
+	mark, _ := value.(string)
+	var key uint64
+	var stamp Stamp
+	_, err := fmt.Sscanf(mark, markFormat, &key, &stamp)
+	if err != nil {
+		return false
+	}
+	if w.linkTo(from) == nil {
+		_ = m.SetProperties(message.Property{Name: markProperty, Value: ""}) // they have been parsed
+		return false
+	}
+	latest, _ := w.latest.get(key)
+	if stamp > latest.stamp {
+		w.latest.put(key, connect{stamp, WillTopic(m)})
+	}
+	return kind == willSession && latest.stamp > stamp &&
+		(latest.will == 0 || latest.will == WillTopic(m))
+}
