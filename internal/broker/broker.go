@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 
@@ -28,6 +29,7 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
@@ -123,8 +125,9 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.transactions = txn.New(rt, b.journal, b.dests, b.ingress, txn.Config{Recovered: o.Recovered,
 		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed})
 	b.advisories = advisory.New(advisory.Deps{Runtime: rt, Dests: b.dests, Conns: b.conns,
-		Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress},
-		advisory.Config{Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
+		Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress, Channels: b.channels},
+		advisory.Config{Guarded: b.access.Enabled(), HubLinks: cmp.Or(o.HubLinks, network.HubLinks),
+			Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
 	devices := roaming.New(rt, b.channels)
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,

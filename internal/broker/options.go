@@ -53,6 +53,8 @@ type Options struct {
 	AckLinger time.Duration
 	// Shrink is for tests; see core.Runtime.
 	Shrink uint
+	// HubLinks replaces network.HubLinks for the routes of spokes, so that tests need few brokers.
+	HubLinks int
 
 	CreateTempsOnSend bool // allowTempAutoCreationOnSend
 	// GuardTemps lets only the owner of a temporary destination consume from it, unless its policy has

@@ -21,12 +21,14 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	if c.File == nil {
 		return broker.Options{Name: c.Name, ID: id, URL: url, Persistent: true, Advisories: true,
 			Policies: c.Policies, MemoryLimitBytes: c.MemoryLimit, AckLinger: journal.DefaultLinger,
-			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
+			HubLinks: c.HubLinks,
+			Virtual:  policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
 	}
 	b := c.File.Broker()
 	o := settings.Broker(b, id, url)
 	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
+	o.HubLinks = c.HubLinks
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
 	if b.Authorization != nil && b.JAAS == nil { // the groups of JAAS users are not in the file
 		o.Authorizer = trusting{settings.Authorizer(b.Authorization)}

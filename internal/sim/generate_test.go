@@ -60,6 +60,12 @@ func TestGuaranteesHoldWithReplicatedStores(t *testing.T) {
 	search(t, s)
 }
 
+func TestGuaranteesHoldWhereHubsSummarizeRoutes(t *testing.T) {
+	s := generate.Search{Hubs: true}
+	s.First, s.Seeds = share(t, 20)
+	search(t, s)
+}
+
 func search(t *testing.T, s generate.Search) {
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)

@@ -26,6 +26,7 @@ type NodeConfig struct {
 	ActiveMQ    bool   // behaves toward its peers like an ActiveMQ broker
 	Policies    *policy.Map
 	MemoryLimit int64
+	HubLinks    int           // see broker.Options
 	TempStore   bool          // it has a temp store for non-persistent messages
 	Rights      Rights        // nil allows everything
 	Fault       *PlantedFault // may be nil

@@ -11,10 +11,10 @@ import (
 	"hopwire/internal/sim"
 )
 
-// hubCosts connects shops to a hub as docs/operating/sizing.md recommends, with or without the list
-// of destinations, and restarts the hub. It returns, for each shop, the bytes that all brokers have
-// allocated for that, and the advisories that the shop has received in vain.
-func hubCosts(t *testing.T, shops int, listed bool) (bytes, ignored float64) {
+// hubCosts connects shops to a hub with one of the connectors of docs/operating/sizing.md, and
+// restarts the hub. It returns, for each shop, the bytes that all brokers have allocated for that,
+// and the advisories that the shop has received in vain.
+func hubCosts(t *testing.T, shops int, connector string) (bytes, ignored float64) {
 	m := &mesh{World: sim.New(1, sim.Options{}), t: t}
 	hub := m.Broker(sim.NodeConfig{Name: "hub"})
 	m.client(hub).Consume(sim.ConsumerSpec{From: message.Destination{Kind: message.Queue,
@@ -28,11 +28,12 @@ func hubCosts(t *testing.T, shops int, listed bool) (bytes, ignored float64) {
 			return message.Destination{Kind: message.Queue, Name: "shop." + shop.Name() + "." + kind}
 		}
 		c := m.client(shop)
+		c.Consume(sim.ConsumerSpec{From: message.Destination{Kind: message.Queue, Name: "jobs"}})
 		c.Consume(sim.ConsumerSpec{From: queue("orders")})
 		tills = append(tills, c.Consume(sim.ConsumerSpec{From: topic, Durable: "till"}))
 		o := bridge.DefaultOptions(5)
-		o.Duplex, o.Routed, o.ConsumerTTL, o.MessageTTL = true, false, 1, 1
-		if listed {
+		o.Duplex, o.Routed = true, connector == "routed"
+		if connector == "listed" {
 			o.DynamicallyIncluded = []message.Destination{queue(">"), topic}
 		}
 		connect(shop, hub, o)
@@ -54,11 +55,11 @@ func hubCosts(t *testing.T, shops int, listed bool) (bytes, ignored float64) {
 }
 
 func TestTheCostOfAShopDoesNotGrowWithTheOthers(t *testing.T) {
-	for _, listed := range []bool{true, false} {
-		fewBytes, fewIgnored := hubCosts(t, 50, listed)
-		bytes, ignored := hubCosts(t, 200, listed)
-		t.Logf("listed %v, for each of 50 and 200 shops: %.0f and %.0f kB, %.1f and %.1f advisories",
-			listed, fewBytes/1000, bytes/1000, fewIgnored, ignored)
+	for _, connector := range []string{"listed", "one-hop", "routed"} {
+		fewBytes, fewIgnored := hubCosts(t, 50, connector)
+		bytes, ignored := hubCosts(t, 200, connector)
+		t.Logf("%s, for each of 50 and 200 shops: %.0f and %.0f kB, %.1f and %.1f advisories",
+			connector, fewBytes/1000, bytes/1000, fewIgnored, ignored)
 		if bytes > 1.5*fewBytes || ignored > fewIgnored {
 			t.Error("want about the same")
 		}

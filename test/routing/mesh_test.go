@@ -45,10 +45,11 @@ var (
 // mesh is a set of brokers linked in both directions, without TTLs.
 type mesh struct {
 	*sim.World
-	t       *testing.T
-	edges   [][2]*sim.Node
-	clients int
-	doubled bool // every link exists twice
+	t        *testing.T
+	edges    [][2]*sim.Node
+	clients  int
+	doubled  bool // every link exists twice
+	hubLinks int  // see broker.Options
 }
 
 // eachMesh runs play on one mesh per seed. p is the policy of all destinations.
@@ -75,8 +76,12 @@ func meshIn(t *testing.T, o sim.Options, seed uint64, s shape, n int, p *policy.
 		o.Trace = func(line string) { t.Log(line) }
 	}
 	m := &mesh{World: sim.New(seed, o), t: t, doubled: seed%5 == 0}
+	if seed%4 >= 2 {
+		m.hubLinks = 1
+	}
 	for j, id := range m.Rand().Perm(n) {
-		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", id), Policies: &policy.Map{Default: p}})
+		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", id), Policies: &policy.Map{Default: p},
+			HubLinks: m.hubLinks})
 		for i, a := range m.Nodes()[:j] {
 			if s.linked(i, j, n, m.Rand()) {
 				m.link(a, b)
@@ -193,6 +198,18 @@ func status(n *sim.Node, name message.Destination) (s inspect.DestinationStatus)
 		}
 	}
 	return s
+}
+
+// isSummarized reports whether a broker is a hub's spoke, with no more routes than it would have
+// without summaries, and at least one.
+func (m *mesh) isSummarized(n *sim.Node, routes, origins int) bool {
+	neighbours := 0
+	for _, hops := range m.distances(n) {
+		if hops == 1 {
+			neighbours++
+		}
+	}
+	return m.hubLinks > 0 && neighbours == 1 && routes > 0 && routes <= origins
 }
 
 // wantNoDemand fails if any demand is left.

@@ -59,6 +59,7 @@ func TestQueuesDeliverEachMessageOnceThroughCrashesAndCuts(t *testing.T) {
 		m.wantEachOnce()
 		for _, n := range m.Nodes() {
 			if s := status(n, queue); s.Networks+s.Consumers != len(homes) &&
+				!m.isSummarized(n, s.Networks, len(homes)) &&
 				(!m.doubled || s.Networks > 2*len(homes)) {
 				m.t.Errorf("%s has %d routes and %d consumers for %d brokers that consume", n.Name(),
 					s.Networks, s.Consumers, len(homes))

@@ -31,6 +31,12 @@ var (
 
 const topic = "prices"
 
+// With the default connector, all shops also consume these queues, and send to them and each other.
+var common = []string{"jobs", "repairs", "questions"}
+
+// anyShop is the receiver of a message to a common queue.
+const anyShop = "a shop"
+
 // connectors are the ways to write a shop's network connector. {hub} is the hub's URL, {retry} more
 // options of the URI, and {shop} the shop's name.
 var connectors = map[string]string{
@@ -43,7 +49,7 @@ var connectors = map[string]string{
 	// ActiveMQ's default.
 	"one-hop": `<networkConnector name="hub" uri="static:({hub})?maxReconnectDelay=30000{retry}"
 		duplex="true" networkTTL="1"/>`,
-	// Hopwire's default, in which every shop has a route to the consumers of every other.
+	// Hopwire's default, with which every shop reaches the consumers of every other.
 	"routed": `<networkConnector name="hub" uri="static:({hub})?maxReconnectDelay=30000{retry}"
 		duplex="true"/>`,
 }
@@ -65,6 +71,15 @@ type plan struct {
 	retry     string // more options of the connector's URI, each after "&amp;"
 	kind      broker.Kind
 	hub       broker.Options
+}
+
+func (p plan) routes() bool { return p.connector == "routed" }
+
+func (p plan) commonQueues() []string {
+	if p.routes() {
+		return common
+	}
+	return nil
 }
 
 // chain is a hub with its head office and its shops.
@@ -187,6 +202,11 @@ func (c *chain) openShop(file string) (*shop, error) {
 	receive := c.ledger.receiver(s.Name())
 	for _, kind := range downstream {
 		if _, err = session.Consume(ctx, s.queue(kind), receive); err != nil {
+			return s, err
+		}
+	}
+	for _, name := range c.plan.commonQueues() {
+		if _, err = session.Consume(ctx, client.Queue(name), c.ledger.receiver(anyShop)); err != nil {
 			return s, err
 		}
 	}

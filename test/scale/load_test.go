@@ -2,6 +2,7 @@ package scale
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -97,12 +98,14 @@ func (c *chain) sendDown(s *shop, turn int) error {
 }
 
 // publish sends from the head office to all shops.
-func (c *chain) publish() error {
+func (c *chain) publish() error { return c.publishFrom(c.office) }
+
+func (c *chain) publishFrom(p *client.Producer) error {
 	names := make([]string, len(c.shops))
 	for i, s := range c.shops {
 		names[i] = s.Name()
 	}
-	return c.send(c.office, client.Topic(topic), names...)
+	return c.send(p, client.Topic(topic), names...)
 }
 
 // useAllQueues sends a message through each queue of each shop and the topic, and waits for them.
@@ -113,7 +116,23 @@ func (c *chain) useAllQueues() {
 		ok(c.t, c.each(func(i int) error { return c.sendDown(c.shops[i], turn) }))
 	}
 	ok(c.t, c.publish())
+	c.sendAcross()
 	c.waitDelivered()
+}
+
+// sendAcross sends from each shop to the next and to a common queue, and from the first to all, if
+// the connector routes.
+func (c *chain) sendAcross() {
+	c.t.Helper()
+	if !c.plan.routes() {
+		return
+	}
+	ok(c.t, c.each(func(i int) error {
+		from, to := c.shops[i], c.shops[(i+1)%len(c.shops)]
+		return errors.Join(c.send(from.till, to.queue(downstream[0]), to.Name()),
+			c.send(from.till, client.Queue(common[i%len(common)]), anyShop))
+	}))
+	ok(c.t, c.publishFrom(c.shops[0].till))
 }
 
 // waitDelivered waits until all messages that have been sent so far have arrived.

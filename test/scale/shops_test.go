@@ -16,7 +16,7 @@ import (
 
 var (
 	spokes    = flag.Int("spokes", 1000, "the number of shops")
-	connector = flag.String("connector", "listed", "the shops' connector: listed, one-hop or routed")
+	connector = flag.String("connector", "routed", "the shops' connector: listed, one-hop or routed")
 	outage    = flag.Duration("outage", 2*time.Second, "how long the hub stays down")
 	settle    = flag.Duration("settle", 15*time.Second, "the wait before the idle hub is measured")
 	rate      = flag.Int("rate", 750, "the load, in deliveries a second")
@@ -25,7 +25,7 @@ var (
 )
 
 func TestShopsGetEveryMessageOnceAcrossRestartsOfTheHub(t *testing.T) {
-	for name, shops := range map[string]int{"listed": 10, "routed": 4} {
+	for name, shops := range map[string]int{"listed": 10, "routed": 18} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newChain(t, plan{shops: shops, connector: name, kind: broker.Hopwire,
@@ -64,7 +64,7 @@ func TestMeasureShops(t *testing.T) {
 		p.connector, m.hub.PID(), console)
 	m.phase("start", func() string { return "no bridge" })
 	m.phase("connect", func() string { return fmt.Sprintf("bridges %.1f s", m.connect().Seconds()) })
-	m.phase("first-use", func() string { m.useAllQueues(); return "11 messages for each shop" })
+	m.phase("first-use", func() string { m.useAllQueues(); return "a message to each destination" })
 	if *stay {
 		m.stay()
 		return

@@ -130,9 +130,12 @@ func (g *Group) updateRoutes() {
 	updates := &g.routeUpdates
 	topics := updates.soon
 	updates.soon = nil
-	for _, p := range g.local.NetworkDurables() {
-		if list, ok := topics[p.Topic]; ok && p.Routed {
-			topics[p.Topic] = append(list, p)
+	g.dropNearTopics(topics)
+	if len(topics) > 0 {
+		for _, p := range g.local.NetworkDurables() {
+			if list, ok := topics[p.Topic]; ok && p.Routed {
+				topics[p.Topic] = append(list, p)
+			}
 		}
 	}
 	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
@@ -152,6 +155,25 @@ func (g *Group) updateRoutes() {
 			updates.timer = nil
 		})
 	}
+}
+
+// dropNearTopics removes the topics whose subscribers are all on neighbours, and always were. They
+// have no durable routes, and a plan would cost a hub work for every spoke whenever one connects.
+func (g *Group) dropNearTopics(topics map[message.Destination][]network.NetworkDurable) {
+	far := map[message.Destination]bool{}
+	for _, p := range g.local.NetworkDurablesWith(
+		func(_ *network.DurableKey, t *network.DurableMetadata) bool {
+			return t.Relays || len(t.Ways) > 0 || !t.Direct()
+		}) {
+		far[p.Topic] = true
+	}
+	maps.DeleteFunc(topics, func(topic message.Destination, _ []network.NetworkDurable) bool {
+		return !far[topic] && !slices.ContainsFunc(g.byDemand[topic], func(s *Session) bool {
+			return slices.ContainsFunc(s.table.OfDestination(topic), func(d *demandSub) bool {
+				return d.Far() || d.stored != nil && d.stored.relays
+			})
+		})
+	})
 }
 
 // routePlan is the working state while one topic's durable routes are recomputed.
@@ -208,14 +230,30 @@ func (g *Group) planFor(topic message.Destination, durables []network.NetworkDur
 			if now, ok := x.offered[w.Origin()]; ok {
 				w = now
 			} else if x.session != nil && x.session.durables.knowsAllSubscribers(topic) {
+				c.replace(w, x)
 				continue
 			}
-			if old, ok := c.far[w.Origin()]; !ok || len(w.Path) < len(old.Path) {
-				c.far[w.Origin()] = plannedRoute{DurableRoute: w, via: x}
-			}
+			c.keep(w, x)
 		}
 	}
 	return c
+}
+
+// keep enters a durable route, unless a route to its broker is known that is no longer.
+func (c *routePlan) keep(w network.DurableRoute, via *nextHop) {
+	if old, ok := c.far[w.Origin()]; !ok || len(w.Path) < len(old.Path) {
+		c.far[w.Origin()] = plannedRoute{DurableRoute: w, via: via}
+	}
+}
+
+// replace keeps the routes that take the place of one that has ended: a hub's summary for a single
+// route, or the reverse. They need no live route, because their subscribers were served before.
+func (c *routePlan) replace(ended network.DurableRoute, via *nextHop) {
+	for origin, w := range via.offered {
+		if network.IsBeyond(origin) || network.IsBeyond(ended.Origin()) {
+			c.keep(w, via)
+		}
+	}
 }
 
 // liveRoutes yields the active routes to brokers beyond the peers, each with its next hop.

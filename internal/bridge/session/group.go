@@ -43,7 +43,7 @@ type Group struct {
 	sessions     []*Session // those that are set up and have not ended, oldest first
 	byPeer       sessionIndex[message.BrokerID]
 	byDemand     sessionIndex[message.Destination] // by the destinations of their demands
-	farReaching  int                               // how many accept demand from beyond their peers
+	farReaching  int                               // how many have a consumerTTL that reaches beyond their peers
 	sessionCount int                               // how many were ever named
 	routes       map[routeKey]*route
 	routeUpdates routeUpdates
@@ -108,7 +108,7 @@ func (x sessionIndex[K]) set(key K, s *Session, present bool) {
 // index enters a session in the indexes, or takes it out.
 func (g *Group) index(s *Session, live bool) {
 	s.indexed = live
-	if far := s.table.Routed || s.opts.ConsumerTTL != 1; far && live {
+	if far := s.opts.ConsumerTTL != 1; far && live {
 		g.farReaching++
 	} else if far {
 		g.farReaching--

@@ -26,7 +26,9 @@ func (d *demandSub) isTarget(m *message.Message, topic message.Destination) bool
 		return false
 	}
 	if len(m.BrokerPath) > 0 {
-		return slices.Contains(network.Targets(m), d.target())
+		to := network.Targets(m)
+		return slices.Contains(to, d.target()) || slices.Contains(to, d.session.table.Beyond) &&
+			d.HasConsumers() && !d.OwnVirtual() && !message.Visited(m.BrokerPath, d.target())
 	}
 	return !d.Far() || !d.session.group.feedsDirectly(d.Origin, topic)
 }

@@ -351,7 +351,9 @@ func (s *Session) setUp() {
 	s.send(&message.SessionInfo{ID: message.SessionID{Connection: s.remoteConn, Value: 1}})
 	s.send(&message.ProducerInfo{ID: s.producer()})
 	s.lastConsumer = 1
-	if !s.opts.StaticBridge {
+	// A hub must know whether this broker is a spoke before it replays its consumers.
+	afterChannel := s.hello.HopwireLevel >= network.DeviceLevel
+	if !s.opts.StaticBridge && !afterChannel {
 		s.openAdvisories(false)
 	}
 	s.table.AddStatic()
@@ -364,6 +366,9 @@ func (s *Session) setUp() {
 		RemoteIP:        s.hello.Remote,
 		Temps:           s.bridgesTemps()})
 	s.openChannel()
+	if !s.opts.StaticBridge && afterChannel {
+		s.openAdvisories(false)
+	}
 	s.scheduleTick()
 	s.enter(Resolving)
 	s.resolve()

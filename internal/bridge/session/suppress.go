@@ -38,7 +38,8 @@ func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 	return true
 }
 
-// rivals returns the sessions that may serve the same consumers as d.
+// rivals returns the sessions that may serve the same consumers as d. Routes need no search,
+// because only the links to one peer compete for them (mayReplace).
 func (g *Group) rivals(d *demandSub) []*Session {
 	if g.farReaching == 0 {
 		return g.byPeer[d.session.peer.ID]

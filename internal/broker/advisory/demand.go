@@ -16,6 +16,7 @@ type advertised struct {
 	consumer *consumer.Consumer    // nil for a subscription
 	sub      *network.Subscription // nil for a consumer
 	number   uint64                // in opening order
+	member   *member               // it may have left its summary; nil if it has never been in one
 	withheld bool                  // peers with a consumerTTL of 1 get no advisory of it
 }
 
@@ -44,8 +45,11 @@ func topicsOf(d message.Destination) []message.Destination {
 		return nil
 	}
 	topic := dest.ConsumerAdvisory(d)
-	if isReplyDemand(topic) {
+	switch {
+	case isReplyDemand(topic):
 		return []message.Destination{topic, tempQueueTopic}
+	case d.IsQueue() && !isFiltered(d):
+		return []message.Destination{topic, unfilteredTopic}
 	}
 	return []message.Destination{topic}
 }
@@ -93,6 +97,7 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	a := x.add(&x.subs, s.Info.Destination, &advertised{sub: s, withheld: p.isHub()})
 	x.bySub[s.Info.ID] = a
 	p.dests.NoteAdvertised(s.Info.Destination)
+	p.routeChanged(s.Info, s.RemoteDemand)
 	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, false, s.Properties())
 }
 
@@ -105,15 +110,19 @@ func (p *Publisher) SubscriptionClosed(s *network.Subscription) {
 		x.subs.Remove(topic, a)
 	}
 	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, true, nil)
+	if s.Info.SubscriptionName == "" {
+		p.routeEnded(keyOf(s.Info))
+	}
 }
 
 // DemandChanged advertises a consumer or subscription again, to Hopwire peers only.
 func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.RemoteDemand) {
+	p.routeChanged(info, demand)
 	if info.Destination.IsAdvisory() || !p.active() {
 		return
 	}
 	a := p.demand.bySub[info.ID]
-	p.publishTo(audience{hopwireOnly: true, notOneHop: a != nil && a.withheld},
-		consumerTopic(info.Destination), info,
+	p.publishTo(audience{hopwireOnly: true, notOneHop: a != nil && a.withheld,
+		visible: p.visibilityOf(info)}, consumerTopic(info.Destination), info,
 		append(p.consumerProperties(info), demand.Properties()...))
 }

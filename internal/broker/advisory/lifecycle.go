@@ -116,6 +116,7 @@ func (p *Publisher) ConsumerOpened(info *message.ConsumerInfo, props ...message.
 func (p *Publisher) publishConsumer(to audience, info *message.ConsumerInfo, closed bool,
 	props []message.Property) {
 	if p.active() {
+		to.visible = p.visibilityOf(info)
 		p.emitConsumer(func(name string, data message.Command, props ...message.Property) {
 			p.publishTo(to, name, data, props)
 			p.forwardToComposite(name, data, props)
@@ -182,8 +183,14 @@ func (p *Publisher) unsubscribed(s *dest.Durable) {
 		}
 		p.Publish(name, data, p.consumerCount(info.Destination)...)
 	}
-	p.Publish(consumerTopic(s.Dest.Name), &message.RemoveSubscriptionInfo{ClientID: s.Key.ClientID,
-		SubscriptionName: s.Key.Name}, p.consumerCount(s.Dest.Name)...)
+	k := memberKey{durable: s.Key}
+	if p.active() {
+		name, props := consumerTopic(s.Dest.Name), p.consumerCount(s.Dest.Name)
+		data := &message.RemoveSubscriptionInfo{ClientID: s.Key.ClientID, SubscriptionName: s.Key.Name}
+		p.publishTo(audience{visible: visibility{none: p.hub.coversKey(k)}}, name, data, props)
+		p.forwardToComposite(name, data, props)
+	}
+	p.routeEnded(k)
 }
 
 func unsubscribeInfo(info *message.ConsumerInfo) *message.RemoveSubscriptionInfo {
@@ -198,6 +205,7 @@ func (p *Publisher) LinkChanged(e network.Event) {
 			Value: e.Cause})
 		return
 	}
+	p.linkChanged(e)
 	emitLink(p.Publish, e)
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/core"
@@ -31,6 +32,10 @@ type Config struct {
 	AnonymousProducers bool // anonymousProducerAdvisorySupport
 	VirtualDemand      bool // useVirtualDestSubs
 	DemandOnCreation   bool // useVirtualDestSubsOnCreation
+	Guarded            bool // the broker enforces authorization
+	// HubLinks is the number of peers, and of routes to one destination, above which the broker
+	// filters and summarizes routes for its spokes.
+	HubLinks int
 }
 
 // Deps are the parts of the core that a Publisher uses.
@@ -41,6 +46,7 @@ type Deps struct {
 	Peers     *peers.Directory
 	Consumers *consumer.Manager
 	Ingress   *ingress.Ingress
+	Channels  *channels.Table
 }
 
 // Publisher is the advisory publisher of one broker.
@@ -52,6 +58,9 @@ type Publisher struct {
 	peers     *peers.Directory
 	consumers *consumer.Manager
 	ingress   *ingress.Ingress
+	channels  *channels.Table
+	role      spokeRole
+	hub       hub
 	subs      subscribers
 	demand    demand
 	mirrored  message.DestinationInfo // set during Mirror
@@ -60,7 +69,11 @@ type Publisher struct {
 // New creates a publisher. It does nothing until Listen is called.
 func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
-		consumers: d.Consumers, ingress: d.Ingress, subs: newSubscribers(), demand: newDemand()}
+		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
+		subs: newSubscribers(), demand: newDemand(), role: spokeRole{peers: map[message.BrokerID]int{}},
+		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
+			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
+			apart: map[memberKey]bool{}}}}
 }
 
 // Listen registers the publisher's listeners. Call it after the listeners that attach subscribers
@@ -68,6 +81,8 @@ func New(d Deps, c Config) *Publisher {
 func (p *Publisher) Listen() {
 	p.listenToLifecycle()
 	p.listenToMessages()
+	p.listenAsSpoke()
+	p.listenAsHub()
 }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the
@@ -91,15 +106,33 @@ func (p *Publisher) Publish(name string, data message.Command, props ...message.
 type audience struct {
 	hopwireOnly bool // only Hopwire peers
 	notOneHop   bool // no peer whose consumerTTL is 1; see isHub
+	spokesOnly  bool // only the filtered spokes
+	visible     visibility
+
+	// Set by publishTo if spokesOnly or visible need them.
+	spokes map[message.BrokerID]*spoke
+	among  []*spoke // those that may have visible.queue
 }
 
-func (a audience) excludes(c *consumer.Consumer) bool {
-	return a.hopwireOnly && !c.Conn().IsHopwire() || a.notOneHop && c.Conn().Peer.OneHop
+func (a *audience) isAll() bool { return !a.hopwireOnly && !a.notOneHop && a.spokes == nil }
+
+func (a *audience) excludesPeer(id message.BrokerID) bool {
+	s := a.spokes[id]
+	return a.spokesOnly && (s == nil || !s.filtered) || a.visible.hides(s)
+}
+
+func (a *audience) excludes(c *consumer.Consumer) bool {
+	x := c.Conn()
+	return a.hopwireOnly && !x.IsHopwire() || a.notOneHop && x.Peer.OneHop ||
+		a.excludesPeer(x.Peer.ID)
 }
 
 func (p *Publisher) publishTo(to audience, name string, data message.Command,
 	props []message.Property) {
 	topic := dest.AdvisoryTopic(name)
+	if to.spokesOnly || to.visible != (visibility{}) {
+		to.spokes, to.among = p.hub.spokes, p.hub.mayHear(to.visible)
+	}
 	consumers, bridges := p.subs.consumersOf(topic, to), p.subs.bridgesOf(topic, to)
 	if to.hopwireOnly {
 		bridges = slices.DeleteFunc(bridges, func(b Bridge) bool { return !b.Subscription().Hopwire })

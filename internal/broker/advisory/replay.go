@@ -62,6 +62,7 @@ type reader struct {
 	hopwire bool             // the peer is a Hopwire broker
 	static  bool             // the subscription comes from a connector's static list
 	oneHop  bool             // see network.Subscription.OneHop
+	spoke   *spoke           // set if the peer is a filtered spoke
 }
 
 // replayedTopics are the advisory topics on which what exists is replayed, apart from MasterBroker.
@@ -99,6 +100,10 @@ func isAboutTemps(topic message.Destination) bool {
 
 // replay emits at least those advisories about existing objects that a reader receives.
 func (p *Publisher) replay(emit emitter, r reader) {
+	if s := p.hub.spokes[r.peer]; s != nil && s.filtered {
+		emit, r.spoke = p.filterFor(s, emit), s
+		p.emitSummaries(emit, r.topics)
+	}
 	switch {
 	case isProbe(r.topics, r.hopwire && !r.static):
 		for _, c := range p.conns.All() {
@@ -113,7 +118,9 @@ func (p *Publisher) replay(emit emitter, r reader) {
 		p.emitExistingTo(emit, r)
 	}
 	if r.hopwire && slices.ContainsFunc(r.topics, mayAdvertiseDurables) {
-		p.emitOffline(emit, !r.oneHop || !p.isHub())
+		p.emitOffline(emit, func(s *dest.Durable) bool {
+			return (!r.oneHop || !p.isHub()) && (r.spoke == nil || !p.hub.coversKey(memberKey{durable: s.Key}))
+		})
 	}
 }
 
@@ -128,11 +135,30 @@ func (p *Publisher) emitDemand(emit emitter, r reader) {
 			p.emitDestination(emit, d, message.AddDestination)
 		}
 	}
-	for _, a := range p.demand.consumersOf(r.topics) {
+	if r.spoke == nil {
+		p.emitConsumers(emit, r.topics, r.oneHop)
+		return
+	}
+	topics := r.spoke.narrow(r.topics)
+	if r.spoke.guarded {
+		p.emitClients(emit, r.topics)
+	} else {
+		p.emitClients(emit, topics)
+	}
+	p.emitRoutes(emit, topics)
+}
+
+// emitConsumers advertises the consumers and subscriptions whose advisories may be on the topics.
+func (p *Publisher) emitConsumers(emit emitter, topics []message.Destination, oneHop bool) {
+	p.emitClients(emit, topics)
+	p.emitSubscriptions(emit, topics, oneHop)
+}
+
+func (p *Publisher) emitClients(emit emitter, topics []message.Destination) {
+	for _, a := range p.demand.consumersOf(topics) {
 		c := a.consumer
 		p.emitConsumer(emit, c.Info(), false, consumerExtras(c, c.Demand()))
 	}
-	p.emitSubscriptions(emit, r.topics, r.oneHop)
 }
 
 // emitSubscriptions advertises the bridges' subscriptions whose advisories may be on one of the
@@ -179,10 +205,11 @@ func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 }
 
 // emitOffline advertises the offline durable subscriptions, which are demand too. ActiveMQ does not
-// do this, so only Hopwire peers get them. ofBridges includes the network durables.
-func (p *Publisher) emitOffline(emit emitter, ofBridges bool) {
+// do this, so only Hopwire peers get them. include selects among the network durables; nil
+// is all.
+func (p *Publisher) emitOffline(emit emitter, include func(*dest.Durable) bool) {
 	for _, s := range p.dests.Durables() {
-		if !s.InUse() && !s.Remote && (ofBridges || s.Metadata.Peer == "") {
+		if !s.InUse() && !s.Remote && (s.Metadata.Peer == "" || include == nil || include(s)) {
 			p.emitConsumer(emit, s.ConsumerInfo(), false, nil)
 		}
 	}

@@ -30,10 +30,11 @@ type subscribers struct {
 	wildcards []consumer.Subscribed
 	hopwire   []*consumer.Consumer // the bridges of Hopwire peers among the above
 
-	// This broker's bridges. Those with network.Subscription.OneHop are indexed apart.
-	bridges, oneHop nameindex.Index[*listener]
-	byPeer          map[message.BrokerID][]*listener
-	added           uint64
+	// This broker's bridges. Those with network.Subscription.OneHop are indexed apart, and so are
+	// those of filtered spokes.
+	bridges, oneHop, spokes nameindex.Index[*listener]
+	byPeer                  map[message.BrokerID][]*listener
+	added                   uint64
 }
 
 func newSubscribers() subscribers {
@@ -76,7 +77,8 @@ func (s *subscribers) remove(c *consumer.Consumer) {
 // listener is a subscribed Bridge.
 type listener struct {
 	Bridge
-	number uint64 // in subscription order
+	number  uint64 // in subscription order
+	ofSpoke bool   // its peer is a filtered spoke
 }
 
 // Number implements lists.Numbered.
@@ -90,10 +92,16 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 	found := s.bridges.Overlapping(topics...)
 	if !to.notOneHop {
 		found = append(found, s.oneHop.Overlapping(topics...)...)
-		slices.SortFunc(found, func(a, b *listener) int { return cmp.Compare(a.number, b.number) })
 	}
+	if to.visible == (visibility{}) {
+		found = append(found, s.spokes.Overlapping(topics...)...)
+	}
+	for _, x := range to.among {
+		found = append(found, s.byPeer[x.id]...)
+	}
+	slices.SortFunc(found, func(a, b *listener) int { return cmp.Compare(a.number, b.number) })
 	for _, l := range found {
-		if l.ReceivesAdvisories(topic) {
+		if !to.excludesPeer(l.Subscription().Peer) && l.ReceivesAdvisories(topic) {
 			out = append(out, l.Bridge)
 		}
 	}
@@ -101,11 +109,13 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 }
 
 // filing returns where a bridge is indexed, and under which topics.
-func (s *subscribers) filing(b Bridge) (*nameindex.Index[*listener], []message.Destination) {
-	sub := b.Subscription()
+func (s *subscribers) filing(l *listener) (*nameindex.Index[*listener], []message.Destination) {
+	sub := l.Subscription()
 	switch topics := sub.Info.Destination.Split(); {
 	case isProbe(topics, sub.Hopwire && !sub.Static):
 		return &s.bridges, nil
+	case l.ofSpoke:
+		return &s.spokes, topics
 	case sub.OneHop:
 		return &s.oneHop, topics
 	default:
@@ -117,11 +127,32 @@ func (s *subscribers) filing(b Bridge) (*nameindex.Index[*listener], []message.D
 func (p *Publisher) AddBridge(b Bridge) {
 	s, peer := &p.subs, b.Subscription().Peer
 	s.added++
-	l := &listener{b, s.added}
+	x := p.hub.spokes[peer]
+	l := &listener{Bridge: b, number: s.added, ofSpoke: x != nil && x.filtered}
 	s.byPeer[peer] = append(s.byPeer[peer], l)
-	x, topics := s.filing(b)
+	s.file(l)
+}
+
+func (s *subscribers) file(l *listener) {
+	x, topics := s.filing(l)
 	for _, topic := range topics {
 		x.Add(topic, l)
+	}
+}
+
+func (s *subscribers) unfile(l *listener) {
+	x, topics := s.filing(l)
+	for _, topic := range topics {
+		x.Remove(topic, l)
+	}
+}
+
+// setSpoke indexes the bridges of a peer anew, when it starts or ceases to be filtered.
+func (s *subscribers) setSpoke(peer message.BrokerID, filtered bool) {
+	for _, l := range s.byPeer[peer] {
+		s.unfile(l)
+		l.ofSpoke = filtered
+		s.file(l)
 	}
 }
 
@@ -132,10 +163,7 @@ func (p *Publisher) RemoveBridge(b Bridge) {
 	if i < 0 {
 		return
 	}
-	x, topics := s.filing(b)
-	for _, topic := range topics {
-		x.Remove(topic, s.byPeer[peer][i])
-	}
+	s.unfile(s.byPeer[peer][i])
 	if s.byPeer[peer] = slices.Delete(s.byPeer[peer], i, i+1); len(s.byPeer[peer]) == 0 {
 		delete(s.byPeer, peer)
 	}
@@ -148,9 +176,19 @@ func (p *Publisher) AnyBridgeTo(peer message.BrokerID, match func(Bridge) bool) 
 
 // Backlogged reports whether advisories wait to be sent to a Hopwire peer's bridge.
 func (p *Publisher) Backlogged(peer message.BrokerID) bool {
-	return slices.ContainsFunc(p.subs.hopwire, func(c *consumer.Consumer) bool {
-		return c.Conn().Peer.ID == peer && c.Stats().Pending > 0
+	return slices.ContainsFunc(p.subs.hopwireOf(peer), func(c *consumer.Consumer) bool {
+		return c.Stats().Pending > 0
 	})
+}
+
+// hopwireOf returns the advisory consumers of a Hopwire peer.
+func (s *subscribers) hopwireOf(peer message.BrokerID) (out []*consumer.Consumer) {
+	for _, c := range s.hopwire {
+		if c.Conn().Peer.ID == peer {
+			out = append(out, c)
+		}
+	}
+	return out
 }
 
 // Consumers returns the consumers that receive an advisory topic, each once.
@@ -174,7 +212,7 @@ func (s *subscribers) consumersOf(topic message.Destination, to audience) []*con
 			}
 		}
 	}
-	if len(out) == exact && to == (audience{}) {
+	if len(out) == exact && to.isAll() {
 		return out
 	}
 	var once []*consumer.Consumer

@@ -65,6 +65,7 @@ func (p *Publisher) fedByRules(name message.Destination) bool {
 func (p *Publisher) ChangeVirtual(rules policy.Virtual) {
 	before, subscribers := p.allVirtualConsumers(), p.topicSubscribers()
 	p.dests.SetVirtual(rules)
+	p.reportQueues(p.dests.Virtual().QueuePatterns())
 	after := p.allVirtualConsumers()
 	for _, v := range onlyIn(after, before) { // additions first, so that continuing demand has no gap
 		p.publishTo(audience{hopwireOnly: v.offline}, v.name, v.info, v.props)
@@ -96,7 +97,7 @@ func (p *Publisher) topicSubscribers() (all []topicSubscriber) {
 		}
 	}
 	p.emitExisting(collect)
-	p.emitOffline(collect, true)
+	p.emitOffline(collect, nil)
 	return all
 }
 
@@ -121,7 +122,7 @@ func (p *Publisher) allVirtualConsumers() (all []virtualConsumer) {
 		}
 	}
 	p.emitExisting(collect(false))
-	p.emitOffline(collect(true), true)
+	p.emitOffline(collect(true), nil)
 	return all
 }
 

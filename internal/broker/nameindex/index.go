@@ -67,9 +67,17 @@ func (x *Index[T]) Remove(name message.Destination, v T) {
 // Overlapping returns the values whose names overlap any of the given ones, each once and in the
 // order of their numbers. It may return others too, so the caller must check each. A "*" costs as
 // much as there are different elements in its place.
-func (x *Index[T]) Overlapping(names ...message.Destination) (found []T) {
+func (x *Index[T]) Overlapping(names ...message.Destination) []T {
+	return x.OverlappingExcept(nil, names...)
+}
+
+// OverlappingExcept is Overlapping without the values that skip, which may be nil, selects.
+func (x *Index[T]) OverlappingExcept(skip func(T) bool, names ...message.Destination) (found []T) {
 	for _, name := range names {
 		found = x.roots[name.Kind].collect(found, path{rest: name.Name}, math.MaxInt)
+	}
+	if skip != nil {
+		found = slices.DeleteFunc(found, skip)
 	}
 	return sorted(found)
 }

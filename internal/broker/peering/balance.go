@@ -127,7 +127,7 @@ func (s *creditPool) Admit() message.Decision {
 // Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
 // the broker that chose the target has already used its own credit for it.
 func (s *creditPool) Charge(e *queue.Entry) (more bool) {
-	if len(network.Targets(e.Message)) == 0 {
+	if to := network.Targets(e.Message); len(to) == 0 || to[0] == s.p.beyond {
 		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
 	}
 	return s.Admit().Outcome == message.Deliver

@@ -123,6 +123,8 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID:
 		report(p.localCapacity(d))
+	case q.Broker == p.beyond:
+		report(p.summaryCapacity(d))
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
 		report(network.CapacityReport{Room: 1})
 	default:
@@ -154,6 +156,19 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 	} else {
 		r.Room -= pending
 	}
+	return r
+}
+
+// summaryCapacity returns the room of a summary route: the credit of all routes, less the messages
+// that wait for it.
+func (p *Peering) summaryCapacity(d *dest.Destination) (r network.CapacityReport) {
+	for _, s := range p.state.Get(d).pools {
+		if !s.isContested() {
+			return network.CapacityReport{Room: blindRoom}
+		}
+		r.Room += max(0, s.credit)
+	}
+	r.Room = min(r.Room+1, network.MaxRoom) - int(min(d.Queue.Pending(), network.MaxRoom))
 	return r
 }
 

@@ -93,6 +93,7 @@ type Peering struct {
 	channels   *channels.Table
 	roaming    *roaming.Network
 
+	beyond    message.BrokerID // the target of this broker's summary routes
 	subs      index
 	doubts    inDoubt
 	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
@@ -122,7 +123,7 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		channels: d.Channels, roaming: d.Roaming,
+		channels: d.Channels, roaming: d.Roaming, beyond: network.Beyond(d.Runtime.ID),
 		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},

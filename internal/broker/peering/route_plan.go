@@ -44,6 +44,8 @@ type addressed struct {
 	m   *message.Message
 	to  []message.BrokerID
 	all bool // it starts here and is for every broker
+	// summary says that a spoke has left it to this hub to choose the brokers (network.Beyond).
+	summary bool
 	// published says that it is published on this broker, not only relayed. Only then does it go to
 	// subscriptions that follow a TTL.
 	published bool
@@ -54,8 +56,11 @@ func published(m *message.Message) addressed {
 	return addressed{m: m, to: network.Targets(m), all: len(m.BrokerPath) == 0, published: true}
 }
 
-func (a *addressed) includes(id message.BrokerID) bool {
-	return a.all || slices.Contains(a.to, id) && !message.Visited(a.m.BrokerPath, id)
+// includes reports whether a broker is a target. No summary stands for one that has its own virtual
+// destinations for the topic.
+func (a *addressed) includes(id message.BrokerID, ownVirtual bool) bool {
+	return a.all || (a.summary && !ownVirtual || slices.Contains(a.to, id)) &&
+		!message.Visited(a.m.BrokerPath, id)
 }
 
 func newPlan() plan {
@@ -74,6 +79,7 @@ func (l *leg) targets() []message.BrokerID {
 // planFor plans a message. The result is valid until the next call.
 func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl := &p.plan
+	a.summary = slices.Contains(a.to, p.beyond)
 	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
 	clear(pl.byPeer)
 	clear(pl.byBroker)
@@ -151,14 +157,14 @@ func (pl *plan) addRouted(h *dest.Binding, a *addressed) {
 			l.forPeer, l.beyond = true, everybody
 		}
 		return
-	case !t.Direct() || !a.includes(t.Peer) || network.ServesOnly(t, a.groups):
+	case !t.Direct() || !a.includes(t.Peer, t.Ruled) || network.ServesOnly(t, a.groups):
 	case t.Bypassed:
 		pl.addGoal(goal{broker: t.Peer, topic: s.Dest.Name, leg: i})
 	default:
 		l.forPeer = true
 	}
 	for _, w := range t.Ways {
-		if a.includes(w.Origin()) {
+		if a.includes(w.Origin(), w.Ruled) {
 			pl.addGoal(goal{broker: w.Origin(), topic: s.Dest.Name, leg: i})
 		}
 	}

@@ -10,6 +10,10 @@ import (
 	"hopwire/internal/domain/network"
 )
 
+// summaryWait is how long a message that came by a summary route waits for another broker's
+// consumers, before it may return to those of its sender.
+const summaryWait = time.Second
+
 // decideRouted is a route's dispatch decision for a queue message that has come from a peer. A
 // message with a target keeps to the route to that broker, which gets shorter with each hop. One
 // that has reached its target, or whose target is unreachable, takes another route only if no local
@@ -21,6 +25,10 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	v := n.sub.Filter.Decide(k)
 	switch {
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
+	case k.underway && to[0] == n.p.beyond: // a spoke has left the choice to this hub
+		if at := e.Arrived + summaryWait; now < at && message.Visited(e.Message.BrokerPath, n.sub.Peer) {
+			return message.RefusedUntil(message.ReplayDelay, at)
+		}
 	case k.underway && k.hasRoute(to[0]):
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
 	case k.LocalConsumer(true) && !n.relieves(d, e):

@@ -41,7 +41,7 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	pl := p.planFor(topic, a)
 	pl.addNonDurable(topic, a.m, p.rt.Mono())
 	if passing {
-		pl.addUnrouted(topic, a)
+		pl.addUnrouted(topic, a, p.beyond)
 	}
 	if len(groups) > 0 || slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
 		if s.RecordRelay(topic, a.m, a.to) {
@@ -65,8 +65,8 @@ func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m
 // addUnrouted gives the targets that have no route to the subscriptions that follow a TTL, because
 // a connector may have been given a TTL while the message waited. If there are none, the targets'
 // subscribers are gone.
-func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
-	handled := map[message.BrokerID]bool{network.TransitOnly: true}
+func (pl *plan) addUnrouted(topic *dest.Destination, a addressed, beyond message.BrokerID) {
+	handled := map[message.BrokerID]bool{network.TransitOnly: true, beyond: true}
 	for _, b := range topic.Bridges {
 		handled[dest.RouteOrigin(b.Subscription())] = true
 	}

@@ -17,6 +17,10 @@ func (q *Queue) Dispatch(budget *Budget) {
 	q.startRead()
 }
 
+// manyCursors is the number of ready cursors above which an empty queue does not check their gates.
+// Each of a hub's spokes would otherwise pay for all that have subscribed before it.
+const manyCursors = 64
+
 func (q *Queue) offerAll(budget *Budget) {
 	now := q.env.Mono()
 	q.collectDueRetries(now)
@@ -24,7 +28,7 @@ func (q *Queue) offerAll(budget *Budget) {
 	if q.awaited != nil {
 		q.paused, q.awaited = false, nil
 	}
-	if q.paused {
+	if q.paused || len(q.ready) > manyCursors && q.Len() == 0 {
 		return
 	}
 	q.checkGates(now)

@@ -65,6 +65,14 @@ func (t *Table) Add(name message.Destination) {
 	}
 }
 
+// QueuePatterns returns patterns that match at least the consumer queues of all virtual topics.
+func (t *Table) QueuePatterns() (patterns []string) {
+	for _, r := range t.topics {
+		patterns = append(patterns, r.Prefix[:strings.LastIndexByte(r.Prefix, '.')+1]+">")
+	}
+	return patterns
+}
+
 // Remove unregisters a destination.
 func (t *Table) Remove(name message.Destination) {
 	for _, r := range t.topics {

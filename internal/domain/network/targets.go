@@ -21,6 +21,16 @@ const (
 	storedMarker message.BrokerID = "<consigned"
 )
 
+// beyondPrefix begins the id that Beyond returns.
+const beyondPrefix = "<brokers beyond "
+
+// Beyond returns the pseudo broker that a hub's summary routes lead to. As a target, it stands for
+// the brokers that the hub has routes to.
+func Beyond(hub message.BrokerID) message.BrokerID { return beyondPrefix + hub + ">" }
+
+// IsBeyond reports whether an id is a result of Beyond.
+func IsBeyond(id message.BrokerID) bool { return strings.HasPrefix(string(id), beyondPrefix) }
+
 // shortcutPrefix begins the marker that Shortcut returns.
 const shortcutPrefix = "<shortcut "
 

@@ -103,6 +103,9 @@ type Plan struct {
 	Priorities bool
 	// Scheduled gives many messages a delay, and most brokers schedulerSupport.
 	Scheduled bool
+	// Hubs makes every broker with two peers filter and summarize the routes for its spokes. Draw
+	// never sets it; see withHubs.
+	Hubs bool
 	// Replicated gives some brokers a replicated store, and adds faults of its members. Draw never
 	// sets it, because such a run costs several others.
 	Replicated bool
@@ -142,6 +145,15 @@ func Draw(seed uint64) Plan {
 	p.Priorities = r.some(25)
 	p.Scheduled = r.some(20)
 	return p
+}
+
+// withHubs changes a plan to a routed network in which hubs have something to summarize.
+func (p *Plan) withHubs() {
+	p.Hubs, p.Features = true, (p.Features|Routed)&^VirtualDemand
+	p.Brokers, p.Consumers = max(p.Brokers, 4), max(p.Consumers, 3)
+	if p.Shape != "tree" && p.Shape != "random" {
+		p.Shape = "star"
+	}
 }
 
 // has reports whether the plan has any of the features in f.

@@ -16,6 +16,7 @@ import (
 type Search struct {
 	First, Seeds uint64
 	Given        *Topology // nil means generated networks
+	Hubs         bool      // see Plan
 	Replicated   bool      // see Plan
 	Options      script.Options
 }
@@ -42,6 +43,9 @@ type Finding struct {
 func (s Search) Script(seed uint64) Script {
 	p := Draw(seed)
 	p.Given, p.Replicated = s.Given, s.Replicated
+	if s.Hubs {
+		p.withHubs()
+	}
 	return p.Script()
 }
 

@@ -30,8 +30,9 @@ func (s *Script) broker(l line) error {
 	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"),
 		TempStore: l.has("tempStore") || l.has("spool"), // "spool" is its former name
 		Forgets:   l.has("forgets"), AckLag: l.time("ackLag", 0), Fault: s.opt.Fault,
-		Hosts:   strings.Split(l.option("hosts", ""), ","),
-		Members: l.amount("members", 0, maxVoters), Learners: l.amount("learners", 0, maxVoters)}
+		HubLinks: l.number("hubLinks", 0),
+		Hosts:    strings.Split(l.option("hosts", ""), ","),
+		Members:  l.amount("members", 0, maxVoters), Learners: l.amount("learners", 0, maxVoters)}
 	if c.Name == "" || s.w.Node(c.Name) != nil {
 		return errors.New("a broker needs a unique name")
 	}

@@ -1,0 +1,155 @@
+package advisory
+
+import (
+	"encoding/json"
+	"slices"
+
+	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file is a spoke's side of the agreement that hub.go describes.
+
+// The kinds of commands between a spoke and its hub.
+const (
+	// roleCommand is the first command on a routed link, and is repeated when the role changes.
+	roleCommand = "role"
+	// askCommand asks a spoke to report its queues from now on.
+	askCommand = "queues?"
+	// queuesCommand has a JSON list of queue names and patterns.
+	queuesCommand = "queues"
+)
+
+// The bodies of a roleCommand.
+const (
+	roleRelay = "relay" // the broker has other peers, and needs every route
+	roleSpoke = "spoke"
+	// roleGuarded is a spoke with authorization. Its producers may lack the right to create a queue,
+	// so it needs the queues that the hub's own consumers create on it.
+	roleGuarded = "guarded"
+)
+
+// queuesPerCommand keeps a queuesCommand far below the size limit of a frame.
+const queuesPerCommand = 100
+
+// spokeRole is what this broker reports to its peers about itself.
+type spokeRole struct {
+	peers map[message.BrokerID]int // the number of links with each, in either direction
+	relay bool                     // see countLink
+	// name is that of the peer, while there is only one. hadOthers records a second name beside it.
+	name      string
+	hadOthers bool
+	askedBy   []*channels.Link
+	created   []string // queues that are not reported yet
+}
+
+func (p *Publisher) listenAsSpoke() {
+	p.channels.Opened.Add(p.sendRole)
+	p.channels.Closed.Add(func(l *channels.Link) {
+		p.role.askedBy = slices.DeleteFunc(p.role.askedBy, func(x *channels.Link) bool { return x == l })
+	})
+	p.channels.Handle(askCommand, p.onAsk)
+	p.conns.Opened.Add(func(c *conn.Conn) { p.countBridge(c, 1) })
+	p.conns.Closed.Add(func(c *conn.Conn) { p.countBridge(c, -1) })
+	p.dests.Events.Created.Add(p.reportQueueSoon)
+}
+
+func (p *Publisher) countBridge(c *conn.Conn, by int) {
+	if c.IsBridge {
+		p.countLink(c.Peer.ID, c.Peer.Name, by)
+	}
+}
+
+// countLink records that a link has started or ended, and reports a change of the role. A broker
+// that has had two peers at once stays a relay, because routes through the second may need a
+// detour. Two ids with one name do not count for long: they are a peer and its replacement.
+func (p *Publisher) countLink(peer message.BrokerID, name string, by int) {
+	r := &p.role
+	if len(r.peers) == 0 {
+		r.name = name
+	}
+	r.hadOthers = r.hadOthers || name != r.name
+	r.peers[peer] += by
+	if r.peers[peer] <= 0 {
+		delete(r.peers, peer)
+	}
+	if relay := len(r.peers) > 1 || r.hadOthers; relay != r.relay {
+		r.relay = relay
+		for _, l := range p.channels.All() {
+			p.sendRole(l)
+		}
+	}
+}
+
+func (p *Publisher) sendRole(l *channels.Link) {
+	switch {
+	case !l.Terms.Routed:
+	case p.role.relay, slices.ContainsFunc(p.dests.NetworkDurables(), func(s *dest.Durable) bool {
+		return s.Metadata.Routed && s.Metadata.PeerName != l.PeerName // a peer that is away
+	}):
+		l.Send(roleCommand, roleRelay)
+	case p.cfg.Guarded:
+		l.Send(roleCommand, roleGuarded)
+	default:
+		l.Send(roleCommand, roleSpoke)
+	}
+}
+
+func (p *Publisher) onAsk(l *channels.Link, _ string) (valid bool) {
+	if !slices.Contains(p.role.askedBy, l) {
+		p.role.askedBy = append(p.role.askedBy, l)
+	}
+	// A virtual topic feeds only the queues that exist, and it is their routes that create them.
+	names := p.dests.Virtual().QueuePatterns()
+	for d := range p.dests.Named() {
+		if d.Name.Kind == message.Queue {
+			names = append(names, d.Name.Name)
+		}
+	}
+	sendQueues(l, names)
+	return true
+}
+
+func (p *Publisher) reportQueueSoon(d *dest.Destination) {
+	r := &p.role
+	if len(r.askedBy) == 0 || d.Name.Kind != message.Queue || d.Durable != nil {
+		return
+	}
+	r.created = append(r.created, d.Name.Name)
+	if len(r.created) == 1 {
+		p.rt.Soon(func() {
+			p.reportQueues(r.created)
+			r.created = nil
+		})
+	}
+}
+
+func (p *Publisher) reportQueues(names []string) {
+	for _, l := range p.role.askedBy {
+		sendQueues(l, names)
+	}
+}
+
+// sendQueues reports those of the names that the link may carry.
+func sendQueues(l *channels.Link, names []string) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		d := message.Destination{Kind: message.Queue, Name: name}
+		return !d.IsPattern() && !l.Terms.Permits(d)
+	})
+	for some := range slices.Chunk(names, queuesPerCommand) {
+		body, _ := json.Marshal(some) // it cannot fail for strings
+		l.Send(queuesCommand, string(body))
+	}
+}
+
+// linkChanged counts a link of one of this broker's bridges.
+func (p *Publisher) linkChanged(e network.Event) {
+	if e.Started {
+		p.countLink(e.Peer.ID, e.Peer.Name, 1)
+	} else {
+		p.countLink(e.Peer.ID, e.Peer.Name, -1)
+	}
+}
