@@ -96,6 +96,10 @@
 // its live route, or else of its durable route, and is stored with the message. A network durable
 // without a link hands its messages over to those of routes that open, each in one write group.
 //
+// A hub advertises less to its spokes (package advisory). Its summary of many routes leads to a
+// pseudo broker, network.Beyond, which a spoke treats like any origin. The hub replaces that target
+// by real ones.
+//
 // The broker that owns a message group is computed, not negotiated. Among the brokers with a
 // consumer, it is one that already holds the group's bucket, or else the first by rendezvous
 // hashing (network.Bucket). Held buckets are advertised with the routes and outlive them by the
