@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strconv"
@@ -62,6 +63,14 @@ func (r *retainer) publish(topic string) {
 	r.device(pick(r.mesh, r.Nodes()), 0).Publish(retainedAs(topic, payload), func() {
 		r.latest[topic] = []string{payload}
 	})
+}
+
+// publishUnretained publishes a message that no older retained one may follow.
+func (r *retainer) publishUnretained() {
+	r.published++
+	r.device(pick(r.mesh, r.Nodes()), 0).Publish(sim.Publication{Topic: pick(r.mesh, retainedTopics),
+		Payload: strconv.Itoa(r.published), QoS: 1}, nil)
+	r.Run(100 * time.Millisecond)
 }
 
 func (r *retainer) subscribe(at *sim.Node, filter string) *sim.Device {
@@ -163,7 +172,10 @@ func (r *retainer) wantNoCopiesOnSpokes() {
 func TestBrokersAgreeOnRetainedMessagesAfterCrashesAndCuts(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		r := newRetainer(m)
-		m.injectFaults(nil, r.race)
+		m.injectFaults(nil, func() {
+			r.race()
+			r.publishUnretained()
+		})
 		r.wantAgreement()
 		r.wantOnceAndInOrder()
 		r.wantNoCopiesOnSpokes()
@@ -249,5 +261,58 @@ func TestManyRetainedMessagesCrossOnlyOnceAndAsFastAsTheLinkTakesThem(t *testing
 	m.Run(10 * time.Second)
 	if len(everything.Heard) != topics {
 		t.Errorf("a subscriber of all topics heard %d of %d", len(everything.Heard), topics)
+	}
+}
+
+// deafPeer is the sending side of a link whose peer the test plays.
+type deafPeer struct{}
+
+func (deafPeer) Send(message.Command) {}
+
+func (deafPeer) Room() bool { return true }
+
+func TestABrokerOutlivesDamagedCommandsAboutRetainedMessages(t *testing.T) {
+	m := newMesh(t, 1, shapes[2], 3, policy.NewEntry())
+	hub := m.Nodes()[0]
+	var chunks [][]byte
+	m.Tap(func(_, _ string, cmd any) {
+		if c, ok := cmd.(*message.ControlCommand); ok {
+			kind, body, _ := network.ParseLevel4(c.Command)
+			if words := strings.Fields(body); kind == "retained" && len(words) == 4 {
+				chunk, _ := base64.StdEncoding.DecodeString(words[3])
+				chunks = append(chunks, chunk)
+			}
+		}
+	})
+	r := newRetainer(m)
+	r.race()
+	m.Tap(nil)
+	refused := 0
+	for range 2000 {
+		chunk := slices.Clone(pick(m, chunks))
+		chunk[m.Rand().IntN(len(chunk))] = byte(m.Rand().IntN(256))
+		c := &network.Channel{Peer: "ID:x", Level: network.DeviceLevel, Forwards: true, Receives: true,
+			Out: deafPeer{}}
+		c.Terms.Routed = true
+		hub.Operate(func() {
+			hub.Core().OpenChannel(c)
+			text := network.Level4("retained", "0 0 0 "+base64.StdEncoding.EncodeToString(chunk))
+			if !hub.Core().ChannelCommand(c, text) {
+				refused++
+			}
+			c.Closed = true
+			hub.Core().CloseChannel(c)
+		})
+		m.Run(time.Millisecond)
+	}
+	if refused == 0 {
+		t.Error("no command was refused")
+	}
+	m.device(m.Nodes()[1], 0).Publish(retainedAs("after", "x"), nil)
+	m.Run(time.Second)
+	d := r.subscribe(m.Nodes()[2], "after")
+	m.Run(time.Second)
+	if len(d.Heard) != 1 {
+		t.Errorf("a subscriber heard %v", d.Heard)
 	}
 }

@@ -135,9 +135,7 @@ func (l *link) encodeEntry(e *entry, why cause) {
 		!l.Rights.Has(access.Read, e.name) {
 		return
 	}
-	if s.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
-		s.live = noCopies
-	}
+	s.live = t.liveCopies(e)
 	kind, m := entryFrame, e.published()
 	switch {
 	case m != nil && m.Expired(t.Runtime.Wall()):

@@ -157,7 +157,8 @@ func (l *link) acknowledge(bytes int) {
 
 // receiveChunk handles the frames that a chunk completes, and reports whether they are valid.
 func (l *link) receiveChunk(chunk []byte) (valid bool) {
-	b, valid := append(l.in, chunk...), true
+	l.in = append(l.in, chunk...)
+	b, valid := l.in, true
 	for {
 		skipped := min(l.skip, len(b))
 		b, l.skip = b[skipped:], l.skip-skipped

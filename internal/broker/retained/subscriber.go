@@ -96,11 +96,18 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 	}
 }
 
+// liveCopies is e.live, except that copies which are not stored do not take for ever.
+func (t *Table) liveCopies(e *entry) liveCopies {
+	if e.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
+		return noCopies
+	}
+	return e.live
+}
+
 // expectsLive reports whether the live copy of an entry may still arrive.
 func (t *Table) expectsLive(d *dest.Destination, e *entry) bool {
 	last := t.lastLive.Peek(d)
-	return len(e.path) > 0 && e.live != noCopies && t.Runtime.Mono()-e.since < sweepPeriod &&
-		(last == nil || last.newest != e.time)
+	return len(e.path) > 0 && t.liveCopies(e) != noCopies && (last == nil || last.newest != e.time)
 }
 
 // catchUp gives a version that a peer has sent to the subscribers that may get no live copy.
@@ -205,7 +212,7 @@ func (t *Table) noteGiven(d *dest.Destination, e *entry, s *subscriber, first bo
 	} else {
 		x.later = append(x.later[max(0, len(x.later)+1-maxLater):], e.time)
 	}
-	e.given[s.Number()], d.Repeats = x, e.given.repeats
+	e.given[s.Number()], e.givenAt, d.Repeats = x, t.Runtime.Mono(), e.given.repeats
 }
 
 // repeats implements dest.Destination.Repeats.
@@ -228,7 +235,7 @@ func (g given) repeats(c dest.Consumer, m *message.Message) bool {
 }
 
 func (t *Table) sweepGiven(e *entry) {
-	if e.given != nil && t.Runtime.Mono()-e.since >= sweepPeriod {
+	if e.given != nil && t.Runtime.Mono()-e.givenAt >= sweepPeriod {
 		t.forgetGiven(e)
 	}
 	for number := range e.given { // the order has no effect
