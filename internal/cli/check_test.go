@@ -84,6 +84,7 @@ func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
 func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	type result struct {
 		Verdict        string
+		Notes          []string
 		Files          []struct{ File, Broker, Verdict string }
 		NewlyReachable []struct {
 			From string
@@ -112,6 +113,9 @@ func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	if f := r.Findings[0]; f.Level != "differs" || f.Rule != "new-reach" || f.File != files[1] ||
 		f.Line != 2 || !strings.Contains(f.Fix, "--one-hop") {
 		t.Errorf("the first finding is %+v", f)
+	}
+	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "mixed network") {
+		t.Errorf("the notes are %q", r.Notes)
 	}
 	if r := run("--one-hop"); r.NewlyReachable == nil || len(r.NewlyReachable) > 0 {
 		t.Errorf("with --one-hop: %+v", r.NewlyReachable)

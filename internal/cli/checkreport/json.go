@@ -17,6 +17,7 @@ type report struct {
 	Files          []file              `json:"files"`
 	Findings       []finding           `json:"findings"`
 	NewlyReachable []configcheck.Reach `json:"newlyReachable"`
+	Notes          []string            `json:"notes"`
 }
 
 type file struct {
@@ -59,7 +60,8 @@ type hop struct {
 
 func reportJSON(r *configcheck.Report, o Options) report {
 	out := report{Verdict: r.Verdict(), Findings: findingsJSON(o.shown(r.Findings)),
-		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...)}
+		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...),
+		Notes:          append([]string{}, r.Notes...)}
 	for _, f := range r.Files {
 		entry := file{File: f.Path, Verdict: configcheck.VerdictOf(f.Findings),
 			HTTP: f.HTTP()}

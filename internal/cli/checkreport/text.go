@@ -49,6 +49,13 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 		}
 		printHTTP(w, f)
 	}
+	for _, note := range r.Notes {
+		prefix := "note: "
+		for line := range strings.SplitSeq(note, "\n") {
+			terminal.Fprintln(w, prefix+line)
+			prefix = "    "
+		}
+	}
 	terminal.Fprintln(w, summary(r.Findings, o))
 	_, err := terminal.Fprintln(w, r.Verdict())
 	return err

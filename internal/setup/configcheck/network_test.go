@@ -164,6 +164,27 @@ func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {
 	}
 }
 
+func TestEveryNetworkGetsTheNoteOnMixedNetworks(t *testing.T) {
+	devices := a(to("old", duplex))
+	devices.inside = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"/>` +
+		`<transportConnector uri="mqtt://127.0.0.1:1883"/></transportConnectors>`
+	for _, test := range []struct {
+		brokers []testBroker
+		ending  string // of the note; "" for none
+	}{
+		{[]testBroker{a()}, ""},
+		{[]testBroker{a(to("b", duplex)), b()}, "run ActiveMQ or an older Hopwire."},
+		{[]testBroker{a(to("old", duplex))}, "Peers without a file here: tcp://old:61616."},
+		{[]testBroker{devices}, "move MQTT clients to or from ActiveMQ or an older Hopwire."},
+	} {
+		note := strings.Join(checkNetwork(t, false, test.brokers...).Notes, "")
+		if !strings.HasSuffix(note, test.ending) ||
+			strings.Contains(note, "0.3.0 or later") != (test.ending != "") {
+			t.Errorf("the note is %q, want the ending %q", note, test.ending)
+		}
+	}
+}
+
 func TestAPathNamesItsBridgesOrEveryObstacle(t *testing.T) {
 	line := func(first, second string) []testBroker {
 		return []testBroker{{name: "a", connectors: []string{first}},

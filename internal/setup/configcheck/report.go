@@ -21,6 +21,8 @@ type Report struct {
 	Findings []Finding
 	// NewReach lists the brokers that reach each other between Hopwire brokers and not in ActiveMQ.
 	NewReach []Reach
+	// Notes are paragraphs about what the files cannot show. They do not affect the verdict.
+	Notes []string
 
 	network *topology.Network
 	keys    map[keystore.Files]*tlsconfig.Credentials // nil for files that cannot be read
@@ -52,6 +54,7 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 			r.Findings = append(r.Findings, defaultTTL(n))
 		}
 	}
+	r.noteMixedNetwork()
 	sortFindings(r.Findings, files)
 	return r, nil
 }

@@ -1,0 +1,44 @@
+package configcheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hopwire/internal/config"
+)
+
+// noteMixedNetwork says what a link to ActiveMQ or an older Hopwire lacks. It is a note and no
+// finding, because a file does not show which program its peers run, or will run.
+func (r *Report) noteMixedNetwork() {
+	var unknown []string
+	for _, u := range r.network.Unresolved {
+		if !slices.Contains(unknown, u.URI.String()) {
+			unknown = append(unknown, u.URI.String())
+		}
+	}
+	if len(unknown)+len(r.network.Bridges) == 0 {
+		return
+	}
+	note := []string{
+		"In a mixed network, these work only between Hopwire brokers of 0.3.0 or later:",
+		"network-wide retained messages, MQTT client ids and sessions, shared subscriptions as one",
+		"group, and the return of forwarded jobs to an idle worker.",
+		"The files do not show which brokers run ActiveMQ or an older Hopwire."}
+	if len(unknown) > 0 {
+		note = append(note, "Peers without a file here: "+listOf(unknown, maxListed)+".")
+	}
+	var serving []string
+	for _, n := range r.network.Nodes {
+		if slices.ContainsFunc(Opened(n.Broker), isMQTT) {
+			serving = append(serving, n.Name)
+		}
+	}
+	if len(serving) > 0 {
+		note = append(note, fmt.Sprintf("Brokers that serve MQTT: %s.", listOf(serving, maxListed)),
+			"Do not let a load balancer move MQTT clients to or from ActiveMQ or an older Hopwire.")
+	}
+	r.Notes = append(r.Notes, strings.Join(note, "\n"))
+}
+
+func isMQTT(t *config.Transport) bool { return strings.HasPrefix(t.URI.Scheme, "mqtt") }
