@@ -23,7 +23,7 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover scale sizing deps deps-bench
+.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover devices scale sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -161,6 +161,11 @@ bench-micro:
 failover:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -run 'NoConfirmedMessage/$(STORE)' ./test/failover \
 		-rounds $(or $(ROUNDS),0) -fault '$(FAULT)'
+
+# FLAGS are those of test/devices, such as -seed.
+devices:
+	HOPWIRE_SOAK=1 go test -C test/devices -count 1 -v -timeout 0 -run BehindHAProxy \
+		-devices $(or $(DEVICES),1000) -kills $(or $(KILLS),6) $(FLAGS)
 
 # FLAGS are those of test/scale, such as -stay.
 scale:

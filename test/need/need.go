@@ -248,6 +248,17 @@ func Sources(t testing.TB) string {
 	return dir
 }
 
+// HAProxy requires that load balancer, and returns its path. Only a soak test uses it and
+// `make deps` does not install it, so without it the test is skipped even in CI.
+func HAProxy(t testing.TB) string {
+	t.Helper()
+	p := program("haproxy", "/usr/sbin/haproxy")
+	if p.why != "" {
+		t.Skipf("need.HAProxy: %s; install Debian's package haproxy", p.why)
+	}
+	return p.path
+}
+
 // Root requires root, for network namespaces and small file systems.
 func Root(t testing.TB) {
 	t.Helper()
