@@ -47,8 +47,8 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	}
 	h.lineage = lineage{Login: x.Login, Stamp: x.Stamp, Born: x.Born, Native: x.Native, Pinned: x.pinned,
 		ApartUntil: max(h.ApartUntil, s.t.twins[x.ClientID]), Merged: h.Merged, Sources: h.Sources}
-	s.since = s.t.rt.Mono()
-	s.heard = s.since
+	s.since, s.heard = s.t.rt.Mono(), s.t.rt.Mono()
+	defer s.scatterPacketIDs()
 	if len(offers) == 0 {
 		s.resumeArrival(nil)
 		return resumed
@@ -66,9 +66,20 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	s.inherit(offers, own, &before)
 	s.arrive()
 	s.resumeArrival(offers)
-	// Without the packet ids of the last connection, the client could take a new message for an old one.
-	return !latest.Taken ||
-		!slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
+	return !latest.Taken || !s.hasQoS2() // the client must forget packet ids that are not known here
+}
+
+func (s *Session) hasQoS2() bool {
+	return slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
+}
+
+// scatterPacketIDs continues at a random packet id. The client may have unreleased ones from a broker
+// that cannot be reached, and would take a message with such an id for a duplicate. merge reserves
+// them once that broker is back.
+func (s *Session) scatterPacketIDs() {
+	if (s.t.network.Joined() || s.header.Merged != 0) && s.hasQoS2() {
+		s.lastID = uint16(s.t.rt.Rand())
+	}
 }
 
 // usableOffers returns the offers of sessions that still exist, and ends the others.
@@ -171,12 +182,21 @@ func (s *Session) missing(o *offer) []*Subscription {
 	})
 }
 
-// merge takes from an offer the missing subscriptions, which it returns, and the consumed messages.
+// merge takes from an offer the missing subscriptions, which it returns, the consumed messages, and
+// the packet ids that the next connection must release.
 func (s *Session) merge(o *offer) (added []*Subscription) {
 	for _, sub := range s.missing(o) {
 		added = append(added, s.adopt(sub))
 	}
 	s.header.Merged, s.header.Born = max(s.header.Merged, o.Stamp, 1), max(s.header.Born, o.Born)
+	for _, f := range o.Flights {
+		if f.QoS == 2 && o.from.Path != nil && !s.InFlight(f.ID) && len(s.flights) < maxFlights {
+			s.lastOrder++
+			reserved := &Flight{ID: f.ID, QoS: f.QoS, Order: s.lastOrder}
+			s.addFlight(reserved)
+			s.Release(reserved)
+		}
+	}
 	for filter, encoded := range o.Consumed {
 		digest := s.digestOf(filter)
 		if digest == nil {

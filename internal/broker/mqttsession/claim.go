@@ -120,7 +120,11 @@ func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 }
 
 // ClientIDs implements roaming.Sessions.
-func (t *Table) ClientIDs() []string { return slices.Sorted(maps.Keys(t.byClientID)) }
+func (t *Table) ClientIDs() []string {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(t.byClientID)), maps.Keys(t.claims))
+	slices.Sort(all)
+	return slices.Compact(all)
+}
 
 // ClaimOf implements roaming.Sessions.
 func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {

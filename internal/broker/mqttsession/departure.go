@@ -86,7 +86,7 @@ func (s *Session) depart() {
 
 // describe fills an offer with the session's state.
 func (s *Session) describe(o *offer) {
-	o.Expiry, o.Flights = s.header.Expiry, s.Flights()
+	o.Expiry, o.Flights = s.header.Expiry, s.Flights()[max(0, len(s.flights)-maxFlights):]
 	o.Received, o.Consumed = slices.Sorted(maps.Keys(s.received)), map[string][2][]byte{}
 	for filter, digest := range s.consumed {
 		o.Consumed[filter] = digest.Encode()

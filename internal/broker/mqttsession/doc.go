@@ -8,9 +8,27 @@
 //
 // # Life cycle
 //
-//  1. [Table.Open] gives a connection that has logged in its [Session], an old or a new one.
+//  1. [Table.Claim] asks the other brokers for the session of a connection that has logged in.
+//     [Table.Open] then gives it its [Session], an old or a new one.
 //  2. The front reports subscriptions and packet ids to the Session.
 //  3. When the connection closes, the Table starts the timers for the will and the expiry.
+//
+// # Moving between brokers
+//
+// Each connection has a stamp, and the session belongs to the highest (claim.go). A broker that
+// hears a higher claim (package roaming) closes its connection and offers its state. Its session has
+// then left (departure.go): it still gets what is published, and keeps it until the successor has
+// stored it. The successor (arrival.go) answers each offer with a pull. Every claim, also one that
+// is repeated when a link opens, starts this exchange again, so no note needs to be resent.
+//
+// For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
+// their messages one source after another. Meanwhile a live part (parts.go) gets what is published;
+// it is the last source. A session that leaves before it has finished offers its frozen subscription,
+// followed by its remaining sources. The first live source has all later messages, because the
+// publishers' brokers have never ceased to know it. It is read until they know the successor too.
+//
+// All sources overlap. A successor drops what it has had, and what the client has acknowledged on
+// any broker ([Session.Consumed]). Both sets are in memory only.
 //
 // # Records
 //
@@ -18,7 +36,7 @@
 // records left over from an ended session are not mistaken for those of a new session of the same
 // client. Values are JSON.
 //
-//	mqtt/N           client id, user, expiry interval, time of the disconnect
+//	mqtt/N           client id, user, expiry interval, time of the disconnect, lineage
 //	mqtt/N/s/FILTER  a Subscription
 //	mqtt/N/i/ID      the user, as plain text, of a PUBLISH of QoS 2 whose PUBREL has not arrived
 //	mqtt/N/o/ID      a Flight of QoS 2

@@ -16,6 +16,8 @@ const (
 	maxSources = 32
 	// maxOffers limits the offers that a connect collects.
 	maxOffers = 256
+	// maxFlights limits the packet ids of an offer, so that the front always finds a free one.
+	maxFlights = 1 << 15
 	// maxFilterBytes is the front's limit.
 	maxFilterBytes = 4096
 )
@@ -125,7 +127,7 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 
 func (o *offer) valid(clientID string) bool {
 	return o.Stamp.Valid() && o.Born <= o.Stamp && len(o.Sources) <= maxSources &&
-		(o.Expiry == 0 || len(o.Sources) > 0) &&
+		len(o.Flights) <= maxFlights && (o.Expiry == 0 || len(o.Sources) > 0) &&
 		!slices.ContainsFunc(o.Subscriptions, func(s *Subscription) bool {
 			return s == nil || !s.valid(clientID)
 		}) &&

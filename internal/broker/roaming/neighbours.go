@@ -26,7 +26,7 @@ const (
 
 // Sessions is the table of sessions.
 type Sessions interface {
-	// ClientIDs returns the client ids of all sessions, sorted.
+	// ClientIDs returns the client ids that have a session or are connecting, sorted.
 	ClientIDs() []string
 	// ClaimOf returns the claim of a client id that has a session or is connecting.
 	ClaimOf(clientID string) (c Claim, held bool)

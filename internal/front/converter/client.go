@@ -32,6 +32,12 @@ type Protocol interface {
 	Down(err error)
 }
 
+// Lingerer is a Protocol that may keep a connection in the broker after its socket has closed.
+type Lingerer interface {
+	// Linger reports whether it does. It then calls down later, unless the broker ends the connection.
+	Linger(down func()) bool
+}
+
 // Credentials are a user's name and password.
 type Credentials struct{ User, Password string }
 
@@ -102,6 +108,9 @@ func (c *Client) Unsent(_ message.Command, err error) { c.Session.Close(err.Erro
 
 // Down implements session.Handler.
 func (c *Client) Down(err error) {
+	if l, ok := c.protocol.(Lingerer); ok && l.Linger(func() { c.Down(err) }) {
+		return
+	}
 	if c.Core != nil {
 		c.Session.Cut()
 		c.ackWritten()

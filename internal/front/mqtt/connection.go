@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/fnv"
 	"math"
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/mqttsession"
@@ -35,6 +36,7 @@ type connection struct {
 type claiming struct {
 	connect *connectPacket
 	frames  []message.Command
+	down    func() // set if the socket has closed
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
@@ -144,6 +146,25 @@ func (c *connection) endClaim() {
 	for _, f := range waited.frames {
 		c.client.Receive(f)
 	}
+	if waited.down != nil {
+		waited.down()
+	}
+}
+
+// Linger implements converter.Lingerer. The other brokers give up the session and drop the will
+// although the client has gone, so the connect is completed first. If the client has published, it
+// is completed at once, because its next connection would discard those messages.
+func (c *connection) Linger(down func()) bool {
+	waits := c.claiming != nil && !c.closing &&
+		!slices.ContainsFunc(c.claiming.frames, func(f message.Command) bool {
+			_, atQoS0 := f.(*message.Message)
+			_, above := f.(*publishPacket)
+			return atQoS0 || above
+		})
+	if waits {
+		c.claiming.down = down
+	}
+	return waits
 }
 
 func (c *connection) openSession(p *connectPacket) {
@@ -277,7 +298,7 @@ func (c *connection) Notify(cmd message.Command) {
 
 // Down implements converter.Protocol. If the client sent DISCONNECT, the shutdown counts as clean
 // even if the client closed the socket early, so its sends that are blocked by flow control are
-// still delivered. A client may also publish and close without waiting for its CONNACK.
+// still delivered.
 func (c *connection) Down(error) {
 	c.endClaim()
 	c.executeHeld()
