@@ -24,18 +24,21 @@ type retainer struct {
 	latest      map[string][]string
 	subscribers []*sim.Device
 	persistent  map[*sim.Device]bool
+	publishers  map[*sim.Node]*sim.Device
 }
 
 var retainedTopics = []string{"t/a", "t/b", "t/c"}
 
 func newRetainer(m *mesh) *retainer {
-	r := &retainer{mesh: m, latest: map[string][]string{}, persistent: map[*sim.Device]bool{}}
+	r := &retainer{mesh: m, latest: map[string][]string{}, persistent: map[*sim.Device]bool{},
+		publishers: map[*sim.Node]*sim.Device{}}
 	for _, topic := range retainedTopics {
 		r.latest[topic] = []string{""}
 	}
 	for _, n := range m.Nodes() {
 		n.Skew(pick(m, []time.Duration{0, 0, time.Hour, -time.Hour}))
-		r.device(n, 0).Publish(retainedAs("own/"+n.Name(), "x"), nil)
+		r.publishers[n] = r.device(n, 0)
+		r.publishers[n].Publish(retainedAs("own/"+n.Name(), "x"), nil)
 	}
 	m.Run(2 * time.Second)
 	return r
@@ -60,15 +63,22 @@ func (r *retainer) publish(topic string) {
 		payload = ""
 	}
 	r.latest[topic] = append(r.latest[topic], payload)
-	r.device(pick(r.mesh, r.Nodes()), 0).Publish(retainedAs(topic, payload), func() {
-		r.latest[topic] = []string{payload}
-	})
+	r.publishNow(retainedAs(topic, payload), func() { r.latest[topic] = []string{payload} })
+}
+
+// publishNow publishes at any broker, unless its publisher is not connected. A CONNACK can wait for
+// other brokers, and the payloads would then no longer grow with time.
+func (r *retainer) publishNow(p sim.Publication, confirmed func()) {
+	n := pick(r.mesh, r.Nodes())
+	if c := r.publishers[n].Current(); c != nil && c.Accepted {
+		r.publishers[n].Publish(p, confirmed)
+	}
 }
 
 // publishUnretained publishes a message that no older retained one may follow.
 func (r *retainer) publishUnretained() {
 	r.published++
-	r.device(pick(r.mesh, r.Nodes()), 0).Publish(sim.Publication{Topic: pick(r.mesh, retainedTopics),
+	r.publishNow(sim.Publication{Topic: pick(r.mesh, retainedTopics),
 		Payload: strconv.Itoa(r.published), QoS: 1}, nil)
 	r.Run(100 * time.Millisecond)
 }
@@ -84,6 +94,11 @@ func (r *retainer) subscribe(at *sim.Node, filter string) *sim.Device {
 
 // race publishes and subscribes at almost the same moment.
 func (r *retainer) race() {
+	for _, n := range r.Nodes() {
+		if r.publishers[n].Current() == nil {
+			r.publishers[n] = r.device(n, 0)
+		}
+	}
 	for _, topic := range retainedTopics {
 		r.After(time.Duration(r.Rand().IntN(60))*time.Millisecond, func() { r.publish(topic) })
 		r.subscribe(pick(r.mesh, r.Nodes()), pick(r.mesh, []string{"t/#", "t/+", topic}))
