@@ -37,7 +37,7 @@ func (r *Rights) grant(p *message.Principal, right access.Right) bool {
 }
 
 // Entry is an <authorizationEntry>. It grants rights to the destinations that match a pattern, or
-// any member of a composite.
+// any member of a composite. The destination may contain the user's name (peruser.go).
 type Entry struct {
 	Destination message.Destination
 	Rights
@@ -62,7 +62,7 @@ func (m *Map) May(p *message.Principal, right access.Right, d message.Destinatio
 		return m.Temp == nil || m.Temp.grant(p, right)
 	}
 	for i := range m.Entries {
-		if e := &m.Entries[i]; applies(e.Destination, d) && e.grant(p, right) {
+		if e := &m.Entries[i]; e.appliesFor(p, d) && e.grant(p, right) {
 			return true
 		}
 	}
@@ -82,6 +82,10 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 		for i := range m.Entries {
 			if e := &m.Entries[i]; applies(e.Destination, d) {
 				from(&e.Rights)
+			} else if e.isPerUser() && applies(e.named("*"), d) {
+				for _, group := range e.of(right) {
+					out = append(out, group+" (only the user in the name)")
+				}
 			}
 		}
 		from(m.Default)
@@ -97,7 +101,9 @@ func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
 	}
 	for i := range m.Entries {
 		if e := &m.Entries[i]; e.grant(p, access.Read) {
-			out = append(out, e.Destination.Split()...)
+			for _, d := range e.destinationsFor(p) {
+				out = append(out, d.Split()...)
+			}
 		}
 	}
 	return out
@@ -136,6 +142,16 @@ func (m *Map) readGrants() map[readGrant]bool {
 	add(message.Destination{}, m.Default)
 	add(message.Destination{Kind: message.TempQueue}, m.Temp)
 	return grants
+}
+
+// appliesFor reports whether the entry covers d for a user.
+func (e *Entry) appliesFor(p *message.Principal, d message.Destination) bool {
+	if !e.isPerUser() {
+		return applies(e.Destination, d)
+	}
+	return slices.ContainsFunc(e.destinationsFor(p), func(own message.Destination) bool {
+		return applies(own, d)
+	})
 }
 
 // applies reports whether an entry's pattern covers d, which may itself be a consumer's pattern.

@@ -137,3 +137,36 @@ func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) 
 		t.Error("the default entry gives a right to temporary destinations")
 	}
 }
+
+func TestAnEntryWithTheUserGivesEachUserOnlyTheirOwn(t *testing.T) {
+	m := &Map{Entries: []Entry{{dest("topic://devices.{user}.>"), all(groups("devices"))}}}
+	may := func(p message.Principal, name string) bool {
+		p.Groups = []string{"devices"}
+		return m.May(&p, access.Read, dest("topic://"+name))
+	}
+	pump := message.Principal{User: "pump7"}
+	if !may(pump, "devices.pump7.state") || may(pump, "devices.pump8.state") ||
+		may(pump, "devices.{user}.state") || may(pump, "devices.>") {
+		t.Error("pump7 must have its own topics, and no others")
+	}
+	if m.May(&pump, access.Read, dest("topic://devices.pump7.state")) {
+		t.Error("a user outside the group has the right")
+	}
+	mapped := message.Principal{User: "pump8", Names: []string{"pump7"}}
+	if !may(mapped, "devices.pump7.state") || may(mapped, "devices.pump8.state") {
+		t.Error("the name of the login module must count, not the one that the client claims")
+	}
+	for _, name := range []string{"", "*", ">", "pump7.state", "x,devices", "a/b", "#", "+", " pump7",
+		"x,queue://>", "pump7?x", "a\x00"} {
+		p := message.Principal{User: name, Groups: []string{"devices"}}
+		if got := m.Readable(&p); len(got) > 0 || may(p, "devices.pump7.state") ||
+			may(p, "devices."+name+".state") {
+			t.Errorf("the name %q gains a right; it may read %v", name, got)
+		}
+	}
+	want := "devices (only the user in the name)"
+	if got := m.Groups(access.Read, dest("topic://devices.pump8.state")); len(got) != 1 ||
+		got[0] != want {
+		t.Errorf("the explanation names %q, want %q", got, want)
+	}
+}
