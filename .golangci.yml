@@ -141,7 +141,7 @@ linters:
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/platform, hopwire/internal/base/rungroup,
             hopwire/internal/domain/message, hopwire/internal/netio/address,
-            hopwire/internal/netio/tlsconfig$]
+            hopwire/internal/netio/tlsconfig$, github.com/pires/go-proxyproto]
         # A session knows no protocol and no broker.
         session:
           <<: *layer

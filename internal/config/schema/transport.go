@@ -305,6 +305,8 @@ var uriOptions = []*Element{
 		Attributes: slices.Concat([]Attribute{
 			attr("maximumConnections", Int, "2147483647", Supported,
 				"how many connections the connector accepts").from(0),
+			attr("proxyProtocolFrom", Text, "", Supported, "the addresses and ranges of load balancers, "+
+				"separated by commas. Their connections must begin with a header of the PROXY protocol"),
 			attr("backlog", Int, "5000", NoEffect, ""),
 			attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
 				intFrom(0),

@@ -26,6 +26,7 @@ type Conn struct {
 	raw rawIO
 	tls *secured // if the connection is encrypted
 
+	client net.Addr  // as a PROXY header has named it; may be nil
 	below  *Conn     // what carries it, if it is a MessageConn
 	peeked []byte    // read by PeekByte, and not yet by Read
 	armed  time.Time // when WriteAll set the write deadline
@@ -56,6 +57,15 @@ func Wrap(c net.Conn, o Options) *Conn {
 
 // Options returns the connection's options.
 func (c *Conn) Options() Options { return c.opt }
+
+// RemoteAddr implements net.Conn. Behind a load balancer that sends the PROXY protocol, it is the
+// client's address.
+func (c *Conn) RemoteAddr() net.Addr {
+	if c.client != nil {
+		return c.client
+	}
+	return c.Conn.RemoteAddr()
+}
 
 // Remote returns the peer's address in ActiveMQ's form: "tcp://host:port", or "vm://name#1" for a
 // connection within the process.

@@ -100,7 +100,7 @@ func (l *Listener) Close() error { return l.l.Close() }
 
 // Serve accepts connections until ctx ends or Close is called. It passes each to handle, which must
 // not block and must eventually close it. If the process runs out of open files, Serve waits and
-// retries. With TLS, handle is called after the handshake, from several goroutines.
+// retries. With TLS or the PROXY protocol, handle is called after those, from several goroutines.
 func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 	defer context.AfterFunc(ctx, func() { l.l.Close() })()
 	if hs, secured := l.handshakes, handle; hs != nil {
@@ -109,6 +109,11 @@ func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 		handle = func(socket *Conn) { hs.start(socket, secured) }
 	} else if l.Encrypted() {
 		return message.Errorf(message.IllegalState, "%s has no certificate", l.uri)
+	}
+	if len(l.opt.Proxies) > 0 {
+		p, next := &proxies{listener: l, group: rungroup.New(ctx)}, handle
+		defer func() { p.group.Stop(); _ = p.group.Wait() }() // reading a header returns no error
+		handle = func(c *Conn) { p.start(c, next) }
 	}
 	pause := time.Duration(0)
 	for {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,9 @@ type Options struct {
 	KeepAlive          bool          // TCP keep-alive
 	InactivityMonitor  bool          // useInactivityMonitor, default true
 	SendKeepAlive      bool          // useKeepAlive, default true
+
+	// Proxies (proxyProtocolFrom) are the addresses whose connections begin with a PROXY header.
+	Proxies []netip.Prefix
 
 	TLS tlsconfig.Options // only for a scheme with TLS
 
@@ -168,6 +172,8 @@ func (o *Options) set(name, value string) (known bool, allowed string) {
 	switch name {
 	case "maximumConnections":
 		return true, number(value, &o.MaximumConnections, 0, math.MaxInt32)
+	case "proxyProtocolFrom":
+		return true, parseProxies(value, &o.Proxies)
 	case "connectionTimeout":
 		return true, millis(value, &o.ConnectionTimeout)
 	case "protocolDetectionTimeOut":
