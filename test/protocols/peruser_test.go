@@ -90,10 +90,10 @@ func TestADeviceReachesNoQueueOfAnotherThroughAWildcard(t *testing.T) {
 	check(t, err)
 	status, err := b.Status(ctx)
 	check(t, err)
-	for _, q := range status.Queues {
+	for _, q := range status.Destinations {
 		if q.Name == "dev.ann.in" && q.Size == 1 && q.Consumers == 0 {
 			return
 		}
 	}
-	t.Errorf("want ann's queue with her message and no consumer, got %+v", status.Queues)
+	t.Errorf("want ann's queue with her message and no consumer, got %+v", status.Destinations)
 }

@@ -66,7 +66,7 @@ func TestTheBrokerSeesTheClientsBehindHAProxy(t *testing.T) {
 	}
 	clients, err := b.Clients(ctx)
 	check(t, err)
-	for _, c := range clients.Connections.Items {
+	for _, c := range clients.Connections {
 		if !strings.HasPrefix(c.Address, want[c.ClientID]) {
 			t.Errorf("%s is at %s, want %s", c.ClientID, c.Address, want[c.ClientID])
 		}
