@@ -199,6 +199,9 @@ func (n *subscription) attach(d *dest.Destination) {
 // applyDemand passes to a queue what follows from the remote consumers.
 func (n *subscription) applyDemand(c cursor) {
 	c.Ungrouped = n.sub.Routed && c.dest.LeasesGroups()
+	if n.sub.Routed && len(n.sub.Info.BrokerPath) > 1 {
+		c.Origin = n.origin()
+	}
 	if n.sub.Weighted {
 		c.SetWeight(1 + n.sub.Others)
 	}

@@ -31,6 +31,8 @@ type Traits struct {
 	// Link groups the network subscriptions of one bridge. If it is empty, the subscription shares
 	// with no other.
 	Link message.ConnectionID
+	// Origin is the consumers' broker, if the subscription is a route to one beyond the peer.
+	Origin message.BrokerID
 }
 
 // Cursor is the dispatch state of one subscription in one queue.

@@ -134,10 +134,10 @@ func (q *Queue) decideGroup(c *Cursor, e *Entry) message.Decision {
 }
 
 // actsFor reports whether the cursor may take entries of the owner's groups. The subscriptions of
-// one bridge may: they lead to the same remote queue, which keeps groups together itself. Leaving
+// one bridge may if they lead to the same remote queue, which keeps groups together itself. Leaving
 // an entry to one that is full or closing would let later entries overtake it on the same link.
 func (c *Cursor) actsFor(owner *Cursor) bool {
-	return owner == c || owner != nil && c.Network && c.link == owner.link
+	return owner == c || owner != nil && c.Network && c.link == owner.link && c.Origin == owner.Origin
 }
 
 // passed reports whether the cursor has refused the entry and has no retry scheduled.
