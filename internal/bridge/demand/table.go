@@ -38,9 +38,8 @@ type Config struct {
 // the demands of its destination and the topic patterns; only a change of a pattern examines all.
 type Table[E Entry] struct {
 	Config
-	Rules  options.Rules
-	Peer   message.BrokerID // the caller sets it before adding consumers
-	Beyond message.BrokerID // the target of the local broker's summary routes
+	Rules options.Rules
+	Peer  message.BrokerID // the caller sets it before adding consumers
 
 	newEntry      func() E
 	all           []E    // unordered
@@ -56,7 +55,6 @@ type Table[E Entry] struct {
 // NewTable returns an empty table. newEntry allocates the struct that holds a new demand.
 func NewTable[E Entry](c Config, newEntry func() E) *Table[E] {
 	return &Table[E]{Config: c, Rules: options.NewRules(c.Options), newEntry: newEntry,
-		Beyond:     network.Beyond(c.Self),
 		byConsumer: map[message.ConsumerID][]E{}, byDestination: map[message.Destination][]E{},
 		subscribers: map[consumerKey]message.ConsumerID{}, tooFar: newTooFar()}
 }
@@ -119,8 +117,10 @@ func (t *Table[E]) IsRoute(c *message.ConsumerInfo, remote network.RemoteDemand)
 // CheckRoute returns why this broker cannot use a route of the peer, or "" if it can.
 func (t *Table[E]) CheckRoute(path []message.BrokerID) message.Reason {
 	switch {
-	case message.Visited(path, t.Self), message.Visited(path, t.Beyond):
+	case message.Visited(path, t.Self):
 		return message.AlreadyVisited
+	case len(path) > 1 && network.IsBeyond(path[0]): // a summary is only for the hub's own spokes
+		return message.OtherRoute
 	case len(path) >= MaxDistance, message.Brokers(path) < len(path), message.Visited(path, t.Peer),
 		slices.Contains(path, ""):
 		return message.Implausible

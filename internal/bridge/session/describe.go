@@ -28,10 +28,10 @@ func (d *demandSub) description() network.RemoteDemand {
 
 // weighted reports whether the subscription gets one round-robin share per consumer. The consumers
 // of a broker beyond the peer are always merged, so weighting replaces conduitSubscriptions="false"
-// for them.
+// for them. A hub's summary always stands for several routes.
 func (d *demandSub) weighted() bool {
 	o := d.session.opts
-	return o.WeighConsumers || d.Far() && !o.ConduitSubscriptions
+	return o.WeighConsumers || d.Far() && !o.ConduitSubscriptions || network.IsBeyond(d.Origin)
 }
 
 // onDemandUpdate handles a change in the remote demand behind a known subscription on the peer.

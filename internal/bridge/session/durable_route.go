@@ -232,11 +232,25 @@ func (g *Group) planFor(topic message.Destination, durables []network.NetworkDur
 			} else if x.session != nil && x.session.durables.knowsAllSubscribers(topic) {
 				c.replace(w, x)
 				continue
+			} else if x.session == nil && network.IsBeyond(w.Origin()) && c.hasLeftHub(&p) {
+				continue
 			}
 			c.keep(w, x)
 		}
 	}
 	return c
+}
+
+// hasLeftHub reports whether this broker has moved from the hub of a network durable to another
+// peer, long enough ago for the hub's other spokes to have followed. The summary's messages then go
+// to the subscribers that the new peer knows.
+func (c *routePlan) hasLeftHub(p *network.NetworkDurable) bool {
+	g := c.group
+	c.unsettled = true
+	return g.orphans.Reason(p) != "" && slices.ContainsFunc(c.nextHops, func(x *nextHop) bool {
+		s := x.session
+		return s != nil && g.env.Mono()-s.began >= bypassWait && s.table.HasDurableFor(c.topic)
+	})
 }
 
 // keep enters a durable route, unless a route to its broker is known that is no longer.

@@ -27,7 +27,7 @@ func (d *demandSub) isTarget(m *message.Message, topic message.Destination) bool
 	}
 	if len(m.BrokerPath) > 0 {
 		to := network.Targets(m)
-		return slices.Contains(to, d.target()) || slices.Contains(to, d.session.table.Beyond) &&
+		return slices.Contains(to, d.target()) || network.HasBeyond(to) &&
 			d.HasConsumers() && !d.OwnVirtual() && !message.Visited(m.BrokerPath, d.target())
 	}
 	return !d.Far() || !d.session.group.feedsDirectly(d.Origin, topic)

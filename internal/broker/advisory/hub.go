@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/dest"
@@ -17,8 +18,8 @@ import (
 // A hub that advertised every route to every spoke would do work in the square of their number. A
 // spoke is a broker with a single peer, so it has no choice among paths and needs less:
 //
-//   - Of the consumers of a queue, it hears only if it has that queue. Messages wait in it until the
-//     routes arrive. Topics are not filtered, because their messages cannot wait.
+//   - Of the consumers of a queue, it hears only if it has that queue. A new queue dispatches nothing until
+//     the routes have arrived. Topics are not filtered, because their messages cannot wait.
 //   - Many like routes to one destination are advertised as one summary (summary.go).
 //
 // Both are decided here, by leaving advisories out. The spoke's bridge treats the rest as always.
@@ -28,6 +29,13 @@ const (
 	maxSpokeQueueBytes = 4 << 20
 	queueOverhead      = 100 // bytes for each queue, besides its name
 	maxSpokePatterns   = 100
+)
+
+// Limits of the syncCommands of one spoke.
+const (
+	maxSyncs     = 1000 // unanswered at once
+	maxSyncBytes = 20
+	syncPoll     = 10 * time.Millisecond
 )
 
 // spoke is a peer that has links of network.DeviceLevel.
@@ -41,6 +49,7 @@ type spoke struct {
 	queues   map[string]bool
 	bytes    int // of queues
 	patterns policy.List
+	syncs    int // unanswered
 }
 
 // Number implements lists.Numbered.
@@ -78,6 +87,8 @@ func (p *Publisher) listenAsHub() {
 	p.channels.Closed.Add(p.removeSpokeLink)
 	p.channels.Handle(roleCommand, p.onRole)
 	p.channels.Handle(queuesCommand, p.onQueues)
+	p.channels.Handle(syncCommand, p.onSync)
+	p.channels.Handle(goneCommand, p.onGone)
 }
 
 func (p *Publisher) addSpokeLink(l *channels.Link) {
@@ -219,6 +230,40 @@ func (p *Publisher) onQueues(l *channels.Link, body string) (valid bool) {
 		p.emitClients(emit, topics)
 		p.emitRoutes(emit, topics)
 		p.emitSummaries(emit, topics)
+	}
+	return true
+}
+
+// onSync answers when no advisory waits for the spoke any more. The spoke has a timeout, so the hub
+// may give up, and may leave out the answers to a flood.
+func (p *Publisher) onSync(l *channels.Link, number string) (valid bool) {
+	s := p.hub.spokes[l.Peer]
+	if len(number) > maxSyncBytes || s.syncs >= maxSyncs {
+		return len(number) <= maxSyncBytes
+	}
+	s.syncs++
+	until := p.rt.Mono() + routeWait
+	var answer func()
+	answer = func() {
+		if p.rt.Mono() < until && (p.Backlogged(s.id) ||
+			p.AnyBridgeTo(s.id, func(b Bridge) bool { return b.Backlog().Len() > 0 })) {
+			p.rt.After(syncPoll, answer)
+			return
+		}
+		s.syncs--
+		l.Send(syncedCommand, number)
+	}
+	p.rt.Soon(answer)
+	return true
+}
+
+// onGone forgets a spoke's queue, unless the spoke still has to hear of the end of its consumers.
+func (p *Publisher) onGone(l *channels.Link, name string) (valid bool) {
+	s, d := p.hub.spokes[l.Peer], message.Destination{Kind: message.Queue, Name: name}
+	if q := p.dests.Find(d); s.queues[name] && (q == nil || len(q.Consumers)+len(q.Bridges) == 0) {
+		p.hub.byQueue.Remove(d, s)
+		delete(s.queues, name)
+		s.bytes -= len(name) + queueOverhead
 	}
 	return true
 }

@@ -71,7 +71,8 @@ type Publisher struct {
 func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
-		subs: newSubscribers(), demand: newDemand(), role: spokeRole{peers: map[message.BrokerID]int{}},
+		subs: newSubscribers(), demand: newDemand(),
+		role: spokeRole{peers: map[message.BrokerID]int{}, waiting: map[string][]*dest.Destination{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
 			apart: map[memberKey]bool{}}}}

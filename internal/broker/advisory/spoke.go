@@ -3,6 +3,8 @@ package advisory
 import (
 	"encoding/json"
 	"slices"
+	"strconv"
+	"time"
 
 	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/conn"
@@ -21,6 +23,12 @@ const (
 	askCommand = "queues?"
 	// queuesCommand has a JSON list of queue names and patterns.
 	queuesCommand = "queues"
+	// syncCommand has a number. The hub returns it in a syncedCommand, after the advisories for all
+	// queues that were reported before.
+	syncCommand   = "sync"
+	syncedCommand = "synced"
+	// goneCommand has the name of a queue that the spoke has removed.
+	goneCommand = "gone"
 )
 
 // The bodies of a roleCommand.
@@ -35,6 +43,9 @@ const (
 // queuesPerCommand keeps a queuesCommand far below the size limit of a frame.
 const queuesPerCommand = 100
 
+// routeWait is how long a new queue waits for the hub's routes at most.
+const routeWait = 2 * time.Second
+
 // spokeRole is what this broker reports to its peers about itself.
 type spokeRole struct {
 	peers map[message.BrokerID]int // the number of links with each, in either direction
@@ -43,7 +54,9 @@ type spokeRole struct {
 	name      string
 	hadOthers bool
 	askedBy   []*channels.Link
-	created   []string // queues that are not reported yet
+	created   []*dest.Destination            // queues that are not reported yet
+	waiting   map[string][]*dest.Destination // for their routes, by the number of a syncCommand
+	syncs     int
 }
 
 func (p *Publisher) listenAsSpoke() {
@@ -54,7 +67,9 @@ func (p *Publisher) listenAsSpoke() {
 	p.channels.Handle(askCommand, p.onAsk)
 	p.conns.Opened.Add(func(c *conn.Conn) { p.countBridge(c, 1) })
 	p.conns.Closed.Add(func(c *conn.Conn) { p.countBridge(c, -1) })
+	p.channels.Handle(syncedCommand, p.onSynced)
 	p.dests.Events.Created.Add(p.reportQueueSoon)
+	p.dests.Events.Removed.Add(p.reportRemoved)
 }
 
 func (p *Publisher) countBridge(c *conn.Conn, by int) {
@@ -115,15 +130,54 @@ func (p *Publisher) onAsk(l *channels.Link, _ string) (valid bool) {
 
 func (p *Publisher) reportQueueSoon(d *dest.Destination) {
 	r := &p.role
-	if len(r.askedBy) == 0 || d.Name.Kind != message.Queue || d.Durable != nil {
+	if d.Name.Kind != message.Queue || d.Durable != nil || !slices.ContainsFunc(r.askedBy,
+		func(l *channels.Link) bool { return d.Name.IsPattern() || l.Terms.Permits(d.Name) }) {
 		return
 	}
-	r.created = append(r.created, d.Name.Name)
+	// A local consumer or a wildcard's route could take the messages of an exclusive consumer, of a
+	// group or of a higher priority.
+	d.Queue.AwaitRoutes(true)
+	r.created = append(r.created, d)
 	if len(r.created) == 1 {
-		p.rt.Soon(func() {
-			p.reportQueues(r.created)
-			r.created = nil
-		})
+		p.rt.Soon(p.reportCreated)
+	}
+}
+
+func (p *Publisher) reportCreated() {
+	r := &p.role
+	var names []string
+	for _, d := range r.created {
+		if !d.Gone {
+			names = append(names, d.Name.Name)
+		}
+	}
+	p.reportQueues(names)
+	r.syncs++
+	number := strconv.Itoa(r.syncs)
+	r.waiting[number], r.created = r.created, nil
+	for _, l := range r.askedBy {
+		l.Send(syncCommand, number)
+	}
+	p.rt.After(routeWait, func() { p.onSynced(nil, number) })
+}
+
+func (p *Publisher) onSynced(_ *channels.Link, number string) (valid bool) {
+	for _, d := range p.role.waiting[number] {
+		if !d.Gone {
+			d.Queue.AwaitRoutes(false)
+		}
+	}
+	delete(p.role.waiting, number)
+	return true
+}
+
+func (p *Publisher) reportRemoved(d *dest.Destination) {
+	if d.Name.Kind == message.Queue && d.Durable == nil && !d.Name.IsPattern() {
+		for _, l := range p.role.askedBy {
+			if l.Terms.Permits(d.Name) {
+				l.Send(goneCommand, d.Name.Name)
+			}
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
@@ -22,6 +23,8 @@ type Bridge interface {
 	// Matches.
 	ReceivesAdvisories(topic message.Destination) bool
 	PublishAdvisory(m *message.Message)
+	// Backlog has the advisories that wait for the link.
+	Backlog() *dest.Backlog
 }
 
 // subscribers indexes the subscribers of advisory topics.

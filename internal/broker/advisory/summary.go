@@ -191,7 +191,8 @@ func (p *Publisher) activate(x *summary, prefetch int) {
 	x.info = &message.ConsumerInfo{Destination: x.key.dest, Priority: x.key.priority,
 		ID:                  message.ConsumerID{Connection: p.rt.ConnectionID() + "<summary", Value: number},
 		NetworkSubscription: true, BrokerPath: []message.BrokerID{beyond}}
-	x.props = network.RemoteDemand{Routed: true, Prefetch: prefetch}.Properties()
+	x.props = network.RemoteDemand{Routed: true, Prefetch: prefetch,
+		Others: len(x.members) - 1}.Properties()
 	if x.key.durable {
 		x.info.ClientID = string(beyond)
 		x.info.SubscriptionName = network.DurablePrefix + strconv.FormatInt(number, 10)

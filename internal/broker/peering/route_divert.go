@@ -85,6 +85,10 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 		to[0] == network.AllBrokers) {
 		return message.Refused(message.BridgeDown)
 	}
+	if network.HasBeyond(to) && slices.ContainsFunc(v.from.Metadata.Ways,
+		func(w network.DurableRoute) bool { return network.IsBeyond(w.Origin()) }) {
+		return message.Refused(message.BridgeDown) // only the hub knows all of these targets
+	}
 	for _, l := range v.planFor(e).legs {
 		if s := l.binding.Sub; s.Bridge != nil && s.Metadata.Peer != v.from.Metadata.Peer && l.used() {
 			return message.Decision{}

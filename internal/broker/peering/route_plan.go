@@ -79,7 +79,7 @@ func (l *leg) targets() []message.BrokerID {
 // planFor plans a message. The result is valid until the next call.
 func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl := &p.plan
-	a.summary = slices.Contains(a.to, p.beyond)
+	a.summary = network.HasBeyond(a.to)
 	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
 	clear(pl.byPeer)
 	clear(pl.byBroker)

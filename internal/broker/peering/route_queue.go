@@ -10,10 +10,6 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// summaryWait is how long a message that came by a summary route waits for another broker's
-// consumers, before it may return to those of its sender.
-const summaryWait = time.Second
-
 // decideRouted is a route's dispatch decision for a queue message that has come from a peer. A
 // message with a target keeps to the route to that broker, which gets shorter with each hop. One
 // that has reached its target, or whose target is unreachable, takes another route only if no local
@@ -26,8 +22,9 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	switch {
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
 	case k.underway && to[0] == n.p.beyond: // a spoke has left the choice to this hub
-		if at := e.Arrived + summaryWait; now < at && message.Visited(e.Message.BrokerPath, n.sub.Peer) {
-			return message.RefusedUntil(message.ReplayDelay, at)
+		if message.Visited(e.Message.BrokerPath, n.sub.Peer) &&
+			(k.LocalConsumer(true) || k.hasRouteOnward()) {
+			return message.RefusedUntilConsumersChange(message.OtherRoute)
 		}
 	case k.underway && k.hasRoute(to[0]):
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
@@ -42,5 +39,14 @@ func (k *candidate) hasRoute(to message.BrokerID) bool {
 	return slices.ContainsFunc(k.dest.Bridges, func(b dest.Bridge) bool {
 		s := b.Subscription()
 		return s.Routed && dest.RouteOrigin(s) == to && !dest.IsFinalRefusal(s.Filter.Decide(k))
+	})
+}
+
+// hasRouteOnward reports whether a route will take the message that does not lead back.
+func (k *candidate) hasRouteOnward() bool {
+	return slices.ContainsFunc(k.dest.Bridges, func(b dest.Bridge) bool {
+		s := b.Subscription()
+		return s.Routed && !message.Visited(k.m.BrokerPath, s.Peer) &&
+			!dest.IsFinalRefusal(s.Filter.Decide(k))
 	})
 }

@@ -22,7 +22,9 @@ var (
 // may both pass this one.
 func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool) {
 	a := addressed{m: s.Message.Clone(), to: network.Targets(s.Message)}
-	passing = slices.Contains(a.to, network.TransitOnly)
+	// This broker is among those beyond another hub.
+	passing = slices.Contains(a.to, network.TransitOnly) &&
+		(!network.HasBeyond(a.to) || slices.Contains(a.to, p.beyond))
 	network.SetTargets(s.Message, relayed)
 	p.ingress.Stamp(a.m, true)
 	if a.m.Expired(p.rt.Wall()) {
@@ -41,7 +43,7 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	pl := p.planFor(topic, a)
 	pl.addNonDurable(topic, a.m, p.rt.Mono())
 	if passing {
-		pl.addUnrouted(topic, a, p.beyond)
+		pl.addUnrouted(topic, a)
 	}
 	if len(groups) > 0 || slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
 		if s.RecordRelay(topic, a.m, a.to) {
@@ -65,14 +67,14 @@ func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m
 // addUnrouted gives the targets that have no route to the subscriptions that follow a TTL, because
 // a connector may have been given a TTL while the message waited. If there are none, the targets'
 // subscribers are gone.
-func (pl *plan) addUnrouted(topic *dest.Destination, a addressed, beyond message.BrokerID) {
-	handled := map[message.BrokerID]bool{network.TransitOnly: true, beyond: true}
+func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
+	handled := map[message.BrokerID]bool{network.TransitOnly: true}
 	for _, b := range topic.Bridges {
 		handled[dest.RouteOrigin(b.Subscription())] = true
 	}
 	var unrouted []message.BrokerID
 	for _, id := range a.to {
-		if !handled[id] && !pl.serves(id) {
+		if !handled[id] && !pl.serves(id) && !network.IsBeyond(id) {
 			handled[id], unrouted = true, append(unrouted, id)
 		}
 	}

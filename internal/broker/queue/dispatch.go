@@ -68,6 +68,12 @@ func (q *Queue) Suspend(on bool) {
 	}
 }
 
+// AwaitRoutes stops or resumes all deliveries, while a new queue learns of its remote consumers.
+func (q *Queue) AwaitRoutes(on bool) {
+	q.awaitsRoutes = on
+	q.Suspend(q.suspended)
+}
+
 // Suspended reports whether an operator has paused the queue.
 func (q *Queue) Suspended() bool { return q.suspended }
 

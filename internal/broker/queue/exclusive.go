@@ -50,6 +50,9 @@ func (q *Queue) unpacedGate(c *Cursor, now time.Duration) message.Decision {
 	if q.suspended {
 		return message.RefusedUntilReady(message.Paused)
 	}
+	if q.awaitsRoutes {
+		return message.RefusedUntilReady(message.Rerouting)
+	}
 	if q.owner != nil && q.owner != c && !q.owner.Network {
 		return message.RefusedUntilReady(message.ExclusiveOwned)
 	}

@@ -85,7 +85,8 @@ type Queue struct {
 	// that entry, if DeliverWhenDurable; retried at each dispatch in case the disk is full
 	awaited *Entry
 	// suspended closes the gate of every cursor; see Suspend.
-	suspended bool
+	suspended    bool
+	awaitsRoutes bool // see AwaitRoutes
 }
 
 // New returns an empty queue whose sequences start at first.

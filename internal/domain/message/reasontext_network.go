@@ -40,7 +40,7 @@ var forwardingReasons = []ReasonText{
 			" route to the consumers. On a topic it counts messages that were not sent here for the" +
 			" brokers behind this bridge, which is normal in a mesh. On a network durable subscription," +
 			" another one keeps the message."},
-	{Rerouting, "a route has closed and a longer one is about to open",
+	{Rerouting, "a route is about to open, after another has closed or for a spoke's new queue",
 		"wait 250 ms, or longer on slow links", ""},
 	{GroupElsewhere, "the message group may belong to another broker",
 		"free capacity on the route to that broker, close the group's consumer, or wait for" +

@@ -28,6 +28,10 @@ const beyondPrefix = "<brokers beyond "
 // the brokers that the hub has routes to.
 func Beyond(hub message.BrokerID) message.BrokerID { return beyondPrefix + hub + ">" }
 
+// HasBeyond reports whether the targets of a topic message leave the choice to its receiver. That
+// need not be the hub that they name, because a backlog can outlast its hub.
+func HasBeyond(targets []message.BrokerID) bool { return slices.ContainsFunc(targets, IsBeyond) }
+
 // IsBeyond reports whether an id is a result of Beyond.
 func IsBeyond(id message.BrokerID) bool { return strings.HasPrefix(string(id), beyondPrefix) }
 
