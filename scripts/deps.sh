@@ -51,6 +51,7 @@ packages() {
   command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
   command -v npm >/dev/null || need+=(nodejs npm)
   [ -x /usr/sbin/slapd ] || services+=(slapd)
+  [ -x /usr/sbin/haproxy ] || services+=(haproxy)
   [ -x /usr/sbin/mosquitto ] || services+=(mosquitto)
   [ -x /usr/sbin/pgbouncer ] || services+=(pgbouncer)
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || services+=(postgresql)

@@ -56,6 +56,7 @@ func jars(name string) probe { return javaDirectory(filepath.Join(Cache(), name)
 
 func slapd() probe     { return file(cmp.Or(os.Getenv("HOPWIRE_SLAPD"), "/usr/sbin/slapd")) }
 func pgBouncer() probe { return file("/usr/sbin/pgbouncer") }
+func haproxy() probe   { return program("haproxy", "/usr/sbin/haproxy") }
 func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
 func promtool() probe { return program("promtool", filepath.Join(Cache(), "promtool", "promtool")) }
@@ -113,6 +114,7 @@ func Missing() (lines []string) {
 	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
 		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
 		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
+		{"HAProxy", haproxy()},
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
@@ -248,15 +250,10 @@ func Sources(t testing.TB) string {
 	return dir
 }
 
-// HAProxy requires that load balancer, and returns its path. Only a soak test uses it and
-// `make deps` does not install it, so without it the test is skipped even in CI.
+// HAProxy requires that load balancer, and returns its path.
 func HAProxy(t testing.TB) string {
 	t.Helper()
-	p := program("haproxy", "/usr/sbin/haproxy")
-	if p.why != "" {
-		t.Skipf("need.HAProxy: %s; install Debian's package haproxy", p.why)
-	}
-	return p.path
+	return require(t, "HAProxy", haproxy())
 }
 
 // Root requires root, for network namespaces and small file systems.

@@ -91,7 +91,7 @@ func TestADeviceReachesNoQueueOfAnotherThroughAWildcard(t *testing.T) {
 	status, err := b.Status(ctx)
 	check(t, err)
 	for _, q := range status.Destinations {
-		if q.Name == "dev.ann.in" && q.Size == 1 && q.Consumers == 0 {
+		if q.Name == "queue://dev.ann.in" && q.Size == 1 && q.Consumers == 0 {
 			return
 		}
 	}
