@@ -45,8 +45,9 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 		s.describe(own)
 		offers = append(offers, own)
 	}
-	h.lineage = lineage{Login: x.Login, Stamp: x.Stamp, Born: x.Born, Native: x.Native, Pinned: x.pinned,
-		ApartUntil: max(h.ApartUntil, s.t.twins[x.ClientID]), Merged: h.Merged, Sources: h.Sources}
+	h.lineage = lineage{Login: x.Login, Stamp: x.Stamp, Born: x.Born, Native: x.Native,
+		Pinned: x.pinned, ApartUntil: max(h.ApartUntil, s.t.twins[x.ClientID]), Merged: h.Merged,
+		Sources: h.Sources}
 	s.since, s.heard = s.t.rt.Mono(), s.t.rt.Mono()
 	defer s.scatterPacketIDs()
 	if len(offers) == 0 {
@@ -73,9 +74,9 @@ func (s *Session) hasQoS2() bool {
 	return slices.ContainsFunc(s.Subscriptions(), func(sub *Subscription) bool { return sub.QoS == 2 })
 }
 
-// scatterPacketIDs continues at a random packet id. The client may have unreleased ones from a broker
-// that cannot be reached, and would take a message with such an id for a duplicate. merge reserves
-// them once that broker is back.
+// scatterPacketIDs continues at a random packet id. The client may have unreleased ones from a
+// broker that cannot be reached, and would take a message with such an id for a duplicate. merge
+// reserves them once that broker is back.
 func (s *Session) scatterPacketIDs() {
 	if (s.t.network.Joined() || s.header.Merged != 0) && s.hasQoS2() {
 		s.lastID = uint16(s.t.rt.Rand())
@@ -96,7 +97,7 @@ func (s *Session) usableOffers(x *claim) (usable []*offer) {
 	return usable
 }
 
-// accepts reports whether the bridges' users may read all subscriptions of an offer and the session.
+// accepts reports whether the bridges' users may read all that an offer and the session have.
 func (s *Session) accepts(o *offer) bool {
 	return !slices.ContainsFunc(slices.Concat(o.Subscriptions, s.Subscriptions()),
 		func(sub *Subscription) bool { return !s.isReadable(sub, o.from) })
@@ -132,7 +133,7 @@ func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
 			}
 		}
 	}
-	h.Sources = append(sources, live)
+	h.Sources = slices.Concat(sources, []source{live})
 	s.freeze()
 	for _, sub := range s.durableSubscriptions() {
 		s.durable(sub.Durable).Successor = nil

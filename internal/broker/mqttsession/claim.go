@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxAttempts limits how often a connect repeats its claim because another broker's clock is ahead.
+	// maxAttempts limits how often a connect repeats its claim because another clock is ahead.
 	maxAttempts = 3
 	// Two devices have the same client id if two brokers take it from each other's open connection
 	// maxRounds times in a row, each within roundTime. They also do if the older connection sends a
@@ -42,7 +42,7 @@ type lineage struct {
 	// Sources hold the messages that have not arrived yet, in their order.
 	Sources []source `json:"sources,omitempty"`
 
-	// Follows, if not 0, is the stamp of the latest connection on another broker: the session has left.
+	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
 	Follows roaming.Stamp `json:"follows,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`

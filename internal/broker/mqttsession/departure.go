@@ -140,7 +140,7 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	if d == nil || p.Stamp != h.Follows {
 		return
 	}
-	if d.pull != nil && !(slices.Equal(d.to.Path, from.Path) && maps.Equal(d.pull.To, p.To)) {
+	if d.pull != nil && (!slices.Equal(d.to.Path, from.Path) || !maps.Equal(d.pull.To, p.To)) {
 		s.stopForwarding()
 	}
 	continued := d.pull != nil && d.pull.All

@@ -16,14 +16,14 @@
 // # Moving between brokers
 //
 // Each connection has a stamp, and the session belongs to the highest (claim.go). A broker that
-// hears a higher claim (package roaming) closes its connection and offers its state. Its session has
-// then left (departure.go): it still gets what is published, and keeps it until the successor has
-// stored it. The successor (arrival.go) answers each offer with a pull. Every claim, also one that
-// is repeated when a link opens, starts this exchange again, so no note needs to be resent.
+// hears a higher claim (package roaming) closes its connection and offers its state. Its session
+// has then left (departure.go): it still gets what is published, and keeps it until the successor
+// has stored it. The successor (arrival.go) answers each offer with a pull. Every claim, also one
+// that is repeated when a link opens, starts this exchange again, so no note needs to be resent.
 //
 // For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
 // their messages one source after another. Meanwhile a live part (parts.go) gets what is published;
-// it is the last source. A session that leaves before it has finished offers its frozen subscription,
+// it is the last source. A session that leaves before it has finished offers the frozen one,
 // followed by its remaining sources. The first live source has all later messages, because the
 // publishers' brokers have never ceased to know it. It is read until they know the successor too.
 //

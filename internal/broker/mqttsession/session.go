@@ -37,7 +37,7 @@ type Session struct {
 	lastOrder     uint64
 
 	added        func(*Subscription)      // Request.Added
-	since, heard time.Duration            // when the connection opened and last sent a packet; monotonic
+	since, heard time.Duration            // of the connect and the last packet; monotonic
 	consumed     map[string]*audit.Digest // by filter; see Consumed
 	fight        fight
 	// At most one of these is set.
