@@ -72,7 +72,7 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
 		topic.Name != send.Name:
 		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
-	case admits(h.Sub, m):
+	case p.admits(h.Sub, m):
 		m = withTargetConsumer(m, message.ConsumerID{})
 		p.ingress.Stamp(m, true)
 		h.Put(m, send)
@@ -82,9 +82,13 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	}
 }
 
-// admits reports whether a successor wants a message that is handed over, and has not had it.
-func admits(s *dest.Durable, m *message.Message) bool {
+// admits reports whether a successor wants a message that is handed over, and has not had it. The
+// subscriber may have had newer messages already, so a will that has become stale is dropped.
+func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 	why := s.Refuses(m)
+	if why == "" && p.roaming.IsStaleWill(m) {
+		why = message.Followed
+	}
 	if why == "" && !s.Successor.Admit(m) {
 		why = message.DuplicateMessage
 	}
@@ -188,7 +192,7 @@ func (h *localHandover) Take(e *queue.Entry) bool {
 	j, m := h.p.journal, e.Message
 	defer j.End(j.Begin())
 	to := h.to.BindingOf(h.p.dests.Find(m.Destination))
-	if to != nil && !h.to.Dest.Gone && admits(h.to, m) {
+	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
 		waiter, _ := e.Arrival.(journal.Waiter)
 		to.Put(m, waiter)
 	}

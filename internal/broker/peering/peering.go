@@ -150,7 +150,7 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 		p.Borrow(d, s)
 	case ingress.IsHandover(m):
 		p.receiveHandover(d, s)
-	case p.roaming.IsStaleWill(m, s.Peer.ID):
+	case !p.roaming.AdmitsFrom(s.Peer.ID, m):
 		d.CountReason(message.Followed, 1)
 		s.Answer(nil)
 	case m.Extra != nil && p.receiveShortcut(d, s):

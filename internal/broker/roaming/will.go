@@ -48,12 +48,24 @@ func Mark(m *message.Message, of Claim, isWill bool) {
 	}
 }
 
-// IsStaleWill reports whether a peer's message is the will of a connection that has a successor. A
-// connection with a will for another topic may be another device's, and does not count. A message
-// that comes over a link without followDevices loses its mark.
-func (w *Network) IsStaleWill(m *message.Message, from message.BrokerID) bool {
-	kind := m.ID.Producer.Session
-	if kind != willSession && kind != statusSession {
+func isMarked(m *message.Message) bool {
+	return m.ID.Producer.Session == willSession || m.ID.Producer.Session == statusSession
+}
+
+// AdmitsFrom reports whether a peer's message is not a stale will. A message that comes over a link
+// without followDevices loses its mark.
+func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
+	if isMarked(m) && w.linkTo(peer) == nil {
+		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody finds the mark
+		return true
+	}
+	return !w.IsStaleWill(m)
+}
+
+// IsStaleWill reports whether a message is the will of a connection that has a successor. A
+// connection with a will for another topic may be another device's, and does not count.
+func (w *Network) IsStaleWill(m *message.Message) bool {
+	if !isMarked(m) {
 		return false
 	}
 	value, _ := m.Property(markProperty)
@@ -64,14 +76,10 @@ func (w *Network) IsStaleWill(m *message.Message, from message.BrokerID) bool {
 	if err != nil {
 		return false
 	}
-	if w.linkTo(from) == nil {
-		_ = m.SetProperties(message.Property{Name: markProperty, Value: ""}) // they have been parsed
-		return false
-	}
 	latest, _ := w.latest.get(key)
 	if stamp > latest.stamp {
 		w.latest.put(key, connect{stamp, WillTopic(m)})
 	}
-	return kind == willSession && latest.stamp > stamp &&
+	return m.ID.Producer.Session == willSession && latest.stamp > stamp &&
 		(latest.will == 0 || latest.will == WillTopic(m))
 }
