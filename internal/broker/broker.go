@@ -107,7 +107,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		journal.Config{Linger: o.AckLinger, NextID: o.Stored.NextID})
 	b.journal.RestoreJobs(o.Stored.Jobs)
 	b.conns = conn.NewTable()
-	b.channels = &channels.Table{}
+	b.channels = &channels.Table{PeerGroups: o.PeerGroups != nil}
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,

@@ -20,6 +20,9 @@ type Link struct {
 	*network.Channel
 	// Rights are those of the bridge's user on this broker.
 	Rights *access.Rights
+	// Trusted means that the peer is known to be a broker, or could do no more harm as one than as a
+	// client. Any user who can log in may claim to be a peer, unless the broker has peerGroups.
+	Trusted bool
 }
 
 // Send queues a command. It does nothing on a closed link.
@@ -35,6 +38,8 @@ type Handler func(from *Link, body string) (valid bool)
 // Table has the open links of one broker. The zero value is ready to use.
 type Table struct {
 	Opened, Closed core.Listeners[*Link]
+	// PeerGroups means that only the users of those groups may connect as peers.
+	PeerGroups bool
 
 	all       []*Link
 	byChannel map[*network.Channel]*Link
@@ -62,7 +67,9 @@ func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 		t.byChannel, t.byPeer = map[*network.Channel]*Link{}, map[message.BrokerID]int{}
 	}
 	t.byPeer[c.Peer]++
-	l := &Link{Channel: c, Rights: rights}
+	all := []string{">"}
+	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.PeerGroups ||
+		rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)}
 	t.all, t.byChannel[c] = append(t.all, l), l
 	t.Opened.Notify(l)
 }

@@ -207,6 +207,9 @@ func (in *Ingress) sanitizeFed(s *Send) {
 		network.SetFedQueues(m, nil)
 	} else if r := s.rights(); r != nil {
 		network.SetFedQueues(m, slices.DeleteFunc(network.FedQueues(m), func(f network.FedQueue) bool {
+			if f.IsGroup() { // a shared subscription has no rights of its own
+				return !r.Has(access.Write, m.Destination)
+			}
 			return !r.Has(access.Write, f.Queue) || !r.Has(access.Read, dest.ConsumerAdvisory(f.Queue))
 		}))
 	}
