@@ -110,12 +110,19 @@ func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 		!slices.Equal(r.NewlyReachable[0].To, []string{"south"}) || r.Files[2].Broker != "south" {
 		t.Errorf("%+v", r)
 	}
-	if f := r.Findings[0]; f.Level != "differs" || f.Rule != "new-reach" || f.File != files[1] ||
-		f.Line != 2 || !strings.Contains(f.Fix, "--one-hop") {
+	if f := r.Findings[0]; f.Level != "differs" || f.Rule != "no-replay" || f.File != files[0] {
 		t.Errorf("the first finding is %+v", f)
 	}
 	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "mixed network") {
 		t.Errorf("the notes are %q", r.Notes)
+	}
+	at := 0
+	for r.Findings[at].Rule == "no-replay" {
+		at++
+	}
+	if f := r.Findings[at]; f.Level != "differs" || f.Rule != "new-reach" || f.File != files[1] ||
+		f.Line != 2 || !strings.Contains(f.Fix, "--one-hop") {
+		t.Errorf("the first other finding is %+v", f)
 	}
 	if r := run("--one-hop"); r.NewlyReachable == nil || len(r.NewlyReachable) > 0 {
 		t.Errorf("with --one-hop: %+v", r.NewlyReachable)

@@ -37,7 +37,10 @@ func simPair(t *testing.T, host string) string {
 		<networkConnector name="up" duplex="true" uri="static:(tcp://`+host+`:61616)">
 		<excludedDestinations><queue physicalName="local.>"/></excludedDestinations>
 		</networkConnector></networkConnectors>`+listens) + " " +
-		simFile(t, "hub.xml", `<broker brokerName="hub">`+listens)
+		simFile(t, "hub.xml", `<broker brokerName="hub"><destinationPolicy><policyMap><defaultEntry>
+		<policyEntry><networkBridgeFilterFactory><defaultNetworkBridgeFilterFactory/>
+		</networkBridgeFilterFactory></policyEntry></defaultEntry></policyMap></destinationPolicy>`+
+			listens)
 }
 
 func TestSimPrintsAndReplaysAScriptThatStrandsMessages(t *testing.T) {

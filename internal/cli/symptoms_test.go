@@ -32,7 +32,10 @@ func startTroubled(t *testing.T) *troubled {
 	}
 	n := &troubled{t: t, c: start(broker.Options{Name: "c"}), z: start(broker.Options{Name: "z"}),
 		quiet: start(broker.Options{Name: "quiet", Attributes: `advisorySupport="false"`})}
-	n.b = start(broker.Options{Name: "b"}, to(n.c, `networkTTL="1"`, ""))
+	n.b = start(broker.Options{Name: "b", Policy: `<policyEntry queue="moved">` +
+		`<networkBridgeFilterFactory><defaultNetworkBridgeFilterFactory/>` +
+		`</networkBridgeFilterFactory></policyEntry>`},
+		to(n.c, `networkTTL="1"`, ""))
 	n.a = start(broker.Options{Name: "a", Policy: `<policyEntry queue="small" memoryLimit="1kb">` +
 		`<pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>`},
 		to(n.b, `networkTTL="1" duplex="true"`, ""), to(n.quiet, "", ""))

@@ -334,6 +334,7 @@ func cursors(n *bean) policy.Cursors {
 func bridgeFilter(n *bean) policy.BridgeFilter {
 	f := policy.NewBridgeFilter()
 	if n == nil || n.el.Name != "conditionalNetworkBridgeFilterFactory" {
+		f.Default = n != nil
 		return f
 	}
 	f.Conditional = true

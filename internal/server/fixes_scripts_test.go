@@ -148,7 +148,7 @@ var forwardingFixes = []fixCase{
 			" send a topic://T; run 1s",
 		"sub b topic://T as C; run 1s; send a topic://T; run 1s", 1}},
 	{message.ReplayOff, `replayWhenNoConsumers="true"`, played{"",
-		"broker a; broker b; " + cameFromA + "close X; sub a Q as C; run 5s",
+		"broker a; broker b replay=false; " + cameFromA + "close X; sub a Q as C; run 5s",
 		"reconfigure b replay; run 1m", 3}},
 	{message.ReplayDelay, "wait for replayDelay", played{"",
 		"broker a; broker b replay delay=1m; " + cameFromA + "close X; sub a Q as C; run 5s",

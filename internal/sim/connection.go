@@ -70,6 +70,9 @@ func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hell
 	receive func(message.Command), down func(error)) {
 	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
 	level := network.DeviceLevel
+	if p.node.cfg.Older || peer.cfg.Older {
+		level = network.BalanceLevel
+	}
 	if p.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
 		level = 0
 	}

@@ -24,6 +24,7 @@ import (
 type NodeConfig struct {
 	Name        string // one word; the broker's id is ID:name
 	ActiveMQ    bool   // behaves toward its peers like an ActiveMQ broker
+	Older       bool   // speaks the link protocol of the release before network.DeviceLevel
 	Policies    *policy.Map
 	MemoryLimit int64
 	HubLinks    int           // see broker.Options

@@ -32,6 +32,10 @@
 //	    connector acts as its userName locally and as its remoteUserName on the peer.
 //	broker a hubLinks=1 …
 //	    Filters and summarizes routes for its spokes from two peers or routes on, in place of 17.
+//	broker a [replay=false] [older]
+//	    Any of replay, delay, selectorAware and rate adds a conditionalNetworkBridgeFilterFactory,
+//	    which forbids replay unless replay is given without a value. older gives the broker's links
+//	    protocol level 3.
 //	broker a [compat=6] [rejectDurableConsumers=true] [policy.maxPageSize=10] …
 //	  <destinationInterceptors>…
 //	    Any other option is an attribute of <broker> or, with "policy.", of the default
@@ -100,9 +104,9 @@
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection.
 //	ack CB1 [n=5] · close CB1 · kill CB1 [noticed=5s]
-//	sub b q.orders as CB1 credit · credit CB1 [n=5] [drain] · release CB1 [failed]
+//	sub b q.orders as CB1 credit [refill] · credit CB1 [n=5] [drain] · release CB1 [failed]
 //	    Opens a consumer with link credit, as AMQP has it; replaces its credit; gives back its
-//	    oldest unacknowledged message.
+//	    oldest unacknowledged message. With refill, it has one credit whenever it is idle.
 //	failover CB1 a [noticed=5s]
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]

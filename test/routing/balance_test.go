@@ -20,6 +20,10 @@ type backlog struct {
 	late      []string // the same; they join after a quarter of the ideal time
 	messages  int
 	send      string // options of send
+
+	oneWay     bool   // each link is a pair of one-way connectors
+	policy     string // options of every broker
+	unselected int    // earlier messages that no consumer selects
 }
 
 // finish returns how long the consumers take, in the network or on one broker.
@@ -27,15 +31,20 @@ func (b backlog) finish(t *testing.T, network bool, lateAfter time.Duration) tim
 	t.Helper()
 	var text strings.Builder
 	add := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
-	add("broker a")
+	add("broker a %s", b.policy)
 	known := "a"
 	for link := range strings.FieldsSeq(b.links) {
 		if from, to, _ := strings.Cut(link, "="); network {
 			if !strings.Contains(known, to) {
 				known += to
-				add("broker %s", to)
+				add("broker %s %s", to, b.policy)
 			}
-			add("delay %s-%s by=%v\nlink %s name=%[1]s%[2]s %[5]s", from, to, b.delay, link, b.options)
+			add("delay %s-%s by=%v", from, to, b.delay)
+			if b.oneWay {
+				add("link %s->%s name=%[1]s%[2]s %s", to, from, b.options)
+				link = from + "->" + to
+			}
+			add("link %s name=%s%s %s", link, from, to, b.options)
 		}
 	}
 	subscribe := func(prefix string, consumers []string) {
@@ -48,18 +57,32 @@ func (b backlog) finish(t *testing.T, network bool, lateAfter time.Duration) tim
 		}
 	}
 	subscribe("C", b.consumers)
+	if b.unselected > 0 {
+		add("send a Q n=%d", b.unselected)
+	}
 	add("run 3s\nsend a Q n=%d %s\nrun %v", b.messages, b.send, lateAfter)
 	subscribe("L", b.late)
 	add("run 5m\nunique\nfinished")
 	out, err := script.New(script.Options{}).Play(text.String())
-	all := fmt.Sprintf("%[1]d sent, all together got %[1]d, %[1]d different\n%[1]d finished in ",
-		b.messages)
+	all := fmt.Sprintf("%d sent, all together got %d, %[2]d different\n%[2]d finished in ",
+		b.unselected+b.messages, b.messages)
 	took, ok := strings.CutPrefix(strings.TrimSpace(out), all)
 	d, bad := time.ParseDuration(took)
 	if err = cmp.Or(err, bad); err != nil || !ok {
 		t.Fatalf("%v: %s\n%s", err, out, text.String())
 	}
 	return d
+}
+
+// compare fails if the network is more than 15 % slower than one broker.
+func (b backlog) compare(t *testing.T, lateAfter time.Duration) {
+	t.Helper()
+	one, network := b.finish(t, false, lateAfter), b.finish(t, true, lateAfter)
+	t.Logf("one broker %v, network %v: %+.0f %%", one, network,
+		100*(network.Seconds()/one.Seconds()-1))
+	if network > one*115/100 {
+		t.Error("the network is more than 15 % slower")
+	}
 }
 
 // workers returns consumers with one prefetch, from pairs of a broker and milliseconds of work.
@@ -115,12 +138,7 @@ func TestABacklogTakesAtMost15PercentLongerThanOnOneBroker(t *testing.T) {
 			if b.late != nil {
 				lateAfter = b.finish(t, false, 0) / 4
 			}
-			one, network := b.finish(t, false, lateAfter), b.finish(t, true, lateAfter)
-			t.Logf("one broker %v, network %v: %+.0f %%", one, network,
-				100*(network.Seconds()/one.Seconds()-1))
-			if network > one*115/100 {
-				t.Error("the network is more than 15 % slower")
-			}
+			b.compare(t, lateAfter)
 		})
 	}
 }

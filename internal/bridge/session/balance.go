@@ -18,6 +18,9 @@ func (s *Session) balances() bool {
 // SendCapacityQuery implements network.Balancer.
 func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) { d.session.sendText(q.Encode()) }
 
+// Shares implements network.Balancer.
+func (d *demandSub) Shares() bool { return d.session.hello.HopwireLevel >= network.DeviceLevel }
+
 // OpenWindow implements network.Balancer.
 func (d *demandSub) OpenWindow() { d.widenWindow(int(d.session.opts.PrefetchSize)) }
 

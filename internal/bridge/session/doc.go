@@ -125,7 +125,8 @@
 //
 // While consumers on several brokers compete for a queue, the local broker limits what each
 // subscription takes (package peering). A session only advertises the prefetch of the remote
-// consumers, and carries the queries about their capacity (balance.go).
+// consumers, and carries the queries about their capacity (balance.go). Their answers also let the
+// broker replay a message for which the filter would need a policy.
 //
 // # Limits
 //

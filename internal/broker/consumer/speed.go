@@ -66,10 +66,11 @@ func (c *Consumer) measure(finished int) {
 // Capacity implements dest.Consumer.
 func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(c.m.rt.Mono())}
-	// A consumer that pulls without waiting has no capacity between two pulls.
-	if i := c.cursorIndex(d); i >= 0 && (k.Free > 0 || c.window.Len() == 0) {
+	if i := c.cursorIndex(d); i >= 0 {
 		found, pagedOut := c.cursors[i].HasPending(capacityScan)
-		k.Starved = !found && !pagedOut
+		k.Dry = !found && !pagedOut
 	}
+	// A consumer that pulls without waiting has no capacity between two pulls.
+	k.Starved = k.Dry && (k.Free > 0 || c.window.Len() == 0)
 	return k
 }

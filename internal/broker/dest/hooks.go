@@ -123,7 +123,8 @@ type Consumer interface {
 type Capacity struct {
 	Free    int   // unused prefetch or link credit
 	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
-	Starved bool  // it would take a message, but none of those that are pending
+	Dry     bool  // it takes none of the pending messages
+	Starved bool  // it is Dry, and would take a message
 }
 
 // Bridge is a bridge's subscription. Package peering implements it.

@@ -43,10 +43,12 @@ type creditPool struct {
 	dest   *dest.Destination
 	broker message.BrokerID
 	subs   []poolMember
-	since  time.Duration // when the first subscription joined
+	via    *network.Subscription // the one with the shortest path
+	since  time.Duration         // when the first subscription joined
 
-	contested bool // see destState.findRivals
-	prefetch  int  // the sum that the subscriptions advertise
+	contested bool        // see destState.findRivals
+	way       network.Way // from the last offer
+	prefetch  int         // the sum that the subscriptions advertise
 	credit    int
 	granted   int // the credit after the last report
 
@@ -54,6 +56,8 @@ type creditPool struct {
 	taken    int  // messages sent or reserved that the last query does not account for
 	pause    time.Duration
 	trip     time.Duration // the last round-trip time
+
+	sharing *sharing // nil unless forwarded messages wait for an offer
 }
 
 // poolMember is a subscription's cursor in the queue of a pool.
@@ -103,18 +107,24 @@ func (n *subscription) leavePool(c cursor) {
 	c.SetPacer(nil)
 }
 
-// updatePrefetch adjusts the credit for consumers that have come or gone.
+// updatePrefetch adjusts the credit and the path for consumers that have come or gone.
 func (s *creditPool) updatePrefetch() {
 	sum := 0
-	for _, x := range s.subs {
+	for i, x := range s.subs {
 		sum += x.sub.Prefetch
+		if i == 0 || len(x.sub.Info.BrokerPath) < len(s.via.Info.BrokerPath) {
+			s.via = x.sub
+		}
 	}
 	s.credit, s.prefetch = s.credit+sum-s.prefetch, sum
 }
 
 // Admit implements queue.Pacer.
 func (s *creditPool) Admit() message.Decision {
-	if !s.isContested() {
+	switch {
+	case s.sharing != nil && s.sharing.spent:
+		return message.RefusedUntilReady(message.RemoteBusy)
+	case !s.isContested(), s.hasOffer():
 		return message.Decision{}
 	}
 	s.queryIfLow()
@@ -128,16 +138,35 @@ func (s *creditPool) Admit() message.Decision {
 // the broker that chose the target has already used its own credit for it.
 func (s *creditPool) Charge(e *queue.Entry) (more bool) {
 	if to := network.Targets(e.Message); len(to) == 0 || to[0] == s.p.beyond {
-		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
+		s.charge(e)
 	}
 	return s.Admit().Outcome == message.Deliver
 }
 
-func (s *creditPool) isContested() bool {
-	if st := s.p.state.Get(s.dest); st.rivalsAt != s.dest.Queue.Changes() {
-		st.findRivals(s.dest)
+// charge counts an entry against the offer if that has room for it, and otherwise against the
+// credit.
+func (s *creditPool) charge(e *queue.Entry) {
+	if h := s.sharing; h != nil {
+		h.sent++
 	}
+	if s.hasOffer() {
+		s.useOffer(e)
+	} else {
+		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
+	}
+}
+
+func (s *creditPool) isContested() bool {
+	s.p.state.Get(s.dest).update(s.p, s.dest)
 	return s.contested
+}
+
+// update applies the changes of the queue's subscribers since the last call.
+func (st *destState) update(p *Peering, d *dest.Destination) {
+	if st.rivalsAt != d.Queue.Changes() {
+		st.rivalsAt, st.changedAt = d.Queue.Changes(), p.rt.Mono()
+		st.findRivals(d)
+	}
 }
 
 // findRivals decides which pools of a queue are contested, which means that a local consumer or
@@ -145,7 +174,7 @@ func (s *creditPool) isContested() bool {
 // assumed not to compete. No pool is contested if the queue has an exclusive consumer, or a bridge
 // that cannot be balanced, because that bridge would get every message that the others refuse.
 func (st *destState) findRivals(d *dest.Destination) {
-	st.rivalsAt = d.Queue.Changes()
+	st.exclusive = false
 	var all brokers
 	bySelectors, balanced := map[network.Selectors]brokers{}, true
 	for _, c := range d.Queue.Cursors() {
@@ -158,11 +187,15 @@ func (st *destState) findRivals(d *dest.Destination) {
 		case *subscription:
 			at, selectors = x.sub.Info.BrokerPath[0], x.sub.Selectors
 		}
+		st.exclusive = st.exclusive || c.Exclusive.On
 		balanced = balanced && !c.Exclusive.On && (!c.Network || c.Pacer() != nil)
 		all, bySelectors[selectors] = all.with(at), bySelectors[selectors].with(at)
 	}
 	for _, s := range st.pools {
 		balanced = balanced && !s.hasDetours()
+		if s.way != network.WayBack { // the path or the rights may have changed
+			s.way = network.WayUnknown
+		}
 	}
 	for _, s := range st.pools {
 		s.contested = balanced && slices.ContainsFunc(s.subs, func(x poolMember) bool {
@@ -187,9 +220,9 @@ func (s *creditPool) hasDetours() bool {
 }
 
 // relieves reports whether a route may forward a message that has reached its target broker,
-// although a local consumer wants it. That is allowed if the route's consumers joined while the
-// message was already waiting. A message of a group is never forwarded this way, because the later
-// messages of its group will stay here.
+// although a local consumer wants it. That needs no offer (share.go), which older peers do not
+// make, if the route's consumers joined while the message was already waiting. A message of a group
+// is never forwarded this way, because the later messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).pools[n.origin()]
 	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
@@ -234,7 +267,7 @@ func (s *creditPool) query() {
 		s.pause = minQueryPause
 	}
 	s.taken = s.claims()
-	s.ask(0, func(r network.CapacityReport, answered bool) {
+	s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
 		if answered {
 			s.onReport(r, s.p.rt.Mono()-asked)
 		} else {
@@ -271,10 +304,14 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 
 func (s *creditPool) setCredit(n int) {
 	s.credit, s.granted, s.querying = n, n, false
-	for _, x := range s.subs {
-		x.cursor.Ready()
-	}
+	s.wake()
 	if s.isContested() {
 		s.queryIfLow()
+	}
+}
+
+func (s *creditPool) wake() {
+	for _, x := range s.subs {
+		x.cursor.Ready()
 	}
 }

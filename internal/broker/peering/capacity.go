@@ -1,7 +1,6 @@
 package peering
 
 import (
-	"slices"
 	"time"
 
 	"hopwire/internal/base/loop"
@@ -43,17 +42,14 @@ type sentQuery struct {
 	done    func(r network.CapacityReport, answered bool)
 }
 
-// ask sends a query over the shortest path to the pool's broker. It calls done exactly once.
-func (s *creditPool) ask(hops int, done func(r network.CapacityReport, answered bool)) {
-	p := s.p
-	via := slices.MinFunc(s.subs, func(a, b poolMember) int {
-		return len(a.sub.Info.BrokerPath) - len(b.sub.Info.BrokerPath)
-	}).sub
+// ask completes a query and sends it to the pool's broker. It calls done exactly once.
+func (s *creditPool) ask(q network.CapacityQuery,
+	done func(r network.CapacityReport, answered bool)) {
+	p, via := s.p, s.via
 	p.queries.lastID++
-	q := network.CapacityQuery{ID: p.queries.lastID, Hops: hops, Broker: s.broker,
-		Queue: s.dest.Name.Name}
-	if !q.Fits() {
-		done(network.CapacityReport{Room: blindRoom}, true)
+	q.ID, q.Broker, q.Queue = p.queries.lastID, s.broker, s.dest.Name.Name
+	if !q.Fits() || q.Offer && !via.Sink.(network.Balancer).Shares() {
+		done(refusedReport(q), true)
 		return
 	}
 	p.queries.sent[q.ID] = sentQuery{peer: via.Peer, done: done,
@@ -62,6 +58,14 @@ func (s *creditPool) ask(hops int, done func(r network.CapacityReport, answered 
 			done(network.CapacityReport{}, false)
 		})}
 	via.Sink.(network.Balancer).SendCapacityQuery(q)
+}
+
+// refusedReport answers a query that must not reach the consumers.
+func refusedReport(q network.CapacityQuery) network.CapacityReport {
+	if q.Offer {
+		return network.CapacityReport{ID: q.ID, Offer: network.Offer{Way: network.WayClosed}}
+	}
+	return network.CapacityReport{ID: q.ID, Room: blindRoom}
 }
 
 // onCapacity handles a query or a report, and reports whether text is a valid one.
@@ -81,8 +85,11 @@ func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text 
 	}
 	name := message.Destination{Kind: message.Queue, Name: q.Queue}
 	d := p.dests.Find(name)
-	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil ||
-		!rights.Has(access.Write, name) {
+	if !rights.Has(access.Write, name) {
+		reply(refusedReport(q).Encode())
+		return true
+	}
+	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil {
 		reply(network.CapacityReport{ID: q.ID, Room: blindRoom}.Encode())
 		return true
 	}
@@ -121,8 +128,12 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	switch {
 	case d.Gone:
 		report(network.CapacityReport{Room: blindRoom})
+	case q.Broker == p.rt.ID && q.Offer:
+		report(p.localOffer(d))
 	case q.Broker == p.rt.ID:
 		report(p.localCapacity(d))
+	case q.Broker == p.beyond && q.Offer:
+		report(p.summaryOffer(d))
 	case q.Broker == p.beyond:
 		report(p.summaryCapacity(d))
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
@@ -130,8 +141,11 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	default:
 		s := p.state.Get(d).pools[q.Broker]
 		waiting := s.waiting()
-		s.ask(q.Hops+1, func(r network.CapacityReport, _ bool) {
-			r.Room -= waiting
+		q.Hops++
+		s.ask(q, func(r network.CapacityReport, _ bool) {
+			o := &r.Offer
+			r.Room, o.Room, o.Idle = r.Room-waiting, o.Room-waiting, o.Idle-waiting
+			o.Way = min(o.Way, wayThrough(d))
 			report(r)
 		})
 	}

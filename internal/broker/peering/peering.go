@@ -116,7 +116,10 @@ type destState struct {
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
 	pools      map[message.BrokerID]*creditPool
-	rivalsAt   uint64 // the queue's Changes at the last call of findRivals
+	rivalsAt   uint64        // the queue's Changes at the last call of findRivals
+	changedAt  time.Duration // the time of that call
+	exclusive  bool          // it found an exclusive consumer
+	probes     uint32        // see probeForIdle
 }
 
 // New creates the network state. Pass Hooks to the packages below.

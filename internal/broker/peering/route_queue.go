@@ -17,14 +17,13 @@ import (
 func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	to, k := network.Targets(e.Message), n.p.candidateOf(d, e, now)
-	k.underway, k.onlyStandbys = len(to) > 0, n.overridesStandbys(d, e.Message)
+	k.underway, k.onlyStandbys = n.isUnderway(e.Message), n.overridesStandbys(d, e.Message)
 	v := n.sub.Filter.Decide(k)
 	switch {
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
-	case k.underway && to[0] == n.p.beyond: // a spoke has left the choice to this hub
-		if message.Visited(e.Message.BrokerPath, n.sub.Peer) &&
-			(k.LocalConsumer(true) || k.hasRouteOnward()) {
-			return message.RefusedUntilConsumersChange(message.OtherRoute)
+	case len(to) > 0 && to[0] == n.p.beyond: // a spoke has left the choice to this hub
+		if k.underway && (k.LocalConsumer(true) || k.hasRouteOnward()) {
+			return n.decideShared(d, e, now, message.RefusedUntilConsumersChange(message.OtherRoute))
 		}
 	case k.underway && k.hasRoute(to[0]):
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
@@ -32,6 +31,18 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	return v
+}
+
+// isUnderway reports whether a message may take this route back without replay, because it has a
+// target. One that came by a summary route may return only to its sender that way.
+func (n *subscription) isUnderway(m *message.Message) bool {
+	to := network.Targets(m)
+	return len(to) > 0 && (to[0] != n.p.beyond || n.leadsToSender(m))
+}
+
+// leadsToSender reports whether the peer is the broker that a forwarded message has just come from.
+func (n *subscription) leadsToSender(m *message.Message) bool {
+	return m.BrokerPath[len(m.BrokerPath)-1] == n.sub.Peer
 }
 
 // hasRoute reports whether a route to a broker will take the message, now or later.

@@ -229,10 +229,11 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	n.sub.RemoteDemand = demand
 	for _, c := range n.cursors {
 		n.applyDemand(c)
-		if demand.Routed && !old.Routed {
+		pooled := (demand.Prefetch > 0) != (old.Prefetch > 0)
+		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
 		}
-		if demand.Routed || old.Routed {
+		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 {
 			c.dest.Queue.ConsumersChanged() // other subscribers may have left messages to this one
 		}
 	}

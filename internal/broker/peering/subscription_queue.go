@@ -100,10 +100,16 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 			return v
 		}
 	}
+	var v message.Decision
 	if n.sub.Routed && len(m.BrokerPath) > 0 {
-		return n.decideRouted(d, e, now)
+		v = n.decideRouted(d, e, now)
+	} else {
+		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
 	}
-	return n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+	if v.Reason == message.ReplayOff || v.Reason == message.LocalConsumerPresent {
+		return n.decideShared(d, e, now, v)
+	}
+	return v
 }
 
 // Decide implements dest.Bridge. d is nil for an advisory.
@@ -244,6 +250,7 @@ type candidate struct {
 	redelivery   int32
 	arrived, now time.Duration
 	underway     bool
+	shared       bool // it may go back, whatever the local consumers want; see decideShared
 	onlyStandbys bool // the local consumers are standbys of a remote exclusive consumer
 }
 
@@ -267,11 +274,18 @@ func (k *candidate) Now() time.Duration { return k.now }
 func (k *candidate) Underway() bool { return k.underway }
 
 // Replay implements network.Candidate.
-func (k *candidate) Replay() network.Replay { return ReplayPolicy(k.dest.Policy) }
+func (k *candidate) Replay() network.Replay {
+	r := ReplayPolicy(k.dest.Policy)
+	r.WhenNoConsumers = r.WhenNoConsumers || k.shared
+	return r
+}
 
 // LocalConsumer implements network.Candidate.
 func (k *candidate) LocalConsumer(matching bool) bool {
-	return !k.onlyStandbys && slices.ContainsFunc(k.dest.Consumers, func(c dest.Consumer) bool {
+	if k.onlyStandbys || k.shared {
+		return false
+	}
+	return slices.ContainsFunc(k.dest.Consumers, func(c dest.Consumer) bool {
 		return !matching || c.Decide(k.m, k.redelivery).Outcome == message.Deliver
 	})
 }

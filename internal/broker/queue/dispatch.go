@@ -180,6 +180,9 @@ func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
 	case message.WakeConsumers:
 		mark := q.rewindKey(c, e, v)
 		*mark = min(*mark, e.key)
+		if c.pacer != nil {
+			c.pacer.Refused(e, v.Reason)
+		}
 		if v.At != 0 { // see Cursor.excludesOthers
 			q.retryAt(v.At, c, location{e.list, e.key})
 		}

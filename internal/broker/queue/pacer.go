@@ -11,6 +11,9 @@ type Pacer interface {
 	// Charge is called once for each entry that is taken or claimed, and reports whether Admit would
 	// still let entries pass.
 	Charge(e *Entry) (more bool)
+	// Refused is called for each entry that the subscription refuses until the consumers change. If
+	// the pacer changes that answer sooner, it must call Cursor.RescanFrom.
+	Refused(e *Entry, why message.Reason)
 }
 
 // Pacer returns the cursor's pacer, or nil.
@@ -23,6 +26,17 @@ func (c *Cursor) SetPacer(p Pacer) {
 		c.Ready()
 		c.queue.countChange()
 	}
+}
+
+// RescanFrom offers the pending entries from a sequence on to the subscription again.
+func (c *Cursor) RescanFrom(seq uint64) {
+	if c.queue == nil {
+		return
+	}
+	for l := range int8(listCount) {
+		c.rewindFrom(l, seq)
+	}
+	c.queue.wake()
 }
 
 // Changes counts the changes of the queue's subscriptions and of the consumers behind them.

@@ -123,12 +123,14 @@ var policyElements = []*Element{
 	{Name: "fileCursor", Status: NoEffect,
 		Doc: "waiting messages may go to the temp store, which is the default"},
 	{Name: "defaultNetworkBridgeFilterFactory",
-		Doc: "a message never returns to a broker that it has passed"},
+		Doc: "a message never returns to a broker that it has passed. Without any filter, it may" +
+			" return to a Hopwire broker"},
 	{Name: "conditionalNetworkBridgeFilterFactory",
 		Doc: "allows replay, and limits the rate over bridges",
 		Attributes: []Attribute{
 			attr("replayWhenNoConsumers", Bool, "false", Supported,
-				"replays messages to the broker that they came from when no local consumer is left"),
+				"replays messages to the broker that they came from when no local consumer is left;"+
+					" false also forbids the replay that Hopwire brokers do without a filter"),
 			attr("allowReplayWhenNoConsumers", Bool, "false", Supported,
 				"an older spelling of replayWhenNoConsumers"),
 			attr("replayDelay", Millis, "0", Supported, "how long a message waits before it is replayed").

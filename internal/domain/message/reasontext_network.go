@@ -23,15 +23,18 @@ var forwardingReasons = []ReasonText{
 	{AlreadyVisited, "the messages have already passed through that peer",
 		"connect a consumer here, or on a broker that the messages have not passed through",
 		"The message's broker path contains the peer, or a broker on the route to the consumers." +
-			" For queues, `replayWhenNoConsumers` lets messages go back."},
+			" A queue message may go back four times, and again when a consumer comes or goes."},
 	{ReplayOff, "the messages have already passed through that route, and replay is off",
 		"set replayWhenNoConsumers, or connect a consumer here",
-		"The message's broker path contains the peer, or a broker on the route to the consumers."},
+		"The message's broker path contains the peer, or a broker on the route to the consumers." +
+			" A policy on the way forbids [replay](../networks/bridges.md#messages-that-must-come-back)," +
+			" or a link needs a policy that allows it."},
 	{ReplayDelay, "the replay delay has not passed", "wait for replayDelay to pass",
 		"A timer replays the message; no other activity is needed."},
 	{LocalConsumerPresent, "a local consumer is connected",
 		"wait for the local consumers; if they hang or select other messages, close them",
-		"The message may be replayed, or continue on its route, only when no local consumer is left."},
+		"The message may be replayed, or continue on its route, only when no local consumer is left." +
+			" Most messages can also go to [a free worker](../networks/tuning.md#workers-that-start-late)."},
 	{RateLimit, "the rate limit is reached", "wait, or raise rateLimit (per rateDuration)",
 		"The limit is set in the destination's policy."},
 	{OtherRoute, "the messages take another route",

@@ -21,6 +21,9 @@ const (
 	level3Prefix = controlPrefix + "3 "
 	queryFormat  = level3Prefix + "capacity? %d %d %q %q"
 	reportFormat = level3Prefix + "capacity %d %d %d"
+	// The endings of a query for an Offer, and of its report.
+	offerQuery  = " offer"
+	offerFormat = " offer %d %d %d %q"
 )
 
 // CapacityQuery asks how many more messages the consumers of a queue on one broker can take. It
@@ -33,6 +36,7 @@ type CapacityQuery struct {
 	Hops   int // how often it has been passed on
 	Broker message.BrokerID
 	Queue  string
+	Offer  bool // it asks for an Offer, which needs DeviceLevel
 }
 
 // CapacityReport answers the CapacityQuery with the same ID.
@@ -45,11 +49,39 @@ type CapacityReport struct {
 	Room int
 	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
+	Offer   Offer
 }
+
+// Offer is the part of a CapacityReport that lets a broker pass on the messages that it has got
+// from peers. Its numbers concern the consumers for which no message is pending.
+//
+//	hopwire/3 capacity 7 2 9000 offer 3 1 2 ""
+type Offer struct {
+	Way       Way
+	Idle      int       // how many of them can take a message now
+	Room      int       // that, and a spare message for each
+	Selectors Selectors // theirs, if messages are pending for others
+}
+
+// Way says which forwarded messages may travel to the broker that made an Offer. Each broker on the
+// way can lower it.
+type Way uint8
+
+// The ways.
+const (
+	WayUnknown Way = iota // the consumers could not be asked
+	WayClosed             // none
+	WayOnward             // those that have visited no broker on the way
+	WayBack               // all
+)
 
 // Encode returns the text of the ControlCommand.
 func (q CapacityQuery) Encode() string {
-	return fmt.Sprintf(queryFormat, q.ID, q.Hops, q.Broker, q.Queue)
+	text := fmt.Sprintf(queryFormat, q.ID, q.Hops, q.Broker, q.Queue)
+	if q.Offer {
+		text += offerQuery
+	}
+	return text
 }
 
 // Fits reports whether the query is short enough for a ControlCommand.
@@ -57,7 +89,11 @@ func (q CapacityQuery) Fits() bool { return len(q.Encode()) <= maxControlBytes }
 
 // Encode returns the text of the ControlCommand.
 func (r CapacityReport) Encode() string {
-	return fmt.Sprintf(reportFormat, r.ID, r.Room, r.PerHour)
+	text := fmt.Sprintf(reportFormat, r.ID, r.Room, r.PerHour)
+	if o := r.Offer; o.Way != WayUnknown {
+		text += fmt.Sprintf(offerFormat, o.Way, o.Idle, o.Room, o.Selectors)
+	}
+	return text
 }
 
 // IsLevel3 reports whether the text of a ControlCommand is meant as a CapacityQuery, a SkipQuery or
@@ -67,15 +103,21 @@ func IsLevel3(text string) bool { return strings.HasPrefix(text, level3Prefix) }
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 	_, err := fmt.Sscanf(text, queryFormat, &q.ID, &q.Hops, &q.Broker, &q.Queue)
+	q.Offer = strings.HasSuffix(text, offerQuery)
 	return q, err == nil && q.Hops >= 0
 }
 
 // ParseCapacityReport decodes a report, and reports whether text is a valid one.
 func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
-	_, err := fmt.Sscanf(text, reportFormat, &r.ID, &r.Room, &r.PerHour)
-	r.Room, r.PerHour = min(max(r.Room, -MaxRoom), MaxRoom), min(r.PerHour, MaxPerHour)
-	return r, err == nil && r.PerHour >= 0
+	o := &r.Offer
+	n, err := fmt.Sscanf(text, reportFormat+offerFormat, &r.ID, &r.Room, &r.PerHour, &o.Way, &o.Idle,
+		&o.Room, &o.Selectors)
+	r.Room, r.PerHour = clampRoom(r.Room), min(r.PerHour, MaxPerHour)
+	o.Idle, o.Room = clampRoom(o.Idle), clampRoom(o.Room)
+	return r, (err == nil || n == 3) && r.PerHour >= 0 && o.Way <= WayBack
 }
+
+func clampRoom(n int) int { return min(max(n, -MaxRoom), MaxRoom) }
 
 // Balancer is an optional interface of a Sink, for subscriptions with RemoteDemand.Prefetch.
 type Balancer interface {
@@ -85,4 +127,6 @@ type Balancer interface {
 	// OpenWindow ends the slow start of the subscription's window. During slow start, the subscription
 	// would lose its round-robin turns to other consumers.
 	OpenWindow()
+	// Shares reports whether the peer answers a query for an Offer.
+	Shares() bool
 }

@@ -13,9 +13,24 @@ func TestCapacityCommandsSurviveEncoding(t *testing.T) {
 	}
 }
 
+func TestOffersSurviveEncoding(t *testing.T) {
+	q := CapacityQuery{ID: 7, Broker: "b", Queue: "q offer", Offer: true}
+	for _, q.Offer = range []bool{true, false} {
+		if got, ok := ParseCapacityQuery(q.Encode()); !ok || got != q {
+			t.Errorf("%s became %+v", q.Encode(), got)
+		}
+	}
+	r := CapacityReport{ID: 7, Room: 2, Offer: Offer{Way: WayBack, Idle: 1, Room: -2,
+		Selectors: JoinSelectors([]string{"a = 'x y'", "b"})}}
+	if got, ok := ParseCapacityReport(r.Encode()); !ok || got != r {
+		t.Errorf("%s became %+v", r.Encode(), got)
+	}
+}
+
 func TestInvalidCapacityCommandsAreRefusedAndLargeNumbersCut(t *testing.T) {
 	for _, text := range []string{"", "capacity", "capacity 1 2", "capacity 1 2 -3", "capacity x 2 3",
-		"capacity 1 99999999999999999999 3", `capacity? 1 -1 "b" "q"`, `capacity? 1 0 "b" "q`} {
+		"capacity 1 99999999999999999999 3", `capacity? 1 -1 "b" "q"`, `capacity? 1 0 "b" "q`,
+		`capacity 1 2 3 offer 4 1 1 ""`, "capacity 1 2 3 offer 3 1"} {
 		_, query := ParseCapacityQuery(level3Prefix + text)
 		if _, report := ParseCapacityReport(level3Prefix + text); query || report {
 			t.Errorf("%q is accepted", text)

@@ -280,6 +280,8 @@ type Cursors struct {
 // BridgeFilter is the networkBridgeFilterFactory. It controls when the messages of a destination
 // may be forwarded or replayed.
 type BridgeFilter struct {
+	// Default is set by defaultNetworkBridgeFilterFactory.
+	Default bool
 	// Conditional is set by conditionalNetworkBridgeFilterFactory. Without it the other fields have no
 	// effect.
 	Conditional bool
@@ -294,6 +296,12 @@ type BridgeFilter struct {
 	RateDuration time.Duration
 	// SelectorAware counts only local consumers whose selector matches the message; default false.
 	SelectorAware bool
+}
+
+// ForbidsReplay reports whether the policy names a filter that lets no message go back. Without a
+// filter, Hopwire brokers replay among themselves.
+func (f BridgeFilter) ForbidsReplay() bool {
+	return f.Default || f.Conditional && !f.ReplayWhenNoConsumers
 }
 
 // NewBridgeFilter returns the default filter.

@@ -52,6 +52,8 @@ type queueFacts struct {
 	tooShort map[*config.Network][]*topology.Bridge
 	// stranding has the queues whose messages cannot go back from a broker.
 	stranding map[*topology.Node][]string
+	// returning has those whose messages go back only to Hopwire brokers.
+	returning map[*topology.Node][]string
 	// newReach has, for each broker, those that it reaches only by routing.
 	newReach map[*topology.Node]map[*topology.Node]bool
 }
@@ -60,6 +62,7 @@ type queueFacts struct {
 func (r *Report) checkQueues() {
 	facts := queueFacts{tooShort: map[*config.Network][]*topology.Bridge{},
 		stranding: map[*topology.Node][]string{},
+		returning: map[*topology.Node][]string{},
 		newReach:  map[*topology.Node]map[*topology.Node]bool{}}
 	all, followed := samples(r.network.Nodes), map[string]bool{}
 	for _, s := range all {
@@ -70,13 +73,19 @@ func (r *Report) checkQueues() {
 			if firstOfItsKind {
 				facts.addDistances(flow, r.network.Nodes, target)
 			}
-			if !target.Policy.Find(s.queue).Bridge.ReplayWhenNoConsumers && flow.NeedsReplay(target) {
+			switch filter := target.Policy.Find(s.queue).Bridge; {
+			case filter.ReplayWhenNoConsumers || !flow.NeedsReplay(target):
+			case filter.ForbidsReplay():
 				facts.stranding[target] = append(facts.stranding[target], s.label)
+			default:
+				facts.returning[target] = append(facts.returning[target], s.label)
 			}
 		}
 	}
 	for _, n := range r.network.Nodes {
-		r.reportStranding(n, facts.stranding[n])
+		r.reportNoReplay(Risk, n, facts.stranding[n], "stay there")
+		r.reportNoReplay(Differs, n, facts.returning[n],
+			"follow it back to Hopwire brokers, but not to ActiveMQ or an older Hopwire")
 		for _, c := range n.Networks {
 			r.reportLowTTL(c, facts.tooShort[c])
 		}
@@ -113,18 +122,18 @@ func (q *queueFacts) addDistances(flow *topology.Flow, all []*topology.Node,
 	}
 }
 
-func (r *Report) reportStranding(n *topology.Node, queues []string) {
+func (r *Report) reportNoReplay(level Level, n *topology.Node, queues []string, fate string) {
 	if len(queues) == 0 {
 		return
 	}
 	if queues[0] == ">" {
 		queues[0] = "every queue (>)"
 	}
-	r.add(Risk, NoReplay, n.Pos,
+	r.add(level, NoReplay, n.Pos,
 		fmt.Sprintf("broker %s has no replayWhenNoConsumers for queues that are bridged in both"+
 			" directions: %s", n.Name, listOf(queues, maxListed)),
 		fmt.Sprintf("if a consumer moves to another broker, messages that were already forwarded to %s"+
-			" stay there", n.Name),
+			" %s", n.Name, fate),
 		`put <networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory`+
 			` replayWhenNoConsumers="true"/></networkBridgeFilterFactory> into a policyEntry`+
 			` that matches these queues`)

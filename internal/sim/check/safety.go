@@ -136,7 +136,7 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 }
 
 // loopChecker verifies that a message returns to a broker only by replay or a changed route, and at
-// growing intervals.
+// growing intervals. Without a policy, only Hopwire brokers replay, and only among themselves.
 type loopChecker struct{ baseChecker }
 
 // replayStep is the first delay between returns. It doubles up to a minute.
@@ -149,7 +149,10 @@ func (c loopChecker) crossed(x sim.Crossing) {
 	}
 	age := c.w.Now() - x.History.Sent
 	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute)
-	replays := x.From.Policy(x.Message.Destination).Bridge.ReplayWhenNoConsumers
+	queue := x.Message.Destination
+	here, there := x.From.Policy(queue).Bridge, x.To.Policy(queue).Bridge
+	replays := here.ReplayWhenNoConsumers ||
+		!here.ForbidsReplay() && !there.ForbidsReplay() && !x.From.IsActiveMQ() && !x.To.IsActiveMQ()
 	if !replays && !anyBridge(x.From, routes) || returns > most {
 		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.History)
 	}

@@ -57,8 +57,15 @@ func (g *generator) links() {
 		connected = !partly && !g.has(ActiveMQ)
 	}
 	if connected && !g.has(Static) {
-		g.ending = " connected" + when(g.has(Replay), "all")
+		g.ending = " connected" + when(g.replays(), "all")
 	}
+}
+
+// replays reports whether messages can go back over every link.
+func (g *generator) replays() bool {
+	unbalanced := func(line string) bool { return strings.Contains(line, "balanceQueues=false") }
+	return g.has(Replay) ||
+		g.hasNoFilter() && !g.has(ActiveMQ) && !slices.ContainsFunc(g.lines, unbalanced)
 }
 
 // shape chooses which brokers are linked. Each is linked to at least one earlier broker.
@@ -112,9 +119,15 @@ func (g *generator) paths(path []string, hops int) (n int) {
 	return n
 }
 
+// hasNoFilter reports whether the brokers' policies leave replay to the default. Half of the plans
+// without Replay forbid it instead.
+func (g *generator) hasNoFilter() bool { return !g.has(Replay|Throttled) && g.Seed%2 == 0 }
+
 func (g *generator) brokerOptions() string {
 	return when(g.has(Replay), "replay delay=%v", g.millis(0, 0, 0, 10, 500, 3000)) +
-		when(g.has(Selectors), "selectorAware") + when(g.has(TempStore), "tempStore") +
+		when(!g.has(Replay) && !g.hasNoFilter(), "replay=false") +
+		when(g.has(Selectors) && !g.hasNoFilter(), "selectorAware") +
+		when(g.has(TempStore), "tempStore") +
 		when(g.has(Throttled), "rate=%d per=%v", pick(g.dice, 3, 20), g.millis(100, 1000)) +
 		when(g.has(LowMemory), "%s=%d", pick(g.dice, "memory", "policy.memoryLimit"),
 			pick(g.dice, 15_000, 30_000, 100_000)) +

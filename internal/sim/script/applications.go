@@ -74,7 +74,7 @@ func (s *Script) sub(l line) error {
 	if !l.has("stays") && !x.c.Connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
 	}
-	count, replies := 0, l.has("reply")
+	count, replies, refills := 0, l.has("reply"), l.has("refill")
 	mode, known := ackModes[l.option("ack", "auto")]
 	if !known {
 		return errors.New("ack is one of auto, client, individual, manual and transacted")
@@ -95,6 +95,9 @@ func (s *Script) sub(l line) error {
 		if replies && !m.ReplyTo.IsZero() {
 			s.reply(x, m)
 		}
+		if refills {
+			s.w.After(0, func() { x.s.Grant(1, false) })
+		}
 		if count == most {
 			s.w.After(0, x.s.Stall)
 		}
@@ -104,6 +107,9 @@ func (s *Script) sub(l line) error {
 		s.stay(x)
 	} else {
 		x.s = x.c.Consume(spec)
+	}
+	if refills && x.s != nil {
+		x.s.Grant(1, false)
 	}
 	return nil
 }

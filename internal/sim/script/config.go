@@ -56,7 +56,11 @@ func xmlOf(l line) string {
 	if l.has("volatile") {
 		broker.set("persistent", "false")
 	}
-	filter.set("replayWhenNoConsumers", l.has("replay"))
+	if l.has("replay") {
+		filter.set("replayWhenNoConsumers", true)
+	} else {
+		filter.set("replayWhenNoConsumers", l.option("replay", ""))
+	}
 	filter.set("selectorAware", l.has("selectorAware"))
 	filter.set("replayDelay", l.time("delay", 0))
 	filter.set("rateLimit", l.number("rate", 0))
@@ -92,6 +96,9 @@ func xmlOf(l line) string {
 }
 
 func policyEntry(entry, filter attributes) string {
+	if filter == "" {
+		return string("<policyEntry" + entry + "/>")
+	}
 	return string("<policyEntry" + entry + "><networkBridgeFilterFactory>" +
 		"<conditionalNetworkBridgeFilterFactory" + filter +
 		"/></networkBridgeFilterFactory></policyEntry>")

@@ -1,0 +1,382 @@
+package peering
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
+)
+
+// This file passes on the messages that peers have forwarded here, if consumers elsewhere can work
+// on them sooner. That includes the brokers that they came from.
+//
+// The credit of balance.go cannot decide that. It is kept for as long as it is unused, and has room
+// for a spare message beside each busy consumer, so two brokers would pass their spares to and fro.
+// A forwarded message therefore leaves a local consumer only on an offer: a capacity report that
+// was requested while the message waited, and that expires with the next. The offer also says
+// whether all brokers on the way let messages go back.
+//
+// A broker asks only while it has refused such a message, so consumers that come and go on an empty
+// queue cause no traffic.
+
+const (
+	// maxShareVisits is how often a message is passed to the same broker while the consumers stay the
+	// same. It ends the journey of one that a consumer refuses although its advisory asks for it.
+	maxShareVisits = 4
+	// deepBacklog is the number of pending messages above which a used-up offer closes the gate.
+	// Otherwise the subscription would refuse the whole backlog after each offer.
+	deepBacklog = 64
+	// stockTime is how much work a distant sender may keep here on purpose, to cover its round trips.
+	// That is no surplus while it is fresh.
+	stockTime = time.Second
+	// filterCost, for each pending message, is the least time between two searches of the queue for
+	// the selectors of an offer.
+	filterCost = 100 * time.Microsecond
+	// maxOfferSelectors limits the bytes of selectors in an offer.
+	maxOfferSelectors = 16 << 10
+)
+
+// sharing is the state of a creditPool while it asks for offers.
+type sharing struct {
+	left     int // of the last offer
+	only     offerFilter
+	filterAt time.Duration // see filterCost
+	spent    bool          // see deepBacklog
+
+	// The lowest sequences that were refused for lack of an offer, and by its selectors; or 0.
+	missed, filtered uint64
+
+	began, lastSent time.Duration
+	sent            int // since the last query
+}
+
+// offerFilter has the selectors to which an offer is limited. The zero value matches everything.
+type offerFilter struct {
+	text network.Selectors
+	list []*selector.Selector
+}
+
+// newOfferFilter skips invalid selectors.
+func newOfferFilter(text network.Selectors) offerFilter {
+	f := offerFilter{text: text}
+	texts, _ := text.Split()
+	for _, t := range texts {
+		if s, err := selector.Parse(t); err == nil {
+			f.list = append(f.list, s)
+		}
+	}
+	return f
+}
+
+func (f *offerFilter) matches(m *message.Message) bool {
+	return f.text == "" || slices.ContainsFunc(f.list, func(s *selector.Selector) bool {
+		return s.Matches(message.View{Message: m})
+	})
+}
+
+// decideShared reconsiders the refusal of a forwarded message that would have to go back, or that a
+// local consumer or another route wants.
+func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now time.Duration,
+	refusal message.Decision) message.Decision {
+	st, m := n.p.state.Get(d), e.Message
+	s := st.pools[n.sub.Info.BrokerPath[0]]
+	back := slices.ContainsFunc(n.sub.Info.BrokerPath, func(id message.BrokerID) bool {
+		return message.Visited(m.BrokerPath, id)
+	})
+	if s == nil || !n.shares() || back && (d.Policy.Bridge.ForbidsReplay() || n.p.isSideCopy(d, m)) {
+		return refusal
+	}
+	k := n.p.candidateOf(d, e, now)
+	local := k.LocalConsumer(true)
+	wanted := local || refusal.Reason == message.OtherRoute
+	k.shared, k.underway = true, n.sub.Routed && n.isUnderway(m)
+	v := n.sub.Filter.Decide(k)
+	if dest.IsFinalRefusal(v) {
+		return v
+	}
+	st.update(n.p, d)
+	stays := message.RefusedUntilConsumersChange(refusal.Reason)
+	if local {
+		stays.Reason = message.LocalConsumerPresent
+	}
+	switch {
+	case wanted && (m.GroupID != "" || st.exclusive),
+		!local && refusal.Reason == message.LocalConsumerPresent, // the policy is not selectorAware
+		s.way == network.WayClosed, back && s.way == network.WayOnward:
+		return stays
+	case n.sub.Peer != s.via.Peer:
+		return message.RefusedUntilConsumersChange(message.OtherRoute)
+	case s.visits(m) >= maxShareVisits && e.Arrived >= st.changedAt:
+		return message.RefusedUntilConsumersChange(message.AlreadyVisited)
+	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its offer
+		return v
+	case s.way == network.WayUnknown:
+		return message.RefusedUntilConsumersChange(message.RemoteSilent)
+	case (wanted || n.bounces(st, m)) && (!s.hasOffer() || !s.sharing.only.matches(m)):
+		return message.RefusedUntilConsumersChange(message.RemoteBusy)
+	}
+	return v
+}
+
+// visits returns how often a message has been on the pool's broker. For a summary route, that is
+// the hub.
+func (s *creditPool) visits(m *message.Message) int {
+	if network.IsBeyond(s.broker) {
+		return message.Visits(m.BrokerPath, s.via.Peer)
+	}
+	return message.Visits(m.BrokerPath, s.broker)
+}
+
+// shares reports whether the subscription is in a pool and its peer makes offers.
+func (n *subscription) shares() bool {
+	b, ok := n.sub.Sink.(network.Balancer)
+	return ok && n.sub.Prefetch > 0 && b.Shares()
+}
+
+// bounces reports whether a message would go straight back although it may be on its way to a third
+// broker. On links with a TTL it does not name its target.
+func (n *subscription) bounces(st *destState, m *message.Message) bool {
+	return len(st.pools) > 1 && m.GroupID == "" && !st.exclusive && n.leadsToSender(m)
+}
+
+// isSideCopy reports whether a composite destination that keeps its messages may have copied m to
+// the queue. Each broker on the message's path then has a copy of its own.
+func (p *Peering) isSideCopy(d *dest.Destination, m *message.Message) bool {
+	if m.OriginalDestination.IsZero() {
+		return false
+	}
+	from := p.dests.Find(m.OriginalDestination)
+	if from == nil || !from.IsVirtual() {
+		return false
+	}
+	keeps, copies := false, false
+	for _, t := range from.VirtualTargets() {
+		keeps, copies = keeps || t.To == from.Name, copies || t.To == d.Name && t.By == nil
+	}
+	return keeps && copies
+}
+
+// Refused implements queue.Pacer. It asks for an offer if the entry waits for one.
+func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
+	if why != message.RemoteBusy && why != message.RemoteSilent {
+		return
+	}
+	if s.sharing == nil {
+		s.sharing = &sharing{began: s.p.rt.Mono(), lastSent: s.p.rt.Mono()}
+		s.pollLater()
+	}
+	h := s.sharing
+	lowest := &h.missed
+	if why == message.RemoteBusy && !h.only.matches(e.Message) {
+		lowest = &h.filtered
+	}
+	*lowest = lowestOf(*lowest, e.Seq)
+}
+
+func (s *creditPool) hasOffer() bool { return s.sharing != nil && s.sharing.left > 0 }
+
+// lowestOf returns the lower of two sequences, of which 0 is none.
+func lowestOf(a, b uint64) uint64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+
+func (s *creditPool) useOffer(e *queue.Entry) {
+	h := s.sharing
+	h.left, h.lastSent = h.left-1, s.p.rt.Mono()
+	h.spent = h.left == 0 && len(e.Message.BrokerPath) > 0 && s.dest.Queue.Pending() > deepBacklog
+}
+
+// pollLater schedules the next query. The pause is short enough to replace a consumer's spare
+// message before it is needed, and an idle consumer waits for a small part of the time that the
+// messages have waited already. Many pools together ask no more often than one.
+func (s *creditPool) pollLater() {
+	h, now, pools := s.sharing, s.p.rt.Mono(), time.Duration(len(s.p.state.Get(s.dest).pools))
+	pause := max(min((now-h.began)/8, (now-h.lastSent)/2), minQueryPause*pools)
+	if network.IsBeyond(s.broker) { // the hub hears from all its spokes
+		pause = max(pause, (now-h.lastSent)/2)
+	}
+	s.p.rt.After(min(pause, maxQueryPause), func() {
+		s.p.waitFor(func() bool { return s.p.settled(s.dest, s.broker) }, settleSteps, s.poll)
+	})
+}
+
+func (s *creditPool) poll() {
+	if len(s.subs) == 0 || s.dest.Gone {
+		return
+	}
+	if !s.needsOffer() {
+		s.sharing = nil
+		s.wake()
+		return
+	}
+	asked := s.p.rt.Mono()
+	s.sharing.sent = s.claims()
+	s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
+		s.onOffer(r, s.p.rt.Mono()-asked)
+		s.pollLater()
+	})
+}
+
+// needsOffer reports whether a pending entry may be waiting for an offer, or about to use one.
+func (s *creditPool) needsOffer() bool {
+	if s.dest.Queue.Pending() == 0 {
+		return false
+	}
+	h := s.sharing
+	return h.spent || lowestOf(h.missed, h.filtered) != 0 || h.left > 0 &&
+		slices.ContainsFunc(s.subs, func(x poolMember) bool {
+			found, pagedOut := x.cursor.HasPending(relayScan)
+			return found || pagedOut
+		})
+}
+
+// onOffer replaces the offer, and lets the subscriptions see the entries that it may cover.
+func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
+	if len(s.subs) == 0 || s.dest.Gone {
+		return
+	}
+	h, q, now := s.sharing, s.dest.Queue, s.p.rt.Mono()
+	left, only := s.sizeOffer(r, min(2*trip+creditSlack, maxCreditTime))
+	if only != "" && only != h.only.text && now < h.filterAt {
+		left = 0
+	}
+	h.left = max(0, left-h.sent)
+	from := uint64(0)
+	if way := r.Offer.Way; way != network.WayUnknown && way != s.way {
+		from = lowestOf(h.missed, h.filtered)
+		h.missed, h.filtered, h.spent = 0, 0, false
+		if s.way != network.WayUnknown {
+			q.ConsumersChanged()
+		}
+		s.way = way
+	}
+	if h.left > 0 {
+		from, h.missed, h.spent = lowestOf(from, h.missed), 0, false
+	}
+	if h.left > 0 && only != h.only.text {
+		from, h.filtered, h.only = lowestOf(from, h.filtered), 0, newOfferFilter(only)
+		if only != "" {
+			h.filterAt = now + filterCost*time.Duration(q.Pending())
+		}
+	}
+	for _, x := range s.subs {
+		if from != 0 {
+			x.cursor.RescanFrom(from)
+		}
+	}
+	s.wake()
+}
+
+// sizeOffer returns how many messages may leave on an offer that must last for some time, and the
+// selectors that they must match. Idle consumers always get one. Busy ones get only the messages
+// that the local consumers will not need by then.
+func (s *creditPool) sizeOffer(r network.CapacityReport, lasts time.Duration) (int,
+	network.Selectors) {
+	o := r.Offer
+	if o.Way == network.WayUnknown {
+		return 0, ""
+	}
+	surplus := s.p.surplus(s.dest, lasts)
+	forAll := min(surplus, r.Room+int(float64(r.PerHour)*lasts.Hours()))
+	forDry := max(o.Idle, min(surplus, o.Room))
+	if forAll > forDry {
+		return forAll, ""
+	}
+	return forDry, o.Selectors
+}
+
+// surplus returns how many of a queue's pending messages the local consumers will not need within
+// some time.
+func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
+	d.Queue.Oldest(1, func(e *queue.Entry) {
+		if p.rt.Mono()-e.Arrived < stockTime {
+			within = max(within, stockTime)
+		}
+	})
+	n := int(min(d.Queue.Pending(), network.MaxRoom))
+	for _, c := range d.Consumers {
+		if k := c.Capacity(d); !k.Dry {
+			n -= 1 + int(float64(k.PerHour)*within.Hours())
+		}
+	}
+	return n
+}
+
+// localOffer returns the offer of a queue's local consumers. A large prefetch counts as 1, because
+// the consumer that has it may select none of the messages that would come; a fast one is served by
+// its rate.
+func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
+	o := &r.Offer
+	o.Way = wayThrough(d)
+	if d.Queue.Suspended() {
+		return r
+	}
+	var selectors []string
+	for _, c := range d.Consumers {
+		k := c.Capacity(d)
+		free := min(k.Free, 1)
+		r.Room, r.PerHour = r.Room+free+1, r.PerHour+k.PerHour
+		if k.Dry {
+			o.Idle, o.Room, selectors = o.Idle+free, o.Room+free+1, append(selectors, c.Info().Selector)
+		}
+	}
+	pending := p.pendingPerBroker(d)
+	r.Room -= pending
+	if pending > 0 && !slices.Contains(selectors, "") {
+		o.Selectors = network.JoinSelectors(selectors)
+	}
+	if len(o.Selectors) > maxOfferSelectors {
+		o.Selectors = ""
+	}
+	return r
+}
+
+// summaryOffer returns the offer of a summary route. The hub answers without asking its spokes: a
+// route counts as idle if its credit is more than its consumers' prefetch.
+func (p *Peering) summaryOffer(d *dest.Destination) (r network.CapacityReport) {
+	o := &r.Offer
+	for _, s := range p.state.Get(d).pools {
+		r.Room += min(max(0, s.credit), network.MaxRoom-r.Room)
+		if s.credit > s.prefetch {
+			o.Idle++
+		}
+	}
+	pending := int(min(d.Queue.Pending(), network.MaxRoom))
+	r.Room, o.Idle, o.Way = r.Room-pending, o.Idle-pending, wayThrough(d)
+	if o.Idle == 0 && pending == 0 {
+		p.probeForIdle(d)
+	}
+	return r
+}
+
+// probeForIdle asks the next route in turn whether it has become idle. A pool that has any credit
+// would not ask by itself.
+func (p *Peering) probeForIdle(d *dest.Destination) {
+	cursors := d.Queue.Cursors()
+	if len(cursors) == 0 || len(p.queries.sent) >= maxOpenQueries {
+		return
+	}
+	st := p.state.Get(d)
+	st.probes++
+	s, ok := cursors[st.probes%uint32(len(cursors))].Pacer().(*creditPool)
+	if !ok {
+		return
+	}
+	s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
+		if r.Offer.Idle > 0 && !s.querying {
+			s.setCredit(s.prefetch + 1)
+		}
+	})
+}
+
+// wayThrough returns which forwarded messages a queue accepts. One with a mirror or a composite
+// rule would copy a returning message a second time.
+func wayThrough(d *dest.Destination) network.Way {
+	if d.Policy.Bridge.ForbidsReplay() || d.IsVirtual() {
+		return network.WayOnward
+	}
+	return network.WayBack
+}
