@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -215,6 +216,8 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 			sd.peer = new(c.Peer)
 		}
 		s.Peer = sd.peer
+	} else if m.ID.Producer.Session < 0 && c.Remote.Protocol != "MQTT" {
+		roaming.Unmark(m)
 	}
 	if err := sd.checkSend(s); err != nil {
 		s.Refuse(err)

@@ -58,7 +58,7 @@ func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Mess
 // receiveHandover takes a message that a peer hands over, or passes it on.
 func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	m, to := send.Message, send.Message.Extra.TargetConsumer
-	if path := network.Targets(m); len(path) > 0 {
+	if path := network.Targets(m); len(path) > 0 && p.roaming.IsNeighbour(send.Peer.ID) {
 		if err := p.roaming.Carry(path, m.Clone(), send.Answer); err != nil {
 			send.Refuse(err)
 		}
@@ -72,6 +72,9 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
 		topic.Name != send.Name:
 		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
+	case h.Sub.Roams && h.Sub.Denies(m) == message.AccessDenied: // it may be readable where it is
+		send.Refuse(message.Errorf(message.Denied, "the MQTT client may not read %s on %s", topic.Name,
+			p.rt.Name))
 	case p.admits(h.Sub, m):
 		m = withTargetConsumer(m, message.ConsumerID{})
 		p.ingress.Stamp(m, true)

@@ -124,6 +124,9 @@ func (w *Network) sendAlong(x *command, path []message.BrokerID) {
 func (w *Network) receive(l *channels.Link, body string) (valid bool) {
 	n := w.byLink[l]
 	if n == nil {
+		if !strings.HasPrefix(body, lastPrefix+`{"role"`) {
+			w.refuse(l)
+		}
 		return true
 	}
 	text, isLast := strings.CutPrefix(body, lastPrefix)
@@ -147,6 +150,8 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	switch {
 	case x.Role == listed || x.Role == relay || x.Role == hub:
 		w.onRole(from, x.Role)
+	case x.Role == none:
+		w.closed(from.Link)
 	case x.Release != "":
 		w.onRelease(from, x.Release)
 	case x.Resync != 0:
@@ -185,6 +190,9 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	}
 	return true
 }
+
+// IsNeighbour reports whether a link to a peer takes part.
+func (w *Network) IsNeighbour(peer message.BrokerID) bool { return w.linkTo(peer) != nil }
 
 // carrierTo returns the newest link that forwards messages to a peer, or nil.
 func (w *Network) carrierTo(peer message.BrokerID) *neighbour {

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 )
 
@@ -43,6 +44,7 @@ const (
 	listed role = "listed" // only the claims of its own client ids; every link begins so
 	relay  role = "relay"  // all claims
 	hub    role = "hub"    // all claims, and the neighbour may be listed with it
+	none   role = "none"   // nothing, because the neighbour is not trusted
 )
 
 // neighbour is one link that takes part.
@@ -73,6 +75,8 @@ type Network struct {
 	byPeer  map[message.BrokerID][]*neighbour
 	byID    map[uint64][]*neighbour // the inverse of neighbour.ids
 
+	refused map[*channels.Link]bool // the links that have been sent the role none
+
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
 	echoes map[uint64]*echo
@@ -85,7 +89,7 @@ type Network struct {
 func New(rt *core.Runtime, links *channels.Table) *Network {
 	w := &Network{rt: rt, byLink: map[*channels.Link]*neighbour{},
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
-		echoes: map[uint64]*echo{}}
+		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{}}
 	links.Opened.Add(w.opened)
 	links.Closed.Add(w.closed)
 	links.Handle(commandKind, w.receive)
@@ -100,7 +104,7 @@ func (w *Network) Joined() bool { return w.joined }
 
 func (w *Network) opened(l *channels.Link) {
 	n := &neighbour{Link: l, reach: reachOf(l), theirs: listed, ours: listed}
-	if n.reach == 0 {
+	if n.reach == 0 || !l.Trusted {
 		return
 	}
 	if !w.joined {
@@ -137,7 +141,20 @@ func reachOf(l *channels.Link) int {
 	return reach
 }
 
+// refuse answers the first claim of a peer that is not trusted, so that its connects do not wait.
+func (w *Network) refuse(l *channels.Link) {
+	if l.Trusted || w.refused[l] {
+		return
+	}
+	w.refused[l] = true
+	(&neighbour{Link: l}).send(&command{Role: none})
+	w.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: l.PeerName,
+		Text: "MQTT sessions do not follow their clients to and from " + l.PeerName + ", because any" +
+			" user can claim to be a bridge; set peerGroups on this broker"})
+}
+
 func (w *Network) closed(l *channels.Link) {
+	delete(w.refused, l)
 	n := w.byLink[l]
 	if n == nil {
 		return

@@ -55,11 +55,17 @@ func isMarked(m *message.Message) bool {
 // AdmitsFrom reports whether a peer's message is not a stale will. A message that comes over a link
 // without followDevices loses its mark.
 func (w *Network) AdmitsFrom(peer message.BrokerID, m *message.Message) bool {
-	if isMarked(m) && w.linkTo(peer) == nil {
-		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody finds the mark
-		return true
+	if isMarked(m) && !w.IsNeighbour(peer) {
+		Unmark(m)
 	}
 	return !w.IsStaleWill(m)
+}
+
+// Unmark removes the mark from a message whose sender may have forged it.
+func Unmark(m *message.Message) {
+	if isMarked(m) {
+		_ = m.RemoveProperty(markProperty) // if the properties are malformed, nobody finds the mark
+	}
 }
 
 // IsStaleWill reports whether a message is the will of a connection that has a successor. A
