@@ -24,7 +24,7 @@ const clockKey = "clock/lead"
 const jumpDelay = 50 * time.Millisecond
 
 // clock is the network's clock. It runs with the monotonic clock, and jumps forward to the wall
-// clock and to the clock of any peer.
+// clock and to the clock of any trusted peer.
 type clock struct {
 	start      int64 // its time when the monotonic clock was 0
 	sharedAt   int64 // start, when all peers were last sent the time

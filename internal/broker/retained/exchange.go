@@ -195,6 +195,10 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	l.adopt(&a)
 	e, order := t.entries[a.topic.Name], 1
 	if e != nil {
+		// A version from a clock that this broker does not follow must not outlast later publications.
+		if a.time < e.time && a.wall >= e.wall+minSkewMs && e.time > t.now()+minSkewMs*1000 {
+			a.time = e.time + 1
+		}
 		order = a.compare(e.version)
 	}
 	switch {
@@ -221,7 +225,7 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 
 // request asks for the message of a notice. A peer that sends notices and reads nothing is ignored.
 func (l *link) request(topic message.Destination) {
-	if len(l.out) < maxFrameBytes {
+	if len(l.out) < l.limit(maxFrameBytes) {
 		l.sendFrame(needFrame, topic.Name)
 	}
 }
@@ -236,6 +240,7 @@ func (l *link) hold(e *entry) {
 // adopt makes a peer's message one of this broker.
 func (l *link) adopt(a *arrival) {
 	m, t := a.message, l.t
+	a.wall = min(a.wall-l.peerAheadMs, t.Runtime.Wall())
 	if m == nil {
 		return
 	}

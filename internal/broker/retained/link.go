@@ -195,7 +195,7 @@ func (l *link) announceAll() {
 
 func (l *link) addWant(filter message.Destination) (valid bool) {
 	size := wantBytes + len(filter.Name)
-	if !isFilter(filter) || l.wantBytes+2*size > maxWantBytes {
+	if !isFilter(filter) || l.wantBytes+2*size > l.limit(maxWantBytes) {
 		return false
 	}
 	if l.wants[filter.Name] == nil {

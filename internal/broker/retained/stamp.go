@@ -37,6 +37,8 @@ const (
 // stamp is what brokers exchange and store with a retained message, or in its place.
 type stamp struct {
 	version
+	// wall is when it was published, in ms of this broker's wall clock, which no peer can move.
+	wall int64
 	live liveCopies
 	path []message.BrokerID // the brokers before this one, beginning with the origin
 	// As for live copies, a path consists either of links that route or of links with a TTL. routes
@@ -45,8 +47,8 @@ type stamp struct {
 	reach  int
 }
 
-func newStamp(v version, live liveCopies) stamp {
-	return stamp{version: v, live: live, routes: true, reach: maxHops}
+func newStamp(v version, wall int64, live liveCopies) stamp {
+	return stamp{version: v, wall: wall, live: live, routes: true, reach: maxHops}
 }
 
 // over returns the stamp that a message has after crossing a link from self, and whether the link's
@@ -54,7 +56,8 @@ func newStamp(v version, live liveCopies) stamp {
 func (s stamp) over(t *network.LinkTerms, topic message.Destination,
 	self message.BrokerID) (next stamp, ok bool) {
 	hops := len(s.path)
-	next = stamp{version: s.version, live: s.live, path: append(slices.Clip(s.path), self)}
+	next = stamp{version: s.version, wall: s.wall, live: s.live,
+		path: append(slices.Clip(s.path), self)}
 	if t.Routed {
 		next.routes = true
 		return next, s.routes && hops < maxHops
@@ -81,14 +84,15 @@ func (s *stamp) widen(o stamp) (wider bool) {
 // stampFormat is the first byte of an encoded stamp.
 const stampFormat = 1
 
-// encode returns the format, live, routes and reach as one byte each, then the time, the origin and
-// the path. Numbers are varints, and texts have a length prefix.
+// encode returns the format, live, routes and reach as one byte each, then the time, wall, the
+// origin and the path. Numbers are varints, and texts have a length prefix.
 func (s stamp) encode() []byte {
 	b := []byte{stampFormat, byte(s.live), 0, byte(s.reach)}
 	if s.routes {
 		b[2] = 1
 	}
-	b = appendText(binary.AppendUvarint(b, uint64(s.time)), string(s.origin))
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(s.time)), uint64(max(0, s.wall)))
+	b = appendText(b, string(s.origin))
 	for _, id := range s.path {
 		b = appendText(b, string(id))
 	}
@@ -104,8 +108,13 @@ func decodeStamp(b []byte) (s stamp, ok bool) {
 	if n <= 0 || time > maxTime {
 		return s, false
 	}
+	b = b[4+n:]
+	wall, n := binary.Uvarint(b)
+	if n <= 0 || wall > maxTime {
+		return s, false
+	}
 	var ids []message.BrokerID
-	for b = b[4+n:]; len(b) > 0; {
+	for b = b[n:]; len(b) > 0; {
 		var id string
 		if id, b, ok = cutText(b); !ok || len(id) > maxIDLength || len(ids) > maxHops {
 			return s, false
@@ -113,7 +122,7 @@ func decodeStamp(b []byte) (s stamp, ok bool) {
 		ids = append(ids, message.BrokerID(id))
 	}
 	if ok {
-		s.version, s.path = version{int64(time), ids[0]}, ids[1:]
+		s.version, s.wall, s.path = version{int64(time), ids[0]}, int64(wall), ids[1:]
 	}
 	return s, ok
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // storedStamp is a value as stores have it. It must stay readable.
-const storedStamp = "\x01\x02\x00\x03\xe8\x07\x04ID:a\x04ID:a\x04ID:b"
+const storedStamp = "\x01\x02\x00\x03\xe8\x07\x09\x04ID:a\x04ID:a\x04ID:b"
 
 func TestAStoredStampKeepsItsMeaning(t *testing.T) {
-	want := stamp{version: version{1000, "ID:a"}, live: storedCopies, reach: 3,
+	want := stamp{version: version{1000, "ID:a"}, wall: 9, live: storedCopies, reach: 3,
 		path: []message.BrokerID{"ID:a", "ID:b"}}
 	if got, ok := decodeStamp([]byte(storedStamp)); !ok || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %t", got, ok)

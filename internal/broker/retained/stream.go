@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/event"
 )
 
 // Each direction of a link is a stream of frames. A frame is its kind, and a payload with a length
@@ -27,6 +28,8 @@ const (
 	hubWindowBytes = 48 << 10
 	ackBytes       = 16 << 10 // the receiver acknowledges no less than this
 	maxFrameBytes  = 128 << 20
+	// untrustedBytes replaces maxFrameBytes and maxWantBytes for a peer that may be any client.
+	untrustedBytes = 4 << 20
 )
 
 // manyLinks is the number of links above which they have hubWindowBytes.
@@ -130,7 +133,9 @@ func (t *Table) receive(from *channels.Link, body string) (valid bool) {
 	if l.broken || t.Runtime.Stopping() {
 		return true
 	}
-	t.follow(numbers[0])
+	if l.Trusted {
+		t.follow(numbers[0])
+	}
 	l.heard, l.peerAheadMs = t.Runtime.Mono(), numbers[1]-t.Runtime.Wall()
 	l.inFlight -= int(acks)
 	group := t.Journal.Begin()
@@ -171,8 +176,11 @@ func (l *link) receiveChunk(chunk []byte) (valid bool) {
 		case n < 0 || size >= 1<<31-binary.MaxVarintLen64-1:
 			l.broken = true
 			return false
-		case n > 0 && int64(size) > l.t.frameLimit():
+		case n > 0 && int64(size) > l.frameLimit():
 			l.skip = end
+			l.t.Runtime.Emit(event.Event{Kind: event.PeerWarning, Of: string(l.Peer), Text: fmt.Sprintf(
+				"%s: a retained message of %d bytes is too large to be shared; raise memoryUsage or, if"+
+					" the bridge's user has limited rights, set peerGroups", l.PeerName, size)})
 		case n == 0 || len(b) < end:
 			l.in = b
 			return valid
@@ -184,9 +192,18 @@ func (l *link) receiveChunk(chunk []byte) (valid bool) {
 }
 
 // frameLimit excludes the messages that this broker could not retain.
-func (t *Table) frameLimit() int64 {
-	if limit := t.Dests.Memory.Limit(); limit > 0 {
-		return min(maxFrameBytes, limit/2+chunkBytes)
+func (l *link) frameLimit() int64 {
+	most := int64(l.limit(maxFrameBytes))
+	if memory := l.t.Dests.Memory.Limit(); memory > 0 {
+		return min(most, memory/2+chunkBytes)
 	}
-	return maxFrameBytes
+	return most
+}
+
+// limit lowers a limit for an untrusted peer.
+func (l *link) limit(bytes int) int {
+	if l.Trusted {
+		return bytes
+	}
+	return untrustedBytes
 }
