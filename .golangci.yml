@@ -71,7 +71,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/base/loop/**",
             "${config-path}/internal/domain/{network,policy,selector}/**"]
-          allow: [hopwire/internal/domain/message, hopwire/internal/domain/selector/xpath]
+          allow: [hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector/xpath]
         store:
           <<: *layer
           files: ["!$test", "${config-path}/internal/store/**",

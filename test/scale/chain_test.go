@@ -40,7 +40,7 @@ const anyShop = "a shop"
 // connectors are the ways to write a shop's network connector. {hub} is the hub's URL, {retry} more
 // options of the URI, and {shop} the shop's name.
 var connectors = map[string]string{
-	// What docs/operating/sizing.md recommends.
+	// The cheapest for the hub.
 	"listed": `<networkConnector name="hub" uri="static:({hub})?maxReconnectDelay=2000{retry}"
 		duplex="true" networkTTL="1">
 		<dynamicallyIncludedDestinations>

@@ -43,7 +43,7 @@ type Group struct {
 	sessions     []*Session // those that are set up and have not ended, oldest first
 	byPeer       sessionIndex[message.BrokerID]
 	byDemand     sessionIndex[message.Destination] // by the destinations of their demands
-	farReaching  int                               // how many have a consumerTTL that reaches beyond their peers
+	farReaching  int                               // how many have a consumerTTL other than 1
 	sessionCount int                               // how many were ever named
 	routes       map[routeKey]*route
 	routeUpdates routeUpdates

@@ -18,8 +18,8 @@ import (
 // A hub that advertised every route to every spoke would do work in the square of their number. A
 // spoke is a broker with a single peer, so it has no choice among paths and needs less:
 //
-//   - Of the consumers of a queue, it hears only if it has that queue. A new queue dispatches nothing until
-//     the routes have arrived. Topics are not filtered, because their messages cannot wait.
+//   - Of the consumers of a queue, it hears only if it has that queue. A new queue dispatches
+//     nothing until the routes have arrived. Topics are not filtered: their messages cannot wait.
 //   - Many like routes to one destination are advertised as one summary (summary.go).
 //
 // Both are decided here, by leaving advisories out. The spoke's bridge treats the rest as always.
@@ -330,7 +330,7 @@ func (p *Publisher) visibilityOf(info *message.ConsumerInfo) visibility {
 // hides reports whether a peer, which may be nil, must not get the advisory.
 func (v visibility) hides(s *spoke) bool {
 	return s != nil && s.filtered &&
-		(v.none || !v.queue.IsZero() && !(v.own && s.guarded) && !s.has(v.queue))
+		(v.none || !v.queue.IsZero() && (!v.own || !s.guarded) && !s.has(v.queue))
 }
 
 // filterFor leaves out of a replay the consumers that a spoke does not hear of.

@@ -6,8 +6,8 @@
 // conn, dest, consumer and ingress, which do not know of it. Package peering calls it directly,
 // because bridges depend on advisories: they carry demand.
 //
-// A new subscriber first gets advisories for everything that exists, in one event on the loop. A hub
-// leaves out some for its spokes (hub.go).
+// A new subscriber first gets advisories for everything that exists, in one event on the loop. A
+// hub leaves out some for its spokes (hub.go).
 package advisory
 
 import (

@@ -119,7 +119,8 @@ func (p *Publisher) replay(emit emitter, r reader) {
 	}
 	if r.hopwire && slices.ContainsFunc(r.topics, mayAdvertiseDurables) {
 		p.emitOffline(emit, func(s *dest.Durable) bool {
-			return (!r.oneHop || !p.isHub()) && (r.spoke == nil || !p.hub.coversKey(memberKey{durable: s.Key}))
+			return (!r.oneHop || !p.isHub()) &&
+				(r.spoke == nil || !p.hub.coversKey(memberKey{durable: s.Key}))
 		})
 	}
 }

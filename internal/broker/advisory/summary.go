@@ -188,9 +188,9 @@ func (p *Publisher) leave(k memberKey) {
 // activate advertises a summary. prefetch is a spoke's first credit for it (network.RemoteDemand).
 func (p *Publisher) activate(x *summary, prefetch int) {
 	beyond, number := network.Beyond(p.rt.ID), int64(p.hub.counter)
+	id := message.ConsumerID{Connection: p.rt.ConnectionID() + "<summary", Value: number}
 	x.info = &message.ConsumerInfo{Destination: x.key.dest, Priority: x.key.priority,
-		ID:                  message.ConsumerID{Connection: p.rt.ConnectionID() + "<summary", Value: number},
-		NetworkSubscription: true, BrokerPath: []message.BrokerID{beyond}}
+		ID: id, NetworkSubscription: true, BrokerPath: []message.BrokerID{beyond}}
 	x.props = network.RemoteDemand{Routed: true, Prefetch: prefetch,
 		Others: len(x.members) - 1}.Properties()
 	if x.key.durable {

@@ -30,8 +30,8 @@ func ParseLevel4(text string) (kind, body string, ok bool) {
 	return kind, body, ok
 }
 
-// LinkTerms are the settings of a network connector that limit what may cross its link. Both ends of a
-// link have the same. The lists contain no composite destinations.
+// LinkTerms are the settings of a network connector that limit what may cross its link. Both
+// ends of a link have the same. The lists contain no composite destinations.
 type LinkTerms struct {
 	Connector                 string // its name
 	Dynamic, Static, Excluded policy.List
