@@ -137,12 +137,12 @@ func (t *Table) Await(filters []message.Destination, user *access.Rights,
 		return false
 	}
 	w := &wait{until: t.Runtime.Mono() + maxWait, done: done}
-	patience := t.patience()
+	silenceLeft := t.silenceLeft()
 	for _, filter := range filters {
 		if !isFilter(filter) || !user.Has(access.Read, filter) {
 			continue
 		}
-		if i := t.interest(filter); i.unanswered > 0 && patience > 0 {
+		if i := t.interest(filter); i.unanswered > 0 && silenceLeft > 0 {
 			i.waits = append(i.waits, w)
 			w.left++
 		}
@@ -153,8 +153,8 @@ func (t *Table) Await(filters []message.Destination, user *access.Rights,
 	return w.left > 0
 }
 
-// patience returns how much longer the peer may be silent.
-func (t *Table) patience() time.Duration {
+// silenceLeft returns how much longer the peer may be silent.
+func (t *Table) silenceLeft() time.Duration {
 	left := maxSilence
 	for _, l := range t.links {
 		if len(l.unanswered) > 0 {
@@ -165,7 +165,7 @@ func (t *Table) patience() time.Duration {
 }
 
 func (t *Table) checkWait(w *wait) {
-	if left := min(t.patience(), w.until-t.Runtime.Mono()); left > 0 {
+	if left := min(t.silenceLeft(), w.until-t.Runtime.Mono()); left > 0 {
 		w.timer = t.Runtime.After(left, func() { t.checkWait(w) })
 		return
 	}
@@ -175,11 +175,13 @@ func (t *Table) checkWait(w *wait) {
 
 // answered notes that one link has answered for an interest, or never will.
 func (t *Table) answered(i *interest) {
-	if i.unanswered--; i.unanswered > 0 {
+	i.unanswered--
+	if i.unanswered > 0 {
 		return
 	}
 	for _, w := range i.waits {
-		if w.left--; w.left == 0 {
+		w.left--
+		if w.left == 0 {
 			w.timer.Stop()
 			t.Runtime.Soon(w.done)
 		}

@@ -149,7 +149,8 @@ func (t *Table) receive(from *channels.Link, body string) (valid bool) {
 
 // acknowledge waits for the store, so that the peer sends no faster than the disk writes.
 func (l *link) acknowledge(bytes int) {
-	if l.received += bytes; l.received < ackBytes {
+	l.received += bytes
+	if l.received < ackBytes {
 		return
 	}
 	n := l.received

@@ -64,7 +64,8 @@ func (c *connection) awaitRetained(p *subscribePacket) {
 		h = &held{}
 	}
 	waits := c.client.Core.AwaitRetained(topics, func() {
-		if h.waits--; h.waits == 0 && c.held == h {
+		h.waits--
+		if h.waits == 0 && c.held == h {
 			c.executeHeld()
 		}
 	})
