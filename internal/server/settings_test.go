@@ -143,7 +143,8 @@ func effectOf(t *testing.T, place, text string) (e effect) {
 func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 	of := func(place, text string) effect { return effectOf(t, place, text) }
 	values := map[string]string{"defaultHeartBeat": "500,500", "transformer": "jms",
-		"subscriptionStrategy": "mqtt-virtual-topic-subscriptions", "maxBytesPerSecond": "7000"}
+		"subscriptionStrategy": "mqtt-virtual-topic-subscriptions", "maxBytesPerSecond": "7000",
+		"proxyProtocolFrom": "192.0.2.1"}
 	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
 		prefix := place

@@ -91,6 +91,10 @@ func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
 	nodes := cluster(t, "a", "b")
 	a, b := nodes[0], nodes[1].start()
 	a.data = t.TempDir()
+	// As in ActiveMQ, only consumers that return to a can get the messages that came from b.
+	a.elements = `<destinationPolicy><policyMap><defaultEntry><policyEntry>
+		<networkBridgeFilterFactory><defaultNetworkBridgeFilterFactory/></networkBridgeFilterFactory>
+		</policyEntry></defaultEntry></policyMap></destinationPolicy>`
 	first := dial(t, a.start().url)
 	first.consume("queue://Q")
 	dial(t, b.url).send("queue://Q", 50)

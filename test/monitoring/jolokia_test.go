@@ -282,7 +282,8 @@ func TestABridgeHasAnMBeanOnlyWhileItRuns(t *testing.T) {
 	}
 	s.value(invoke(networkBean, "stop"))
 	s.await(search("*:networkBridge=*,*"), "[]")
-	s.expect(read(brokerBean+",service=Health", "CurrentStatus"), `"Good"`)
+	// Q has a warning until the broker has seen its producer close.
+	s.await(read(brokerBean+",service=Health", "CurrentStatus"), `"Good"`)
 	s.value(invoke(networkBean, "start"))
 	s.await(read(bridge, "CreatedByDuplex"), "false")
 	s.expect(invoke(brokerBean, "removeNetworkConnector", "out"), "true")
