@@ -26,8 +26,10 @@ type Realm struct {
 }
 
 type user struct {
-	secret [sha256.Size]byte // of the password, or of its MD5 digest
+	secret [sha256.Size]byte // of the password, or of its MD5 digest or Unix hash
 	md5    bool
+	crypt  bool
+	salt   [2]byte // of the Unix hash
 	roles  []string
 }
 
@@ -83,7 +85,13 @@ func parseUser(line string) (u user, err error) {
 		if invalid != nil || len(digest) != md5.Size {
 			err = advice.New("the password is invalid", "MD5: takes 32 hexadecimal digits")
 		}
-	case found && (kind == "CRYPT" || kind == "MD"):
+	case found && kind == "CRYPT":
+		password, u.crypt = rest, true
+		copy(u.salt[:], rest)
+		if len(rest) != cryptLength {
+			err = advice.New("the password is invalid", "CRYPT: takes 13 characters")
+		}
+	case found && kind == "MD":
 		err = advice.New(kind+": passwords are not supported", "use MD5:, OBF: or plain text")
 	default:
 		password, err = Deobfuscate(password)
@@ -96,8 +104,14 @@ func parseUser(line string) (u user, err error) {
 func (r *Realm) Check(name, password string) (roles []string, ok bool) {
 	u, known := r.users[name]
 	digest := md5.Sum([]byte(password))
-	given := map[bool][sha256.Size]byte{false: sha256.Sum256([]byte(password)),
-		true: sha256.Sum256(digest[:])}[u.md5]
+	hash := unixCrypt(password, u.salt)
+	switch {
+	case u.md5:
+		password = string(digest[:])
+	case u.crypt:
+		password = hash
+	}
+	given := sha256.Sum256([]byte(password))
 	if subtle.ConstantTimeCompare(given[:], u.secret[:]) == 0 || !known {
 		return nil, false
 	}

@@ -11,7 +11,8 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 	realm, err := ParseRealm([]byte("\uFEFF# users\r\nann: s3cret, admin , user\r\n" +
 		"obf=OBF:1v2j1uum1xtv1zej1zer1xtn1uvk1v1v,user\n" +
 		"md5: MD5:5F4DCC3B5AA765D61D8327DEB882CF99, user\nbare: a:b\n" +
-		"des: CRYPT:adpexzg3FUZAk, admin\nempty: , admin\nbroken: OBF:1v2, admin\nadmin: admin\n"))
+		"des: CRYPT:adpexzg3FUZAk, admin\ncut: CRYPT:adpexzg\n" +
+		"empty: , admin\nbroken: OBF:1v2, admin\nadmin: admin\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,6 +22,7 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 	}{
 		{"ann", "s3cret", "admin user", true}, {"obf", "password", "user", true},
 		{"md5", "password", "user", true}, {"bare", "a:b", "", true},
+		{"des", "admin", "admin", true}, {"des", "admin1", "", false},
 		{"ann", "S3cret", "", false}, {"Ann", "s3cret", "", false}, {"nobody", "", "", false},
 		{"md5", "MD5:5F4DCC3B5AA765D61D8327DEB882CF99", "", false},
 		{"des", "CRYPT:adpexzg3FUZAk", "", false}, {"empty", "", "", false}, {"broken", "", "", false},
@@ -31,7 +33,7 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 		}
 	}
 	if text := errors.Join(realm.Problems...).Error(); len(realm.Problems) != 3 ||
-		strings.Contains(text, "adpexzg") || !strings.Contains(text, `"des" cannot log in: CRYPT:`) {
+		strings.Contains(text, "adpexzg") || !strings.Contains(text, `"cut" cannot log in`) {
 		t.Errorf("the problems are\n%s", text)
 	}
 	if stock := realm.StockUsers(); !slices.Equal(stock, []string{"admin"}) {
@@ -46,6 +48,20 @@ func TestARealmThatLetsNobodyInIsAnError(t *testing.T) {
 		if _, err := ParseRealm([]byte(text)); err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestUnixHashesAreThoseOfLibcAndJetty(t *testing.T) {
+	for hash, password := range map[string]string{
+		// perl -e 'print crypt(PASSWORD, SALT)'
+		"./Una9Fi.seRo": "", "zzJZ5PtvFqi9o": "a", "AqnavSGR8lxWI": "pass word",
+		"9Zhas0ccxjxjA": "12345678 and more", "/.1u7HCFZUW52": "~ !\"{}|\x7f",
+		// UnixCrypt of Jetty 11, for the characters and salts that libc treats differently
+		"jo0FNvHX5im8o": "grüß€", "_x1e2t/54SMHA": "secret", "j-8BPbcPTB5rI": "secret",
+	} {
+		if got := unixCrypt(password, [2]byte{hash[0], hash[1]}); got != hash {
+			t.Errorf("%q: %s, want %s", password, got, hash)
 		}
 	}
 }
