@@ -105,6 +105,12 @@ func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
 					return strings.HasPrefix(name, "durable") || name == "empty queue"
 				})
 			}
+			// ActiveMQ sometimes withholds what the commit of a recovered branch has just added. There is
+			// then nothing to compare the headers with, and importedBodies alone says what is right.
+			maps.DeleteFunc(want, func(name string, got []jms.Msg) bool {
+				return strings.HasSuffix(name, " afterwards") && importedBodies[name] == "commit0" &&
+					len(got) == 0
+			})
 			if c.adapter == cleaning && want["empty queue"] == nil {
 				t.Error("ActiveMQ has not kept the empty queue")
 			}

@@ -146,6 +146,7 @@ func TestARepairDropsMalformedHeaders(t *testing.T) {
 	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 101, 1, nil), header(1, message.Queue, 3001, 100)))
 	f.apply(append(puts(2, 1, 11, 1, nil), header(2, message.Queue, 3001, 10)))
+	f.settleAndHold() // one table, whose middle has messages of the first queue
 	if err := errors.Join(disk.SetHeader(f.s, 2, []byte("senseless")),
 		disk.SetHeader(f.s, 8, []byte("of no messages")),
 		disk.SetRaw(f.s, 'h', 7, 7, []byte("of a key that is too long"))); err != nil {
