@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/manage/eventlog"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
+	"hopwire/internal/server/keystores"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 )
@@ -50,7 +51,7 @@ type Broker struct {
 	fence      session.Fence // used if the store has a lease
 	listeners  []listener
 	unopened   []string // why each other transport connector is not open
-	keys       *sslContexts
+	keys       *keystores.Set
 	inProcess  *transport.InProcess // connections from within the process
 	networks   []*networkConnector
 	connectors []*bridgeConnector // the bridges of networks
@@ -109,7 +110,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	for _, line := range warnings {
 		b.log.Warn(line)
 	}
-	if b.keys, err = openSSLContexts(c, b.log); err != nil {
+	if b.keys, err = keystores.Open(c, b.log); err != nil {
 		return nil, err
 	}
 	err = b.start(ctx, s)
@@ -210,7 +211,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	}
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
-		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.dial}),
+		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.Dial}),
 		Observe: b.onBridgeEvent, OnSurvey: b.onSurvey,
 		Selectors: func(text string) (bridge.Selector, error) {
 			sel, err := selector.Parse(text)
@@ -248,7 +249,7 @@ func (b *Broker) open() error {
 	if err := b.http.takeOver(controlSubject{b}); err != nil {
 		return err
 	}
-	b.group.Go("key stores", b.keys.watch)
+	b.group.Go("key stores", b.keys.Watch)
 	b.publish()
 	b.openControl()
 	for _, l := range b.listeners {

@@ -58,7 +58,7 @@ func (b *Broker) makeNetwork(c *config.Network) (*networkConnector, error) {
 }
 
 func (b *Broker) makeBridge(n *networkConnector, l config.Link) (*bridgeConnector, error) {
-	l = b.keys.mark(n.Network, l)
+	l = b.keys.Mark(n.Network, l)
 	c := &bridgeConnector{config: n, options: settings.Connector(n.Network, l, b.compat),
 		addresses: map[string]string{}}
 	for _, p := range l.Peers {
@@ -126,7 +126,11 @@ func (b *Broker) stopNetwork(n *networkConnector, done func()) {
 
 func (b *Broker) removeNetwork(n *networkConnector, done func()) {
 	b.networks = slices.DeleteFunc(b.networks, func(x *networkConnector) bool { return x == n })
-	b.keys.forget(n.Network, b.networks)
+	var others []*config.Network
+	for _, other := range b.networks {
+		others = append(others, other.Network)
+	}
+	b.keys.Forget(n.Network, others)
 	b.stopNetwork(n, func() { forAll(b.bridgesOf(n), b.removeBridge, done) })
 }
 

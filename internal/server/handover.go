@@ -84,7 +84,7 @@ func (b *Broker) Peers(ctx context.Context) ([]Peer, error) {
 // Connect dials a Peer as its bridge does, or the broker itself at InProcessURI.
 func (b *Broker) Connect(ctx context.Context, uri string) (*transport.Conn, error) {
 	if uri != InProcessURI {
-		return b.keys.dial(ctx, uri)
+		return b.keys.Dial(ctx, uri)
 	}
 	c, err := b.Dial(ctx, uri)
 	if err != nil {

@@ -66,7 +66,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
 		if p.Keys != nil {
-			if port.Keys, err = b.keys.get(*p.Keys); err != nil {
+			if port.Keys, err = b.keys.Get(*p.Keys); err != nil {
 				return nil, err
 			}
 		}

@@ -77,7 +77,7 @@ func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.L
 	err error) {
 	o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
 	if o.Protocol, err = registry.Protocol(t.URI.Scheme); err == nil && t.URI.Encrypted() {
-		o.Keys, err = b.keys.get(b.config.TLS)
+		o.Keys, err = b.keys.Get(b.config.TLS)
 	}
 	if err == nil {
 		l, err = front.Listen(o)

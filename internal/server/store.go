@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
+	"hopwire/internal/server/keystores"
 	"hopwire/internal/setup/registry"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
@@ -29,7 +30,7 @@ const metaBrokerID = backup.MetaBrokerID
 
 // openStore opens the broker's store, waiting as a slave if necessary, and returns it with the
 // broker's id.
-func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *sslContexts, fatal func(error),
+func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *keystores.Set, fatal func(error),
 	renewed func()) (store.Store, message.BrokerID, error) {
 	fresh := newBrokerID(time.Now())
 	if c.ID != "" {
@@ -39,7 +40,7 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *sslContexts, fata
 	if err != nil {
 		return nil, "", slave.end(err)
 	}
-	keys, opened := ssl.forMember(c)
+	keys, opened := ssl.ForMember(c)
 	defer opened()
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,

@@ -1,4 +1,4 @@
-package server
+package keystores
 
 import (
 	"context"
@@ -30,9 +30,9 @@ const (
 	contextOption = "sslContext"
 )
 
-// sslContexts has the key stores of one broker, and keeps them up to date. It is safe for
+// Set has the key stores of one broker, and keeps them up to date. It is safe for
 // concurrent use, and never reads a file while it is locked.
-type sslContexts struct {
+type Set struct {
 	log *slog.Logger
 
 	mu    sync.Mutex
@@ -41,21 +41,21 @@ type sslContexts struct {
 	first chan struct{} // closed when the first one has been opened
 }
 
-// openSSLContexts reads the files that the broker's connectors need.
-func openSSLContexts(c *config.Broker, log *slog.Logger) (*sslContexts, error) {
-	s := &sslContexts{log: log, files: []keystore.Files{c.TLS},
+// Open reads the files that the broker's connectors need.
+func Open(c *config.Broker, log *slog.Logger) (*Set, error) {
+	s := &Set{log: log, files: []keystore.Files{c.TLS},
 		open: map[keystore.Files]*keystore.Context{}, first: make(chan struct{})}
 	for _, used := range c.SSLContexts() {
 		// A connector that needs optional files reports their error when it is opened.
-		if _, err := s.get(used.Files); err != nil && !used.Optional {
+		if _, err := s.Get(used.Files); err != nil && !used.Optional {
 			return nil, fmt.Errorf("%s: %w", used.Pos, err)
 		}
 	}
 	return s, nil
 }
 
-// get returns the content of the files. It reads them at the first call that succeeds.
-func (s *sslContexts) get(f keystore.Files) (*keystore.Context, error) {
+// Get returns the content of the files. It reads them at the first call that succeeds.
+func (s *Set) Get(f keystore.Files) (*keystore.Context, error) {
 	s.mu.Lock()
 	c := s.open[f]
 	s.mu.Unlock()
@@ -80,32 +80,32 @@ func (s *sslContexts) get(f keystore.Files) (*keystore.Context, error) {
 	return s.open[f], nil
 }
 
-// forMember returns the credentials with which a member meets its group, or nil without TLS. A
+// ForMember returns the credentials with which a member meets its group, or nil without TLS. A
 // slave may wait for months, so the files are watched until opened is called. The broker then does.
-func (s *sslContexts) forMember(c *config.Broker) (keys tlsconfig.Source, opened func()) {
+func (s *Set) ForMember(c *config.Broker) (keys tlsconfig.Source, opened func()) {
 	if r := c.Persistence.Replication; r == nil || !r.Bind.Encrypted() {
 		return nil, func() {}
 	}
 	g := rungroup.New(context.Background())
-	g.Go("key stores of a slave", s.watch)
+	g.Go("key stores of a slave", s.Watch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.open[c.TLS], func() { // openSSLContexts has read them
+	return s.open[c.TLS], func() { // Open has read them
 		g.Stop()
-		_ = g.Wait() // watch returns no error
+		_ = g.Wait() // Watch returns no error
 	}
 }
 
 // index returns the position of f in s.files. s.mu must be held.
-func (s *sslContexts) index(f keystore.Files) int {
+func (s *Set) index(f keystore.Files) int {
 	if !slices.Contains(s.files, f) {
 		s.files = append(s.files, f)
 	}
 	return slices.Index(s.files, f)
 }
 
-// mark returns a link whose addresses with TLS name the connector's own <sslContext>, if any.
-func (s *sslContexts) mark(n *config.Network, l config.Link) config.Link {
+// Mark returns a link whose addresses with TLS name the connector's own <sslContext>, if any.
+func (s *Set) Mark(n *config.Network, l config.Link) config.Link {
 	if n.TLS == nil {
 		return l
 	}
@@ -122,8 +122,8 @@ func (s *sslContexts) mark(n *config.Network, l config.Link) config.Link {
 	return l
 }
 
-// dial opens the connection of a bridge.
-func (s *sslContexts) dial(ctx context.Context, uri string) (*transport.Conn, error) {
+// Dial opens the connection of a bridge.
+func (s *Set) Dial(ctx context.Context, uri string) (*transport.Conn, error) {
 	u, err := transport.ParseURI(uri)
 	if err != nil || !u.Encrypted() {
 		return transport.Dial(ctx, uri)
@@ -138,7 +138,7 @@ func (s *sslContexts) dial(ctx context.Context, uri string) (*transport.Conn, er
 			contextOption)
 	}
 	f := files[i]
-	keys, err := s.get(f)
+	keys, err := s.Get(f)
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "%w", err)
 	}
@@ -146,9 +146,9 @@ func (s *sslContexts) dial(ctx context.Context, uri string) (*transport.Conn, er
 		keys)
 }
 
-// forget stops watching the files of a removed connector, unless another uses them too.
-func (s *sslContexts) forget(removed *config.Network, others []*networkConnector) {
-	if removed.TLS == nil || slices.ContainsFunc(others, func(n *networkConnector) bool {
+// Forget stops watching the files of a removed connector, unless another uses them too.
+func (s *Set) Forget(removed *config.Network, others []*config.Network) {
+	if removed.TLS == nil || slices.ContainsFunc(others, func(n *config.Network) bool {
 		return n.TLS != nil && *n.TLS == *removed.TLS
 	}) {
 		return
@@ -161,7 +161,7 @@ func (s *sslContexts) forget(removed *config.Network, others []*networkConnector
 }
 
 // all returns the open contexts, ordered by their files.
-func (s *sslContexts) all() (out []*keystore.Context) {
+func (s *Set) all() (out []*keystore.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for f := range s.open {
@@ -175,8 +175,8 @@ func (s *sslContexts) all() (out []*keystore.Context) {
 	return out
 }
 
-// watch reads changed files again until ctx ends. Without TLS it never wakes up.
-func (s *sslContexts) watch(ctx context.Context) error {
+// Watch reads changed files again until ctx ends. Without TLS it never wakes up.
+func (s *Set) Watch(ctx context.Context) error {
 	select {
 	case <-s.first:
 	case <-ctx.Done():
@@ -197,7 +197,7 @@ func (s *sslContexts) watch(ctx context.Context) error {
 	}
 }
 
-func (s *sslContexts) refresh(c *keystore.Context) {
+func (s *Set) refresh(c *keystore.Context) {
 	reloaded := false
 	for _, change := range c.Refresh() {
 		if change.Err != nil {
@@ -216,7 +216,7 @@ func staleLine(err *keystore.Error) string {
 	return err.Error() + "; the previous " + string(err.Role) + " stays in use"
 }
 
-func (s *sslContexts) warnOfExpiry(c *keystore.Context) {
+func (s *Set) warnOfExpiry(c *keystore.Context) {
 	now := time.Now()
 	for _, v := range c.Validities(now) {
 		if v.Due(now) {
@@ -225,8 +225,8 @@ func (s *sslContexts) warnOfExpiry(c *keystore.Context) {
 	}
 }
 
-// describe adds the certificates and the warnings about them to a status.
-func (s *sslContexts) describe(to *manage.Status) {
+// Describe adds the certificates and the warnings about them to a status.
+func (s *Set) Describe(to *manage.Status) {
 	now := time.Now()
 	warn := func(line string) {
 		if !slices.Contains(to.Warnings, line) {
