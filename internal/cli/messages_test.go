@@ -140,7 +140,7 @@ func TestAWrongFileIsAUsageErrorWithItsPlace(t *testing.T) {
 			uri="tcp://127.0.0.1:0?wireFormat.version=99"/></transportConnectors>`: `activemq.xml:3:\d+:` +
 			` .*version of tcp://127.0.0.1:0: "99" is not a whole number from 1 to 12`,
 		`<transportConnectors><transportConnector uri="tcp://0.0.0.0:0"/></transportConnectors>` +
-			`<plugins><authorizationPlugin><map><lDAPAuthorizationMap/></map>` +
+			`<plugins><authorizationPlugin><map><simpleAuthorizationMap/></map>` +
 			`</authorizationPlugin></plugins>`: `activemq.xml:2:\d+: .*restricts access`,
 	} {
 		path := filepath.Join(t.TempDir(), "activemq.xml")

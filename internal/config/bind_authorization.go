@@ -40,6 +40,9 @@ func (b *builder) authorization(n *bean, jaas bool) *Authorization {
 	if m == nil && !n.foreign["map"] {
 		b.Problem(n.pos, "<authorizationPlugin> has no <map>").Fix("add <map> with an <authorizationMap>")
 	}
+	if m != nil && strings.HasSuffix(m.el.Name, "DAPAuthorizationMap") {
+		return &Authorization{Pos: n.pos, LDAP: b.ldapRights(m, jaas)}
+	}
 	if m == nil || m.el.Name != "authorizationMap" {
 		return nil
 	}
@@ -119,6 +122,13 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 // rights binds the names of each right. As in ActiveMQ, they match only principals of the entry's
 // groupClass, and the users of a simpleAuthenticationPlugin have only groups.
 func (b *builder) rights(n *bean, jaas bool) *Rights {
+	matches := b.groupClassMatches(n, jaas)
+	return &Rights{Read: roles(n, "read", matches), Write: roles(n, "write", matches),
+		Admin: roles(n, "admin", matches), OfUsers: matches && n.text("groupClass") == userPrincipal}
+}
+
+// groupClassMatches reports whether any user can have a principal of an element's groupClass.
+func (b *builder) groupClassMatches(n *bean, jaas bool) bool {
 	class := n.text("groupClass")
 	matches := class == groupPrincipal || jaas && (class == userPrincipal || class == karafPrincipal)
 	if !matches {
@@ -129,8 +139,7 @@ func (b *builder) rights(n *bean, jaas bool) *Rights {
 		b.Risk(n.at("groupClass"), "groupClass on <%s> is %s", n.el.Name, class).
 			So("the entry matches no user of %s", users).Fix("remove groupClass")
 	}
-	return &Rights{Read: roles(n, "read", matches), Write: roles(n, "write", matches),
-		Admin: roles(n, "admin", matches), OfUsers: matches && class == userPrincipal}
+	return matches
 }
 
 // roles returns the names to which an entry grants a right. If its groupClass matches no user, only

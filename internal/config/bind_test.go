@@ -12,18 +12,9 @@ import (
 
 // A setting that is listed as supported must be read somewhere.
 func TestSupportedSettingsAreBound(t *testing.T) {
-	files, err := filepath.Glob("bind_*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var source strings.Builder
-	for _, file := range append(files, "config.go", "reload.go") {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		source.Write(data)
-	}
+	binders := sourceOf(t, "bind_*.go", "config.go", "reload.go")
+	directory := sourceOf(t, "bind_ldap.go", "../security/ldap/*options.go",
+		"../security/ldap/rights_load.go")
 	for _, e := range slices.Concat(schema.Elements(), schema.URIOptions()) {
 		if slices.Contains([]string{"server", "client", "transport.", "wireFormat."}, e.Name) {
 			continue // read by package transport, as a test of package hopwire shows
@@ -31,18 +22,40 @@ func TestSupportedSettingsAreBound(t *testing.T) {
 		if e.Open || e.Status != schema.Supported {
 			continue
 		}
+		source := binders
+		if strings.HasSuffix(e.Name, "DAPAuthorizationMap") { // its attributes are passed on by name
+			source = directory
+		}
 		for _, a := range e.Attributes {
-			if a.Status == schema.Supported && !strings.Contains(source.String(), `"`+a.Name+`"`) {
+			if a.Status == schema.Supported && !strings.Contains(source, `"`+a.Name+`"`) {
 				t.Errorf("%s on <%s> is listed as supported but never read", a.Name, e.Name)
 			}
 		}
 		for _, p := range e.Properties {
-			if p.Status == schema.Supported && acts(p) && !strings.Contains(source.String(),
+			if p.Status == schema.Supported && acts(p) && !strings.Contains(source,
 				`"`+p.Name+`"`) {
 				t.Errorf("<%s> in <%s> is listed as supported but never read", p.Name, e.Name)
 			}
 		}
 	}
+}
+
+func sourceOf(t *testing.T, patterns ...string) string {
+	var source strings.Builder
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			data, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			source.Write(data)
+		}
+	}
+	return source.String()
 }
 
 // acts reports whether a property may contain a supported element.

@@ -242,6 +242,8 @@ type Authorization struct {
 	Entries []AuthorizationEntry
 	Default *Rights // nil: none
 	Temp    *Rights // for temporary destinations; nil allows everything
+	// LDAP is set, and the fields above are empty, if the rights are in a directory.
+	LDAP *LDAPRights
 }
 
 // AuthorizationEntry is one authorizationEntry.

@@ -47,7 +47,7 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 
 func TestSecurityIsOnlyIgnoredOnRequest(t *testing.T) {
 	c, err := parse(t, "", `<plugins>`+
-		`<authorizationPlugin><map><lDAPAuthorizationMap/></map></authorizationPlugin>`+
+		`<authorizationPlugin><map><simpleAuthorizationMap/></map></authorizationPlugin>`+
 		`<bean class="com.example.Acme"/></plugins>`,
 		Options{})
 	if err != nil {

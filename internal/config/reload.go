@@ -40,7 +40,7 @@ func ReadRegularFile(path string) ([]byte, error) { return spring.ReadRegularFil
 // SamePlugins reports whether two files have the same plugins with the same settings, apart from
 // the users and rights that they list.
 func (b *Broker) SamePlugins(other *Broker) bool {
-	return (b.Authorization == nil) == (other.Authorization == nil) &&
+	return b.Authorization.sameSource(other.Authorization) &&
 		slices.EqualFunc(b.source.many("plugins"), other.source.many("plugins"), func(x, y *bean) bool {
 			return x.el == y.el && (x.el.Name == "simpleAuthenticationPlugin" ||
 				x.el.Name == "authorizationPlugin" || len(x.differences(y)) == 0)

@@ -23,17 +23,39 @@ func (r Roles) include(p *message.Principal, names []string) bool {
 type Rights struct {
 	Read, Write, Admin Roles
 	OfUsers            bool // the roles are the Names of users, not groups
+	// Users has further rights by user name, for a directory's entry that lists both. It may be nil.
+	Users *Rights
 }
 
-func (r *Rights) of(right access.Right) Roles {
-	return [...]Roles{access.Read: r.Read, access.Write: r.Write, access.Admin: r.Admin}[right]
+// Grant gives a right to a group or a user.
+func (r *Rights) Grant(right access.Right, name string, isUser bool) {
+	if isUser {
+		if r.Users == nil {
+			r.Users = &Rights{OfUsers: true}
+		}
+		r = r.Users
+	}
+	*r.list(right) = append(r.of(right), name)
 }
+
+// Revoke takes a right from everybody.
+func (r *Rights) Revoke(right access.Right) {
+	for ; r != nil; r = r.Users {
+		*r.list(right) = nil
+	}
+}
+
+func (r *Rights) list(right access.Right) *Roles {
+	return [...]*Roles{access.Read: &r.Read, access.Write: &r.Write, access.Admin: &r.Admin}[right]
+}
+
+func (r *Rights) of(right access.Right) Roles { return *r.list(right) }
 
 func (r *Rights) grant(p *message.Principal, right access.Right) bool {
 	if r.OfUsers {
 		return r.of(right).include(p, p.Names)
 	}
-	return r.of(right).include(p, p.Groups)
+	return r.of(right).include(p, p.Groups) || r.Users != nil && r.Users.grant(p, right)
 }
 
 // Entry is an <authorizationEntry>. It grants rights to the destinations that match a pattern, or
@@ -41,6 +63,8 @@ func (r *Rights) grant(p *message.Principal, right access.Right) bool {
 type Entry struct {
 	Destination message.Destination
 	Rights
+	// Literal means that the name is no pattern and that its case is ignored, as in a DN.
+	Literal bool
 }
 
 // Map is an <authorizationMap>. The rights to a destination are the union of all matching entries
@@ -52,6 +76,8 @@ type Map struct {
 	Default *Rights
 	// Temp holds the rights to temporary destinations. If it is nil, every user has all of them.
 	Temp *Rights
+
+	index *index // may be nil
 }
 
 var _ broker.Authorizer = (*Map)(nil)
@@ -61,8 +87,8 @@ func (m *Map) May(p *message.Principal, right access.Right, d message.Destinatio
 	if d.IsTemp() {
 		return m.Temp == nil || m.Temp.grant(p, right)
 	}
-	for i := range m.Entries {
-		if e := &m.Entries[i]; e.appliesFor(p, d) && e.grant(p, right) {
+	for e := range m.candidates(d) {
+		if e.appliesFor(p, d) && e.grant(p, right) {
 			return true
 		}
 	}
@@ -75,12 +101,17 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 		if r != nil {
 			out = append(out, r.of(right)...)
 		}
+		if r != nil && r.Users != nil {
+			for _, user := range r.Users.of(right) {
+				out = append(out, user+" (a user)")
+			}
+		}
 	}
 	if d.IsTemp() {
 		from(m.Temp)
 	} else {
-		for i := range m.Entries {
-			if e := &m.Entries[i]; applies(e.Destination, d) {
+		for e := range m.candidates(d) {
+			if e.covers(d) {
 				from(&e.Rights)
 			} else if e.isPerUser() && applies(e.named("*"), d) {
 				for _, group := range e.of(right) {
@@ -100,7 +131,11 @@ func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
 		return []message.Destination{{Kind: message.Topic, Name: ">"}}
 	}
 	for i := range m.Entries {
-		if e := &m.Entries[i]; e.grant(p, access.Read) {
+		e := &m.Entries[i]
+		if e.Literal && strings.ContainsAny(e.Destination.Name, "*>,") {
+			continue // the caller would take it for a pattern
+		}
+		if e.grant(p, access.Read) {
 			for _, d := range e.destinationsFor(p) {
 				out = append(out, d.Split()...)
 			}
@@ -130,7 +165,7 @@ type readGrant struct {
 func (m *Map) readGrants() map[readGrant]bool {
 	grants := map[readGrant]bool{}
 	add := func(d message.Destination, r *Rights) {
-		if r != nil {
+		for ; r != nil; r = r.Users {
 			for _, role := range r.Read {
 				grants[readGrant{d, role, r.OfUsers}] = true
 			}
@@ -147,11 +182,19 @@ func (m *Map) readGrants() map[readGrant]bool {
 // appliesFor reports whether the entry covers d for a user.
 func (e *Entry) appliesFor(p *message.Principal, d message.Destination) bool {
 	if !e.isPerUser() {
-		return applies(e.Destination, d)
+		return e.covers(d)
 	}
 	return slices.ContainsFunc(e.destinationsFor(p), func(own message.Destination) bool {
 		return applies(own, d)
 	})
+}
+
+// covers reports whether the entry's destination, as it is written, covers d.
+func (e *Entry) covers(d message.Destination) bool {
+	if e.Literal {
+		return e.Destination.Kind == d.Kind && strings.EqualFold(e.Destination.Name, d.Name)
+	}
+	return applies(e.Destination, d)
 }
 
 // applies reports whether an entry's pattern covers d, which may itself be a consumer's pattern.

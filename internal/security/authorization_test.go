@@ -21,16 +21,17 @@ func dest(text string) message.Destination {
 func rules() *Map {
 	temps := all(groups("temps"))
 	return &Map{Temp: &temps, Entries: []Entry{
-		{dest(">"), all(groups("admins"))},
-		{dest("topic://>"), all(groups("admins"))},
-		{dest("USERS.>"), all(groups("users"))},
-		{dest("USERS.READ.>"), Rights{Read: groups("guests")}},
-		{dest("*.MIDDLE.*"), Rights{Read: groups("middle")}},
-		{dest("ONE,TWO.>"), Rights{Write: groups("several")}},
-		{dest("ANY"), all(groups("*"))},
-		{dest("ME"), all(groups("alice"))},
-		{dest("topic://T"), Rights{Read: groups("users")}},
-		{dest("topic://ActiveMQ.Advisory.Consumer.>"), Rights{Read: groups("bridges")}},
+		{Destination: dest(">"), Rights: all(groups("admins"))},
+		{Destination: dest("topic://>"), Rights: all(groups("admins"))},
+		{Destination: dest("USERS.>"), Rights: all(groups("users"))},
+		{Destination: dest("USERS.READ.>"), Rights: Rights{Read: groups("guests")}},
+		{Destination: dest("*.MIDDLE.*"), Rights: Rights{Read: groups("middle")}},
+		{Destination: dest("ONE,TWO.>"), Rights: Rights{Write: groups("several")}},
+		{Destination: dest("ANY"), Rights: all(groups("*"))},
+		{Destination: dest("ME"), Rights: all(groups("alice"))},
+		{Destination: dest("topic://T"), Rights: Rights{Read: groups("users")}},
+		{Destination: dest("topic://ActiveMQ.Advisory.Consumer.>"),
+			Rights: Rights{Read: groups("bridges")}},
 	}}
 }
 
@@ -117,7 +118,8 @@ func TestTheGroupsThatHaveARightAreToldOnce(t *testing.T) {
 
 func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) {
 	read := Rights{Read: groups("users")}
-	m := &Map{Default: &read, Entries: []Entry{{dest("A"), Rights{Write: groups("users")}}}}
+	m := &Map{Default: &read,
+		Entries: []Entry{{Destination: dest("A"), Rights: Rights{Write: groups("users")}}}}
 	users := &message.Principal{User: "u", Groups: []string{"users"}}
 	for _, c := range []struct {
 		destination string
@@ -139,7 +141,8 @@ func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) 
 }
 
 func TestAnEntryWithTheUserGivesEachUserOnlyTheirOwn(t *testing.T) {
-	m := &Map{Entries: []Entry{{dest("topic://devices.{user}.>"), all(groups("devices"))}}}
+	m := &Map{Entries: []Entry{{Destination: dest("topic://devices.{user}.>"),
+		Rights: all(groups("devices"))}}}
 	may := func(p message.Principal, name string) bool {
 		p.Groups = []string{"devices"}
 		return m.May(&p, access.Read, dest("topic://"+name))
@@ -168,5 +171,18 @@ func TestAnEntryWithTheUserGivesEachUserOnlyTheirOwn(t *testing.T) {
 	if got := m.Groups(access.Read, dest("topic://devices.pump8.state")); len(got) != 1 ||
 		got[0] != want {
 		t.Errorf("the explanation names %q, want %q", got, want)
+	}
+}
+
+func TestAnIndexChangesNoDecision(t *testing.T) {
+	plain, indexed := rules(), rules()
+	indexed.Index()
+	for name := range strings.FieldsSeq("ANY any topic://ANY * ONE TWO.x USERS.> a.MIDDLE.b") {
+		for _, right := range []access.Right{access.Read, access.Write, access.Admin} {
+			want := strings.Join(plain.Groups(right, dest(name)), ",")
+			if got := strings.Join(indexed.Groups(right, dest(name)), ","); got != want {
+				t.Errorf("%s: %s, want %s", name, got, want)
+			}
+		}
 	}
 }

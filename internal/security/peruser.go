@@ -15,7 +15,9 @@ const userPlaceholder = "{user}"
 const reservedInNames = ".*>,/+#:?&"
 
 // isPerUser reports whether the entry's destination depends on the user.
-func (e *Entry) isPerUser() bool { return strings.Contains(e.Destination.Name, userPlaceholder) }
+func (e *Entry) isPerUser() bool {
+	return !e.Literal && strings.Contains(e.Destination.Name, userPlaceholder)
+}
 
 // named returns the entry's destination for a user name.
 func (e *Entry) named(user string) message.Destination {

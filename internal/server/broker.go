@@ -292,6 +292,9 @@ func (b *Broker) StartBridges() {
 		if b.identities.jaas != nil {
 			b.group.Go("login files", b.watchLoginFiles)
 		}
+		if b.identities.ldap != nil {
+			b.group.Go("rights", b.watchDirectory)
+		}
 		b.log.Info("ready")
 	})
 }

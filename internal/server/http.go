@@ -119,6 +119,8 @@ func (b *Broker) notReady() string {
 			return "waiting for a majority"
 		}
 		return "waiting for the database"
+	case b.identities.ldap != nil && !b.identities.ldap.Known():
+		return "waiting for the rights in LDAP"
 	case len(b.listeners) == 0 && len(b.unopened) > 0:
 		return "no transport connector is open"
 	}

@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
+	"hopwire/internal/security/ldap"
 	"hopwire/internal/security/throttle"
 	"hopwire/internal/setup/settings"
 )
@@ -30,6 +31,7 @@ type identities struct {
 	simple *security.Simple
 	jaas   *jaas.Authenticator
 	rights *security.Map // nil without an authorizationPlugin; belongs to the loop
+	ldap   *ldap.Rights  // nil unless the rights are in a directory
 }
 
 // setUpLogins creates the authenticator and the authorizer.
@@ -48,13 +50,42 @@ func (b *Broker) setUpLogins(o *broker.Options) (err error) {
 	}
 	if a := b.config.Authorization; a != nil {
 		ids.rights = settings.Authorizer(a)
+		if a.LDAP != nil {
+			ids.ldap, err = settings.LDAPRights(a.LDAP)
+			if err != nil {
+				return err
+			}
+			ids.rights, o.Authenticator = ids.ldap.First(ctx, b.log), ids.ldap.Guard(o.Authenticator)
+		}
 		o.Authorizer = ids.rights
 	}
 	return nil
 }
 
+// watchDirectory applies the changes of the rights in LDAP, until the broker stops.
+func (b *Broker) watchDirectory(ctx context.Context) error {
+	b.identities.ldap.Follow(ctx, b.log, func(rights *security.Map, narrowed bool) {
+		b.loop.Post(func() { b.replaceRights(rights, narrowed, "LDAP") })
+	})
+	return nil
+}
+
 // localLogin returns the login of a connector's bridges to this broker, or nil if they need none.
 func (b *Broker) localLogin(n *config.Network) bridge.LocalLogin {
+	login := b.localUser(n)
+	if b.identities.ldap == nil {
+		return login
+	}
+	return func(peer bridge.Hello, done func(*message.Principal, error)) {
+		if b.identities.ldap.Known() {
+			login(peer, done)
+		} else {
+			done(nil, ldap.ErrUnknown)
+		}
+	}
+}
+
+func (b *Broker) localUser(n *config.Network) bridge.LocalLogin {
 	ids := &b.identities
 	switch {
 	case ids.jaas != nil:
@@ -99,8 +130,11 @@ func (b *Broker) watchLoginFiles(ctx context.Context) error {
 
 // loginErrors describes the realms and files that let nobody in. It may read files.
 func (b *Broker) loginErrors() (lines []string) {
+	if d := b.identities.ldap; d != nil {
+		lines = d.Problems()
+	}
 	if b.identities.jaas == nil {
-		return nil
+		return lines
 	}
 	for _, p := range b.identities.jaas.Check() {
 		if p.Severity != jaas.Suspect {
@@ -131,21 +165,26 @@ func (b *Broker) reloadRights(now *config.Broker) error {
 		ids.simple.Replace(users)
 		b.closeOutdatedLogins()
 	}
-	if ids.rights == nil || now.Authorization == nil {
+	if ids.rights == nil || now.Authorization == nil || ids.ldap != nil ||
+		now.Authorization.LDAP != nil {
 		return nil
 	}
 	rights := settings.Authorizer(now.Authorization)
 	if reflect.DeepEqual(rights, ids.rights) {
 		return nil
 	}
-	narrowed := !rights.KeepsReaders(ids.rights)
-	ids.rights = rights
+	b.replaceRights(rights, !rights.KeepsReaders(ids.rights), b.file)
+	return nil
+}
+
+// replaceRights runs on the loop. narrowed says that some right to read may have been withdrawn.
+func (b *Broker) replaceRights(rights *security.Map, narrowed bool, by string) {
+	b.identities.rights = rights
 	b.core.ReplaceAuthorizer(rights, narrowed)
-	b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file, Text: "rights changed"})
+	b.events.Broker(event.Event{Kind: event.AdminAction, By: by, Text: "rights changed"})
 	if narrowed {
 		for _, c := range b.connectors {
 			c.Restart("rights to read were withdrawn")
 		}
 	}
-	return nil
 }

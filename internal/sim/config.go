@@ -30,7 +30,8 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.HubLinks = c.HubLinks
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
-	if b.Authorization != nil && b.JAAS == nil { // the groups of JAAS users are not in the file
+	// The groups of JAAS users are not in the file, nor are the rights in a directory.
+	if b.Authorization != nil && b.Authorization.LDAP == nil && b.JAAS == nil {
 		o.Authorizer = trusting{settings.Authorizer(b.Authorization)}
 	}
 	if b.Auth != nil {

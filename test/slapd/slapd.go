@@ -24,7 +24,7 @@ const Options = `initialContextFactory=com.sun.jndi.ldap.LdapCtxFactory connecti
 	roleSearchMatching="(member={0})" expandRoles=true expandRolesMatching="(member={0})"`
 
 // config accepts a bind with a name and no password as anonymous, like Active Directory. Only the
-// broker's account can read groups.
+// broker's account can read groups, and get more than 500 results, in pages.
 const config = `include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/inetorgperson.schema
@@ -34,8 +34,12 @@ allow bind_anon_dn
 {tls}
 database mdb
 dbnosync
+maxsize 200000000
 suffix "dc=test"
 directory "{dir}"
+rootdn "cn=root,dc=test"
+rootpw root
+limits dn.exact="cn=broker,dc=test" size.prtotal=unlimited
 access to attrs=userPassword by anonymous auth by * none
 access to dn.subtree="ou=groups,dc=test" by dn="cn=broker,dc=test" read by * none
 access to * by * read
@@ -65,7 +69,7 @@ func entries() string {
 	add("cn=senders,ou=groups,dc=test", group, "member: "+dora, "member: cn=staff,ou=groups,dc=test")
 	add("cn=staff,ou=groups,dc=test", group, "member: cn=senders,ou=groups,dc=test")
 	add("cn=odd,ou=groups,dc=test", group, "member: "+odd)
-	return b.String()
+	return b.String() + rights()
 }
 
 // Server is a directory that keeps its address over restarts.

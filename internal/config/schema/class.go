@@ -20,6 +20,7 @@ var classes = map[string]string{
 	"XBeanAuthorizationEntry":           "authorizationEntry",
 	"XBeanAuthorizationMap":             "authorizationMap",
 	"DefaultAuthorizationMap":           "authorizationMap",
+	"SimpleCachedLDAPAuthorizationMap":  "cachedLDAPAuthorizationMap",
 	"DestinationPathSeparatorBroker":    "destinationPathSeparatorPlugin",
 	"SubQueueSelectorCacheBrokerPlugin": "virtualSelectorCacheBrokerPlugin",
 	"DiscardingDeadLetterStrategy":      "discarding",

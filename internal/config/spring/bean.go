@@ -108,7 +108,7 @@ func camelCase(name string) string {
 func (d *Document) Constant(n *Node) (string, bool) {
 	class, settings := d.Definition(n)
 	wraps := strings.HasPrefix(class, "java.lang.") || class == "java.io.File" ||
-		class == "java.net.URI"
+		class == "java.net.URI" || class == "java.text.MessageFormat"
 	if !wraps || len(settings) != 1 || !settings[0].Argument || !settings[0].HasValue {
 		return "", false
 	}

@@ -7,6 +7,6 @@
       <transportConnector name="ssl" uri="ssl://0.0.0.0:61617?transport.needClientAuth=true"/>
       <transportConnector name="tcp" uri="tcp://0.0.0.0:61616" messageAuthorizationPolicy="#p"/>
     </transportConnectors>
-    <plugins><authorizationPlugin><map><lDAPAuthorizationMap/></map></authorizationPlugin></plugins>
+    <plugins><authorizationPlugin><map><simpleAuthorizationMap/></map></authorizationPlugin></plugins>
   </broker>
 </beans>

@@ -1,6 +1,9 @@
 // Package ldap checks passwords and finds groups in a directory, with the options of ActiveMQ's
 // LDAPLoginModule. A login opens a connection, searches the user's entry as the broker's account,
 // binds as that entry, and searches its groups as the broker's account again.
+//
+// Rights (rights.go) keeps a copy of the rights in a directory, for both of ActiveMQ's LDAP
+// authorization maps. Each load opens a connection and reads all of them.
 package ldap
 
 import (

@@ -42,20 +42,8 @@ func parseOptions(o map[string]string) (s settings, err error) {
 	s = settings{roleName: o["roleName"], userRole: o["userRoleName"],
 		users: search{base: o["userBase"], subtree: isTrue("userSearchSubtree")},
 		roles: search{base: o["roleBase"], subtree: isTrue("roleSearchSubtree")}}
-	if s.servers, err = parseServers(o["connectionURL"], o["connectionProtocol"]); err != nil {
+	if err := s.parseConnection(o); err != nil {
 		return s, err
-	}
-	switch mechanism := cmp.Or(o["authentication"], "simple"); strings.ToLower(mechanism) {
-	case "none":
-	case "simple":
-		s.account, s.password = o["connectionUsername"], o["connectionPassword"]
-		if s.account == "" || s.password == "" {
-			return s, advice.New("connectionUsername or connectionPassword is empty",
-				"set both, or search anonymously with authentication=none")
-		}
-	default:
-		return s, advice.Add(fmt.Errorf("authentication %q is not supported", mechanism),
-			"use simple over ldaps")
 	}
 	if s.users.filter, err = parseFilter(o, "userSearchMatching", 1); err != nil {
 		return s, err
@@ -70,6 +58,26 @@ func parseOptions(o map[string]string) (s settings, err error) {
 		s.expand, err = parseFilter(o, "expandRolesMatching", 1)
 	}
 	return s, err
+}
+
+// parseConnection reads the servers and the broker's account.
+func (s *settings) parseConnection(o map[string]string) (err error) {
+	if s.servers, err = parseServers(o["connectionURL"], o["connectionProtocol"]); err != nil {
+		return err
+	}
+	switch mechanism := cmp.Or(o["authentication"], "simple"); strings.ToLower(mechanism) {
+	case "none":
+	case "simple":
+		s.account, s.password = o["connectionUsername"], o["connectionPassword"]
+		if s.account == "" || s.password == "" {
+			return advice.New("connectionUsername or connectionPassword is empty",
+				"set both, or search anonymously with authentication=none")
+		}
+	default:
+		return advice.Add(fmt.Errorf("authentication %q is not supported", mechanism),
+			"use simple over ldaps")
+	}
+	return nil
 }
 
 // parseServers reads a list of URLs, separated by spaces.

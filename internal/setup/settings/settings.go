@@ -245,6 +245,10 @@ func Check(c *config.Broker, compat int) error {
 		_, err := Authenticator(c.Auth)
 		add(c.Pos, "simpleAuthenticationPlugin: ", err)
 	}
+	if a := c.Authorization; a != nil && a.LDAP != nil {
+		_, err := LDAPRights(a.LDAP)
+		add(a.LDAP.Pos, "rights from LDAP: ", err)
+	}
 	if len(problems) == 0 {
 		return nil
 	}

@@ -25,6 +25,12 @@ func Authorizer(a *config.Authorization) *security.Map {
 	return m
 }
 
+// LDAPRights returns the reader of the rights in a directory. It does not connect.
+func LDAPRights(l *config.LDAPRights) (*ldap.Rights, error) {
+	return ldap.NewRights(ldap.RightsOptions{Cached: l.Cached, Attributes: l.Attributes(),
+		Refresh: l.Refresh, TLS: directoryTLS(l.TrustStore)})
+}
+
 func rightsOf(r *config.Rights) *security.Rights {
 	if r == nil {
 		return nil

@@ -1,0 +1,188 @@
+package ldap
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/security"
+)
+
+const (
+	firstLoadTimeout = 10 * time.Second // delays the broker's start
+	loadTimeout      = 5 * time.Minute
+	retryPeriod      = 5 * time.Second
+)
+
+// RightsOptions describe one of ActiveMQ's two authorization maps in a directory.
+type RightsOptions struct {
+	Cached bool // cachedLDAPAuthorizationMap, not lDAPAuthorizationMap
+	// Attributes has every attribute of the element. Booleans are "true" or "false", and groupClass
+	// is "groups", "users" or, if it matches nobody, "".
+	Attributes map[string]string
+	Refresh    time.Duration // between two loads; 0 keeps the first rights
+	TLS        TLSConfig
+}
+
+// Rights keeps a copy of the rights in a directory. Call First, and then Follow. The other methods
+// may be called at any time, from any goroutine.
+type Rights struct {
+	directory Directory
+	settings  mapSettings
+	refresh   time.Duration
+
+	current *security.Map
+	notes   []string
+	failed  bool // the last load
+	known   atomic.Bool
+	problem atomic.Pointer[string]
+}
+
+// NewRights validates the options, and does not connect.
+func NewRights(o RightsOptions) (_ *Rights, err error) {
+	r := &Rights{refresh: o.Refresh, current: &security.Map{Temp: &security.Rights{}}}
+	r.directory.tlsConfig = o.TLS
+	if err := r.directory.parseConnection(o.Attributes); err != nil {
+		return nil, err
+	}
+	r.settings, err = parseMapOptions(o.Cached, o.Attributes)
+	return r, err
+}
+
+// First returns the rights to start with. If the directory does not answer soon, they deny
+// everything.
+func (r *Rights) First(ctx context.Context, log *slog.Logger) *security.Map {
+	r.known.Store(r.update(ctx, firstLoadTimeout, log))
+	return r.current
+}
+
+// Follow calls install whenever the rights have changed, until ctx ends. narrowed says that some
+// right to read may have been withdrawn.
+func (r *Rights) Follow(ctx context.Context, log *slog.Logger,
+	install func(m *security.Map, narrowed bool)) {
+	for r.failed || r.refresh > 0 {
+		pause := r.refresh
+		if r.failed && (pause == 0 || pause > retryPeriod) {
+			pause = retryPeriod
+		}
+		if rungroup.Sleep(ctx, pause) != nil {
+			return
+		}
+		last := r.current
+		changed := r.update(ctx, loadTimeout, log)
+		if changed {
+			install(r.current, !r.current.KeepsReaders(last))
+			r.known.Store(true) // only now, so that no login overtakes the first rights
+		}
+	}
+}
+
+// Known reports whether the rights have ever been read.
+func (r *Rights) Known() bool { return r.known.Load() }
+
+// ErrUnknown refuses a login while the rights have never been read. A client that got in without
+// any right would not subscribe again later, and a session that it resumed would stop keeping
+// messages.
+var ErrUnknown error = &message.Error{Kind: message.Unavailable,
+	Text: "the broker has not read its rights from LDAP yet: try again later"}
+
+// Guard returns an authenticator that fails with ErrUnknown until the rights are known.
+func (r *Rights) Guard(users access.Authenticator) access.Authenticator {
+	if users == nil {
+		return nil // without authentication nobody has any right
+	}
+	return guard{r, users}
+}
+
+type guard struct {
+	rights *Rights
+	users  access.Authenticator
+}
+
+// Authenticate implements access.Authenticator.
+func (g guard) Authenticate(l access.Login) (message.Principal, error) {
+	if !g.rights.Known() {
+		return message.Principal{}, ErrUnknown
+	}
+	return g.users.Authenticate(l)
+}
+
+// Problems says why the rights are missing or out of date, if they are.
+func (r *Rights) Problems() []string {
+	if p := r.problem.Load(); p != nil && *p != "" {
+		return []string{*p}
+	}
+	return nil
+}
+
+// update reads the rights, and reports whether they have changed. It logs only what is new.
+func (r *Rights) update(ctx context.Context, timeout time.Duration, log *slog.Logger) bool {
+	m, notes, err := r.load(ctx, timeout)
+	if ctx.Err() != nil {
+		return false
+	}
+	problem := ""
+	switch {
+	case err != nil && r.Known():
+		problem = "the rights cannot be refreshed from LDAP, so the last ones stay: " + err.Error()
+	case err != nil:
+		problem = "the rights cannot be read from LDAP, so nobody can log in: " + err.Error()
+	case len(m.Entries) == 0:
+		problem = "LDAP has no rights to any queue or topic; check the search bases and filters"
+	}
+	// The text of a network error has a new local port each time.
+	if problem != "" && !slices.Contains(r.Problems(), problem) && (err == nil || !r.failed) {
+		log.Warn(problem)
+	}
+	r.problem.Store(&problem)
+	recovered := r.failed
+	r.failed = err != nil
+	if r.failed {
+		return false
+	}
+	for _, note := range notes {
+		if !slices.Contains(r.notes, note) {
+			log.Warn("rights in LDAP: " + note)
+		}
+	}
+	changed := !r.Known() || !reflect.DeepEqual(m, r.current)
+	if changed || recovered {
+		log.Info("rights read from LDAP", "destinations", len(m.Entries))
+	}
+	if changed {
+		r.current = m
+	}
+	r.notes = notes
+	return changed
+}
+
+func (r *Rights) load(ctx context.Context, timeout time.Duration) (*security.Map, []string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, err := r.directory.connect(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.socket.Close() })()
+	l := &loader{connection: c, mapSettings: &r.settings, members: map[string]member{},
+		rights: map[message.Destination]*security.Rights{}}
+	m, err := l.load()
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("the searches did not end within %v", timeout)
+	}
+	if err != nil {
+		// The next load begins with another server, if there is one.
+		r.directory.preferred.Store((r.directory.preferred.Load() + 1) %
+			int32(len(r.directory.servers)))
+		return nil, nil, fmt.Errorf("directory %s: %w", c.server.address(), err)
+	}
+	return m, l.notes, nil
+}
