@@ -60,6 +60,7 @@ type Broker struct {
 	connections  map[*conn.Conn]*Connection // those in conns
 	logins       logins
 	interceptors []plugin.CommandInterceptor
+	separator    policy.PathSeparator
 	dispatched   func()          // Options.Dispatched
 	stop         *stop           // nil until Stop
 	traced       *trace.Recorder // nil until tracing is first switched on
@@ -75,7 +76,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 		connections: map[*conn.Conn]*Connection{},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,
 			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups},
-		dispatched: o.Dispatched,
+		dispatched: o.Dispatched, separator: o.MessagePlugins.PathSeparator,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
 	b.sample(o.TraceOneIn)
@@ -90,7 +91,8 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.mqtt.Restore(o.Stored.Records)
 	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
-		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering}
+		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
+		Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
 	}

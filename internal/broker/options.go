@@ -37,6 +37,7 @@ type Options struct {
 	Policies            *policy.Map
 	Predeclared         []message.Destination // destinations
 	Virtual             policy.Virtual        // destinationInterceptors
+	Reloads             bool                  // Broker.ChangePolicies may be called
 
 	MemoryLimitBytes int64 // memoryUsage
 	StoreLimitBytes  int64 // storeUsage

@@ -182,7 +182,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.Cursors = cursors(n)
 	e.Bridge = bridgeFilter(n.one("networkBridgeFilterFactory"))
 	e.Groups = b.groups(n)
-	e.Groups.NetworkLease = n.millis("networkGroupLease")
+	e.NetworkGroupLease = n.millis("networkGroupLease")
 	e.Headers = headerRules(n.one("messageInterceptorStrategy"))
 }
 

@@ -20,10 +20,6 @@ func (b *builder) checkPeriod(plugin *bean) time.Duration {
 			So("the file is never reloaded").Fix("set checkPeriod, in milliseconds")
 		return 0
 	}
-	b.Notice(plugin.pos, Warning, Differs, "<%s> reloads only network connectors, virtual "+
-		"destinations, users and rights", plugin.el.Name).
-		So("changes to policies and all other settings wait for a restart").
-		Fix("restart the broker after such a change")
 	return max(period, minCheckPeriod)
 }
 

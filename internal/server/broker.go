@@ -94,7 +94,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	b := &Broker{config: c, file: s.file, compat: s.config.Compat, options: s.options,
 		stopping: make(chan string, 1), transfer: make(chan string, 1), failed: make(chan error, 1),
 		deposed: make(chan struct{}), done: make(chan struct{})}
-	b.reloader = reloader{b: b, last: c, lastValid: &s.reloaded}
+	b.reloader = reloader{b: b, started: s.config, last: c, lastValid: &s.reloaded}
 	b.log = b.recent.Tee(s.options.Log.With("broker", c.Name))
 	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
 	if limit, err := transport.RaiseOpenFiles(); err != nil {

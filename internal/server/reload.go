@@ -13,17 +13,15 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// virtualSettings are the parts of <broker> that define virtual destinations.
-var virtualSettings = []string{"destinationInterceptors", "useVirtualTopics", "useMirroredQueues",
-	"useTempMirroredQueues"}
-
-func isVirtualSetting(name string) bool { return slices.Contains(virtualSettings, name) }
+func isVirtualSetting(name string) bool { return slices.Contains(config.VirtualSettings, name) }
 
 // reloader applies changes of the configuration file to a running broker
-// (runtimeConfigurationPlugin). Network connectors, virtual destinations, users and rights can
-// change; anything else needs a restart.
+// (runtimeConfigurationPlugin). Policies, destinations, network connectors, virtual destinations,
+// users and rights can change; anything else needs a restart.
 type reloader struct {
 	b         *Broker
+	started   *config.Config // what the broker was started with
+	postponed []string       // the changes since then that need a restart, except those of policies
 	last      *config.Broker // the last valid content of the file
 	lastError string         // the current error in the file, which is logged once
 	// lastValid is Setup.reloaded, which outlives the broker.
@@ -67,19 +65,14 @@ func (r *reloader) check(ctx context.Context) {
 func (r *reloader) apply(ctx context.Context, s *Setup) {
 	b, old, now := r.b, r.last, s.config.Broker()
 	changed, fixed := old.Differences(now), r.lastError != ""
-	r.last, r.lastError = now, ""
-	if len(changed) == 0 && !fixed {
+	later := r.started.NeedRestart(s.config)
+	if len(changed) == 0 && !fixed && slices.Equal(later, r.postponed) {
 		return
 	}
+	r.last, r.lastError, r.postponed = now, "", later
 	b.log.Info("configuration reloaded", "file", b.file, "changed", strings.Join(changed, ","))
 	for _, line := range s.Notices() {
 		b.log.Info("configuration notice", "notice", line)
-	}
-	if later := slices.DeleteFunc(b.config.Differences(now), func(name string) bool {
-		return name == "networkConnectors" || isVirtualSetting(name) ||
-			name == "plugins" && b.config.SamePlugins(now)
-	}); len(later) > 0 {
-		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 	}
 	start := !r.opening
 	_, err := askLoop(ctx, b, func(done func(struct{}, error)) {
@@ -88,10 +81,9 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 				r.refuse(err.Error())
 			}
 		}
-		if slices.ContainsFunc(changed, isVirtualSetting) {
-			b.core.ChangeVirtual(now.Virtual)
-			b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file,
-				Text: "virtual destinations changed"})
+		later := slices.Concat(later, r.changeDestinations(changed, old, now))
+		if len(later) > 0 {
+			r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 		}
 		b.replaceNetworks(without(old.Networks, now.Networks), without(now.Networks, old.Networks),
 			start, func(err error) { done(struct{}{}, err) })
@@ -99,6 +91,42 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 	if err != nil && !b.stopBegun.Load() {
 		r.refuse(err.Error())
 	}
+}
+
+// changeDestinations applies the changes of policies, virtual destinations and the destination
+// list, and returns those that need a restart. It runs on the loop.
+func (r *reloader) changeDestinations(changed []string, old, now *config.Broker) (later []string) {
+	b := r.b
+	report := func(text string) {
+		b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file, Text: text})
+	}
+	if slices.Contains(changed, "destinationPolicy") { // first, for the destinations that follow
+		p, text := b.core.ChangePolicies(&now.Policy), "policies changed"
+		if len(p.ForNewConsumers) > 0 {
+			text += "; only new consumers get " + strings.Join(p.ForNewConsumers, ", ")
+		}
+		report(text)
+		later = p.UntilRestart
+	}
+	if slices.ContainsFunc(changed, isVirtualSetting) {
+		b.core.ChangeVirtual(now.Virtual)
+		report("virtual destinations changed")
+	}
+	if slices.Contains(changed, "destinations") {
+		b.core.Declare(now.Destinations)
+		text := "destination list changed"
+		if !isSubset(old.Destinations, now.Destinations) {
+			text += "; destinations that it no longer has are not deleted"
+		}
+		report(text)
+	}
+	return later
+}
+
+func isSubset(some, all []message.Destination) bool {
+	return !slices.ContainsFunc(some, func(d message.Destination) bool {
+		return !slices.Contains(all, d)
+	})
 }
 
 // read loads and validates the file as a start would. It must still describe the same broker.

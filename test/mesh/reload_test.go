@@ -128,3 +128,43 @@ func TestVirtualDestinationsFollowTheFile(t *testing.T) {
 		t.Errorf("IN has %d and OUT %d, want 1 and 2", in.Size, out.Size)
 	}
 }
+
+func policies(entries string) string {
+	return follows + `<destinationPolicy><policyMap><policyEntries>` + entries +
+		`</policyEntries></policyMap></destinationPolicy>`
+}
+
+func TestPoliciesAndTheDestinationListFollowTheFile(t *testing.T) {
+	const limited = `<policyEntry queue="orders.>" memoryLimit="1"><pendingQueuePolicy>
+		<vmQueueCursor/></pendingQueuePolicy></policyEntry>`
+	declared := func(name string) string {
+		return `<destinations><queue physicalName="` + name + `"/></destinations>`
+	}
+	a := plan(t, "a")
+	a.elements = policies(limited) + declared("old")
+	sender, sent := dial(t, a.start().url), make(chan error, 1)
+	sender.send("queue://orders.eu", 1)
+	p, err := sender.session.Producer(bound(t), client.Queue("orders.eu"))
+	ok(t, err)
+	go func() { sent <- p.Send(bound(t), client.NewText("blocked")) }()
+	a.logs("MEMORY_FULL")
+
+	raised := strings.Replace(limited, `"1"`, `"1mb" queuePrefetch="5" prioritizedMessages="true"`, 1)
+	a.elements = policies(raised+`<policyEntry topic=">" memoryLimit="much"/>`) + declared("new")
+	a.write()
+	a.logs("the broker runs on unchanged")
+	if a.destination("queue://orders.eu").Size != 1 || a.destination("queue://new").Name != "" {
+		t.Fatalf("a part of an invalid file was applied: %+v", a.status().Destinations)
+	}
+
+	a.elements = policies(raised) + declared("new")
+	a.write()
+	ok(t, <-sent)
+	a.logs("only new consumers get queuePrefetch")
+	a.logs("restart the broker to apply the change of prioritizedMessages of queue://orders.eu")
+	for _, name := range []string{"queue://old", "queue://new"} {
+		if a.destination(name).Name != name {
+			t.Errorf("%s does not exist", name)
+		}
+	}
+}

@@ -47,8 +47,8 @@
 //	    Adds a duplex connector to a.
 //	reconfigure a [live|later] …
 //	    Restarts a broker with new settings, written as for broker; its connectors stay. With
-//	    live, the broker keeps running and only its virtual destinations change. With later, the
-//	    settings apply from its next start on.
+//	    live, the broker keeps running and reloads its policies, virtual destinations and
+//	    destination list. With later, the settings apply from its next start on.
 //	unlink a
 //	    Removes a's connectors from its next start on; link adds new ones.
 //	grant b net:w:SECRET.>

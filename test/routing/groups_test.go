@@ -19,7 +19,7 @@ type grouping struct {
 
 func leased(lease time.Duration) *policy.Entry {
 	p := policy.NewEntry()
-	p.Groups.NetworkLease = lease
+	p.NetworkGroupLease = lease
 	return p
 }
 

@@ -98,7 +98,7 @@ func (m *Manager) findSlowLater(d *dest.Destination, q *queueState) {
 func (c *Consumer) underPolicy(p *policy.Entry) (d *dest.Destination, pending bool) {
 	full := c.prefetchFull()
 	for _, x := range c.cursors {
-		if x.dest.Policy != p {
+		if x.dest.Policy.Written() != p {
 			continue
 		}
 		d = x.dest
@@ -107,7 +107,7 @@ func (c *Consumer) underPolicy(p *policy.Entry) (d *dest.Destination, pending bo
 		}
 	}
 	for _, t := range c.topics {
-		if t.Policy == p && c.durable == nil {
+		if t.Policy.Written() == p && c.durable == nil {
 			return t, c.backlog.Len() > 0
 		}
 	}

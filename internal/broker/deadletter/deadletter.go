@@ -71,7 +71,8 @@ func (s *Strategy) isDeadLetter(l dest.DeadLetter, source, dlq message.Destinati
 		return false
 	}
 	p := s.dests.Policies().Find(original)
-	return p.DeadLetter.Puts(original, source) && (p == l.From.Policy || dlq == original)
+	return p.DeadLetter.Puts(original, source) &&
+		(p.Written() == l.From.Policy.Written() || dlq == original)
 }
 
 // Take implements dest.DeadLetterHandler.

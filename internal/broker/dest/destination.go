@@ -85,6 +85,18 @@ type Counts struct {
 // Number implements lists.Numbered.
 func (d *Destination) Number() uint64 { return uint64(d.ID) }
 
+// SetPolicy replaces the policy. A limit that an operator has set stays unless memoryLimit changes.
+func (d *Destination) SetPolicy(e *policy.Entry) {
+	old := d.Policy
+	d.Policy, d.spilled.next = e, 0
+	if e.Memory.LimitBytes != old.Memory.LimitBytes {
+		d.Usage.SetLimit(e.Memory.LimitBytes)
+	}
+	if d.Queue != nil {
+		d.Queue.ChangePolicy(old, e)
+	}
+}
+
 // IsPlainQueue reports whether the destination is a queue that is not temporary. Only such a
 // destination stores messages under its own name.
 func (d *Destination) IsPlainQueue() bool { return d.Name.Kind == message.Queue }

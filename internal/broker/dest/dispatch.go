@@ -54,7 +54,7 @@ func (d *Destination) createQueue(firstSeq uint64) {
 	d.Queue = queue.New(d.Name, rt.Env, (*queueHost)(d), firstSeq)
 	d.Queue.SetPolicy(d.Policy)
 	// After a start, new message groups wait for one lease, so that their owners can advertise.
-	if left := rt.Started + d.Policy.Groups.NetworkLease - rt.Mono(); d.LeasesGroups() && left > 0 {
+	if left := rt.Started + d.Policy.NetworkGroupLease - rt.Mono(); d.LeasesGroups() && left > 0 {
 		rt.After(left, d.ConsumersChanged)
 	}
 }
@@ -69,7 +69,7 @@ func (d *Destination) ConsumersChanged() {
 // LeasesGroups reports whether each message group of the queue has one owner in the whole network
 // (networkGroupLease).
 func (d *Destination) LeasesGroups() bool {
-	return d.Policy.Groups.NetworkLease > 0 && d.Durable == nil
+	return d.Policy.NetworkGroupLease > 0 && d.Durable == nil
 }
 
 // queueHost is a Destination in its role as queue.Host.

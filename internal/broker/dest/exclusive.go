@@ -28,7 +28,8 @@ func (r *Registry) Seniority(info *message.ConsumerInfo, name message.Destinatio
 		r.stamp = max(r.stamp, given>>stampBrokerBits)
 		return given
 	}
-	if !info.Exclusive && !r.cfg.Policies.Find(name).Dispatch.AllConsumersExclusive {
+	if d := r.Find(name); d != nil && !d.IsExclusive(info) ||
+		d == nil && !info.Exclusive && !r.cfg.Policies.Find(name).Dispatch.AllConsumersExclusive {
 		return 0
 	}
 	return r.newStamp()

@@ -35,7 +35,7 @@ func (r *Registry) expiryPeriod() time.Duration {
 // scheduleExpiry starts a scan once per period, unless the last one is still running. One scan
 // covers all queues whose expireMessagesPeriod is not 0.
 func (r *Registry) scheduleExpiry() {
-	r.rt.After(r.expiryPeriod(), func() {
+	r.expiryTimer = r.rt.After(r.expiryPeriod(), func() {
 		if r.rt.Stopping() {
 			return
 		}

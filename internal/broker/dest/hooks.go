@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/domain/selector"
 )
 
@@ -158,6 +159,8 @@ type Events struct {
 	// RetainedChanged is notified of the message that has replaced or cleared a topic's retained one.
 	// There is no message if that has expired or was dropped for lack of memory.
 	RetainedChanged core.Listeners[Target]
+	// PoliciesChanged is notified after a reload has replaced the policies.
+	PoliciesChanged core.Listeners[*policy.Map]
 
 	Enqueued   core.Listeners[Enqueued]
 	Dispatched core.Listeners[Dispatched]

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
@@ -79,6 +80,7 @@ type Registry struct {
 	stamp         int64 // see Seniority
 	comparisons   int64 // see Stats
 	expiring      bool  // an expiry scan is running
+	expiryTimer   loop.Timer
 
 	handlers    []MessageHandler
 	deadLetters []DeadLetterHandler
@@ -179,6 +181,14 @@ func (r *Registry) Start(predeclared []message.Destination) {
 
 // Policies returns the destination policies.
 func (r *Registry) Policies() *policy.Map { return r.cfg.Policies }
+
+// SetPolicies replaces the policies, after each destination has been given its new entry.
+func (r *Registry) SetPolicies(m *policy.Map) {
+	r.cfg.Policies = m
+	r.expiryTimer.Stop()
+	r.scheduleExpiry()
+	r.Events.PoliciesChanged.Notify(m)
+}
 
 // Find returns the destination with that name, or nil.
 func (r *Registry) Find(name message.Destination) *Destination {

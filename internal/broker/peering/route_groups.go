@@ -72,7 +72,7 @@ func (k *candidate) groupOwner() (owner message.BrokerID, known bool) {
 			best.consider(l.broker, &l.buckets, bucket)
 		}
 	}
-	settled := best.holds || k.now >= p.rt.Started+d.Policy.Groups.NetworkLease
+	settled := best.holds || k.now >= p.rt.Started+d.Policy.NetworkGroupLease
 	return best.broker, best == reachable && settled
 }
 
@@ -105,7 +105,7 @@ func (n *subscription) leaseGroups() {
 		if d := c.dest; d.LeasesGroups() {
 			st, l := n.p.state.Get(d), &lease{broker: n.origin(), buckets: n.sub.Groups}
 			st.leases = append(st.leases, l)
-			n.p.watchLease(d, l, d.Policy.Groups.NetworkLease)
+			n.p.watchLease(d, l, d.Policy.NetworkGroupLease)
 		}
 	}
 }

@@ -333,7 +333,7 @@ func (p *Peering) CloseSlow(e *policy.Entry, report func(d *dest.Destination, te
 func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why string) {
 	pending := n.backlog.Len() > 0
 	for _, c := range n.cursors {
-		if c.dest.Policy != e {
+		if c.dest.Policy.Written() != e {
 			continue
 		}
 		d = c.dest
@@ -343,7 +343,7 @@ func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why stri
 		}
 	}
 	for _, t := range n.topics {
-		if t.Policy == e {
+		if t.Policy.Written() == e {
 			d = t
 		}
 	}

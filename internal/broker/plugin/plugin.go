@@ -46,6 +46,9 @@ type Host struct {
 	Consumers *consumer.Manager
 	Ingress   *ingress.Ingress
 	Peering   *peering.Peering
+	// Reloads says that the policies may change; see dest.Events.PoliciesChanged. A plugin that a
+	// policy switches on must then register itself in any case.
+	Reloads bool
 
 	commands []CommandInterceptor
 }

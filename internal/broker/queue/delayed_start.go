@@ -42,6 +42,25 @@ func (q *Queue) countForStart() {
 	s.timer = q.env.After(wait, q.startDispatch)
 }
 
+// changeStart sets new conditions. A queue that dispatches goes on, and one that waits begins its
+// wait anew.
+func (q *Queue) changeStart(consumers int, wait time.Duration) {
+	s := &q.start
+	if s.consumers == consumers && s.time == wait {
+		return
+	}
+	dispatches := s.gate().Outcome == message.Deliver
+	stopTimer(&s.timer)
+	*s = delayedStart{consumers: consumers, time: wait}
+	switch {
+	case len(q.cursors) == 0:
+	case dispatches || consumers <= 0 && wait <= 0:
+		q.startDispatch()
+	default:
+		q.countForStart()
+	}
+}
+
 func (q *Queue) startDispatch() {
 	stopTimer(&q.start.timer)
 	q.start.started = true

@@ -105,6 +105,18 @@ func (q *Queue) SetPolicy(e *policy.Entry) {
 		time: e.Dispatch.TimeBeforeStart}
 }
 
+// ChangePolicy applies those differences between two policies that a queue in use can follow: in
+// strict order, the delayed start, and the filter of bridges.
+func (q *Queue) ChangePolicy(old, e *policy.Entry) {
+	q.strict = e.Dispatch.StrictOrder
+	q.changeStart(e.Dispatch.ConsumersBeforeStart, e.Dispatch.TimeBeforeStart)
+	for _, c := range q.cursors {
+		if c.Network && old.Bridge != e.Bridge {
+			c.Rescan()
+		}
+	}
+}
+
 // Range is the sequences From <= seq < To of one band.
 type Range struct{ From, To uint64 }
 

@@ -109,7 +109,8 @@ var pluginElements = []*Element{
 		"sends a trace of commands over multicast",
 		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
-		Doc: "reloads network connectors, virtual destinations, users and rights from the file",
+		Doc: "reloads policies, destinations, network connectors, virtual destinations, users and " +
+			"rights from the file",
 		Attributes: []Attribute{
 			attr("checkPeriod", Millis, "0", Supported,
 				"how often the file is read, at least 100. 0 means never"),

@@ -200,7 +200,8 @@ var connectionReasons = []ReasonText{
 			" the log names both. Two applications with one client id keep disconnecting each other."},
 	{NotReloaded, "the changed configuration file is invalid or needs a restart",
 		"correct the file or restart the broker; the log says which",
-		"See [discovery](../networks/discovery.md) for the changes that a running broker applies."},
+		"See [reloading](../operating/operations.md#reloading-the-file) for the changes that a" +
+			" running broker applies."},
 }
 
 var discardReasons = []ReasonText{

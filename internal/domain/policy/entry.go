@@ -7,9 +7,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Entry is one policyEntry. NewEntry returns the defaults given in the field comments. Fields
-// marked "live" may change while the broker runs; the others apply only to destinations and
-// subscriptions created later.
+// Entry is one policyEntry. NewEntry returns the defaults given in the field comments. An entry
+// that a broker uses is never modified. Effect says when the values of its replacement apply.
 type Entry struct {
 	// Destination is the pattern that the entry applies to, or zero for a default entry. A composite
 	// applies the entry to each member.
@@ -43,13 +42,17 @@ type Entry struct {
 	// -1, no cap.
 	MaxDestinations int
 	// MaxBrowsePageSize is how many messages a browser sees, 0 all of them; default 400, 0 without
-	// entry. Live.
+	// entry.
 	MaxBrowsePageSize int
-	// AlwaysRetroactive treats every non-durable topic consumer as retroactive; default false, live.
+	// AlwaysRetroactive treats every non-durable topic consumer as retroactive; default false.
 	AlwaysRetroactive bool
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;
-	// default false, live (ActiveMQ 5.19.9, 6.2.7).
+	// default false (ActiveMQ 5.19.9, 6.2.7).
 	AllowTempDestinationStealing bool
+	// NetworkGroupLease, if positive, gives each message group one owner in the whole network. It is
+	// how long an unreachable owner keeps the group. With the default, 0, each broker chooses
+	// independently.
+	NetworkGroupLease time.Duration
 
 	DispatchPolicy DispatchPolicy
 	Recovery       Recovery
@@ -61,36 +64,38 @@ type Entry struct {
 	Bridge         BridgeFilter
 	Groups         Groups
 	Headers        []HeaderRule // messageInterceptorStrategy, in order (6.x)
+
+	written *Entry // see Written
 }
 
 // Memory has a destination's memory limit and flow control settings.
 type Memory struct {
-	// ProducerFlowControl blocks or rejects sends when the destination's memory is full; default true,
-	// live. Without it only the broker's limits apply.
+	// ProducerFlowControl blocks or rejects sends when the destination's memory is full; default true.
+	// Without it only the broker's limits apply.
 	ProducerFlowControl bool
-	// LimitBytes is memoryLimit; default 0, the broker's limit alone. Live.
+	// LimitBytes is memoryLimit; default 0, the broker's limit alone.
 	LimitBytes int64
 	// SendFailIfNoSpace overrides systemUsage when it is set; default nil.
 	SendFailIfNoSpace *bool
 	// SendFailIfNoSpaceAfter overrides systemUsage's timeout; default -1 ms, unset.
 	SendFailIfNoSpaceAfter time.Duration
-	// CursorHighWaterPercent is the memory use at which cursors stop caching; default 70, live.
+	// CursorHighWaterPercent is the memory use at which cursors stop caching; default 70.
 	CursorHighWaterPercent int
-	// StoreHighWaterPercent is the store use at which persistent sends block; default 100, live.
+	// StoreHighWaterPercent is the store use at which persistent sends block; default 100.
 	StoreHighWaterPercent int
 }
 
 // Dispatch has the settings for how a queue delivers messages.
 type Dispatch struct {
 	// StrictOrder never rotates consumers and puts redelivered messages to the very front;
-	// default false, live.
+	// default false.
 	StrictOrder bool
-	// UseConsumerPriority prefers consumers of higher priority; default true, live.
+	// UseConsumerPriority prefers consumers of higher priority; default true.
 	UseConsumerPriority bool
-	// TimeBeforeStart and ConsumersBeforeStart delay the first dispatch; default 0, live.
+	// TimeBeforeStart and ConsumersBeforeStart delay the first dispatch; default 0.
 	TimeBeforeStart      time.Duration
 	ConsumersBeforeStart int
-	// AllConsumersExclusive makes every consumer exclusive; default false, live.
+	// AllConsumersExclusive makes every consumer exclusive; default false.
 	AllConsumersExclusive bool
 	// Prioritized orders messages by priority; default false.
 	Prioritized bool
@@ -124,12 +129,12 @@ type Prefetch struct {
 
 // GC has the settings for removing destinations without producers, consumers and messages.
 type GC struct {
-	Inactive             bool          // gcInactiveDestinations; default false, live
-	After                time.Duration // inactiveTimeoutBeforeGC; default 60 s, live
-	WithNetworkConsumers bool          // ignore network consumers; default false, live
+	Inactive             bool          // gcInactiveDestinations; default false
+	After                time.Duration // inactiveTimeoutBeforeGC; default 60 s
+	WithNetworkConsumers bool          // ignore network consumers; default false
 }
 
-// Advisory enables optional advisories. All default to false and are live.
+// Advisory enables optional advisories. All default to false.
 type Advisory struct {
 	Consumed      bool // advisoryForConsumed
 	Delivery      bool // advisoryForDelivery

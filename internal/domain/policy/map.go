@@ -12,6 +12,8 @@ import (
 type Map struct {
 	Entries []*Entry
 	Default *Entry // nil selects the built-in entry
+
+	atStart *Map // see Replacing
 }
 
 // unconfigured is the built-in entry, for destinations that no entry matches.
@@ -45,7 +47,11 @@ func (m *Map) Find(d message.Destination) *Entry {
 			}
 		}
 	}
-	return cmp.Or(best, m.Default, unconfigured)
+	best = cmp.Or(best, m.Default, unconfigured)
+	if m.atStart != nil {
+		return best.Keeping(AfterRestart, m.atStart.Find(d))
+	}
+	return best
 }
 
 // All returns a new list of the entries, including the default entry.

@@ -322,9 +322,6 @@ type Groups struct {
 	Kind      GroupsKind
 	CacheSize int // groups (GroupsCached, default 1024) or buckets remembered (GroupsBucket, 64)
 	Buckets   int // GroupsBucket: bucketCount; default 1024
-	// NetworkLease, if positive, gives each group one owner in the whole network. It is how long an
-	// unreachable owner keeps the group. With the default, 0, each broker chooses independently.
-	NetworkLease time.Duration
 }
 
 // NewGroups returns a map of a kind with its defaults.

@@ -57,6 +57,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		StoreLimitBytes:   StoreLimit(c),
 		TempLimitBytes:    TempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
+		Reloads:           c.CheckPeriod > 0,
 		Predeclared:       c.Destinations,
 		Virtual:           c.Virtual,
 

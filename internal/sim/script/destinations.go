@@ -56,7 +56,12 @@ func (s *Script) reconfigure(l line) error {
 	}
 	n.Reconfigure(file)
 	if l.has("live") {
-		n.Operate(func() { n.Core().ChangeVirtual(file.Broker().Virtual) })
+		c := file.Broker()
+		n.Operate(func() {
+			n.Core().ChangePolicies(&c.Policy)
+			n.Core().ChangeVirtual(c.Virtual)
+			n.Core().Declare(c.Destinations)
+		})
 		return nil
 	}
 	if !later {

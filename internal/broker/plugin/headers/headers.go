@@ -30,11 +30,11 @@ func (p ForceMode) InterceptSend(m *message.Message, _ ingress.Origin) error {
 // destination get their own policies in dest.Registry.Resolve.
 type Strategy struct{ host *plugin.Host }
 
-// Start implements plugin.Plugin. It registers nothing unless a policy has header rules.
+// Start implements plugin.Plugin. It registers nothing unless a policy has or may get header rules.
 func (p *Strategy) Start(h *plugin.Host) {
 	p.host = h
 	hasRules := func(e *policy.Entry) bool { return len(e.Headers) > 0 }
-	if slices.ContainsFunc(h.Dests.Policies().All(), hasRules) {
+	if h.Reloads || slices.ContainsFunc(h.Dests.Policies().All(), hasRules) {
 		h.Ingress.AddInterceptor(p)
 	}
 }

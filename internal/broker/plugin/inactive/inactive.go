@@ -60,9 +60,8 @@ func New(period time.Duration, maxPerSweep int) *Plugin {
 
 // Start implements plugin.Plugin.
 func (p *Plugin) Start(h *plugin.Host) {
-	policies := h.Dests.Policies()
-	enabled := func(e *policy.Entry) bool { return e != nil && e.GC.Inactive }
-	if p.period <= 0 || !enabled(policies.Default) && !slices.ContainsFunc(policies.Entries, enabled) {
+	enabled := func(e *policy.Entry) bool { return e.GC.Inactive }
+	if p.period <= 0 || !h.Reloads && !slices.ContainsFunc(h.Dests.Policies().All(), enabled) {
 		return
 	}
 	p.host, p.state = h, dest.NewAttachment[idleState](h.Dests)
@@ -126,6 +125,9 @@ func (s *sweep) run() {
 // hasExpired updates a destination's idle state and reports whether it is due for removal.
 func (s *sweep) hasExpired(d *dest.Destination) bool {
 	if !d.Policy.GC.Inactive || d.Policy.GC.After <= 0 {
+		if st := s.state.Peek(d); st != nil { // a reload has switched it off
+			st.idle = false
+		}
 		return false
 	}
 	h, st := s.host, s.state.Get(d)

@@ -31,18 +31,14 @@ type group struct {
 	kind  message.Kind
 }
 
-// Start implements plugin.Plugin. It registers nothing unless a policy has a limit.
+// Start implements plugin.Plugin. It registers nothing unless a policy has or may get a limit.
 func (p *Plugin) Start(h *plugin.Host) {
-	p.host, p.counts = h, map[group]int{}
-	p.limited = slices.DeleteFunc(h.Dests.Policies().All(), func(e *policy.Entry) bool {
-		return e.MaxDestinations < 0
-	})
-	if len(p.limited) == 0 {
+	p.host = h
+	p.recount(h.Dests.Policies())
+	if len(p.limited) == 0 && !h.Reloads {
 		return
 	}
-	for d := range h.Dests.Named() {
-		p.count(p.counts, d.Name, 1)
-	}
+	h.Dests.Events.PoliciesChanged.Add(p.recount)
 	h.Dests.Events.Created.Add(func(d *dest.Destination) { p.count(p.counts, d.Name, 1) })
 	h.Dests.Events.Removed.Add(func(d *dest.Destination) {
 		if d.Durable == nil {
@@ -51,6 +47,16 @@ func (p *Plugin) Start(h *plugin.Host) {
 	})
 	h.AddCommandInterceptor(p)
 	h.Ingress.AddInterceptor(p)
+}
+
+func (p *Plugin) recount(policies *policy.Map) {
+	p.counts = map[group]int{}
+	p.limited = slices.DeleteFunc(policies.All(), func(e *policy.Entry) bool {
+		return e.MaxDestinations < 0
+	})
+	for d := range p.host.Dests.Named() {
+		p.count(p.counts, d.Name, 1)
+	}
 }
 
 // count adds n to each group of a destination. That includes the groups of entries that match it
@@ -69,7 +75,7 @@ func (p *Plugin) count(counts map[group]int, name message.Destination, n int) {
 
 // InterceptCommand implements plugin.CommandInterceptor.
 func (p *Plugin) InterceptCommand(c *conn.Conn, cmd message.Command) error {
-	if c.IsBridge {
+	if c.IsBridge || len(p.limited) == 0 {
 		return nil
 	}
 	switch cmd := cmd.(type) {
@@ -87,7 +93,7 @@ func (p *Plugin) InterceptCommand(c *conn.Conn, cmd message.Command) error {
 
 // InterceptSend implements ingress.Interceptor.
 func (p *Plugin) InterceptSend(m *message.Message, from ingress.Origin) error {
-	if from.Peer != nil || p.host.Dests.Exists(m.Destination) {
+	if from.Peer != nil || len(p.limited) == 0 || p.host.Dests.Exists(m.Destination) {
 		return nil
 	}
 	err := p.check(from.Conn, m.Destination, false)
@@ -116,7 +122,7 @@ func (p *Plugin) check(c *conn.Conn, to message.Destination, consumes bool) erro
 		}
 		seen[name] = true
 		p.count(added, name, 1)
-		e := dests.Policies().Find(name)
+		e := dests.Policies().Find(name).Written()
 		if g := (group{e, name.Kind}); e.MaxDestinations >= 0 &&
 			p.counts[g]+added[g] > e.MaxDestinations {
 			return p.refuse(c, name, e)

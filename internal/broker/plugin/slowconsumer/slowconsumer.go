@@ -24,12 +24,27 @@ type Plugin struct{ host *plugin.Host }
 // Start implements plugin.Plugin.
 func (p *Plugin) Start(h *plugin.Host) {
 	p.host = h
-	policies := h.Dests.Policies()
+	p.watch(h.Dests.Policies())
+	h.Dests.Events.PoliciesChanged.Add(p.watch)
+}
+
+func (p *Plugin) watch(policies *policy.Map) {
 	for _, e := range append([]*policy.Entry{policies.Default}, policies.Entries...) {
 		if e != nil && e.SlowConsumer.Kind != policy.SlowConsumersStay {
-			h.Every(max(minCheckPeriod, e.SlowConsumer.CheckPeriod), func() { p.check(e) })
+			p.repeatCheck(policies, e)
 		}
 	}
+}
+
+// repeatCheck checks the consumers of an entry once per period, until its map is replaced.
+func (p *Plugin) repeatCheck(policies *policy.Map, e *policy.Entry) {
+	h := p.host
+	h.After(max(minCheckPeriod, e.SlowConsumer.CheckPeriod), func() {
+		if !h.Stopping() && h.Dests.Policies() == policies {
+			p.check(e)
+			p.repeatCheck(policies, e)
+		}
+	})
 }
 
 func (p *Plugin) check(e *policy.Entry) {
