@@ -202,6 +202,10 @@ linters:
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/java/jetty, hopwire/internal/manage, hopwire/internal/netio/tlsconfig$,
             hopwire/internal/security/throttle, hopwire/internal/web]
+        fileserver:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/web/fileserver/**"]
+          allow: [hopwire/internal/base/platform, hopwire/internal/base/plural]
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]

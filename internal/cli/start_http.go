@@ -10,6 +10,7 @@ import (
 	"hopwire"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/config/schema"
 )
 
 // httpFlags are the flags of hopwire start for the console, the API and the metrics.
@@ -23,6 +24,9 @@ type httpFlags struct {
 	Hosts    []string `name:"http-host" placeholder:"NAME" help:"@startHTTPHost"`
 	Messages bool     `name:"http-messages" help:"Serve /api/message, which sends and consumes."`
 
+	Files     string `name:"http-fileserver" placeholder:"DIR" help:"@startHTTPFiles"`
+	FileLimit string `name:"http-fileserver-limit" placeholder:"SIZE" help:"@startHTTPFileLimit"`
+
 	URL string `name:"http-public-url" env:"HOPWIRE_HTTP_PUBLIC_URL" placeholder:"URL" help:"@httpURL"`
 }
 
@@ -33,7 +37,14 @@ const keyStorePasswordVariable = "HOPWIRE_HTTP_KEY_STORE_PASSWORD"
 func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, StockPasswords: f.Stock,
 		KeyStore: f.KeyStore, KeyStorePassword: os.Getenv(keyStorePasswordVariable),
-		KeyFile: f.KeyFile, Hosts: f.Hosts, PublicURL: f.URL, Messages: f.Messages}
+		KeyFile: f.KeyFile, Hosts: f.Hosts, PublicURL: f.URL, Messages: f.Messages,
+		FileServer: f.Files}
+	if f.FileLimit != "" {
+		o.FileServerLimit, _ = schema.ParseSize(f.FileLimit) // 0 if it is invalid
+		if o.FileServerLimit == 0 {
+			return o, command.UsageError("--http-fileserver-limit takes a size above 0, such as 200mb")
+		}
+	}
 	for _, name := range f.Hosts {
 		if _, err := netip.ParseAddr(name); name == "" || err != nil && strings.ContainsAny(name, ":/*") {
 			return o, command.UsageError("--http-host takes a host name without scheme, port or wildcard")
@@ -60,7 +71,7 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 // printUnusedHTTP reports flags for a port that no broker has.
 func (f *httpFlags) printUnusedHTTP(out io.Writer, setups []*hopwire.Setup) {
 	given := f.Users != "" || f.Stock || f.KeyStore != "" || len(f.Hosts) > 0 || f.Messages ||
-		f.URL != ""
+		f.URL != "" || f.Files != ""
 	if given && f.HTTP == nil && !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
 		return len(s.HTTPURLs()) > 0
 	}) {

@@ -22,7 +22,11 @@ type Web struct {
 	// any user.
 	Admins, Readers []string
 	Clients         WebClients
+	Files           *WebFiles // nil without a file server
 }
+
+// WebFiles is the file server for blob messages.
+type WebFiles = jettyxml.FileServer
 
 // WebPort is a connector of the web server.
 type WebPort = jettyxml.Port
@@ -77,7 +81,18 @@ func (b *builder) web(n *spring.Node, broker *Broker) *Web {
 			So("Hopwire cannot run Java code, so its pages are missing").
 			Fix("use Hopwire's console, or run the application elsewhere against /api/jolokia")
 	}
-	w := &Web{Pos: n.Pos, Ports: s.Ports, Admins: s.Admins, Readers: s.Readers, Clients: s.Clients}
+	w := &Web{Pos: n.Pos, Ports: s.Ports, Admins: s.Admins, Readers: s.Readers, Clients: s.Clients,
+		Files: s.Files}
+	if s.Files != nil {
+		users := "the realm"
+		if !s.Authenticates && (w.IsLoopback() || s.Users == "" && s.Realm == "") {
+			users = "a file for --http-users"
+		}
+		b.Notice(s.Files.Pos, Warning, Differs, "/fileserver needs a login").
+			So("the blob messages of Java clients fail until their uploadUrl has one").
+			Fix("add a user whose only role is fileserver to %s, and end the uploadUrl with"+
+				" /fileserver/login/USER/PASSWORD/", users)
+	}
 	if !s.Authenticates && w.IsLoopback() {
 		return w
 	}

@@ -14,7 +14,9 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/setup/configcheck"
 	"hopwire/internal/setup/settings"
+	"hopwire/internal/store/disk"
 	"hopwire/internal/web"
+	"hopwire/internal/web/fileserver"
 )
 
 // withoutHTTP ends the warning about a web server that cannot be served.
@@ -71,6 +73,10 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 			}
 		}
 		h.options.Ports = append(h.options.Ports, port)
+	}
+	if f := plan.Files; f != nil {
+		h.options.Files = &web.Files{Roles: f.Roles,
+			Options: fileserver.Options{Dir: f.Dir, MaxBytes: o.FileServerLimit, Free: disk.Free}}
 	}
 	h.setUpLogin()
 	// The master may have the port as well as the store. takeOver tries again. Whether a database

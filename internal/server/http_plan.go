@@ -46,6 +46,11 @@ type HTTPOptions struct {
 	PublicURL string
 	// Messages serves /api/message, which sends and consumes messages.
 	Messages bool
+	// FileServer is the folder of /fileserver, which keeps the bodies of blob messages and needs a
+	// login. It replaces that of a jetty.xml. FileServerLimit is the size of the largest file in
+	// bytes; 0 means 1 GiB.
+	FileServer      string
+	FileServerLimit int64
 }
 
 const (
@@ -79,6 +84,14 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 	if o.Users != "" {
 		plan.Users, plan.JAAS = o.Users, nil
 		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{web.AnyRole}
+	}
+	if o.FileServer != "" {
+		files := *cmp.Or(plan.Files, &config.WebFiles{})
+		files.Dir, plan.Files = o.FileServer, &files
+		if !plan.HasLogin() {
+			return nil, nil, fmt.Errorf("%w: --http-fileserver needs a login; add --http-users FILE",
+				ErrRefused)
+		}
 	}
 	if o.Address != "" {
 		port, err := s.httpPort(plan)

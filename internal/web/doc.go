@@ -11,6 +11,8 @@
 //     DNS rebinding (login.go).
 //  5. A free slot among the concurrent requests of its kind (routes.go).
 //
+// The file server has its own roles and slots, and also takes a login in the path (files.go).
+//
 // The views do not check rights. A request that may change nothing has a context of
 // manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET
 // requests that change something, such as Jolokia's exec.

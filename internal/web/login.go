@@ -51,7 +51,8 @@ func forbidden(format string, args ...any) *refusal {
 }
 
 // admit checks a request, and returns its context with the operator and the rights.
-func (s *Server) admit(r *http.Request) (_ context.Context, session api.Session, _ *refusal) {
+func (s *Server) admit(r *http.Request, l *logins,
+) (_ context.Context, session api.Session, _ *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
 	if s.options.Allows != nil && !s.options.Allows(from) {
 		return nil, session, forbidden("the InetAccessHandler in the broker's Jetty files does not"+
@@ -62,9 +63,9 @@ func (s *Server) admit(r *http.Request) (_ context.Context, session api.Session,
 			" the Origin header, and --http-host allows a name")
 	}
 	operator := "HTTP client " + from.String()
-	if s.logins != nil {
+	if l != nil {
 		var refused *refusal
-		if session, refused = s.logins.check(r, s.isLocal(r)); refused != nil {
+		if session, refused = l.check(r, s.isLocal(r)); refused != nil {
 			return nil, session, refused
 		}
 		operator = "user " + session.User + ", " + operator
@@ -88,12 +89,13 @@ type logins struct {
 	*Login
 	throttled access.Authenticator
 	cache     *loginCache // behind throttled
+	scope     scope
 }
 
 func newLogins(ctx context.Context, l *Login, log *slog.Logger) *logins {
 	// The cache is behind the throttle. In front of it, it would confirm guesses without delay.
 	cache := &loginCache{next: l.Users, log: log, salt: rand.Text(), known: map[digest]cached{}}
-	return &logins{l, throttle.New(ctx, cache), cache}
+	return &logins{l, throttle.New(ctx, cache), cache, forBroker}
 }
 
 // check returns the session of a request. local says whether it comes from this machine.
@@ -124,6 +126,9 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 
 // sessionOf returns the session of a user whose password is right.
 func (l *logins) sessionOf(p message.Principal) (api.Session, *refusal) {
+	if refused := l.scope.check(p); refused != nil {
+		return api.Session{}, refused
+	}
 	has := func(roles []string) bool {
 		return slices.ContainsFunc(roles, func(role string) bool {
 			return role == AnyRole || slices.Contains(p.Groups, role)

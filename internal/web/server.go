@@ -40,6 +40,8 @@ type Options struct {
 	Allows func(netip.Addr) bool
 	// Messages turns on /api/message.
 	Messages bool
+	// Files turns on /fileserver, unless it is nil.
+	Files *Files
 	// NotReady returns why the broker does not serve clients, and NotLive why it should be restarted,
 	// or "". Anybody can read the texts.
 	NotReady, NotLive func() string
@@ -61,8 +63,9 @@ type Server struct {
 	http    http.Server
 	group   *rungroup.Group
 	urls    []string
-	machine string  // the host name
-	logins  *logins // nil without a login
+	machine string    // the host name
+	logins  *logins   // nil without a login
+	files   *fileSite // nil without a file server
 	site    atomic.Pointer[site]
 }
 
@@ -88,6 +91,9 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 			return nil, err
 		}
 		listeners = append(listeners, l)
+	}
+	if o.Files != nil {
+		s.files = newFileSite(o.Files, s.logins, o.Log)
 	}
 	s.SetSubject(subject)
 	for _, l := range listeners {
@@ -153,7 +159,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.serveHealth(w, r)
 		return
 	}
-	ctx, admitted, refused := s.admit(r)
+	if s.files != nil && strings.HasPrefix(r.URL.Path, filesPrefix) {
+		s.serveFiles(w, r)
+		return
+	}
+	ctx, admitted, refused := s.admit(r, s.logins)
 	if refused != nil {
 		refused.write(w)
 		return

@@ -80,6 +80,9 @@ func printHTTP(w io.Writer, f *configcheck.File) {
 	terminal.Fprintf(w, "    Serves %s %s:\n", strings.Join(urls, " and "), login)
 	terminal.Fprintln(w, "    Hopwire's console and API, /metrics, /api/jolokia, /admin/xml and, with"+
 		" --http-messages, /api/message.")
+	if files := f.Config.Web.Files; files != nil {
+		terminal.Fprintf(w, "    /fileserver keeps the bodies of blob messages in %s.\n", files.Dir)
+	}
 	terminal.Fprintln(w, "    ActiveMQ's other /admin pages are not served, and jolokia-access.xml is"+
 		" not read.")
 }

@@ -36,7 +36,8 @@ type Server struct {
 	// any user.
 	Admins, Readers []string
 	Clients         Clients
-	// Applications are the web applications other than /admin and /api.
+	Files           *FileServer // nil without one
+	// Applications are the web applications other than /admin, /api and /fileserver.
 	Applications []Application
 }
 
@@ -118,6 +119,7 @@ func Read(main *spring.Document, at finding.Pos) (_ *Server, mistake *finding.Pr
 	}
 	r.readBeans()
 	r.chooseRoles()
+	r.chooseFileRoles()
 	// A plain port would take the logins that ActiveMQ takes over TLS only. If there is no other, TLS
 	// ends at a proxy.
 	if r.demandsTLS && slices.ContainsFunc(r.Ports, func(p Port) bool { return p.Keys != nil }) {
@@ -270,7 +272,11 @@ func (r *reader) addObject(o object) {
 	case "SecuredRedirectHandler":
 		r.demandsTLS = true
 	case "WebAppContext":
-		if path := o.get("contextPath"); path != "/admin" && path != "/api" {
+		switch path := o.get("contextPath"); path {
+		case "/admin", "/api":
+		case "/fileserver", "/fileserver/":
+			r.addFileServer(o)
+		default:
 			r.Applications = append(r.Applications, Application{o.pos, fmt.Sprintf("%.100s", path)})
 		}
 	case "ClientCertAuthenticator", "SslClientCertAuthenticator", "IPAccessHandler":

@@ -39,6 +39,9 @@ func describe(t *testing.T, file, options string, replace ...string) string {
 			out = append(out, "realm="+w.JAAS.PasswordRealm)
 		}
 		out = append(out, fmt.Sprint(w.Admins, w.Readers))
+		if w.Files != nil {
+			out = append(out, fmt.Sprint("files=", w.Files.Dir, w.Files.Roles))
+		}
 		for _, a := range []string{"127.0.0.1", "10.1.2.3", "10.9.0.1"} {
 			if !w.Clients.Allows(netip.MustParseAddr(a)) {
 				out = append(out, "not "+a)
@@ -61,6 +64,12 @@ const (
 		<property name="needClientAuth" value="true"/>
 		</bean></constructor-arg><property name="port" value="8162"/></bean>`
 )
+
+func fileServer(dir string) string {
+	return `<bean class="org.eclipse.jetty.webapp.WebAppContext">
+		<property name="contextPath" value="/fileserver"/>
+		<property name="resourceBase" value="` + dir + `"/></bean>`
+}
 
 func access(method, pattern string) string {
 	return `<bean class="org.springframework.beans.factory.config.MethodInvokingFactoryBean">
@@ -94,6 +103,14 @@ func TestSpringBeansDescribeTheWebServer(t *testing.T) {
 		{"", []string{"<!--connector-->", `<bean class="org.eclipse.jetty.webapp.WebAppContext">
 			<property name="contextPath" value="/hawtio"/></bean>`},
 			stock + " | the web application /hawtio is not supported"},
+		{"", []string{"<!--connector-->", fileServer("${activemq.home}/webapps/fileserver")},
+			stock + " files=/amq/data/fileserver[] | /fileserver needs a login"},
+		{"", []string{"<!--connector-->", fileServer("/") + `
+			<bean class="org.eclipse.jetty.security.ConstraintMapping">
+			<property name="pathSpec" value="/fileserver/*"/><property name="constraint">
+			<bean class="org.eclipse.jetty.util.security.Constraint"><property name="roles" value="apps"/>
+			<property name="authenticate" value="true"/></bean></property></bean>`},
+			stock + " files=/[apps] | /fileserver needs a login"},
 	} {
 		if got := describe(t, "jetty.xml", c.options, c.replace...); got != c.want {
 			t.Errorf("%s %q:\n got %s\nwant %s", c.options, c.replace, got, c.want)
