@@ -44,7 +44,8 @@ func TestRightsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
 		t.Error("a connected client has kept its right")
 	}
 	ok(t, dial(t, a.as("odd")).trySend())
-	if lines := a.status().LoginErrors; len(lines) != 0 || strings.Contains(a.log.String(), "account") {
+	lines := a.status().LoginErrors
+	if len(lines) != 0 || strings.Contains(a.log.String(), "account") {
 		t.Errorf("the status has %q, and the log\n%s", lines, a.log.String())
 	}
 }

@@ -115,8 +115,9 @@ var flagHelp = map[string]string{
 		" may change the broker, and all others may read. Required beyond loopback.",
 	"httpURL": "The address by which the consoles of other brokers link to this one's. Default: that" +
 		" of the port.",
-	"logFile":            "Also write the log to this file, such as data/activemq.log, and rotate it.",
-	"startHTTPStock":     "Accept ActiveMQ's stock passwords, such as admin/admin, from other machines.",
+	"logFile": "Also write the log to this file, such as data/activemq.log, and rotate it.",
+	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other" +
+		" machines.",
 	"startHTTPFiles":     "Serve /fileserver for blob messages, and keep their bodies in this folder.",
 	"startHTTPFileLimit": "The largest file that /fileserver accepts. The default is 1gb.",
 	"startHTTPKeys": "Serve HTTPS with this certificate and key: JKS, PKCS#12 or PEM. Its password" +

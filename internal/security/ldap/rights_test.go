@@ -20,8 +20,8 @@ import (
 func open(t *testing.T, plugin string) (*ldap.Rights, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "activemq.xml")
-	err := os.WriteFile(file, []byte(`<broker xmlns="http://activemq.apache.org/schema/core"><plugins>`+
-		plugin+`</plugins></broker>`), 0o600)
+	err := os.WriteFile(file, []byte(`<broker xmlns="http://activemq.apache.org/schema/core">`+
+		`<plugins>`+plugin+`</plugins></broker>`), 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}

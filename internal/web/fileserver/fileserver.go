@@ -118,7 +118,7 @@ func (f *Folder) getOrDelete(w http.ResponseWriter, r *http.Request, name string
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer root.Close() //nolint:errcheck // nothing is written through its own descriptor
 	info, err := root.Lstat(name)
 	switch {
 	case err != nil:
@@ -156,7 +156,7 @@ func (f *Folder) put(w http.ResponseWriter, r *http.Request, name string) error 
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer root.Close() //nolint:errcheck // nothing is written through its own descriptor
 	f.swept.Do(func() { removeAbandoned(root) })
 	partial := uploadPrefix + rand.Text()
 	file, err := root.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
