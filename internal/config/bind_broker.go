@@ -44,8 +44,13 @@ func (b *builder) broker(n *bean) *Broker {
 		out.Destinations = append(out.Destinations, b.destination(d).Destination)
 	}
 	out.Virtual = b.virtual(n)
+	b.brokerKeys(n, out)
+	connectors := slices.Concat(n.many("transportConnectors"), n.many("transportConnectorURIs"))
+	if out.AmazonMQ = b.isAmazonMQ(n, connectors); out.AmazonMQ {
+		connectors = b.amazonConnectors(n, connectors, out)
+	}
 	lines := map[string]int{}
-	for _, t := range slices.Concat(n.many("transportConnectors"), n.many("transportConnectorURIs")) {
+	for _, t := range connectors {
 		if t := b.transport(t); t != nil {
 			if line := lines[t.Name]; line > 0 {
 				b.Risk(t.Pos, "two transport connectors are called %s (the first is in line %d)", t.Name, line).
@@ -53,12 +58,14 @@ func (b *builder) broker(n *bean) *Broker {
 			} else {
 				lines[t.Name] = t.Pos.Line
 			}
+			t.Implied = out.AmazonMQ
 			out.Transports = append(out.Transports, t)
 		}
 	}
-	b.brokerTLS(n, out)
+	b.dropWithoutKeys(out)
 	b.networks(n, out)
 	b.plugins(n, out)
+	out.SupplyBridgePasswords()
 	b.peerGroups(n, out)
 	out.Scheduler = b.scheduler(n)
 	return out

@@ -66,7 +66,7 @@ func (b *builder) uri(n *bean, attribute string) *URI {
 
 // transport binds <transportConnector>; nil when it is not used.
 func (b *builder) transport(n *bean) *Transport {
-	if !n.has("uri") { // Amazon MQ fills it in
+	if !n.has("uri") {
 		b.Unserved(n.pos, "transport connector %s has no uri", cmp.Or(n.text("name"), "without a name")).
 			So("no port is opened for it").Fix(`add one, such as uri="tcp://127.0.0.1:61616"`)
 		return nil

@@ -28,7 +28,7 @@ func (b *builder) kahaDBPaths(broker *bean, brokerDir string) *KahaDBPaths {
 		}
 	}
 	if s := broker.one("jobSchedulerStore"); s != nil {
-		for _, dir := range b.directoriesIn(s.node, map[*spring.Node]bool{}) {
+		for _, dir := range b.directoriesIn(s.node) {
 			p.Scheduler = dir
 		}
 	}
@@ -44,7 +44,7 @@ func (b *builder) kahaDBPaths(broker *bean, brokerDir string) *KahaDBPaths {
 		if !adapter.has("directory") {
 			p.Default = filepath.Join("activemq-data", "mKahaDB")
 		}
-		p.Others = slices.DeleteFunc(b.directoriesIn(adapter.node, map[*spring.Node]bool{}),
+		p.Others = slices.DeleteFunc(b.directoriesIn(adapter.node),
 			func(dir string) bool { return dir == plainPath(adapter.text("directory")) })
 	}
 	return p
@@ -52,18 +52,26 @@ func (b *builder) kahaDBPaths(broker *bean, brokerDir string) *KahaDBPaths {
 
 // directoriesIn returns the values of every directory setting in an open element, and in the beans
 // that it refers to.
-func (b *builder) directoriesIn(n *spring.Node, seen map[*spring.Node]bool) (dirs []string) {
+func (b *builder) directoriesIn(open *spring.Node) (dirs []string) {
+	b.walk(open, map[*spring.Node]bool{}, func(n *spring.Node) {
+		written := n.Get("directory")
+		if n.Name == "property" && n.Get("name") == "directory" {
+			written = n.Get("value")
+		}
+		if dir, ok := b.doc.TryResolve(written); ok && dir != "" {
+			dirs = append(dirs, plainPath(strings.TrimSpace(dir)))
+		}
+	})
+	return dirs
+}
+
+// walk visits an element, its content and the beans that they refer to, each once.
+func (b *builder) walk(n *spring.Node, seen map[*spring.Node]bool, visit func(*spring.Node)) {
 	if n == nil || seen[n] {
-		return nil
+		return
 	}
 	seen[n] = true
-	written := n.Get("directory")
-	if n.Name == "property" && n.Get("name") == "directory" {
-		written = n.Get("value")
-	}
-	if dir, ok := b.doc.TryResolve(written); ok && dir != "" {
-		dirs = append(dirs, plainPath(strings.TrimSpace(dir)))
-	}
+	visit(n)
 	inner := slices.Clone(n.Children)
 	for _, a := range n.Attrs {
 		if id, ok := strings.CutPrefix(a.Value, "#"); ok || a.Name == "ref" || a.Name == "bean" {
@@ -71,9 +79,8 @@ func (b *builder) directoriesIn(n *spring.Node, seen map[*spring.Node]bool) (dir
 		}
 	}
 	for _, c := range inner {
-		dirs = append(dirs, b.directoriesIn(c, seen)...)
+		b.walk(c, seen, visit)
 	}
-	return dirs
 }
 
 // plainPath converts a file: URL, as Spring does for a java.io.File.

@@ -14,11 +14,11 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	data := b.directory(n, dataAttribute(n))
 	p := Persistence{Memory: !n.bool("persistent"), Directory: filepath.Join(data, name, "KahaDB"),
 		TempDirectory: filepath.Join(data, name, "tmp_storage")}
-	switch adapter := adapterOf(n); {
+	switch adapter := b.oldStore(n, adapterOf(n), name, &p); {
 	case adapter == nil:
 	case adapter.el.Name == "memoryPersistenceAdapter":
 		p.Memory = true
-	case adapter.el.Name == "jdbcPersistenceAdapter" && !p.Memory:
+	case adapter.el.Property("dataSource") != nil && !p.Memory:
 		p.Database, p.LockKeepAlive = b.database(adapter, name)
 	case adapter.el.Name == "replicatedStore":
 		p.Replication = b.replication(n, adapter)

@@ -89,9 +89,8 @@ func (n *Network) dialsTLS() bool {
 	})
 }
 
-// brokerTLS binds a broker's <sslContext>, or else the javax.net.ssl properties. It runs after the
-// transport connectors are bound, and drops those that lack a certificate.
-func (b *builder) brokerTLS(n *bean, out *Broker) {
+// brokerKeys binds a broker's <sslContext>, or else the javax.net.ssl properties.
+func (b *builder) brokerKeys(n *bean, out *Broker) {
 	if c := n.one("sslContext"); c != nil {
 		out.TLS, out.tlsPos = *b.sslContext(c), c.pos
 	} else {
@@ -101,6 +100,10 @@ func (b *builder) brokerTLS(n *bean, out *Broker) {
 		b.Problem(r.Pos, "<replicatedStore> uses ssl://, but there is no key store").
 			Fix("set keyStore and trustStore in <sslContext>")
 	}
+}
+
+// dropWithoutKeys drops the transport connectors that lack a certificate.
+func (b *builder) dropWithoutKeys(out *Broker) {
 	out.Transports = slices.DeleteFunc(out.Transports, func(t *Transport) bool {
 		switch o := t.URI.TLS(); {
 		case !t.URI.Encrypted():

@@ -28,6 +28,7 @@ type builder struct {
 	brokers map[string]bool // names of the brokers read so far
 	newer   []setting       // attributes that 5.17 does not have
 	hints   int
+	bare    bool // the root element is <broker>, with a namespace
 
 	directories map[string]string // activemq.base and the others
 
@@ -124,7 +125,7 @@ func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
 		switch {
 		case c.Name == "property":
 			properties = append(properties, c)
-		case !el.Open || el.Attribute(c.Name) != nil:
+		case !el.Open || el.Attribute(c.Name) != nil || el.Property(c.Name) != nil:
 			others = append(others, c)
 		}
 	}
@@ -189,7 +190,8 @@ func (b *builder) xmlAttribute(to *bean, a spring.Attr) {
 	id, isReference := strings.CutPrefix(a.Value, "#")
 	switch {
 	case a.NS == "" && slices.Contains(lifeCycleAttributes, a.Name), a.NS == spring.InstanceNS,
-		a.NS == "xml", to.el.Open && !known, a.Value == "#null" && known:
+		a.NS == "xml", to.el.Open && !known && to.el.Property(a.Name) == nil,
+		a.Value == "#null" && known:
 	case a.NS != "":
 		b.Risk(a.Pos, "attribute %s on <%s> belongs to another XML namespace", a.Name, to.el.Name).
 			So("it has no effect").Fix("remove its prefix")

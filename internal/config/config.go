@@ -31,6 +31,8 @@ type Options struct {
 	Defines map[string]string
 	// OneHop makes a network connector without a TTL reach its neighbour only, as in ActiveMQ.
 	OneHop bool
+	// HasLogin says that the caller adds a login, which every client then needs.
+	HasLogin bool
 	// LookupEnv finds environment variables; default os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
 	// ReadFile reads the file and its property files. The default reads regular files and pipes of up
@@ -137,6 +139,7 @@ type Broker struct {
 	ID                         string // if empty, an id is generated once and stored
 	Persistence                Persistence
 	DeleteAllMessagesOnStartup bool
+	AmazonMQ                   bool // the file has Amazon MQ's form, so Hopwire chose the listeners
 
 	AdvisorySupport        bool
 	OfflineDurableTimeout  time.Duration // negative: never

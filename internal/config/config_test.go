@@ -35,7 +35,7 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 	}}
 	for _, file := range files {
 		_, err := Load(file, opts)
-		if strings.Contains(file, "-jdbc") {
+		if strings.HasSuffix(file, "-jdbc.xml") {
 			if err == nil || !strings.Contains(err.Error(), "use a PostgreSQL data source") {
 				t.Errorf("%s: %v", file, err)
 			}

@@ -20,6 +20,7 @@ type Transport struct {
 	Quota *message.Quota // of each connection; nil for none
 
 	AutoStart    bool   // false: the port stays closed
+	Implied      bool   // the file has no uri for it; see Broker.AmazonMQ
 	DiscoveryURI string // as written
 
 	Announce  *discovery.Multicast // where the port is announced; nil for nowhere

@@ -17,6 +17,7 @@ func (b *builder) file(root *spring.Node, c *Config) {
 				"check that this is an activemq.xml"))
 		return
 	}
+	b.bare = root.Name == "broker" && root.NS != ""
 	// The main file's own <broker> elements win over brokers in imports, profiles or <bean> form.
 	isOwn := func(n *spring.Node) bool { return b.isBroker(n) && b.doc.Own(n) && !n.IsSpring("bean") }
 	isRead := b.isBroker

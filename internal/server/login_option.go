@@ -30,6 +30,7 @@ func (o Options) applyLogin(b *config.Broker) error {
 		return replaced
 	})
 	b.Auth.Users = append(b.Auth.Users, user)
+	b.SupplyBridgePasswords()
 	for _, n := range b.Networks {
 		if isStock(n.UserName, n.Password) {
 			n.UserName, n.Password = o.User, o.Password

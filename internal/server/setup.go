@@ -92,7 +92,8 @@ func Parse(path, text string, o Options) (*Setup, error) {
 }
 
 func (o Options) config() config.Options {
-	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop}
+	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop,
+		HasLogin: o.User != ""}
 }
 
 func newSetup(c *config.Config, o Options) (*Setup, error) {

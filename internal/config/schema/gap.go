@@ -40,14 +40,8 @@ var (
 		"restrict access by destination with <authorizationPlugin>")
 	noExternalRights = unserved("every user could read, write and create every destination",
 		"list the rights in <authorizationMap>")
-	noJournal = unserved("Hopwire has no journal in front of a database", "use "+
-		"<jdbcPersistenceAdapter> with PostgreSQL or <kahaDB>, and move the waiting messages with "+
-		"hopwire drain")
 	noDatabaseLock = unserved("the store is locked with a file in its directory, not in the "+
 		"database", "make sure that file locks work on the directory that master and slave share")
-	oldStore = unserved("this store was removed from ActiveMQ, and Hopwire cannot read "+
-		"its files", "use <kahaDB directory=\"...\"/> with a new directory, and move the waiting "+
-		"messages over a bridge")
 )
 
 // refusal is the gap of a setting that has a supported spelling.

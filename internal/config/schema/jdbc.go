@@ -34,8 +34,11 @@ var jdbcElements = []*Element{
 				"renewals of the lease. It is renewed at least every second, and five times in its length"),
 			attr("lockAcquireSleepInterval", Millis, "10000", Supported,
 				"applies if the locker does not set it").within(100, maxLeaseMillis),
+			attr("dataDirectory", Text, "", Supported, "without a dataSource, the directory of ActiveMQ's "+
+				"Derby database. Hopwire then keeps its own store in the subdirectory hopwire"),
+			attr("dataDirectoryFile", Text, "", Supported, "the same as dataDirectory, over which it wins"),
 		},
-			tolerated(Text, "brokerName directory dataDirectory dataDirectoryFile"),
+			tolerated(Text, "brokerName directory"),
 			tolerated(Millis, "cleanupPeriod networkTimeout"),
 			tolerated(Int, "queryTimeout transactionIsolation maxProducersToAudit maxAuditDepth "+
 				"auditRecoveryDepth maxRows"),
@@ -86,7 +89,7 @@ func locker(name, doc, interval string, more ...Attribute) *Element {
 // Member returns an element as it is read inside e. That differs only for a database locker of a
 // store on disk, which is not supported, whatever it contains.
 func (e *Element) Member(member *Element) *Element {
-	if e.Name == "kahaDB" && slices.Contains(databaseLockers, member.Name) {
+	if e.Property("dataSource") == nil && slices.Contains(databaseLockers, member.Name) {
 		return missingElement(member.Name, Unsupported, member.Doc, noDatabaseLock)
 	}
 	return member

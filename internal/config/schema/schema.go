@@ -121,7 +121,7 @@ var (
 func init() {
 	for _, table := range [][]*Element{brokerElements, policyElements, networkElements,
 		transportElements, storeElements, pluginElements, messagePluginElements, schedulerElements,
-		destinationElements, jdbcElements} {
+		destinationElements, jdbcElements, oldStoreElements} {
 		for _, e := range table {
 			elementByName[e.Name] = e
 			sortedElements = append(sortedElements, e)

@@ -58,19 +58,6 @@ var storeElements = []*Element{
 			tolerated(Text, "brokerName directory"), tolerated(Bool, "createTransactionStore "+
 				"useExternalMessageReferences"), tolerated(Object, "brokerService usageManager"))},
 	replicatedStore,
-	missingElement("journalPersistenceAdapter", Refused, "a journal in front of a database",
-		noJournal),
-	missingElement("journalPersistenceAdapterFactory", Refused, "a journal in front of a database",
-		noJournal),
-	missingElement("journaledJDBC", Refused, "a journal in front of a database", noJournal),
-	missingElement("levelDB", Refused, "the LevelDB store of ActiveMQ 5.7 to 5.16", oldStore),
-	missingElement("replicatedLevelDB", Refused, "the replicated LevelDB store of ActiveMQ 5.9 to "+
-		"5.16", unserved("this store was removed from ActiveMQ, and Hopwire cannot read its files",
-		"move the waiting messages with hopwire drain, and replace it by <replicatedStore>")),
-	missingElement("amqPersistenceAdapter", Refused, "the AMQ store of early ActiveMQ 5", oldStore),
-	missingElement("amqPersistenceAdapterFactory", Refused, "the AMQ store of early ActiveMQ 5",
-		oldStore),
-	missingElement("kahaPersistenceAdapter", Refused, "the Kaha store that preceded KahaDB", oldStore),
 	{Name: "pListStoreImpl", Doc: "the temp store, for non-persistent messages that do not fit in " +
 		"memory", Attributes: slices.Concat([]Attribute{
 		attr("directory", Text, "", Supported,

@@ -1,4 +1,4 @@
-<broker xmlns="http://activemq.apache.org/schema/core">
+<broker brokerName="localhost" xmlns="http://activemq.apache.org/schema/core">
   <destinationInterceptors>
     <virtualDestinationInterceptor>
       <virtualDestinations>

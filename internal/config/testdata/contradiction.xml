@@ -1,4 +1,4 @@
-<broker xmlns="http://activemq.apache.org/schema/core">
+<broker brokerName="localhost" xmlns="http://activemq.apache.org/schema/core">
   <networkConnectors>
     <networkConnector uri="static:(tcp://hub:61616)">
       <dynamicallyIncludedDestinations>

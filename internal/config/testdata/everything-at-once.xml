@@ -10,7 +10,7 @@
     <destinationPolicy><policyMap><policyEntries>
       <policyEntry qeue="a" subscriptionRecoveryPolicy="#loop"/>
     </policyEntries></policyMap></destinationPolicy>
-    <persistenceAdapter><amqPersistenceAdapter directory="${unread}"/></persistenceAdapter>
+    <persistenceAdapter><replicatedLevelDB zkPath="${unread}"/></persistenceAdapter>
     <networkConnectors><networkConnector url="static:(tcp://a:1)"/></networkConnectors>
     <transportConnectors>
       <transportConnector name="a" uri="tcp://127.0.0.1:${port}"/>

@@ -19,8 +19,8 @@ func Opened(b *config.Broker) []*config.Transport {
 }
 
 // Essential reports whether a broker refuses to start if it cannot open a connector. That holds for
-// plain OpenWire only. A file whose other connectors collide has always been accepted.
-func Essential(t *config.Transport) bool { return t.URI.OnlyOpenWire() }
+// plain OpenWire with a uri only. A file whose other connectors collide has always been accepted.
+func Essential(t *config.Transport) bool { return t.URI.OnlyOpenWire() && !t.Implied }
 
 // NoListenerFix is what to do about a broker that no client can reach. It names loopback, because
 // the file may have meant its listeners to be encrypted.
