@@ -126,6 +126,20 @@ helm() {
   fi
 }
 
+# Debian has no kube-apiserver, and building it takes too long.
+kubernetes() {
+  local to=$cache/kubernetes packages=(kubernetes-server=1.34.3 etcd=3.4.16)
+  current "$to" "${packages[*]}" && return
+  if ! command -v micromamba >/dev/null; then
+    say "kube-apiserver is left out, because micromamba is not installed"
+    return
+  fi
+  say "kube-apiserver and etcd to $to"
+  rm -rf "$to"
+  micromamba create -q -y -p "$to" -c conda-forge --override-channels "${packages[@]}" </dev/null
+  echo "${packages[*]}" >"$to/.stamp"
+}
+
 # Debian's package would also start a Prometheus server, so only the tool is taken from it. Later
 # releases have it in a package of its own.
 promtool() {
@@ -185,6 +199,7 @@ fi
 from_debian_and_maven() {
   packages
   helm
+  kubernetes
   promtool
   console
   jars jms6 "the Jakarta JMS client"

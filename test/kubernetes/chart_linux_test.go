@@ -21,6 +21,7 @@ const (
 	chart     = "../../packaging/helm/hopwire"
 	namespace = "shop"
 	name      = "mq-hopwire"
+	closed    = "--values=" + chart + "/values-closed.yaml"
 	pairSet   = "mode=failover,failover.existingSecret=db,failover.url=jdbc:postgresql://db/mq"
 )
 
@@ -47,6 +48,8 @@ type object struct {
 			Name string
 			Port uint16
 		}
+		Ingress  []policyRule
+		Egress   []policyRule
 		Template podTemplate
 		Claims   []yaml.Node `yaml:"volumeClaimTemplates"`
 	}
@@ -102,9 +105,9 @@ func helm(t *testing.T, args ...string) ([]byte, error) {
 }
 
 // render returns the objects of a release by "KIND/NAME".
-func render(t *testing.T, set string) map[string]*object {
+func render(t *testing.T, set string, flags ...string) map[string]*object {
 	t.Helper()
-	text, err := helm(t, "template", "mq", chart, "--set", set)
+	text, err := helm(t, append([]string{"template", "mq", chart, "--set", set}, flags...)...)
 	if err != nil {
 		t.Fatalf("helm template: %v\n%s", err, text)
 	}
@@ -142,6 +145,13 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		"tls.needClientAuth=true":    "needs tls.secretName",
 		"mode=replicated,replicas=4": "needs an odd number of replicas",
 		pairSet + "?password=x":      "has a password",
+
+		"tls.generate=true,tls.secretName=a":                           "exclude each other",
+		"auth.users[0].name=app,auth.users[0].groups={a}":              "the name app is taken",
+		"auth.rights[0].read={a}":                                      "queue",
+		"auth.rights[0].queue=a,config.plugins=<authorizationPlugin/>": "exclude each other",
+
+		pairSet + ",networkPolicy.enabled=true,networkPolicy.restrictEgress=true": "their database",
 	} {
 		if out, err := helm(t, "template", "mq", chart, "--set", set); err == nil ||
 			!strings.Contains(string(out), want) {

@@ -70,23 +70,26 @@ func inSandbox(t *testing.T, run func(binary string)) {
 }
 
 // install renders the chart, and starts the cluster's services but no pod.
-func install(t *testing.T, binary, set string) *cluster {
+func install(t *testing.T, binary, set string, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, root: sandbox.Volume(t), ca: certs.NewCA(t, "cluster"),
 		volumes: map[int]string{}, pods: map[int]*pod{}, secrets: map[string]map[string]string{}}
-	c.upgrade(set)
+	c.upgrade(set, flags...)
 	out, err := exec.Command("../../packaging/image/root.sh", c.root, binary, "../../LICENSE").
 		CombinedOutput()
 	if err != nil {
 		t.Fatalf("root.sh: %v\n%s", err, out)
 	}
 	must(t, os.WriteFile(c.root+"/etc/resolv.conf", []byte("nameserver 127.0.0.1\n"), 0o644))
-	if o := c.objects["Secret/"+name]; o != nil {
-		c.secrets[name] = map[string]string{}
+	for _, o := range c.objects {
+		if o.Kind != "Secret" {
+			continue
+		}
+		c.secrets[o.Metadata.Name] = map[string]string{}
 		for key, value := range o.Data {
 			text, err := base64.StdEncoding.DecodeString(value)
 			must(t, err)
-			c.secrets[name][key] = string(text)
+			c.secrets[o.Metadata.Name][key] = string(text)
 		}
 	}
 	own := c.ca.Issue("CN=mq", certs.Hosts("*."+podDomain, service))
@@ -107,8 +110,8 @@ func install(t *testing.T, binary, set string) *cluster {
 
 // upgrade renders the chart for the pods that start from now on. They share one network, so each
 // listens on its own address.
-func (c *cluster) upgrade(set string) {
-	objects := render(c.t, "bindAddress=$(POD_IP),"+set)
+func (c *cluster) upgrade(set string, flags ...string) {
+	objects := render(c.t, "bindAddress=$(POD_IP),"+set, flags...)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.objects, c.set = objects, objects["StatefulSet/"+name]
@@ -207,7 +210,7 @@ func (c *cluster) get(p *pod, path, user, password string) (string, bool) {
 	if user != "" {
 		r.SetBasicAuth(user, password)
 	}
-	config := c.ca.ClientConfig()
+	config := c.clientTLS()
 	config.ServerName = p.name + "." + podDomain
 	response, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
@@ -216,6 +219,13 @@ func (c *cluster) get(p *pod, path, user, password string) (string, bool) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	return string(body), err == nil && response.StatusCode == http.StatusOK
+}
+
+// clientTLS trusts the cluster's authority, and the one that the chart has generated.
+func (c *cluster) clientTLS() *tls.Config {
+	config := c.ca.ClientConfig(c.ca.Issue("CN=app"))
+	config.RootCAs.AppendCertsFromPEM([]byte(c.secrets[name+"-tls"]["ca.crt"]))
+	return config
 }
 
 // running returns the pods that have not exited, the highest ordinal first. c.mu must be held.
@@ -265,12 +275,13 @@ func (c *cluster) session(ordinal int, password string, options ...client.Option
 	scheme := "tcp"
 	if c.set.Spec.Template.Spec.Containers[0].Liveness.Get.Scheme == "HTTPS" {
 		scheme = "ssl"
-		options = append(options, client.WithTLS(c.ca.ClientConfig(c.ca.Issue("CN=app"))))
+		options = append(options, client.WithTLS(c.clientTLS()))
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), maxWait)
 	defer cancel()
 	conn, err := client.Dial(ctx, "failover:("+scheme+"://"+service+":61616)?maxReconnectDelay=200",
-		append(options, client.WithDialer(dial), client.WithLogin("app", password))...)
+		append([]client.Option{client.WithDialer(dial), client.WithLogin("app", password)},
+			options...)...)
 	must(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close(c.t.Context()) }) // the context has ended: it does not wait
 	session, err := conn.Session(ctx, client.AutoAck)

@@ -59,6 +59,10 @@ func pgBouncer() probe { return file("/usr/sbin/pgbouncer") }
 func haproxy() probe   { return program("haproxy", "/usr/sbin/haproxy") }
 func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
+func kubeAPIServer() probe {
+	return file(filepath.Join(Cache(), "kubernetes", "bin", "kube-apiserver"))
+}
+
 func promtool() probe { return program("promtool", filepath.Join(Cache(), "promtool", "promtool")) }
 
 func mosquitto(name string) probe { return program(name, "/usr/sbin/"+name) }
@@ -114,7 +118,7 @@ func Missing() (lines []string) {
 	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
 		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
 		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
-		{"HAProxy", haproxy()},
+		{"HAProxy", haproxy()}, {"KubeAPIServer", kubeAPIServer()},
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},

@@ -28,12 +28,21 @@ auth:
   # and metrics-password; in mode replicated also replication-token, of at least 16 characters.
   # Without one, the chart makes it with random passwords.
   existingSecret: ""
+  # More users, such as {name: billing, groups: [billing]}. Each has the key password-NAME in the Secret.
+  users: []
+  # Rights of groups, such as {queue: "orders.>", read: [billing], write: [clients], admin: [clients]},
+  # or the same with topic. With any entry, users have no other rights; without one, they have all.
+  rights: []
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With it, every port has TLS.
   # In a mesh or a replicated group the certificate needs the name
   # *.FULLNAME-pods.NAMESPACE.svc.CLUSTERDOMAIN.
   secretName: ""
+  # In place of secretName, the chart makes an authority and a certificate.
+  generate: false
+  # More DNS names for that certificate, such as that of a load balancer.
+  extraNames: []
   # Clients and peers must present a certificate from ca.crt.
   needClientAuth: false
 
@@ -48,6 +57,21 @@ ports:
 service:
   type: ClusterIP
   annotations: {}
+
+networkPolicy:
+  # Only the pods themselves reach the port of their peers, and only pods of this namespace with the
+  # label FULLNAME-client=true those of the protocols.
+  enabled: false
+  # More sources for the protocols, as in the "from" of a NetworkPolicy.
+  clients: []
+  # The sources for port 8161, such as Prometheus. Probes and kubectl port-forward need none.
+  console: []
+  # The pods reach only each other, port 53, and for the cluster's API the ports 443 and 6443.
+  restrictEgress: false
+  # Where that API is, such as {ipBlock: {cidr: 10.0.0.1/32}}. The default is any address.
+  apiServer: []
+  # More egress rules: for a database, a directory, an identity provider or other brokers.
+  egress: []
 
 mesh:
   # How long a pod that is scaled in may take to hand its messages to a peer; 0 turns that off.

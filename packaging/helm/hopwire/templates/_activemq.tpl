@@ -2,7 +2,7 @@
 {{- define "hopwire.activemq" -}}
 {{- $mesh := eq .Values.mode "mesh" -}}
 {{- $replicated := eq .Values.mode "replicated" -}}
-{{- $tls := ne .Values.tls.secretName "" -}}
+{{- $tls := ne (include "hopwire.tlsSecret" .) "" -}}
 {{- $schemes := dict "openwire" "tcp" "amqp" "amqp" "stomp" "stomp" "mqtt" "mqtt" "ws" "ws" -}}
 {{- if $tls -}}
 {{- $schemes = dict "openwire" "ssl" "amqp" "amqp+ssl" "stomp" "stomp+ssl" "mqtt" "mqtt+ssl" "ws" "wss" -}}
@@ -21,6 +21,9 @@
   <broker xmlns="http://activemq.apache.org/schema/core" dataDirectory="${activemq.data}"
       {{- range $name, $value := .Values.config.attributes }}
       {{ $name }}="{{ ternary (int64 $value) $value (kindIs "float64" $value) | toString | html }}"
+      {{- end }}
+      {{- if and .Values.auth.rights (not (hasKey .Values.config.attributes "peerGroups")) }}
+      peerGroups="brokers"
       {{- end }}
       {{- if $mesh }}
       brokerName="${POD_NAME}" followDurable="{{ .Values.mesh.followDurable }}">
@@ -83,9 +86,32 @@
           <authenticationUser username="mesh" groups="brokers"
               password={{ include "hopwire.variable" "HOPWIRE_MESH_PASSWORD" }}/>
           {{- end }}
+          {{- range $i, $user := .Values.auth.users }}
+          <authenticationUser username="{{ $user.name }}" groups="{{ join "," $user.groups }}"
+              password={{ include "hopwire.variable" (print "HOPWIRE_CLIENT_PASSWORD_" $i) }}/>
+          {{- end }}
           {{- with .Values.config.users }}{{ trim . | nindent 10 }}{{ end }}
         </users>
       </simpleAuthenticationPlugin>
+      {{- with .Values.auth.rights }}
+      <authorizationPlugin>
+        <map>
+          <authorizationMap>
+            <authorizationEntries>
+              <authorizationEntry queue=">" read="brokers" write="brokers" admin="brokers"/>
+              <authorizationEntry topic=">" read="brokers" write="brokers" admin="brokers"/>
+              <!-- OpenWire clients subscribe to these when they connect. -->
+              <authorizationEntry topic="ActiveMQ.Advisory.TempQueue" read="*"/>
+              <authorizationEntry topic="ActiveMQ.Advisory.TempTopic" read="*"/>
+              {{- range . }}
+              <authorizationEntry
+                  {{- range $name, $value := . }} {{ $name }}="{{ join "," $value | html }}"{{ end }}/>
+              {{- end }}
+            </authorizationEntries>
+          </authorizationMap>
+        </map>
+      </authorizationPlugin>
+      {{- end }}
       {{- with .Values.config.plugins }}{{ trim . | nindent 6 }}{{ end }}
     </plugins>
     {{- if $tls }}

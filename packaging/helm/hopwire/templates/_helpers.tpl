@@ -19,6 +19,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.auth.existingSecret | default (include "hopwire.fullname" .) }}
 {{- end -}}
 
+{{/* The Secret with the certificate, or nothing without TLS. */}}
+{{- define "hopwire.tlsSecret" -}}
+{{- if .Values.tls.generate }}{{ include "hopwire.fullname" . }}-tls{{ else }}{{ .Values.tls.secretName }}{{ end -}}
+{{- end -}}
+
 {{/* The domain of the pods' names. */}}
 {{- define "hopwire.podDomain" -}}
 {{ include "hopwire.fullname" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
@@ -49,8 +54,23 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
 {{- define "hopwire.validate" -}}
-{{- if and .Values.tls.needClientAuth (not .Values.tls.secretName) -}}
-{{- fail "tls.needClientAuth needs tls.secretName" -}}
+{{- if and .Values.tls.needClientAuth (not (include "hopwire.tlsSecret" .)) -}}
+{{- fail "tls.needClientAuth needs tls.secretName or tls.generate" -}}
+{{- end -}}
+{{- if and .Values.tls.generate .Values.tls.secretName -}}
+{{- fail "tls.generate and tls.secretName exclude each other; remove one" -}}
+{{- end -}}
+{{- $users := list "mesh" .Values.auth.username -}}
+{{- range .Values.auth.users -}}
+{{- if has .name $users }}{{ fail (printf "auth.users: the name %s is taken; choose another" .name) }}{{ end -}}
+{{- $users = append $users .name -}}
+{{- end -}}
+{{- if and .Values.auth.rights (contains "authorizationPlugin" .Values.config.plugins) -}}
+{{- fail "auth.rights and an authorizationPlugin in config.plugins exclude each other; remove one" -}}
+{{- end -}}
+{{- $policy := .Values.networkPolicy | default dict -}}
+{{- if and $policy.enabled $policy.restrictEgress (eq .Values.mode "failover") (not $policy.egress) -}}
+{{- fail "networkPolicy.restrictEgress keeps the pods from their database; add a rule to networkPolicy.egress" -}}
 {{- end -}}
 {{- $open := without (values .Values.ports | toStrings) "0" -}}
 {{- if not $open -}}

@@ -9,6 +9,7 @@ metadata:
 data:
   metrics-username: {{ b64enc "metrics" }}
   {{- $keys := list "password" "mesh-password" "console-password" "metrics-password" }}
+  {{- range .Values.auth.users }}{{ $keys = append $keys (print "password-" .name) }}{{ end }}
   {{- range ternary (append $keys "replication-token") $keys (eq .Values.mode "replicated") }}
   {{ . }}: {{ get $kept . | default (randAlphaNum 32 | b64enc) }}
   {{- end }}

@@ -22,7 +22,7 @@ spec:
         password:
           name: {{ include "hopwire.secret" . | quote }}
           key: metrics-password
-      {{- with .Values.tls.secretName }}
+      {{- with include "hopwire.tlsSecret" . }}
       scheme: https
       tlsConfig:
         serverName: {{ include "hopwire.fullname" $ }}-0.{{ include "hopwire.podDomain" $ }}

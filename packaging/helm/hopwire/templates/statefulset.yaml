@@ -1,7 +1,7 @@
 {{- $mesh := eq .Values.mode "mesh" -}}
 {{- $failover := eq .Values.mode "failover" -}}
 {{- $replicated := eq .Values.mode "replicated" -}}
-{{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secretName "") -}}
+{{- $scheme := ternary "HTTPS" "HTTP" (ne (include "hopwire.tlsSecret" .) "") -}}
 {{- $secret := include "hopwire.secret" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -62,7 +62,7 @@ spec:
           args:
             - --routing
             - --http={{ lower $scheme }}://$(HOPWIRE_BIND):8161
-            {{- if .Values.tls.secretName }}
+            {{- if include "hopwire.tlsSecret" . }}
             - --http-key-store=/etc/hopwire/tls/tls.crt
             - --http-key-file=/etc/hopwire/tls/tls.key
             {{- end }}
@@ -95,6 +95,9 @@ spec:
             {{- include "hopwire.secretVariable" (list "HOPWIRE_REPLICATION_TOKEN" $secret "replication-token") | nindent 12 }}
             {{- else }}
             {{- include "hopwire.secretVariable" (list "HOPWIRE_DATABASE_PASSWORD" .Values.failover.existingSecret .Values.failover.passwordKey) | nindent 12 }}
+            {{- end }}
+            {{- range $i, $user := .Values.auth.users }}
+            {{- include "hopwire.secretVariable" (list (print "HOPWIRE_CLIENT_PASSWORD_" $i) $secret (print "password-" $user.name)) | nindent 12 }}
             {{- end }}
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
@@ -148,7 +151,7 @@ spec:
               readOnly: true
             - name: data
               mountPath: /opt/apache-activemq/data
-            {{- if .Values.tls.secretName }}
+            {{- if include "hopwire.tlsSecret" . }}
             - name: tls
               mountPath: /etc/hopwire/tls
               readOnly: true
@@ -163,7 +166,7 @@ spec:
         - name: conf
           configMap:
             name: {{ include "hopwire.fullname" . }}
-        {{- with .Values.tls.secretName }}
+        {{- with include "hopwire.tlsSecret" . }}
         - name: tls
           secret:
             secretName: {{ quote . }}
