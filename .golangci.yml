@@ -259,6 +259,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/setup/{configcheck,topology}/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/platform,
+            hopwire/internal/config/uri,
             hopwire/internal/base/plural, hopwire/internal/broker/access, hopwire/internal/config$,
             hopwire/internal/domain/message, hopwire/internal/domain/network,
             hopwire/internal/domain/policy, hopwire/internal/netio/address,

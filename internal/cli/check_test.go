@@ -63,7 +63,7 @@ func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
 	file := simFile(t, "m.xml", `<beans><broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="${no.such.name}"
 		passiveSlave="true">
-		<persistenceAdapter><jdbcPersistenceAdapter/></persistenceAdapter>
+		<persistenceAdapter><replicatedLevelDB/></persistenceAdapter>
 		`+loopbackListener+`</broker>
 		<import resource="jetty.xml"/></beans>`)
 	const rest = `[^\n]*\n    Consequence: [^\n]+\n    To fix: [^\n]+\n\n[^\n]*`

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"hopwire/internal/config/uri"
 )
 
 // amazonEndpoints are the listeners that Amazon MQ gives a broker, all with TLS.
@@ -43,7 +45,7 @@ func (b *builder) amazonConnectors(broker *bean, connectors []*bean, out *Broker
 			continue // any web site could use it through a browser on this machine
 		}
 		if encrypted {
-			scheme = withTLS(scheme)
+			scheme = uri.WithTLS(scheme)
 		}
 		uris = append(uris, scheme+"://"+host+":"+e.port)
 		c.values["name"] = setting{text: e.name, pos: c.pos}

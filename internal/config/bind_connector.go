@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 )
 
@@ -24,38 +25,9 @@ func (b *builder) scheme(u *URI, at Pos) *schema.Scheme {
 	return s
 }
 
-// IsOpenWire reports whether the URI is that of a connector that serves OpenWire.
-func (u *URI) IsOpenWire() bool {
-	for _, o := range u.Options {
-		if u.isAuto() && o.Name == "auto.protocols" && o.Value != "" &&
-			!slices.Contains(strings.Split(o.Value, ","), "default") {
-			return false
-		}
-	}
-	s := schema.SchemeNamed(u.Scheme)
-	return s != nil && s.IsOpenWire()
-}
-
-// OnlyOpenWire reports whether the URI is that of a connector that serves no other protocol.
-func (u *URI) OnlyOpenWire() bool { return u.IsOpenWire() && !u.isAuto() }
-
-func (u *URI) isAuto() bool { return strings.HasPrefix(u.Scheme, "auto") }
-
-// DialScheme returns the scheme to give to clients and peers. All of them know tcp and ssl, but not
-// all know auto.
-func (u *URI) DialScheme() string {
-	switch {
-	case !u.isAuto() || !u.IsOpenWire():
-		return u.Scheme
-	case u.Encrypted():
-		return "ssl"
-	}
-	return "tcp"
-}
-
 // uri parses an attribute that is a URI; nil after a problem.
 func (b *builder) uri(n *bean, attribute string) *URI {
-	u, err := ParseURI(n.text(attribute))
+	u, err := uri.Parse(n.text(attribute))
 	if err != nil {
 		a := advice.Of(err)
 		b.Problem(n.at(attribute), "%s on <%s>: %s", attribute, n.el.Name, a.Text).

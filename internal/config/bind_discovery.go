@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -25,7 +24,7 @@ func (b *builder) agent(c *Network, at Pos) {
 	options := b.options(u, at, u.Scheme)[u.Scheme]
 	c.BackOff = b.backOff(options)
 	found := &URI{Scheme: u.Scheme, Host: u.Host, Port: u.Port,
-		Options: u.optionsUnder("discovered.*")}
+		Options: u.OptionsUnder("discovered.*")}
 	b.options(found, at, "client", "wireFormat.")
 	c.Discovered = found.Options
 	if u.Scheme == "multicast" {
@@ -65,31 +64,6 @@ func (b *builder) multicast(u *URI, n *bean) discovery.Multicast {
 		NoLoopback: n.bool("loopBackMode"),
 		SendOn:     cmp.Or(n.text("networkInterface"), n.text("interface")),
 		JoinOn:     n.text("joinNetworkInterface"),
-	}
-}
-
-// optionsUnder returns the options that match a pattern "prefix.*", without the prefix.
-func (u *URI) optionsUnder(pattern string) (out []Option) {
-	for _, o := range u.Options {
-		if name, ok := strings.CutPrefix(o.Name, strings.TrimSuffix(pattern, "*")); ok {
-			out = append(out, Option{Name: name, Value: o.Value})
-		}
-	}
-	return out
-}
-
-// inherit adds options to every member address that does not set them itself.
-func (u *URI) inherit(options []Option) {
-	for _, m := range u.Members {
-		if m.Members != nil {
-			m.inherit(options)
-			continue
-		}
-		for _, o := range options {
-			if !slices.ContainsFunc(m.Options, func(own Option) bool { return own.Name == o.Name }) {
-				m.Options = append(m.Options, o)
-			}
-		}
 	}
 }
 

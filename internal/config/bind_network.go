@@ -222,11 +222,11 @@ func (b *builder) links(n *bean, c *Network) bool {
 		return false
 	}
 	c.URI = u
-	if u.namesUser() {
+	if u.NamesUser() {
 		b.Risk(at, "the uri of network connector %s contains a user", c.Name).
 			So("the bridge does not log in with it").Fix("set userName and password instead")
 	}
-	u.inherit(u.optionsUnder("discovered.*"))
+	u.Inherit(u.OptionsUnder("discovered.*"))
 	switch {
 	case u.Scheme == "static" || u.Scheme == "simple":
 		for _, m := range u.Members {
@@ -241,7 +241,7 @@ func (b *builder) links(n *bean, c *Network) bool {
 	case u.Scheme == "masterslave":
 		if len(u.Members) < 2 {
 			b.Problem(at, "masterslave: needs two or more addresses").
-				Fix("for one, write static:(%s)", u.joinMembers((*URI).String))
+				Fix("for one, write static:(%s)", u.JoinMembers((*URI).String))
 		}
 		options := b.options(u, at, "masterslave")["masterslave"]
 		c.Links = []Link{{Peers: b.peers(u, at), Randomize: options.bool("randomize")}}
@@ -294,9 +294,6 @@ func (b *builder) dropUndialable(c *Network, at Pos) {
 	}
 }
 
-// namesUser reports whether an address of the URI has a user before its host.
-func (u *URI) namesUser() bool { return u.User || slices.ContainsFunc(u.Members, (*URI).namesUser) }
-
 // backOff binds the delays between attempts. The longest delay is at least the initial one.
 func (b *builder) backOff(n *bean) BackOff {
 	out := BackOff{
@@ -332,7 +329,7 @@ func (b *builder) link(u *URI, at Pos) Link {
 }
 
 func (b *builder) peers(u *URI, at Pos) []Peer {
-	u.inherit(u.optionsUnder("nested.*"))
+	u.Inherit(u.OptionsUnder("nested.*"))
 	var out []Peer
 	for _, m := range u.Members {
 		out = append(out, b.peer(m, at)...)

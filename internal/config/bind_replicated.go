@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html"
 	"net"
-	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"hopwire/internal/base/advice"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/netio/address"
 	"hopwire/internal/netio/tlsconfig"
@@ -24,13 +24,9 @@ const (
 	// minTokenBytes is the shortest securityToken beyond loopback. Whoever can read a handshake can
 	// try tokens offline.
 	minTokenBytes = 16
-	// maxHostBytes leaves room for the port in an address of 255 bytes.
-	maxHostBytes = 249
-	// memberPort is the default port of replicatedLevelDB.
-	memberPort = "61619"
 )
 
-// Replication is a replicatedStore. Its addresses are as MemberAddress returns them.
+// Replication is a replicatedStore. Its addresses are as uri.MemberAddress returns them.
 type Replication struct {
 	Pos              Pos
 	Address          string // this member's, which is in Voters or Learners
@@ -51,64 +47,6 @@ func (r *Replication) SameGroup(other *Replication) bool {
 	return r != nil && other != nil &&
 		(slices.Contains(r.Members(), other.Address) || slices.Contains(other.Members(), r.Address))
 }
-
-// MemberAddress returns the text by which a group knows a member: host:port in lower case, with an
-// IPv6 address in brackets. text may have the scheme tcp:// or ssl://, and may lack the port 61619.
-func MemberAddress(text string) (string, error) {
-	u, err := parseMember(text, memberPort, false)
-	if err != nil {
-		return "", err
-	}
-	return u.Address(), nil
-}
-
-// parseMember parses an address of a replicatedStore. Its Scheme is "" if the text has none. Only
-// an address to listen at may have options, or stand for all addresses of the machine.
-func parseMember(text, defaultPort string, listens bool) (*URI, error) {
-	text = strings.TrimSpace(text)
-	if strings.ContainsAny(text, " \t\r\n;()") {
-		return nil, advice.New("an address has no space, semicolon or parenthesis",
-			"separate several by commas")
-	}
-	u, full := new(URI), text
-	if !strings.Contains(text, "://") {
-		full = "tcp://" + text
-	}
-	if err := u.plain(full); err != nil {
-		return nil, err
-	}
-	if full == text {
-		u.Scheme, _, _ = strings.Cut(strings.ToLower(text), ":")
-	}
-	u.Host, u.Port = strings.ToLower(u.Host), cmp.Or(u.Port, defaultPort)
-	ip, err := netip.ParseAddr(u.Host)
-	if err == nil {
-		u.Host = ip.Unmap().String()
-	}
-	const form = "write tcp://HOST:PORT or ssl://HOST:PORT"
-	switch {
-	case u.Scheme != "" && u.Scheme != "tcp" && u.Scheme != "ssl":
-		err = advice.New("members do not use this scheme", form)
-	case len(u.Host) > maxHostBytes:
-		return nil, advice.New(fmt.Sprintf("a host name has over %d bytes", maxHostBytes), form)
-	case u.Host == "" || strings.ContainsFunc(u.Host, unprintable):
-		err = advice.New("the host is missing, or is not a host name", form)
-	case u.User || strings.Trim(u.Path, "/") != "":
-		err = advice.New("a member's address has no user and no path", form)
-	case u.Port == "0":
-		err = advice.New("the other members could not find port 0", "choose one, such as "+memberPort)
-	case !listens && len(u.Options) > 0:
-		err = advice.New("a member's address has no options", "set TLS options on bind")
-	case !listens && ip.IsUnspecified():
-		err = advice.New("the other members cannot connect to this host", "give its name or address")
-	default:
-		u.Path = ""
-		return u, nil
-	}
-	return nil, fmt.Errorf("%q: %w", address.Shown(text), err)
-}
-
-func unprintable(c rune) bool { return c <= ' ' || c > '~' }
 
 // replicationBinder binds one <replicatedStore>.
 type replicationBinder struct {
@@ -160,7 +98,7 @@ func (x *replicationBinder) refuse(name string, err error) {
 
 // parse returns an address of an attribute, or nil after a problem.
 func (x *replicationBinder) parse(name, text, defaultPort string) *URI {
-	u, err := parseMember(text, defaultPort, name == "bind")
+	u, err := uri.ParseMember(text, defaultPort, name == "bind")
 	if err == nil && u.Scheme != "" && u.Scheme != cmp.Or(x.scheme, u.Scheme) {
 		err = advice.New("tcp:// and ssl:// are mixed", "give all addresses the same scheme")
 	}
@@ -182,7 +120,7 @@ func (x *replicationBinder) list(name string, others []string) (list []string) {
 	}
 	x.failed = x.failed || x.Muted(x.n.at(name))
 	for _, text := range texts {
-		u := x.parse(name, text, memberPort)
+		u := x.parse(name, text, uri.MemberPort)
 		switch {
 		case u == nil:
 		case slices.Contains(list, u.Address()) || slices.Contains(others, u.Address()):
@@ -202,12 +140,12 @@ func (x *replicationBinder) ownAddresses() (bind, advertise *URI) {
 	}
 	bind = cmp.Or(bind, &URI{Host: "0.0.0.0"})
 	if text := x.n.text("advertise"); text != "" {
-		advertise = x.parse("advertise", text, cmp.Or(bind.Port, memberPort))
+		advertise = x.parse("advertise", text, cmp.Or(bind.Port, uri.MemberPort))
 	}
 	if advertise != nil {
 		bind.Port = cmp.Or(bind.Port, advertise.Port)
 	}
-	bind.Scheme, bind.Port = cmp.Or(x.scheme, "tcp"), cmp.Or(bind.Port, memberPort)
+	bind.Scheme, bind.Port = cmp.Or(x.scheme, "tcp"), cmp.Or(bind.Port, uri.MemberPort)
 	x.failed = x.failed || x.Muted(x.n.at("bind")) || x.Muted(x.n.at("advertise"))
 	return bind, advertise
 }
@@ -215,7 +153,7 @@ func (x *replicationBinder) ownAddresses() (bind, advertise *URI) {
 // checkOptions accepts only the options of TLS on bind.
 func (x *replicationBinder) checkOptions(bind *URI) {
 	for _, o := range bind.Options {
-		if name := tlsOptionName(o); name == "" || !bind.Encrypted() {
+		if name := uri.TLSOptionName(o); name == "" || !bind.Encrypted() {
 			x.refuse("bind", advice.New("option "+o.Name+" has no effect here", "remove it; ssl:// takes "+
 				strings.Join(tlsconfig.OptionNames, ", ")))
 		} else if !new(tlsconfig.Options).Set(name, o.Value) {
@@ -297,14 +235,7 @@ func (x *replicationBinder) checkSecurity(r *Replication) {
 	}
 }
 
-func isRemote(hostPort string) bool { return !OnLoopback(hostPort) }
-
-// OnLoopback reports whether only this machine can reach the address of a member.
-func OnLoopback(hostPort string) bool {
-	host, _, _ := net.SplitHostPort(hostPort)
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
-}
+func isRemote(hostPort string) bool { return !uri.OnLoopback(hostPort) }
 
 // levelDBReplacement returns the <replicatedStore> for a <replicatedLevelDB>. That names no
 // members, because ZooKeeper knew them. Its securityToken is not shown.
@@ -313,7 +244,7 @@ func (b *builder) levelDBReplacement(n *spring.Node) string {
 		value, _ := b.doc.TryResolve(n.Get(name)) // the default stands in for an unknown value
 		return value
 	}
-	bind := &URI{Host: "0.0.0.0", Port: memberPort}
+	bind := &URI{Host: "0.0.0.0", Port: uri.MemberPort}
 	if a, err := address.Split(resolved("bind")); err == nil {
 		bind.Host = cmp.Or(a.Host, bind.Host)
 		if a.Port != "" && a.Port != "0" {

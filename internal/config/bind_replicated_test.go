@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"hopwire/internal/config/uri"
 )
 
 const (
@@ -29,7 +31,7 @@ func TestAMemberHasOneSpellingOfItsAddress(t *testing.T) {
 		"a:1?x=s3cret": "", "u:s3cret@a:1": "", "tcp://a:1/path": "", "a\x1b:1": "", "a:1,b:1": "",
 		strings.Repeat("a", 250): "",
 	} {
-		got, err := MemberAddress(text)
+		got, err := uri.MemberAddress(text)
 		if got != want || (err == nil) != (want != "") || strings.Contains(fmt.Sprint(err), "s3cret") {
 			t.Errorf("%q is %q, want %q: %v", text, got, want, err)
 		}

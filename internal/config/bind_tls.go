@@ -4,34 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/config/uri"
 	"hopwire/internal/netio/discovery"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/tlsconfig/keystore"
 )
-
-// Encrypted reports whether the URI's scheme has TLS.
-func (u *URI) Encrypted() bool { return tlsconfig.Encrypted(u.Scheme) }
-
-// TLS returns the TLS options of an address.
-func (u *URI) TLS() (o tlsconfig.Options) {
-	for _, prefixed := range []bool{false, true} { // an option with a prefix overrides one without
-		for _, option := range u.Options {
-			if name := tlsOptionName(option); name != "" && (name != option.Name) == prefixed {
-				o.Set(name, option.Value)
-			}
-		}
-	}
-	return o
-}
-
-// tlsOptionName returns the name of a TLS option without its prefix, or "" for any other option.
-func tlsOptionName(o Option) string {
-	name := strings.TrimPrefix(strings.TrimPrefix(o.Name, "transport."), "socket.")
-	if !slices.Contains(tlsconfig.OptionNames, name) {
-		return ""
-	}
-	return name
-}
 
 // FilesOf returns the files that the bridges of a network connector use for TLS.
 func (b *Broker) FilesOf(n *Network) keystore.Files {
@@ -171,27 +148,16 @@ func (b *builder) checkTLSOptions(u *URI, at Pos) {
 		return
 	}
 	for _, o := range u.Options {
-		switch name := tlsOptionName(o); {
+		switch name := uri.TLSOptionName(o); {
 		case name == "needClientAuth" && u.TLS().NeedClientAuth:
 			b.Notice(at, Restricting, Unserved, "option %s of %s restricts access, but needs TLS", o.Name,
 				u).So("clients could connect without a certificate").
-				Fix("change the scheme to %s", withTLS(u.Scheme))
+				Fix("change the scheme to %s", uri.WithTLS(u.Scheme))
 		case name != "":
 			b.Harmless(at, "option %s of %s has no effect", o.Name, u).
 				So("it applies to TLS connections only")
 		}
 	}
-}
-
-// withTLS returns the scheme that serves the same protocol over TLS.
-func withTLS(scheme string) string {
-	switch {
-	case scheme == "tcp", scheme == "nio":
-		return "ssl"
-	case strings.HasSuffix(scheme, "ws"):
-		return scheme + "s"
-	}
-	return scheme + "+ssl"
 }
 
 // dnsScheme binds the scheme with which the peers of dns:// are dialled; "" is tcp.

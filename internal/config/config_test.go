@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/spring"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/netio/transport"
 	"hopwire/test/need"
@@ -326,7 +327,7 @@ func TestURIs(t *testing.T) {
 		strings.Repeat("static:(", 7) + "tcp://a:1" + strings.Repeat(")", 7): "error: URIs are nested " +
 			"more than 5 deep",
 	} {
-		u, err := ParseURI(text)
+		u, err := uri.Parse(text)
 		got := fmt.Sprintf("error: %v", err)
 		if err == nil {
 			got = u.String() + dumpOptions(u.Options)
@@ -346,11 +347,11 @@ func TestOptionsReachTheTransportAsTheyWereWritten(t *testing.T) {
 			"tcp://127.0.0.1:0?k=" + url.QueryEscape(value),
 			"tcp://127.0.0.1:0?first=1&k=" + url.QueryEscape(value),
 		} {
-			u, err := ParseURI(text)
+			u, err := uri.Parse(text)
 			if err != nil {
 				t.Fatal(err)
 			}
-			again, err := ParseURI(u.Text())
+			again, err := uri.Parse(u.Text())
 			if err != nil || again.Text() != u.Text() ||
 				again.Options[len(again.Options)-1].Value != value {
 				t.Errorf("%q: %s becomes %s, %v", value, u.Text(), again.Text(), err)
@@ -367,7 +368,7 @@ func TestOptionsReachTheTransportAsTheyWereWritten(t *testing.T) {
 func TestErrorsShowAUriWithoutItsOptions(t *testing.T) {
 	for _, text := range []string{"h?password=secret", "static:(tcp://a:1?password=secret",
 		"static:(?password=secret)", "tcp://h:x?password=secret", "tcp://h:1?password=%zsecret"} {
-		if _, err := ParseURI(text); err == nil || strings.Contains(err.Error(), "secret") {
+		if _, err := uri.Parse(text); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

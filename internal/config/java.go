@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/finding"
+	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/config/startscript"
 )
@@ -100,73 +101,26 @@ func (b *builder) heap() Heap {
 	return heap
 }
 
-// javaGap describes a Java option that Hopwire does not support.
-type javaGap struct {
-	prefix           string // of the option
-	impact           Impact
-	consequence, fix string
-}
-
-const (
-	noJMX = "there is no JMX port, so JConsole, JMX exporters and the activemq command cannot " +
-		"connect"
-	useJolokia = "use /api/jolokia or /metrics on the HTTP port (docs/operating/monitoring.md)"
-	ownTLS     = "Hopwire's own rules for TLS apply"
-	seeTLS     = "set enabledProtocols and enabledCipherSuites on the connectors " +
-		"(docs/security/tls.md)"
-	onlyCRL = "revoked certificates are refused only if a file lists them"
-	useCRL  = "set crlPath in <sslContext>"
-)
-
-// javaGaps are the options that change ActiveMQ's behaviour, and not Hopwire's.
-var javaGaps = []javaGap{
-	{"-Dcom.sun.management.jmxremote.port=", Unserved, noJMX, useJolokia},
-	{"-Dcom.sun.management.config.file=", Unserved, noJMX, useJolokia},
-	{"-Dorg.apache.activemq.broker.jmx.createConnector=", Unserved, noJMX, useJolokia},
-	{"-javaagent:", Unserved, "Hopwire cannot run Java code, so the agent's port or data are missing",
-		useJolokia},
-	{"-Dorg.apache.activemq.audit=", Differs, "there is no audit.log",
-		"look for the changes by operators in the broker's log"},
-	{"-Dorg.apache.activemq.default.directory.prefix=", Differs,
-		"the default data directory is activemq-data, without the prefix", "set dataDirectory"},
-	{"-Djava.net.preferIPv4Stack=", Differs, "a listener on 0.0.0.0 accepts IPv6 as well",
-		"cover IPv6 in the firewall, or listen on one address"},
-	{"-DsocksProxyHost=", Unserved, "bridges connect directly, without the proxy",
-		"give the network connectors the address of a TCP proxy"},
-	{"-Djava.security.properties=", Differs, ownTLS, seeTLS},
-	{"-Djdk.tls.", Differs, ownTLS, seeTLS},
-	{"-Dhttps.protocols=", Differs, ownTLS, seeTLS},
-	{"-Dhttps.cipherSuites=", Differs, ownTLS, seeTLS},
-	{"-Dcom.sun.net.ssl.checkRevocation=", Unserved, onlyCRL, useCRL},
-	{"-Dcom.sun.security.enableCRLDP=", Unserved, onlyCRL, useCRL},
-	{"-XX:OnOutOfMemoryError=", Differs, "the command is never run",
-		"let the service manager restart the broker"},
-	{"-XX:Flags=", Differs, "the options in that file do not apply", "put them into ACTIVEMQ_OPTS"},
-	{"-XX:VMOptionsFile=", Differs, "the options in that file do not apply",
-		"put them into ACTIVEMQ_OPTS"},
-	{"@", Differs, "the options in that file do not apply", "put them into ACTIVEMQ_OPTS"},
-}
-
 // reportJava reports the Java options that do not work as in ActiveMQ. It runs last, when it is
 // known which properties the files use. No value is shown, because it may be a secret.
 func (b *builder) reportJava() {
 	properties, reported := b.java.Options.Properties(), map[string]bool{}
 	for _, o := range slices.Backward(b.java.Options) {
 		name, value, isProperty := o.Property()
-		i := slices.IndexFunc(javaGaps, func(g javaGap) bool {
-			return strings.HasPrefix(o.Text, g.prefix)
+		i := slices.IndexFunc(schema.JavaGaps, func(g schema.JavaGap) bool {
+			return strings.HasPrefix(o.Text, g.Prefix)
 		})
 		_, isKnown := properties[name]
 		_, isDefined := b.opts.Defines[name]
 		switch {
 		case isProperty && reported[name]: // a later option has replaced it
 		case i >= 0 && (!isProperty || !strings.EqualFold(value, "false")):
-			what, g := strings.TrimRight(javaGaps[i].prefix, "=:"), javaGaps[i]
+			what, g := strings.TrimRight(schema.JavaGaps[i].Prefix, "=:"), schema.JavaGaps[i]
 			if isProperty {
 				what = "-D" + name
 			}
-			b.Notice(o.Pos, NotSupported, g.impact, "the Java option %s is not supported", what).
-				So("%s", g.consequence).Fix("%s", g.fix)
+			b.Notice(o.Pos, NotSupported, g.Impact, "the Java option %s is not supported", what).
+				So("%s", g.Consequence).Fix("%s", g.Fix)
 		case !o.Unknown:
 		case isProperty && !isKnown && !isDefined && b.doc.Asked(name):
 			b.dependsOnCommand(o.Pos, Unserved, "-D"+name)

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/manage"
@@ -89,7 +90,7 @@ func (b *Broker) bridgeTo(n *networkConnector, address string) error {
 		return fmt.Errorf("%s is ignored: the network connector has reached its limit of %d bridges",
 			address, maxDiscovered)
 	}
-	u, err := config.ParseURI(address)
+	u, err := uri.Parse(address)
 	if err != nil {
 		return err
 	}

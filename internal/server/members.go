@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/event"
-	"hopwire/internal/config"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
@@ -83,7 +83,7 @@ func (b *Broker) storeToChange(ctx context.Context) (*replicated.Store, error) {
 }
 
 func parseMember(text string) (string, error) {
-	address, err := config.MemberAddress(text)
+	address, err := uri.MemberAddress(text)
 	if err != nil {
 		return "", message.Errorf(message.IllegalState, "%w", err)
 	}
@@ -110,7 +110,7 @@ func (b *Broker) ChangeMember(ctx context.Context, action operate.MemberAction, 
 	}
 	// The file needs a securityToken only if it names another machine.
 	if r := b.config.Persistence.Replication; (kind == member.Add || kind == member.AddLearner) &&
-		!config.OnLoopback(address) && config.OnLoopback(r.Address) {
+		!uri.OnLoopback(address) && uri.OnLoopback(r.Address) {
 		return message.Errorf(message.IllegalState, "%s could not reach this member, whose address %s is"+
 			" on loopback; add a member on this machine", address, r.Address)
 	}

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/front/amqp"
 	"hopwire/internal/front/mqtt"
 	"hopwire/internal/front/stomp"
@@ -185,7 +186,7 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 	for range 100 {
 		l := config.Link{Randomize: true}
 		for _, text := range []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"} {
-			u, err := config.ParseURI(text)
+			u, err := uri.Parse(text)
 			if err != nil {
 				t.Fatal(err)
 			}

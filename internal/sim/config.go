@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/security"
@@ -97,11 +98,11 @@ func (t trusting) Readable(p *message.Principal) []message.Destination {
 }
 
 // hostOf returns the name of the broker that matches an address better than all others, or "".
-func (w *World) hostOf(uri string) string {
-	if name, ok := strings.CutPrefix(uri, "sim://"); ok {
+func (w *World) hostOf(text string) string {
+	if name, ok := strings.CutPrefix(text, "sim://"); ok {
 		return name
 	}
-	u, err := config.ParseURI(uri)
+	u, err := uri.Parse(text)
 	if err != nil {
 		return ""
 	}

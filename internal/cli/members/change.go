@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/config"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 )
@@ -40,7 +40,7 @@ func (r *Request) Check(json bool) error {
 	case !r.IsChange():
 		return command.UsageError("the list takes no address; select a broker with --broker or --url")
 	}
-	if _, err := config.MemberAddress(r.Address); err != nil {
+	if _, err := uri.MemberAddress(r.Address); err != nil {
 		return command.UsageError(err.Error())
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hopwire/internal/config"
+	"hopwire/internal/config/uri"
 	"hopwire/internal/setup/topology"
 )
 
@@ -28,7 +29,7 @@ func memberPort(b *config.Broker) (out []Finding) {
 
 // memberHosts returns the addresses under which other brokers reach the connectors of a member.
 func memberHosts(b *config.Broker) (hosts []string) {
-	if r := b.Persistence.Replication; r != nil && !config.OnLoopback(r.Address) {
+	if r := b.Persistence.Replication; r != nil && !uri.OnLoopback(r.Address) {
 		for _, t := range b.Transports {
 			hosts = append(hosts, memberHost(r)+":"+t.URI.Port)
 		}
@@ -64,7 +65,7 @@ func (r *Report) checkGroups(all []topology.Member) {
 func disagreement(a, b *config.Broker) Finding {
 	x, y := a.Persistence.Replication, b.Persistence.Replication
 	oneHost := memberHost(x) == memberHost(y) ||
-		config.OnLoopback(x.Address) && config.OnLoopback(y.Address)
+		uri.OnLoopback(x.Address) && uri.OnLoopback(y.Address)
 	const apart, one = "they never connect to each other", "only one of them starts"
 	switch {
 	case !x.SameGroup(y):

@@ -1,0 +1,47 @@
+package schema
+
+// JavaGap describes a Java option that Hopwire does not support.
+type JavaGap struct {
+	Prefix string // of the option
+	Gap
+}
+
+const (
+	noJMX = "there is no JMX port, so JConsole, JMX exporters and the activemq command cannot " +
+		"connect"
+	useJolokia = "use /api/jolokia or /metrics on the HTTP port (docs/operating/monitoring.md)"
+	ownTLS     = "Hopwire's own rules for TLS apply"
+	seeTLS     = "set enabledProtocols and enabledCipherSuites on the connectors " +
+		"(docs/security/tls.md)"
+	onlyCRL = "revoked certificates are refused only if a file lists them"
+	useCRL  = "set crlPath in <sslContext>"
+)
+
+// JavaGaps are the options that change ActiveMQ's behaviour, and not Hopwire's.
+var JavaGaps = []JavaGap{
+	{"-Dcom.sun.management.jmxremote.port=", unserved(noJMX, useJolokia)},
+	{"-Dcom.sun.management.config.file=", unserved(noJMX, useJolokia)},
+	{"-Dorg.apache.activemq.broker.jmx.createConnector=", unserved(noJMX, useJolokia)},
+	{"-javaagent:", unserved("Hopwire cannot run Java code, so the agent's port or data are missing",
+		useJolokia)},
+	{"-Dorg.apache.activemq.audit=", differs("there is no audit.log",
+		"look for the changes by operators in the broker's log")},
+	{"-Dorg.apache.activemq.default.directory.prefix=", differs(
+		"the default data directory is activemq-data, without the prefix", "set dataDirectory")},
+	{"-Djava.net.preferIPv4Stack=", differs("a listener on 0.0.0.0 accepts IPv6 as well",
+		"cover IPv6 in the firewall, or listen on one address")},
+	{"-DsocksProxyHost=", unserved("bridges connect directly, without the proxy",
+		"give the network connectors the address of a TCP proxy")},
+	{"-Djava.security.properties=", differs(ownTLS, seeTLS)},
+	{"-Djdk.tls.", differs(ownTLS, seeTLS)},
+	{"-Dhttps.protocols=", differs(ownTLS, seeTLS)},
+	{"-Dhttps.cipherSuites=", differs(ownTLS, seeTLS)},
+	{"-Dcom.sun.net.ssl.checkRevocation=", unserved(onlyCRL, useCRL)},
+	{"-Dcom.sun.security.enableCRLDP=", unserved(onlyCRL, useCRL)},
+	{"-XX:OnOutOfMemoryError=", differs("the command is never run",
+		"let the service manager restart the broker")},
+	{"-XX:Flags=", differs("the options in that file do not apply", "put them into ACTIVEMQ_OPTS")},
+	{"-XX:VMOptionsFile=", differs("the options in that file do not apply",
+		"put them into ACTIVEMQ_OPTS")},
+	{"@", differs("the options in that file do not apply", "put them into ACTIVEMQ_OPTS")},
+}
