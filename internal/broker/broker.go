@@ -85,6 +85,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
 	b.dests.RestoreOwners(o.Stored.Records, b.access)
+	b.journal.RestoreFailures(o.Stored.Records, b.stateOf)
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
@@ -100,6 +101,14 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 		o.MessagePlugins.DiscardDLQ))
 	b.interceptors = host.CommandInterceptors()
 	return b
+}
+
+// stateOf returns the stored state of the destination with that id, or nil.
+func (b *Broker) stateOf(id store.DestID) *journal.State {
+	if d := b.dests.ByID(id); d != nil {
+		return &d.State
+	}
+	return nil
 }
 
 // createParts creates the packages' objects from the bottom up.

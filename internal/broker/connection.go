@@ -304,7 +304,7 @@ func (c *Connection) Gone() {
 	if c.conn.Opened {
 		c.sender.DropWaiting()
 	}
-	c.conn.Closed = true
+	c.conn.Closed, c.conn.Lost = true, true
 	c.conn.Out.Cut()
 	c.inbound.Lost()
 	c.release()

@@ -204,6 +204,7 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 		}
 		if !cn.IsBridge && old.ID != info.ID {
 			c.reportStolen(old, info.ClientID)
+			old.Lost = true
 		}
 		old.Close("replaced by a new connection of the same client")
 	}

@@ -170,6 +170,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.MaxAuditDepth = n.int("maxAuditDepth")
 	e.SendDuplicateFromStoreToDLQ = n.bool("sendDuplicateFromStoreToDLQ")
 	e.MaxDestinations = n.int("maxDestinations")
+	e.MaxDeliveryAttempts = n.int("maxDeliveryAttempts")
 	e.MaxBrowsePageSize = n.int("maxBrowsePageSize")
 	e.AlwaysRetroactive = n.bool("alwaysRetroactive")
 	e.AllowTempDestinationStealing = n.bool("allowTempDestinationStealing")

@@ -23,7 +23,7 @@ var atOnce = strings.Fields(`queue topic tempQueue tempTopic destination
 	gcInactiveDestinations inactiveTimeoutBeforeGC inactiveTimoutBeforeGC gcWithNetworkConsumers
 	advisoryForConsumed advisoryForDelivery advisoryForDispatched advisoryForDiscardingMessages
 	advisoryForSlowConsumers advisoryForFastProducers advisdoryForFastProducers advisoryWhenFull
-	sendAdvisoryIfNoConsumers includeBodyForAdvisory maxDestinations
+	sendAdvisoryIfNoConsumers includeBodyForAdvisory maxDestinations maxDeliveryAttempts
 	deadLetterStrategy slowConsumerStrategy networkBridgeFilterFactory messageInterceptorStrategy`)
 
 // changedEntries returns a policyEntry for each supported setting, in which that setting does not

@@ -66,6 +66,9 @@ var consumerFixes = []fixCase{
 		"broker a; sub a Q as C credit; " + threeMessages, "credit C n=3; run 1s", 3}},
 	{message.InFlight, "if it hangs, restart it", played{"",
 		"broker a; sub a Q as X ack=manual; " + threeMessages, "close X; sub a Q as C; run 1s", 3}},
+	{message.Isolated, "wait until the consumer has acknowledged", played{"",
+		"broker a policy.maxDeliveryAttempts=3; sub a Q as X ack=manual; " + threeMessages +
+			"; kill X; sub a Q as C ack=manual; run 1s", "ack C; run 1s; ack C; run 1s", 3}},
 	{message.LinkFull, "find out why the client or peer has stopped reading", played{"",
 		"world flying=4; " + pair + "sub b Q as C; run 5s; send a Q n=100; run 5s; clog a->b;" +
 			" send a Q n=50; run 1s", "heal a-b; run 5s", 150}},

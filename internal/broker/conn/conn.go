@@ -121,6 +121,8 @@ type Conn struct {
 
 	Opened bool // logged in
 	Closed bool
+	// Lost says that the client has vanished or has been replaced by its successor, as after a crash.
+	Lost bool
 	// Finished is set during a clean stop. Commands that need a response are no longer executed.
 	Finished bool
 	Since    time.Duration // time of the login; monotonic

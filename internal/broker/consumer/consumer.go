@@ -40,14 +40,15 @@ type Consumer struct {
 	closed   bool
 	resumes  bool // its durable subscription is older than it
 
-	window  *inflight.Window[*queue.Entry]
-	cursors []cursor
-	durable *dest.Durable
-	browser *browser
-	pull    *pull
-	credit  *credit         // nil unless it is under link credit
-	groups  network.Buckets // the message groups that it has taken, with networkGroupLease
-	stamp   int64           // see dest.Registry.Seniority
+	window    *inflight.Window[*queue.Entry]
+	cursors   []cursor
+	durable   *dest.Durable
+	browser   *browser
+	pull      *pull
+	isolation *isolation      // nil unless it deals with a suspect; see isolation.go
+	credit    *credit         // nil unless it is under link credit
+	groups    network.Buckets // the message groups that it has taken, with networkGroupLease
+	stamp     int64           // see dest.Registry.Seniority
 
 	topics         []*dest.Destination
 	backlog        dest.Backlog
@@ -245,6 +246,9 @@ func (c *Consumer) Gate(time.Duration) message.Decision {
 	if c.window.Capacity() == 0 {
 		return message.RefusedUntilReady(c.CapacityReason())
 	}
+	if c.isolated() {
+		return message.RefusedUntilReady(message.Isolated)
+	}
 	if !c.socketHasRoom() {
 		return message.RefusedUntilReady(message.LinkFull)
 	}
@@ -333,7 +337,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		}
 	}
 	c.notifyDispatched(d, m) // may deliver an advisory to this same consumer
-	return more && c.socketHasRoom()
+	return more && !c.isolated() && c.socketHasRoom()
 }
 
 func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
@@ -401,6 +405,9 @@ func (c *Consumer) takeGroup(group string) {
 // resume asks the consumer's queues and its backlog for more messages, if it has capacity.
 func (c *Consumer) resume() {
 	c.measure(0)
+	if c.isolation != nil {
+		c.reviewIsolation()
+	}
 	if c.window.Capacity() > 0 {
 		if len(c.cursors) > 0 {
 			c.slow.active = false
@@ -479,6 +486,8 @@ func (c *Consumer) returnAll(lastDelivered int64) {
 		written = c.conn.Out.Written()
 	}
 	var back dest.ByQueue
+	var poison dest.Ref
+	suspect := c.soleSuspect()
 	c.window.Each(func(x *delivery) {
 		redelivered := seen && x.Number <= written
 		if x.Message.BrokerSequence == lastDelivered {
@@ -492,10 +501,17 @@ func (c *Consumer) returnAll(lastDelivered int64) {
 			x.Ref.HandTo(tx)
 			return
 		}
+		if redelivered && c.countFailure(d, x.Ref) && x.Ref == suspect {
+			poison = dest.Ref{Dest: d, Entry: x.Ref}
+			return
+		}
 		if redelivered {
 			d.Redeliver(x.Ref)
 		}
 		back.Add(d, x.Ref)
 	})
 	back.Return()
+	if poison.Dest != nil {
+		giveUp(poison)
+	}
 }

@@ -80,6 +80,8 @@ type Manager struct {
 	browsers []*browser
 	reads    ReadBudget
 	queues   dest.Attachment[queueState]
+
+	applications map[appKey]*application // nil until the first trial; see isolation.go
 }
 
 // queueState is this package's state for one queue.
@@ -131,6 +133,7 @@ func (m *Manager) destinationCreated(d *dest.Destination) {
 }
 
 func (m *Manager) destinationRemoved(d *dest.Destination) {
+	m.journal.ForgetAllFailures(&d.State)
 	for _, b := range slices.Clone(m.browsers) {
 		b.forget(d)
 	}

@@ -75,6 +75,23 @@ func (s *Strategy) isDeadLetter(l dest.DeadLetter, source, dlq message.Destinati
 		(p.Written() == l.From.Policy.Written() || dlq == original)
 }
 
+// IsInItsQueue reports whether a message of d is in a dead letter queue: that of d itself, that of
+// its original destination, or a destination to which one of them forwards.
+func IsInItsQueue(dests *dest.Registry, d *dest.Destination, m *message.Message) bool {
+	source, original := d.Source(m), m.OriginalDestination
+	if queueFor(dest.DeadLetter{From: d, Message: m}) == source {
+		return true
+	}
+	_, dead := m.Property(causeProperty)
+	if !dead || original.IsZero() || original.IsComposite() {
+		return false
+	}
+	p := &dests.Policies().Find(original).DeadLetter
+	dlq := p.Target(original, "")
+	return p.Puts(original, source) ||
+		dests.Virtual().Forwards(dlq) && slices.Contains(dests.Expand(dlq), source)
+}
+
 // Take implements dest.DeadLetterHandler.
 func (s *Strategy) Take(l dest.DeadLetter) {
 	from, m := l.From, l.Message

@@ -129,6 +129,7 @@ func (d *Destination) DeleteAcked(e *queue.Entry) {
 // deleteRecord deletes an entry's record from the store or the temp store, if it has one.
 func (d *Destination) deleteRecord(e *queue.Entry) {
 	r := d.r
+	r.journal.ForgetFailures(&d.State, e.Seq, e.Stored)
 	if !e.Stored {
 		if e.Spilled || e.PendingWrite != nil {
 			r.Temp.remove(d, e)

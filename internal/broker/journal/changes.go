@@ -67,6 +67,7 @@ func (j *Journal) Remove(d *State, e *queue.Entry) {
 
 // Delete deletes a durable record that has no entry in memory.
 func (j *Journal) Delete(d *State, seq store.Seq, expiration, size int64) {
+	j.ForgetFailures(d, uint64(seq), true)
 	j.delete(d, nil, seq, expiration, size)
 }
 

@@ -30,6 +30,8 @@ type State struct {
 	touched             bool // the header goes into the next batch
 	hasHeader           bool // a header has been handed to the store
 
+	failures map[uint64]uint16 // failed deliveries by sequence; nil for most
+
 	log      topicLog  // of a topic
 	refs     []*LogRef // of a durable subscription: one for each of its topics
 	retained refHeap   // those of refs that retain messages

@@ -157,7 +157,11 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	d.CountDispatched()
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
-	n.forward(network.Delivery{Message: e.Message, Redelivery: e.RedeliveryCount(),
+	m := e.Message
+	if e.Redelivery > 0 {
+		m = d.WithFailures(e)
+	}
+	n.forward(network.Delivery{Message: m, Redelivery: e.RedeliveryCount(),
 		Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq}})
 	d.NotifyDispatched(e.Message, n.sub.Info.ID)
 	return n.hasCapacity()

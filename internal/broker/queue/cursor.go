@@ -21,6 +21,13 @@ type Subscriber interface {
 	Take(e *Entry) bool
 }
 
+// Isolator is a Subscriber that takes some redelivered entries only under conditions of its own.
+type Isolator interface {
+	// AdmitRedelivery is called directly before Take. If it returns false, the cursor stops at the
+	// entry, so that no later one overtakes it. Gate must then refuse until Cursor.Ready is called.
+	AdmitRedelivery(e *Entry) bool
+}
+
 // Traits are the properties of a subscription that do not change while it is attached.
 type Traits struct {
 	Priority     int  // higher priorities are served first

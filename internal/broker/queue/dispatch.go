@@ -126,8 +126,8 @@ func (q *Queue) dispatchRetries(c *Cursor, b int, now time.Duration, budget *Bud
 			continue
 		}
 		budget.countEvaluations(1)
-		q.offer(c, e, q.decide(c, e, now))
-		if q.paused {
+		taken := q.offer(c, e, q.decide(c, e, now))
+		if q.paused || !taken && !c.ready {
 			c.addRetry(p)
 		}
 	}
@@ -146,6 +146,10 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	}
 	if e.DeliverWhenDurable && !e.Durable && !c.Network {
 		q.paused, q.awaited = true, e
+		return false
+	}
+	if e.Redelivery > 0 && !c.admitsRedelivery(e) {
+		q.blockCursor(c, message.RefusedUntilReady(message.Isolated))
 		return false
 	}
 	q.joinGroup(c, e)
@@ -170,6 +174,11 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 		q.blockCursor(c, message.RefusedUntilReady(message.WindowFull))
 	}
 	return true
+}
+
+func (c *Cursor) admitsRedelivery(e *Entry) bool {
+	s, isolates := c.Sub.(Isolator)
+	return !isolates || s.AdmitRedelivery(e)
 }
 
 // refused registers the retry trigger of a refusal.
@@ -384,6 +393,9 @@ func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 		}
 		if q.offer(c, e, v) || q.paused {
 			break
+		}
+		if !c.ready { // an Isolator has left the list
+			i--
 		}
 	}
 	budget.countEvaluations(i + 1)

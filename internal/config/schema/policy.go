@@ -242,6 +242,9 @@ var policyAttributes = []Attribute{
 	attr("networkGroupLease", Millis, "0", Supported, "gives a message group one owner in the whole "+
 		"network. An owner that cannot be reached keeps its groups this long. 0 turns it off").own().
 		from(0),
+	attr("maxDeliveryAttempts", Int, "0", Supported, "a message becomes a dead letter when its "+
+		"consumer has lost the connection in this many deliveries, at least two. 0 or -1 means no "+
+		"limit").own().within(-1, 1000),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
 		"how long a queue waits before its first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,

@@ -93,6 +93,8 @@ const (
 	SchedulerOff         Reason = "SCHEDULER_OFF"
 	NotScheduled         Reason = "NOT_SCHEDULED"
 	ConsumersTooSlow     Reason = "CONSUMERS_TOO_SLOW"
+	Isolated             Reason = "ISOLATED"
+	DeliveryLimit        Reason = "DELIVERY_LIMIT"
 	PendingLimit         Reason = "PENDING_LIMIT"
 )
 

@@ -81,6 +81,10 @@ var consumerReasons = []ReasonText{
 		"make the consumer acknowledge its messages; if it hangs, restart it",
 		"A consumer counts as stalled when it has acknowledged nothing for 10 s, or for three times its" +
 			" usual pause if that is longer."},
+	{Isolated, "after a lost connection, the consumer gets the affected messages one at a time",
+		"wait until the consumer has acknowledged what it holds",
+		"The policy has [`maxDeliveryAttempts`](../messaging/destinations.md#messages-that-crash-their-" +
+			"consumer). A last attempt also waits for other consumers with the same host and user."},
 	{LinkFull, "the client or peer is not reading from its connection",
 		"find out why the client or peer has stopped reading, or raise wireFormat.maxBytesPerSecond" +
 			" if the link has that limit",
@@ -213,6 +217,9 @@ var discardReasons = []ReasonText{
 			" A dead letter that expires in its dead letter queue is discarded, and so is a topic" +
 			" message that expires while it waits for a bridge. A message that expires while it waits for" +
 			" non-durable topic consumers becomes one dead letter for all of them."},
+	{DeliveryLimit, "the message has reached maxDeliveryAttempts", "",
+		"Its consumer lost the connection each time. It has become a dead letter, and also counts as" +
+			" `POISONED` if no dead letter queue keeps it."},
 	{Poisoned, "an undeliverable message was discarded",
 		`set processNonPersistent="true" in the dead letter strategy to keep non-persistent ones`,
 		"A consumer used up its redeliveries, or a peer can never accept the message, and no dead" +

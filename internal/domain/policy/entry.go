@@ -49,6 +49,9 @@ type Entry struct {
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;
 	// default false (ActiveMQ 5.19.9, 6.2.7).
 	AllowTempDestinationStealing bool
+	// MaxDeliveryAttempts is the number of deliveries that may end with a lost connection before the
+	// message becomes a dead letter; default 0, no limit.
+	MaxDeliveryAttempts int
 	// NetworkGroupLease, if positive, gives each message group one owner in the whole network. It is
 	// how long an unreachable owner keeps the group. With the default, 0, each broker chooses
 	// independently.

@@ -43,7 +43,7 @@ func weightOf(r *manage.ExplanationRow) int {
 		return byDesign
 	case message.RemoteWindowFull, message.OtherRoute, message.Committing, message.WindowFull,
 		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent,
-		message.RemoteBusy:
+		message.RemoteBusy, message.Isolated:
 		weight = consequence
 	case message.ConsumersTooSlow:
 		weight = tooSlow

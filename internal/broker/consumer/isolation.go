@@ -1,0 +1,218 @@
+package consumer
+
+import (
+	"fmt"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/deadletter"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+)
+
+// This file implements maxDeliveryAttempts.
+//
+// When a connection is lost, each unacknowledged message that it was sent has a failed delivery and
+// becomes a suspect. To find the one that crashes the application, a consumer gets a suspect only
+// into an empty window, and nothing else until it has settled that: a trial. Only a failed trial
+// makes a dead letter.
+//
+// A crash also ends the trials of the other consumers in the same process. So a trial that overlaps
+// another one of the same application proves nothing, and a last attempt is exclusive among them.
+//
+// An application may wait for more messages before it acknowledges. Each wait therefore ends after
+// a time, which doubles with each failure so that a slow crash is found in the end.
+const (
+	minPatience = 10 * time.Second
+	maxPatience = minPatience << maxDoublings
+
+	maxDoublings = 6
+)
+
+// isolation is the state of a consumer that has a trial or waits to begin one.
+type isolation struct {
+	app      *application
+	suspect  *queue.Entry // of the trial; nil while the consumer waits for one
+	overlaps bool         // another trial of app was running when this one began
+	number   uint64       // application.begun after it began
+	counted  bool         // it is in app.running
+	last     bool         // an exclusive trial
+	// impatient is set when the wait is over, and the consumer takes messages as usual.
+	impatient bool
+	acked     int64 // Consumer.acked at that time
+	timer     loop.Timer
+}
+
+// appKey identifies the connections that may belong to one process.
+type appKey struct{ host, user string }
+
+// application has the trials of the connections with one appKey, for as long as there are any.
+type application struct {
+	key       appKey
+	running   int
+	blocking  int  // those of running that are not impatient
+	exclusive bool // one of those is a last attempt
+	begun     uint64
+	waiting   []*Consumer // some may have stopped waiting
+}
+
+// deliveryLimit returns the maxDeliveryAttempts that applies to the consumer in a queue, or 0.
+func (c *Consumer) deliveryLimit(d *dest.Destination) int {
+	if d.Policy.MaxDeliveryAttempts <= 0 || c.conn.IsBridge || c.info.NetworkSubscription {
+		return 0
+	}
+	return d.Policy.MaxDeliveryAttempts
+}
+
+// isolated reports whether the consumer takes no message because of a suspect.
+func (c *Consumer) isolated() bool { return c.isolation != nil && !c.isolation.impatient }
+
+// AdmitRedelivery implements queue.Isolator.
+func (c *Consumer) AdmitRedelivery(e *queue.Entry) bool {
+	d := c.queueOf(e)
+	limit := c.deliveryLimit(d)
+	if limit == 0 || c.durable != nil && !c.mayRead(e) {
+		return true
+	}
+	failures, impatient := d.Failures(e), c.isolation != nil
+	if failures == 0 || impatient && c.window.Len() > 0 {
+		return true
+	}
+	c.endIsolation()
+	x := &isolation{last: failures >= max(2, limit-1)}
+	c.isolation = x
+	c.awaitProgress(minPatience<<min(failures-1, maxDoublings), c.m.rt.Mono())
+	if c.window.Len() > 0 {
+		return false
+	}
+	app := c.application()
+	x.app = app
+	if !impatient && (app.exclusive || x.last && app.blocking > 0) {
+		app.waiting = append(app.waiting, c)
+		return false
+	}
+	app.begun++
+	x.suspect, x.overlaps, x.number, x.counted = e, app.running > 0, app.begun, true
+	x.last = x.last && app.blocking == 0
+	app.running++
+	app.blocking++
+	app.exclusive = app.exclusive || x.last
+	return true
+}
+
+func (c *Consumer) application() *application {
+	m, key := c.m, appKey{c.conn.Remote.Host(), c.conn.Principal.User}
+	if m.applications == nil {
+		m.applications = map[appKey]*application{}
+	}
+	if m.applications[key] == nil {
+		m.applications[key] = &application{key: key}
+	}
+	return m.applications[key]
+}
+
+// awaitProgress makes the consumer impatient once it has acknowledged nothing for that long.
+func (c *Consumer) awaitProgress(patience, since time.Duration) {
+	x, rt := c.isolation, c.m.rt
+	x.timer = rt.After(since+patience-rt.Mono(), func() {
+		if c.slow.lastAck > since && c.slow.lastAck+patience > rt.Mono() {
+			c.awaitProgress(patience, c.slow.lastAck)
+			return
+		}
+		x.stopBlocking()
+		x.impatient, x.acked = true, c.acked
+		// A consumer that hangs must not void the trials of its application for ever.
+		x.timer = rt.After(maxPatience, func() { c.m.stopCounting(x) })
+		c.resume()
+	})
+}
+
+// stopBlocking lets the consumers go on that wait for a trial.
+func (x *isolation) stopBlocking() {
+	if x.suspect == nil || x.impatient {
+		return
+	}
+	app := x.app
+	app.blocking--
+	app.exclusive = app.exclusive && !x.last
+	if app.exclusive || app.blocking > 0 && !x.last {
+		return
+	}
+	waiting := app.waiting
+	app.waiting = nil
+	for _, c := range waiting {
+		if c.isolated() && c.isolation.app == app && c.isolation.suspect == nil {
+			c.endIsolation()
+			c.resume()
+		}
+	}
+}
+
+func (m *Manager) stopCounting(x *isolation) {
+	if !x.counted {
+		return
+	}
+	x.counted, x.overlaps = false, x.overlaps || x.number != x.app.begun
+	x.app.running--
+	if x.app.running == 0 {
+		delete(m.applications, x.app.key)
+	}
+}
+
+func (c *Consumer) endIsolation() {
+	x := c.isolation
+	if x == nil {
+		return
+	}
+	c.isolation = nil
+	x.timer.Stop()
+	c.m.stopCounting(x)
+	x.stopBlocking()
+}
+
+// reviewIsolation ends the isolation if the consumer has settled what it waited for.
+func (c *Consumer) reviewIsolation() {
+	var over bool
+	switch x := c.isolation; {
+	case x.suspect != nil:
+		over = !x.suspect.Held() || x.suspect.Owner != any(c)
+	case x.impatient:
+		over = c.acked != x.acked
+	case x.app == nil:
+		over = c.window.Len() == 0
+	}
+	if over {
+		c.endIsolation()
+	}
+}
+
+// soleSuspect ends the isolation of a closing consumer. It returns the suspect of its trial if
+// nothing else can have caused a crash, or nil.
+func (c *Consumer) soleSuspect() *queue.Entry {
+	x := c.isolation
+	c.endIsolation()
+	if x == nil || x.overlaps || c.window.Len() > 1 {
+		return nil
+	}
+	return x.suspect
+}
+
+// countFailure counts a delivery to the closing consumer as failed if its connection was lost. It
+// reports whether the entry has reached its limit.
+func (c *Consumer) countFailure(d *dest.Destination, e *queue.Entry) bool {
+	limit := c.deliveryLimit(d)
+	if limit == 0 || !c.conn.Lost || c.m.rt.Stopping() ||
+		deadletter.IsInItsQueue(c.m.dests, d, e.Message) {
+		return false
+	}
+	return c.m.journal.CountFailure(&d.State, e) >= limit
+}
+
+// giveUp dead-letters an entry whose last trial has failed.
+func giveUp(r dest.Ref) {
+	r.Dest.CountReason(message.DeliveryLimit, 1)
+	r.Dest.Poison(r.Entry, fmt.Sprintf("java.lang.Throwable: maxDeliveryAttempts (%d) reached: in %d"+
+		" deliveries, the consumer lost its connection before it acknowledged the message",
+		r.Dest.Policy.MaxDeliveryAttempts, r.Dest.Failures(r.Entry)))
+}
