@@ -157,7 +157,7 @@ bench-micro:
 		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
 	$(cache)/bin/benchstat $(BASE) out/$@.txt
 
-# STORE is postgresql or replicated. FAULT selects the faults whose names contain a text, such as "kill".
+# STORE is postgresql, mysql or replicated. FAULT selects the faults whose names contain a text, such as "kill".
 failover:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -run 'NoConfirmedMessage/$(STORE)' ./test/failover \
 		-rounds $(or $(ROUNDS),0) -fault '$(FAULT)'

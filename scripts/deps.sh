@@ -2,7 +2,7 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, Helm, promtool, Chromium, Node.js and the console's npm packages.
+# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Helm, promtool, Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -54,6 +54,7 @@ packages() {
   [ -x /usr/sbin/haproxy ] || services+=(haproxy)
   [ -x /usr/sbin/mosquitto ] || services+=(mosquitto)
   [ -x /usr/sbin/pgbouncer ] || services+=(pgbouncer)
+  [ -x /usr/sbin/mariadbd ] || services+=(mariadb-server)
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || services+=(postgresql)
   need+=("${services[@]}")
   [ ${#need[@]} -gt 0 ] || return 0
@@ -62,7 +63,7 @@ packages() {
   fi
   apt_install "${need[@]}"
   # The tests run their own servers. A container may have no init system.
-  for service in "${services[@]}"; do
+  for service in "${services[@]%-server}"; do
     { service "$service" stop; update-rc.d "$service" disable; } >/dev/null 2>&1 || true
   done
 }
@@ -204,7 +205,7 @@ from_debian_and_maven() {
   console
   jars jms6 "the Jakarta JMS client"
   jars activemq6 "ActiveMQ 6.3"
-  jars jdbc "PostgreSQL's JDBC driver"
+  jars jdbc "the JDBC drivers"
   jars joram "the JMS conformance tests"
   jars qpid "Qpid JMS"
   jars jolokia "Jolokia's agent and client"

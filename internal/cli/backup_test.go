@@ -9,6 +9,7 @@ import (
 
 	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/test/interop/broker"
+	"hopwire/test/mariadb"
 	"hopwire/test/need"
 	"hopwire/test/postgres"
 	"hopwire/test/wait"
@@ -112,6 +113,15 @@ func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing
 }
 
 func TestABrokerMovesToPostgreSQLAndBack(t *testing.T) {
+	moveAndReturn(t, postgres.Start(t, "fsync=off").Store(maxWait))
+}
+
+func TestABrokerMovesToMySQLAndBack(t *testing.T) {
+	need.Slow(t)
+	moveAndReturn(t, mariadb.Start(t).Store(maxWait))
+}
+
+func moveAndReturn(t *testing.T, database *broker.Database) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	file := filepath.Join(t.TempDir(), "move.backup")
 	embedded := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
@@ -119,8 +129,7 @@ func TestABrokerMovesToPostgreSQLAndBack(t *testing.T) {
 	embedded.Stop()
 	expect(t, exitDone, `backed up 30 `, "backup", file, filepath.Join(embedded.Dir(), "activemq.xml"))
 
-	shared := broker.Start(t, broker.Hopwire, broker.Options{Name: "b",
-		Database: postgres.Start(t, "fsync=off").Store(maxWait)})
+	shared := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Database: database})
 	config := filepath.Join(shared.Dir(), "activemq.xml")
 	expect(t, exitUnavailable, `^hopwire: [^\n]*pid \d+[^\n]*\n$`, "restore", file, config)
 	shared.Stop()

@@ -7,7 +7,7 @@ type Adapter string
 const (
 	KahaDB        Adapter = "kahaDB"                   // the default; also stands for mKahaDB
 	MemoryAdapter Adapter = "memoryPersistenceAdapter" // also selected by persistent="false"
-	JDBC          Adapter = "jdbcPersistenceAdapter"   // PostgreSQL
+	JDBC          Adapter = "jdbcPersistenceAdapter"   // PostgreSQL, MySQL or MariaDB
 	Replicated    Adapter = "replicatedStore"
 )
 

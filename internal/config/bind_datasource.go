@@ -9,9 +9,10 @@ import (
 	"hopwire/internal/config/datasource"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
+	"hopwire/internal/netio/tlsconfig"
 )
 
-// dataSourceElement stands for a data source of any class. Its bean's values are pgjdbc's
+// dataSourceElement stands for a data source of any class. Its bean's values are the driver's
 // properties, whatever the class calls them.
 var dataSourceElement = &schema.Element{Name: "dataSource", Open: true}
 
@@ -19,8 +20,11 @@ var dataSourceElement = &schema.Element{Name: "dataSource", Open: true}
 var poolPackages = []string{"org.apache.commons.dbcp", "org.apache.tomcat.", "com.zaxxer.hikari.",
 	"com.mchange.v2.c3p0.", "org.springframework.jdbc.datasource."}
 
+// plainPool is a class that serves for every database.
+const plainPool = "org.apache.commons.dbcp2.BasicDataSource"
+
 // otherDatabases are parts of the class names of other databases' drivers.
-var otherDatabases = []string{"mysql", "mariadb", "oracle", "sqlserver", "jtds", "derby", "db2",
+var otherDatabases = []string{"oracle", "sqlserver", "jtds", "derby", "db2",
 	"h2", "hsqldb", "sybase", "informix", "sqlite"}
 
 // sourceReader collects the settings of a data source and of the beans that it wraps.
@@ -28,7 +32,7 @@ type sourceReader struct {
 	*builder
 	settings datasource.Settings
 	url      *setting
-	driver   bool // a class of pgjdbc was named
+	driver   bool // a data source class of a driver was named
 	beans    int
 	problems int // in the log before this data source
 }
@@ -38,17 +42,12 @@ func (b *builder) readDataSource(to *bean, n *spring.Node) {
 	r := &sourceReader{builder: b, settings: datasource.Settings{}, problems: len(b.Problems)}
 	r.bean(n)
 	if r.url != nil && !r.failed() {
-		// A pool passes its properties to the driver, which prefers the URL. pgjdbc's own classes
-		// prefer their properties.
-		properties := maps.Clone(r.settings)
-		r.report(r.url.pos, r.settings.SetURL(r.url.text))
-		if class, _ := b.doc.Definition(n); strings.HasPrefix(class, "org.postgresql.") {
-			maps.Copy(r.settings, properties)
-		}
+		class, _ := b.doc.Definition(n)
+		r.applyURL(class)
 	}
 	if r.url == nil && !r.driver && !r.failed() {
 		b.Problem(n.Pos, "the data source has no URL").
-			Fix(`add <property name="url" value="jdbc:postgresql://HOST/DATABASE"/>`)
+			Fix(`add <property name="url" value="jdbc:postgresql://HOST/DATABASE"/>, or jdbc:mysql:`)
 	}
 	if r.failed() || b.Muted(n.Pos) {
 		b.Mute(to.pos)
@@ -59,6 +58,24 @@ func (b *builder) readDataSource(to *bean, n *spring.Node) {
 		out.values[name] = setting{text: value}
 	}
 	to.props["dataSource"] = []*bean{out}
+}
+
+// applyURL merges the URL with the properties. A pool passes its properties to the driver, which
+// prefers the URL, and the driver's own classes prefer their properties. In MySQL's driver it is the
+// other way round, except for the address.
+func (r *sourceReader) applyURL(class string) {
+	properties := maps.Clone(r.settings)
+	r.report(r.url.pos, r.settings.SetURL(r.url.text))
+	driver, preferred := r.settings.Driver(), datasource.DriverOf(class) != ""
+	if driver == datasource.MySQL || driver == datasource.MySQL8 {
+		preferred = !r.driver
+		delete(properties, "host")
+		delete(properties, "port")
+	}
+	if preferred {
+		maps.Copy(r.settings, properties)
+		r.settings.SetDriver(driver)
+	}
 }
 
 func (r *sourceReader) failed() bool { return len(r.Problems) > r.problems }
@@ -82,14 +99,14 @@ func (r *sourceReader) bean(n *spring.Node) {
 		return
 	case n.Name != "bean", strings.Contains(class, "Jndi"):
 		r.report(n.Pos, &datasource.Error{Text: "the data source comes from JNDI or a container, " +
-			"which Hopwire does not have", Fix: "define it as a <bean> of class " +
-			"org.postgresql.ds.PGSimpleDataSource, with url, user and password"})
+			"which Hopwire does not have", Fix: "define it as a <bean> of class " + plainPool +
+			", with url, username and password"})
 		return
 	case slices.ContainsFunc(poolPackages, hasPrefix):
 	case !r.driverClass(class, n.Pos):
 		r.Notice(n.Pos, Warning, Differs, "the data source's class %s is not known", class).
 			So("Hopwire reads its URL, user and password, and does not run its code").
-			Fix("use org.postgresql.ds.PGSimpleDataSource")
+			Fix("use %s", plainPool)
 	}
 	for _, s := range settings {
 		if s.Argument && s.HasValue {
@@ -101,8 +118,9 @@ func (r *sourceReader) bean(n *spring.Node) {
 
 // driverClass notes which database a class belongs to, and reports whether the class is known.
 func (r *sourceReader) driverClass(class string, at Pos) bool {
-	if strings.HasPrefix(class, "org.postgresql.") {
+	if driver := datasource.DriverOf(class); driver != "" {
 		r.driver = true
+		r.settings.SetDriver(driver)
 		return true
 	}
 	for _, name := range otherDatabases {
@@ -211,7 +229,7 @@ func (r *sourceReader) property(name, written string, at Pos) {
 	case strings.Contains(lower, "initsql") && strings.TrimSpace(written) != "":
 		r.Notice(at, Warning, Differs, "%s of the data source is not run", name).
 			So("the store's connections have the server's default settings").
-			Fix("use currentSchema or options in the URL")
+			Fix("for PostgreSQL, use currentSchema or options in the URL")
 	default: // it tunes the pool; resolving it keeps a -D from counting as unused
 		r.doc.TryResolve(written)
 	}
@@ -241,13 +259,39 @@ func (b *builder) dataSource(adapter *bean) datasource.Source {
 		Home: b.doc.JVMProperty("user.home")})
 	if err != nil {
 		b.Problem(n.pos, "%s", err.Text).Fix("%s", err.Fix)
+		return datasource.Source{}
 	}
 	if s.WantsStandby {
 		b.Risk(n.pos, "targetServerType of the data source asks for a standby server").
 			So("Hopwire connects to the primary, because it must write").Fix("set it to primary")
 	}
-	if s.TLS.JVMFiles {
-		s.TLS.Files = b.sslProperties(n.pos)
+	for _, name := range s.Unheeded {
+		b.Notice(n.pos, Warning, Differs, "%s of the data source has no effect", name).
+			So("Hopwire logs in by the method that the server asks for, and makes its own settings").
+			Fix("remove it; sslMode=VERIFY_IDENTITY protects the password")
 	}
+	b.dataSourceTLS(&s, n.pos)
 	return s
+}
+
+// dataSourceTLS finds the key store and the trust store of a data source.
+func (b *builder) dataSourceTLS(s *datasource.Source, at Pos) {
+	t, files := &s.TLS, &s.TLS.Files
+	if s.MySQL { // its drivers take URLs
+		files.KeyStore = b.locate(files.KeyStore, at, "the key store of the data source")
+		files.TrustStore = b.locate(files.TrustStore, at, "the trust store of the data source")
+	}
+	if t.JVMKeys {
+		jvm := b.sslProperties(at)
+		files.KeyStore, files.KeyStorePassword = jvm.KeyStore, jvm.KeyStorePassword
+	}
+	if t.JVMTrust {
+		jvm := b.sslProperties(at)
+		files.TrustStore, files.TrustStorePassword = jvm.TrustStore, jvm.TrustStorePassword
+	}
+	options := tlsconfig.Options{Protocols: t.Protocols, CipherSuites: t.CipherSuites}
+	for _, d := range options.Deviations() {
+		b.Notice(at, Warning, Differs, "the data source: %s", d.What).So("%s", d.Instead).
+			Fix("list only what docs/security/tls.md names")
+	}
 }

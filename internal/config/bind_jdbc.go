@@ -19,7 +19,7 @@ type Database struct {
 	Pos Pos
 	datasource.Source
 	// TablePrefix goes before the names of Hopwire's tables: lower-case letters, digits and _. A
-	// schema in the file's tablePrefix is in Source.Schema instead.
+	// schema in the file's tablePrefix is in Source.Schema instead, or for MySQL in Source.Name.
 	TablePrefix string
 	// ActiveMQTable is the name of ActiveMQ's table of messages, in lower case and with its prefix.
 	ActiveMQTable string
@@ -34,7 +34,8 @@ type Database struct {
 // SameStore reports whether two brokers would use the same tables. It compares hosts as written, so
 // localhost is taken to be the same machine in both files.
 func (d *Database) SameStore(other *Database) bool {
-	return d != nil && other != nil && d.Name == other.Name && d.TablePrefix == other.TablePrefix &&
+	return d != nil && other != nil && d.MySQL == other.MySQL && d.Name == other.Name &&
+		d.TablePrefix == other.TablePrefix &&
 		cmp.Or(d.Schema, "public") == cmp.Or(other.Schema, "public") &&
 		slices.ContainsFunc(d.Hosts, func(h datasource.Host) bool {
 			return slices.Contains(other.Hosts, h)
@@ -50,14 +51,23 @@ func (d *Database) KeyError(err error) error {
 	return fmt.Errorf("TLS to %s with sslmode %s: %s", d, d.TLS.Mode, text)
 }
 
-// KeyErrorFix is what to do about a KeyError.
-const KeyErrorFix = "correct sslrootcert, sslcert, sslkey or sslpassword of the data source"
+// KeyErrorFix returns what to do about a KeyError.
+func (d *Database) KeyErrorFix() string {
+	if d.MySQL {
+		return "correct the key store or the trust store of the data source, or its password"
+	}
+	return "correct sslrootcert, sslcert, sslkey or sslpassword of the data source"
+}
 
 // database binds <jdbcPersistenceAdapter>, and returns it with the period of the lease's renewal.
 func (b *builder) database(n *bean, brokerName string) (*Database, time.Duration) {
 	d := &Database{Pos: n.pos, Source: b.dataSource(n), CreateTables: n.bool("createTablesOnStartup"),
 		UseLock: n.bool("useLock") && n.bool("useDatabaseLock"), LeaseHolderID: brokerName}
 	b.tableNames(cmp.Or(n.one("statements"), b.empty("statements", n.pos)), d)
+	if d.MySQL && d.Name == "" {
+		b.Problem(n.pos, "the data source names no database").
+			Fix("write its URL as jdbc:mysql://HOST/DATABASE")
+	}
 	locker := cmp.Or(n.one("locker"), n.one("databaseLocker"), b.empty("database-locker", n.pos))
 	if locker.el.Name == "shared-file-locker" {
 		b.Notice(locker.pos, Warning, Differs, "<shared-file-locker> has no effect on a database").
@@ -103,7 +113,12 @@ func (b *builder) tableNames(n *bean, d *Database) {
 			Fix("use ASCII letters, digits and _, after an optional schema and a dot")
 		return
 	}
-	d.Schema, d.ActiveMQTable = cmp.Or(m[1], d.Schema), m[2]
+	d.ActiveMQTable = m[2]
+	if !d.MySQL {
+		d.Schema = cmp.Or(m[1], d.Schema)
+	} else if m[1] != "" { // a schema is a database there, and the case of its name matters
+		d.Name, _, _ = strings.Cut(n.text("tablePrefix")+n.text("messageTableName"), ".")
+	}
 	prefix, usual := strings.CutSuffix(d.ActiveMQTable, standard)
 	d.TablePrefix = prefix
 	if !usual {

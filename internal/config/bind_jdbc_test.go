@@ -156,7 +156,7 @@ func TestAURLIsReadAsPgjdbcReadsIt(t *testing.T) {
 func TestAnUnusableDataSourceGetsOneLineWithoutItsPassword(t *testing.T) {
 	const url = "jdbc:postgresql://db/mq"
 	for beans, want := range map[string]string{
-		withURL("jdbc:mysql://db/mq?password=s3cret"):       "is for mysql",
+		withURL("jdbc:db2://db/mq?password=s3cret"):         "is for db2",
 		withURL("jdbc:oracle:thin:u/s3cret@db"):             "is for oracle",
 		withURL("postgres://u:s3cret@db/mq"):                "does not begin with jdbc:postgresql:",
 		withURL("jdbc:postgresql://u:s3cret@db/mq"):         "has an @",

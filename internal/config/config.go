@@ -199,7 +199,7 @@ type Persistence struct {
 	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
 	LockKeepAlive time.Duration
 	KahaDB        *KahaDBPaths // nil with Memory or Database
-	// Database is set if the store is in PostgreSQL. Directory is not used then.
+	// Database is set if the store is in a database. Directory is not used then.
 	Database *Database
 	// Replication is set if the store in Directory is one member's copy.
 	Replication *Replication

@@ -37,7 +37,7 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 	for _, file := range files {
 		_, err := Load(file, opts)
 		if strings.HasSuffix(file, "-jdbc.xml") {
-			if err == nil || !strings.Contains(err.Error(), "use a PostgreSQL data source") {
+			if err == nil || !strings.Contains(err.Error(), "use a PostgreSQL, MySQL or MariaDB") {
 				t.Errorf("%s: %v", file, err)
 			}
 		} else if err != nil {

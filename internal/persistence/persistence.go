@@ -1,5 +1,5 @@
 // Package persistence opens the store that a configuration selects. It defines the [Opener] that
-// every kind of store provides, and has those of the disk, replicated, PostgreSQL and memory
+// every kind of store provides, and has those of the disk, replicated, database and memory
 // stores. Package registry maps adapters to openers.
 package persistence
 

@@ -20,7 +20,7 @@ import (
 func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 	if database := s.Database(); database != "" {
 		return nil, fmt.Errorf("%w: broker %s keeps its messages in %s, and only the embedded store can"+
-			" be repaired; use PostgreSQL's tools, or hopwire restore", ErrRefused, s.Name(), database)
+			" be repaired; use the database's tools, or hopwire restore", ErrRefused, s.Name(), database)
 	}
 	dir := s.StoreDirectory()
 	if dir == "" {

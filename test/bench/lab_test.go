@@ -15,7 +15,6 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/postgres"
 )
 
 // maxWait is the time allowed for a step beyond its planned duration, per 100,000 backlog
@@ -33,8 +32,8 @@ type plan struct {
 
 // lab owns the processes of a benchmark run.
 type lab struct {
-	mosquitto *rival           // nil until a trial needs it
-	database  *postgres.Server // the same
+	mosquitto *rival              // nil until a trial needs it
+	databases map[string]database // by name; the same
 
 	plan
 	t      *testing.T

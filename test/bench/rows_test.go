@@ -124,10 +124,14 @@ var groups = []group{
 			[]line{{rssEach, most(8), most(2)}, {cpuEach, none, most(20)}}},
 	}},
 	{name: "postgresql", rows: []row{
-		{70, "PostgreSQL, window of 100 unconfirmed, 1-1", new(onDatabase(windowed)),
+		{70, "PostgreSQL, window of 100 unconfirmed, 1-1", new(onDatabase(postgreSQL, windowed)),
 			[]line{{rate, times(10), none}, {cpu, none, none}}},
-		{71, "PostgreSQL, sync, 1-1", new(onDatabase(synced)),
+		{71, "PostgreSQL, sync, 1-1", new(onDatabase(postgreSQL, synced)),
 			[]line{{rate, none, none}, {cpu, none, none}}},
+	}},
+	{name: "mysql", rows: []row{
+		{73, "MariaDB, window of 100 unconfirmed, 1-1", new(onDatabase(mariaDB, windowed)),
+			[]line{{rate, times(10), none}, {cpu, none, none}}},
 	}},
 	{name: "takeover", fresh: true, rows: []row{
 		{72, "PostgreSQL, lease of 2 s, backlog of {backlog} (ActiveMQ gets a fiftieth)", new(takeover),

@@ -1,11 +1,11 @@
 // Package failover tests masters and slaves as real processes under load.
 //
-// A hub is two brokers on PostgreSQL, or the three or five members of a replicated store. An edge
+// A hub is two brokers on PostgreSQL or MariaDB, or the members of a replicated store. An edge
 // broker has a masterslave: bridge to the hub, and failover: clients send and receive all the time.
 // Each round applies one fault, and waits until every flow of messages moves again. At the end each
 // confirmed message must have arrived, none twice, and none after its consumer's commit.
 //
-// On PostgreSQL, the brokers share a primary server with a synchronous replica, and reach each
+// On a database, the brokers share a primary server with a synchronous replica, and reach each
 // server through a proxy. A plain run has one round of each fault. `make failover` runs 100, and
 // adds the Java client and an edge that is a real ActiveMQ.
 //

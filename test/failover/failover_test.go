@@ -53,7 +53,7 @@ var faults = []fault{
 		s.primary.Kill9(s.t)
 		s.primary, s.replica = s.replica, s.primary
 		s.primary.Promote(s.t)
-		s.replica.Follow(s.t, s.primary)
+		s.dialect.follow(s.t, s.replica, s.primary)
 	}},
 }
 
@@ -148,18 +148,20 @@ func choose(t *testing.T, all []fault) []fault {
 
 func TestNoConfirmedMessageIsLostOrDoubledAndThereIsOneMaster(t *testing.T) {
 	t.Parallel()
-	t.Run("postgresql", func(t *testing.T) {
-		t.Parallel()
-		chosen := choose(t, faults)
-		s, rounds := newSite(t), len(chosen)
-		flows := append(s.clients("go", s.produce, s.consume), s.edge(broker.Hopwire)...)
-		if need.Soaks() {
-			rounds = cmp.Or(*roundsFlag, 100)
-			flows = append(flows, s.clients("java", s.produceInJava, s.consumeInJava)...)
-			flows = append(flows, s.edge(broker.ActiveMQ)...)
-		}
-		s.play(chosen, rounds, flows)
-	})
+	for _, d := range dialects {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			chosen := choose(t, faults)
+			s, rounds := newSite(t, d), len(chosen)
+			flows := append(s.clients("go", s.produce, s.consume), s.edge(broker.Hopwire)...)
+			if need.Soaks() {
+				rounds = cmp.Or(*roundsFlag, 100)
+				flows = append(flows, s.clients("java", s.produceInJava, s.consumeInJava)...)
+				flows = append(flows, s.edge(broker.ActiveMQ)...)
+			}
+			s.play(chosen, rounds, flows)
+		})
+	}
 	t.Run("replicated", testGroups)
 }
 

@@ -9,17 +9,25 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
-	"hopwire/test/postgres"
 )
 
 // These are the steps of docs/storage/postgresql.md, with one file for both kinds of broker.
 func TestMessagesInActiveMQsTablesAreReportedAndCanBeDrained(t *testing.T) {
 	t.Parallel()
+	for _, d := range dialects {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			migrate(t, d.single(t))
+		})
+	}
+}
+
+func migrate(t *testing.T, db server) {
 	kind := broker.ActiveMQ
 	if need.Soaks() {
 		kind = broker.ActiveMQ6
 	}
-	o := broker.Options{Name: "hub", Database: postgres.Start(t).Store(time.Minute)}
+	o := broker.Options{Name: "hub", Database: db.Store(time.Minute)}
 	o.Database.TablePrefix = "Shop_"
 	old, d := broker.Start(t, kind, o), jms.Start(t, jms.V5)
 	conn := d.Connect(old.URL())

@@ -2,7 +2,6 @@ package failover
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/postgres"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
@@ -36,7 +34,8 @@ type hub struct {
 // site is a pair of brokers with its database servers, or the members of a replicated store.
 type site struct {
 	t                *testing.T
-	primary, replica *postgres.Server // nil for a replicated store
+	primary, replica server // nil for a replicated store
+	dialect          dialect
 	hubs             []*hub
 	tick             time.Duration // between the bursts of a flow
 	progress         int           // messages by which each flow must move after a fault
@@ -45,16 +44,14 @@ type site struct {
 // browseAllPolicy lets a browser read a whole queue.
 const browseAllPolicy = `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`
 
-func newSite(t *testing.T) *site {
-	s := &site{t: t, primary: postgres.Start(t, postgres.Synchronous...), tick: tick,
-		progress: 5 * burst}
-	s.replica = s.primary.Replica(t)
+func newSite(t *testing.T, d dialect) *site {
+	s := &site{t: t, dialect: d, tick: tick, progress: 5 * burst}
+	s.primary, s.replica = d.start(t)
 	for range 2 {
 		h := &hub{toDatabase: []*proxy.Proxy{proxy.Start(t, s.primary.Address()),
 			proxy.Start(t, s.replica.Address())}}
 		store := s.primary.Store(lease)
-		store.URL = fmt.Sprintf("jdbc:postgresql://%s,%s/%s?targetServerType=primary&connectTimeout=2",
-			h.toDatabase[0].Addr(), h.toDatabase[1].Addr(), postgres.Database)
+		store.URL = d.url(h.toDatabase[0].Addr() + "," + h.toDatabase[1].Addr())
 		h.Broker = broker.New(t, broker.Hopwire, broker.Options{Name: "hub", Database: store,
 			Policy: browseAllPolicy})
 		h.front = proxy.Start(t, h.Addr())

@@ -122,6 +122,7 @@ func Missing() (lines []string) {
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
+		{"MariaDB", mariaDB()},
 		{"JDBC", jars("jdbc")}, {"Helm", helm()}, {"Promtool", promtool()}, {"Root", root()}} {
 		if x.why != "" {
 			lines = append(lines, "need."+x.name+": "+x.why)
@@ -155,7 +156,7 @@ func ActiveMQ6(t testing.TB) string {
 	return require(t, "ActiveMQ6", jars("activemq6"))
 }
 
-// JDBC requires Java, PostgreSQL's JDBC driver and a pool, and returns the directory of their jars.
+// JDBC requires Java, the JDBC drivers and a pool, and returns the directory of their jars.
 func JDBC(t testing.TB) string {
 	t.Helper()
 	return require(t, "JDBC", jars("jdbc"))

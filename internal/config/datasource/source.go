@@ -21,8 +21,9 @@ const (
 	maxHosts              = 32
 )
 
-// Source says how to connect to a PostgreSQL database.
+// Source says how to connect to a database.
 type Source struct {
+	MySQL    bool   // or MariaDB, instead of PostgreSQL
 	Hosts    []Host // tried in order until one is a primary; never empty
 	Name     string // of the database
 	User     string
@@ -34,7 +35,10 @@ type Source struct {
 	ConnectTimeout time.Duration // for each host; 0 is no limit
 	TLS            TLS
 	// WantsStandby is set if targetServerType asks for a server that cannot be written to.
-	WantsStandby bool
+	WantsStandby   bool
+	CreateDatabase bool // createDatabaseIfNotExist
+	// Unheeded are properties that restrict the login or change the session, and have no effect.
+	Unheeded []string
 }
 
 // Host is one server.
@@ -52,7 +56,11 @@ func (s Source) String() string {
 	for i, h := range s.Hosts {
 		hosts[i] = h.String()
 	}
-	return "postgresql://" + strings.Join(hosts, ",") + "/" + s.Name
+	scheme := "postgresql"
+	if s.MySQL {
+		scheme = "mysql"
+	}
+	return scheme + "://" + strings.Join(hosts, ",") + "/" + s.Name
 }
 
 // Account is the operating system's user, from whom pgjdbc takes some defaults.
@@ -62,26 +70,32 @@ type Account struct{ Name, Home string }
 var refused = []string{"socketFactory", "authenticationPluginClassName", "sslhostnameverifier",
 	"sslpasswordcallback", "service"}
 
-func isRefused(name string) bool {
-	return slices.ContainsFunc(refused, func(r string) bool { return strings.EqualFold(r, name) })
+func (s Settings) refuse(names []string) *Error {
+	for _, name := range names {
+		if s.text(strings.ToLower(name)) != "" {
+			return &Error{name + " of the data source is not supported",
+				"remove it, and give the host, the login and the certificates directly"}
+		}
+	}
+	return nil
 }
 
-// Source checks the settings and applies pgjdbc's defaults.
+// Source checks the settings and applies the driver's defaults.
 func (s Settings) Source(account Account) (out Source, err *Error) {
 	if err := s.checkText(); err != nil {
 		return out, err
 	}
-	for _, name := range refused {
-		if s.text(strings.ToLower(name)) != "" {
-			return out, &Error{name + " of the data source is not supported",
-				"remove it, and give the host, the login and the certificates directly"}
-		}
+	if d := s.Driver(); d != PostgreSQL && d != "" {
+		return s.mysqlSource(account)
+	}
+	if err := s.refuse(refused); err != nil {
+		return out, err
 	}
 	out = Source{User: cmp.Or(s.text("user"), account.Name), Password: s["password"],
 		Schema: s.text("currentschema"), Application: s.text("applicationname"),
 		Options: s.text("options"), ConnectTimeout: defaultConnectTimeout}
 	out.Name = cmp.Or(s.text("dbname"), out.User)
-	if out.Hosts, err = s.hosts(); err != nil {
+	if out.Hosts, err = s.hosts(defaultPort); err != nil {
 		return out, err
 	}
 	if text := s.text("connecttimeout"); text != "" {
@@ -108,7 +122,8 @@ func (s Settings) text(name string) string { return strings.TrimSpace(s[name]) }
 func (s Settings) checkText() *Error {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		switch value := s.text(name); {
-		case !Reads(name), strings.HasSuffix(name, "password"):
+		case !Reads(name), strings.HasSuffix(name, "password"), name == "serversslcert" &&
+			strings.HasPrefix(value, "-----BEGIN"):
 		case strings.Contains(strings.ToLower(value), "password="):
 			return &Error{"the data source has password= inside its " + name,
 				"begin the parameters of a URL with ?, and separate them with &amp;"}
@@ -134,7 +149,7 @@ func (s Settings) choice(name string, choices ...string) (string, *Error) {
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
 
-func (s Settings) hosts() (out []Host, _ *Error) {
+func (s Settings) hosts(standardPort uint64) (out []Host, _ *Error) {
 	names, ports := strings.Split(s["host"], ","), strings.Split(s["port"], ",")
 	switch {
 	case len(names) > maxHosts:
@@ -156,7 +171,7 @@ func (s Settings) hosts() (out []Host, _ *Error) {
 			return nil, &Error{fmt.Sprintf("the port of host %d of the data source is not a number up "+
 				"to 65535", i+1), "correct it"}
 		}
-		out = append(out, Host{name, uint16(cmp.Or(port, defaultPort))})
+		out = append(out, Host{name, uint16(cmp.Or(port, standardPort))})
 	}
 	return out, nil
 }

@@ -30,8 +30,12 @@ type TLS struct {
 	// Files has the client's key, and the authorities that the server is verified with. Without a
 	// TrustStore those are the system's.
 	Files keystore.Files `json:"-"`
-	// JVMFiles is set if the files are those of the javax.net.ssl properties, which the caller knows.
-	JVMFiles       bool
+	// JVMKeys and JVMTrust are set if the key store or the trust store is that of the javax.net.ssl
+	// properties, which the caller knows.
+	JVMKeys, JVMTrust bool
+	// Protocols and CipherSuites are Java's names, separated by commas; "" is the default.
+	Protocols, CipherSuites string
+
 	Direct         bool   // sslNegotiation=direct
 	ChannelBinding string // disable, prefer or require
 }
@@ -64,7 +68,7 @@ func (s Settings) tls(account Account) (t TLS, err *Error) {
 			t.Mode = Require
 		}
 	case "DefaultJavaSSLFactory":
-		t.JVMFiles, t.Mode = true, verifying(t.Mode)
+		t.JVMKeys, t.JVMTrust, t.Mode = true, true, verifying(t.Mode)
 	case "SingleCertValidatingFactory":
 		path, ok := strings.CutPrefix(s.text("sslfactoryarg"), "file:")
 		if !ok || path == "" {

@@ -3,6 +3,7 @@ package datasource
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -14,18 +15,18 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text + "; " + e.Fix }
 
-// OtherDatabase is the error for a database that is not PostgreSQL. name may be "".
+// OtherDatabase is the error for a database that has no store. name may be "".
 func OtherDatabase(name string) *Error {
-	text := "the data source is not for PostgreSQL"
+	text := "the data source is for an unknown database"
 	if name != "" {
 		text = "the data source is for " + name
 	}
-	return &Error{text + ", and Hopwire keeps messages in no other database than PostgreSQL",
-		`use a PostgreSQL data source or <kahaDB directory="..."/>, and move the waiting messages ` +
-			"with hopwire drain"}
+	return &Error{text + ", for which Hopwire has no store",
+		`use a PostgreSQL, MySQL or MariaDB data source or <kahaDB directory="..."/>, and move the ` +
+			"waiting messages with hopwire drain"}
 }
 
-// Settings are pgjdbc's connection properties, by their names in lower case.
+// Settings are a driver's connection properties, by their names in lower case.
 type Settings map[string]string
 
 // aliases are the names that URLs, data source classes and pools have for the same property.
@@ -34,6 +35,12 @@ var aliases = map[string]string{
 	"pgport": "port", "portnumber": "port", "portnumbers": "port",
 	"pgdbname": "dbname", "databasename": "dbname",
 	"username": "user", "schema": "currentschema", "defaultschema": "currentschema",
+
+	"trustcertificatekeystoreurl": "truststore", "clientcertificatekeystoreurl": "keystore",
+	"trustcertificatekeystorepassword":  "truststorepassword",
+	"clientcertificatekeystorepassword": "keystorepassword",
+	"enabledtlsprotocols":               "tlsversions", "enabledsslprotocolsuites": "tlsversions",
+	"enabledsslciphersuites": "tlsciphersuites", "password1": "password",
 }
 
 func canonical(name string) string {
@@ -55,24 +62,43 @@ func Reads(name string) bool {
 		"sslpassword", "sslfactory", "sslfactoryarg", "sslnegotiation", "channelbinding":
 		return true
 	}
-	return isRefused(canonical(name))
+	return slices.ContainsFunc(slices.Concat(refused, mysqlRefused, mysqlUnheeded, mysqlProperties),
+		func(known string) bool { return strings.EqualFold(known, canonical(name)) })
 }
 
 const urlForm = "write it as jdbc:postgresql://HOST:PORT/DATABASE?NAME=VALUE&amp;NAME=VALUE"
 
-var subprotocol = regexp.MustCompile(`^jdbc:([a-z0-9-]{1,24}):`)
+var subprotocol = regexp.MustCompile(`^jdbc:([a-z0-9+-]{1,24}):`)
 
-// SetURL sets the properties that a JDBC URL names. The forms are jdbc:postgresql:DATABASE and
-// jdbc:postgresql://HOST:PORT,HOST:PORT/DATABASE, where each part may be missing, followed by
-// ?NAME=VALUE&NAME=VALUE.
+var errEscape = &Error{"the data source's URL has a % that two hexadecimal digits do not follow",
+	"write a % as %25"}
+
+// SetURL sets the driver and the properties that a JDBC URL names.
 func (s Settings) SetURL(text string) *Error {
 	text = strings.TrimSpace(text)
-	rest, ok := strings.CutPrefix(text, "jdbc:postgresql:")
-	if m := subprotocol.FindStringSubmatch(text); !ok && m != nil {
+	m := subprotocol.FindStringSubmatch(text)
+	switch {
+	case m == nil:
+		return &Error{"the data source's URL does not begin with jdbc:postgresql:, jdbc:mysql: or " +
+			"jdbc:mariadb:", urlForm}
+	case m[1] == "postgresql":
+		s.SetDriver(PostgreSQL)
+		return s.setPostgreSQLURL(text[len(m[0]):])
+	case m[1] == "mysql+srv":
+		return &Error{"the data source's URL asks for DNS SRV records, which Hopwire does not read",
+			"list the servers: jdbc:mysql://HOST:PORT,HOST:PORT/DATABASE"}
+	case m[1] != "mysql" && m[1] != "mariadb":
 		return OtherDatabase(m[1])
-	} else if !ok {
-		return &Error{"the data source's URL does not begin with jdbc:postgresql:", urlForm}
+	case m[1] == "mariadb", s.Driver() == "", s.Driver() == PostgreSQL:
+		s.SetDriver(Driver(m[1]))
 	}
+	return s.setMySQLURL(text)
+}
+
+// setPostgreSQLURL reads a URL after its scheme. The forms are DATABASE and
+// //HOST:PORT,HOST:PORT/DATABASE, where each part may be missing, followed by
+// ?NAME=VALUE&NAME=VALUE.
+func (s Settings) setPostgreSQLURL(rest string) *Error {
 	database, query, _ := strings.Cut(rest, "?")
 	if server, ok := strings.CutPrefix(database, "//"); ok {
 		if strings.Contains(server, "@") {
@@ -92,8 +118,7 @@ func (s Settings) SetURL(text string) *Error {
 		name, value, _ := strings.Cut(pair, "=")
 		value, err := url.QueryUnescape(value)
 		if err != nil {
-			return &Error{"the data source's URL has a % that two hexadecimal digits do not follow",
-				"write a % as %25"}
+			return errEscape
 		}
 		s.Set(name, value)
 	}

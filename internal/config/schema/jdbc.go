@@ -9,18 +9,18 @@ var databaseLockers = []string{"database-locker", "lease-database-locker",
 // maxLeaseMillis is an hour.
 const maxLeaseMillis = 3_600_000
 
-// jdbcElements are the store in PostgreSQL and its lockers.
+// jdbcElements are the store in a database and its lockers.
 var jdbcElements = []*Element{
 	{Name: "jdbcPersistenceAdapter",
-		Doc: "a store in PostgreSQL. Hopwire keeps its own tables in the database",
+		Doc: "a store in PostgreSQL, MySQL or MariaDB. Hopwire keeps its own tables in the database",
 		Properties: []Property{
-			one("dataSource", Supported, "the bean of a PostgreSQL data source or of a pool around one"),
+			one("dataSource", Supported, "the bean of a data source, or of a pool around one"),
 			one("locker", Supported, "how long a master's lease lasts",
 				slices.Concat(databaseLockers, []string{"shared-file-locker"})...),
 			one("databaseLocker", Supported, "an older name of locker", databaseLockers...),
 			one("statements", Supported, "the names of the tables", "statements"),
 			one("lockDataSource", NoEffect, "the lease is always in the store's database"),
-			one("adapter", NoEffect, "the dialect of SQL, which is always PostgreSQL's"),
+			one("adapter", NoEffect, "the dialect of SQL, which follows from the data source"),
 			one("wireFormat", NoEffect, ""),
 			one("scheduledThreadPoolExecutor", NoEffect, ""),
 			one("usageManager", NoEffect, "", "systemUsage"),

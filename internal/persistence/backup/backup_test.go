@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/store/mem"
 	"hopwire/internal/store/postgres"
 	"hopwire/internal/store/record"
+	"hopwire/internal/store/sqlstore"
 	"hopwire/internal/store/storetest"
 	dbserver "hopwire/test/postgres"
 )
@@ -474,8 +475,8 @@ func TestContentSurvivesAMoveThroughPostgreSQL(t *testing.T) {
 		config, err := pgx.ParseConfig(server.URL())
 		must(t, err)
 		opened++
-		st, err := postgres.Open(t.Context(), postgres.Options{Config: config, CreateTables: true,
-			Holder: "test", Lease: time.Minute, TablePrefix: fmt.Sprintf("t%d_", opened)})
+		st, err := sqlstore.Open(t.Context(), &postgres.Database{Config: config}, sqlstore.Options{
+			CreateTables: true, Lease: time.Minute, TablePrefix: fmt.Sprintf("t%d_", opened)})
 		must(t, err)
 		t.Cleanup(func() { must(t, st.Close()) })
 		return st

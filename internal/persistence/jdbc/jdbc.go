@@ -1,5 +1,5 @@
-// Package jdbc turns the data source of a jdbcPersistenceAdapter into the settings of pgx, so that
-// Hopwire connects as PostgreSQL's JDBC driver would. It opens no connection itself.
+// Package jdbc turns the data source of a jdbcPersistenceAdapter into the settings of a Go driver,
+// so that Hopwire connects as the JDBC driver would. It opens no connection itself.
 package jdbc
 
 import (
@@ -50,9 +50,9 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 	if d.TLS.Direct {
 		c.SSLNegotiation = "direct"
 	}
-	keys, err := keystore.Open(d.TLS.Files)
+	keys, err := openKeys(d)
 	if err != nil {
-		return nil, fmt.Errorf("%w; %s", d.KeyError(err), config.KeyErrorFix)
+		return nil, err
 	}
 	var attempts []*pgconn.FallbackConfig
 	for _, h := range d.Hosts {
@@ -70,8 +70,33 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 
 // encryptions returns the ways to connect to one host, in order; nil is plain text.
 func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.Config {
-	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12,
-		NextProtos:         []string{"postgresql"},
+	c := encryption(t, keys, host)
+	c.NextProtos = []string{"postgresql"}
+	switch t.Mode {
+	case datasource.Disable:
+		return []*tls.Config{nil}
+	case datasource.Allow:
+		return []*tls.Config{nil, c}
+	case datasource.Prefer:
+		return []*tls.Config{c, nil}
+	}
+	return []*tls.Config{c}
+}
+
+func openKeys(d *config.Database) (*keystore.Context, error) {
+	keys, err := keystore.Open(d.TLS.Files)
+	if err != nil {
+		return nil, fmt.Errorf("%w; %s", d.KeyError(err), d.KeyErrorFix())
+	}
+	return keys, nil
+}
+
+// encryption returns the configuration of all TLS connections to one host.
+func encryption(t datasource.TLS, keys *keystore.Context, host string) *tls.Config {
+	listed := tlsconfig.Client(keys.Credentials(),
+		tlsconfig.Options{Protocols: t.Protocols, CipherSuites: t.CipherSuites}, host).Config
+	c := &tls.Config{ServerName: host, MinVersion: listed.MinVersion, MaxVersion: listed.MaxVersion,
+		CipherSuites:       listed.CipherSuites,
 		InsecureSkipVerify: true} // VerifyConnection applies Java's rules instead
 	// A tlsconfig.Handshake serves one connection, and this configuration serves all.
 	handshake := func() *tls.Config {
@@ -92,13 +117,5 @@ func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.C
 			return nil
 		}
 	}
-	switch t.Mode {
-	case datasource.Disable:
-		return []*tls.Config{nil}
-	case datasource.Allow:
-		return []*tls.Config{nil, c}
-	case datasource.Prefer:
-		return []*tls.Config{c, nil}
-	}
-	return []*tls.Config{c}
+	return c
 }

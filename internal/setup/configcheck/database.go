@@ -28,8 +28,8 @@ func databaseKeys(b *config.Broker) (out []Finding) {
 	_, errs := keystore.Inspect(d.TLS.Files)
 	for _, err := range errs {
 		f := Finding{Level: Error, Rule: KeyStoreInvalid, Pos: d.Pos, Text: d.KeyError(err).Error(),
-			Consequence: doesNotStart, Fix: config.KeyErrorFix,
-			Err: fmt.Errorf("%w; %s", d.KeyError(err), config.KeyErrorFix)}
+			Consequence: doesNotStart, Fix: d.KeyErrorFix(),
+			Err: fmt.Errorf("%w; %s", d.KeyError(err), d.KeyErrorFix())}
 		if err.Unreadable() {
 			f.Rule = KeyStoreUnreadable
 			f.Consequence += " on this machine as this user"

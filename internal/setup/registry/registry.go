@@ -69,7 +69,7 @@ var (
 var stores = map[config.Adapter]persistence.Opener{
 	config.KahaDB:        persistence.Disk,
 	config.MemoryAdapter: persistence.Memory,
-	config.JDBC:          persistence.PostgreSQL,
+	config.JDBC:          persistence.Database,
 	config.Replicated:    persistence.Replicated,
 }
 

@@ -2,11 +2,14 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"hopwire/internal/store/sqlstore"
 )
 
 // settings apply to each transaction. They are made once on a connection of our own, where :local
@@ -31,9 +34,34 @@ var (
 	transactionSettings = strings.ReplaceAll(settings, ":local", "true")
 )
 
+// Database is a PostgreSQL database.
+type Database struct {
+	Config *pgx.ConnConfig
+	Schema string // a search path for the tables; "" is the server's
+
+	prefix tablePrefix // set by Prepare
+}
+
+// Connect implements sqlstore.Database.
+func (d *Database) Connect(ctx context.Context, o *sqlstore.Options) (sqlstore.Conn, error) {
+	config := d.Config.Copy()
+	config.ConnectTimeout = o.ConnectTimeout(config.ConnectTimeout)
+	c, err := connect(ctx, config, o.Timeout())
+	switch {
+	case misconfigured(err):
+		return nil, sqlstore.SettingsError(oneLine(err))
+	case err != nil:
+		return nil, errors.New(oneLine(err))
+	}
+	c.db, c.opts = d, o
+	return c, nil
+}
+
 // connection sends each call as one transaction, in one round trip.
 type connection struct {
-	pgx *pgx.Conn
+	db   *Database
+	opts *sqlstore.Options
+	pgx  *pgx.Conn
 	// pooled is set behind a pooler, which may give each transaction another session of the server.
 	// Nothing is then left in a session: no setting, and no prepared statement.
 	pooled bool
@@ -56,13 +84,13 @@ func connect(ctx context.Context, config *pgx.ConnConfig, timeout time.Duration,
 	case !c.pooled:
 		_, err = conn.Exec(ctx, sessionSettings)
 	case !withoutPrepare(config): // the mode of a connection's batches cannot be changed
-		c.discard()
+		c.Discard()
 		config = config.Copy()
 		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		return connect(ctx, config, timeout)
 	}
 	if err != nil {
-		c.discard()
+		c.Discard()
 		return nil, err
 	}
 	return c, nil
@@ -72,9 +100,12 @@ func withoutPrepare(config *pgx.ConnConfig) bool {
 	return config.DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe
 }
 
-// discard closes the connection without waiting for the server.
-func (c *connection) discard() {
-	ctx, cancel := context.WithTimeout(context.Background(), firstPause)
+// Closed implements sqlstore.Conn.
+func (c *connection) Closed() bool { return c.pgx.IsClosed() }
+
+// Discard implements sqlstore.Conn.
+func (c *connection) Discard() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
 	defer cancel()
 	_ = c.pgx.Close(ctx) // the socket is closed in any case
 }
@@ -91,7 +122,7 @@ func (c *connection) send(ctx context.Context, b *pgx.Batch) error {
 	err := c.pgx.SendBatch(ctx, b).Close()
 	if err != nil && c.inTransaction() {
 		if _, err := c.pgx.Exec(ctx, `ROLLBACK`); err != nil {
-			c.discard()
+			c.Discard()
 		}
 	}
 	return err

@@ -1,46 +1,9 @@
-// Package postgres is a store in a PostgreSQL database. Several brokers may be configured with the
-// same tables: the one that holds the lease is the master, and the others wait in [Open].
+// Package postgres is the dialect of package sqlstore for PostgreSQL.
 //
-// # Tables
+// schema.sql has the tables of format 1. Each call is one transaction in one round trip, and each
+// statement takes its rows as one array for each column. Behind a connection pooler, a connection
+// keeps no state between transactions (connection.go).
 //
-// schema.sql has the tables of format 1, which hold the encodings of package record. Their names
-// begin with Options.TablePrefix and "hopwire_". ActiveMQ's own tables are never changed.
-//
-// # Writes
-//
-// Apply merges its batches in memory (plan*.go), and sends the result as one transaction in one
-// round trip (write.go). The first statement counts the transaction in hopwire_state, and fails
-// unless that row has this broker's epoch and the expected count. This has two effects:
-//
-//   - A broker that was replaced cannot write, however long it was frozen.
-//   - A transaction cannot be committed twice. If the answer to a commit is lost, the count shows
-//     whether it took effect. If the count has gone back, the database has lost confirmed writes,
-//     as an asynchronous replica does when it is promoted, and the store fails.
-//
-// A read fails in the same way unless it sees this broker's last commit, and is then repeated. So a
-// standby that lags behind cannot make messages look lost.
-//
-// While the database is unreachable, reads and writes wait and are repeated, and Space says why.
-//
-// # The lease
-//
-// The lease ends Options.Lease after its last renewal, by the database's clock. The master renews
-// it at least five times in that time, and at least once a second. By its own clock, the master
-// trusts the lease for nine tenths of that time, counted from before it sent the renewal. After
-// that [Store.Leased] is false, and the broker must send nothing to its clients and peers.
-//
-// What happens next depends on whether a slave has waited for these tables within the last day:
-//
-//   - If so, the store fails with store.ErrLeaseLost, so that the clients move to the new master.
-//   - If not, it keeps trying, and goes on when it has renewed the lease.
-//
-// A clean Close releases the lease at once, and a broker that starts again after a crash takes back
-// its own (predecessor_linux.go). A new master ends the old one's open transaction, for which both
-// must log in with the same role.
-//
-// # Limits
-//
-// A master has three sessions, a slave has one, and a snapshot has one more. Behind a connection
-// pooler they keep no state between transactions (connection.go). A message must be smaller than
-// 1 GB, which is PostgreSQL's limit for a value.
+// A new master ends the old one's open transaction, for which both must log in with the same role.
+// A message must be smaller than 1 GB, which is PostgreSQL's limit for a value.
 package postgres

@@ -5,13 +5,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"hopwire/internal/domain/message"
 )
 
 // PostgreSQL's error codes.
@@ -40,13 +37,12 @@ func sqlState(err error) string {
 	return ""
 }
 
-// isTransient reports whether an attempt that failed on conn should be repeated on a new one.
-func isTransient(err error, conn *connection) bool {
+// Transient implements sqlstore.Conn.
+func (c *connection) Transient(err error) bool {
 	if code := sqlState(err); code != "" {
 		return slices.Contains(transientStates, code[:min(2, len(code))])
 	}
-	return conn.pgx.IsClosed() || errors.Is(err, errLagging) || pgconn.Timeout(err) ||
-		errors.Is(err, context.Canceled)
+	return c.Closed() || pgconn.Timeout(err) || errors.Is(err, context.Canceled)
 }
 
 // misconfigured reports whether connecting failed because of the settings, so that a starting
@@ -74,26 +70,4 @@ func oneLine(err error) string {
 		lines[i] = strings.TrimSpace(lines[i])
 	}
 	return strings.Join(lines, "; ")
-}
-
-// errLagging is the failure of a read that has not seen this broker's last commit.
-var errLagging = errors.New("a read has reached a standby that lags behind")
-
-// lostWritesError is a database that lacks that many of this broker's commits.
-type lostWritesError int64
-
-func (e lostWritesError) Error() string {
-	return fmt.Sprintf("the database has lost the last %d confirmed writes, as after a restore"+
-		" or the promotion of an asynchronous replica; start the broker again to go on without them",
-		int64(e))
-}
-
-var errClosed = message.Errorf(message.Unavailable, "store: it is closed")
-
-func internal(format string, args ...any) error {
-	return message.Errorf(message.Internal, "store: "+format, args...)
-}
-
-func corrupt(what string, err error) error {
-	return message.Errorf(message.Corrupt, "store: %s is damaged: %w", what, err)
 }

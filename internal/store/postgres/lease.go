@@ -3,171 +3,39 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
-	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"hopwire/internal/base/rungroup"
-	"hopwire/internal/domain/message"
-	"hopwire/internal/store"
+	"hopwire/internal/store/sqlstore"
 )
 
-const (
-	// slavePoll is how often a slave looks at the lease.
-	slavePoll = 200 * time.Millisecond
-	// maxRenewal is the longest time between two renewals.
-	maxRenewal = time.Second
-	// releaseTimeout bounds the release of the lease. After a failure it simply expires.
-	releaseTimeout = time.Second
-)
-
-// errReplaced is the failure of a master that finds another broker's epoch in the database.
-var errReplaced = fmt.Errorf("%w: another broker has taken over", store.ErrLeaseLost)
-
-// lease is the master's knowledge of its lease.
-type lease struct {
-	epoch int64
-	// predecessor is the epoch of a broker that is known to have ended, or 0.
-	predecessor int64
-	unlock      func()                    // see findPredecessor
-	until       atomic.Pointer[time.Time] // until when it may be trusted
-	slaveSeen   atomic.Bool               // a slave has waited within the last day
-
-	interrupted atomic.Bool // an outage was reported, so OnWait must be called again
-}
-
-// Leased implements store.Leased.
-func (s *Store) Leased(now time.Time) bool {
-	until := *s.lease.until.Load()
-	// The monotonic clock stands still while the machine is suspended, so the wall clock counts too.
-	return now.Before(until) && now.Round(0).Before(until.Round(0)) && s.ctx.Err() == nil
-}
-
-// extend takes the lease or renews it. It returns false if another broker has it. If mayTake is
-// not set, it also returns false if another broker has had it meanwhile.
-func (s *Store) extend(ctx context.Context, conn *connection, mayTake bool) (bool, error) {
-	sent, slaveSeen := time.Now(), false
-	err := conn.queryRow(ctx, s.prefix.in(`
+// Extend implements sqlstore.Conn.
+func (c *connection) Extend(ctx context.Context, claim sqlstore.Claim,
+) (held, slaveSeen bool, err error) {
+	err = c.queryRow(ctx, c.db.prefix.in(`
 		UPDATE hopwire_lease SET epoch = $1, holder = $2, expires = clock_timestamp() + $3
 		WHERE epoch = $1 OR $4 AND (expires < clock_timestamp() OR epoch = $5)
 		RETURNING slave_seen > clock_timestamp() - interval '1 day'`),
-		s.lease.epoch, s.opts.Holder, s.opts.Lease, mayTake, s.lease.predecessor).Scan(&slaveSeen)
+		claim.Epoch, c.opts.Holder, c.opts.Lease, claim.MayTake, claim.Predecessor).Scan(&slaveSeen)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return false, nil
-	} else if err != nil {
-		return false, err
+		return false, false, nil
 	}
-	until := sent.Add(s.opts.Lease - s.opts.Lease/10) // the clocks may run at different rates
-	s.lease.slaveSeen.Store(slaveSeen)
-	s.lease.until.Store(&until)
-	return true, nil
+	return err == nil, slaveSeen, err
 }
 
-// holder is what a slave sees of the master.
-type holder struct {
-	name    string
-	expires float64 // in seconds since 1970; each renewal changes it
-}
-
-// observe reads the lease. With announce, it records that a slave waits for it.
-func (s *Store) observe(ctx context.Context, conn *connection, announce bool,
-) (h holder, err error) {
-	err = conn.queryRow(ctx, s.prefix.in(`
+// Observe implements sqlstore.Conn.
+func (c *connection) Observe(ctx context.Context, announce bool) (h sqlstore.Holder, err error) {
+	err = c.queryRow(ctx, c.db.prefix.in(`
 		WITH seen AS (
 			UPDATE hopwire_lease SET slave_seen = clock_timestamp()
 			WHERE $1 AND slave_seen < clock_timestamp() - interval '1 minute')
-		SELECT holder, extract(epoch FROM expires)::float8 FROM hopwire_lease`),
-		announce).Scan(&h.name, &h.expires)
+		SELECT holder, extract(epoch FROM expires)::text FROM hopwire_lease`),
+		announce).Scan(&h.Name, &h.Expires)
 	return h, err
 }
 
-// acquire waits until this broker has the lease.
-//
-// It counts as a slave only when it has seen a renewal, because a single broker may also wait, for
-// its own lease, after a crash. It calls OnWait after the next renewal, by which the master knows
-// of this slave.
-func (s *Store) acquire(ctx context.Context) error {
-	var last holder
-	began, renewals := time.Now(), -1
-	for reported := ""; ; _ = rungroup.Sleep(ctx, slavePoll) {
-		var taken bool
-		var h holder
-		err := s.leasing.run(ctx, 0, func(ctx context.Context, conn *connection) (err error) {
-			if taken, err = s.extend(ctx, conn, true); err == nil && !taken {
-				h, err = s.observe(ctx, conn, renewals > 0)
-			}
-			return err
-		})
-		if err != nil || taken {
-			return err
-		}
-		if s.opts.NoWait {
-			return message.Errorf(message.Unavailable, "it is in use by %s; if that broker has"+
-				" crashed, its lease ends within %v", h.name, s.opts.Lease)
-		}
-		if h != last {
-			last, renewals = h, renewals+1
-		}
-		if s.lease.interrupted.Swap(false) {
-			reported = ""
-		}
-		if reported != h.name && (renewals > 1 || time.Since(began) > 3*maxRenewal) {
-			reported = h.name
-			s.opts.OnWait(fmt.Sprintf("%s is in use by %s; waiting as slave", s.name, h.name))
-		}
-	}
-}
-
-// renew renews the lease until the store is closed or has failed.
-func (s *Store) renew(context.Context) error {
-	period := min(s.opts.Lease/5, maxRenewal)
-	if s.opts.Renewal > 0 {
-		period = min(period, s.opts.Renewal)
-	}
-	for rungroup.Sleep(s.ctx, period) == nil {
-		var held bool
-		err := s.leasing.run(s.ctx, 0, func(ctx context.Context, conn *connection) (err error) {
-			held, err = s.extend(ctx, conn, false)
-			return err
-		})
-		switch {
-		case err != nil:
-			s.fail(fmt.Errorf("cannot renew the lease: %w", err))
-		case !held:
-			s.fail(errReplaced)
-		default:
-			s.outage.setExpired(false)
-			s.opts.OnLease()
-		}
-	}
-	return nil
-}
-
-// watchLease acts when the lease runs out, whatever renew is waiting for.
-func (s *Store) watchLease(context.Context) error {
-	for s.ctx.Err() == nil {
-		left := time.Until(*s.lease.until.Load())
-		switch {
-		case left > 0:
-		case s.lease.slaveSeen.Load():
-			s.fail(fmt.Errorf("%w: it was not renewed within %v", store.ErrLeaseLost, s.opts.Lease))
-		default:
-			s.outage.setExpired(true)
-			left = slavePoll
-		}
-		_ = rungroup.Sleep(s.ctx, left)
-	}
-	return nil
-}
-
-// release lets a slave take over at once.
-func (s *Store) release() {
-	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
-	defer cancel()
-	_ = s.leasing.run(ctx, 0, func(ctx context.Context, conn *connection) error {
-		return conn.exec(ctx, s.prefix.in(
-			`UPDATE hopwire_lease SET expires = '-infinity' WHERE epoch = $1`), s.lease.epoch)
-	})
+// Release implements sqlstore.Conn.
+func (c *connection) Release(ctx context.Context, epoch int64) error {
+	return c.exec(ctx,
+		c.db.prefix.in(`UPDATE hopwire_lease SET expires = '-infinity' WHERE epoch = $1`), epoch)
 }

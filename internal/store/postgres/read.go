@@ -1,140 +1,77 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/internal/store/record"
+	"hopwire/internal/store/sqlstore"
 )
 
-// reader has the reads of a store and of a snapshot. Each is one statement, so that it sees whole
-// transactions.
-type reader struct {
-	prefix tablePrefix
-	query  func(work time.Duration, f attempt) error
-	// lastCommit returns the number of the latest commit, which a read must see.
-	lastCommit func() int64
-}
-
-// pageTime is what a slow database may need for a page.
-const pageTime = 5 * time.Second
-
-// collect returns the rows of a query.
-func collect[T any](r *reader, scan pgx.RowToFunc[T], sql string, args ...any,
-) (all []T, err error) {
-	err = r.query(pageTime, func(ctx context.Context, conn *connection) error {
-		all, err = readFresh(ctx, conn, r, scan, sql, args...)
-		return err
-	})
-	return all, err
-}
-
-// readFresh runs a query that fails unless the server which answers it has the last commit. A load
-// balancer may send it to a standby, where messages that are missing would be taken for lost.
-func readFresh[T any](ctx context.Context, conn *connection, r *reader, scan pgx.RowToFunc[T],
+// collect returns the rows of a query, which fails unless the server has commit number last.
+func collect[T any](ctx context.Context, c *connection, last int64, scan pgx.RowToFunc[T],
 	sql string, args ...any) (all []T, err error) {
-	last := r.lastCommit()
 	// The condition is evaluated once, before the query. Dividing by zero is how it can fail.
 	guarded := fmt.Sprintf(`SELECT * FROM (%s) q
 		WHERE (SELECT 1 / (commits >= $%d)::int FROM hopwire_state) = 1`, sql, len(args)+1)
-	err = conn.query(ctx, func(rows pgx.Rows) (err error) {
+	err = c.query(ctx, func(rows pgx.Rows) (err error) {
 		all, err = pgx.AppendRows([]T(nil), rows, scan)
 		return err
-	}, r.prefix.in(guarded), append(slices.Clip(args), last)...)
-	switch {
-	case sqlState(err) != divisionByZero:
-		return all, err
-	case conn.inTransaction(): // of a snapshot
-		return nil, errLagging
+	}, c.db.prefix.in(guarded), append(slices.Clip(args), last)...)
+	if sqlState(err) == divisionByZero {
+		return nil, sqlstore.ErrStale
 	}
-	// Only the primary can lock a row.
-	var commits int64
-	err = conn.queryRow(ctx, r.prefix.in(`SELECT commits FROM hopwire_state FOR SHARE`)).Scan(&commits)
-	if err == nil && commits < last {
-		return nil, lostWritesError(last - commits)
-	}
-	return nil, errLagging
+	return all, err
 }
 
-func scanEntry(row pgx.CollectableRow) (e entry, err error) {
-	var dest int64
-	var name []byte
-	err = row.Scan(&dest, &e.kind, &name, &e.value)
-	e.dest, e.name = store.DestID(dest), string(name)
+// PrimaryCommits implements sqlstore.Conn. Only the primary can lock a row.
+func (c *connection) PrimaryCommits(ctx context.Context) (commits int64, err error) {
+	err = c.queryRow(ctx, c.db.prefix.in(`SELECT commits FROM hopwire_state FOR SHARE`)).Scan(&commits)
+	return commits, err
+}
+
+// BeginSnapshot implements sqlstore.Conn. The transaction's view is fixed by its first query.
+func (c *connection) BeginSnapshot(ctx context.Context) error {
+	_, err := c.pgx.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;`+transactionSettings)
+	return err
+}
+
+func scanEntry(row pgx.CollectableRow) (e sqlstore.Entry, err error) {
+	err = row.Scan(&e.Dest, &e.Kind, &e.Name, &e.Value)
 	return e, err
 }
 
-// entries returns the entries of some kinds, ordered by destination, kind and name.
-func (r *reader) entries(kinds ...kind) ([]entry, error) {
-	return collect(r, scanEntry, `
-		SELECT dest, kind, name, value FROM hopwire_entry WHERE kind = ANY($1::int2[])
-		ORDER BY dest, kind, name`, kinds)
+// Entries implements sqlstore.Conn.
+func (c *connection) Entries(ctx context.Context, last int64, kinds []sqlstore.Kind,
+) ([]sqlstore.Entry, error) {
+	return collect(ctx, c, last, scanEntry,
+		`SELECT dest, kind, name, value FROM hopwire_entry WHERE kind = ANY($1::int2[])`, kinds)
 }
 
-// Headers implements store.Store.
-func (r *reader) Headers() (headers []store.Header, err error) {
-	all, err := r.entries(headerEntry, definitionEntry)
-	for i, e := range all {
-		if e.kind != headerEntry {
-			continue
-		}
-		h, err := record.DecodeHeader(e.dest, e.value)
-		if err == nil && h.Subscription != nil {
-			var rec []byte
-			if i+1 < len(all) && all[i+1].dest == e.dest {
-				rec = all[i+1].value
-			}
-			var d record.Definition
-			d, err = record.DecodeDefinition(rec)
-			h.Destination, *h.Subscription = d.Destination, d.Subscription
-		}
-		if err != nil {
-			return nil, corrupt(fmt.Sprintf("destination %d", e.dest), err)
-		}
-		headers = append(headers, h)
-	}
-	return headers, err
+// Values implements sqlstore.Conn.
+func (c *connection) Values(ctx context.Context, last int64, kind sqlstore.Kind, dests []int64,
+	hashes [][]byte) ([][]byte, error) {
+	return collect(ctx, c, last, pgx.RowTo[[]byte], `
+		SELECT (SELECT value FROM hopwire_entry e
+			WHERE e.dest = r.dest AND e.kind = $3 AND e.hash = r.hash)
+		FROM unnest($1::int8[], $2::bytea[]) WITH ORDINALITY r(dest, hash, n) ORDER BY n`,
+		dests, hashes, int16(kind))
 }
 
-// Meta implements store.Store.
-func (r *reader) Meta(name string) ([]byte, error) {
-	values, err := collect(r, pgx.RowTo[[]byte],
-		`SELECT value FROM hopwire_entry WHERE dest = 0 AND kind = $1 AND hash = $2`,
-		int16(metaEntry), hash(name))
-	if len(values) == 0 {
-		return nil, err
-	}
-	return values[0], nil
-}
+// selectDedup returns each peer's value with all its records appended, and each producer's window.
+const selectDedup = `
+	SELECT dest, kind, name, CASE WHEN kind = $2 THEN value || coalesce(
+		(SELECT string_agg(records, '') FROM hopwire_dedup WHERE dest = $1 AND peer = e.hash), '')
+		ELSE value END
+	FROM hopwire_entry e WHERE dest = $1 AND kind IN ($2, $3)`
 
-// MetaNames implements store.Snapshot.
-func (r *reader) MetaNames() (names []string, err error) {
-	all, err := r.entries(metaEntry)
-	for _, e := range all {
-		names = append(names, e.name)
-	}
-	return names, err
-}
-
-// Records implements store.Store.
-func (r *reader) Records() (records []store.Record, err error) {
-	all, err := r.entries(recordEntry)
-	for _, e := range all {
-		rec, err := record.DecodeKeyed(e.name, e.value)
-		if err != nil {
-			rec = store.Record{Key: e.name, Damage: corrupt(fmt.Sprintf("record %q", e.name), err)}
-		}
-		records = append(records, rec)
-	}
-	return records, err
+// Dedup implements sqlstore.Conn.
+func (c *connection) Dedup(ctx context.Context, last, dest int64) ([]sqlstore.Entry, error) {
+	return collect(ctx, c, last, scanEntry, selectDedup, dest, int16(sqlstore.PeerEntry),
+		int16(sqlstore.WindowEntry))
 }
 
 // selectPage adds up sizes, so that bodies beyond the end of the page are not read.
@@ -150,53 +87,25 @@ const selectPage = `
 			WHERE m.log <> 0 AND dest = m.log AND seq = m.log_seq LIMIT 1) l ON true) page
 	WHERE coalesce(size_before, 0) < $5::int8 ORDER BY seq`
 
-// Page implements store.Store.
-func (r *reader) Page(q store.PageRequest) ([]store.Stored, error) {
-	count, bytes := cmp.Or(int64(q.Count), math.MaxInt64), cmp.Or(q.Bytes, math.MaxInt64)
-	// No more messages than this can fit. The second extra one allows for an unreadable message.
-	count = min(count, bytes/emptySize+2)
-	page, err := collect(r, func(row pgx.CollectableRow) (store.Stored, error) {
-		return scanStored(row, q.Dest)
-	}, selectPage, int64(q.Dest), bigint(q.From), bigint(q.To), count, bytes)
-	for i, st := range page {
-		if st.Message != nil {
-			if bytes -= st.Message.Size(); bytes <= 0 {
-				return page[:i+1], nil
-			}
+// Page implements sqlstore.Conn.
+func (c *connection) Page(ctx context.Context, last int64, q sqlstore.PageQuery,
+	each func(sqlstore.MessageRow)) error {
+	var m sqlstore.MessageRow
+	_, err := collect(ctx, c, last, func(row pgx.CollectableRow) (none struct{}, err error) {
+		if err := row.Scan(&m.Seq, &m.Redelivery, &m.Expiration, &m.Log, nil); err != nil {
+			return none, err
 		}
-	}
-	return page, err
+		m.Record = row.RawValues()[4]
+		each(m)
+		return none, nil
+	}, selectPage, q.Dest, q.From, q.To, q.Count, q.Bytes)
+	return err
 }
 
-func scanStored(row pgx.CollectableRow, dest store.DestID) (store.Stored, error) {
-	var seq, expiration, log int64
-	var redelivery int32
-	if err := row.Scan(&seq, &redelivery, &expiration, &log, nil); err != nil {
-		return store.Stored{}, err
-	}
-	damaged := store.Stored{Seq: store.Seq(seq), Expiration: expiration}
-	rec := row.RawValues()[4] // not copied, because the message shares no memory with it
-	if rec == nil {
-		damaged.Damage = message.Errorf(message.Corrupt, "store: reference %d of destination %d points"+
-			" to a message that destination %d does not have", seq, dest, log)
-		return damaged, nil
-	}
-	m, err := record.DecodeMessage(rec,
-		func(uint64) ([]byte, error) { return nil, record.ErrMalformed })
-	if err != nil {
-		damaged.Damage = corrupt(fmt.Sprintf("message %d of destination %d", seq, dest), err)
-		return damaged, nil
-	}
-	return store.Stored{Seq: store.Seq(seq), Redelivery: redelivery, Message: m}, nil
-}
-
-// Expired implements store.Store.
-func (r *reader) Expired(after *store.ExpiredRef, before int64, limit int,
-) ([]store.ExpiredRef, error) {
-	if after == nil {
-		after = &store.ExpiredRef{Expiration: math.MinInt64}
-	}
-	return collect(r, func(row pgx.CollectableRow) (store.ExpiredRef, error) {
+// Expired implements sqlstore.Conn.
+func (c *connection) Expired(ctx context.Context, last int64, after store.ExpiredRef, before int64,
+	limit int) ([]store.ExpiredRef, error) {
+	return collect(ctx, c, last, func(row pgx.CollectableRow) (store.ExpiredRef, error) {
 		var expiration, dest, seq int64
 		err := row.Scan(&expiration, &dest, &seq)
 		return store.ExpiredRef{Dest: store.DestID(dest), Seq: store.Seq(seq),
@@ -204,29 +113,13 @@ func (r *reader) Expired(after *store.ExpiredRef, before int64, limit int,
 	}, `SELECT expiration, dest, seq FROM hopwire_message
 		WHERE expiration <> 0 AND (expiration, dest, seq) > ($1, $2, $3) AND expiration < $4
 		ORDER BY expiration, dest, seq LIMIT $5`,
-		after.Expiration, bigint(after.Dest), bigint(after.Seq), before, max(limit, 0))
+		after.Expiration, int64(after.Dest), int64(after.Seq), before, limit)
 }
 
-// JobTotals implements store.Store.
-func (r *reader) JobTotals() (totals []store.JobTotal, err error) {
-	all, err := r.entries(jobTotalEntry)
-	for _, e := range all {
-		t, err := record.DecodeJobTotal(e.value)
-		if err != nil {
-			return nil, corrupt("a total of scheduled messages", err)
-		}
-		totals = append(totals, t)
-	}
-	slices.SortFunc(totals, func(a, b store.JobTotal) int {
-		return a.Destination.Compare(b.Destination)
-	})
-	return totals, err
-}
-
-// jobRow is a row of hopwire_job. It has no record if it comes after the end of the page.
-type jobRow struct {
-	ID, Due int64
-	Record  []byte
+// Job implements sqlstore.Conn.
+func (c *connection) Job(ctx context.Context, last, id int64) ([]sqlstore.JobRow, error) {
+	return collect(ctx, c, last, pgx.RowToStructByPos[sqlstore.JobRow],
+		`SELECT id, due, record FROM hopwire_job WHERE id = $1`, id)
 }
 
 // selectJobs returns a page of jobs and, after it, at least the position of the next job.
@@ -238,27 +131,9 @@ const selectJobs = `
 	WINDOW w AS (ORDER BY due, id ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
 	ORDER BY due, id`
 
-// Jobs implements store.Store.
-func (r *reader) Jobs(q store.JobRequest) (page store.JobPage, err error) {
-	var rows []jobRow
-	if scan := pgx.RowToStructByPos[jobRow]; q.ID != 0 {
-		rows, err = collect(r, scan, `SELECT id, due, record FROM hopwire_job WHERE id = $1`, int64(q.ID))
-	} else {
-		bytes := cmp.Or(q.Bytes, math.MaxInt64)
-		fit := bytes/(&store.Job{Message: &message.Message{}}).Bytes() + 1
-		rows, err = collect(r, scan, selectJobs, hash(destinationName(q.Destination)), q.From.Due,
-			bigint(q.From.ID), min(cmp.Or(int64(q.Count), fit), fit)+1, q.Until, bytes)
-	}
-	for _, row := range rows {
-		if row.Record == nil {
-			page.Next = store.JobKey{Due: row.Due, ID: store.JobID(row.ID)}
-			break
-		}
-		if j, err := record.DecodeJob(store.JobID(row.ID), row.Record); err != nil {
-			page.Damaged = append(page.Damaged, corrupt(fmt.Sprintf("scheduled message %d", row.ID), err))
-		} else {
-			page.Jobs = append(page.Jobs, j)
-		}
-	}
-	return page, err
+// Jobs implements sqlstore.Conn.
+func (c *connection) Jobs(ctx context.Context, last int64, q sqlstore.JobQuery,
+) ([]sqlstore.JobRow, error) {
+	return collect(ctx, c, last, pgx.RowToStructByPos[sqlstore.JobRow], selectJobs, q.Destination,
+		q.Due, q.ID, q.Count, q.Until, q.Bytes)
 }

@@ -3,13 +3,12 @@ package postgres
 import (
 	"context"
 	"errors"
-	"slices"
-	"time"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
-	"hopwire/internal/domain/message"
-	"hopwire/internal/store"
+	"hopwire/internal/store/sqlstore"
 )
 
 // countCommit begins each write. Setting commits to NULL fails, and so aborts the transaction.
@@ -27,151 +26,132 @@ const endWriters = `
 		AND a.datname = current_database() AND a.usename = session_user AND l.pid <> pg_backend_pid()
 		AND (SELECT epoch FROM hopwire_lease) = $1`
 
-func (s *Store) endWriters(ctx context.Context, conn *connection) error {
-	return conn.exec(ctx, s.prefix.in(endWriters), s.lease.epoch, s.prefix.in("hopwire_state"))
+const (
+	deleteMessages = `
+		DELETE FROM hopwire_message m USING unnest($1::int8[], $2::int8[], $3::int8[]) r(dest, lo, hi)
+		WHERE m.dest = r.dest AND m.seq >= r.lo AND m.seq < r.hi`
+	deleteLogged = `
+		WITH gone AS (` + deleteMessages + ` RETURNING m.size)
+		UPDATE hopwire_state SET log_bytes = log_bytes - (SELECT coalesce(sum(size), 0) FROM gone)
+		RETURNING log_bytes`
+	// A statement does not see its own deletions. So a log's message is unreferenced if it has no more
+	// references than were deleted, unless it is among those that are about to get a new one.
+	deleteReferences = `
+		WITH gone AS (` + deleteMessages + ` RETURNING m.log, m.log_seq),
+		unreferenced AS MATERIALIZED (
+			SELECT log, log_seq FROM (SELECT log, log_seq, count(*) n FROM gone GROUP BY 1, 2) g
+			WHERE n = (SELECT count(*) FROM (SELECT FROM hopwire_message r
+				WHERE r.log <> 0 AND r.log = g.log AND r.log_seq = g.log_seq LIMIT n + 1) x)
+			EXCEPT SELECT * FROM unnest($4::int8[], $5::int8[])),
+		freed AS (DELETE FROM hopwire_message m USING unreferenced u
+			WHERE m.dest = u.log AND m.seq >= u.log_seq AND m.seq <= u.log_seq RETURNING m.size)
+		UPDATE hopwire_state SET log_bytes = log_bytes - (SELECT coalesce(sum(size), 0) FROM freed)
+		RETURNING log_bytes`
+	dropEntries = `DELETE FROM hopwire_entry WHERE dest = ANY($1)`
+	dropDedup   = `DELETE FROM hopwire_dedup WHERE dest = ANY($1)`
+
+	setRedelivery = `
+		UPDATE hopwire_message m SET redelivery = r.n
+		FROM unnest($1::int8[], $2::int8[], $3::int8[]) r(dest, seq, n)
+		WHERE m.dest = r.dest AND m.seq >= r.seq AND m.seq <= r.seq`
+	insertMessages = `
+		INSERT INTO hopwire_message (dest, seq, expiration, log, log_seq, size, redelivery, record)
+		SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[], $4::int8[], $5::int8[], $6::int8[],
+			$7::int8[], $8::bytea[])`
+
+	deleteEntries = `
+		DELETE FROM hopwire_entry e USING unnest($1::int8[], $2::int8[], $3::bytea[]) r(dest, kind, hash)
+		WHERE e.dest = r.dest AND e.kind = r.kind AND e.hash >= r.hash AND e.hash <= r.hash`
+	putEntries = `
+		INSERT INTO hopwire_entry (dest, kind, hash, name, value)
+		SELECT * FROM unnest($1::int8[], $2::int8[], $3::bytea[], $4::bytea[], $5::bytea[])
+		ON CONFLICT (dest, kind, hash) DO UPDATE SET value = excluded.value`
+
+	deleteDedup = `
+		DELETE FROM hopwire_dedup d
+		USING unnest($1::int8[], $2::int8[], $3::int8[], $4::bytea[]) r(dest, lo, hi, peer)
+		WHERE d.dest = r.dest AND d.peer = r.peer AND d.highest >= r.lo AND d.highest < r.hi`
+	insertDedup = `
+		INSERT INTO hopwire_dedup (dest, highest, peer, records)
+		SELECT * FROM unnest($1::int8[], $2::int8[], $3::bytea[], $4::bytea[])`
+
+	deleteJobs = `DELETE FROM hopwire_job WHERE id = ANY($1)`
+	insertJobs = `
+		INSERT INTO hopwire_job (id, due, size, destination, record)
+		SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[], $4::bytea[], $5::bytea[])`
+)
+
+var statements = [sqlstore.Changes]string{
+	sqlstore.DeleteMessages:   deleteMessages,
+	sqlstore.DeleteLogged:     deleteLogged,
+	sqlstore.DeleteReferences: deleteReferences,
+	sqlstore.DropEntries:      dropEntries,
+	sqlstore.DropDedup:        dropDedup,
+	sqlstore.SetRedelivery:    setRedelivery,
+	sqlstore.InsertMessages:   insertMessages,
+	sqlstore.DeleteEntries:    deleteEntries,
+	sqlstore.PutEntries:       putEntries,
+	sqlstore.DeleteDedup:      deleteDedup,
+	sqlstore.InsertDedup:      insertDedup,
+	sqlstore.DeleteJobs:       deleteJobs,
+	sqlstore.InsertJobs:       insertJobs,
 }
 
-// takeOver makes this broker the only one that can write. It must have the lease.
-func (s *Store) takeOver(ctx context.Context, conn *connection) error {
-	if err := s.endWriters(ctx, conn); err != nil {
-		return err
-	}
-	err := conn.queryRow(ctx, s.prefix.in(`
-		UPDATE hopwire_state SET epoch = $1 WHERE (SELECT epoch FROM hopwire_lease) = $1
-		RETURNING commits, log_bytes`), s.lease.epoch).Scan(&s.state.commits, &s.state.logBytes)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return errReplaced
-	}
-	return err
-}
-
-// Apply implements store.Store. It waits while the database is unavailable.
-func (s *Store) Apply(batches []*store.Batch) error {
-	s.applying.Lock()
-	defer s.applying.Unlock()
-	if s.ctx.Err() != nil {
-		return context.Cause(s.ctx)
-	}
-	puts := slices.ContainsFunc(batches, (*store.Batch).Puts)
-	if puts && s.full() {
-		return errFull
-	}
-	if err := s.loadWindows(s.state.missingWindows(batches)); err != nil {
-		return err
-	}
-	p := newPlan(&s.state)
-	for _, b := range batches {
-		if err := p.add(b); err != nil {
-			return err
-		}
-	}
-	after, err := s.commit(p.transaction(), puts)
-	if err != nil {
-		return err
-	}
-	s.state.counters = after
-	s.committed.Store(after.commits)
-	s.state.update(p)
-	s.usedBytes.Store(s.state.bytes + s.state.logBytes)
-	return nil
-}
-
-var errFull = message.Errorf(message.Limit, "store: the database has no space left: consume"+
-	" messages, or give it more disk space")
-
-// commit runs a transaction exactly once, and returns the counters after it. If it may be refused,
-// it does not wait for disk space.
-func (s *Store) commit(t *transaction, mayRefuse bool) (after counters, err error) {
-	inDoubt := false // an attempt was sent and has failed, possibly after its commit
-	err = s.writing.run(s.ctx, t.work, func(ctx context.Context, conn *connection) (err error) {
-		for range 2 { // the second time finds out why countCommit has failed
-			if inDoubt {
-				if after, err = s.resolve(ctx, conn); err != nil || after.commits > s.state.commits {
-					return err
-				}
-			}
-			inDoubt = true
-			if after, err = s.send(ctx, conn, t); sqlState(err) != notNullViolation {
-				break
-			}
-		}
-		if sqlState(err) == diskFull && mayRefuse && !conn.pgx.IsClosed() { // it was rolled back
-			return errFull
-		}
-		return err
-	})
-	switch {
-	case errors.Is(err, errFull):
-		until := time.Now().Add(fullFor)
-		s.fullUntil.Store(&until)
-	case err != nil:
-		s.fail(err)
-	}
-	return after, err
-}
-
-// send runs a transaction in one round trip.
-func (s *Store) send(ctx context.Context, conn *connection, t *transaction) (counters, error) {
-	after := counters{commits: s.state.commits + 1}
+// Write implements sqlstore.Conn.
+func (c *connection) Write(ctx context.Context, t *sqlstore.Transaction,
+) (logBytes int64, err error) {
+	scanLogBytes := func(row pgx.Row) error { return row.Scan(&logBytes) }
 	var b pgx.Batch
-	b.Queue(s.prefix.in(countCommit), s.lease.epoch, s.state.commits, t.logBytes).
-		QueryRow(func(row pgx.Row) error { return row.Scan(&after.logBytes) })
-	t.queue(&b, s.prefix, &after.logBytes)
-	err := conn.send(ctx, &b)
-	return after, err
+	b.Queue(c.db.prefix.in(countCommit), t.Epoch, t.Commits, t.LogBytes).QueryRow(scanLogBytes)
+	for _, st := range t.Statements {
+		var args []any
+		for _, column := range st.Numbers {
+			args = append(args, column)
+		}
+		for _, column := range st.Values {
+			args = append(args, pgtype.FlatArray[[]byte](column))
+		}
+		if st.Change == sqlstore.DeleteReferences {
+			args = append(args, t.KeptLogs, t.KeptSeqs)
+		}
+		q := b.Queue(c.db.prefix.in(statements[st.Change]), args...)
+		if st.Change == sqlstore.DeleteLogged || st.Change == sqlstore.DeleteReferences {
+			q.QueryRow(scanLogBytes)
+		}
+	}
+	err = c.send(ctx, &b)
+	switch code := sqlState(err); {
+	case code == notNullViolation:
+		return 0, sqlstore.ErrFenced
+	case code == diskFull && !c.Closed():
+		return 0, fmt.Errorf("%w: %w", sqlstore.ErrDiskFull, err)
+	}
+	return logBytes, err
 }
 
-// resolve returns the counters after an attempt with an unknown outcome.
-//
-// It writes the row instead of only reading it, for two reasons. It then waits until the attempt
-// has ended. And an attempt may be visible although a synchronous replica does not have it yet,
-// whereas a later commit waits for the replica to have both.
-func (s *Store) resolve(ctx context.Context, conn *connection) (now counters, err error) {
-	if err := s.endWriters(ctx, conn); err != nil {
-		return now, err
+// TakeOver implements sqlstore.Conn.
+func (c *connection) TakeOver(ctx context.Context, epoch int64) (sqlstore.StateRow, error) {
+	row, err := c.updateState(ctx, epoch,
+		`SET epoch = $1 WHERE (SELECT epoch FROM hopwire_lease) = $1`, epoch)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return sqlstore.StateRow{}, nil
 	}
-	var epoch int64
-	err = conn.queryRow(ctx, s.prefix.in(`
-		UPDATE hopwire_state SET commits = commits RETURNING epoch, commits, log_bytes`)).
-		Scan(&epoch, &now.commits, &now.logBytes)
-	switch {
-	case err != nil:
-		return now, err
-	case now.commits < s.state.commits:
-		return now, lostWritesError(s.state.commits - now.commits)
-	case epoch != s.lease.epoch:
-		return now, errReplaced
-	}
-	return now, nil
+	return row, err
 }
 
-// loadWindows reads producer windows into the state. One that cannot be decoded starts anew.
-func (s *Store) loadWindows(keys []windowKey) error {
-	if len(keys) == 0 {
-		return nil
+// Touch implements sqlstore.Conn.
+func (c *connection) Touch(ctx context.Context, epoch int64) (sqlstore.StateRow, error) {
+	return c.updateState(ctx, epoch, `SET commits = commits`)
+}
+
+// updateState ends the other writers, updates hopwire_state and returns its row.
+func (c *connection) updateState(ctx context.Context, epoch int64, set string, args ...any,
+) (row sqlstore.StateRow, err error) {
+	in := c.db.prefix.in
+	if err := c.exec(ctx, in(endWriters), epoch, in("hopwire_state")); err != nil {
+		return row, err
 	}
-	dests, hashes := make([]int64, len(keys)), make([][]byte, len(keys))
-	for i, key := range keys {
-		dests[i], hashes[i] = int64(key.dest), hash(producerName(key.producer))
-	}
-	var values [][]byte
-	err := s.writing.run(s.ctx, time.Duration(len(keys))*timePerRow,
-		func(ctx context.Context, conn *connection) (err error) {
-			values, err = readFresh(ctx, conn, &s.reader, pgx.RowTo[[]byte], `
-				SELECT (SELECT value FROM hopwire_entry e
-					WHERE e.dest = r.dest AND e.kind = $3 AND e.hash = r.hash)
-				FROM unnest($1::int8[], $2::bytea[]) WITH ORDINALITY r(dest, hash, n) ORDER BY n`,
-				dests, hashes, int16(windowEntry))
-			return err
-		})
-	if _, lost := errors.AsType[lostWritesError](err); lost {
-		s.fail(err)
-	}
-	if err != nil {
-		return err
-	}
-	for i, value := range values {
-		s.state.windows[keys[i]], _ = message.ParseSequenceWindow(value)
-	}
-	return nil
+	err = c.queryRow(ctx, in(`UPDATE hopwire_state `+set+` RETURNING epoch, commits, log_bytes`),
+		args...).Scan(&row.Epoch, &row.Commits, &row.LogBytes)
+	return row, err
 }

@@ -15,7 +15,7 @@ type Options struct {
 	Protocols  []string    // scheme?options of more listeners, such as "stomp"; see PortOf
 	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // store messages in the data directory instead of in memory
-	Database   *Database   // store messages in PostgreSQL; it implies Persistent
+	Database   *Database   // store messages in a database; it implies Persistent
 	Member     *Member     // store messages in a replicated store; the same
 	Connectors []Connector // network connectors
 	Attributes string      // more attributes of <broker>, as `advisorySupport="false"`
@@ -42,17 +42,21 @@ type Database struct {
 
 // adapter returns the <persistenceAdapter> element.
 func (d *Database) adapter(holder string) string {
+	driver := "org.postgresql.Driver"
+	if strings.HasPrefix(d.URL, "jdbc:mysql:") {
+		driver = "com.mysql.cj.jdbc.Driver"
+	}
 	return fmt.Sprintf(`<persistenceAdapter><jdbcPersistenceAdapter lockKeepAlivePeriod="%d">
 <dataSource><bean xmlns="http://www.springframework.org/schema/beans"
   class="org.apache.commons.dbcp2.BasicDataSource">
-<property name="driverClassName" value="org.postgresql.Driver"/><property name="url" value="%s"/>
+<property name="driverClassName" value="%s"/><property name="url" value="%s"/>
 <property name="username" value="%s"/><property name="password" value="%s"/>
 <property name="poolPreparedStatements" value="true"/></bean></dataSource>
 <locker><lease-database-locker lockAcquireSleepInterval="%d" leaseHolderId="%s"/></locker>
 <statements><statements tablePrefix="%s"/></statements>
 </jdbcPersistenceAdapter></persistenceAdapter>
-`, d.Lease.Milliseconds()/4, escape(d.URL), d.User, d.Password, d.Lease.Milliseconds(), holder,
-		d.TablePrefix)
+`, d.Lease.Milliseconds()/4, driver, escape(d.URL), d.User, d.Password, d.Lease.Milliseconds(),
+		holder, d.TablePrefix)
 }
 
 // Connector is a network connector.

@@ -1,0 +1,72 @@
+package mysql
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+
+	"hopwire/internal/store/sqlstore"
+)
+
+// format is the version of the tables that this release reads and writes.
+const format = 1
+
+// schema is the SQL that creates the tables, without a prefix.
+//
+//go:embed schema.sql
+var schema string
+
+// Prepare implements sqlstore.Conn.
+func (c *connection) Prepare(ctx context.Context) error {
+	var found int64
+	readFormat := func() error {
+		return c.send(ctx, func(r row) { found = r.number(0) }, c.in(`SELECT format FROM hopwire_state`))
+	}
+	err := readFormat()
+	if errorNumber(err) == unknownTable || err == nil && found == 0 {
+		if !c.opts.CreateTables {
+			return sqlstore.MissingTables(c.in("hopwire_state"))
+		}
+		if err := c.send(ctx, nil, c.in(schema)); err != nil {
+			return fmt.Errorf("cannot create the tables: %w", err)
+		}
+		err = readFormat()
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read table %s: %w", c.in("hopwire_state"), err)
+	}
+	return sqlstore.CheckFormat(found, format)
+}
+
+// Warnings implements sqlstore.Conn.
+func (c *connection) Warnings(ctx context.Context) (lines []string, err error) {
+	err = c.send(ctx, func(r row) {
+		// MariaDB's 3 syncs even more often than 1.
+		if flush := r.number(0); flush != 1 && flush != 3 {
+			lines = append(lines, fmt.Sprintf("the database runs with innodb_flush_log_at_trx_commit=%d,"+
+				" so a power failure can lose confirmed messages: set it to 1", flush))
+		}
+		if sync := r.number(1); sync != 1 {
+			lines = append(lines, fmt.Sprintf("the database runs with a binary log and sync_binlog=%d, so"+
+				" a power failure can lose confirmed messages: set it to 1", sync))
+		}
+	}, `SELECT @@innodb_flush_log_at_trx_commit, IF(@@log_bin, @@sync_binlog, 1)`)
+	return lines, err
+}
+
+// CountActiveMQ implements sqlstore.Conn. The case of a table's name matters on most servers, so it
+// is looked up.
+func (c *connection) CountActiveMQ(ctx context.Context, limit int) (n int, err error) {
+	var tables []string
+	err = c.send(ctx, func(r row) { tables = append(tables, string(r.bytes(0))) },
+		`SELECT table_name FROM information_schema.tables
+		WHERE table_schema = DATABASE() AND LOWER(table_name) = ?`, []byte(c.opts.ActiveMQTable))
+	for i := 0; i < len(tables) && err == nil; i++ {
+		err = c.send(ctx, func(r row) { n += int(r.number(0)) },
+			fmt.Sprintf(`SELECT COUNT(*) FROM (SELECT 1 FROM %s LIMIT %d) m`, quoteName(tables[i]), limit-n))
+	}
+	if errorNumber(err) == tableDenied {
+		return n, nil
+	}
+	return n, err
+}
