@@ -60,13 +60,29 @@ func onDatabase(kind string, o load.Options) trial {
 	}
 }
 
+// fillDatabase returns a trial that fills a queue with 100 sends in flight. There is no consumer, so
+// each message is written.
+func fillDatabase(kind string) trial {
+	return func(l *lab, k broker.Kind) figures {
+		n := l.databaseBacklog(k)
+		b := broker.Start(l.t, k, l.databaseOptions(kind, time.Minute))
+		defer discard(b)
+		return figures{fillRate: float64(n) / millis(l.fill(l.aim(windowed, b), n))}
+	}
+}
+
+// databaseBacklog returns the number of messages for a broker. ActiveMQ would take too long for all.
+func (l *lab) databaseBacklog(k broker.Kind) int {
+	if k.Real() {
+		return max(1, l.backlog/50)
+	}
+	return l.backlog
+}
+
 // takeover fills a queue with 100 sends in flight, kills the master, and measures the time until a
 // consumer has the first message from the slave.
 func takeover(l *lab, k broker.Kind) figures {
-	n := l.backlog
-	if k.Real() {
-		n = max(1, n/50)
-	}
+	n := l.databaseBacklog(k)
 	options := l.databaseOptions(postgreSQL, lease)
 	if l.tested { // nothing is measured, and a busy machine must not end the lease during the fill
 		options.Database.Lease *= 5

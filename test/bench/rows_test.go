@@ -132,6 +132,8 @@ var groups = []group{
 	{name: "mysql", rows: []row{
 		{73, "MariaDB, window of 100 unconfirmed, 1-1", new(onDatabase(mariaDB, windowed)),
 			[]line{{rate, times(10), none}, {cpu, none, none}}},
+		{74, "MariaDB, backlog of {backlog} (ActiveMQ gets a fiftieth)", new(fillDatabase(mariaDB)),
+			[]line{{fillRate, times(10), none}}},
 	}},
 	{name: "takeover", fresh: true, rows: []row{
 		{72, "PostgreSQL, lease of 2 s, backlog of {backlog} (ActiveMQ gets a fiftieth)", new(takeover),

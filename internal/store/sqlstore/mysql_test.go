@@ -141,6 +141,24 @@ func TestAReadOnlyServerIsPassedOverAndItsReadsAreNotTrusted(t *testing.T) {
 	}
 }
 
+// handlerReads returns the number of rows and index entries that the server has read so far.
+func (db *database) handlerReads() (sum int64) {
+	rows, err := db.maria.Admin.Query("SHOW GLOBAL STATUS LIKE 'Handler_read%'")
+	if err != nil {
+		db.t.Fatal(err)
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var name string
+		var n int64
+		if err := rows.Scan(&name, &n); err != nil {
+			db.t.Fatal(err)
+		}
+		sum += n
+	}
+	return sum
+}
+
 // dumpMySQL returns statements that create and fill the tables.
 func (db *database) dumpMySQL() []byte {
 	sql, err := os.ReadFile("../mysql/schema.sql")

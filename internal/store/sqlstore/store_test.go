@@ -210,20 +210,9 @@ func TestWorkOnTheHeadOfABacklogReadsOnlyTheHead(t *testing.T) {
 // rowsRead returns at least the number of rows that the server reads during work.
 func (db *database) rowsRead(b *broker, work func()) int64 {
 	if db.maria != nil {
-		count := func() (n int64) {
-			for _, way := range []string{"key", "next", "prev", "rnd", "rnd_next"} {
-				var value int64
-				row := db.maria.Admin.QueryRow("SHOW GLOBAL STATUS LIKE 'Handler_read_" + way + "'")
-				if err := row.Scan(&way, &value); err != nil {
-					db.t.Fatal(err)
-				}
-				n += value
-			}
-			return n
-		}
-		before := count()
+		first, second := db.handlerReads(), db.handlerReads() // MySQL also counts these queries
 		work()
-		return count() - before
+		return db.handlerReads() - second - (second - first)
 	}
 	work()
 	_ = b.Close() // it never fails
