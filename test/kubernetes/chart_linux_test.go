@@ -128,6 +128,7 @@ func TestHelmLintAcceptsTheChart(t *testing.T) {
 	const more = "tls.secretName=tls,tls.needClientAuth=true,metrics.serviceMonitor.enabled=true," +
 		"failover.caSecret=ca,ports.amqp=5671,image.pullSecrets={a},config.attributes.useJmx=false"
 	for _, set := range []string{"mode=mesh", more, pairSet + "," + more,
+		pairSet + ",failover.url=jdbc:mysql://db/mq", pairSet + ",failover.url=jdbc:mariadb://db/mq",
 		"mode=replicated," + more} {
 		if out, err := helm(t, "lint", "--strict", chart, "--set", set); err != nil {
 			t.Errorf("%s: %v\n%s", set, err, out)

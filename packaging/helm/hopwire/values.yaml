@@ -1,7 +1,7 @@
 # docs/start/kubernetes.md explains these values.
 
 # mesh: every pod serves clients, has its own volume, and bridges to all others.
-# failover: one pod serves clients from PostgreSQL, and the others stand by.
+# failover: one pod serves clients from a database, and the others stand by.
 # replicated: one pod serves clients, and each pod has a copy of its messages on its own volume.
 mode: mesh
 # A replicated group needs an odd number, usually 3 or 5; there, 2 means 3.
@@ -87,7 +87,8 @@ mesh:
     storageClassName: ""
 
 failover:
-  # Such as jdbc:postgresql://db:5432/hopwire. Do not put the password here.
+  # Such as jdbc:postgresql://db:5432/hopwire, or a jdbc:mysql: or jdbc:mariadb: URL.
+  # Do not put the password here.
   url: ""
   username: hopwire
   # The Secret and its key that hold the database's password.

@@ -12,7 +12,11 @@
 <beans xmlns="http://www.springframework.org/schema/beans">
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
   {{- if eq .Values.mode "failover" }}
-  <bean id="database" class="org.postgresql.ds.PGSimpleDataSource">
+  {{- $class := "org.postgresql.ds.PGSimpleDataSource" }}
+  {{- if not (hasPrefix "jdbc:postgresql:" .Values.failover.url) }}
+  {{- $class = "org.springframework.jdbc.datasource.DriverManagerDataSource" }}
+  {{- end }}
+  <bean id="database" class="{{ $class }}">
     <property name="url" value="{{ html .Values.failover.url }}"/>
     <property name="user" value="{{ html .Values.failover.username }}"/>
     <property name="password" value={{ include "hopwire.variable" "HOPWIRE_DATABASE_PASSWORD" }}/>
