@@ -61,8 +61,8 @@ func (b *builder) readDataSource(to *bean, n *spring.Node) {
 }
 
 // applyURL merges the URL with the properties. A pool passes its properties to the driver, which
-// prefers the URL, and the driver's own classes prefer their properties. In MySQL's driver it is the
-// other way round, except for the address.
+// prefers the URL, and the driver's own classes prefer their properties. In MySQL's driver it is
+// the other way round, except for the address.
 func (r *sourceReader) applyURL(class string) {
 	properties := maps.Clone(r.settings)
 	r.report(r.url.pos, r.settings.SetURL(r.url.text))

@@ -60,8 +60,8 @@ func onDatabase(kind string, o load.Options) trial {
 	}
 }
 
-// fillDatabase returns a trial that fills a queue with 100 sends in flight. There is no consumer, so
-// each message is written.
+// fillDatabase returns a trial that fills a queue with 100 sends in flight. There is no consumer,
+// so each message is written.
 func fillDatabase(kind string) trial {
 	return func(l *lab, k broker.Kind) figures {
 		n := l.databaseBacklog(k)
@@ -71,7 +71,7 @@ func fillDatabase(kind string) trial {
 	}
 }
 
-// databaseBacklog returns the number of messages for a broker. ActiveMQ would take too long for all.
+// databaseBacklog returns the number of messages for a broker. All would take ActiveMQ too long.
 func (l *lab) databaseBacklog(k broker.Kind) int {
 	if k.Real() {
 		return max(1, l.backlog/50)

@@ -21,13 +21,14 @@ func (s *Server) Replica(t testing.TB) *Server {
 	return r
 }
 
-// Follow empties a stopped server, and starts it as a replica. It gets all data from the binary log.
+// Follow empties a stopped server, and starts it as a replica. The binary log has all data.
 func (s *Server) Follow(t testing.TB, primary *Server) {
 	t.Helper()
 	s.reset(t)
 	s.replica = true
 	s.Start(t)
-	s.Exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_master_enabled = 0, rpl_semi_sync_slave_enabled = 1;
+	s.Exec(t, fmt.Sprintf(`
+		SET GLOBAL rpl_semi_sync_master_enabled = 0, rpl_semi_sync_slave_enabled = 1;
 		CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = %d, MASTER_USER = '%s',
 			MASTER_PASSWORD = '%s', MASTER_CONNECT_RETRY = 1, MASTER_USE_GTID = no;
 		START SLAVE`, primary.Port, admin, Password))
@@ -48,7 +49,8 @@ func (s *Server) Promote(t testing.TB) {
 	s.Exec(t, `STOP SLAVE IO_THREAD`)
 	s.waitTrue(t, `SELECT COUNT(*) = 1 FROM information_schema.processlist
 		WHERE state LIKE 'Slave has read all relay log%'`)
-	s.Exec(t, `STOP SLAVE; RESET SLAVE ALL; SET GLOBAL rpl_semi_sync_master_enabled = 1, read_only = 0`)
+	s.Exec(t, `STOP SLAVE; RESET SLAVE ALL;
+		SET GLOBAL rpl_semi_sync_master_enabled = 1, read_only = 0`)
 	s.replica = false
 }
 

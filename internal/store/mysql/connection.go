@@ -79,7 +79,8 @@ const settings = `
 	SET NAMES utf8mb4;`
 
 // writable is 1 on a primary. An administrator's login could write to a read-only replica, too.
-const writable = `CONCAT(@@read_only) IN ('0', 'OFF') AND CONCAT(@@innodb_read_only) IN ('0', 'OFF')`
+const writable = `CONCAT(@@read_only) IN ('0', 'OFF')
+	AND CONCAT(@@innodb_read_only) IN ('0', 'OFF')`
 
 // driverConn is the part of the driver's connection that is used. Package database/sql would only
 // add a pool, and copies of the rows.
@@ -185,7 +186,7 @@ func (c *connection) send(ctx context.Context, each func(row), sql string, args 
 		return c.cause.explain(err)
 	}
 	// Close would also read the remaining results, but whatever the context says.
-	defer rows.Close()
+	defer func() { _ = rows.Close() }() // the loop has seen any error
 	for err == nil {
 		r := make(row, len(rows.Columns()))
 		for err = rows.Next(r); err == nil; err = rows.Next(r) {

@@ -24,7 +24,8 @@ func (c *connection) Extend(ctx context.Context, claim sqlstore.Claim,
 
 // Observe implements sqlstore.Conn.
 func (c *connection) Observe(ctx context.Context, announce bool) (h sqlstore.Holder, err error) {
-	err = c.send(ctx, func(r row) { h.Name, h.Expires = string(r.bytes(0)), string(r.bytes(1)) }, c.in(`
+	scan := func(r row) { h.Name, h.Expires = string(r.bytes(0)), string(r.bytes(1)) }
+	err = c.send(ctx, scan, c.in(`
 		UPDATE hopwire_lease SET slave_seen = UTC_TIMESTAMP(6)
 		WHERE id = 1 AND ? AND slave_seen < UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE;
 		SELECT holder, expires FROM hopwire_lease`), announce)

@@ -135,7 +135,7 @@ func (c *connection) Dedup(ctx context.Context, last, dest int64) ([]sqlstore.En
 	err := r.end()
 	for i, e := range found.all {
 		if e.Kind == sqlstore.PeerEntry {
-			found.all[i].Value = append(e.Value, records[found.hashes[i]]...)
+			found.all[i].Value = slices.Concat(e.Value, records[found.hashes[i]])
 		}
 	}
 	return found.all, err

@@ -133,7 +133,8 @@ func (r *reader) Page(q store.PageRequest) ([]store.Stored, error) {
 	query := PageQuery{int64(q.Dest), bigint(q.From), bigint(q.To), count, bytes}
 	page, err := read(r, func(ctx context.Context, conn Conn, last int64,
 	) (page []store.Stored, err error) {
-		err = conn.Page(ctx, last, query, func(row MessageRow) { page = append(page, row.decode(q.Dest)) })
+		err = conn.Page(ctx, last, query,
+			func(row MessageRow) { page = append(page, row.decode(q.Dest)) })
 		return page, err
 	})
 	for i, st := range page {

@@ -23,7 +23,7 @@ type Options struct {
 	User         string // who logs in, for messages
 	TablePrefix  string
 	CreateTables bool
-	// ActiveMQTable is checked for messages that ActiveMQ has left, in lower case; "" is activemq_msgs.
+	// ActiveMQTable, in lower case, is checked for ActiveMQ's messages; "" is activemq_msgs.
 	ActiveMQTable string
 
 	Holder  string        // names this broker in the lease

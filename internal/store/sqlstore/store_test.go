@@ -179,8 +179,8 @@ func TestWorkOnTheHeadOfABacklogReadsOnlyTheHead(t *testing.T) {
 			var ops []store.Op
 			for seq := from; seq < to; seq++ {
 				ops = append(ops, put(1, seq, 0), put(2, seq, 0), reference(3, seq, 2),
-					store.Op{Kind: store.PutJob, Job: &store.Job{JobKey: store.JobKey{ID: store.JobID(seq), Due: 1},
-						Message: &message.Message{}}})
+					store.Op{Kind: store.PutJob, Job: &store.Job{
+						JobKey: store.JobKey{ID: store.JobID(seq), Due: 1}, Message: &message.Message{}}})
 			}
 			b.apply(ops...)
 		}
