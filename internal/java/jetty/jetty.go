@@ -46,7 +46,7 @@ func ParseRealm(data []byte) (*Realm, error) {
 	for _, name := range slices.Sorted(maps.Keys(lines)) {
 		switch u, err := parseUser(lines[name]); {
 		case err == nil:
-			r.users[name] = u
+			r.users[name] = u.withExactStockPassword(name)
 		case len(r.Problems) == maxProblems:
 		case strings.TrimSpace(lines[name]) == "": // the name may be a line with a password in it
 			r.Problems = append(r.Problems,
@@ -125,6 +125,18 @@ var stockLogins = [][2]string{{"admin", "admin"}, {"admin", "activemq"}, {"guest
 // IsStock reports whether a login is one that everybody knows.
 func IsStock(name, password string) bool {
 	return slices.Contains(stockLogins, [2]string{name, password})
+}
+
+// withExactStockPassword replaces the Unix hash of a stock password by that password. Many texts
+// have the same hash, such as "admin" with a NUL after it, and IsStock knows only one of them.
+func (u user) withExactStockPassword(name string) user {
+	for _, login := range stockLogins {
+		if u.crypt && login[0] == name &&
+			u.secret == sha256.Sum256([]byte(unixCrypt(login[1], u.salt))) {
+			return user{secret: sha256.Sum256([]byte(login[1])), roles: u.roles}
+		}
+	}
+	return u
 }
 
 // StockUsers returns the users who have a stock password.

@@ -65,3 +65,19 @@ func TestUnixHashesAreThoseOfLibcAndJetty(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise another text with the same hash would get past the guard against stock passwords.
+func TestTheUnixHashOfAStockPasswordAdmitsOnlyThatPassword(t *testing.T) {
+	realm, err := ParseRealm([]byte("admin: CRYPT:adpexzg3FUZAk, admin\nguest: CRYPT:" +
+		unixCrypt("password", [2]byte{'g', 'u'}) + ", user\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, login := range [][2]string{{"admin", "admin"}, {"admin", "admin\x00"},
+		{"guest", "password"}, {"guest", "password1"}} {
+		roles, ok := realm.Check(login[0], login[1])
+		if ok != IsStock(login[0], login[1]) || ok && len(roles) != 1 {
+			t.Errorf("%q: %v, %v", login, roles, ok)
+		}
+	}
+}
