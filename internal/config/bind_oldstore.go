@@ -63,6 +63,9 @@ func (b *builder) oldStore(broker, adapter *bean, name string, p *Persistence) *
 	case "kahaPersistenceAdapter":
 		old = []oldFiles{{"the Kaha store",
 			directory(filepath.Join(activeMQData, name+"-kahastore"), "directory", "dir"), kahaFiles}}
+	case "mKahaDB":
+		b.refuseOldFiles(broker, adapter, b.filteredLevelDB(adapter))
+		return adapter
 	case "journalPersistenceAdapter":
 		old = b.journalBean(adapter.node)
 		if left = b.oldStore(broker, adapter.one("persistenceAdapter"), name, p); left == nil {
@@ -126,6 +129,54 @@ func (b *builder) journalBean(adapter *spring.Node) (old []oldFiles) {
 	return old
 }
 
+// filteredLevelDB returns the places of the LevelDB stores in an mKahaDB, each of which has a
+// subdirectory. Earlier releases started beside them, so a store that exists goes on being used.
+func (b *builder) filteredLevelDB(multi *bean) (old []oldFiles) {
+	named := false
+	b.walk(multi.node, map[*spring.Node]bool{}, func(n *spring.Node) {
+		named = named || n.Name == "levelDB" || strings.Contains(n.Get("class"), ".LevelDB")
+	})
+	if !named || hasStore(plainPath(multi.text("directory"))) {
+		return nil
+	}
+	parents := append(b.directoriesIn(multi.node), filepath.Join(activeMQData, "mKahaDB"))
+	for _, parent := range parents {
+		for _, dir := range readableSubdirectories(parent) {
+			old = append(old, oldFiles{"the LevelDB store", dir, levelDBFiles})
+		}
+	}
+	return old
+}
+
+// inInstallation returns the other places that relative directories may stand for. They are below
+// ActiveMQ's working directory, which is usually its installation, bin, or the directory of a
+// service wrapper in bin.
+func (b *builder) inInstallation(old []oldFiles) (more []oldFiles) {
+	for _, root := range []string{b.directories["activemq.base"], b.directories["activemq.home"]} {
+		bin := filepath.Join(root, "bin")
+		for _, working := range append(readableSubdirectories(bin), root, bin) {
+			for _, f := range old {
+				dir := filepath.Join(working, f.dir)
+				if f.dir != "" && !filepath.IsAbs(f.dir) && isDirectory(dir) {
+					more = append(more, oldFiles{f.store, dir, f.names})
+				}
+			}
+		}
+	}
+	return more
+}
+
+func readableSubdirectories(parent string) (dirs []string) {
+	entries, _ := os.ReadDir(parent) // the callers only guess that it exists
+	for _, e := range entries {
+		dir := filepath.Join(parent, e.Name())
+		if _, err := os.ReadDir(dir); err == nil {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
 func isDirectory(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
@@ -136,7 +187,7 @@ func (b *builder) refuseOldFiles(broker, adapter *bean, old []oldFiles) bool {
 	if broker.bool("deleteAllMessagesOnStartup") {
 		return false
 	}
-	for _, f := range old {
+	for _, f := range append(old, b.inInstallation(old)...) {
 		entries, err := os.ReadDir(f.dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			b.Problem(adapter.pos, "cannot tell whether %s has messages: %v", f.store, err).

@@ -102,3 +102,46 @@ func TestAnOldStoreReportsADatabaseLocker(t *testing.T) {
 		t.Errorf("%v, %v", c, err)
 	}
 }
+
+// Hopwire is seldom started from the directory that ActiveMQ's script or service had.
+func TestARelativeOldStoreIsFoundInTheInstallation(t *testing.T) {
+	for _, working := range []string{".", "bin", "bin/linux-x86-64"} {
+		base := t.TempDir()
+		t.Chdir(t.TempDir())
+		dir := filepath.Join(base, working, "store")
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		write(t, filepath.Join(dir, "dirty.index"), nil)
+		_, err := parse(t, "", `<persistenceAdapter><levelDB directory="store"/></persistenceAdapter>`,
+			Options{Defines: map[string]string{"activemq.base": base}})
+		if !strings.Contains(fmt.Sprint(err), dir+" may have messages") {
+			t.Errorf("%s: %v", working, err)
+		}
+	}
+}
+
+func TestALevelDBStoreInsideMKahaDBIsNotLeftBehind(t *testing.T) {
+	t.Chdir(t.TempDir())
+	read := func() error {
+		_, err := parse(t, "", `<persistenceAdapter><mKahaDB directory="m">`+
+			`<filteredPersistenceAdapters><filteredKahaDB><persistenceAdapter><levelDB/>`+
+			`</persistenceAdapter></filteredKahaDB></filteredPersistenceAdapters></mKahaDB>`+
+			`</persistenceAdapter>`, Options{})
+		return err
+	}
+	if err := os.MkdirAll("m/0", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := read(); err != nil {
+		t.Errorf("without files: %v", err)
+	}
+	write(t, "m/0/0000000000000000.log", nil)
+	if err := read(); !strings.Contains(fmt.Sprint(err), "hopwire drain") {
+		t.Errorf("with files: %v", err)
+	}
+	write(t, "m/format", []byte("hopwire store 1\n"))
+	if err := read(); err != nil {
+		t.Errorf("with the store of an earlier release: %v", err)
+	}
+}
