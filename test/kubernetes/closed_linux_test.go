@@ -57,6 +57,30 @@ func TestTheNetworkPolicyOpensEachPortOnlyToItsUsers(t *testing.T) {
 	}
 }
 
+// During an upgrade, a container that restarts has the new ConfigMap and its pod's old variables.
+func TestARemovedUsersPasswordPassesToNoOtherUser(t *testing.T) {
+	t.Parallel()
+	withUsers := func(names ...string) map[string]*object {
+		var set []string
+		for i, user := range names {
+			set = append(set, fmt.Sprintf("auth.users[%d].name=%s,auth.users[%[1]d].groups={g}", i, user))
+		}
+		return render(t, strings.Join(set, ","))
+	}
+	old := withUsers("gone", "kept")["StatefulSet/"+name].Spec.Template.Spec.Containers[0]
+	file := withUsers("kept")["ConfigMap/"+name].Data["activemq.xml"]
+	var used []string
+	for _, v := range old.Env {
+		key := v.From.Secret.Key
+		if strings.HasPrefix(key, "password-") && strings.Contains(file, "'"+v.Name+"'") {
+			used = append(used, key)
+		}
+	}
+	if !slices.Equal(used, []string{"password-kept"}) {
+		t.Errorf("the new file reads %q from the old pod", used)
+	}
+}
+
 func TestAClosedMeshEnforcesRightsAndHandsOver(t *testing.T) {
 	t.Parallel()
 	inSandbox(t, func(binary string) {

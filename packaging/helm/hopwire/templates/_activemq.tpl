@@ -90,9 +90,9 @@
           <authenticationUser username="mesh" groups="brokers"
               password={{ include "hopwire.variable" "HOPWIRE_MESH_PASSWORD" }}/>
           {{- end }}
-          {{- range $i, $user := .Values.auth.users }}
+          {{- range $user := .Values.auth.users }}
           <authenticationUser username="{{ $user.name }}" groups="{{ join "," $user.groups }}"
-              password={{ include "hopwire.variable" (print "HOPWIRE_CLIENT_PASSWORD_" $i) }}/>
+              password={{ include "hopwire.variable" (include "hopwire.passwordVariable" $user) }}/>
           {{- end }}
           {{- with .Values.config.users }}{{ trim . | nindent 10 }}{{ end }}
         </users>

@@ -45,6 +45,14 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 "#{systemEnvironment['{{ . }}']}"
 {{- end -}}
 
+{{/*
+The variable with the password of a user of auth.users. It depends on the name alone, because a pod
+that an upgrade has not replaced yet reads the new file with its old variables.
+*/}}
+{{- define "hopwire.passwordVariable" -}}
+HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
+{{- end -}}
+
 {{- define "hopwire.secretVariable" -}}
 - name: {{ index . 0 }}
   valueFrom:

@@ -96,8 +96,8 @@ spec:
             {{- else }}
             {{- include "hopwire.secretVariable" (list "HOPWIRE_DATABASE_PASSWORD" .Values.failover.existingSecret .Values.failover.passwordKey) | nindent 12 }}
             {{- end }}
-            {{- range $i, $user := .Values.auth.users }}
-            {{- include "hopwire.secretVariable" (list (print "HOPWIRE_CLIENT_PASSWORD_" $i) $secret (print "password-" $user.name)) | nindent 12 }}
+            {{- range $user := .Values.auth.users }}
+            {{- include "hopwire.secretVariable" (list (include "hopwire.passwordVariable" $user) $secret (print "password-" $user.name)) | nindent 12 }}
             {{- end }}
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
