@@ -22,7 +22,8 @@ func TestKubernetesURIsUseTheDNSOrSayWhyNot(t *testing.T) {
 		"k8s://shop?podLabelValue=mq.example": {why: "can name a Service"},
 		"k8s://shop?podLabelValue=mq&port=1":  {why: "option port of k8s: is not supported"},
 	} {
-		c, err := Parse("a.xml", []byte(`<broker brokerName="a" xmlns="http://activemq.apache.org/schema/core">`+
+		c, err := Parse("a.xml", []byte(`<broker brokerName="a" `+
+			`xmlns="http://activemq.apache.org/schema/core">`+
 			`<networkConnectors><networkConnector uri="`+html.EscapeString(uri)+`"/>`+
 			`</networkConnectors></broker>`), Options{})
 		if err != nil {
