@@ -81,7 +81,7 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 				r.refuse(err.Error())
 			}
 		}
-		later := slices.Concat(later, r.changeDestinations(changed, old, now))
+		later := slices.Concat(later, r.changeDestinations(changed, now))
 		if len(later) > 0 {
 			r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 		}
@@ -95,7 +95,7 @@ func (r *reloader) apply(ctx context.Context, s *Setup) {
 
 // changeDestinations applies the changes of policies, virtual destinations and the destination
 // list, and returns those that need a restart. It runs on the loop.
-func (r *reloader) changeDestinations(changed []string, old, now *config.Broker) (later []string) {
+func (r *reloader) changeDestinations(changed []string, now *config.Broker) (later []string) {
 	b := r.b
 	report := func(text string) {
 		b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file, Text: text})
@@ -114,19 +114,9 @@ func (r *reloader) changeDestinations(changed []string, old, now *config.Broker)
 	}
 	if slices.Contains(changed, "destinations") {
 		b.core.Declare(now.Destinations)
-		text := "destination list changed"
-		if !isSubset(old.Destinations, now.Destinations) {
-			text += "; destinations that it no longer has are not deleted"
-		}
-		report(text)
+		report("destination list changed; no destination is deleted")
 	}
 	return later
-}
-
-func isSubset(some, all []message.Destination) bool {
-	return !slices.ContainsFunc(some, func(d message.Destination) bool {
-		return !slices.Contains(all, d)
-	})
 }
 
 // read loads and validates the file as a start would. It must still describe the same broker.
