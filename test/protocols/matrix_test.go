@@ -167,7 +167,8 @@ func (r route) topic() string { return "matrix." + r.from.Name() + "." + r.to.Na
 
 func (r route) subscriber(t *testing.T, p protocol) (client, func() content) {
 	t.Helper()
-	c := p.connect(t, r.to, p.name+"-from-"+r.from.Name())
+	// The id names both brokers, because an MQTT session follows its client id across the network.
+	c := p.connect(t, r.to, p.name+"-from-"+r.from.Name()+"-at-"+r.to.Name())
 	return c, c.subscribe(r.topic())
 }
 
