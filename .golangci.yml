@@ -201,7 +201,7 @@ linters:
           allow: [hopwire/internal/base/rungroup, hopwire/internal/broker/access,
             hopwire/internal/domain/message, hopwire/internal/domain/policy,
             hopwire/internal/java/jetty, hopwire/internal/manage, hopwire/internal/netio/tlsconfig$,
-            hopwire/internal/security/throttle, hopwire/internal/web]
+            hopwire/internal/security/oidc, hopwire/internal/security/throttle, hopwire/internal/web]
         fileserver:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/fileserver/**"]
@@ -265,6 +265,7 @@ linters:
             hopwire/internal/domain/policy, hopwire/internal/netio/address,
             hopwire/internal/netio/discovery, hopwire/internal/netio/tlsconfig,
             hopwire/internal/persistence/kahadb, hopwire/internal/security/jaas,
+            hopwire/internal/security/oidc,
             hopwire/internal/setup/settings, hopwire/internal/setup/topology,
             hopwire/internal/store/disk]
         # The wiring may import everything except the tools above it.

@@ -2,7 +2,8 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Helm, promtool, Chromium, Node.js and the console's npm packages.
+# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Keycloak, Helm, promtool,
+# Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -156,6 +157,16 @@ promtool() {
   rm "$to"/*.deb
 }
 
+# The build spares each start of Keycloak half a minute.
+keycloak() {
+  local to=$cache/keycloak
+  jars keycloak "Keycloak"
+  [ ! -f "$to/.built" ] || return 0
+  tar -xzf "$to"/keycloak-quarkus-dist-*.tar.gz -C "$to" --strip-components 1
+  "$to/bin/kc.sh" build --db=dev-mem >"$to/build.log" 2>&1 </dev/null || { tail -20 "$to/build.log" >&2; exit 1; }
+  touch "$to/.built"
+}
+
 # Artemis uses libaio for its journal if it finds the library.
 artemis() {
   local to=$cache/artemis
@@ -209,6 +220,7 @@ from_debian_and_maven() {
   jars joram "the JMS conformance tests"
   jars qpid "Qpid JMS"
   jars jolokia "Jolokia's agent and client"
+  keycloak
 }
 
 # These are built when they are needed, by scripts/dist.sh and make api.

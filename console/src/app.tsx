@@ -2,7 +2,7 @@
 
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { outage, overview, session } from "./api/live";
+import { leave, outage, overview, session } from "./api/live";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
 import { WrongBroker } from "./map/consoles";
@@ -122,6 +122,11 @@ function Sidebar() {
         <span class="inline">
           {session.value?.login && <Name text={session.value.user} />}
           {session.value?.readOnly && <Badge>read-only</Badge>}
+          {session.value?.singleSignOn && (
+            <Button kind="quiet" onClick={leave}>
+              Sign out
+            </Button>
+          )}
           <a href="licenses.txt">Licences</a>
         </span>
         <Button

@@ -19,6 +19,7 @@ const dialTimeout = 40 * time.Second
 type Connector struct {
 	manager      *Manager
 	dialer       Dialer
+	tokens       *tokenDialer // nil unless it logs in by token
 	opts         Options
 	state        State
 	errs         []string // the last failure of each URI; cleared when a link runs
@@ -178,6 +179,9 @@ func (c *Connector) onUp(id int, l Link, hello Hello) {
 		OnEnd:   func(err error) { c.onEnd(id, s, err) }})
 	c.session = s
 	c.enter(RemoteInfo)
+	if c.tokens != nil {
+		c.tokens.scheduleRenewal()
+	}
 	s.Start()
 }
 
@@ -236,6 +240,9 @@ func (c *Connector) onEnd(id int, s *session.Session, err error) {
 		c.lastPeer = s.Peer().ID
 	}
 	c.session = nil
+	if c.tokens != nil {
+		loop.Stop(&c.tokens.timer)
+	}
 	if c.state == Stopping {
 		c.dialID++
 		c.enter(Stopped)

@@ -15,7 +15,7 @@ const maxHeldCommands = 100
 // SetLocalLogin makes each link wait for a login, whose result replaces Options.As. If it fails,
 // the connector retries as after any other failure.
 func (c *Connector) SetLocalLogin(login LocalLogin) {
-	c.dialer = loginDialer{c.manager.dialer, c, login}
+	c.dialer = loginDialer{c.dialer, c, login}
 }
 
 // LocalUser returns the user of the current or last link on its own broker, or nil.

@@ -3,6 +3,7 @@ package broker
 import (
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -27,6 +28,8 @@ type Connection struct {
 
 	barred      error         // why it may not log in
 	loginNumber uint64        // the position of its last ConnectionInfo among those of all connections
+	expiry      loop.Timer    // set while it is logged in by token
+	renewing    bool          // a new token is being checked
 	lastActive  time.Duration // monotonic
 	// lastDelivered is the field of the connection's RemoveInfo; it applies to all its consumers.
 	lastDelivered int64
@@ -267,6 +270,7 @@ func (c *Connection) release() {
 	if !cn.Opened {
 		return
 	}
+	loop.Stop(&c.expiry)
 	c.transactions.Close()
 	c.consumers.CloseAll(c.lastDelivered)
 	c.lastDelivered = message.LastDeliveredUnknown

@@ -36,6 +36,10 @@ func (c *Connection) LogsInByCertificate() bool {
 // login executes a ConnectionInfo.
 func (c *Connection) login(info *message.ConnectionInfo) {
 	l := &c.b.logins
+	if c.IsRenewal(info) {
+		c.renew(info)
+		return
+	}
 	if c.conn.Opened && info.ID == c.conn.ID {
 		c.conn.Answer(info, nil)
 		return
@@ -64,9 +68,7 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 	finish func(*message.ConnectionInfo, message.Principal, error)) {
 	l := &c.b.logins
 	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
-	from := c.conn.Remote
-	login := access.Login{UserName: info.UserName, Password: info.Password, Host: from.Host(),
-		TLS: from.TLS, Certificates: from.PeerCertificates}
+	login := c.loginOf(info)
 	other, hasOther := login, false
 	if out, ok := c.conn.Out.(conn.AmbiguousLogin); ok {
 		other.UserName, other.Password, hasOther = out.OtherLogin()
@@ -101,6 +103,12 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 		return
 	}
 	finish(info, principal, err)
+}
+
+func (c *Connection) loginOf(info *message.ConnectionInfo) access.Login {
+	from := c.conn.Remote
+	return access.Login{UserName: info.UserName, Password: info.Password, Host: from.Host(),
+		TLS: from.TLS, Certificates: from.PeerCertificates}
 }
 
 // checkLogin makes the checks that do not depend on the user.
@@ -143,7 +151,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 		err = c.register(info, as)
 	}
 	if err != nil {
-		of := "user " + info.UserName
+		of := "user " + access.ShownName(info.UserName)
 		if chain := cn.Remote.PeerCertificates; len(chain) > 0 {
 			of += ", certificate " + chain[0].Subject.String()
 		}
@@ -214,6 +222,9 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 	}
 	cn.Info = new(*info)
 	cn.Info.Password = ""
+	if !as.Expires.IsZero() { // advisories must not show the name that came with a token
+		cn.Info.UserName = as.User
+	}
 	if info.ClientIP == "" { // advisories show it
 		cn.Info.ClientIP = cn.Remote.Address
 	}
@@ -221,6 +232,7 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Address)
 	b.conns.Add(cn)
 	b.connections[cn] = c
+	c.watchExpiry()
 	return nil
 }
 

@@ -18,6 +18,7 @@ type httpFlags struct {
 	// HTTP is a pointer so that an empty value, as from an unset variable, is noticed.
 	HTTP     *string  `name:"http" env:"HOPWIRE_HTTP" placeholder:"ADDRESS" help:"@startHTTP"`
 	Users    string   `name:"http-users" env:"HOPWIRE_HTTP_USERS" placeholder:"FILE" help:"@httpUsers"`
+	Realm    string   `name:"http-realm" env:"HOPWIRE_HTTP_REALM" placeholder:"NAME" help:"@httpRealm"`
 	Stock    bool     `name:"http-allow-stock-passwords" help:"@startHTTPStock"`
 	KeyStore string   `name:"http-key-store" placeholder:"FILE" help:"@startHTTPKeys"`
 	KeyFile  string   `name:"http-key-file" placeholder:"FILE" help:"@startHTTPKeyFile"`
@@ -35,7 +36,7 @@ const keyStorePasswordVariable = "HOPWIRE_HTTP_KEY_STORE_PASSWORD"
 
 // httpOptions converts the flags. The default broker, without files, has a console unasked.
 func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
-	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, StockPasswords: f.Stock,
+	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, Realm: f.Realm, StockPasswords: f.Stock,
 		KeyStore: f.KeyStore, KeyStorePassword: os.Getenv(keyStorePasswordVariable),
 		KeyFile: f.KeyFile, Hosts: f.Hosts, PublicURL: f.URL, Messages: f.Messages,
 		FileServer: f.Files}
@@ -53,6 +54,9 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	switch {
 	case f.URL != "" && files > 1:
 		return o, command.UsageError("--http-public-url is the address of one broker; name one file")
+	case f.Users != "" && f.Realm != "":
+		return o, command.UsageError("--http-users and --http-realm exclude each other; a realm can" +
+			" have passwords too")
 	case f.KeyFile != "" && f.KeyStore == "":
 		return o, command.UsageError("--http-key-file needs the certificate; add --http-key-store FILE")
 	case f.HTTP == nil && files == 0:
@@ -71,7 +75,7 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 // printUnusedHTTP reports flags for a port that no broker has.
 func (f *httpFlags) printUnusedHTTP(out io.Writer, setups []*hopwire.Setup) {
 	given := f.Users != "" || f.Stock || f.KeyStore != "" || len(f.Hosts) > 0 || f.Messages ||
-		f.URL != "" || f.Files != ""
+		f.URL != "" || f.Files != "" || f.Realm != ""
 	if given && f.HTTP == nil && !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
 		return len(s.HTTPURLs()) > 0
 	}) {

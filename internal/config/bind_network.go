@@ -139,6 +139,7 @@ func (b *builder) network(n *bean) *Network {
 	if n.has("remotePassword") {
 		out.RemotePassword = n.raw("remotePassword")
 	}
+	out.Token = b.tokenClient(n, out)
 	out.WeighConsumers = strings.EqualFold(n.text("conduitWeight"), "consumers")
 	out.Unbalanced = !n.bool("balanceQueues")
 	out.NoTTL = !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")

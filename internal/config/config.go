@@ -33,6 +33,8 @@ type Options struct {
 	OneHop bool
 	// HasLogin says that the caller adds a login, which every client then needs.
 	HasLogin bool
+	// WebRealm names a realm of login.config for Config.WebRealm; "" for none.
+	WebRealm string
 	// LookupEnv finds environment variables; default os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
 	// ReadFile reads the file and its property files. The default reads regular files and pipes of up
@@ -87,6 +89,7 @@ type Config struct {
 	CompatGiven bool   // false if Compat is the default
 	Brokers     []*Broker
 	Web         *Web     // nil if the file has no web server that can be served
+	WebRealm    *JAAS    // nil without Options.WebRealm
 	Notices     []Notice // in file order
 	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
 	// that is not called conf.

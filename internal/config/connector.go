@@ -47,6 +47,7 @@ type Network struct {
 	UserName, Password string // for the local broker, and by default for the remote one
 	// RemoteUserName and RemotePassword are set if the file has either of them.
 	RemoteUserName, RemotePassword string
+	Token                          *TokenClient // nil unless it logs in by token
 
 	Duplex                           bool
 	StaticBridge                     bool

@@ -58,6 +58,10 @@ func (b *builder) file(root *spring.Node, c *Config) {
 	if console != nil {
 		c.Web = b.web(console, run)
 	}
+	if b.opts.WebRealm != "" {
+		c.WebRealm = b.loginConfig(run.Pos)
+		c.WebRealm.PasswordRealm = b.opts.WebRealm
+	}
 	for _, other := range c.Brokers {
 		if other != run {
 			b.notStarted(other.Pos, "broker "+other.Name, run.Name)

@@ -15,6 +15,7 @@ import (
 // networkConnector is a <networkConnector> at run time. It belongs to the loop.
 type networkConnector struct {
 	*config.Network
+	login           settings.BridgeLogin
 	addedByOperator bool // added by an operator, not by the file
 	started         bool
 	discovery       discoveryState // only for a connector with a discovery Agent
@@ -47,7 +48,7 @@ func (b *Broker) makeConnectors() error {
 
 // makeNetwork creates a network connector, with a bridge for each peer that it lists.
 func (b *Broker) makeNetwork(c *config.Network) (*networkConnector, error) {
-	n := &networkConnector{Network: c}
+	n := &networkConnector{Network: c, login: settings.NewBridgeLogin(c, b.log)}
 	for _, l := range n.Links {
 		if _, err := b.makeBridge(n, l); err != nil {
 			return nil, err
@@ -69,7 +70,8 @@ func (b *Broker) makeBridge(n *networkConnector, l config.Link) (*bridgeConnecto
 	if c.Connector, err = b.bridgeManager.Connector(c.options); err != nil {
 		return nil, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)
 	}
-	if login := b.localLogin(n.Network); login != nil {
+	n.login.SupplyTokens(b.group.Context(), c.Connector, b.background)
+	if login := b.localLogin(n); login != nil {
 		c.SetLocalLogin(login)
 	}
 	b.connectors = append(b.connectors, c)

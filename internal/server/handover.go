@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/transport"
+	"hopwire/internal/setup/settings"
 )
 
 // InProcessURI is the address at which Broker.Connect reaches the broker itself.
@@ -54,11 +56,11 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 
 // Peer is a Hopwire broker to which a bridge is running, with that bridge's logins.
 type Peer struct {
-	Name                     string
-	ID                       message.BrokerID
-	URI                      string // for Connect; its options may hold secrets
-	User, Password           string // at the peer
-	LocalUser, LocalPassword string // at this broker
+	Name            string
+	ID              message.BrokerID
+	URI             string // for Connect; its options may hold secrets
+	User, LocalUser string // at the peer, and at this broker
+	Passwords       settings.BridgeLogin
 }
 
 // Peers lists the Hopwire brokers to which this broker's network connectors have a link.
@@ -70,12 +72,8 @@ func (b *Broker) Peers(ctx context.Context) ([]Peer, error) {
 			if s.State != bridge.Running || !s.Hopwire {
 				continue
 			}
-			p := Peer{Name: s.Peer.Name, ID: s.Peer.ID, URI: s.URI, User: n.UserName,
-				Password: n.Password, LocalUser: n.UserName, LocalPassword: n.Password}
-			if n.RemoteUserName != "" || n.RemotePassword != "" {
-				p.User, p.Password = n.RemoteUserName, n.RemotePassword
-			}
-			out = append(out, p)
+			out = append(out, Peer{Name: s.Peer.Name, ID: s.Peer.ID, URI: s.URI,
+				User: cmp.Or(n.RemoteUserName, n.UserName), LocalUser: n.UserName, Passwords: n.login})
 		}
 		done(out, nil)
 	})

@@ -47,7 +47,7 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 			warnings = append(warnings, a.String())
 		}
 		return warnings, nil
-	case o.Address != "" || o.Users != "" || o.KeyStore != "":
+	case o.Address != "" || o.Users != "" || o.Realm != "" || o.KeyStore != "":
 		return nil, fmt.Errorf("%w: HTTP: %w", ErrRefused, err)
 	}
 	return []string{fmt.Sprintf("%s: %v%s", plan.Pos, err, withoutHTTP)}, nil
@@ -63,8 +63,9 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	o := &s.options.HTTP
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows, Messages: o.Messages,
-		Log: b.log, NotReady: func() string { return h.notReady(b, waiting) },
-		NotLive: func() string { return h.notLive(b) }}
+		PublicURL: o.PublicURL, Log: b.log,
+		NotReady: func() string { return h.notReady(b, waiting) },
+		NotLive:  func() string { return h.notLive(b) }}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
 		if p.Keys != nil {
@@ -97,7 +98,8 @@ func (h *httpPort) setUpLogin() {
 	h.options.Login = &web.Login{Users: settings.UsersFile(h.plan.Users), Admins: h.plan.Admins,
 		Readers: h.plan.Readers, StockPasswords: h.asked.StockPasswords}
 	if h.plan.JAAS != nil {
-		h.options.Login.Users = settings.JAAS(ctx, h.plan.JAAS)
+		realm := settings.JAAS(ctx, h.plan.JAAS)
+		h.options.Login.Users, h.options.Login.SignOn = realm, realm.SignOn()
 	}
 }
 

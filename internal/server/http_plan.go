@@ -34,6 +34,9 @@ type HTTPOptions struct {
 	// Users is the path of a file with lines NAME: PASSWORD, ROLE. Users with the role admin may
 	// change the broker, and all others may read. An address other than loopback needs users.
 	Users string
+	// Realm names a realm of login.config that checks the logins in place of Users. Its groups admin
+	// and admins may change the broker, and viewer and viewers may read.
+	Realm string
 	// StockPasswords accepts ActiveMQ's well-known passwords, such as admin, from other machines.
 	StockPasswords bool
 	// KeyStore is the path of a JKS, PKCS#12 or PEM file, and turns on TLS. KeyFile has the private
@@ -84,6 +87,10 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 	if o.Users != "" {
 		plan.Users, plan.JAAS = o.Users, nil
 		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{web.AnyRole}
+	}
+	if o.Realm != "" {
+		plan.Users, plan.JAAS = "", s.config.WebRealm
+		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{"viewer", "viewers"}
 	}
 	if o.FileServer != "" {
 		files := *cmp.Or(plan.Files, &config.WebFiles{})

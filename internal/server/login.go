@@ -71,7 +71,7 @@ func (b *Broker) watchDirectory(ctx context.Context) error {
 }
 
 // localLogin returns the login of a connector's bridges to this broker, or nil if they need none.
-func (b *Broker) localLogin(n *config.Network) bridge.LocalLogin {
+func (b *Broker) localLogin(n *networkConnector) bridge.LocalLogin {
 	login := b.localUser(n)
 	if b.identities.ldap == nil {
 		return login
@@ -85,7 +85,7 @@ func (b *Broker) localLogin(n *config.Network) bridge.LocalLogin {
 	}
 }
 
-func (b *Broker) localUser(n *config.Network) bridge.LocalLogin {
+func (b *Broker) localUser(n *networkConnector) bridge.LocalLogin {
 	ids := &b.identities
 	switch {
 	case ids.jaas != nil:
@@ -93,16 +93,20 @@ func (b *Broker) localUser(n *config.Network) bridge.LocalLogin {
 		return nil
 	default:
 		return func(_ bridge.Hello, done func(*message.Principal, error)) {
-			done(settings.LocalUser(n, ids.simple), nil)
+			done(settings.LocalUser(n.Network, ids.simple), nil)
 		}
 	}
 	// As in ActiveMQ, the certificate of this login is the one that the peer presented.
 	return func(peer bridge.Hello, done func(*message.Principal, error)) {
-		login := access.Login{UserName: n.UserName, Password: n.Password,
-			TLS: len(peer.PeerCertificates) > 0, Certificates: peer.PeerCertificates}
+		login := access.Login{UserName: n.UserName, TLS: len(peer.PeerCertificates) > 0,
+			Certificates: peer.PeerCertificates}
 		var p message.Principal
 		var err error
-		b.background(func() { p, err = ids.jaas.Authenticate(login) }, func() {
+		b.background(func() {
+			if login.Password, err = n.login.Local(b.group.Context()); err == nil {
+				p, err = ids.jaas.Authenticate(login)
+			}
+		}, func() {
 			if err != nil {
 				err = errors.New(access.Explain(err))
 			}

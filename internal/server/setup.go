@@ -93,7 +93,7 @@ func Parse(path, text string, o Options) (*Setup, error) {
 
 func (o Options) config() config.Options {
 	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop,
-		HasLogin: o.User != ""}
+		HasLogin: o.User != "", WebRealm: o.HTTP.Realm}
 }
 
 func newSetup(c *config.Config, o Options) (*Setup, error) {

@@ -227,12 +227,13 @@ func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 // Without authentication a bridge has as few rights as a client.
 func TestAuthorizationLimitsABridgeWithoutAuthenticationToo(t *testing.T) {
 	n, b := &config.Network{UserName: "net"}, &Broker{}
-	if b.localLogin(n) != nil {
+	if b.localLogin(&networkConnector{Network: n}) != nil {
 		t.Error("without authorization a bridge logs in to its own broker")
 	}
 	var as *message.Principal
 	b.identities.rights = &security.Map{}
-	b.localLogin(n)(bridge.Hello{}, func(p *message.Principal, _ error) { as = p })
+	login := b.localLogin(&networkConnector{Network: n})
+	login(bridge.Hello{}, func(p *message.Principal, _ error) { as = p })
 	if as == nil || as.User != "" {
 		t.Errorf("with authorization alone it is %+v", as)
 	}

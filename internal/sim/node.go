@@ -189,6 +189,9 @@ func (n *Node) Authenticate(l access.Login) (message.Principal, error) {
 	if n.locked && user == bridgeUser {
 		return message.Principal{}, message.Errorf(message.Denied, "bridges are not let in")
 	}
+	if life := tokenLife(l.Password); life > 0 {
+		return message.Principal{User: user, Expires: time.UnixMilli(n.process.env.Wall()).Add(life)}, nil
+	}
 	if users := n.options.Authenticator; users != nil && user != trustedUser {
 		return users.Authenticate(l)
 	}
@@ -285,6 +288,7 @@ func (p *process) connector(o bridge.Options) {
 	if err != nil {
 		panic(fmt.Sprintf("sim: connector %s of %s: %v", o.Name, p.node.cfg.Name, err))
 	}
+	p.supplyTokens(c, o.RemotePassword)
 	p.connectors = append(p.connectors, c)
 	p.env.post(c.Start)
 }

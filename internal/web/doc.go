@@ -8,7 +8,7 @@
 //  2. The client's address, if only some are allowed.
 //  3. The page that has caused the request, against cross-site request forgery (origin.go).
 //  4. The login. Without one, the client must be on this machine and name it as the Host, against
-//     DNS rebinding (login.go).
+//     DNS rebinding (login.go). A browser may be sent to an identity provider (signon.go).
 //  5. A free slot among the concurrent requests of its kind (routes.go).
 //
 // The file server has its own roles and slots, and also takes a login in the path (files.go).

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/java/jetty"
 	"hopwire/internal/manage"
+	"hopwire/internal/security/oidc"
 	"hopwire/internal/security/throttle"
 	"hopwire/internal/web/api"
 )
@@ -27,6 +29,8 @@ const AnyRole = "*"
 // Login has the users and roles of a server. A user's roles are the groups of the principal.
 type Login struct {
 	Users access.Authenticator
+	// SignOn gets the tokens of browsers, which Users then checks. It may be nil.
+	SignOn *oidc.SignOn
 	// Admins are the roles that may change the broker, and Readers those that may only read.
 	Admins, Readers []string
 	// StockPasswords accepts ActiveMQ's well-known passwords from other machines too.
@@ -40,27 +44,53 @@ type refusal struct {
 }
 
 func (x *refusal) write(w http.ResponseWriter) {
-	if x.status == http.StatusUnauthorized {
-		w.Header().Set("WWW-Authenticate", `Basic realm="ActiveMQRealm", charset="UTF-8"`)
-	}
 	api.WriteProblem(w, x.status, x.detail)
+}
+
+// refuse answers a request that is not admitted, and says how to log in if that is the reason.
+func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
+	if x.status != http.StatusUnauthorized {
+		x.write(w)
+		return
+	}
+	sso := s.logins.signOn
+	if sso != nil && sso.wants(r) {
+		http.Redirect(w, r, sso.base(r)+"sso/login", http.StatusFound)
+		return
+	}
+	challenge := `Basic realm="ActiveMQRealm", charset="UTF-8"`
+	// A browser answers Basic with a dialog, also when the console's session has ended.
+	if _, isBearer := bearerOf(r); isBearer ||
+		sso != nil && isBrowser(r) && !r.URL.Query().Has("password") {
+		challenge = `Bearer realm="ActiveMQRealm"`
+	}
+	w.Header().Set("WWW-Authenticate", challenge)
+	x.write(w)
 }
 
 func forbidden(format string, args ...any) *refusal {
 	return &refusal{http.StatusForbidden, fmt.Sprintf(format, args...)}
 }
 
-// admit checks a request, and returns its context with the operator and the rights.
+// checkSource refuses a request for the address or the page that it comes from.
+func (s *Server) checkSource(r *http.Request, trust trust) *refusal {
+	if from := addressOf(r.RemoteAddr); s.options.Allows != nil && !s.options.Allows(from) {
+		return forbidden("the InetAccessHandler in the broker's Jetty files does not allow the"+
+			" address %s", from)
+	}
+	if trust == foreign {
+		return forbidden("requests from other sites are refused; a script can leave out" +
+			" the Origin header, and --http-host allows a name")
+	}
+	return nil
+}
+
+// admit checks a request's login, and returns its context with the operator and the rights.
 func (s *Server) admit(r *http.Request, l *logins,
 ) (_ context.Context, session api.Session, _ *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
-	if s.options.Allows != nil && !s.options.Allows(from) {
-		return nil, session, forbidden("the InetAccessHandler in the broker's Jetty files does not"+
-			" allow the address %s", from)
-	}
-	if trust == foreign {
-		return nil, session, forbidden("requests from other sites are refused; a script can leave out" +
-			" the Origin header, and --http-host allows a name")
+	if refused := s.checkSource(r, trust); refused != nil {
+		return nil, session, refused
 	}
 	operator := "HTTP client " + from.String()
 	if l != nil {
@@ -90,12 +120,43 @@ type logins struct {
 	throttled access.Authenticator
 	cache     *loginCache // behind throttled
 	scope     scope
+	signOn    *signOn // nil without single sign-on
 }
 
 func newLogins(ctx context.Context, l *Login, log *slog.Logger) *logins {
 	// The cache is behind the throttle. In front of it, it would confirm guesses without delay.
 	cache := &loginCache{next: l.Users, log: log, salt: rand.Text(), known: map[digest]cached{}}
-	return &logins{l, throttle.New(ctx, cache), cache, forBroker}
+	return &logins{Login: l, throttled: throttle.New(ctx, cache), cache: cache}
+}
+
+func bearerOf(r *http.Request) (token string, given bool) {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
+}
+
+func loginOf(r *http.Request, user, password string) access.Login {
+	return access.Login{UserName: user, Password: password, Host: addressOf(r.RemoteAddr).String()}
+}
+
+// credentials returns the credentials of a request as they are at the time, and whether there are
+// any. Those of a browser's session change.
+type credentials func() (_ access.Login, given bool)
+
+// credentialsOf reads the credentials of a request. A token counts as a password.
+func (l *logins) credentialsOf(r *http.Request) credentials {
+	user, password, given := r.BasicAuth()
+	if token, isBearer := bearerOf(r); isBearer {
+		password, given = token, true
+	}
+	login := loginOf(r, user, password)
+	if given || l.signOn == nil {
+		return func() (access.Login, bool) { return login, given }
+	}
+	key := l.signOn.keyOf(r)
+	return func() (access.Login, bool) {
+		login.Password = l.signOn.token(key)
+		return login, login.Password != ""
+	}
 }
 
 // check returns the session of a request. local says whether it comes from this machine.
@@ -103,25 +164,28 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	unauthorized := func(detail string) (api.Session, *refusal) {
 		return api.Session{}, &refusal{http.StatusUnauthorized, detail}
 	}
-	user, password, given := r.BasicAuth()
+	login, given := l.credentialsOf(r)()
 	if !given {
 		return unauthorized("a user name and password are required")
 	}
 	strict := !local && !l.StockPasswords
 	// Before the check, so that the answer does not reveal whether the password is in use.
-	if strict && jetty.IsStock(user, password) {
+	if strict && jetty.IsStock(login.UserName, login.Password) {
 		return unauthorized("ActiveMQ's stock passwords work only from the broker's own machine;" +
 			" change the password, or start the broker with --http-allow-stock-passwords")
 	}
-	p, err := l.throttled.Authenticate(access.Login{UserName: user, Password: password,
-		Host: addressOf(r.RemoteAddr).String()})
+	p, err := l.throttled.Authenticate(login)
 	switch {
 	case message.KindOf(err) == message.Unavailable:
 		return api.Session{}, &refusal{http.StatusTooManyRequests, err.Error()}
+	case err != nil && l.cache.IsToken(login):
+		return unauthorized("the token is not valid; the broker's log has the reason")
 	case err != nil, p.Guest && strict:
 		return unauthorized("the user name or password is wrong")
 	}
-	return l.sessionOf(p)
+	session, refused := l.sessionOf(p)
+	session.SingleSignOn = l.signOn != nil && r.Header.Get("Authorization") == ""
+	return session, refused
 }
 
 // sessionOf returns the session of a user whose password is right.
@@ -156,10 +220,9 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 func (l *logins) watch(parent context.Context, r *http.Request, admitted api.Session,
 ) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(parent)
-	user, password, _ := r.BasicAuth()
-	login := access.Login{UserName: user, Password: password, Host: addressOf(r.RemoteAddr).String()}
+	current := l.credentialsOf(r)
 	first := time.AfterFunc(recheckPeriod, func() {
-		for l.stillAdmits(login, admitted) {
+		for l.stillAdmits(current, admitted) {
 			if rungroup.Sleep(ctx, recheckPeriod) != nil {
 				return
 			}
@@ -177,7 +240,11 @@ func (l *logins) watch(parent context.Context, r *http.Request, admitted api.Ses
 
 // stillAdmits bypasses the throttle. The password is no guess, and the guesses of others must
 // neither end a request nor prolong it.
-func (l *logins) stillAdmits(login access.Login, admitted api.Session) bool {
+func (l *logins) stillAdmits(current credentials, admitted api.Session) bool {
+	login, given := current()
+	if !given {
+		return false
+	}
 	p, err := l.cache.Authenticate(login)
 	if err != nil {
 		return false
@@ -205,8 +272,28 @@ type loginCache struct {
 	log  *slog.Logger
 	salt string
 
-	mu    sync.Mutex
-	known map[digest]cached
+	mu     sync.Mutex
+	known  map[digest]cached
+	logged time.Time // of the last failure that the throttle does not slow
+}
+
+// IsToken implements access.TokenAuthenticator.
+func (c *loginCache) IsToken(l access.Login) bool {
+	tokens, ok := c.next.(access.TokenAuthenticator)
+	return ok && tokens.IsToken(l)
+}
+
+// logFailure logs a failed login. Of those that the throttle does not slow, it logs one a second.
+func (c *loginCache) logFailure(address, why string, unthrottled bool) {
+	c.mu.Lock()
+	skip := unthrottled && time.Since(c.logged) < time.Second
+	if unthrottled && !skip {
+		c.logged = time.Now()
+	}
+	c.mu.Unlock()
+	if !skip {
+		c.log.Warn("HTTP login failed", "address", address, "error", fmt.Sprintf("%.500s", why))
+	}
 }
 
 // Authenticate implements access.Authenticator.
@@ -220,8 +307,7 @@ func (c *loginCache) Authenticate(l access.Login) (message.Principal, error) {
 	}
 	p, err := c.next.Authenticate(l)
 	if err != nil {
-		c.log.Warn("HTTP login failed", "address", l.Host, "error",
-			fmt.Sprintf("%.300s", access.Explain(err)))
+		c.logFailure(l.Host, access.Explain(err), c.IsToken(l))
 		return p, err
 	}
 	c.mu.Lock()
@@ -229,6 +315,10 @@ func (c *loginCache) Authenticate(l access.Login) (message.Principal, error) {
 	if len(c.known) >= maxCached {
 		clear(c.known)
 	}
-	c.known[key] = cached{p, time.Now().Add(cacheTime)}
+	until := time.Now().Add(cacheTime)
+	if !p.Expires.IsZero() && p.Expires.Before(until) {
+		until = p.Expires
+	}
+	c.known[key] = cached{p, until}
 	return p, nil
 }

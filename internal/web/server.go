@@ -36,6 +36,8 @@ type Options struct {
 	Login *Login
 	// Hosts are further names of this server, such as that of a proxy in front of it.
 	Hosts []string
+	// PublicURL is the address to which single sign-on returns; "" for that of each request.
+	PublicURL string
 	// Allows reports whether a client's address may use the server. nil allows all.
 	Allows func(netip.Addr) bool
 	// Messages turns on /api/message.
@@ -78,6 +80,7 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 		ErrorLog: log.New(errorLog{o.Log}, "", 0), ConnContext: withConn}
 	if o.Login != nil {
 		s.logins = newLogins(s.group.Context(), o.Login, o.Log)
+		s.logins.signOn = newSignOn(s.group.Context(), s.logins, o.PublicURL)
 	}
 	var listeners []net.Listener
 	open := newConnections()
@@ -163,9 +166,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.serveFiles(w, r)
 		return
 	}
+	if s.logins != nil && s.logins.signOn != nil && strings.HasPrefix(r.URL.Path, signOnPrefix) {
+		s.serveSignOn(w, r)
+		return
+	}
 	ctx, admitted, refused := s.admit(r, s.logins)
 	if refused != nil {
-		refused.write(w)
+		s.refuse(w, r, refused)
 		return
 	}
 	if r.ContentLength > api.MaxBodyBytes {

@@ -65,6 +65,8 @@ func kubeAPIServer() probe {
 
 func promtool() probe { return program("promtool", filepath.Join(Cache(), "promtool", "promtool")) }
 
+func keycloak() probe { return javaDirectory(filepath.Join(Cache(), "keycloak"), ".built") }
+
 func mosquitto(name string) probe { return program(name, "/usr/sbin/"+name) }
 
 // pythonModule looks for a module in Debian's Python, which finds Debian's packages.
@@ -118,7 +120,7 @@ func Missing() (lines []string) {
 	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
 		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
 		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
-		{"HAProxy", haproxy()}, {"KubeAPIServer", kubeAPIServer()},
+		{"HAProxy", haproxy()}, {"KubeAPIServer", kubeAPIServer()}, {"Keycloak", keycloak()},
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
@@ -178,6 +180,12 @@ func Qpid(t testing.TB) string {
 func Jolokia(t testing.TB) string {
 	t.Helper()
 	return require(t, "Jolokia", jars("jolokia"))
+}
+
+// Keycloak requires Java and that identity provider, and returns its directory.
+func Keycloak(t testing.TB) string {
+	t.Helper()
+	return require(t, "Keycloak", keycloak())
 }
 
 // Slapd requires Debian's OpenLDAP server, and returns its path: $HOPWIRE_SLAPD if set.

@@ -44,7 +44,8 @@
 //	link a->b [name=nc] [conduit=false] [decrease=true] [dynamic=(x,y)] [static=(x)] [ttl=2] …
 //	    Adds a connector to a. The options are networkConnector attributes, some abbreviated.
 //	link a=b …
-//	    Adds a duplex connector to a.
+//	    Adds a duplex connector to a. The password token:10s is an access token that lasts that
+//	    long; as the remotePassword of any connector it is renewed.
 //	reconfigure a [live|later] …
 //	    Restarts a broker with new settings, written as for broker; its connectors stay. With
 //	    live, the broker keeps running and reloads its policies, virtual destinations and

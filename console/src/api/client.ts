@@ -73,6 +73,13 @@ export async function post<P extends keyof T.Changes>(
   return (await postJson(path, body, "application/json", signal)).json();
 }
 
+/** signOut ends a session of single sign-on, here and then at the identity provider. */
+export async function signOut() {
+  const url = new URL("sso/logout", location.origin + location.pathname).href;
+  const answer: { next: string } = await (await request(url, { method: "POST" })).json();
+  location.assign(answer.next);
+}
+
 /** serverEvents reads server-sent events from any response. EventSource cannot POST. */
 async function* serverEvents(response: Response) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();

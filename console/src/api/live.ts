@@ -1,7 +1,7 @@
 // The state that every page shares. It is kept current only while the tab is visible.
 
 import { batch, computed, effect, signal } from "@preact/signals";
-import { apiUrl, asApiError, get } from "./client";
+import { apiUrl, asApiError, get, signOut } from "./client";
 import type { Map as NetworkMap, Overview, Reason, Session } from "./schema";
 
 /** pollMs is the pause between two overviews. They list the bridges, so a hub's are large. */
@@ -59,7 +59,10 @@ function connect(stream: boolean): () => void {
       receive(await get("overview", {}, limit));
     } catch (cause) {
       if (stopped.signal.aborted) return;
-      outage.value = asApiError(cause).message;
+      const error = asApiError(cause);
+      // The broker sends a browser without a session to the identity provider.
+      if (error.status === 401 && session.peek()?.singleSignOn) return location.reload();
+      outage.value = error.message;
       return reopenAfter(retryMs);
     }
     if (stopped.signal.aborted) return;
@@ -88,6 +91,17 @@ function connect(stream: boolean): () => void {
     source?.close();
     clearTimeout(timer);
   };
+}
+
+/** leave signs out. The updates stop first, because they would sign in again. */
+export async function leave() {
+  visible.value = false;
+  try {
+    await signOut();
+  } catch (cause) {
+    outage.value = asApiError(cause).message;
+    visible.value = true;
+  }
 }
 
 /** startLive starts the updates. */

@@ -868,6 +868,7 @@ export interface Sent {
 export interface Session {
   login: boolean;
   readOnly: boolean;
+  singleSignOn?: boolean;
   user: string;
 }
 

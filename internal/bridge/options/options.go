@@ -98,6 +98,8 @@ type Options struct {
 	// UserName and Password are the login on the peer, unless RemoteUserName is set.
 	UserName, Password             string
 	RemoteUserName, RemotePassword string
+	// ByToken means that RemotePassword is an access token, which the connector keeps current.
+	ByToken bool
 	// As is the local user whose rights limit the messages that cross; nil means all rights.
 	As *message.Principal
 	// ClientIDToken separates the parts of client ids. Default "_".

@@ -345,9 +345,7 @@ func (s *Session) assignConnectionIDs(remote int) {
 func (s *Session) setUp() {
 	s.chooseClientID()
 	s.clock.sampleUnbounded(s, s.hello.Clock)
-	user, password := s.opts.RemoteLogin()
-	s.send(&message.ConnectionInfo{ID: s.remoteConn, ClientID: s.remoteClientID(),
-		UserName: user, Password: password, ClientMaster: true})
+	s.sendLogin()
 	s.send(&message.SessionInfo{ID: message.SessionID{Connection: s.remoteConn, Value: 1}})
 	s.send(&message.ProducerInfo{ID: s.producer()})
 	s.lastConsumer = 1
@@ -372,6 +370,20 @@ func (s *Session) setUp() {
 	s.scheduleTick()
 	s.enter(Resolving)
 	s.resolve()
+}
+
+func (s *Session) sendLogin() {
+	user, password := s.opts.RemoteLogin()
+	s.send(&message.ConnectionInfo{ID: s.remoteConn, ClientID: s.remoteClientID(),
+		UserName: user, Password: password, ClientMaster: true})
+}
+
+// RenewLogin presents a new token to a Hopwire peer, by repeating the login. ActiveMQ checks a
+// password only once.
+func (s *Session) RenewLogin() {
+	if s.hello.HopwireLevel > 0 && (s.phase == Resolving || s.phase == Running) {
+		s.sendLogin()
+	}
 }
 
 // bridgesTemps reports whether the peer advertises its temporary destinations to this session.
@@ -572,6 +584,8 @@ func (s *Session) loginHint(x *message.Throwable) string {
 	switch user, _ := o.RemoteLogin(); {
 	case kindOf(x) != message.Denied:
 		return ""
+	case o.ByToken:
+		return "; the peer's log says why it refuses the token of network connector " + o.Name
 	case user == "":
 		return "; set userName and password of network connector " + o.Name + " to a user of the" +
 			" peer"

@@ -3,6 +3,7 @@ package access
 import (
 	"crypto/x509"
 	"errors"
+	"strings"
 
 	"hopwire/internal/domain/message"
 )
@@ -24,11 +25,31 @@ type Authenticator interface {
 	Authenticate(l Login) (message.Principal, error)
 }
 
+// TokenAuthenticator is an Authenticator that may take a password as a signed token.
+type TokenAuthenticator interface {
+	// IsToken reports whether it does so for a login. Such a password cannot be guessed.
+	IsToken(l Login) bool
+}
+
+// LooksLikeToken reports whether a text has the form of a JWT: three parts, of which the first is a
+// JSON object in base64.
+func LooksLikeToken(text string) bool {
+	return len(text) > 30 && strings.HasPrefix(text, "eyJ") && strings.Count(text, ".") == 2
+}
+
+// ShownName returns a user name for a log or an error. A client may have put its token there.
+func ShownName(userName string) string {
+	if LooksLikeToken(strings.TrimPrefix(userName, "Bearer ")) {
+		return "a token, which belongs in the password"
+	}
+	return userName
+}
+
 // InvalidLogin returns ActiveMQ's error for wrong credentials. Its text is the same for every
 // cause, so that it does not help guessing. cause may be nil.
 func InvalidLogin(userName string, cause error) error {
 	return &message.Error{Kind: message.Denied, Cause: cause,
-		Text: "User name [" + userName + "] or password is invalid."}
+		Text: "User name [" + ShownName(userName) + "] or password is invalid."}
 }
 
 // Explain returns the text of an Authenticator's error with its cause. It is not for the client.

@@ -39,6 +39,7 @@ const (
 	DemandWithheld     // a consumer is not advertised to an ActiveMQ peer
 	DestinationRefused // a client may not create it because of maxDestinations
 	Logged             // by the loggingBrokerPlugin
+	LoginEnded         // the token of a connection has expired or changed
 )
 
 // Event is one occurrence that deserves a log line.

@@ -113,8 +113,10 @@ var flagHelp = map[string]string{
 		" imported jetty.xml says.",
 	"httpUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
 		" may change the broker, and all others may read. Required beyond loopback.",
-	"httpURL": "The address by which the consoles of other brokers link to this one's. Default: that" +
-		" of the port.",
+	"httpRealm": "A realm of login.config that checks the logins of the HTTP port, such as tokens." +
+		" Its group admins may change the broker, and viewers may read.",
+	"httpURL": "The address by which the consoles of other brokers link to this one's, and to which" +
+		" single sign-on returns. Default: that of the port.",
 	"logFile": "Also write the log to this file, such as data/activemq.log, and rotate it.",
 	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other" +
 		" machines.",

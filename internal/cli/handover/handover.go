@@ -153,6 +153,21 @@ func (h *handOver) choose(peers []server.Peer) (server.Peer, error) {
 		cmp.Or(strings.Join(names, " or "), "a Hopwire broker"))
 }
 
+// connect logs in to this broker and to a peer as their bridge does.
+func (h *handOver) connect(ctx context.Context, to server.Peer) (*drain.Drain, error) {
+	remote, err := to.Passwords.Remote(ctx)
+	if err != nil {
+		return nil, err
+	}
+	local, err := to.Passwords.Local(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return drain.OpenWith(ctx,
+		drain.Login{URL: server.InProcessURI, User: to.LocalUser, Password: local},
+		drain.Login{URL: to.URI, User: to.User, Password: remote}, h.broker.Connect)
+}
+
 // moveQueues drains the queues that have messages. When ctx ends it finishes the batch in flight,
 // which would otherwise stay on both brokers.
 func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
@@ -168,9 +183,7 @@ func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
 	long, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(batchTime, cancel) })()
-	d, err := drain.OpenWith(long, drain.Login{URL: server.InProcessURI, User: to.LocalUser,
-		Password: to.LocalPassword}, drain.Login{URL: to.URI, User: to.User, Password: to.Password},
-		h.broker.Connect)
+	d, err := h.connect(long, to)
 	if err != nil {
 		return fmt.Errorf("broker %s: %w", to.Name, err)
 	}

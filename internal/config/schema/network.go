@@ -107,6 +107,12 @@ var connectorAttributes = []Attribute{
 		"if false, the connector waits for hopwire connector start").since(518),
 	attr("inDoubtTimeout", Timeout, "300000", Supported, "how long a message that is in doubt waits "+
 		"for its peer to return. never or -1 means for ever").own(),
+	attr("tokenEndpoint", Text, "", Supported, "the URL at which the bridge gets an OAuth 2 token as "+
+		"its password. Its user and password at the peer are then the client's id and secret").own(),
+	attr("tokenScope", Text, "", Supported, "the scope of the request for a token").own(),
+	attr("tokenAudience", Text, "", Supported, "the audience of the request for a token").own(),
+	attr("tokenCaCertificate", Text, "", Supported,
+		"a PEM file with the certificates that are trusted for tokenEndpoint").own(),
 	attr("forwardAhead", Bool, "false", Supported,
 		"forwards persistent messages before they are on this broker's disk").own(),
 	attr("followDevices", Text, "auto", Supported, "lets an MQTT client's session follow it across "+

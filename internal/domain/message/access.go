@@ -1,5 +1,7 @@
 package message
 
+import "time"
+
 // Principal is an authenticated user with its groups.
 type Principal struct {
 	User   string
@@ -9,6 +11,9 @@ type Principal struct {
 	Names []string
 	// Guest means that only a guest module has admitted the login, whatever its credentials.
 	Guest bool
+	// Expires is the end of the token that the user has logged in with, or zero after another kind of
+	// login. The broker then closes the connection.
+	Expires time.Time
 	// Outdated reports whether the user has been removed or has left a group since the login. The
 	// broker then closes the connection. It does not block, and may be nil.
 	Outdated func() bool

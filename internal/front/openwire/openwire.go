@@ -61,7 +61,7 @@ func (h *handler) Up() {
 
 // Receive implements session.Handler.
 func (h *handler) Receive(c message.Command) {
-	if h.bridgeReceive != nil {
+	if h.bridgeReceive != nil && !h.Core.IsRenewal(c) {
 		h.bridgeReceive(c)
 		return
 	}

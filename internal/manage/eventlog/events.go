@@ -18,6 +18,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.ConnectionClosed:    {slog.LevelDebug, "connection closed"},
 	event.ConnectionRefused:   {slog.LevelWarn, "connection refused"},
 	event.ConnectionStolen:    {slog.LevelWarn, "connection replaced by one with the same client id"},
+	event.LoginEnded:          {slog.LevelInfo, "login ended"},
 	event.DestinationAdded:    {slog.LevelDebug, "destination added"},
 	event.DestinationRemoved:  {slog.LevelDebug, "destination removed"},
 	event.DestinationInactive: {slog.LevelInfo, "inactive destination removed"},

@@ -50,7 +50,7 @@ func (a *Authenticator) realm(name string) (realm, error) {
 	if r, built := a.realms[name]; built {
 		return r, nil
 	}
-	r, err := buildRealm(&a.options, name)
+	r, err := buildRealm(a.ctx, &a.options, name)
 	if err == nil {
 		a.realms[name] = r
 	}
@@ -61,7 +61,10 @@ func (a *Authenticator) realm(name string) (realm, error) {
 func (a *Authenticator) Authenticate(l access.Login) (message.Principal, error) {
 	o := &a.options
 	name, c := o.PasswordRealm, credentials{user: l.UserName, password: l.Password}
-	if o.CertificateRealm != "" && (l.TLS || o.PasswordRealm == "") {
+	if len(l.Certificates) > 0 {
+		c.leaf = l.Certificates[0]
+	}
+	if a.usesCertificate(l) {
 		if len(l.Certificates) == 0 {
 			return message.Principal{}, &message.Error{Kind: message.Denied,
 				Text: "Unable to authenticate transport without SSL certificate.",
@@ -78,11 +81,16 @@ func (a *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 	if err != nil {
 		return message.Principal{}, access.InvalidLogin(l.UserName, err)
 	}
+	c.isToken = r.takesAsToken(c.password)
 	identities, err := r.login(a.ctx, c)
 	if err != nil {
 		return message.Principal{}, access.InvalidLogin(l.UserName, err)
 	}
 	return a.principal(c, identities), nil
+}
+
+func (a *Authenticator) usesCertificate(l access.Login) bool {
+	return a.options.CertificateRealm != "" && (l.TLS || a.options.PasswordRealm == "")
 }
 
 // principal merges the results of the modules that succeeded.
@@ -95,7 +103,13 @@ func (a *Authenticator) principal(c credentials, identities []identity) message.
 			p.User = c.user + c.subject
 		}
 		p.Guest = p.Guest && id.guest
-		p.Names, p.Groups = append(p.Names, id.name), append(p.Groups, id.groups...)
+		p.Names = append(append(p.Names, id.name), id.aliases...)
+		p.Groups = append(p.Groups, id.groups...)
+	}
+	for _, id := range identities { // nothing has checked the name that came with a token
+		if !id.expires.IsZero() && (p.Expires.IsZero() || id.expires.Before(p.Expires)) {
+			p.User, p.Expires = id.name, id.expires
+		}
 	}
 	slices.Sort(p.Groups)
 	p.Groups = slices.Compact(p.Groups)
@@ -146,6 +160,7 @@ func (a *Authenticator) Check() (problems []*Problem) {
 			problems = append(problems, p)
 		}
 		problems = append(problems, r.checkOptions(a.options.File)...)
+		problems = append(problems, r.checkTokens(a.options.File)...)
 		for _, f := range r.files {
 			problems = append(problems, f.problems()...)
 		}

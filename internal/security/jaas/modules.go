@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/base/advice"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/security/ldap"
+	"hopwire/internal/security/oidc"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 
 // builder creates one module of a realm from its options.
 type builder struct {
+	ctx     context.Context //nolint:containedctx // ends the requests of the module
 	env     *Options
 	options map[string]string
 	realm   *realm
@@ -59,13 +61,18 @@ func (b builder) module(class string) (module, error) {
 			return nil, err
 		}
 		return b.ldap(options)
+	case oidcClass:
+		return b.token(oidc.Artemis)
+	case oauth2Class:
+		return b.token(oidc.ActiveMQ)
 	case karafClass:
 		users := addFile(b, cmp.Or(b.options["users"], b.env.KarafUsers), parseKarafUsers)
 		users.reload = true // Karaf reads it at each login
 		return karafModule{users}, nil
 	}
 	return nil, advice.Add(fmt.Errorf("login module %.200q is not supported", class), "use "+activeMQ+
-		"PropertiesLoginModule, GuestLoginModule, TextFileCertificateLoginModule or LDAPLoginModule")
+		"PropertiesLoginModule, GuestLoginModule, TextFileCertificateLoginModule, LDAPLoginModule or"+
+		" OAuth2LoginModule")
 }
 
 func (b builder) isTrue(option string) bool { return strings.EqualFold(b.options[option], "true") }
@@ -124,6 +131,8 @@ func (m ldapModule) login(ctx context.Context, c credentials) (identity, error) 
 	switch {
 	case c.subject != "":
 		return identity{}, errNoUserName
+	case c.isToken: // a failed bind could lock the account of the name that came with it
+		return identity{}, errors.New("a token is not sent to the directory")
 	case c.user == "":
 		return identity{}, errIgnored // as in ActiveMQ, so that a guest module can follow
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"hopwire/internal/security/oidc"
 )
 
 const (
@@ -25,6 +27,8 @@ var knownOptions = map[string]string{
 	activeMQ + "LDAPLoginModule": ldapOptions,
 	activeMQ + "EncryptableLDAPLoginModule": ldapOptions +
 		" encryptionPassword encryptionAlgorithm passwordEnvName",
+	oidcClass:   oidc.ArtemisOptions,
+	oauth2Class: oidc.ActiveMQOptions,
 }
 
 // checkOptions finds the options that no module reads. Java ignores them silently, so that a

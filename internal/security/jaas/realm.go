@@ -2,24 +2,32 @@ package jaas
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/security/loginconfig"
 )
 
 // credentials are the input of a module: a user name and password, or a certificate's subject.
-type credentials struct{ user, password, subject string }
+type credentials struct {
+	user, password, subject string
+	isToken                 bool              // the password is meant for a token module
+	leaf                    *x509.Certificate // of a client that has sent a password; may be nil
+}
 
 // identity is the result of a module that succeeded.
 type identity struct {
 	name     string
+	aliases  []string // further names
 	groups   []string
+	expires  time.Time   // of a token; zero for other credentials
 	guest    bool        // the credentials were not checked
 	outdated func() bool // see message.Principal; may be nil
 }
@@ -52,14 +60,14 @@ const (
 const nobodyLogsIn = "nobody can log in through this realm"
 
 // buildRealm reads login.config and creates the modules of a realm. The error is a *Problem.
-func buildRealm(o *Options, name string) (realm, error) {
+func buildRealm(ctx context.Context, o *Options, name string) (realm, error) {
 	entries, err := findRealm(o, name)
 	if err != nil {
 		return realm{}, err
 	}
 	var r realm
 	for _, e := range entries {
-		b := builder{o, e.Options, &r}
+		b := builder{ctx, o, e.Options, &r}
 		m, err := b.module(e.Class)
 		if err != nil {
 			a := advice.Of(err)

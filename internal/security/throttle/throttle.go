@@ -11,6 +11,9 @@
 //   - Logins with the same credentials share one check, so any number of clients with an outdated
 //     password take one place in the queue.
 //   - After a failure, the other logins of that user go to the end of the queue.
+//
+// Signed tokens are not slowed. They cannot be guessed, and clients with expired ones would keep
+// out the others at their address.
 package throttle
 
 import (
@@ -85,6 +88,9 @@ var errBusy = message.Errorf(message.Unavailable,
 
 // Authenticate implements access.Authenticator.
 func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) {
+	if tokens, ok := t.next.(access.TokenAuthenticator); ok && tokens.IsToken(l) {
+		return t.next.Authenticate(l)
+	}
 	origin := originOf(l)
 	key, user := t.hash(origin), t.hash(origin, l.UserName)
 	credentials := t.hash(origin, l.UserName, l.Password)
@@ -245,6 +251,8 @@ func (s *source) wakeNext() {
 func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
 	switch {
 	case a.err != nil:
+	case !a.principal.Expires.IsZero(): // a token proves nothing about the user name
+		return
 	case !a.principal.Guest:
 		t.remember(a.user)
 		return

@@ -61,6 +61,7 @@ const (
 
 	LoginFile           Rule = "login-file"
 	LoginFileUnreadable Rule = "login-file-unreadable"
+	TokenEndpoint       Rule = "token-endpoint"
 	WebServer           Rule = "web-server"
 	KeyStoreInvalid     Rule = "key-store-invalid"
 	KeyStoreUnreadable  Rule = "key-store-unreadable"

@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"hopwire/internal/config"
+	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security/jaas"
+	"hopwire/internal/security/oidc"
 	"hopwire/internal/setup/settings"
 )
 
@@ -32,6 +34,27 @@ func loginFiles(b *config.Broker) (out []Finding) {
 			f.Level, f.Rule = NotServed, LoginFileUnreadable
 		}
 		out = append(out, f)
+	}
+	return out
+}
+
+// tokenEndpoints finds the bridges that expose their secret, or cannot verify their provider.
+func tokenEndpoints(b *config.Broker) (out []Finding) {
+	for _, n := range b.Networks {
+		if n.Token == nil {
+			continue
+		}
+		if oidc.IsExposed(n.Token.Endpoint) {
+			out = append(out, Finding{Level: Risk, Rule: TokenEndpoint, Pos: n.Pos,
+				Text:        "the tokenEndpoint of network connector " + n.Name + " has no TLS",
+				Consequence: "its secret and its tokens cross the network in clear text", Fix: "use https"})
+		}
+		if _, err := keystore.Open(n.Token.Trust); err != nil {
+			out = append(out, Finding{Level: NotServed, Rule: TokenEndpoint, Pos: n.Pos,
+				Text:        "network connector " + n.Name + ": " + err.Error(),
+				Consequence: "on this machine, it cannot verify its tokenEndpoint and gets no token",
+				Fix:         "correct tokenCaCertificate, or else javax.net.ssl.trustStore"})
+		}
 	}
 	return out
 }

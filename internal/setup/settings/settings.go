@@ -186,6 +186,9 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.SuppressDuplicateTopicSubscriptions = n.SuppressDuplicateTopics
 	o.UserName, o.Password = n.UserName, n.Password
 	o.RemoteUserName, o.RemotePassword = n.RemoteUserName, n.RemotePassword
+	if n.Token != nil { // the client's secret is only for the provider
+		o.ByToken, o.RemoteUserName, o.RemotePassword = true, n.Token.ID, ""
+	}
 	if n.ClientIDToken != "" {
 		o.ClientIDToken = n.ClientIDToken
 	}

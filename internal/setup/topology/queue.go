@@ -78,7 +78,7 @@ func refusesLogin(peer *config.Broker, c *config.Network) bool {
 		user, password = c.RemoteUserName, c.RemotePassword
 	}
 	_, err = users.Authenticate(access.Login{UserName: user, Password: password})
-	return err != nil
+	return err != nil || c.Token != nil
 }
 
 // filterShows reports whether a destinationFilter subscribes to the consumer advisories of a queue.

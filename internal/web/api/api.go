@@ -80,9 +80,10 @@ func config() huma.Config {
 			Components: &huma.Components{
 				Schemas: huma.NewMapRegistry("#/components/schemas/", schemaName),
 				SecuritySchemes: map[string]*huma.SecurityScheme{
-					"basic": {Type: "http", Scheme: "basic"}},
+					"basic":  {Type: "http", Scheme: "basic"},
+					"bearer": {Type: "http", Scheme: "bearer", BearerFormat: "JWT"}},
 			},
-			Security: []map[string][]string{{"basic": {}}, {}},
+			Security: []map[string][]string{{"basic": {}}, {"bearer": {}}, {}},
 			Servers:  []*huma.Server{{URL: Prefix}},
 		},
 		Formats:      map[string]huma.Format{"application/json": format, "json": format},

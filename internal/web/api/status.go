@@ -15,6 +15,8 @@ type Session struct {
 	User     string `json:"user"` // "" without a login
 	ReadOnly bool   `json:"readOnly"`
 	Login    bool   `json:"login"` // the server asks for one
+	// SingleSignOn means that the login is a browser's session, which POST /sso/logout ends.
+	SingleSignOn bool `json:"singleSignOn,omitempty"`
 }
 
 type sessionKey struct{}

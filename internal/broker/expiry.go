@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/domain/message"
+)
+
+// expiryRecheck is the longest wait for the end of a token. Timers follow the monotonic clock, so
+// they do not notice that the machine has slept or that its time was set.
+const expiryRecheck = time.Minute
+
+// watchExpiry closes a connection that has logged in by token when that has expired.
+func (c *Connection) watchExpiry() {
+	rt, cn := c.b.rt, c.conn
+	loop.Stop(&c.expiry)
+	if cn.Principal.Expires.IsZero() {
+		return
+	}
+	left := func() time.Duration { return cn.Principal.Expires.Sub(time.UnixMilli(rt.Wall())) }
+	c.expiry = rt.After(min(left(), expiryRecheck), func() {
+		if left() > 0 {
+			c.watchExpiry()
+			return
+		}
+		c.endLogin("its token has expired")
+	})
+}
+
+// endLogin closes the connection without an error, so that the client logs in again.
+func (c *Connection) endLogin(why string) {
+	cn := c.conn
+	c.b.rt.Emit(event.Event{Kind: event.LoginEnded, Text: "client " + cn.ClientID + " of user " +
+		cn.Principal.User + " at " + cn.Remote.Address + " is disconnected: " + why})
+	c.close(why)
+}
+
+// IsRenewal reports whether a command repeats the login of a connection that has logged in by
+// token. A bridge presents its next token that way.
+func (c *Connection) IsRenewal(cmd message.Command) bool {
+	info, isLogin := cmd.(*message.ConnectionInfo)
+	return isLogin && c.expiry != nil && info.ID == c.conn.ID
+}
+
+// renew lets the connection live as long as a new token. Other commands go on during the check.
+// After a refusal, the old token still counts.
+func (c *Connection) renew(info *message.ConnectionInfo) {
+	l, cn := &c.b.logins, c.conn
+	if c.renewing || l.pending >= maxPendingLogins {
+		cn.Answer(info, message.Errorf(message.Unavailable, "the token was not checked: try again"))
+		return
+	}
+	login := c.loginOf(info)
+	var as message.Principal
+	err := message.Errorf(message.Unavailable, "the token was not checked") // fail closed
+	check := func() { as, err = l.authenticator.Authenticate(login) }
+	finish := func() {
+		c.renewing = false
+		l.pending--
+		if c.IsRenewal(info) {
+			c.finishRenewal(info, as, err)
+		}
+	}
+	c.renewing = true
+	l.pending++
+	if l.background != nil {
+		l.background(check, finish)
+		return
+	}
+	check()
+	finish()
+}
+
+func (c *Connection) finishRenewal(info *message.ConnectionInfo, as message.Principal, err error) {
+	cn, old := c.conn, &c.conn.Principal
+	switch {
+	case err != nil:
+		c.b.rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
+			Of: "renewal of " + old.User, Text: "the new token of client " + cn.ClientID + " at " +
+				cn.Remote.Address + ": " + access.Explain(err)})
+	case as.Expires.IsZero() || as.User != old.User || !slices.Equal(as.Names, old.Names) ||
+		!slices.Equal(as.Groups, old.Groups):
+		c.endLogin("its new token has another user or other groups")
+		return
+	default:
+		old.Expires = as.Expires
+		c.watchExpiry()
+	}
+	if info.ResponseRequired { // a bridge would take a ConnectionError for the loss of a message
+		cn.Answer(info, err)
+	}
+}
