@@ -23,12 +23,16 @@ type observed struct {
 	plain bool // ask for responses without gzip
 }
 
+// observe starts a broker with these options.
+func (l *lab) observe(o broker.Options) observed {
+	address := fmt.Sprint("127.0.0.1:", broker.FreePort(l.t))
+	o.Flags = []string{"--http", address}
+	return observed{Broker: broker.Start(l.t, broker.Hopwire, o), l: l, url: "http://" + address}
+}
+
 // observed starts a broker with n queues, each with one small message.
 func (l *lab) observed(n int) observed {
-	o, address := l.options(), fmt.Sprint("127.0.0.1:", broker.FreePort(l.t))
-	o.Flags = []string{"--http", address}
-	b := observed{Broker: broker.New(l.t, broker.Hopwire, o), l: l, url: "http://" + address}
-	l.start(b.Broker)
+	b := l.observe(l.options())
 	if n /= l.shrink; n > 0 {
 		l.fill(l.aim(load.Options{Queues: n, Size: 100}, b.Broker), n)
 	}
@@ -37,6 +41,11 @@ func (l *lab) observed(n int) observed {
 
 // request reads a whole response. With a body it is a POST.
 func (b observed) request(ctx context.Context, path, body string) error {
+	return b.fetch(ctx, path, body, io.Discard)
+}
+
+// fetch is request, and writes the response's body to w.
+func (b observed) fetch(ctx context.Context, path, body string, w io.Writer) error {
 	method := http.MethodGet
 	if body != "" {
 		method = http.MethodPost
@@ -57,7 +66,7 @@ func (b observed) request(ctx context.Context, path, body string) error {
 	if answer.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s: %s", path, answer.Status)
 	}
-	_, err = io.Copy(io.Discard, answer.Body)
+	_, err = io.Copy(w, answer.Body)
 	return err
 }
 

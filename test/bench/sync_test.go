@@ -17,12 +17,12 @@ import (
 // the write.
 const syncedSends = 200
 
-// syncs counts the brokers' fsync and fdatasync calls during syncedSends sends. It returns an error
+// syncsDuring counts the fsync and fdatasync calls of processes while do runs. It returns an error
 // if they cannot be traced on this machine.
-func (l *lab) syncs(o load.Options) (int, error) {
+func (l *lab) syncsDuring(pids []int, do func()) (int, error) {
 	file := filepath.Join(l.t.TempDir(), "calls")
 	cmd := exec.CommandContext(l.step(), "strace", "-f", "-e", "trace=fsync,fdatasync", "-o", file)
-	for _, pid := range o.PIDs {
+	for _, pid := range pids {
 		cmd.Args = append(cmd.Args, "-p", fmt.Sprint(pid))
 	}
 	stderr, err := cmd.StderrPipe()
@@ -31,13 +31,13 @@ func (l *lab) syncs(o load.Options) (int, error) {
 		return 0, err
 	}
 	lines := bufio.NewReader(stderr)
-	for range o.PIDs {
+	for range pids {
 		if said, _ := lines.ReadString('\n'); !strings.Contains(said, "attached") {
 			_ = cmd.Process.Signal(os.Interrupt) // it may have exited already
 			return 0, fmt.Errorf("%s: %w", strings.TrimSpace(said), cmd.Wait())
 		}
 	}
-	l.fill(o, syncedSends)
+	do()
 	l.check(cmd.Process.Signal(os.Interrupt))
 	_ = cmd.Wait() // the signal makes it exit with an error
 	calls, err := os.ReadFile(file)
@@ -55,7 +55,7 @@ func (l *lab) checkSyncs(k broker.Kind) {
 // confirms sends without syncing, on a majority of its processes, because such a broker cannot be
 // compared fairly.
 func (l *lab) verifySyncs(name string, o load.Options) string {
-	n, err := l.syncs(o)
+	n, err := l.syncsDuring(o.PIDs, func() { l.fill(o, syncedSends) })
 	if err != nil {
 		return fmt.Sprintf("Counting its syncs is skipped: %v.", err)
 	}

@@ -1,0 +1,181 @@
+package bench
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"hopwire/test/bench/load"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+)
+
+// budget is the most that a message may cost all brokers on its way from socket to socket. Lower it
+// after an improvement.
+type budget struct {
+	scheme string // "" for OpenWire
+	hops   int    // bridges on the way
+
+	streamed float64 // allocations for a non-persistent message in a stream
+	stored   float64 // allocations for a persistent one, with 100 sends in flight
+	calls    float64 // reads and writes for a non-persistent one that travels alone
+	syncs    float64 // for a persistent one that travels alone, to a queue without a consumer
+}
+
+var budgets = []budget{
+	{"", 0, 3.9, 7, 5.5, 1.2},
+	{"", 1, 9.2, 18, 12, 3.2},
+	{"stomp", 0, 40, 52, 5.9, 1.2},
+	{"mqtt", 0, 3.9, 20, 4.2, 1.2},
+	{"amqp", 0, 10, 15, 5.9, 1.2},
+}
+
+// Messages in a stream share their system calls and syncs. How many share one depends on the
+// machine, so these budgets for each broker only fail if the sharing is lost.
+const sharedCalls, sharedSyncs = 0.5, 0.25
+
+// cost holds counts of the brokers' work.
+type cost struct {
+	allocations float64
+	calls       float64 // system calls that read or write; the others depend on the scheduler
+}
+
+var protocols = map[string]load.Protocol{"stomp": load.STOMP, "mqtt": load.MQTT, "amqp": load.AMQP}
+
+func (b budget) String() string {
+	if b.scheme != "" {
+		return b.scheme
+	}
+	return fmt.Sprintf("openwire over %d bridges", b.hops)
+}
+
+// counted is a chain of brokers whose work is counted.
+type counted struct {
+	budget
+	l   *lab
+	way []observed
+}
+
+// startCounted starts the brokers of a budget, as they are built for a release. The bridges also
+// forward to a queue that has no consumer.
+func startCounted(t *testing.T, b budget) counted {
+	c := counted{budget: b,
+		l: newLab(t, plan{rounds: 1, backlog: 1, shrink: 1}, io.Discard, io.Discard)}
+	for range b.hops + 1 {
+		o := c.l.options()
+		if b.scheme != "" {
+			o.Protocols = []string{b.scheme}
+		}
+		if len(c.way) > 0 {
+			o.Connectors = []broker.Connector{{Name: "hop", URI: broker.Static(c.way[0].Broker),
+				Elements: `<staticallyIncludedDestinations><queue physicalName="unread"/>` +
+					`</staticallyIncludedDestinations>`}}
+		}
+		c.way = append([]observed{c.l.observe(o)}, c.way...)
+	}
+	return c
+}
+
+// aim directs a load at a new destination.
+func (c counted) aim(o load.Options) load.Options {
+	if c.scheme == "mqtt" {
+		o.Dest = "topic://"
+	}
+	for _, b := range c.way {
+		o.PIDs = append(o.PIDs, b.PID())
+	}
+	o = c.l.aim(o)
+	o.ProducerAddr, o.ConsumerAddr = c.way[0].Addr(), c.way[c.hops].Addr()
+	if c.scheme != "" {
+		o.Protocol = protocols[c.scheme]
+		o.ProducerAddr = fmt.Sprint("127.0.0.1:", c.way[0].PortOf(c.scheme))
+		o.ConsumerAddr = o.ProducerAddr
+	}
+	return o
+}
+
+// sum adds up the numbers that follow a name at the start of a line.
+func (l *lab) sum(text []byte, name string) (sum float64) {
+	matches := regexp.MustCompile(`(?m)^`+name+` (\S+)$`).FindAllSubmatch(text, -1)
+	if len(matches) == 0 {
+		l.t.Fatalf("no %s in:\n%s", name, text)
+	}
+	for _, m := range matches {
+		n, err := strconv.ParseFloat(string(m[1]), 64)
+		l.check(err)
+		sum += n
+	}
+	return sum
+}
+
+// total returns the brokers' counts since their start.
+func (c counted) total() (t cost) {
+	for _, b := range c.way {
+		var metrics bytes.Buffer
+		c.l.check(b.fetch(c.l.step(), "/metrics", "", &metrics))
+		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", b.PID()))
+		c.l.check(err)
+		t.allocations += c.l.sum(metrics.Bytes(), "go_memstats_mallocs_total")
+		t.calls += c.l.sum(counters, "sysc[rw]:")
+	}
+	return t
+}
+
+// perMessage returns the cost of a message of a load, without that of asking for the counts.
+func (c counted) perMessage(o load.Options, count int) cost {
+	var totals []cost
+	c.l.check(load.Pass(c.l.step(), c.aim(o), count, func() {
+		totals = append(totals, c.total(), c.total())
+	}))
+	before, after, again := totals[1], totals[2], totals[3]
+	return cost{
+		allocations: (2*after.allocations - before.allocations - again.allocations) / float64(count),
+		calls:       (2*after.calls - before.calls - again.calls) / float64(count),
+	}
+}
+
+// syncsPerMessage returns the syncs for a persistent message that stays in the last broker's store.
+func (c counted) syncsPerMessage(window, count int) float64 {
+	o := c.aim(load.Options{Persistent: true, Window: window})
+	if o.Protocol == load.MQTT { // it has no queues, so an offline session keeps the messages
+		c.l.check(load.Hold(c.l.step(), o, func() {}))
+	} else {
+		o.Dest = "queue://unread"
+	}
+	n, err := c.l.syncsDuring(o.PIDs, func() { c.l.fill(o, count) })
+	need.Feature(c.l.t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
+	return float64(n) / float64(count)
+}
+
+func (c counted) within(what string, got, most float64) {
+	c.l.t.Helper()
+	c.l.t.Logf("%s: %.2f of %.2f", what, got, most)
+	if got <= 0 || got > most {
+		c.l.t.Errorf("%s: %.2f for each message, and the budget is %.2f", what, got, most)
+	}
+}
+
+func TestAMessageStaysWithinItsBudget(t *testing.T) {
+	need.Linux(t)
+	for _, b := range budgets {
+		t.Run(b.String(), func(t *testing.T) {
+			c, brokers := startCounted(t, b), float64(b.hops+1)
+			stream := c.perMessage(load.Options{InFlight: 500}, 20_000)
+			stored := c.perMessage(load.Options{InFlight: 500, Persistent: true, Window: 100}, 5000)
+			c.within("allocations in a stream", stream.allocations, b.streamed)
+			c.within("allocations with the store", stored.allocations, b.stored)
+			c.within("calls in a stream", stream.calls, brokers*sharedCalls)
+			c.within("calls alone", c.perMessage(load.Options{InFlight: 1}, 500).calls, b.calls)
+			alone := c.syncsPerMessage(1, 200)
+			c.within("syncs alone", alone, b.syncs)
+			if alone < 1 {
+				t.Errorf("sends are confirmed without a sync: %.2f for each", alone)
+			}
+			c.within("syncs in a stream", c.syncsPerMessage(100, 2000), brokers*sharedSyncs)
+		})
+	}
+}
