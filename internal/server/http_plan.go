@@ -7,6 +7,8 @@ import (
 	"math"
 	"net/netip"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -99,6 +101,12 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 			return nil, nil, fmt.Errorf("%w: --http-fileserver needs a login; add --http-users FILE",
 				ErrRefused)
 		}
+		for _, file := range []string{s.File(), plan.Users, o.KeyStore, o.KeyFile} {
+			if isIn(files.Dir, file) {
+				return nil, nil, fmt.Errorf("%w: --http-fileserver %s: an upload could replace %s;"+
+					" name a folder of its own", ErrRefused, files.Dir, filepath.Base(file))
+			}
+		}
 	}
 	if o.Address != "" {
 		port, err := s.httpPort(plan)
@@ -126,6 +134,13 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 		}
 	}
 	return plan, warnings, nil
+}
+
+// isIn reports whether a file exists directly in dir, by whichever path.
+func isIn(dir, file string) bool {
+	inDir, errInDir := os.Stat(filepath.Join(dir, filepath.Base(file)))
+	named, errNamed := os.Stat(file)
+	return errInDir == nil && errNamed == nil && os.SameFile(inDir, named)
 }
 
 // httpPort returns the port of HTTPOptions.Address.

@@ -162,6 +162,8 @@ func TestHTTPAddresses(t *testing.T) {
 		{HTTPOptions{Address: "localhost:1/path"}, "write PORT"},
 		{HTTPOptions{Address: "1", Users: users + "x"}, "cannot read the users"},
 		{HTTPOptions{Address: "1", KeyStore: users}, "key store"},
+		{HTTPOptions{Address: "1", Users: users, FileServer: t.TempDir()}, "http://127.0.0.1:2/"},
+		{HTTPOptions{Address: "1", Users: users, FileServer: filepath.Dir(users)}, "could replace users"},
 	} {
 		s, _ := withJetty(t, inMemory, "0", "", Options{HTTP: c.o, Position: 1})
 		_, err := s.Check()

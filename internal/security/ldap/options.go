@@ -71,7 +71,7 @@ func (s *settings) parseConnection(o map[string]string) (err error) {
 		s.account, s.password = o["connectionUsername"], o["connectionPassword"]
 		if s.account == "" || s.password == "" {
 			return advice.New("connectionUsername or connectionPassword is empty",
-				"set both, or search anonymously with authentication=none")
+				"set both and connectionURL, or search anonymously with authentication=none")
 		}
 	default:
 		return advice.Add(fmt.Errorf("authentication %q is not supported", mechanism),
