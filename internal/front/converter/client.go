@@ -53,11 +53,11 @@ type Client struct {
 
 	env      loop.Env
 	protocol Protocol
-	lastID   int32                              // of a command
-	pending  map[int32]func(*message.Throwable) // by command id
-	answered []func()                           // see WhenAnswered
-	sequence int64                              // of the last message
-	objects  int64                              // consumers, transactions and temporary destinations
+	lastID   int32 // of a command
+	pending  callbacks
+	answered []func() // see WhenAnswered
+	sequence int64    // of the last message
+	objects  int64    // consumers, transactions and temporary destinations
 
 	// The broker must not be called while it calls the Client. depth counts such calls, and deferred
 	// has the commands that wait for their end.
@@ -130,10 +130,7 @@ func (c *Client) Execute(cmd message.Command, done func(*message.Throwable)) {
 	}
 	*cmd.Head() = message.Header{CommandID: c.lastID, ResponseRequired: done != nil}
 	if done != nil {
-		if c.pending == nil {
-			c.pending = map[int32]func(*message.Throwable){}
-		}
-		c.pending[c.lastID] = done
+		c.pending.add(c.lastID, done)
 	}
 	c.deferred = append(c.deferred, cmd)
 	if c.depth == 0 {
@@ -174,7 +171,7 @@ func (c *Client) flush() {
 
 // WhenAnswered calls f as soon as no command waits for its result.
 func (c *Client) WhenAnswered(f func()) {
-	if len(c.pending) == 0 {
+	if c.pending.isEmpty() {
 		f()
 		return
 	}
@@ -275,13 +272,12 @@ func (c *Client) CreateTemp(kind message.Kind, done func(*message.Throwable)) me
 }
 
 func (c *Client) answer(correlation int32, err *message.Throwable) {
-	done := c.pending[correlation]
+	done := c.pending.take(correlation)
 	if done == nil {
 		return
 	}
-	delete(c.pending, correlation)
 	done(err)
-	for len(c.pending) == 0 && len(c.answered) > 0 {
+	for c.pending.isEmpty() && len(c.answered) > 0 {
 		f := c.answered[0]
 		c.answered = c.answered[1:]
 		f()

@@ -52,7 +52,11 @@ func (o outbox) OtherLogin() (user, password string, ok bool) {
 }
 
 // Respond implements conn.Outbox.
-func (o outbox) Respond(correlation int32) { o.Send(&message.Response{Correlation: correlation}) }
+func (o outbox) Respond(correlation int32) {
+	o.c.depth++
+	o.c.answer(correlation, nil)
+	o.c.depth--
+}
 
 // Send implements conn.Outbox.
 func (o outbox) Send(cmd message.Command) {
