@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -31,8 +30,13 @@ type unacked struct {
 
 // moveTo takes a delivery out of its list, and puts it into another one unless that is nil.
 func (u *unacked) moveTo(list *unackedList) {
-	if u.list != nil {
-		heap.Remove(u.list, u.position)
+	switch from := u.list; {
+	case from == nil:
+	case u.of.mode == cumulative:
+		heap.Remove(from, u.position)
+	default: // only a cumulative ACK needs the order
+		from.Swap(u.position, from.Len()-1)
+		from.Pop()
 	}
 	u.list = list
 	if list != nil {
@@ -69,13 +73,15 @@ func (l *unackedList) Pop() any {
 // ackKey is how an ACK names a delivery. It is unique among the deliveries that a client holds.
 type ackKey struct {
 	subscription string // only in 1.1; a client of 1.0 need not name it
-	id           string // the header ack in 1.2, and message-id before
+	id           string // message-id; only before 1.2
+	serial       uint64 // the end of the header ack; only in 1.2
 }
 
 // ackTable has the deliveries that a connection's client has to acknowledge.
 type ackTable struct {
-	byKey  map[ackKey]*unacked
-	serial uint64 // of the last delivery
+	byKey    map[ackKey]*unacked         // before 1.2
+	bySerial converter.Numbered[unacked] // in 1.2
+	serial   uint64                      // of the last delivery
 	// prefix begins each ack header, which is "prefix-consumer-serial". It is random, so that an ACK
 	// from an earlier connection matches nothing here, whichever broker had that connection.
 	prefix   string
@@ -85,17 +91,19 @@ type ackTable struct {
 // ackHeader matches the ack header of any connection.
 var ackHeader = regexp.MustCompile(`^([0-9a-f]{16})-(\d+)-\d+$`)
 
-// add records a delivery, and returns the id by which the client will name it.
-func (t *ackTable) add(d *converter.Delivery, s *subscription, v version) string {
+// add records a delivery, and returns the key by which the client will name it.
+func (t *ackTable) add(d *converter.Delivery, s *subscription, v version) ackKey {
 	if t.byKey == nil {
 		t.byKey, t.prefix = map[ackKey]*unacked{}, fmt.Sprintf("%016x", rand.Uint64())
 	}
 	t.serial++
 	u := &unacked{Receipt: d.Receipt(), of: s, serial: t.serial}
 	if v == v12 {
-		id := append(append(make([]byte, 0, 64), t.prefix...), '-')
-		id = append(strconv.AppendInt(id, d.Consumer.Value, 10), '-')
-		u.key.id = string(strconv.AppendUint(id, t.serial, 10))
+		if s.ackPrefix == "" {
+			s.ackPrefix = fmt.Sprintf("%s-%d-", t.prefix, d.Consumer.Value)
+		}
+		u.key.serial = t.serial
+		t.bySerial.Put(t.serial, u)
 	} else {
 		u.key.id = d.Message.ID.String()
 		if v == v11 {
@@ -105,11 +113,11 @@ func (t *ackTable) add(d *converter.Delivery, s *subscription, v version) string
 		for t.find(u.key) != nil {
 			u.key.id += "#" + strconv.FormatUint(t.serial, 10)
 		}
+		t.byKey[u.key] = u
 	}
-	t.byKey[u.key] = u
 	s.unacked++
 	u.moveTo(&s.open)
-	return u.key.id
+	return u.key
 }
 
 // find returns a delivery of an open subscription, or nil.
@@ -120,10 +128,23 @@ func (t *ackTable) find(key ackKey) *unacked {
 	return nil
 }
 
+// findByHeader is find for the value of the header ack.
+func (t *ackTable) findByHeader(id string) *unacked {
+	cut := strings.LastIndexByte(id, '-') + 1
+	serial, err := strconv.ParseUint(id[cut:], 10, 64)
+	u := t.bySerial.Get(serial)
+	if err != nil || u == nil || u.of.closed || id[:cut] != u.of.ackPrefix || id[cut] == '0' {
+		return nil
+	}
+	return u
+}
+
 func (t *ackTable) forget(u *unacked) {
 	u.moveTo(nil)
 	u.of.unacked--
-	if t.byKey[u.key] == u {
+	if u.key.serial != 0 {
+		t.bySerial.Delete(u.key.serial)
+	} else if t.byKey[u.key] == u {
 		delete(t.byKey, u.key)
 	}
 }
@@ -149,13 +170,9 @@ func (c *connection) acknowledge(f *frame) error {
 	if err != nil {
 		return err
 	}
-	key, err := c.keyOf(f)
-	if err != nil {
-		return err
-	}
-	u := c.acks.find(key)
-	if u == nil {
-		err = c.checkUnmatched(f, key, tx)
+	u, id, err := c.namedBy(f)
+	if err == nil && u == nil {
+		err = c.checkUnmatched(f, id, tx)
 	}
 	switch done := c.receipt(f); {
 	case err != nil:
@@ -186,31 +203,33 @@ func (c *connection) acknowledge(f *frame) error {
 	return nil
 }
 
-func (c *connection) keyOf(f *frame) (key ackKey, err error) {
+// namedBy returns the delivery that an ACK or NACK names, or nil, and the id in the frame.
+func (c *connection) namedBy(f *frame) (u *unacked, id string, err error) {
 	if c.version == v12 {
-		key.id, err = f.require("id")
-		return key, err
+		id, err = f.require("id")
+		return c.acks.findByHeader(id), id, err
 	}
+	var key ackKey
 	if key.id, err = f.require("message-id"); err == nil && c.version == v11 {
 		key.subscription, err = f.require("subscription")
 	}
-	return key, err
+	return c.acks.find(key), key.id, err
 }
 
 // checkUnmatched handles an ACK or NACK that matches no delivery. That is no error if it may be a
 // repetition, or follows the end of its subscription. But if the message has returned to the queue,
 // tx fails, because its commit would let the message be processed twice. tx may be nil.
-func (c *connection) checkUnmatched(f *frame, key ackKey, tx *transaction) error {
-	plausible, returned := strings.HasPrefix(key.id, "ID:"), c.acks.returned
+func (c *connection) checkUnmatched(f *frame, id string, tx *transaction) error {
+	plausible, returned := strings.HasPrefix(id, "ID:"), c.acks.returned
 	if c.version == v12 {
 		plausible, returned = false, false
-		if parts := ackHeader.FindStringSubmatch(key.id); parts != nil {
+		if parts := ackHeader.FindStringSubmatch(id); parts != nil {
 			consumer, _ := strconv.ParseInt(parts[2], 10, 64)
 			plausible = parts[1] == c.acks.prefix
 			returned = !plausible || c.consumers[consumer] == nil
 		}
-	} else if id, named := f.lookup("subscription"); named && (id != "" || c.version == v11) {
-		returned = len(c.subscriptions[id]) == 0
+	} else if name, ok := f.lookup("subscription"); ok && (name != "" || c.version == v11) {
+		returned = len(c.subscriptions[name]) == 0
 	}
 	switch {
 	case returned && tx != nil:
@@ -220,7 +239,7 @@ func (c *connection) checkUnmatched(f *frame, key ackKey, tx *transaction) error
 		return err
 	case !plausible:
 		return refuse("Unexpected %s received for message-id [%.200s]: no such message awaits an"+
-			" acknowledgement on this connection", f.command, key.id)
+			" acknowledgement on this connection", f.command, id)
 	}
 	return nil
 }
@@ -235,13 +254,9 @@ func (c *connection) settleBefore(u *unacked, list *unackedList, tx *transaction
 // settle acknowledges one message to the broker. tx and done may be nil.
 func (c *connection) settle(u *unacked, kind message.AckType, tx *transaction,
 	done func(*message.Throwable)) {
-	ack := u.Ack(kind)
-	if kind == message.PoisonAck {
-		ack.PoisonCause = &message.Throwable{Class: "java.lang.Throwable", Message: "STOMP NACK"}
-	}
 	if tx != nil {
 		u.moveTo(nil)
-		ack.Transaction, tx.acked = tx.id, append(tx.acked, u)
+		tx.acked = append(tx.acked, u)
 	} else {
 		c.acks.forget(u)
 	}
@@ -251,8 +266,17 @@ func (c *connection) settle(u *unacked, kind message.AckType, tx *transaction,
 		}
 		return
 	}
-	info := &u.of.info
-	u.counted = info.Browser || info.SubscriptionName == "" &&
-		!slices.ContainsFunc(info.Destination.Split(), message.Destination.IsQueue)
+	u.counted = u.of.onlyCounted
+	if kind == message.IndividualAck && tx == nil {
+		c.client.Acknowledge(u.Receipt, done)
+		return
+	}
+	ack := u.Ack(kind)
+	if kind == message.PoisonAck {
+		ack.PoisonCause = &message.Throwable{Class: "java.lang.Throwable", Message: "STOMP NACK"}
+	}
+	if tx != nil {
+		ack.Transaction = tx.id
+	}
 	c.client.Execute(ack, done)
 }

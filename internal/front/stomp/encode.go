@@ -38,7 +38,7 @@ type delivery struct {
 	converter.Delivery
 	version version
 	to      *subscription
-	ackID   string // see ackKey; "" if it is not to be acknowledged
+	ack     ackKey // zero if it is not to be acknowledged
 	// The client's own names of its temporary destinations, or "".
 	destination, replyTo string
 }
@@ -47,9 +47,7 @@ type delivery struct {
 type encoder struct {
 	apart func(at int, body []byte) // session.Stream.WriteApart
 	end   string                    // see frameEnd
-	// The last destination that was formatted.
-	name   message.Destination
-	header string
+	last  headerCache
 }
 
 // append is a session.FrameEncoder.
@@ -60,7 +58,7 @@ func (e *encoder) append(dst []byte, frame message.Command) ([]byte, error) {
 	case *reply:
 		w := headerWriter{append(append(dst, f.command...), '\n'), f.version}
 		for _, h := range f.headers {
-			w.text(h.name, h.value)
+			w.header(h.name, h.value)
 		}
 		w.b = append(append(w.b, '\n'), strings.ReplaceAll(f.body, "\x00", "\uFFFD")...)
 		return append(w.b, e.end...), nil
@@ -81,18 +79,19 @@ func frameEnd(webSocket bool) string {
 
 func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 	w, m := headerWriter{append(dst, "MESSAGE\n"...), d.version}, d.Message
-	if m.Destination != e.name {
-		e.name, e.header = m.Destination, formatDestination(m.Destination)
-	}
-	if d.destination == "" {
-		d.destination = e.header
-	}
-	w.text("destination", d.destination)
-	if d.ackID == "" || d.version == v12 {
-		w.text("message-id", m.ID.String())
-		w.optional("ack", d.ackID)
+	if d.destination != "" {
+		w.text("destination", d.destination)
 	} else {
-		w.text("message-id", d.ackID)
+		w.destination(m.Destination, &e.last)
+	}
+	if d.ack.id != "" {
+		w.text("message-id", d.ack.id)
+	} else {
+		w.messageID(&m.ID, &e.last)
+	}
+	if d.ack.serial != 0 {
+		w.b = append(append(w.b, "ack:"...), d.to.ackPrefix...)
+		w.b = append(strconv.AppendUint(w.b, d.ack.serial, 10), '\n')
 	}
 	if d.to.hasID {
 		w.text("subscription", d.to.id)
@@ -104,7 +103,7 @@ func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 	w.optional("transformation", body.transformation)
 	w.optional("transformation-error", body.problem)
 	w.jmsHeaders(d)
-	w.properties(d, &body)
+	w.properties(d, &body, &e.last)
 	w.b = append(w.b, '\n')
 	if len(body.content) >= transport.ApartBytes {
 		e.apart(len(w.b), body.content)
@@ -118,6 +117,29 @@ func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 type headerWriter struct {
 	b       []byte
 	version version
+}
+
+func (w *headerWriter) destination(d message.Destination, last *headerCache) {
+	if d != last.destination || last.destinationLine == nil {
+		line := headerWriter{last.destinationLine[:0], w.version}
+		line.text("destination", formatDestination(d))
+		last.destination, last.destinationLine = d, line.b
+	}
+	w.b = append(w.b, last.destinationLine...)
+}
+
+func (w *headerWriter) messageID(id *message.MessageID, last *headerCache) {
+	if id.Text != "" {
+		w.text("message-id", id.Text)
+		return
+	}
+	if id.Producer != last.producer || last.idStart == nil {
+		start := headerWriter{append(last.idStart[:0], "message-id:"...), w.version}
+		start.escape(id.Producer.String(), false)
+		start.escape(":", false)
+		last.producer, last.idStart = id.Producer, start.b
+	}
+	w.b = append(strconv.AppendInt(append(w.b, last.idStart...), id.Sequence, 10), '\n')
 }
 
 func (w *headerWriter) jmsHeaders(d *delivery) {
@@ -152,36 +174,55 @@ func (w *headerWriter) jmsHeaders(d *delivery) {
 
 // properties appends the message's properties. Many clients let the last of two headers count, so
 // a property is left out if it could pass for a header of the broker.
-func (w *headerWriter) properties(d *delivery, body *body) {
+func (w *headerWriter) properties(d *delivery, body *body, last *headerCache) {
 	m := d.Message
+	if len(m.Properties) == 0 {
+		return
+	}
+	if bytes.Equal(m.Properties, last.properties) {
+		w.b = append(w.b, last.propertyLines...)
+		return
+	}
+	start, reusable := len(w.b), len(m.Properties) <= maxCached
 	entries, _ := primitive.ParseMap(m.Properties) // without them, the body is still of use
 	for _, p := range entries {
-		taken := false
-		switch strings.TrimSpace(p.Key) {
-		case "", "destination", "message-id", "subscription", "ack", "content-length", "expires",
-			"priority", "timestamp", "persistent", "redelivered", "JMSXUserID":
-			taken = true
-		case "browser":
-			taken = d.to.info.Browser
-		case "reply-to":
-			taken = d.replyTo != ""
-		case "original-destination":
-			taken = !m.OriginalDestination.IsZero()
-		case "correlation-id":
-			taken = m.CorrelationID != ""
-		case "type":
-			taken = m.Type != ""
-		case "JMSXGroupID":
-			taken = m.GroupID != ""
-		case "transformation":
-			taken = body.transformation != ""
-		case "transformation-error":
-			taken = body.problem != ""
-		}
+		taken, varies := d.hasHeader(strings.TrimSpace(p.Key), body)
+		reusable = reusable && !varies
 		if !taken {
-			w.text(p.Key, formatValue(p.Value))
+			w.header(p.Key, formatValue(p.Value))
 		}
 	}
+	if reusable {
+		last.properties = append(last.properties[:0], m.Properties...)
+		last.propertyLines = append(last.propertyLines[:0], w.b[start:]...)
+	}
+}
+
+// hasHeader reports whether a name is taken by a header of the broker, and whether that varies
+// between deliveries.
+func (d *delivery) hasHeader(name string, body *body) (taken, varies bool) {
+	switch m := d.Message; name {
+	case "", "destination", "message-id", "subscription", "ack", "content-length", "expires",
+		"priority", "timestamp", "persistent", "redelivered", "JMSXUserID":
+		return true, false
+	case "browser":
+		return d.to.info.Browser, true
+	case "reply-to":
+		return d.replyTo != "", true
+	case "original-destination":
+		return !m.OriginalDestination.IsZero(), true
+	case "correlation-id":
+		return m.CorrelationID != "", true
+	case "type":
+		return m.Type != "", true
+	case "JMSXGroupID":
+		return m.GroupID != "", true
+	case "transformation":
+		return body.transformation != "", true
+	case "transformation-error":
+		return body.problem != "", true
+	}
+	return false, false
 }
 
 // formatValue returns the text of a value of a primitive.Entry.
@@ -215,11 +256,17 @@ func (w *headerWriter) optional(name, value string) {
 	}
 }
 
+// text appends a header whose name needs no escapes.
 func (w *headerWriter) text(name, value string) {
-	w.escape(name, true)
-	w.b = append(w.b, ':')
+	w.b = append(append(w.b, name...), ':')
 	w.escape(value, false)
 	w.b = append(w.b, '\n')
+}
+
+// header appends a header with any name.
+func (w *headerWriter) header(name, value string) {
+	w.escape(name, true)
+	w.text("", value)
 }
 
 // escape appends a header's name or value so that it cannot end the header or the frame. STOMP 1.0
@@ -228,6 +275,8 @@ func (w *headerWriter) text(name, value string) {
 func (w *headerWriter) escape(text string, isName bool) {
 	for _, r := range text { // bytes that are not UTF-8 become U+FFFD
 		switch {
+		case r >= ' ' && r < utf8.RuneSelf && r != ':' && r != '\\':
+			w.b = append(w.b, byte(r))
 		case r == '\n':
 			w.b = append(w.b, `\n`...)
 		case r == '\r' && w.version == v11:

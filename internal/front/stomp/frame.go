@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/session"
@@ -23,7 +24,7 @@ type header struct{ name, value string }
 type frame struct {
 	message.Header
 	command string
-	headers []header
+	headers []header         // may be shared with other frames
 	version version          // of the connection; a CONNECT has negotiated it
 	message *message.Message // of a SEND
 	err     error            // why the frame is invalid
@@ -65,7 +66,10 @@ type reader struct {
 	connected  bool // the first frame has been read
 	failed     bool
 	names      destinationCache
-	emptyReads int // consecutive reads without a frame
+	properties propertyCache
+	lastSend   parsedHead
+	emptyReads int   // consecutive reads without a frame
+	nowMS      int64 // for all frames of one read; 0 until it is needed
 
 	// The frame that is being read:
 	current    *frame // nil until its headers are complete
@@ -96,6 +100,7 @@ func (r *reader) read(add func(*frame)) error {
 		_, err := io.Copy(io.Discard, r.source)
 		return cmp.Or(err, io.EOF)
 	}
+	r.nowMS = 0
 	err := r.input.ReadFrames(func(buf []byte) (used, size int, err error) {
 		used, size, err = r.parse(buf)
 		if r.failed = err != nil; r.failed {
@@ -120,9 +125,16 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 	if !r.source.Trusted() {
 		headerLimit = session.PreLoginFrame
 	}
+	if last := &r.lastSend; r.current == nil && last.begins(buf) {
+		r.current = &frame{command: "SEND", headers: last.headers, version: r.version}
+		r.headBytes, r.searched = len(last.text), len(last.text)
+		r.bodyLength, r.bodyLimit = last.bodyLength, last.bodyLimit
+	}
 	if r.current == nil {
-		if n := len(buf) - len(bytes.TrimLeft(buf, "\r\n\x00 \t")); n > 0 {
-			return n, 0, nil // heart-beats
+		if buf[0] <= ' ' {
+			if n := len(buf) - len(bytes.TrimLeft(buf, "\r\n\x00 \t")); n > 0 {
+				return n, 0, nil // heart-beats
+			}
 		}
 		r.headBytes = endOfHeaders(buf[:min(len(buf), headerLimit)], r.searched)
 		r.searched = len(buf)
@@ -133,9 +145,7 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 			return 0, headerLimit, nil
 		}
 		r.current, r.searched = &frame{}, r.headBytes
-		// A name that is not UTF-8 would change on its way to an OpenWire client or over a bridge.
-		head := strings.ToValidUTF8(string(buf[:r.headBytes]), "\uFFFD")
-		if err := r.parseHead(head); err != nil {
+		if err := r.readHead(string(buf[:r.headBytes])); err != nil {
 			return 0, 0, err
 		}
 	}
@@ -198,6 +208,21 @@ func endOfHeaders(buf []byte, from int) int {
 var commands = [...]struct{ prefix, name string }{{"SEND", "SEND"}, {"ACK", "ACK"},
 	{"NACK", "NACK"}, {"BEGIN", "BEGIN"}, {"COMMIT", "COMMIT"}, {"ABORT", "ABORT"},
 	{"SUB", "SUBSCRIBE"}, {"UNSUB", "UNSUBSCRIBE"}, {"DISCONNECT", "DISCONNECT"}}
+
+// readHead is parseHead for the bytes that have arrived. It sets r.lastSend.
+func (r *reader) readHead(text string) error {
+	valid := text
+	// A name that is not UTF-8 would change on its way to an OpenWire client or over a bridge.
+	if !utf8.ValidString(text) {
+		valid = strings.ToValidUTF8(text, "\uFFFD")
+	}
+	trusted := r.source.Trusted() // before the login, the body has a lower limit
+	err := r.parseHead(valid)
+	if f := r.current; err == nil && f.command == "SEND" && trusted && len(text) <= maxCached {
+		r.lastSend = parsedHead{text, f.headers, r.bodyLength, r.bodyLimit}
+	}
+	return err
+}
 
 // parseHead parses the command and the headers. It reads all headers even after an invalid one,
 // because the ERROR names the frame's receipt.

@@ -17,7 +17,10 @@ const defaultPriority = 4
 // convert builds the message of a SEND. Destinations that may be temporary ones of the client are
 // left to the connection, which knows them.
 func (r *reader) convert(f *frame, body []byte) error {
-	m := &message.Message{Priority: defaultPriority, Timestamp: time.Now().UnixMilli()}
+	if r.nowMS == 0 {
+		r.nowMS = time.Now().UnixMilli()
+	}
+	m := &message.Message{Priority: defaultPriority, Timestamp: r.nowMS}
 	to, err := f.require("destination")
 	if err == nil && !namesOwnTemp(to) {
 		m.Destination, err = r.names.parse(to)
@@ -25,31 +28,44 @@ func (r *reader) convert(f *frame, body []byte) error {
 	if err != nil {
 		return err
 	}
-	var properties primitive.Map
+	const usualProperties = 8 // so many need no allocation
+	properties := make([]header, 0, usualProperties)
 	for i, h := range f.headers {
 		if isRepeated(f.headers, i) {
 			continue
 		}
 		isProperty, err := setHeader(m, h)
-		if isProperty {
-			var value any
-			value, err = propertyValue(h)
-			properties = append(properties, primitive.Entry{Key: h.name, Value: value})
-		}
 		if err != nil {
 			return err
 		}
+		if isProperty {
+			properties = append(properties, h)
+		}
 	}
-	if err := setBody(m, f, body, &properties); err != nil {
+	problem, err := setBody(m, f, body)
+	if err != nil {
 		return err
 	}
-	if len(properties) > 0 {
-		if m.Properties, err = primitive.AppendMap(nil, properties); err != nil {
-			return refuse("invalid header: %w", err)
-		}
+	if problem != "" {
+		properties = withHeader(properties, header{"transformation-error", problem})
+	}
+	keep := r.headBytes <= maxCached && problem == ""
+	if m.Properties, err = r.properties.encode(properties, keep); err != nil {
+		return err
 	}
 	f.message = m
 	return nil
+}
+
+// withHeader replaces the header of h's name, or adds h.
+func withHeader(headers []header, h header) []header {
+	for i := range headers {
+		if headers[i].name == h.name {
+			headers[i] = h
+			return headers
+		}
+	}
+	return append(headers, h)
 }
 
 func isRepeated(headers []header, i int) bool {
@@ -95,6 +111,9 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 		if !namesOwnTemp(h.value) {
 			m.ReplyTo, err = parseDestination(h.value, nil)
 		}
+	case "AMQ_SCHEDULED_DELAY", "AMQ_SCHEDULED_PERIOD", "AMQ_SCHEDULED_REPEAT":
+		_, err = propertyValue(h) // so that the ERROR is about the first invalid header
+		return true, err
 	case "destination", "receipt", "transaction", "content-length":
 	case "message-id", "subscription", "ack", "redelivered", "JMSXUserID", "JMSXDeliveryCount":
 		// The broker sets these. A client that passes on a message that it got repeats them.
@@ -160,27 +179,27 @@ func propertyValue(h header) (any, error) {
 }
 
 // setBody makes a bytes message of a frame with content-length, and a text message of any other,
-// unless its headers ask for something else.
-func setBody(m *message.Message, f *frame, body []byte, properties *primitive.Map) error {
+// unless its headers ask for something else. problem is why a transformation has failed.
+func setBody(m *message.Message, f *frame, body []byte) (problem string, err error) {
 	_, isBytes := f.lookup("content-length")
 	if how, ok := f.lookup("transformation"); ok && !isBytes && how != jmsByte {
 		err := setMap(m, how, body)
 		if err == nil {
-			return nil
+			return "", nil
 		}
-		properties.Set("transformation-error", err.Error())
+		problem = err.Error()
 	}
 	switch kind, ok := f.lookup("amq-msg-type"); {
 	case !ok:
 	case strings.EqualFold(kind, "text"), strings.EqualFold(kind, "bytes"):
 		isBytes = strings.EqualFold(kind, "bytes")
 	default:
-		return refuse("header amq-msg-type: %.40q is neither text nor bytes", kind)
+		return "", refuse("header amq-msg-type: %.40q is neither text nor bytes", kind)
 	}
 	if isBytes {
 		converter.SetBytes(m, body)
 	} else {
 		converter.SetText(m, body)
 	}
-	return nil
+	return problem, nil
 }

@@ -29,13 +29,16 @@ const (
 // ackModes are the values of the header ack. As in ActiveMQ, any other means auto.
 var ackModes = map[string]ackMode{"client": cumulative, "client-individual": individual}
 
-// subscription is a SUBSCRIBE. The encoder reads id, hasID, transformation and info.Browser.
+// subscription is a SUBSCRIBE. The encoder reads id, hasID, transformation, ackPrefix and
+// info.Browser.
 type subscription struct {
 	id             string
 	hasID          bool // a client of 1.0 need not give one
 	transformation string
 	info           message.ConsumerInfo
 	mode           ackMode
+	ackPrefix      string // the header ack up to the serial; set before the first delivery
+	onlyCounted    bool   // the broker counts its acknowledgements, and does not match them
 	closed         bool
 
 	unacked int         // deliveries, including those in transactions
@@ -52,6 +55,8 @@ func (c *connection) subscribe(f *frame) error {
 		return err
 	}
 	s.info.ID = c.client.NewConsumerID()
+	s.onlyCounted = s.info.Browser || s.info.SubscriptionName == "" &&
+		!slices.ContainsFunc(s.info.Destination.Split(), message.Destination.IsQueue)
 	c.consumers[s.info.ID.Value] = s
 	if s.hasID {
 		c.subscriptions[s.id] = append(c.subscriptions[s.id], s)
@@ -218,7 +223,7 @@ func (c *connection) Deliver(d converter.Delivery) {
 		c.client.DeliverAndAck(out, &d)
 		return
 	}
-	out.ackID = c.acks.add(&d, s, c.version)
+	out.ack = c.acks.add(&d, s, c.version)
 	c.client.Deliver(out, &d)
 }
 
