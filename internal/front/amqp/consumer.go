@@ -184,7 +184,11 @@ func (k *consumer) close(closed bool) {
 	}
 	delete(c.consumers, id.Value)
 	if k.unsettled > 0 {
-		maps.DeleteFunc(s.unsettled, func(_ uint32, d *delivery) bool { return d.to == k })
+		for d := range s.unsettled.All() {
+			if d.to == k {
+				s.unsettled.Delete(uint64(d.id))
+			}
+		}
 	}
 	s.dropWaiting(k)
 	if done := k.await(func(error) {}); k.presettled || !k.detachReceived {

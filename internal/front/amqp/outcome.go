@@ -58,8 +58,8 @@ func (k *consumer) keep(bytes int) {
 // forget ends the tracking of a delivery.
 func (d *delivery) forget() {
 	k := d.to
-	if k.s.unsettled[d.id] == d {
-		delete(k.s.unsettled, d.id)
+	if k.s.unsettled.Get(uint64(d.id)) == d {
+		k.s.unsettled.Delete(uint64(d.id))
 	}
 	if !k.released && d.published != nil {
 		k.keep(-int(d.published.Size()))
@@ -79,7 +79,7 @@ func (s *amqpSession) dispose(p *codec.Disposition) {
 		return
 	}
 	if p.First == p.Last { // the usual case needs no list
-		if d := s.unsettled[p.First]; d != nil {
+		if d := s.unsettled.Get(uint64(p.First)); d != nil {
 			d.dispose(p, tx)
 			return
 		}
@@ -99,15 +99,15 @@ func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {
 	span := p.Last - p.First
 	switch {
 	case int32(span) < 0:
-	case int(span) < len(s.unsettled):
+	case int(span) < s.unsettled.Len():
 		found = make([]*delivery, 0, span+1)
 		for i := range span + 1 {
-			if d := s.unsettled[p.First+i]; d != nil {
+			if d := s.unsettled.Get(uint64(p.First + i)); d != nil {
 				found = append(found, d)
 			}
 		}
 	default:
-		for _, d := range s.unsettled {
+		for d := range s.unsettled.All() {
 			if d.id-p.First <= span {
 				found = append(found, d)
 			}

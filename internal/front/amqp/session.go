@@ -32,8 +32,8 @@ type amqpSession struct {
 	nextOutgoingID uint32 // counts frames
 	nextDeliveryID uint32
 	peerWindow     uint32
-	unsettled      map[uint32]*delivery // by delivery id
-	waiting        []waitingFrames      // frames that wait for the client's window to open
+	unsettled      converter.Numbered[delivery] // by delivery id
+	waiting        []waitingFrames              // frames that wait for the client's window to open
 }
 
 // waitingFrames is the unsent rest of a delivery, or a link's flow frame that must not overtake
@@ -63,8 +63,7 @@ func (c *connection) begin(peerNumber uint16, p *codec.Begin) error {
 	}
 	s := &amqpSession{c: c, channel: uint16(channel), peerNumber: peerNumber,
 		links: map[uint32]*link{}, handles: numbers{highest: p.HandleMax},
-		nextIncomingID: p.NextOutgoingID, peerWindow: p.IncomingWindow,
-		unsettled: map[uint32]*delivery{}}
+		nextIncomingID: p.NextOutgoingID, peerWindow: p.IncomingWindow}
 	c.sessions[peerNumber] = s
 	s.send(&codec.Begin{RemoteChannel: codec.Some(uint32(peerNumber)), IncomingWindow: window,
 		OutgoingWindow: window, HandleMax: maxLinks - 1})
@@ -156,7 +155,7 @@ func (s *amqpSession) freeChannel() {
 // release closes the producers and consumers of all the session's links.
 func (s *amqpSession) release() {
 	s.ending = true
-	clear(s.unsettled) // saves each consumer from scanning the map when it closes
+	s.unsettled = converter.Numbered[delivery]{} // saves each consumer from scanning it
 	for _, l := range inOrder(s.links) {
 		l.release(false)
 	}
@@ -242,7 +241,8 @@ func (s *amqpSession) transmit(t *transfer, d *delivery) {
 		t.id = s.nextDeliveryID
 		s.nextDeliveryID++
 		if !t.settled {
-			d.id, s.unsettled[t.id] = t.id, d
+			d.id = t.id
+			s.unsettled.Put(uint64(t.id), d)
 		}
 	}
 	t.frames = int(min(int64(t.total()-t.first), int64(s.peerWindow)))

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -31,6 +32,8 @@ var errTooManyProperties = codec.Errorf(codec.ResourceLimitExceeded,
 // Inbound converts the messages of one connection. It is not safe for concurrent use.
 type Inbound struct {
 	Transformer Transformer
+	// lastProperties are those of an earlier message. Messages with the same properties share them.
+	lastProperties []byte
 
 	// The message that is being converted:
 	values
@@ -75,23 +78,27 @@ func (in *Inbound) Convert(payload []byte, format uint32, nowMS int64) (*message
 }
 
 func (in *Inbound) reset(nowMS int64) {
-	*in = Inbound{Transformer: in.Transformer, nowMS: nowMS, toKind: message.Queue,
-		replyToKind: message.Queue, properties: append(in.properties[:0], 0, 0, 0, 0),
-		m: &message.Message{Priority: codec.DefaultPriority}}
+	*in = Inbound{Transformer: in.Transformer, lastProperties: in.lastProperties, nowMS: nowMS,
+		toKind: message.Queue, replyToKind: message.Queue,
+		properties: append(in.properties[:0], 0, 0, 0, 0),
+		m:          &message.Message{Priority: codec.DefaultPriority}}
 }
 
 // release drops the message and any large buffer, so that an idle connection retains little memory.
 func (in *Inbound) release() {
 	in.m, in.declaredType = nil, nil
 	if cap(in.properties) > keptBuffer {
-		in.properties = nil
+		in.properties, in.lastProperties = nil, nil
 	}
 }
 
 func (in *Inbound) finish() *message.Message {
 	if in.count > 0 {
 		binary.BigEndian.PutUint32(in.properties, uint32(in.count))
-		in.m.Properties = bytes.Clone(in.properties)
+		if !bytes.Equal(in.properties, in.lastProperties) {
+			in.lastProperties = slices.Clip(bytes.Clone(in.properties))
+		}
+		in.m.Properties = in.lastProperties
 	}
 	return in.m
 }
