@@ -264,6 +264,9 @@ func (c *Connector) failed(err error, lived bool) {
 	c.cancel = nil
 	loop.Stop(&c.timer)
 	c.errs[c.round] = err.Error()
+	if c.tokens != nil && message.KindOf(err) == message.Denied {
+		c.tokens.refused = c.opts.RemotePassword
+	}
 	if lived {
 		c.attempt, c.delay, c.round = 0, 0, 0
 	} else {

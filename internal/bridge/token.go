@@ -14,8 +14,9 @@ type Token struct {
 	RenewIn time.Duration
 }
 
-// TokenSource gets a valid token. It calls done on the loop, later.
-type TokenSource func(done func(Token, error))
+// TokenSource gets a valid token. It calls done on the loop, later. refused is a token with which
+// a login has failed, or "".
+type TokenSource func(refused string, done func(Token, error))
 
 // minRenewal is the least time between two calls of a TokenSource for one link.
 const minRenewal = 100 * time.Millisecond
@@ -33,6 +34,7 @@ type tokenDialer struct {
 	connector *Connector
 	source    TokenSource
 
+	refused string        // the token of the last dial, if a broker has refused it
 	renewAt time.Duration // monotonic
 	timer   loop.Timer
 }
@@ -42,7 +44,9 @@ func (d *tokenDialer) Dial(uri string, up func(Link, Hello), receive func(messag
 	down func(error)) func() {
 	c, cancelled := d.connector, false
 	cancel := func() { cancelled = true }
-	d.source(func(t Token, err error) {
+	refused := d.refused
+	d.refused = ""
+	d.source(refused, func(t Token, err error) {
 		switch {
 		case cancelled:
 		case err != nil:
@@ -62,7 +66,7 @@ func (d *tokenDialer) scheduleRenewal() {
 	s := c.session
 	loop.Stop(&d.timer)
 	d.timer = env.After(max(d.renewAt-env.Mono(), minRenewal), func() {
-		d.source(func(t Token, err error) {
+		d.source("", func(t Token, err error) {
 			if c.session != s {
 				return
 			}

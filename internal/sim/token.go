@@ -27,7 +27,7 @@ func (p *process) supplyTokens(c *bridge.Connector, password string) {
 	if life == 0 {
 		return
 	}
-	c.SetTokenSource(func(done func(bridge.Token, error)) {
+	c.SetTokenSource(func(_ string, done func(bridge.Token, error)) {
 		issued++
 		token := bridge.Token{Text: fmt.Sprint(password, "#", issued), RenewIn: life / 2}
 		p.env.post(func() { done(token, nil) })

@@ -109,3 +109,27 @@ func TestABridgeLosesNothingWhileItsProviderIsDownOrItsGroupsChange(t *testing.T
 	l.send()
 	l.receive()
 }
+
+func TestABridgeReplacesATokenThatIsRefusedLongBeforeItExpires(t *testing.T) {
+	t.Parallel()
+	for refuser, login := range map[string]string{
+		"its own broker refused": `userName="edge" password=%q`,
+		"the peer refused": `userName="carl" password="plain" remoteUserName="edge"
+			remotePassword=%q`,
+	} {
+		t.Run(refuser, func(t *testing.T) {
+			t.Parallel()
+			p := idp.Start(t)
+			p.Change(func(s *idp.State) { s.Access = idp.Claims{"aud": "other"} })
+			hub := start(t, p, "hub", "")
+			edge := start(t, p, "edge", fmt.Sprintf(`<networkConnector name="up" %s
+				uri="static:(tcp://%s)?maxReconnectDelay=1000" tokenEndpoint="%s/token"/>`,
+				fmt.Sprintf(login, idp.Secret), hub.address, p.URL))
+			edge.awaitLog(t, refuser)
+			p.Change(func(s *idp.State) { s.Access = idp.Claims{"groups": "apps"} })
+			l := newLedger(t, edge, hub)
+			l.send()
+			l.receive()
+		})
+	}
+}

@@ -118,6 +118,16 @@ func (s *Source) Token(ctx context.Context) (token string, renewIn time.Duration
 	return s.grant.Access, time.Until(s.grant.Renew), nil
 }
 
+// Refused makes the next call of Token ask the provider, if token is still the current one. A token
+// may last for a day, but is useless once the provider has withdrawn its key.
+func (s *Source) Refused(token string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if token == s.grant.Access && s.failure == nil {
+		s.grant.Renew = time.Now()
+	}
+}
+
 func (s *Source) renew(ctx context.Context) {
 	o := &s.options
 	form := url.Values{"grant_type": {"client_credentials"}}

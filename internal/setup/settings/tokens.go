@@ -59,9 +59,12 @@ func (l BridgeLogin) SupplyTokens(ctx context.Context, c *bridge.Connector,
 	if l.tokens == nil {
 		return
 	}
-	c.SetTokenSource(func(done func(bridge.Token, error)) {
+	c.SetTokenSource(func(refused string, done func(bridge.Token, error)) {
 		var t bridge.Token
 		var err error
-		background(func() { t.Text, t.RenewIn, err = l.tokens.Token(ctx) }, func() { done(t, err) })
+		background(func() {
+			l.tokens.Refused(refused)
+			t.Text, t.RenewIn, err = l.tokens.Token(ctx)
+		}, func() { done(t, err) })
 	})
 }
