@@ -22,6 +22,7 @@ func TestCheckFindsMistakesWithoutContactingTheProvider(t *testing.T) {
 	for _, c := range []struct{ options, connector, want string }{
 		{audience + ` consoleClientId=c consoleClientSecret=s3cret`, client + endpoint,
 			"0 risks served"},
+		{audience + " consoleClientId=a", "", "consoleClientId is also an accepted audience"},
 		{"", "", "option oauth2.audience is missing"},
 		{audience + " audience=b", "", `no option "audience"`},
 		{audience + ` caCertificate="absent.pem"`, "", "caCertificate: "},

@@ -85,7 +85,8 @@ func start(t *testing.T, p *idp.Provider, name, connectors string) *node {
 		<plugins>%s<loggingBrokerPlugin logConnectionEvents="true"/></plugins>
 		<transportConnectors><transportConnector name="auto" uri="auto://127.0.0.1:0"/>
 		</transportConnectors></broker>`, name, t.TempDir(), connectors, plugins),
-		server.Options{NoControl: true, HTTP: server.HTTPOptions{Address: "0", Realm: "broker"},
+		server.Options{NoControl: true,
+			HTTP:    server.HTTPOptions{Address: "0", Realm: "broker", FileServer: t.TempDir()},
 			Defines: map[string]string{"java.security.auth.login.config": logins},
 			Log:     slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	check(t, err)

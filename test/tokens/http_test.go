@@ -65,6 +65,23 @@ func TestTheHTTPPortTakesATokenAsBearerOrPasswordUntilItExpires(t *testing.T) {
 	check(t, stream.Request.Context().Err())
 }
 
+func TestTheFileServerTakesItsRolesFromAToken(t *testing.T) {
+	t.Parallel()
+	p := idp.Start(t)
+	n := start(t, p, "a", "")
+	of := func(groups string) string { return p.Token(idp.Claims{"groups": groups}) }
+	as := func(token, method, path string) response {
+		return request(t, http.DefaultClient, method, n.console+path, "Authorization", "Bearer "+token)
+	}
+	const file = "fileserver/blob"
+	as(of("viewers"), get, file).want(t, 404, "")
+	as(of("viewers"), http.MethodPut, file).want(t, 403, "may only read")
+	as(of("fileserver"), get, file).want(t, 404, "")
+	as(of("fileserver"), get, sessionPath).want(t, 403, "may use only")
+	as(p.Token(idp.Claims{"groups": "admins", "exp": 1}), get, file).want(t, 401, "not valid")
+	as("", get, "fileserver/login/x/"+of("admins")+"/blob").want(t, 403, "copied into messages")
+}
+
 // browser keeps cookies, and follows redirects up to a path that it is told to stop at.
 type browser struct {
 	t      *testing.T

@@ -81,6 +81,12 @@ func (r realm) checkTokens(file string) (problems []*Problem) {
 				"the identity provider is reached without TLS",
 				"anybody on the network path can replace its keys, and then forge tokens", "use https"})
 		}
+		if is && m.verifier.AcceptsConsoleIDTokens() {
+			problems = append(problems, &Problem{Suspect, file, s.Line,
+				"consoleClientId is also an accepted audience",
+				"with some providers, the console's ID tokens then work as access tokens",
+				"give the broker an audience that is no client's id"})
+		}
 		if is && strings.EqualFold(s.Options["allowPlainJWT"], "true") {
 			problems = append(problems, &Problem{Suspect, file, s.Line, "allowPlainJWT has no effect",
 				"unsigned tokens are always refused", "remove it"})

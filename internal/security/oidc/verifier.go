@@ -69,6 +69,12 @@ func (v *Verifier) IsExposed() bool {
 	return IsExposed(v.keysURL) || (v.keysURL == "" || v.signOn != nil) && IsExposed(v.provider)
 }
 
+// AcceptsConsoleIDTokens reports whether the ID tokens of single sign-on have an accepted audience.
+// Only some providers mark them as ID tokens.
+func (v *Verifier) AcceptsConsoleIDTokens() bool {
+	return v.signOn != nil && slices.Contains(v.audiences, v.signOn.client.id)
+}
+
 // claims are the payload of a token.
 type claims struct {
 	jwt.Claims
