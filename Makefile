@@ -20,10 +20,11 @@ marked = set -f; tests=$$(scripts/marked-tests.sh $(1) $(2)) && $(gotest) $(3) $
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
-measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
-	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
+measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
+	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
+table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover devices scale sizing deps deps-bench
+.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -129,13 +130,21 @@ bench-backlog:
 	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
 
 # The figures of docs/about/performance.md.
+bench-manual: ROUNDS ?= 5
 bench-manual:
-	$(MAKE) bench ROUNDS=5 ROWS=1,3,5,6,7,9,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70
-	$(MAKE) bench-peers ROUNDS=5 ROWS=1,9 PEERS=artemis,nats,jetstream
-	$(MAKE) bench-scaling ROUNDS=5 ROWS=devices
-	cat out/bench.md out/bench-peers.md out/bench-scaling.md >out/$@.md
-	$(MAKE) bench-peers ROUNDS=5 ROWS=replicated
-	cat out/bench-peers.md >>out/$@.md
+	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=1,3,5,6,7,9,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
+	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
+	$(MAKE) bench-tail
+	$(MAKE) bench-chart
+	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail) >out/$@.md
+
+# Draws the tables that bench-peers and bench-tail have left in out/.
+bench-chart:
+	go test -C test/bench -run '^TestDrawChart$$' -count 1 -chart '$(CURDIR)/out'
+	@echo out/$@.svg
 
 # ROWS=devices measures only the MQTT devices.
 bench-scaling:
@@ -145,10 +154,17 @@ bench-management:
 	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
 
 # PEERS selects the columns, such as "nats,artemis". BASE names another hopwire binary, which gets one too.
+# ROWS=protocols compares Hopwire's protocols with core NATS and with each other.
 # ROWS=replicated, or some of 80 to 84, compares groups of three; BACKLOG is for its rows 82 to 84.
 bench-peers: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-peers:
 	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
+bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-tail: MEASURE ?= 60s
+bench-tail:
+	@$(call measure,Tail,-peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
 
 # BASE names a copy of an earlier out/bench-micro.txt to compare with.
 bench-micro:

@@ -81,8 +81,7 @@ func (l *lab) clusters(keys []string) (all []cluster) {
 		case !slices.Contains(keys, p.key):
 			continue
 		case p.key == "rabbitmq": // quorum queues have become much faster since Debian's version
-			start, p.install = l.quorumQueues, "make deps-bench, with micromamba"
-			p.program = filepath.Join(rabbitPrefix, "lib", "rabbitmq", "sbin", "rabbitmq-server")
+			start, p = l.quorumQueues, newerRabbitMQ(p)
 		case p.key != "jetstream":
 			continue
 		}
@@ -150,6 +149,13 @@ func (l *lab) jetStreams(p peer) cluster {
 }
 
 var rabbitPrefix = filepath.Join(need.Cache(), "rabbitmq")
+
+// newerRabbitMQ replaces Debian's RabbitMQ with that of make deps-bench.
+func newerRabbitMQ(p peer) peer {
+	p.install = "make deps-bench, with micromamba"
+	p.program = filepath.Join(rabbitPrefix, "lib", "rabbitmq", "sbin", "rabbitmq-server")
+	return p
+}
 
 func (l *lab) quorumQueues(p peer) cluster {
 	bin := filepath.Join(rabbitPrefix, "bin")

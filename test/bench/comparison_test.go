@@ -176,6 +176,10 @@ func TestMeasurePeers(t *testing.T) {
 		l.replicatedTable(keys, chosen)
 		return
 	}
+	if *rowsFlag == "protocols" {
+		l.protocolTable()
+		return
+	}
 	cases, err := choosePeerCases(*rowsFlag)
 	l.check(err)
 	l.comparison(keys, cases)

@@ -32,17 +32,10 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 		r.lanes[0].awaitCount(o.initialDeliveries())
 		_ = rungroup.Sleep(ctx, o.Warm) // withRun reports the end of ctx
 		result, consumers = r.measure(ctx, o), r.consumers
-		r.stopped.Store(true)
-		r.producing.Wait()
-		for _, l := range r.lanes {
-			l.awaitEmpty()
-		}
+		r.finish()
 		return nil
 	})
-	var all hist
-	for _, c := range consumers {
-		all.merge(&c.latency)
-	}
+	all := latencies(consumers)
 	result.P50, result.P99 = all.quantile(.5), all.quantile(.99)
 	return result, err
 }
@@ -63,6 +56,54 @@ func (r *run) measure(ctx context.Context, o Options) Result {
 		}
 	}
 	return Result{}
+}
+
+// Tail is a distribution of the time from the scheduled send to receipt.
+type Tail struct {
+	P50, P99, P999, Max time.Duration
+	Received            int64
+}
+
+// Probe measures the latency of a load with a Rate while meanwhile runs, and until the messages
+// sent by then have arrived. After an error the result has those that did arrive.
+func Probe(ctx context.Context, o Options, meanwhile func()) (Tail, error) {
+	var consumers []*consumer
+	err := withRun(ctx, o, func(ctx context.Context, r *run) error {
+		if err := r.subscribe(ctx); err != nil {
+			return err
+		}
+		if err := r.produce(ctx); err != nil {
+			return err
+		}
+		r.lanes[0].awaitCount(1)
+		_ = rungroup.Sleep(ctx, o.Warm) // withRun reports the end of ctx
+		consumers = r.consumers
+		r.measuring.Store(true)
+		meanwhile()
+		r.finish()
+		return nil
+	})
+	all := latencies(consumers)
+	return Tail{P50: all.quantile(.5), P99: all.quantile(.99), P999: all.quantile(.999),
+		Max: all.quantile(1), Received: all.n}, err
+}
+
+// finish stops the producers, and waits for every message that they sent.
+func (r *run) finish() {
+	r.stopped.Store(true)
+	r.producing.Wait()
+	for _, l := range r.lanes {
+		l.awaitEmpty()
+	}
+}
+
+// latencies merges the histograms of consumers that have ended.
+func latencies(consumers []*consumer) *hist {
+	var all hist
+	for _, c := range consumers {
+		all.merge(&c.latency)
+	}
+	return &all
 }
 
 // Fill sends count messages with one producer, and returns the time until the last was confirmed.

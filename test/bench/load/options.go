@@ -32,6 +32,7 @@ type Options struct {
 	Persistent   bool
 	Window       int     // most unconfirmed sends; 0 requests no confirmations
 	Rate         float64 // messages per second and producer; 0 is unlimited
+	Burst        int     // messages that are sent together at that Rate; default 1
 	InFlight     int     // most messages sent and not yet received; 0 is unlimited
 	Lanes        int     // independent copies of the load, each with its own Dest; default 1
 	Replicas     int     // of a JetStream stream; above 1, STOMP asks RabbitMQ for a quorum queue
@@ -55,6 +56,7 @@ func (o Options) withDefaults() Options {
 	o.Producers = max(1, o.Producers)
 	o.Consumers = max(1, o.Consumers)
 	o.Size = cmp.Or(o.Size, 1024)
+	o.Burst = max(1, o.Burst)
 	o.Lanes = max(1, o.Lanes)
 	o.Queues = max(1, o.Queues)
 	return o

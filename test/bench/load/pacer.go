@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"os"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +16,12 @@ import (
 // network, the consumers get nothing for up to 10 ms.
 type pacer struct {
 	timer *os.File // a timerfd
+	raw   syscall.RawConn
+	// These are fields so that waiting allocates nothing.
+	arm         func(fd uintptr) // sets the timer to once, and sets err
+	once        unix.ItimerSpec
+	err         error
+	expirations [8]byte
 }
 
 func newPacer() (*pacer, error) {
@@ -22,7 +29,10 @@ func newPacer() (*pacer, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
-	return &pacer{os.NewFile(uintptr(fd), "timer")}, nil
+	p := &pacer{timer: os.NewFile(uintptr(fd), "timer")}
+	p.arm = func(fd uintptr) { p.err = unix.TimerfdSettime(int(fd), 0, &p.once, nil) }
+	p.raw, err = p.timer.SyscallConn()
+	return p, err
 }
 
 func (p *pacer) waitUntil(t time.Time) error {
@@ -30,17 +40,12 @@ func (p *pacer) waitUntil(t time.Time) error {
 	if d <= 0 {
 		return nil
 	}
-	once := unix.ItimerSpec{Value: unix.NsecToTimespec(d.Nanoseconds())}
-	raw, err := p.timer.SyscallConn()
-	if err != nil {
+	p.once.Value = unix.NsecToTimespec(d.Nanoseconds())
+	closed := p.raw.Control(p.arm)
+	if err := cmp.Or(closed, os.NewSyscallError("timerfd_settime", p.err)); err != nil {
 		return err
 	}
-	closed := raw.Control(func(fd uintptr) { err = unix.TimerfdSettime(int(fd), 0, &once, nil) })
-	if err := cmp.Or(closed, os.NewSyscallError("timerfd_settime", err)); err != nil {
-		return err
-	}
-	var expirations [8]byte
-	_, err = p.timer.Read(expirations[:])
+	_, err := p.timer.Read(p.expirations[:])
 	return err
 }
 
