@@ -29,9 +29,9 @@ type budget struct {
 var budgets = []budget{
 	{"", 0, 3.9, 7, 5.5, 1.2},
 	{"", 1, 9.2, 18, 12, 3.2},
-	{"stomp", 0, 40, 52, 5.9, 1.2},
+	{"stomp", 0, 10, 20, 5.9, 1.2},
 	{"mqtt", 0, 3.9, 20, 4.2, 1.2},
-	{"amqp", 0, 10, 15, 5.9, 1.2},
+	{"amqp", 0, 8, 13, 5.9, 1.2},
 }
 
 // Messages in a stream share their system calls and syncs. How many share one depends on the
