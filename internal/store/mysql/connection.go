@@ -82,6 +82,12 @@ const settings = `
 const writable = `CONCAT(@@read_only) IN ('0', 'OFF')
 	AND CONCAT(@@innodb_read_only) IN ('0', 'OFF')`
 
+// requirePrimary fails with manyRows unless the server is writable, which ends its packet. A
+// switchover may leave a session open on the old primary, where its changes would be lost. The test
+// is not part of a change, because a replica may run that statement too.
+const requirePrimary = `
+	SET @is_primary = (SELECT 1 UNION ALL SELECT 0 FROM DUAL WHERE NOT (` + writable + `))`
+
 // driverConn is the part of the driver's connection that is used. Package database/sql would only
 // add a pool, and copies of the rows.
 type driverConn interface {
@@ -216,6 +222,9 @@ func (l *lastError) Print(values ...any) {
 
 // explain gives an error of the driver its cause.
 func (l *lastError) explain(err error) error {
+	if errorNumber(err) == manyRows {
+		return errReadOnly
+	}
 	cause := l.Load()
 	if cause != nil && (errors.Is(err, client.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)) {
 		return fmt.Errorf("the connection was lost: %w", *cause)

@@ -23,6 +23,7 @@ const (
 	hostDenied      = 1130
 	tableDenied     = 1142
 	unknownTable    = 1146
+	manyRows        = 1242 // of a subquery; see requirePrimary
 	pluginDenied    = 1698
 	passwordExpired = 1862
 	tlsRequired     = 3159
@@ -47,7 +48,8 @@ func (c *connection) Transient(err error) bool {
 	if e, ok := errors.AsType[*client.MySQLError](err); ok {
 		return !slices.Contains(permanentClasses, string(e.SQLState[:2]))
 	}
-	return c.Closed() || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return c.Closed() || errors.Is(err, errReadOnly) || errors.Is(err, context.DeadlineExceeded) ||
+		errors.Is(err, context.Canceled)
 }
 
 // misconfigured reports whether connecting failed because of the settings.

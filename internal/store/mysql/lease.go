@@ -12,7 +12,8 @@ import (
 // Extend implements sqlstore.Conn. With ClientFoundRows, a row counts even if it has not changed.
 func (c *connection) Extend(ctx context.Context, claim sqlstore.Claim,
 ) (held, slaveSeen bool, err error) {
-	err = c.send(ctx, func(r row) { held, slaveSeen = r.number(0) == 1, r.number(1) == 1 }, c.in(`
+	scan := func(r row) { held, slaveSeen = r.number(0) == 1, r.number(1) == 1 }
+	err = c.send(ctx, scan, c.in(requirePrimary+`;
 		UPDATE hopwire_lease
 		SET epoch = ?, holder = ?, expires = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND
 		WHERE id = 1 AND (epoch = ? OR ? AND (expires < UTC_TIMESTAMP(6) OR epoch = ?));
@@ -34,6 +35,6 @@ func (c *connection) Observe(ctx context.Context, announce bool) (h sqlstore.Hol
 
 // Release implements sqlstore.Conn.
 func (c *connection) Release(ctx context.Context, epoch int64) error {
-	return c.send(ctx, nil,
-		c.in(`UPDATE hopwire_lease SET expires = '1970-01-01' WHERE id = 1 AND epoch = ?`), epoch)
+	return c.send(ctx, nil, c.in(requirePrimary+`;
+		UPDATE hopwire_lease SET expires = '1970-01-01' WHERE id = 1 AND epoch = ?`), epoch)
 }

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -35,7 +36,24 @@ func (c *connection) Prepare(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot read table %s: %w", c.in("hopwire_state"), err)
 	}
-	return sqlstore.CheckFormat(found, format)
+	if err := sqlstore.CheckFormat(found, format); err != nil {
+		return err
+	}
+	return c.checkEngines(ctx)
+}
+
+// checkEngines refuses tables that were converted, or restored without their engine. In MyISAM or
+// Aria, a write that is interrupted would stay half done, and yet count as committed.
+func (c *connection) checkEngines(ctx context.Context) error {
+	var refusal error
+	err := c.send(ctx, func(r row) {
+		refusal = fmt.Errorf("table %[1]s has the engine %[2]s, which can lose confirmed messages: run"+
+			" ALTER TABLE %[1]s ENGINE = InnoDB", r.bytes(0), r.bytes(1))
+	}, c.in(`SELECT table_name, engine FROM information_schema.tables
+		WHERE table_schema = DATABASE() AND engine <> 'InnoDB' AND table_name IN ('hopwire_state',
+			'hopwire_lease', 'hopwire_message', 'hopwire_freed', 'hopwire_entry', 'hopwire_dedup',
+			'hopwire_job')`))
+	return cmp.Or(err, refusal)
 }
 
 // Warnings implements sqlstore.Conn.

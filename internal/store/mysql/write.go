@@ -88,6 +88,7 @@ func (c *connection) Write(ctx context.Context, w *sqlstore.Transaction,
 		t.add(deleteUnreferenced, w.Commits, w.Commits, w.Commits, w.Commits)
 	}
 	t.add(`SELECT log_bytes FROM hopwire_state`)
+	t.add(requirePrimary)
 	err = t.commit()
 	switch number := errorNumber(err); {
 	case number == nullValue:
@@ -178,6 +179,7 @@ func (t *transaction) commitWithState() (state sqlstore.StateRow, err error) {
 		state = sqlstore.StateRow{Epoch: r.number(0), Commits: r.number(1), LogBytes: r.number(2)}
 	}
 	t.add(`SELECT epoch, commits, log_bytes FROM hopwire_state`)
+	t.add(requirePrimary)
 	err = t.commit()
 	return state, err
 }

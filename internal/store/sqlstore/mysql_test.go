@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	client "github.com/go-sql-driver/mysql"
 
@@ -47,6 +48,10 @@ func TestWrongSettingsForMySQLFailTheOpenWithOneLine(t *testing.T) {
 		t.Fatalf("with createDatabaseIfNotExist: %v", err)
 	}
 	_ = st.Close() // it never fails
+	db.exec("ALTER TABLE shop.hopwire_entry ENGINE = MyISAM")
+	if got := refusal(t, o); !strings.Contains(got, "ALTER TABLE hopwire_entry ENGINE = InnoDB") {
+		t.Errorf("with a table that has no transactions: %s", got)
+	}
 	db.exec("SET GLOBAL max_allowed_packet = 65536")
 	if got := refusal(t, o); !strings.Contains(got, "max_allowed_packet is 65536") {
 		t.Errorf("with small packets: %s", got)
@@ -138,6 +143,42 @@ func TestAReadOnlyServerIsPassedOverAndItsReadsAreNotTrusted(t *testing.T) {
 	_, err := b.Page(store.PageRequest{Dest: 1, To: 9})
 	if !strings.Contains(fmt.Sprint(receive(t, b.fatal)), "lost the last 1 confirmed") || err == nil {
 		t.Errorf("a read from a primary that has lost a write: %v", err)
+	}
+}
+
+// A switchover makes the old primary read_only, which does not stop a login such as root.
+func TestAnAdministratorsSessionsLeaveAServerThatBecomesReadOnly(t *testing.T) {
+	t.Parallel()
+	db := startMariaDB(t)
+	db.exec("GRANT ALL ON *.* TO " + mariadb.User)
+	o := db.options()
+	o.Lease, o.Renewal = time.Hour, time.Hour
+	b := open(t, o)
+	b.apply(header(1, message.Queue))
+	lease, err := o.dialect().Connect(t.Context(), &o.Options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lease.Discard()
+	epoch := db.number("SELECT epoch FROM hopwire_lease")
+
+	db.exec("SET GLOBAL read_only = 1")
+	done := b.start(put(1, 1, 10))
+	_, _, renewed := lease.Extend(t.Context(), sqlstore.Claim{Epoch: epoch})
+	_, touched := lease.Touch(t.Context(), epoch)
+	for _, err := range []error{renewed, touched, lease.Release(t.Context(), epoch)} {
+		if !strings.Contains(fmt.Sprint(err), "read-only") || !lease.Transient(err) {
+			t.Fatalf("a change on a read-only server: %v", err)
+		}
+	}
+	b.awaitLog("the server is read-only")
+	if n := db.number("SELECT COUNT(*) FROM hopwire_message"); n != 0 {
+		t.Errorf("the read-only server has %d messages", n)
+	}
+	db.exec("SET GLOBAL read_only = 0")
+	err = receive(t, done)
+	if got := b.seqs(1); err != nil || !slices.Equal(got, []store.Seq{1}) {
+		t.Errorf("afterwards the queue has %v (%v)", got, err)
 	}
 }
 
