@@ -54,6 +54,7 @@ func (b *builder) readDataSource(to *bean, n *spring.Node) {
 		return
 	}
 	out := b.newBean(dataSourceElement, n.Pos)
+	delete(r.settings, "") // from a URL without parameters
 	for name, value := range r.settings {
 		out.values[name] = setting{text: value}
 	}

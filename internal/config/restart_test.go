@@ -130,6 +130,8 @@ func TestEachChangeThatNeedsARestartIsNamed(t *testing.T) {
 			[]string{"plugins/runtimeConfigurationPlugin/checkPeriod", "plugins/statisticsBrokerPlugin"}},
 		{[]string{"first-secret", "second-secret"},
 			[]string{"persistenceAdapter/jdbcPersistenceAdapter/dataSource/password"}},
+		{[]string{"/amq", "/amq?sslmode=require"},
+			[]string{"persistenceAdapter/jdbcPersistenceAdapter/dataSource/sslmode"}},
 	} {
 		got := read(file).NeedRestart(read(strings.NewReplacer(c.edits...).Replace(file)))
 		if !reflect.DeepEqual(got, c.want) {
