@@ -60,7 +60,7 @@ func (d *State) WithFailures(e *queue.Entry) *message.Message {
 // CountFailure adds a failed delivery to an entry, and returns their number.
 func (j *Journal) CountFailure(d *State, e *queue.Entry) int {
 	n := uint16(min(d.Failures(e)+1, math.MaxUint16))
-	d.setFailures(e.Seq, n)
+	d.SetFailures(e.Seq, n)
 	if e.Stored {
 		j.PutRecord(fmt.Sprintf(failuresKey, d.ID, e.Seq),
 			binary.BigEndian.AppendUint16([]byte{failuresVersion}, n), nil)
@@ -68,7 +68,8 @@ func (j *Journal) CountFailure(d *State, e *queue.Entry) int {
 	return int(n)
 }
 
-func (d *State) setFailures(seq uint64, n uint16) {
+// SetFailures sets the number of failed deliveries of an entry, in memory only.
+func (d *State) SetFailures(seq uint64, n uint16) {
 	if d.failures == nil {
 		d.failures = map[uint64]uint16{}
 	}
@@ -116,6 +117,6 @@ func (j *Journal) RestoreFailures(records []store.Record, find func(store.DestID
 			j.DeleteRecord(r.Key)
 			continue
 		}
-		d.setFailures(seq, binary.BigEndian.Uint16(r.Value[1:]))
+		d.SetFailures(seq, binary.BigEndian.Uint16(r.Value[1:]))
 	}
 }
