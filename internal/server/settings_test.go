@@ -64,6 +64,11 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 		"uri":        "it is where the bridge leads",
 		"autoStart":  "TestConnectorsWithoutAutoStartStayClosedAndStopped",
 		"sslContext": "TestN252EachNetworkConnectorMayHaveItsOwnSSLContext in test/mesh",
+
+		"tokenEndpoint":      "TestABridgeAsksForItsScopeAndAudience in test/tokens",
+		"tokenScope":         "the same",
+		"tokenAudience":      "the same",
+		"tokenCaCertificate": "TestKeycloaksTokensServeClientsABridgeAndTheConsole in test/tokens",
 	}
 	base := bridgeOptions(t, uri+`"`, "")
 	same := func(attributes, content string) bool {

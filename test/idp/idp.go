@@ -39,6 +39,8 @@ type State struct {
 	Ended    bool              // refresh tokens are refused
 
 	Requests, Fetches, Grants int // all; for the keys; for tokens
+
+	Asked url.Values // the form of the last request that got a token
 }
 
 // Provider is a running provider.
@@ -182,6 +184,7 @@ func (p *Provider) grant(r *http.Request) (_ Claims, refusal string) {
 		return nil, "unsupported_grant_type"
 	}
 	s.Grants++
+	s.Asked = r.PostForm
 	answer["access_token"] = p.Sign(key, access, s.Access)
 	return answer, ""
 }

@@ -133,3 +133,15 @@ func TestABridgeReplacesATokenThatIsRefusedLongBeforeItExpires(t *testing.T) {
 		})
 	}
 }
+
+func TestABridgeAsksForItsScopeAndAudience(t *testing.T) {
+	t.Parallel()
+	p := idp.Start(t)
+	start(t, p, "edge", fmt.Sprintf(`<networkConnector uri="static:(tcp://%s)" userName="edge"
+		password=%q tokenEndpoint="%s/token" tokenScope="read write" tokenAudience="mq"/>`,
+		start(t, p, "hub", "").address, idp.Secret, p.URL))
+	wait.For(t, maxWait, "a request with both", func() (string, bool) {
+		form := p.State().Asked
+		return form.Encode(), form.Get("scope") == "read write" && form.Get("audience") == "mq"
+	})
+}
