@@ -8,8 +8,8 @@ import "hopwire/internal/domain/message"
 //
 // The first element of a key, up to "/", says what the record is: "retained" is a topic's retained
 // message, "clock" dates those in a network, "mqtt" is part of an MQTT session, "owner" is the user
-// of a durable subscription, "xa" is the user of a prepared branch, and "failures" counts the failed
-// deliveries of a message.
+// of a durable subscription, "xa" is the user of a prepared branch, and "failures" counts the
+// failed deliveries of a message.
 type Record struct {
 	Key     string
 	Value   []byte           // empty is the same as nil

@@ -110,7 +110,7 @@ func (s *Server) reset(t testing.TB) {
 	t.Helper()
 	program, err := os.Stat(s.program)
 	must(t, err)
-	key := sha256.Sum256(fmt.Appendln(nil, s.program, program.ModTime().Unix(), s.options(""), setUp))
+	key := sha256.Sum256(fmt.Append(nil, s.program, program.ModTime().Unix(), s.options(""), setUp))
 	template := filepath.Join(need.Cache(), fmt.Sprintf("mariadb-%x", key[:8]))
 	creating.Lock()
 	defer creating.Unlock()
