@@ -43,7 +43,12 @@ type refusal struct {
 	detail string
 }
 
+// write answers with the refusal. One that asks for a login names Basic, unless the caller has set
+// another challenge.
 func (x *refusal) write(w http.ResponseWriter) {
+	if x.status == http.StatusUnauthorized && w.Header().Get("WWW-Authenticate") == "" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="ActiveMQRealm", charset="UTF-8"`)
+	}
 	api.WriteProblem(w, x.status, x.detail)
 }
 
@@ -58,13 +63,11 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
 		http.Redirect(w, r, sso.base(r)+"sso/login", http.StatusFound)
 		return
 	}
-	challenge := `Basic realm="ActiveMQRealm", charset="UTF-8"`
 	// A browser answers Basic with a dialog, also when the console's session has ended.
 	if _, isBearer := bearerOf(r); isBearer ||
 		sso != nil && isBrowser(r) && !r.URL.Query().Has("password") {
-		challenge = `Bearer realm="ActiveMQRealm"`
+		w.Header().Set("WWW-Authenticate", `Bearer realm="ActiveMQRealm"`)
 	}
-	w.Header().Set("WWW-Authenticate", challenge)
 	x.write(w)
 }
 

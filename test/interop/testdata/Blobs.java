@@ -11,6 +11,11 @@ import org.apache.activemq.command.ActiveMQBlobMessage;
 /** Takes the broker's URL and the HTTP port's HOST:PORT, and tries each way to give a login. */
 public class Blobs {
     public static void main(String[] args) throws Exception {
+        // An open connection would keep the JVM running after a failure.
+        Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
+            e.printStackTrace();
+            System.exit(1);
+        });
         String broker = args[0], files = args[1] + "/fileserver/";
         roundTrip("no login", broker, "http://" + files);
         roundTrip("before the host", broker, "http://app:k3y@" + files);
