@@ -82,7 +82,7 @@ func TestTheFileServerTakesItsRolesFromAToken(t *testing.T) {
 	as("", get, "fileserver/login/x/"+of("admins")+"/blob").want(t, 403, "copied into messages")
 }
 
-// browser keeps cookies, and follows redirects up to a path that it is told to stop at.
+// browser keeps cookies, and follows redirects up to a given path.
 type browser struct {
 	t      *testing.T
 	client http.Client

@@ -18,8 +18,8 @@ const (
 	// fetchInterval is the least time between two fetches of the keys. Anybody can ask for one, with a
 	// token that names an unknown key.
 	fetchInterval = 2 * time.Second
-	// patience is how long a login whose key is known waits for a periodic fetch.
-	patience   = time.Second
+	// fetchWait is how long a login whose key is known waits for a periodic fetch.
+	fetchWait  = time.Second
 	maxKeys    = 100
 	minRSABits = 2048
 )
@@ -123,7 +123,7 @@ func (p *provider) refresh(optional bool) {
 		if failed {
 			return
 		}
-		limit = time.After(patience)
+		limit = time.After(fetchWait)
 	}
 	select {
 	case <-done:
