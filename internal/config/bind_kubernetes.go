@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"sync"
 
 	"hopwire/internal/config/schema"
 	"hopwire/internal/netio/discovery"
@@ -17,7 +18,9 @@ import (
 // Hopwire asks the DNS, which has the same answer if there is a headless Service. No option of
 // theirs stops a start, because earlier versions started without reading them.
 
-var dnsLabel = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+var dnsLabel = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+})
 
 func isKubernetes(u *URI) bool { return u.Scheme == "kube" || u.Scheme == "k8s" }
 
@@ -45,7 +48,7 @@ func kubernetesService(u *URI) (d discovery.DNS, why string) {
 	if u.Scheme == "kube" {
 		return d, ""
 	}
-	if !dnsLabel.MatchString(label) || !dnsLabel.MatchString(u.Host) {
+	if !dnsLabel().MatchString(label) || !dnsLabel().MatchString(u.Host) {
 		return d, "k8s: needs a namespace, and a podLabelValue that can name a Service" + instead
 	}
 	d.Name = label + "." + u.Host + ".svc"

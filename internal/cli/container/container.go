@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"sync"
 
 	"hopwire/internal/config/startscript"
 	"hopwire/internal/java/jetty"
@@ -56,7 +57,9 @@ type Environment struct {
 	webPassword, metricsPassword string
 }
 
-var webUserName = regexp.MustCompile(`^[\w.@-]{1,100}$`)
+var webUserName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[\w.@-]{1,100}$`)
+})
 
 // Read reads the variables, and looks for the mounted files.
 func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
@@ -114,7 +117,7 @@ func (e *Environment) define(name, value string) {
 
 func (e *Environment) readWebUser(name string) error {
 	switch {
-	case name != "" && !webUserName.MatchString(name):
+	case name != "" && !webUserName().MatchString(name):
 		return errors.New("ACTIVEMQ_WEB_USER may have up to 100 letters, digits and . _ - @")
 	case name == metricsUser && e.metricsPassword != "":
 		return errors.New("ACTIVEMQ_WEB_USER names the user of HOPWIRE_METRICS_PASSWORD; choose another")

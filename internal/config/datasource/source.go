@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 )
@@ -147,7 +148,9 @@ func (s Settings) choice(name string, choices ...string) (string, *Error) {
 		"use one of " + strings.Join(choices, ", ")}
 }
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
+var hostName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
+})
 
 func (s Settings) hosts(standardPort uint64) (out []Host, _ *Error) {
 	names, ports := strings.Split(s["host"], ","), strings.Split(s["port"], ",")
@@ -161,7 +164,7 @@ func (s Settings) hosts(standardPort uint64) (out []Host, _ *Error) {
 	}
 	for i, name := range names {
 		name = cmp.Or(strings.Trim(strings.TrimSpace(name), "[]"), "localhost")
-		if _, err := netip.ParseAddr(name); err != nil && !hostName.MatchString(name) {
+		if _, err := netip.ParseAddr(name); err != nil && !hostName().MatchString(name) {
 			return nil, &Error{fmt.Sprintf("host %d of the data source is neither a name nor an address",
 				i+1), "correct it; in a URL, an IPv6 address stands in [brackets]"}
 		}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"hopwire/internal/netio/address"
@@ -25,7 +26,9 @@ func datagram(group, state, uri string) []byte {
 	return []byte(group + protocol + state + "%localhost%" + uri)
 }
 
-var hostForm = regexp.MustCompile(`^[\w.:-]{1,253}$`)
+var hostForm = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[\w.:-]{1,253}$`)
+})
 
 // parseAnnouncement parses the text after the protocol's name. The sender is not authenticated, so
 // only the URI's scheme, host and port are used.
@@ -36,7 +39,7 @@ func parseAnnouncement(text string) (state, peer string, err error) {
 	}
 	a, err := address.Split(parts[2])
 	switch {
-	case err != nil || !hostForm.MatchString(a.Host) || a.Port == "" || a.Port == "0":
+	case err != nil || !hostForm().MatchString(a.Host) || a.Port == "" || a.Port == "0":
 		return "", "", errors.New("its address is not scheme://host:port")
 	case !slices.Contains(address.OpenWireSchemes, a.Scheme):
 		return "", "", errors.New("bridges support only tcp, nio, ssl and nio+ssl")

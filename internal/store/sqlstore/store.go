@@ -123,13 +123,15 @@ func Open(ctx context.Context, d Database, o Options) (*Store, error) {
 }
 
 // validPrefix keeps names within PostgreSQL's 63 bytes, and the prefix free of any other SQL.
-var validPrefix = regexp.MustCompile(`^([a-z_][a-z0-9_]{0,47})?$`)
+var validPrefix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([a-z_][a-z0-9_]{0,47})?$`)
+})
 
 // prepareTime is what a slow database may need to create the tables.
 const prepareTime = 5 * time.Second
 
 func (s *Store) start() error {
-	if !validPrefix.MatchString(s.opts.TablePrefix) {
+	if !validPrefix().MatchString(s.opts.TablePrefix) {
 		return fmt.Errorf("tablePrefix %q is not valid: use up to 48 letters, digits and underscores",
 			s.opts.TablePrefix)
 	}
