@@ -126,7 +126,7 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 var wordStart = regexp.MustCompile(`\B[A-Z]`)
 
 // onlyCommand leaves all other commands out of kong's model, because building them takes longer
-// than most commands run. It leaves nothing out if name is not a command, or needs the whole model.
+// than most commands run. It leaves nothing out if name is not a command.
 func onlyCommand(name string) kong.Option {
 	var others []string
 	found := false
@@ -140,7 +140,7 @@ func onlyCommand(name string) kong.Option {
 			others = append(others, field.Name)
 		}
 	}
-	if !found || name == "completion" {
+	if !found {
 		return kong.IgnoreFields()
 	}
 	return kong.IgnoreFields(`^grammar\.(` + strings.Join(others, "|") + `)$`)
@@ -178,7 +178,7 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 		terminal.Fprintln(errOut, "hopwire:", err)
 		return exitFailed
 	}
-	parsed, err := parser.Parse(args)
+	parsed, err := parse(parser, args)
 	if lost := stdout.writeError(); lost != nil { // the help could not be written
 		terminal.Fprintln(errOut, "hopwire:", lost)
 		return exitFailed
@@ -205,12 +205,12 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 	}
 	ctx, cancel := interruptible(ctx)
 	defer cancel()
-	parsed.BindTo(ctx, (*context.Context)(nil))
 	lines := command.Streams{In: in, Out: stdout, Err: errOut}
 	if runsBroker(parsed) && !g.Start.Check && !g.Container.Start.Check {
 		lines.Out = out // a failed write must not change the exit code of start
 	}
-	if err := errors.Join(parsed.Run(&lines), stdout.writeError()); err != nil {
+	err = runnerOf(parsed.Selected()).Run(ctx, &lines)
+	if err := errors.Join(err, stdout.writeError()); err != nil {
 		if code, ok := errors.AsType[exitStatus](err); ok && stdout.writeError() == nil {
 			return int(code)
 		}
@@ -376,4 +376,9 @@ func (c *demoCommand) Run(ctx context.Context, s *command.Streams) error {
 // helpCommand is hopwire help, which Main reads as --help.
 type helpCommand struct {
 	Verb string `arg:"" optional:"" name:"command" help:"The command or reason code to describe."`
+}
+
+// Run is reached only if help is not the first argument.
+func (helpCommand) Run(context.Context, *command.Streams) error {
+	return command.UsageError("help must be the first argument; see hopwire help")
 }

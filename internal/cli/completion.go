@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+
 	"github.com/alecthomas/kong"
 
 	"hopwire/internal/base/terminal"
@@ -14,10 +16,14 @@ type completionCommand struct {
 }
 
 // Run prints the completion script.
-func (c *completionCommand) Run(ctx *kong.Context, s *command.Streams) error {
+func (c *completionCommand) Run(_ context.Context, s *command.Streams) error {
+	whole, err := newParser(&grammar{})
+	if err != nil {
+		return err
+	}
 	script := map[string]func(*kong.Application) string{
 		"bash": completion.Bash, "zsh": completion.Zsh, "fish": completion.Fish,
-	}[c.Shell](ctx.Model)
-	_, err := terminal.Fprintf(s.Out, "%s", terminal.Text(script))
+	}[c.Shell](whole.Model)
+	_, err = terminal.Fprintf(s.Out, "%s", terminal.Text(script))
 	return err
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -29,7 +30,7 @@ type cipherFlags struct {
 type encryptCommand struct{ cipherFlags }
 
 // Run prints the encrypted text as ActiveMQ does.
-func (c *encryptCommand) Run(s *command.Streams) error {
+func (c *encryptCommand) Run(_ context.Context, s *command.Streams) error {
 	return c.run(s, "Encrypted text:", jasypt.Cipher.Encrypt)
 }
 
@@ -37,7 +38,7 @@ func (c *encryptCommand) Run(s *command.Streams) error {
 type decryptCommand struct{ cipherFlags }
 
 // Run prints the decrypted text as ActiveMQ does.
-func (c *decryptCommand) Run(s *command.Streams) error {
+func (c *decryptCommand) Run(_ context.Context, s *command.Streams) error {
 	return c.run(s, "Decrypted text:", func(cipher jasypt.Cipher, text string) (string, error) {
 		if inner, ok := jasypt.Encrypted(text); ok {
 			text = inner

@@ -17,6 +17,7 @@ func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
 	expect(t, exitDone, `^Usage: hopwire explain`, "help", "explain")
 	expect(t, exitUsage, `unknown command nonsense; the commands are start, init, `, "help",
 		"nonsense")
+	expect(t, exitUsage, `help must be the first argument`, "--", "help")
 	expect(t, exitUsage, `unknown flag --colour; see hopwire help stop`, "stop", "--colour")
 }
 
@@ -31,11 +32,23 @@ func TestACommandIsParsedWithoutBuildingTheOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := []string{name}
-		if name == "completion" || !slices.Contains(verbs(whole), name) {
+		if !slices.Contains(verbs(whole), name) {
 			want = verbs(whole)
 		}
 		if got := verbs(parser); !slices.Equal(got, want) {
 			t.Errorf("the model for %s has the commands %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestEveryCommandCanBeRun(t *testing.T) {
+	parser, err := newParser(&grammar{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, node := range parser.Model.Children {
+		if runnerOf(node) == nil {
+			t.Errorf("hopwire %s has no Run method of the right type", node.Name)
 		}
 	}
 }

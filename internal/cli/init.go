@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -18,7 +19,7 @@ type initCommand struct {
 }
 
 // Run writes a new configuration.
-func (c *initCommand) Run(s *command.Streams) error {
+func (c *initCommand) Run(_ context.Context, s *command.Streams) error {
 	if c.Dir == "" {
 		return command.UsageError("the directory name is empty; use . for the current directory")
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"runtime/debug"
 
 	"hopwire"
@@ -12,7 +13,7 @@ import (
 type versionCommand struct{}
 
 // Run prints the version.
-func (versionCommand) Run(s *command.Streams) error {
+func (versionCommand) Run(_ context.Context, s *command.Streams) error {
 	_, err := terminal.Fprintln(s.Out, about())
 	return err
 }
