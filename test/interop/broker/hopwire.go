@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -81,7 +82,31 @@ func build(name, tags string) (string, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/hopwire: %w\n%s", err, out)
 	}
+	if err := copyIfNew(fresh, binary); err != nil {
+		return "", err
+	}
 	return binary, os.Rename(fresh, binary)
+}
+
+// copyIfNew replaces fresh with a copy of itself, unless it is the same file as old. Linux may hold
+// the linker's output in larger pieces than an installed file, and a process then counts about 4 MB
+// more as resident.
+func copyIfNew(fresh, old string) error {
+	a, err := os.Stat(fresh)
+	if err != nil {
+		return err
+	}
+	if b, err := os.Stat(old); err == nil && os.SameFile(a, b) {
+		return nil
+	}
+	if runtime.GOOS != "linux" {
+		return nil
+	}
+	copied := fresh + "-copy"
+	if out, err := exec.Command("cp", fresh, copied).CombinedOutput(); err != nil {
+		return fmt.Errorf("cp: %w\n%s", err, out)
+	}
+	return os.Rename(copied, fresh)
 }
 
 // moduleRoot returns the directory that has go.mod.
