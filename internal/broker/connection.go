@@ -90,6 +90,13 @@ func (c *Connection) AwaitRetained(filters []message.Destination, done func()) (
 	return c.b.retained.Await(filters, c.conn.Rights, done)
 }
 
+// OnlyCounts reports whether several acknowledgements like a mean the same as one with their total
+// count. Plugins, a clean stop and transactions that count commands must see each.
+func (c *Connection) OnlyCounts(a *message.MessageAck) bool {
+	return len(c.b.interceptors) == 0 && !c.b.rt.Stopping() && a.Transaction.IsZero() &&
+		!c.transactions.CountsCommands() && c.consumers.OnlyCounts(a)
+}
+
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {

@@ -70,7 +70,7 @@ func (s *Set) acknowledge(a *message.MessageAck) error {
 		return nil
 	}
 	c.slow.lastAck = s.m.rt.Tick
-	if a.Destination.IsTopic() && c.durable == nil && !c.mixed {
+	if c.onlyCounts(a) {
 		if tx := s.transaction(a.Transaction); tx != nil {
 			tx.NoteTopicAck()
 		}
@@ -78,6 +78,16 @@ func (s *Set) acknowledge(a *message.MessageAck) error {
 		return nil
 	}
 	return c.ackWindow(a)
+}
+
+// OnlyCounts reports whether the message ids of an acknowledgement are ignored.
+func (s *Set) OnlyCounts(a *message.MessageAck) bool {
+	c := s.byID[a.Consumer]
+	return c != nil && c.onlyCounts(a)
+}
+
+func (c *Consumer) onlyCounts(a *message.MessageAck) bool {
+	return a.Destination.IsTopic() && c.durable == nil && !c.mixed
 }
 
 // ackWindow executes an acknowledgement of messages that are in the window.

@@ -23,9 +23,14 @@ type commandCount struct {
 	low, high int32 // bounds of the BEGIN ids of the open transactions
 }
 
+// CountsCommands reports whether CountCommand has any effect now.
+func (s *Set) CountsCommands() bool {
+	return len(s.open) > 0 && s.conn.Opened && s.conn.Info.FailoverReconnect
+}
+
 // CountCommand must be called for every command of the connection.
 func (s *Set) CountCommand(cmd message.Command) {
-	if len(s.open) == 0 || !s.conn.Opened || !s.conn.Info.FailoverReconnect {
+	if !s.CountsCommands() {
 		return
 	}
 	switch id := cmd.Head().CommandID; {

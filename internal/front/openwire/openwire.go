@@ -72,6 +72,11 @@ func (h *handler) Receive(c message.Command) {
 	h.Conn.Receive(c)
 }
 
+// OnlyCounts implements session.AckCounter.
+func (h *handler) OnlyCounts(a *message.MessageAck) bool {
+	return h.bridgeReceive == nil && h.Core.OnlyCounts(a)
+}
+
 func (h *handler) refuseNotification(u *message.Unknown) {
 	if u.ResponseRequired {
 		h.Session.Send(&message.Response{

@@ -85,7 +85,11 @@ func (b *Batch) execute() bool {
 			s.Send(answer)
 			continue
 		}
-		s.cfg.Handler.Receive(c)
+		if run, ok := c.(*ackRun); ok {
+			s.receiveRun(run)
+		} else {
+			s.cfg.Handler.Receive(c)
+		}
 		if s.suspended {
 			return false
 		}
@@ -119,42 +123,4 @@ func (b *Batch) release() {
 	}
 	b.s, b.frame, b.closeReason, b.next, b.idle = nil, nil, "", 0, false
 	batches.Put(b)
-}
-
-// ackSlab is pooled memory for acknowledgements. They are as frequent as messages and nobody keeps
-// them, so they live only as long as their batch.
-type ackSlab struct {
-	acks [64]message.MessageAck
-	used int
-}
-
-var ackSlabs = sync.Pool{New: func() any { return new(ackSlab) }}
-
-// Acks is pooled memory for the acknowledgements of one batch. The zero value is ready to use.
-type Acks struct{ slabs []*ackSlab }
-
-// Next returns a zeroed acknowledgement that is valid until Reset. A nil Acks allocates it.
-func (a *Acks) Next() *message.MessageAck {
-	if a == nil {
-		return new(message.MessageAck)
-	}
-	n := len(a.slabs)
-	if n == 0 || a.slabs[n-1].used == len(a.slabs[n-1].acks) {
-		a.slabs = append(a.slabs, ackSlabs.Get().(*ackSlab))
-		n++
-	}
-	s := a.slabs[n-1]
-	s.used++
-	return &s.acks[s.used-1]
-}
-
-// Reset returns the memory to the pool.
-func (a *Acks) Reset() {
-	for i, s := range a.slabs {
-		clear(s.acks[:s.used])
-		s.used = 0
-		ackSlabs.Put(s)
-		a.slabs[i] = nil
-	}
-	a.slabs = a.slabs[:0]
 }

@@ -18,6 +18,9 @@
 // batches ahead of the loop. Output is collected until the end of the loop iteration. Then the
 // [Hub] wakes the writers that have output, and each encodes all of it and writes once.
 //
+// A consumer that acknowledges each message sends long runs of nearly equal commands. A run takes
+// one place in the batch ([Batch.RepeatAck]), and an [AckCounter] executes it as one.
+//
 // Waking a goroutine and moving a batch to another CPU is expensive. So a reader handles its batch
 // itself when the loop is idle, and a loop that has nothing else to do writes small output itself,
 // as far as the socket accepts it without blocking. A single message thus passes through the broker

@@ -191,6 +191,10 @@ func (t *ackTrickle) observe(cmds []message.Command, written uint64) (pause bool
 	}
 	handled := t.acks // by the loop, before this read
 	for _, c := range cmds {
+		if run, ok := c.(*ackRun); ok {
+			c = &run.MessageAck
+			t.acks += int(run.more)
+		}
 		a, ok := c.(*message.MessageAck)
 		if !ok || a.ResponseRequired || !a.Transaction.IsZero() {
 			t.acks = 0
@@ -198,5 +202,5 @@ func (t *ackTrickle) observe(cmds []message.Command, written uint64) (pause bool
 		}
 	}
 	t.acks += len(cmds)
-	return handled >= trickleAcks && len(cmds) < trickleFlood
+	return handled >= trickleAcks && t.acks-handled < trickleFlood
 }

@@ -21,6 +21,8 @@ func TestAReaderPausesOnlyForAcksThatDelayNothing(t *testing.T) {
 		{"one more, after a delivery", ack, 1, false},
 		{"one that wants an answer", []message.Command{asking}, 0, false},
 		{"a send", []message.Command{ack[0], &message.Message{}}, 0, false},
+		{"a short run", []message.Command{&ackRun{more: 1}}, 0, true},
+		{"a flood in one run", []message.Command{&ackRun{more: trickleFlood}}, 0, false},
 		{"a flood", slices.Repeat(ack, trickleFlood), 0, false},
 	} {
 		var tr ackTrickle

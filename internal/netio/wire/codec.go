@@ -156,12 +156,19 @@ func (r *reader) noticeLogin() bool {
 
 // decode adds the frames' commands to b, up to the first invalid frame.
 func (r *reader) decode(b *session.Batch, frames [][]byte) error {
-	for _, f := range frames {
-		c, err := r.decoder.decode(f, b.Acks())
+	for i := 0; i < len(frames); i++ {
+		c, err := r.decoder.decode(frames[i], b.Acks())
 		if err != nil {
 			return err
 		}
 		switch c := c.(type) {
+		case *message.MessageAck:
+			b.Add(c)
+			fast := r.decoder.fast
+			for ; fast != nil && i+1 < len(frames) && fast.NextAck(frames[i], frames[i+1]); i++ {
+				b.RepeatAck()
+			}
+			continue
 		case *message.KeepAliveInfo:
 			if !c.ResponseRequired && c.CommandID == 0 {
 				if len(frames) == 1 {

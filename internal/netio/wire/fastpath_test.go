@@ -129,3 +129,63 @@ func FuzzBothWaysAgree(f *testing.F) {
 		w.agree(t, second)
 	})
 }
+
+// following returns the acknowledgement after a in a run.
+func following(a message.MessageAck) *message.MessageAck {
+	a.CommandID++
+	a.Last.Sequence++
+	if a.HasFirst {
+		a.First.Sequence++
+	}
+	return &a
+}
+
+func TestOnlyTheExactSuccessorOfAnAckContinuesARun(t *testing.T) {
+	w := newWays(newest)
+	encode := func(a *message.MessageAck) []byte {
+		frame, err := w.longOut.Append(nil, a)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return frame[4:]
+	}
+	continues := func(a *message.MessageAck, frame []byte) bool {
+		before := encode(a)
+		if _, err := w.shortIn.Decode(before); err != nil {
+			t.Fatal(err)
+		}
+		return w.shortIn.fast.NextAck(before, frame)
+	}
+	id := message.MessageID{Sequence: 255, Producer: message.ProducerID{Connection: "p", Value: 4}}
+	lastOnly := message.MessageAck{Type: message.StandardAck, Count: 1, Last: id, HasLast: true,
+		Consumer:    message.ConsumerID{Connection: "c"},
+		Destination: message.Destination{Kind: message.Topic, Name: "news"}}
+	both := lastOnly
+	both.First, both.HasFirst = id, true
+	for _, a := range []*message.MessageAck{&lastOnly, &both} {
+		want := following(*a)
+		frame := encode(want)
+		if !continues(a, frame) || continues(a, frame[1:]) || continues(a, encode(a)) {
+			t.Errorf("the successor of %+v is not told from other frames", a)
+		}
+		for i, was := range frame {
+			for _, frame[i] = range []byte{0, 1, 0x80, was - 1, was + 1, was} {
+				got, _ := w.longIn.Decode(frame)
+				if continues(a, frame) && !reflect.DeepEqual(got, want) {
+					t.Fatalf("%+v is taken for %+v", got, want)
+				}
+			}
+		}
+	}
+	for name, change := range map[string]func(*message.MessageAck){
+		"of two messages":     func(a *message.MessageAck) { a.Count = 2 },
+		"with a response":     func(a *message.MessageAck) { a.ResponseRequired = true },
+		"of a poison message": func(a *message.MessageAck) { a.Type = message.PoisonAck },
+		"on the general path": func(a *message.MessageAck) { a.Destination.Name = "nouvelles-é" },
+	} {
+		a := both
+		if change(&a); continues(&a, encode(following(a))) {
+			t.Errorf("an acknowledgement %s begins a run", name)
+		}
+	}
+}

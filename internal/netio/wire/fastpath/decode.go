@@ -1,6 +1,7 @@
 package fastpath
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/maphash"
 	"strings"
@@ -35,6 +36,9 @@ type Decoder struct {
 type acknowledged struct {
 	by     repeated[receiver]
 	origin repeated[message.ProducerID] // of a message id
+	// sequences are the offsets of the sequence numbers in the latest frame, if it can begin a run.
+	sequences []int
+	room      [2]int // for sequences
 }
 
 // Limits of the decoder's caches: the number of names, a name's length and a path's length.
@@ -101,6 +105,7 @@ func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
 	if d.acked == nil {
 		d.acked = new(acknowledged)
 	}
+	d.acked.sequences = d.acked.room[:0]
 	r := d.receiver()
 	a.Destination, a.Transaction, a.Consumer = r.destination, r.transaction, r.consumer
 	a.Type = message.AckType(d.byte())
@@ -112,7 +117,32 @@ func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
 	}
 	a.Count = d.int32()
 	d.require(!d.flag()) // poisonCause
-	return d.end()
+	ok := d.end()
+	if !ok || a.Type != message.StandardAck || a.Count != 1 || !a.HasLast || a.ResponseRequired {
+		d.acked.sequences = nil
+	}
+	return ok
+}
+
+// NextAck reports whether frame is what session.Batch.RepeatAck stands for, without decoding it.
+// before must be the frame that was last passed to Ack, or the last one that NextAck has accepted
+// since.
+func (d *Decoder) NextAck(before, frame []byte) bool {
+	const idAt, idEnd, sequenceBytes = 1, 5, 16 // with brokerSequenceId, which is ignored
+	be := binary.BigEndian
+	if len(frame) != len(before) || len(d.acked.sequences) == 0 || frame[0] != before[0] ||
+		be.Uint32(frame[idAt:]) != be.Uint32(before[idAt:])+1 {
+		return false
+	}
+	from := idEnd
+	for _, at := range d.acked.sequences {
+		if be.Uint64(frame[at:]) != be.Uint64(before[at:])+1 ||
+			!bytes.Equal(frame[from:at], before[from:at]) {
+			return false
+		}
+		from = at + sequenceBytes
+	}
+	return bytes.Equal(frame[from:], before[from:])
 }
 
 // Response is like Message for a response without data.
@@ -312,6 +342,7 @@ func (d *Decoder) ackedID(id *message.MessageID) {
 		d.origin(&o.value)
 		d.require(o.keep(d.frame[from:d.at], d.declined))
 	}
+	d.acked.sequences = append(d.acked.sequences, d.at)
 	id.Producer, id.Sequence = o.value, d.int64()
 	d.int64() // brokerSequenceId
 }
