@@ -7,7 +7,7 @@ RUN go mod download
 COPY . .
 ARG TARGETARCH
 RUN export CGO_ENABLED=0 GOOS=linux GOARCH=$TARGETARCH GOARM=7 && \
-    go build -trimpath -ldflags=-s -o /hopwire ./cmd/hopwire && \
+    go build -trimpath -pgo=cmd/hopwire/release.pgo -ldflags=-s -o /hopwire ./cmd/hopwire && \
     scripts/licenses.sh >/licenses && \
     packaging/image/root.sh /image /hopwire /licenses
 

@@ -19,12 +19,16 @@ marked = set -f; tests=$$(scripts/marked-tests.sh $(1) $(2)) && $(gotest) $(3) $
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
+# The profile that guides the compiler in releases. Benchmarks and soak tests use it too.
+pgo = cmd/hopwire/release.pgo
+
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
-measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
+measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
+	go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
+.PHONY: build dist profile test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -120,6 +124,15 @@ interop:
 unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 
+# Renews the CPU profile with which releases and benchmarks are compiled.
+profile:
+	rm -rf out/profiles && mkdir -p out/profiles
+	CGO_ENABLED=0 go build -trimpath -tags profile -o out/hopwire ./cmd/hopwire
+	HOPWIRE_PROFILES=$(CURDIR)/out/profiles HOPWIRE_PGO=off \
+		$(MAKE) bench BASE=out/hopwire MEASURE=4s OUT=profile ROWS=1,5,9,11,13,20,40,50,60,63
+	cd out && go tool pprof -proto -symbolize=none hopwire profiles/* >release.pgo
+	mv out/release.pgo $(pgo)
+
 # BASE names another hopwire binary, which then stands in ActiveMQ's place.
 bench: export HOPWIRE_BASE = $(abspath $(BASE))
 bench:
@@ -191,6 +204,7 @@ scale:
 sizing:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
 
+soak: export HOPWIRE_PGO = $(pgo)
 soak: export HOPWIRE_SOAK = 1
 soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:

@@ -34,6 +34,7 @@ for tag in $(git tag --points-at HEAD --list 'v[0-9]*' '[0-9]*' 2>/dev/null); do
 done
 
 toolchain=${HOPWIRE_TOOLCHAIN:-$(sed -n 's/^toolchain //p' go.mod)}
+pgo=${HOPWIRE_PGO:-cmd/hopwire/release.pgo} # the profile that guides the compiler, or "off"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export CGO_ENABLED=0
@@ -44,7 +45,8 @@ ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/nu
 
 # build OS ARCH FILE
 build() {
-  GOTOOLCHAIN=$toolchain GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire
+  GOTOOLCHAIN=$toolchain GOOS=$1 GOARCH=$2 GOARM=7 \
+    go build -trimpath -pgo="$pgo" -ldflags="$ldflags" -o "$3" ./cmd/hopwire
 }
 
 # archive DIR FILE packs the content of DIR.

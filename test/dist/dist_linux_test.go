@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -147,7 +148,9 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 	out := need.ShortDir(t)
 	must(t, os.Chmod(out, 0o755))
 	build := exec.Command("../../scripts/dist.sh", out, "linux/"+runtime.GOARCH)
-	build.Env = append(os.Environ(), "HOPWIRE_TOOLCHAIN=local") // another would compile all again
+	// Another toolchain, or the profile, would compile every package again.
+	build.Env = append(os.Environ(), "HOPWIRE_TOOLCHAIN=local",
+		"HOPWIRE_PGO="+cmp.Or(os.Getenv("HOPWIRE_PGO"), "off"))
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("dist.sh: %v\n%s", err, text)
 	}

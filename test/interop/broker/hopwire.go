@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -77,7 +78,10 @@ func build(name, tags string) (string, error) {
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
 	_ = os.Link(binary, fresh) // if there is one that is up to date, go does not link again
 	defer os.Remove(fresh)     // renaming a file to its own hard link does nothing
-	cmd := exec.Command("go", "build", "-trimpath", "-tags="+tags, "-o", fresh, "./cmd/hopwire")
+	// Benchmarks name the release's profile. With it, every package has to be compiled again.
+	pgo := cmp.Or(os.Getenv("HOPWIRE_PGO"), "off")
+	cmd := exec.Command("go", "build", "-trimpath", "-tags="+tags, "-pgo="+pgo, "-o", fresh,
+		"./cmd/hopwire")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/hopwire: %w\n%s", err, out)
