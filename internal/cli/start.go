@@ -224,6 +224,9 @@ func (c *startCommand) runBrokers(ctx context.Context, out io.Writer, setups []*
 	var limits []int64
 	for _, s := range setups {
 		limits = append(limits, s.MemoryBytes())
+		if s.Limits().Stored {
+			heap.SpareThread()
+		}
 	}
 	tuner := heap.Tune(limits)
 	terminal.Fprintln(out, tuner.Summary)

@@ -1,5 +1,5 @@
-// Package heap tunes Go's garbage collector for a process that runs brokers, and returns unused
-// memory to the system.
+// Package heap tunes Go's garbage collector and scheduler for a process that runs brokers, and
+// returns unused memory to the system.
 package heap
 
 import (
@@ -122,7 +122,7 @@ func heapLimit(brokers []int64, m memlimit.Memory) (bytes int64, why string) {
 }
 
 // tuneRuntime sets Go's memory limit unless GOMEMLIMIT does, and returns a line that describes the
-// runtime's settings. GOMAXPROCS is left to the runtime, which follows the cgroup's quota.
+// runtime's settings.
 func tuneRuntime(brokers []int64, ballast []byte) string {
 	limit := "off"
 	if given := os.Getenv("GOMEMLIMIT"); given != "" {
