@@ -167,17 +167,19 @@ func (l *lab) tailTable(keys []string) {
 			}
 		})
 	}
-	l.columns("case", "messages", "broker", "p50", "p99", "p99.9", "maximum")
+	l.columns("case", "messages", "broker", "p50", "p99", "p99.9", "maximum", "sent late, p99.9")
 	show := func(d time.Duration) string { return digits(millis(d)) + " ms" }
 	for i, title := range tailCases {
 		for j, p := range probes {
 			for _, t := range all {
 				f := t.cases[i][j]
-				l.cells(title, p.title, t.name, show(f.P50), show(f.P99), show(f.P999), show(f.Max))
+				l.cells(title, p.title, t.name, show(f.P50), show(f.P99), show(f.P999), show(f.Max),
+					show(f.Late))
 			}
 		}
 	}
-	fmt.Fprintf(l.out, "\nTimes are from the scheduled send to receipt. Beside a "+
+	fmt.Fprintf(l.out, "\nTimes are from the scheduled send to receipt. The last column "+
+		"is from the scheduled send to the real one, so it shows the machine's own delays. Beside a "+
 		"backlog, another queue is offered %s persistent messages within %v; then half of them are "+
 		"drained at full speed and the rest is purged. That case lasts longer than %v if the broker "+
 		"needs it.\n\n", thousands(l.backlog), (l.measure * 2 / 3).Round(time.Millisecond), l.measure)

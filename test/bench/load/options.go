@@ -49,6 +49,8 @@ type Options struct {
 	Warm    time.Duration // from the first deliveries until measuring begins
 	Measure time.Duration // longer if nothing arrives in that time
 	PIDs    []int         // the broker processes whose CPU is counted
+
+	late *hist // for Probe, whose one producer records how late it sends
 }
 
 func (o Options) withDefaults() Options {

@@ -103,6 +103,9 @@ func (p *producer) nextBody() ([]byte, error) {
 	p.burst = o.Burst - 1
 	p.due = p.due.Add(time.Duration(float64(o.Burst) * float64(time.Second) / o.Rate))
 	err := p.pacer.waitUntil(p.due)
+	if o.late != nil {
+		o.late.add(time.Since(p.due))
+	}
 	return p.bodies.next(p.due), err
 }
 
