@@ -184,7 +184,8 @@ func TestOnlyTheExactSuccessorOfAnAckContinuesARun(t *testing.T) {
 		"on the general path": func(a *message.MessageAck) { a.Destination.Name = "nouvelles-é" },
 	} {
 		a := both
-		if change(&a); continues(&a, encode(following(a))) {
+		change(&a)
+		if continues(&a, encode(following(a))) {
 			t.Errorf("an acknowledgement %s begins a run", name)
 		}
 	}
