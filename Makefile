@@ -37,7 +37,7 @@ build:
 # TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all of them.
 dist:
 	rm -rf out/dist
-	scripts/dist.sh out/dist $(TARGETS)
+	HOPWIRE_PGO=$(pgo) scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
 test test-slow test-system test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
@@ -204,7 +204,7 @@ scale:
 sizing:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
 
-soak: export HOPWIRE_PGO = $(pgo)
+soak: export HOPWIRE_PGO ?= $(pgo)
 soak: export HOPWIRE_SOAK = 1
 soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:

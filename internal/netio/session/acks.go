@@ -9,7 +9,8 @@ import (
 // AckCounter is a Handler that need not see each acknowledgement of a run.
 type AckCounter interface {
 	// OnlyCounts reports whether it ignores the message ids of acknowledgements like a, so that
-	// several of them mean the same as one with their total count.
+	// one with their total count can replace several. That differs only if the client acknowledges
+	// more messages than it has received.
 	OnlyCounts(a *message.MessageAck) bool
 }
 

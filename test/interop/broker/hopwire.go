@@ -40,7 +40,7 @@ func (b *Broker) hopwire() *exec.Cmd {
 	return cmd
 }
 
-// Binary returns the path of the hopwire binary as `make build` builds it.
+// Binary returns the path of the hopwire binary without assertions.
 func Binary() (string, error) { return buildPlain() }
 
 // Command returns a command that runs the hopwire binary under test. The caller starts it.
@@ -54,7 +54,7 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 }
 
 // Each variant of the hopwire binary is built at most once per process: one with expensive
-// assertions, and one as `make build` builds it.
+// assertions, and one without.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
 		if !need.Assertions() {
@@ -67,19 +67,22 @@ var (
 	})
 )
 
-// build builds a binary into the module's bin directory, as `make build` does but with these tags.
+// build builds a binary into the module's bin directory, with these tags and HOPWIRE_PGO.
 // It renames the file into place, because other test processes may be building it too.
 func build(name, tags string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
 	}
+	// Benchmarks name the release's profile. With it, every package has to be compiled again.
+	pgo := cmp.Or(os.Getenv("HOPWIRE_PGO"), "off")
+	if pgo != "off" {
+		name += "-pgo"
+	}
 	binary := filepath.Join(root, "bin", "hopwire-"+name)
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
 	_ = os.Link(binary, fresh) // if there is one that is up to date, go does not link again
 	defer os.Remove(fresh)     // renaming a file to its own hard link does nothing
-	// Benchmarks name the release's profile. With it, every package has to be compiled again.
-	pgo := cmp.Or(os.Getenv("HOPWIRE_PGO"), "off")
 	cmd := exec.Command("go", "build", "-trimpath", "-tags="+tags, "-pgo="+pgo, "-o", fresh,
 		"./cmd/hopwire")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
