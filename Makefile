@@ -145,7 +145,7 @@ bench-backlog:
 # The figures of docs/about/performance.md.
 bench-manual: ROUNDS ?= 5
 bench-manual:
-	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=1,3,5,6,7,9,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70
+	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=1,3,5,6,7,9,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70,mysql
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
 	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
