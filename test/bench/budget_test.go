@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"hopwire/test/bench/load"
@@ -29,9 +30,9 @@ type budget struct {
 var budgets = []budget{
 	{"", 0, 3.9, 7, 5.5, 1.2},
 	{"", 1, 9.2, 18, 12, 3.2},
-	{"stomp", 0, 10, 20, 5.9, 1.2},
-	{"mqtt", 0, 3.9, 20, 4.2, 1.2},
-	{"amqp", 0, 8, 13, 5.9, 1.2},
+	{"stomp", 0, 10, 20, 5.5, 1.2},
+	{"mqtt", 0, 3.9, 20, 3.5, 1.2},
+	{"amqp", 0, 8, 13, 5.5, 1.2},
 }
 
 // Messages in a stream share their system calls and syncs. How many share one depends on the
@@ -138,6 +139,18 @@ func (c counted) perMessage(o load.Options, count int) cost {
 	}
 }
 
+// callsAlone returns the reads and writes for a message that travels alone. It leaves out those by
+// which Go's scheduler wakes its threads, because their number depends on the machine's load.
+func (c counted) callsAlone(count int) float64 {
+	o := c.aim(load.Options{InFlight: 1})
+	calls, err := c.l.trace(o.PIDs, "read,write,readv,writev,pread64,pwrite64", func() {
+		c.l.check(load.Pass(c.l.step(), o, count, func() {}))
+	})
+	need.Feature(c.l.t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
+	all := regexp.MustCompile(`(?m)^\d+ +\w+\(\d+<`).FindAllString(calls, -1)
+	return float64(len(all)-strings.Count(calls, "[eventfd]>")) / float64(2*count)
+}
+
 // syncsPerMessage returns the syncs for a persistent message that stays in the last broker's store.
 func (c counted) syncsPerMessage(window, count int) float64 {
 	o := c.aim(load.Options{Persistent: true, Window: window})
@@ -169,7 +182,7 @@ func TestAMessageStaysWithinItsBudget(t *testing.T) {
 			c.within("allocations in a stream", stream.allocations, b.streamed)
 			c.within("allocations with the store", stored.allocations, b.stored)
 			c.within("calls in a stream", stream.calls, brokers*sharedCalls)
-			c.within("calls alone", c.perMessage(load.Options{InFlight: 1}, 500).calls, b.calls)
+			c.within("calls alone", c.callsAlone(500), b.calls)
 			alone := c.syncsPerMessage(1, 200)
 			c.within("syncs alone", alone, b.syncs)
 			if alone < 1 {

@@ -20,21 +20,28 @@ const syncedSends = 200
 // syncsDuring counts the fsync and fdatasync calls of processes while do runs. It returns an error
 // if they cannot be traced on this machine.
 func (l *lab) syncsDuring(pids []int, do func()) (int, error) {
+	calls, err := l.trace(pids, "fsync,fdatasync", do)
+	return strings.Count(calls, "sync("), err
+}
+
+// trace returns the named system calls that the processes make during do. Each line begins with a
+// thread's id, and a file descriptor is followed by what it stands for.
+func (l *lab) trace(pids []int, names string, do func()) (string, error) {
 	file := filepath.Join(l.t.TempDir(), "calls")
-	cmd := exec.CommandContext(l.step(), "strace", "-f", "-e", "trace=fsync,fdatasync", "-o", file)
+	cmd := exec.CommandContext(l.step(), "strace", "-f", "-y", "-s0", "-e", "trace="+names, "-o", file)
 	for _, pid := range pids {
 		cmd.Args = append(cmd.Args, "-p", fmt.Sprint(pid))
 	}
 	stderr, err := cmd.StderrPipe()
 	l.check(err)
 	if err := cmd.Start(); err != nil {
-		return 0, err
+		return "", err
 	}
 	lines := bufio.NewReader(stderr)
 	for range pids {
 		if said, _ := lines.ReadString('\n'); !strings.Contains(said, "attached") {
 			_ = cmd.Process.Signal(os.Interrupt) // it may have exited already
-			return 0, fmt.Errorf("%s: %w", strings.TrimSpace(said), cmd.Wait())
+			return "", fmt.Errorf("%s: %w", strings.TrimSpace(said), cmd.Wait())
 		}
 	}
 	do()
@@ -42,7 +49,7 @@ func (l *lab) syncsDuring(pids []int, do func()) (int, error) {
 	_ = cmd.Wait() // the signal makes it exit with an error
 	calls, err := os.ReadFile(file)
 	l.check(err)
-	return strings.Count(string(calls), "sync("), nil
+	return string(calls), nil
 }
 
 // checkSyncs prints how often a broker syncs.
