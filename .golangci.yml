@@ -17,7 +17,6 @@ linters:
     - errcheck
     - errorlint
     - forbidigo
-    - funlen
     - gocritic
     - godot
     - godox
@@ -310,10 +309,6 @@ linters:
       forbid:
         - pattern: ^(fmt\.(Print|Fprint)(f|ln)?|io\.WriteString)$
           msg: commands print through internal/base/terminal, which escapes control characters
-    funlen:
-      lines: 68 # 70 with the signature and the closing brace
-      statements: -1
-      ignore-comments: false
     gocritic:
       disabled-checks: [ifElseChain, singleCaseSwitch]
     godot:

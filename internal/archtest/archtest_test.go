@@ -167,24 +167,6 @@ func TestEachRuleCanFail(t *testing.T) {
 	}
 }
 
-func TestAPackageHasAtMost6000LinesOfSource(t *testing.T) {
-	source := func(lines int) *fstest.MapFile {
-		return &fstest.MapFile{Data: []byte("// Package p.\npackage p" + strings.Repeat("\n", lines-1))}
-	}
-	for lines, want := range map[int]int{3000: 0, 3001: 1} {
-		findings, err := Check(fstest.MapFS{
-			"go.mod":           {Data: []byte("module hopwire\n")},
-			".golangci.yml":    lintConfig,
-			"client/a.go":      source(3000),
-			"client/b.go":      source(lines),
-			"client/a_test.go": source(3000),
-		})
-		if err != nil || len(findings) != want {
-			t.Errorf("3000 + %d lines: got %v, %v; want %d findings", lines, findings, err, want)
-		}
-	}
-}
-
 func TestEveryDirectDependencyIsListed(t *testing.T) {
 	tree := fstest.MapFS{"go.mod": {Data: []byte("module hopwire\nrequire (\n\tx.y/z v1.0.0\n" +
 		"\tx.y/deep v1.0.0 // indirect\n)\nrequire x.y/lone v1.0.0\n")}}

@@ -1,7 +1,6 @@
 package archtest
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -25,11 +24,10 @@ func (f Finding) String() string {
 
 // file is one Go source file.
 type file struct {
-	path  string
-	test  bool
-	gen   bool
-	lines int
-	ast   *ast.File
+	path string
+	test bool
+	gen  bool
+	ast  *ast.File
 }
 
 // pkg is one directory with Go files, including its external tests.
@@ -133,11 +131,10 @@ func (c *checker) parse(tree fs.FS, p *pkg, name string) error {
 		return err
 	}
 	f := &file{
-		path:  name,
-		test:  strings.HasSuffix(name, "_test.go"),
-		gen:   strings.HasSuffix(name, "_gen.go") && ast.IsGenerated(parsed),
-		lines: bytes.Count(source, []byte("\n")),
-		ast:   parsed,
+		path: name,
+		test: strings.HasSuffix(name, "_test.go"),
+		gen:  strings.HasSuffix(name, "_gen.go") && ast.IsGenerated(parsed),
+		ast:  parsed,
 	}
 	p.files = append(p.files, f)
 	if parsed.Doc != nil {

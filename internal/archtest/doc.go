@@ -8,10 +8,9 @@
 //   - Tests do not sleep, and are skipped only through test/need.
 //   - The header of an if statement hides no action.
 //   - The product decides nothing by the wording of its own errors.
-//   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a
-//     depguard rule.
+//   - A package has a package comment, a meaningful name and a depguard rule.
 //   - Every direct dependency is listed in DEPENDENCIES.md.
 //
-// The imports between packages and the length of lines and functions are checked by make lint; see
+// The imports between packages and the length of lines are checked by make lint; see
 // .golangci.yml.
 package archtest

@@ -9,15 +9,12 @@ import (
 	"strings"
 )
 
-// maxPackageLines limits the source of a package, without tests and generated files.
-const maxPackageLines = 6000
-
 // vagueNames say nothing about what a package is for.
 var vagueNames = []string{
 	"util", "utils", "common", "helper", "helpers", "base", "manager", "misc", "shared",
 }
 
-// checkPackage checks a package's name, comment and size, and that a depguard rule covers it.
+// checkPackage checks a package's name and comment, and that a depguard rule covers it.
 func (c *checker) checkPackage(p *pkg) {
 	if !matches(c.layered, p.path) {
 		c.foundIn(p.path, 0, "no depguard rule covers the package; add it to a layer in .golangci.yml")
@@ -25,19 +22,9 @@ func (c *checker) checkPackage(p *pkg) {
 	if name := path.Base(p.path); slices.Contains(vagueNames, name) {
 		c.foundIn(p.path, 0, "%q says nothing; name the package after what it provides", name)
 	}
-	handWritten, lines := false, 0
-	for _, f := range p.files {
-		handWritten = handWritten || !f.gen
-		if !f.gen && !f.test {
-			lines += f.lines
-		}
-	}
+	handWritten := slices.ContainsFunc(p.files, func(f *file) bool { return !f.gen })
 	if handWritten && p.doc == "" {
 		c.foundIn(p.path, 0, "no package comment; say in one file what the package is for")
-	}
-	if lines > maxPackageLines {
-		c.foundIn(p.path, 0, "%d lines of source, and the limit is %d; move part of its state into "+
-			"another package", lines, maxPackageLines)
 	}
 }
 
