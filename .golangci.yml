@@ -3,7 +3,6 @@ version: "2"
 
 run:
   timeout: 40m # in CI it gives way to the tests
-  build-tags: [invariants]
 
 issues:
   max-issues-per-linter: 0

@@ -3,7 +3,9 @@ cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 
 # Each package with tests is in one of unit, scripted and system, so a new one cannot be forgotten.
 # The slowest come first, so that the rest runs beside them.
-tested   = $(patsubst hopwire%,.%,$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+listed   = $(patsubst hopwire%,.%,$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+# The first use keeps the result, so that go list runs once.
+tested   = $(eval tested := $(listed))$(tested)
 # $(call below,DIRS) selects the packages in these directories, and those below them.
 below    = $(filter $(foreach dir,$(1),./$(dir) ./$(dir)/%),$(tested))
 # $(call first,SOME,ALL) moves some packages to the front.
@@ -12,8 +14,23 @@ unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mes
 scripted = $(call below,$(addprefix test/,mainjob network released docs need proxy wait))
 system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
-# A higher GOGC saves the compiler and the linker a tenth of their time. The script resets it for the tests.
-gotest = GOGC=400 HOPWIRE_STEP=$@ go test -exec "'$(CURDIR)/scripts/run-test.sh'"
+# The core packages are those whose tests link no store library and start no broker. The quick ones
+# add the simulation. The other packages of unit and scripted are slow to link or to run.
+large    = "github.com/cockroachdb/pebble/v2" "github.com/jackc/pgx/v5" "hopwire/test/interop/broker"
+linkers  = $(patsubst hopwire%.test,.%,$(shell go list -test \
+	-f '{{range .Deps}}{{if eq . $(large)}}{{$$.ImportPath}} {{end}}{{end}}' ./...))
+core     = $(call first,./internal/broker,$(filter-out $(linkers),$(unit) $(scripted)))
+quick    = $(core) ./internal/sim ./test/network
+slow     = $(filter-out $(core) ./test/network ./test/mainjob,$(unit) $(scripted))
+
+# A higher GOGC saves the compiler and the linker a tenth of their time. Only CI records the time of
+# each package, because -exec switches Go's test cache off.
+gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
+	$(if $(HOPWIRE_TIMES),-exec "'$(CURDIR)/scripts/run-test.sh'")
+# Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
+# order switches the cache off too.
+order = $(if $(CI),-shuffle on,-p $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+assertions = -ldflags=-X=hopwire/internal/store/disk.assertions=on
 # $(call marked,MARK,PACKAGES,FLAGS) runs the tests of these packages that call need.MARK.
 marked = set -f; tests=$$(scripts/marked-tests.sh $(1) $(2)) && $(gotest) $(3) $$tests
 
@@ -28,7 +45,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -40,35 +57,40 @@ dist:
 	HOPWIRE_PGO=$(pgo) scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-slow test-system test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
-test test-slow test-system test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
+test test-core test-slow test-system test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
+test test-core test-slow test-system test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
+test test-core test-slow test-system race: export HOPWIRE_BUSY = 1
+test test-core: export HOPWIRE_QUICK = 1
 
-# Many tests wait, so two packages run on each core; in CI the other steps fill the cores. A random
-# order defeats go's cache, so only CI asks for it.
+# Tests that may run the built binary have -count 1, because the cache does not track its sources.
 test:
 	@go run ./test/need/missing
-	@HOPWIRE_QUICK=1 $(gotest) -timeout 20m \
-		$(if $(CI),-shuffle on,-p $$((2 * $$(getconf _NPROCESSORS_ONLN)))) $(unit) $(scripted)
+	@$(gotest) -timeout 20m $(order) $(quick)
+	@$(gotest) -timeout 20m -count 1 ./test/mainjob
 	@echo "the slow tests and the system tests were left out; to run them too: make test-all"
+
+test-core:
+	@$(gotest) -timeout 20m $(order) $(core)
 
 # These three run everything that test leaves out.
 test-slow:
-	@$(call marked,Slow,$(unit) $(scripted),-timeout 20m)
+	@$(gotest) -timeout 30m -count 1 $(order) $(slow)
+	@$(call marked,Slow,$(filter-out $(slow),$(unit) $(scripted)),-timeout 20m -count 1)
 
 test-system:
-	@HOPWIRE_BUSY=1 $(gotest) -timeout 40m $(system)
+	@$(gotest) -timeout 40m -count 1 $(system)
 
 test-timed:
-	@$(call marked,Idle,$(system),-p 1 -timeout 20m)
+	@$(call marked,Idle,$(tested),-p 1 -timeout 20m -count 1)
 
 test-all: test test-slow test-system test-timed
 
 # The tests that the detector skips, and the cases of the contract that it leaves out, follow with the
 # assertions alone.
 race:
-	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags invariants -short -shuffle on -timeout 30m $(unit)
-	@export CGO_ENABLED=0; $(call marked,NoRace,$(unit),-tags invariants -short -timeout 20m)
-	@CGO_ENABLED=0 $(gotest) -tags invariants -short -run KeepsTheContract ./internal/store/disk
+	@GORACE=atexit_sleep_ms=0 $(gotest) -race $(assertions) -short -shuffle on -timeout 30m $(unit)
+	@export CGO_ENABLED=0; $(call marked,NoRace,$(unit),$(assertions) -short -timeout 20m)
+	@CGO_ENABLED=0 $(gotest) $(assertions) -short -run KeepsTheContract ./internal/store/disk
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
@@ -209,7 +231,7 @@ soak: export HOPWIRE_SOAK = 1
 soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
 	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
-	@$(call marked,Idle,$(system),-count 1 -p 1 -timeout 0)
+	@$(call marked,Idle,$(tested),-count 1 -p 1 -timeout 0)
 
 deps:
 	scripts/deps.sh

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hopwire/test/need"
 )
 
 // seedsOf returns the number of seeds to play: n with HOPWIRE_SOAK=n, and few in short tests.
@@ -43,7 +45,7 @@ func sweep(first, count uint64, f func(seed uint64)) {
 func nameOf(i int) string { return string(rune('a' + i)) }
 
 // Few reports whether tests should play only a few seeds.
-func Few() bool { return testing.Short() || raced }
+func Few() bool { return testing.Short() || raced || need.Quick() }
 
 // within returns a random duration up to d.
 func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }

@@ -10,10 +10,6 @@ import (
 // Quick reports whether slow tests are left out: HOPWIRE_QUICK is set, as `make test` does.
 func Quick() bool { return os.Getenv("HOPWIRE_QUICK") != "" }
 
-// Assertions reports whether the brokers that tests start are built with -tags invariants. A quick
-// run does without, because that build compiles the store and its libraries a second time.
-func Assertions() bool { return !Quick() }
-
 // Slow marks a test that takes several seconds. `make test` skips it; `make test-slow` and a plain
 // `go test` run it.
 func Slow(t testing.TB) {
@@ -52,7 +48,7 @@ func Sequential(m *testing.M) {
 }
 
 // Idle marks a test that limits how long something may take. It is skipped if HOPWIRE_BUSY is set,
-// as `make test-system` does, and `make test-timed` runs it.
+// as by every target that runs several packages at once. `make test-timed` runs it.
 func Idle(t testing.TB) {
 	t.Helper()
 	if os.Getenv("HOPWIRE_BUSY") != "" {

@@ -487,7 +487,7 @@ func (a *applier) publish() {
 
 // checkNew asserts that no earlier Apply wrote the key of this message or reference.
 func (a *applier) checkNew(op *store.Op) error {
-	if !invariants {
+	if assertions == "" {
 		return nil
 	}
 	old, err := a.s.get(a.s.db, keys.Seq(nil, keys.KindMessage, op.Dest, op.Seq))
@@ -558,7 +558,7 @@ func (a *applier) checkPut(op *store.Op) error {
 	return nil
 }
 
-// hasLogged reports whether seq is in the range of the topic log id. With the invariants tag it
+// hasLogged reports whether seq is in the range of the topic log id. With assertions it
 // also checks that the message exists.
 func (a *applier) hasLogged(id store.DestID, seq store.Seq) bool {
 	w := a.writes[id]
@@ -572,7 +572,7 @@ func (a *applier) hasLogged(id store.DestID, seq store.Seq) bool {
 	if !w.header || w.role != record.RoleLog || seq < w.head || seq >= w.reserved {
 		return false
 	}
-	if !invariants || slices.Contains(w.logged, seq) {
+	if assertions == "" || slices.Contains(w.logged, seq) {
 		return true
 	}
 	rec, err := a.s.get(a.s.db, keys.Seq(nil, keys.KindMessage, id, seq))

@@ -46,7 +46,7 @@
 // faster, at about the same cost for a commit. Larger bodies have their own records.
 //
 // Sequences and destination ids are never reused, so no key is written again after its deletion.
-// With -tags invariants, every put checks that. Even so, keys are never deleted with SingleDelete:
+// With assertions on, every put checks that. Even so, keys are never deleted with SingleDelete:
 // it would save little, and makes pebble exit when a compaction meets damage behind such a delete.
 //
 // Tables are split at the borders of a fast-growing backlog, so that it is rarely rewritten

@@ -9,8 +9,6 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-
-	"hopwire/test/need"
 )
 
 // binary returns the path of a Hopwire broker's executable.
@@ -57,19 +55,16 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 // assertions, and one without.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
-		if !need.Assertions() {
-			return buildPlain()
-		}
-		return build("test", "invariants")
+		return build("test", "-X=hopwire/internal/store/disk.assertions=on")
 	})
 	buildPlain = sync.OnceValues(func() (string, error) {
 		return build("plain", "")
 	})
 )
 
-// build builds a binary into the module's bin directory, with these tags and HOPWIRE_PGO.
+// build builds a binary into the module's bin directory, with these linker flags and HOPWIRE_PGO.
 // It renames the file into place, because other test processes may be building it too.
-func build(name, tags string) (string, error) {
+func build(name, ldflags string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
@@ -83,7 +78,7 @@ func build(name, tags string) (string, error) {
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
 	_ = os.Link(binary, fresh) // if there is one that is up to date, go does not link again
 	defer os.Remove(fresh)     // renaming a file to its own hard link does nothing
-	cmd := exec.Command("go", "build", "-trimpath", "-tags="+tags, "-pgo="+pgo, "-o", fresh,
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags="+ldflags, "-pgo="+pgo, "-o", fresh,
 		"./cmd/hopwire")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

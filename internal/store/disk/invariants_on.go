@@ -1,5 +1,0 @@
-//go:build invariants
-
-package disk
-
-const invariants = true
