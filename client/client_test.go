@@ -13,6 +13,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
+	"hopwire/test/wait"
 )
 
 func TestCloseTakesLeaveInOrder(t *testing.T) {
@@ -406,7 +407,7 @@ func TestForeignMessageIDsAreShownAsTheyAre(t *testing.T) {
 }
 
 func ExampleDial() {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn, err := Dial(ctx, "failover:(tcp://localhost:61616)?startupMaxReconnectAttempts=1")
 	if err != nil {

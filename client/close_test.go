@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 // handling is a connection whose handler has received a message and is controlled by the test.
@@ -55,7 +56,7 @@ func TestAHandlerCannotCloseItsOwnSessionOrConnection(t *testing.T) {
 			if !errors.Is(err, ErrOwnHandler) {
 				t.Errorf("closing the %s gives %v", what, err)
 			}
-		case <-time.After(within):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("closing the %s waits for itself", what)
 		}
 		expect[*openwire.MessageAck](p) // the connection is as it was
@@ -82,7 +83,7 @@ func TestCloseKeepsItsBoundWhileAHandlerRuns(t *testing.T) {
 			if !errors.Is(err, context.Canceled) {
 				t.Errorf("Close gives %v", err)
 			}
-		case <-time.After(within):
+		case <-time.After(wait.Timeout):
 			t.Fatal("Close waits for longer than its context")
 		}
 	}
@@ -113,7 +114,7 @@ func TestTheErrorAndStateHandlersMayClose(t *testing.T) {
 		select {
 		case err := <-result:
 			ok(t, err)
-		case <-time.After(within):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("Close by the %s handler waits for itself", what)
 		}
 		ok(t, (*c).Close(bound(t)))

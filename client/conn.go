@@ -175,7 +175,7 @@ func (c *Conn) Close(ctx context.Context) error {
 	}
 	if c.closing || c.err != nil {
 		c.mu.Unlock()
-		return wait(ctx, groups)
+		return waitForGroups(ctx, groups)
 	}
 	c.closing = true
 	sessions := append([]*Session(nil), c.sessions...)
@@ -188,14 +188,15 @@ func (c *Conn) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.failLocked(ErrClosed)
 	c.mu.Unlock()
-	if late := wait(ctx, groups); err == nil {
+	if late := waitForGroups(ctx, groups); err == nil {
 		err = late
 	}
 	return err
 }
 
-// wait waits for all goroutines of the groups. Their errors have already gone to the handlers.
-func wait(ctx context.Context, groups []*rungroup.Group) error {
+// waitForGroups waits for all goroutines of the groups. Their errors have already gone to the
+// handlers.
+func waitForGroups(ctx context.Context, groups []*rungroup.Group) error {
 	ended := make(chan struct{})
 	rungroup.New(context.Background()).Go("wait", func(context.Context) error {
 		for _, g := range groups {

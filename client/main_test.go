@@ -6,17 +6,16 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"hopwire/test/wait"
 )
 
 // TestMain fails the package when a goroutine outlives its connection.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// within is how long a test waits for anything.
-const within = 30 * time.Second
-
 func bound(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -44,7 +43,7 @@ func open(t testing.TB, uri string, opts ...Option) *Conn {
 	t.Helper()
 	c := must[*Conn](t)(Dial(bound(t), uri, opts...))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), within)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
 		if err := c.Close(ctx); err != nil {
 			t.Errorf("close: %v", err)

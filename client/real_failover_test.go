@@ -11,7 +11,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
-	until "hopwire/test/wait"
+	"hopwire/test/wait"
 )
 
 // TestFailoverAgainstRealBrokers loses connections to a real broker, and the broker itself.
@@ -60,7 +60,7 @@ func interrupt(t *testing.T, b *broker.Broker, link *proxy.Proxy, queue string) 
 	link.Cut()
 	r := must[*Requester](t)(open(t, b.URL()).Requester(bound(t)))
 	statistics := Queue("ActiveMQ.Statistics.Destination." + queue)
-	until.For(t, within, "without consumers", func() (string, bool) {
+	wait.For(t, wait.Timeout, "without consumers", func() (string, bool) {
 		answer := must[*Message](t)(r.Do(bound(t), statistics, NewText("")))
 		count, _ := must[any](t)(answer.Body()).(primitive.Map).Get("consumerCount")
 		return fmt.Sprint(count), count == int64(0)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	until "hopwire/test/wait"
+	"hopwire/test/wait"
 )
 
 func pulling(t *testing.T, uri, name string) {
@@ -26,7 +26,7 @@ func pulling(t *testing.T, uri, name string) {
 	none(t, k, 100*time.Millisecond)
 	send(t, p, "a", "b", "c")
 	// ActiveMQ may answer that there is nothing while it brings what was sent to its consumers.
-	until.For(t, within, "a message that is pulled", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a message that is pulled", func() (string, bool) {
 		m, err := k.ReceiveNoWait(bound(t))
 		ok(t, err)
 		return "nothing is pulled", m != nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 // script is a broker that the test controls, one connection after another.
@@ -40,11 +41,11 @@ type peer struct {
 // accept takes the next connection and exchanges hellos.
 func (s *script) accept(change ...func(*openwire.HelloOptions)) *peer {
 	s.t.Helper()
-	ok(s.t, s.l.(*net.TCPListener).SetDeadline(time.Now().Add(within)))
+	ok(s.t, s.l.(*net.TCPListener).SetDeadline(time.Now().Add(wait.Timeout)))
 	conn, err := s.l.Accept()
 	ok(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
-	ok(s.t, conn.SetDeadline(time.Now().Add(within)))
+	ok(s.t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
 	options := openwire.DefaultHelloOptions()
 	for _, f := range change {
 		f(&options)

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/cli/command"
@@ -197,7 +196,7 @@ func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 		Connectors: []broker.Connector{{Name: "old", URI: broker.Static(b)}}})
 	shows := func(text string) {
 		t.Helper()
-		wait.For(t, time.Minute, text, func() (string, bool) {
+		wait.For(t, wait.Timeout, text, func() (string, bool) {
 			var out strings.Builder
 			Main([]string{"status"}, nil, &out, &out)
 			return out.String(), strings.Contains(out.String(), text)

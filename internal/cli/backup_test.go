@@ -101,7 +101,7 @@ func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing
 			expect(t, exitDone, `1 message copied`, "copy", "-b", "a", "SOURCE", "OUT")
 		}
 		expect(t, exitDone, `received 20 `, "consumer", "--brokerUrl="+peer.URL(), "--messageCount", "20",
-			"--wait", maxWait.String(), "OUT")
+			"--wait", wait.Timeout.String(), "OUT")
 		a.Stop()
 		removeStore(t, a)
 		code := Main([]string{"restore", "-", config}, strings.NewReader(saved.String()), &report,
@@ -113,12 +113,12 @@ func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing
 }
 
 func TestABrokerMovesToPostgreSQLAndBack(t *testing.T) {
-	moveAndReturn(t, postgres.Start(t, "fsync=off").Store(maxWait))
+	moveAndReturn(t, postgres.Start(t, "fsync=off").Store(wait.Timeout))
 }
 
 func TestABrokerMovesToMySQLAndBack(t *testing.T) {
 	need.Slow(t)
-	moveAndReturn(t, mariadb.Start(t).Store(maxWait))
+	moveAndReturn(t, mariadb.Start(t).Store(wait.Timeout))
 }
 
 func moveAndReturn(t *testing.T, database *broker.Database) {

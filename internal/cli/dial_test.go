@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"hopwire"
 	"hopwire/test/wait"
@@ -35,7 +34,7 @@ func (s *shared) String() string {
 // until waits for output that matches a pattern.
 func (s *shared) until(t *testing.T, pattern string) {
 	t.Helper()
-	wait.For(t, 20*time.Second, pattern, func() (string, bool) {
+	wait.For(t, wait.Timeout, pattern, func() (string, bool) {
 		return s.String(), regexp.MustCompile(`(?ms)` + pattern).MatchString(s.String())
 	})
 }

@@ -15,7 +15,7 @@ import (
 // eventually repeats a command until its output matches, because demand takes time to arrive.
 func eventually(t *testing.T, pattern string, args ...string) {
 	t.Helper()
-	wait.For(t, maxWait, pattern, func() (string, bool) {
+	wait.For(t, wait.Timeout, pattern, func() (string, bool) {
 		out, _ := play(t, args...)
 		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
 	})
@@ -104,6 +104,6 @@ func TestActiveMQIsShownAsItsNeighbourSeesItAndIsNeverAsked(t *testing.T) {
 
 	expect(t, exitDone, "sent", "producer", "--brokerUrl="+amq.URL(), "--messageCount=1", "after")
 	expect(t, exitDone, "test message", "consumer", "--brokerUrl="+b.URL(), "--messageCount=1",
-		"--wait="+maxWait.String(), "after")
+		"--wait="+wait.Timeout.String(), "after")
 	expect(t, exitDone, `"reconnects": 0`, "status", "-b", "b", "--json")
 }

@@ -80,7 +80,7 @@ func retryOneGroup(t *testing.T, at string) {
 		expect(t, exitDone, `sent`, "producer", at, queue, "--messageCount", count, "--msgTTL=1")
 	}
 	var reports []deadletters.Report
-	wait.For(t, maxWait, "dead letters", func() (string, bool) {
+	wait.For(t, wait.Timeout, "dead letters", func() (string, bool) {
 		out, _ := play(t, "dead-letters", "--json")
 		return out, json.Unmarshal([]byte(out), &reports) == nil && reports[0].Total == 5
 	})

@@ -3,7 +3,6 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
@@ -16,7 +15,7 @@ func TestTheHistoryOutlivesAKillAndItsQueue(t *testing.T) {
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	expect(t, exitDone, `sent 7`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "7", "ORDERS")
 	// A sample is stored before the next one is taken.
-	wait.For(t, time.Minute, "two samples", func() (string, bool) {
+	wait.For(t, wait.Timeout, "two samples", func() (string, bool) {
 		var out strings.Builder
 		Main([]string{"history", "ORDERS", "--json"}, nil, &out, &out)
 		return out.String(), strings.Count(out.String(), `"messages": 7`) >= 2

@@ -65,7 +65,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 		var out wait.Output
 		done := make(chan int)
 		go func() { done <- Main(c.args, strings.NewReader(""), &out, &out) }()
-		wait.For(t, maxWait, "begun", func() (string, bool) { return out.String(), c.begun() })
+		wait.For(t, wait.Timeout, "begun", func() (string, bool) { return out.String(), c.begun() })
 		if err := syscall.Kill(os.Getpid(), syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
@@ -106,12 +106,12 @@ func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 			done <- Main(append([]string{"producer", "--brokerUrl=" + p.URL(), c.queue}, c.args...),
 				strings.NewReader(""), &out, &out)
 		}()
-		wait.For(t, maxWait, "begun", func() (string, bool) {
+		wait.For(t, wait.Timeout, "begun", func() (string, bool) {
 			return out.String(), c.begun(b.Queue(c.queue))
 		})
 		p.Stall(proxy.Down)
 		had := b.Queue(c.queue).Size
-		wait.For(t, maxWait, "some are sent and not answered", func() (string, bool) {
+		wait.For(t, wait.Timeout, "some are sent and not answered", func() (string, bool) {
 			return out.String(), b.Queue(c.queue).Size >= had+c.sent
 		})
 		if err := syscall.Kill(os.Getpid(), syscall.SIGINT); err != nil {
@@ -142,7 +142,7 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 		go func() {
 			done <- Main(append(c.args, "--brokerUrl="+b.URL()), strings.NewReader(""), &out, &out)
 		}()
-		wait.For(t, maxWait, "begun", func() (string, bool) {
+		wait.For(t, wait.Timeout, "begun", func() (string, bool) {
 			return out.String(), c.begun(b.Queue("Q"))
 		})
 		b.Kill9()

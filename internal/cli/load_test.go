@@ -27,7 +27,7 @@ func TestReadingAnEndlessFileCanBeInterruptedAndTimesOut(t *testing.T) {
 		file := pipe(t)
 		done := make(chan int)
 		go func() { done <- Main(append(c.args, file), strings.NewReader(""), &out, &out) }()
-		wait.For(t, maxWait, "a reader", func() (string, bool) {
+		wait.For(t, wait.Timeout, "a reader", func() (string, bool) {
 			return out.String(), opened(t, file) == 2
 		})
 		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {

@@ -40,7 +40,7 @@ func TestTheLogFileIsRotatedAndOnlyItsOwnCopiesAreDeleted(t *testing.T) {
 	for i := range 5 {
 		log.Info("large", "text", strings.Repeat("x", 600<<10), "number", i)
 	}
-	wait.For(t, maxWait, "the log, two copies and ActiveMQ's file", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the log, two copies and ActiveMQ's file", func() (string, bool) {
 		names, err := filepath.Glob(filepath.Join(dir, "*"))
 		return fmt.Sprint(names, err), len(names) == 4 && names[3] == flags.LogFile+".1"
 	})

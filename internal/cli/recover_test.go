@@ -73,7 +73,7 @@ func wipe(t *testing.T, some ...*replica) {
 // awaitQueue waits until one of the members serves the queue Q with so many messages.
 func awaitQueue(t *testing.T, messages int, some ...*replica) {
 	t.Helper()
-	wait.For(t, maxWait, fmt.Sprint(messages, " messages"), func() (all string, _ bool) {
+	wait.For(t, wait.Timeout, fmt.Sprint(messages, " messages"), func() (all string, _ bool) {
 		for _, r := range some {
 			out, _ := play(t, "browse", "--brokerUrl="+r.URL(), "--count", "Q")
 			all += out
@@ -139,7 +139,7 @@ func TestAGroupIsRecoveredFromARepairedLearner(t *testing.T) {
 	expect(t, exitDone, `sent 30`, "producer", "--brokerUrl=failover:("+voter.URL()+")",
 		"--messageCount=30", "Q")
 	learner.Launch() // only now, so that its first copy has all the messages
-	wait.For(t, maxWait, "the learner's copy", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the learner's copy", func() (string, bool) {
 		return voter.Log(1 << 10), voter.LogHas("role=learner condition=ok")
 	})
 	wipe(t, voter)

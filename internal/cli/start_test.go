@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/logging"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // A waiting slave is reported on standard output, which scripts read, and in the log.
@@ -95,7 +96,7 @@ func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	hear := func(want string) {
 		t.Helper()
 		text := make([]byte, 1000)
-		if err := socket.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		if err := socket.SetReadDeadline(time.Now().Add(wait.Timeout)); err != nil {
 			t.Fatal(err)
 		}
 		n, err := socket.Read(text)

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage"
@@ -14,8 +13,6 @@ import (
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
-
-const maxWait = 20 * time.Second
 
 // printed is what status writes of a broker.
 func printed(st *manage.Status) string {
@@ -214,7 +211,7 @@ func TestARunningBrokerSaysWhyItsMessagesWait(t *testing.T) {
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "shop", Connectors: []broker.Connector{
 		{Name: "up", URI: broker.Static(b)}}})
 	expect(t, 0, `sent 30 messages`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "30", "Q")
-	wait.For(t, maxWait, "told", func() (string, bool) {
+	wait.For(t, wait.Timeout, "told", func() (string, bool) {
 		out, _ := play(t, "status", "-b", "shop")
 		return out, strings.Contains(out, "queue://Q: 30 messages waiting: no consumer; no consumer on"+
 			" the peer; see hopwire explain Q\n")

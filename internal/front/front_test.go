@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/netio/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
+	"hopwire/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -65,7 +66,7 @@ func dialLines(t *testing.T, l *Listener) *lineClient {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	c := &lineClient{t, conn, bufio.NewReader(conn)}

@@ -23,11 +23,10 @@ import (
 	"hopwire/internal/netio/wire"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
+	"hopwire/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const maxWait = 20 * time.Second
 
 // testBroker is a broker with a connector and bridges.
 type testBroker struct {
@@ -102,7 +101,7 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 
 func (h *testBroker) ask(f func()) {
 	h.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if !h.loop.Call(ctx, f) {
 		h.t.Fatalf("the loop of %s did not answer", h.name)
@@ -111,7 +110,7 @@ func (h *testBroker) ask(f func()) {
 
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(maxWait); ; {
+	for end := time.Now().Add(wait.Timeout); ; {
 		ok := false
 		h.ask(func() { ok = holds() })
 		if ok {
@@ -231,7 +230,7 @@ func (u *user) ask(c message.Command) {
 
 func (u *user) await(what string, is func(message.Command) bool) message.Command {
 	u.t.Helper()
-	late := time.After(maxWait)
+	late := time.After(wait.Timeout)
 	for {
 		select {
 		case c, ok := <-u.got:

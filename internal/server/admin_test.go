@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func TestANameHasNoOptions(t *testing.T) {
@@ -34,7 +34,7 @@ func TestANameHasNoOptions(t *testing.T) {
 	}
 	b := run(t, `persistent="false"`, `<destinations><queue physicalName="q"/></destinations>`,
 		Options{})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	const name = "q?consumer.x=1"
 	_, explained := b.Explain(ctx, name, "")
@@ -55,7 +55,7 @@ func TestTheDataFolderIsTheSameFromEverywhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	b := run(t, `dataDirectory="data"`, "", Options{})
 	for who, status := range map[string]func(context.Context) (*manage.Status, error){

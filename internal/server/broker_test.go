@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -202,7 +201,7 @@ func TestExplainShowsWhyABridgeIsDownAndItsNextTry(t *testing.T) {
 	b := run(t, `persistent="false"`, `<destinations><queue physicalName="Q"/></destinations>
 		<networkConnectors><networkConnector name="n" uri="static:(`+uri+`)"/></networkConnectors>`,
 		Options{})
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	for {
 		x, err := b.Explain(ctx, "Q", "")
@@ -232,7 +231,7 @@ func TestConnectionsThatAreRefusedAreCounted(t *testing.T) {
 		}
 		defer c.Close()
 	}
-	wait.For(t, 10*time.Second, "two are counted", func() (string, bool) {
+	wait.For(t, wait.Timeout, "two are counted", func() (string, bool) {
 		st, err := b.Status(context.Background())
 		if err != nil {
 			t.Fatal(err)
@@ -332,7 +331,7 @@ func TestAStoppedSlaveLogsOnlyTheReason(t *testing.T) {
 	}{
 		{"requested by hopwire stop", func(context.CancelFunc) {
 			var found []*control.Client
-			wait.For(t, time.Minute, "on the list", func() (string, bool) {
+			wait.For(t, wait.Timeout, "on the list", func() (string, bool) {
 				found, err = control.Running(t.Context())
 				return fmt.Sprint(found, err), len(found) == 1
 			})

@@ -44,7 +44,7 @@ func stompClient(t *testing.T, b controlSubject, headers string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	_ = c.SetDeadline(time.Now().Add(time.Minute))
+	_ = c.SetDeadline(time.Now().Add(wait.Timeout))
 	fmt.Fprint(c, "CONNECT\naccept-version:1.2\n\n\x00SUBSCRIBE\nid:1\ndestination:/queue/big\n",
 		headers, "\n\x00")
 	return c
@@ -64,7 +64,7 @@ func readBacklog(t *testing.T, c net.Conn, count int) {
 
 func awaitStatus(t *testing.T, b controlSubject, what string, ok func(*manage.Status) bool) {
 	t.Helper()
-	wait.For(t, time.Minute, what, func() (string, bool) {
+	wait.For(t, wait.Timeout, what, func() (string, bool) {
 		s, err := b.Status(t.Context())
 		if err != nil {
 			t.Fatal(err)

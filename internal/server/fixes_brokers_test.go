@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/domain/message"
@@ -129,7 +128,7 @@ func (s *scene) advised(b *filed) {
 	s.t.Helper()
 	s.wasAdvised = true
 	ctx := s.t.Context()
-	wait.For(s.t, time.Minute, string(s.reason)+" with "+s.advice, func() (string, bool) {
+	wait.For(s.t, wait.Timeout, string(s.reason)+" with "+s.advice, func() (string, bool) {
 		l, _ := b.Locate(ctx, "Q", "") // the queue need not exist
 		if l != nil && l.Cause != nil && l.Cause.Reason == string(s.reason) {
 			return l.Cause.Fix, strings.Contains(l.Cause.Fix, s.advice)
@@ -150,7 +149,7 @@ func (s *scene) must(err error) {
 
 func receive(t *testing.T, k *client.Consumer) *client.Message {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	m, err := k.Receive(ctx)
 	if err != nil {

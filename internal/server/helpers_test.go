@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
+	"hopwire/test/wait"
 )
 
 // file writes a configuration with a broker of these attributes and content.
@@ -69,7 +69,7 @@ func run(t *testing.T, attributes, content string, o Options) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	b, err := s.Start(ctx)
 	if err != nil {
 		cancel()

@@ -27,7 +27,7 @@ import (
 func awaitHistory(t *testing.T, b *Broker, q operate.HistoryQuery, what string,
 	wanted func(h *operate.History, last operate.Sample) bool) {
 	t.Helper()
-	wait.For(t, time.Minute, what, func() (string, bool) {
+	wait.For(t, wait.Timeout, what, func() (string, bool) {
 		h, err := b.History(manage.ReadOnly(t.Context()), q)
 		return fmt.Sprintf("%+v, %v", h, err),
 			err == nil && len(h.Samples) > 0 && wanted(h, h.Samples[len(h.Samples)-1])

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/test/certs"
 	"hopwire/test/need"
@@ -205,7 +204,7 @@ func TestASlaveAnswersProbesAndIsReadyAfterItsTakeover(t *testing.T) {
 		}
 	}
 	master.Stop()
-	wait.For(t, time.Minute, "readiness", func() (string, bool) {
+	wait.For(t, wait.Timeout, "readiness", func() (string, bool) {
 		got := fetch(url + "health/ready")
 		return got, got == "200 ok"
 	})

@@ -59,7 +59,7 @@ func (m linked) bridgeTo(peer linked, attributes, content string) {
 // shows waits until the JSON of an answer contains a text, and returns the JSON.
 func (m linked) shows(want string, ask func(context.Context) (any, error)) (text string) {
 	m.t.Helper()
-	wait.For(m.t, time.Minute, want, func() (string, bool) {
+	wait.For(m.t, wait.Timeout, want, func() (string, bool) {
 		answer, err := ask(m.t.Context())
 		if err != nil {
 			return err.Error(), false

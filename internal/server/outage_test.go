@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/manage"
@@ -18,8 +17,7 @@ import (
 
 func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {
 	need.Slow(t)
-	const maxWait = time.Minute
-	ctx, cancel := context.WithTimeout(t.Context(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*wait.Timeout)
 	defer cancel()
 	check := func(err error) {
 		t.Helper()
@@ -47,14 +45,14 @@ func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {
 	check(errors.Join(err1, err2, producer.Send(ctx, client.NewText("before"), client.To(queue))))
 
 	db.Stop(t)
-	wait.For(t, maxWait, "the lease to run out", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the lease to run out", func() (string, bool) {
 		return log.String(), strings.Contains(log.String(), "the lease has run out")
 	})
 	confirmed := make(chan error, 1)
 	check(producer.Send(ctx, client.NewText("news"), client.To(topic), client.NonPersistent()))
 	check(producer.SendAsync(ctx, client.NewText("during"), func(err error) { confirmed <- err },
 		client.To(queue)))
-	wait.For(t, maxWait, "the blocked send", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the blocked send", func() (string, bool) {
 		x, err := b.Explain(ctx, "Q", "")
 		check(err)
 		return x.Remark, strings.Contains(x.Remark, "the lease has run out") &&

@@ -308,7 +308,7 @@ func TestAConnectorWithListsRevealsItsOwnBrokersConsoleUnlessItsUserIsRestricted
 	guard.bridgeTo(hub, `userName="limited" password="pw"`, list)
 	spoke.shows("behind.test", spoke.network)
 	guard.shows("guard.test", guard.network)
-	wait.For(t, time.Minute, "four reports", func() (string, bool) {
+	wait.For(t, wait.Timeout, "four reports", func() (string, bool) {
 		text := hub.shows(`"console":"https://spoke.test/"`, hub.network)
 		lacks(t, text, "behind.test", "guard.test")
 		return text, strings.Count(text, `"report":`) == 4

@@ -102,7 +102,7 @@ func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 		sent := new(atomic.Int64)
 		go flood(t.Context(), b, c.folder == "data", sent)
 		gone := filepath.Join(dir, filepath.FromSlash(c.folder))
-		wait.For(t, 30*time.Second, "messages, and their folder", func() (string, bool) {
+		wait.For(t, wait.Timeout, "messages, and their folder", func() (string, bool) {
 			// The temp store opens on demand, and an open that fails is merely repeated. A table
 			// shows that it is open.
 			tables, _ := filepath.Glob(filepath.Join(gone, "db", "*.sst")) // the pattern is valid

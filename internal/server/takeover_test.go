@@ -8,7 +8,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/test/postgres"
@@ -121,7 +120,7 @@ func TestANewMasterAppliesTheChangesOfItsFileFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	for _, text := range [][]byte{changed, []byte("<beans")} {
 		if err := os.WriteFile(path, text, 0o600); err != nil {

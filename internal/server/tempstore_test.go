@@ -53,7 +53,7 @@ func floods(t *testing.T, b *Broker, all bool) *manage.Status {
 		}
 	}
 	var st *manage.Status
-	wait.For(t, 10*time.Second, "what became of them", func() (string, bool) {
+	wait.For(t, wait.Timeout, "what became of them", func() (string, bool) {
 		var err error
 		if st, err = b.Status(context.Background()); err != nil {
 			t.Fatal(err)

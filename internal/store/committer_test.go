@@ -8,11 +8,11 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
+	"hopwire/test/wait"
 )
 
 // gate is a store whose Apply waits until the gate opens, and counts its calls.
@@ -240,7 +240,7 @@ func TestCloseGivesUpWithItsContextAndCountsLostBatches(t *testing.T) {
 		c.Page(store.PageRequest{Dest: 1, To: 9}, func(_ []store.Stored, err error) {
 			l.add("page %v", err)
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		err := c.Close(ctx)
 		want := "store: 1 batches were not written: context deadline exceeded"

@@ -138,7 +138,7 @@ func TestAnImageOnAnotherSiteChangesNothingByGET(t *testing.T) {
 			t.Fatalf("after a browser's %s: %s", path, text)
 		}
 		s.do(path, "", "Origin: http://localhost")
-		wait.For(t, time.Minute, "the effect of a script's "+path, func() (string, bool) {
+		wait.For(t, wait.Timeout, "the effect of a script's "+path, func() (string, bool) {
 			_, text, _ := s.do("/api/v1/destination?name=q", "")
 			return text, strings.Contains(text, `"size":0,`)
 		})
@@ -216,7 +216,7 @@ func (s *site) begin(request string) net.Conn {
 	conn, err := net.Dial("tcp", u.Host)
 	if err == nil {
 		s.t.Cleanup(func() { conn.Close() })
-		_ = conn.SetDeadline(time.Now().Add(time.Minute))
+		_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
 		_, err = io.WriteString(conn, request)
 	}
 	if err != nil {

@@ -51,12 +51,12 @@ func (l *lab) startMembers() *members {
 // roles waits until each member has a copy and a vote, and returns the master and a slave.
 func (m *members) roles() (master, slave *broker.Broker) {
 	for _, b := range m.all {
-		wait.For(m.t, maxWait, "a whole group", func() (string, bool) {
+		wait.For(m.t, wait.Timeout, "a whole group", func() (string, bool) {
 			return membership.SeesWhole(m.t.Context(), b, replicas)
 		})
 	}
 	at := -1
-	wait.For(m.t, maxWait, "a master", func() (string, bool) {
+	wait.For(m.t, wait.Timeout, "a master", func() (string, bool) {
 		g, err := membership.View(m.t.Context(), m.all[0])
 		at = slices.IndexFunc(m.all, func(b *broker.Broker) bool { return b.Member() == g.Master })
 		return fmt.Sprint(err), at >= 0
@@ -131,7 +131,7 @@ func (l *lab) jetStreams(p peer) cluster {
 	})
 	aim := func(o load.Options) load.Options {
 		o = l.aimAtNodes(o, nodes)
-		wait.For(l.t, maxWait, "a leader of the stream", func() (string, bool) {
+		wait.For(l.t, wait.Timeout, "a leader of the stream", func() (string, bool) {
 			// A cluster that is still forming does not answer.
 			ctx, cancel := context.WithTimeout(l.t.Context(), 3*time.Second)
 			defer cancel()

@@ -91,7 +91,7 @@ func takeover(l *lab, k broker.Kind) figures {
 	defer discard(master)
 	defer discard(slave)
 	slave.Launch()
-	wait.For(l.t, maxWait, "the slave to wait", func() (string, bool) {
+	wait.For(l.t, wait.Timeout, "the slave to wait", func() (string, bool) {
 		return slave.Log(200), slave.LogHas("waiting as slave") || slave.LogHas("to acquire")
 	})
 	o := l.aim(windowed, master)

@@ -15,11 +15,8 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/wait"
 )
-
-// maxWait is the time allowed for a step beyond its planned duration, per 100,000 backlog
-// messages.
-const maxWait = 2 * time.Minute
 
 // plan sets the size and duration of the measurements.
 type plan struct {
@@ -59,7 +56,7 @@ func (l *lab) check(err error) {
 // step returns a context with the timeout for one step of a trial.
 func (l *lab) step() context.Context {
 	ctx, cancel := context.WithTimeout(l.t.Context(),
-		2*l.measure+maxWait*time.Duration(max(1, l.backlog/100_000)))
+		2*l.measure+wait.Timeout*time.Duration(max(1, l.backlog/100_000)))
 	l.t.Cleanup(cancel)
 	return ctx
 }

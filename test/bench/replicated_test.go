@@ -201,7 +201,8 @@ func (m *members) longestPause(queue string, event func()) figures {
 	}()
 	flowing := func() {
 		goal := confirmed.Load() + 2 // the first may be from before
-		wait.For(m.t, maxWait, "confirmed", func() (string, bool) { return "", confirmed.Load() >= goal })
+		wait.For(m.t, wait.Timeout, "confirmed",
+			func() (string, bool) { return "", confirmed.Load() >= goal })
 	}
 	flowing()
 	event()

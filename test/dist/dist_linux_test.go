@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hopwire"
 	"hopwire/test/interop/broker"
@@ -20,8 +19,6 @@ import (
 	"hopwire/test/sandbox"
 	"hopwire/test/wait"
 )
-
-const timeout = time.Minute
 
 // demoPassed matches the output of hopwire demo if its three scenarios pass.
 const demoPassed = `(^  passed$.*){3}`
@@ -86,7 +83,7 @@ func (s shell) start(args ...string) (exited func()) {
 	cmd.Stdout, cmd.Stderr = &out, &out
 	must(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Process.Kill() }) // it has usually exited
-	wait.For(s.t, timeout, "ready", func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "ready", func() (string, bool) {
 		return out.String(), strings.Contains(out.String(), "\nready\n")
 	})
 	return func() {
@@ -126,7 +123,7 @@ func bridgeTo(s shell, program, peer string) {
 		queue := "queue://from." + strings.ReplaceAll(route[0], ":", ".")
 		from, to := client.Connect("tcp://"+route[0]), client.Connect("tcp://"+route[1])
 		sent := from.Send(queue, 50, "m{}")
-		for i, m := range to.Consumer(queue).Wait(len(sent), timeout) {
+		for i, m := range to.Consumer(queue).Wait(len(sent), wait.Timeout) {
 			if m.ID != sent[i] {
 				t.Fatalf("message %d of %s is %s, want %s", i, queue, m.ID, sent[i])
 			}

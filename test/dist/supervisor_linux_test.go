@@ -20,7 +20,7 @@ func TestASupervisorCanSeeTheStartAndTellACrashFromAMistake(t *testing.T) {
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Process.Kill() }) // it has usually exited
 	started := regexp.MustCompile(`(?m)^.*Apache ActiveMQ.*started.*$`)
-	wait.For(t, timeout, "the line that Testcontainers waits for", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the line that Testcontainers waits for", func() (string, bool) {
 		return out.String(), started.MatchString(out.String())
 	})
 	must(t, cmd.Process.Signal(syscall.SIGQUIT))

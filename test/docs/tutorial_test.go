@@ -129,7 +129,7 @@ func (r *reader) run(line string) {
 	if strings.HasPrefix(line, "hopwire start ") {
 		r.brokers = append(r.brokers, cmd)
 		r.t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context has killed it
-		wait.For(r.t, time.Minute, line+" to print ready", func() (string, bool) {
+		wait.For(r.t, wait.Timeout, line+" to print ready", func() (string, bool) {
 			return output.String(), strings.Contains(output.String(), "\nready\n")
 		})
 		return
@@ -157,7 +157,7 @@ func (r *reader) open(url string) {
 	for path, want := range map[string]string{"": "<title>Hopwire", "api/v1/network": "invoices"} {
 		request, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, url+path, nil)
 		must(r.t, err)
-		wait.For(r.t, time.Minute, url+path+" to have "+want, func() (string, bool) {
+		wait.For(r.t, wait.Timeout, url+path+" to have "+want, func() (string, bool) {
 			response, err := http.DefaultClient.Do(request)
 			must(r.t, err)
 			defer response.Body.Close()

@@ -12,6 +12,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/mqttraw"
+	"hopwire/test/wait"
 )
 
 // trial is a testing.TB whose Fatal ends only one attempt.
@@ -106,13 +107,13 @@ func TestEverythingStoredSurvivesOnMembersThatWereRebuiltOverTLS(t *testing.T) {
 		}
 	})
 	c, xa = dial(jms.ConnectOptions{ClientID: "reader"}), dial(jms.ConnectOptions{XA: true})
-	news := jms.Bodies(c.Session(jms.Client).Consumer(durable).Wait(3, maxWait))
+	news := jms.Bodies(c.Session(jms.Client).Consumer(durable).Wait(3, wait.Timeout))
 	if !slices.Equal(news[:3], []string{"news 0", "news 1", "news 2"}) {
 		t.Errorf("the durable subscription has %v", news)
 	}
-	c.Consumer("topic://clock").Wait(1, maxWait)
+	c.Consumer("topic://clock").Wait(1, wait.Timeout)
 	s.commit(xa.Session(jms.XA), branch)
-	if got := c.Consumer("queue://booked").Wait(1, maxWait)[0].Body; got != branch {
+	if got := c.Consumer("queue://booked").Wait(1, wait.Timeout)[0].Body; got != branch {
 		t.Errorf("the branch %s has sent %q", branch, got)
 	}
 }

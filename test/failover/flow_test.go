@@ -12,6 +12,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // Each producer sends a burst at each tick, which keeps commits in flight at a modest cost.
@@ -137,7 +138,7 @@ func (s *site) produceInJava(f *flow, url string) {
 	session := jms.Start(s.t, jms.V5).Connect(url).Session(jms.Auto)
 	go f.run(s.t.Context(), s.tick, func(first int) {
 		_, err := session.TrySend(jms.SendOptions{Dest: "queue://" + f.queue, N: burst, From: first,
-			Body: "{}", Blocked: 2 * maxWait})
+			Body: "{}", Blocked: 2 * wait.Timeout})
 		f.settle(burst, err)
 	}, func() {})
 }
@@ -289,7 +290,7 @@ func (s *site) browse(f *flow, n int) {
 }
 
 func browseEach(ctx context.Context, url, queue string, visit func(*client.Message)) error {
-	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	ctx, cancel := context.WithTimeout(ctx, wait.Timeout)
 	defer cancel()
 	conn, session, err := open(ctx, url)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"hopwire/client"
 	"hopwire/test/interop/membership"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 // plainGroupFaults is how many of groupFaults, from the first, a plain run applies.
@@ -88,7 +89,7 @@ func (s *site) killMajority() {
 	for _, h := range s.others(w.hub)[:len(s.hubs)/2+1] {
 		h.Kill9()
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Timeout)
 	defer cancel()
 	if w.producer.Send(ctx, client.NewEmpty()) == nil {
 		s.t.Error("a master has confirmed a message without a majority")

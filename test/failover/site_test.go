@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	maxWait = 2 * time.Minute
 	// A busy machine can make a master miss this lease at any time. The tests allow for that.
 	lease = 3 * time.Second
 	// attempt limits one try of something that is repeated until it succeeds.
@@ -83,7 +82,7 @@ func (s *site) others(h *hub) []*hub {
 // until is wait.For, and meanwhile restarts hubs that have exited, as a service manager would.
 func (s *site) until(what string, look func() (string, bool)) {
 	s.t.Helper()
-	wait.For(s.t, maxWait, what, func() (string, bool) {
+	wait.For(s.t, wait.Timeout, what, func() (string, bool) {
 		for _, h := range s.hubs {
 			if h.down || h.Running() {
 				continue
@@ -160,7 +159,7 @@ func openWith(ctx context.Context, url string, mode client.AckMode) (*client.Con
 // session opens a connection that lasts until the end of the test.
 func (s *site) session(url string) *client.Session {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Timeout)
 	defer cancel()
 	conn, session, err := open(ctx, url)
 	if err != nil {

@@ -19,7 +19,7 @@ func TestAHubWhoseDiskABridgeFillsGoesOnByItself(t *testing.T) {
 			`</staticallyIncludedDestinations></networkConnector></networkConnectors>`, hub.url())})
 	ctx, cancel := context.WithCancel(t.Context())
 	f := fill(ctx, t, edge.addr(), 0)
-	wait.For(t, 3*maxWait, "sends that wait at the hub", func() (string, bool) {
+	wait.For(t, wait.Timeout, "sends that wait at the hub", func() (string, bool) {
 		q := queue(hub.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Parked > 500
 	})
@@ -32,7 +32,7 @@ func TestAHubWhoseDiskABridgeFillsGoesOnByItself(t *testing.T) {
 
 	seen := map[string]bool{}
 	take(t, hub.addr(), len(f.keys), seen)
-	wait.For(t, maxWait, "all crossed", func() (string, bool) {
+	wait.For(t, wait.Timeout, "all crossed", func() (string, bool) {
 		q := queue(edge.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Size == 0
 	})

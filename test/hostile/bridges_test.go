@@ -148,7 +148,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 			b := inside(t, setup{name: "a", attrs: `persistent="false"`,
 				body: connector("n", "", peer.url()+c.options, quick)}, &log)
 			rounds := func(n int64) {
-				wait.For(t, 3*maxWait, fmt.Sprint("tried ", n, " times"), func() (string, bool) {
+				wait.For(t, wait.Timeout, fmt.Sprint("tried ", n, " times"), func() (string, bool) {
 					return fmt.Sprint(peer.rounds.Load()), peer.rounds.Load() >= n
 				})
 			}
@@ -167,7 +167,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 			}
 			peer.heal(healthy.addr())
 			began := time.Now()
-			wait.For(t, maxWait, "running", func() (string, bool) {
+			wait.For(t, wait.Timeout, "running", func() (string, bool) {
 				s := statusOf(t, b).Bridges[0]
 				return s.State + " " + s.Error, s.State == "RUNNING"
 			})
@@ -180,7 +180,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 // forwards checks that a message sent to one broker reaches a consumer on another.
 func forwards(t *testing.T, from, to, name string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	there := dial(ctx, t, to)
 	defer there.Close(ctx)
@@ -282,7 +282,7 @@ func TestABridgeWithoutADemandSignalSaysSoWithinFiveSeconds(t *testing.T) {
 	a := newProcess(t, setup{name: "a", body: connector("n", "", b.url(), quick)})
 	began := time.Now()
 	n := consume(t, b.addr(), "B029", 0, 100)
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	sendTexts(ctx, t, a.addr(), "B029", "x")
 	line := a.awaitLog(0, "DEGRADED")
@@ -309,7 +309,7 @@ func TestOneFullQueueHoldsUpOnlyItself(t *testing.T) {
 		b.url(), quick)})
 	one, back := consume(t, b.addr(), "Q1", 0, 100), consume(t, a.addr(), "BACK", 0, 100)
 	two := consume(t, b.addr(), "Q2", time.Hour, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), 2*maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn := dial(ctx, t, a.addr())
 	defer conn.Close(ctx)
@@ -335,7 +335,7 @@ func TestOneFullQueueHoldsUpOnlyItself(t *testing.T) {
 		texts = append(texts, fmt.Sprint(i))
 	}
 	sendTexts(ctx, t, b.addr(), "BACK", texts...)
-	wait.For(t, maxWait, "through with Q1 and the reverse direction", func() (string, bool) {
+	wait.For(t, wait.Timeout, "through with Q1 and the reverse direction", func() (string, bool) {
 		return fmt.Sprintf("%d of Q1, %d of Q2, %d back; Q2 on a: %s", one.Load(), two.Load(),
 			back.Load(), way(a.explain("Q2"))), one.Load() == each && back.Load() == each
 	})
@@ -351,18 +351,18 @@ func TestAMessageTooBigForThePeerStaysAndTheRestGoesOn(t *testing.T) {
 	b := newProcess(t, setup{name: "b", uri: "?wireFormat.maxFrameSize=1048576"})
 	a := newProcess(t, setup{name: "a", body: connector("n", "", b.url(), quick)})
 	n := consume(t, b.addr(), "BIG", 0, 100)
-	wait.For(t, maxWait, "running", func() (string, bool) {
+	wait.For(t, wait.Timeout, "running", func() (string, bool) {
 		s := a.status().Bridges[0]
 		return s.State, s.State == "RUNNING"
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	sendTexts(ctx, t, a.addr(), "BIG", "1", "2", strings.Repeat("z", 3<<20), "3", "4")
-	wait.For(t, maxWait, "with all but the big one", func() (string, bool) {
+	wait.For(t, wait.Timeout, "with all but the big one", func() (string, bool) {
 		return fmt.Sprint(n.Load()), n.Load() == 4
 	})
 	text := ""
-	wait.For(t, maxWait, "left with the big one", func() (string, bool) {
+	wait.For(t, wait.Timeout, "left with the big one", func() (string, bool) {
 		text = way(a.explain("BIG"))
 		return text, queue(a.status(), "BIG").Size == 1
 	})

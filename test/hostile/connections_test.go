@@ -46,7 +46,7 @@ func TestAThousandIdleConnectionsCostLittle(t *testing.T) {
 func TestAnIdleBrokerIsSmallAndMayHaveGarbage(t *testing.T) {
 	p := newProcess(t, setup{shell: "export GODEBUG=gctrace=1; unset GOGC GOMEMLIMIT"})
 	goal := regexp.MustCompile(`(\d+) MB goal`)
-	wait.For(t, maxWait, "a collection with a goal of 128 MB", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a collection with a goal of 128 MB", func() (string, bool) {
 		said := p.log.since(0)
 		for _, m := range goal.FindAllStringSubmatch(said, -1) {
 			if n, _ := strconv.Atoi(m[1]); n >= 128 {
@@ -90,7 +90,7 @@ func address(b *hopwire.Broker) string {
 
 func statusOf(t testing.TB, b *hopwire.Broker) *manage.Status {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	s, err := b.Status(ctx)
 	if err != nil {
@@ -123,7 +123,7 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = c.SetDeadline(time.Now().Add(maxWait))
+			_ = c.SetDeadline(time.Now().Add(wait.Timeout))
 			switch i % 4 {
 			case 0: // sends nothing
 			case 1:
@@ -151,14 +151,14 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 			}
 			c.Close()
 		}
-		wait.For(t, maxWait, "without connections", func() (string, bool) {
+		wait.For(t, wait.Timeout, "without connections", func() (string, bool) {
 			s := statusOf(t, b)
 			return fmt.Sprint(s.Connections), s.Connections == 0
 		})
 	}
 	round(200)
 	settle := func() (routines, files int, memory int64) {
-		wait.For(t, maxWait, "quiet", func() (string, bool) {
+		wait.For(t, wait.Timeout, "quiet", func() (string, bool) {
 			n := runtime.NumGoroutine()
 			routines, files, memory = n, ownFiles(), kept()
 			return fmt.Sprint(n, " goroutines"), n < 40
@@ -169,7 +169,7 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 	round(2000)
 	var r, f int
 	var m int64
-	wait.For(t, maxWait, "back where it was", func() (string, bool) {
+	wait.For(t, wait.Timeout, "back where it was", func() (string, bool) {
 		r, f, m = settle()
 		return fmt.Sprintf("%d goroutines (%d before), %d files (%d before), %d KiB (%d before)", r,
 			routines, f, files, m>>10, memory>>10), r <= routines && f <= files && m < memory+(2<<20)
@@ -221,7 +221,7 @@ func TestClientsThatVanishInAnyPhaseLoseNothing(t *testing.T) {
 		}
 		k.c.Close()
 	}
-	wait.For(t, maxWait, "as it was filled", func() (string, bool) {
+	wait.For(t, wait.Timeout, "as it was filled", func() (string, bool) {
 		s := p.status()
 		q := queue(s, "VANISH")
 		return fmt.Sprintf("%d connections, %+v", s.Connections, q), s.Connections == 1 &&
@@ -256,7 +256,7 @@ func TestTheLimitOfOpenFilesIsToldAndSurvived(t *testing.T) {
 	for _, c := range crowd {
 		c.Close()
 	}
-	wait.For(t, maxWait, "files that are free", func() (string, bool) {
+	wait.For(t, wait.Timeout, "files that are free", func() (string, bool) {
 		n := p.files()
 		return fmt.Sprint(n, " are open"), n < 40
 	})

@@ -19,7 +19,7 @@ import (
 func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 	const count = 3000
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	p.damage(ctx, count)
 	at := p.log.mark()
@@ -41,7 +41,7 @@ func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 		}
 	}()
 	left := int64(0)
-	wait.For(t, maxWait, "only the damaged messages are left", func() (string, bool) {
+	wait.For(t, wait.Timeout, "only the damaged messages are left", func() (string, bool) {
 		q, x := queue(p.status(), "D"), p.explain("queue://D")
 		left = q.Size
 		return fmt.Sprintf("%d are left, explained as %+v", left, x.Rows),

@@ -34,7 +34,7 @@ func durableConsumer(ctx context.Context, t *testing.T, p *process) *client.Cons
 func TestOneUnacknowledgedDurableMessageDoesNotFillTheStore(t *testing.T) {
 	const count, size = 500, 120_000
 	p := newProcess(t, setup{body: smallStore})
-	ctx, cancel := context.WithTimeout(t.Context(), 6*maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	k := durableConsumer(ctx, t, p)
 	conn := dial(ctx, t, p.addr())
@@ -70,7 +70,7 @@ func TestOneUnacknowledgedDurableMessageDoesNotFillTheStore(t *testing.T) {
 	t.Logf("the slowest send took %v", longest)
 	p.kill()
 	p.start()
-	wait.For(t, 2*maxWait, "mostly empty after the crash", func() (string, bool) {
+	wait.For(t, wait.Timeout, "mostly empty after the crash", func() (string, bool) {
 		used := p.status().StoreBytes
 		return fmt.Sprint(used, " bytes"), used < 15<<20
 	})

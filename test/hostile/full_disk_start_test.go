@@ -15,7 +15,7 @@ import (
 func TestAStartOnAFullDiskCanBeStopped(t *testing.T) {
 	dir := smallDisk(t, 64)
 	p := newProcess(t, setup{data: filepath.Join(dir, "d")})
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	sendSmall(ctx, t, p, 3000)
 	p.kill()
@@ -31,7 +31,7 @@ func TestAStartOnAFullDiskCanBeStopped(t *testing.T) {
 		p.launch()
 		p.awaitLog(mark, "the disk is full")
 		var waits string
-		wait.For(t, maxWait, "the status of what waits", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the status of what waits", func() (string, bool) {
 			list, _ := filepath.Glob(filepath.Join(p.dir, "hopwire-*", "*"))
 			if len(list) == 0 {
 				return "no list", false
@@ -46,7 +46,7 @@ func TestAStartOnAFullDiskCanBeStopped(t *testing.T) {
 		if err := p.control().Stop(ctx); err != nil {
 			t.Fatal(err)
 		}
-		t.Log("exit code", p.exit(maxWait))
+		t.Log("exit code", p.exit(wait.Timeout))
 	}
 	if err := os.Remove(filepath.Join(dir, "others")); err != nil {
 		t.Fatal(err)

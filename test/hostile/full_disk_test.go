@@ -98,7 +98,7 @@ func fill(ctx context.Context, t *testing.T, addr string, from int) *filler {
 func (f *filler) stuck(t *testing.T) {
 	t.Helper()
 	n, since := int64(-1), time.Now()
-	wait.For(t, 3*maxWait, "at the end of the disk", func() (string, bool) {
+	wait.For(t, wait.Timeout, "at the end of the disk", func() (string, bool) {
 		if now := f.confirmed.Load(); now != n {
 			n, since = now, time.Now()
 		}
@@ -109,7 +109,7 @@ func (f *filler) stuck(t *testing.T) {
 // take receives up to n messages and returns how many arrived. A duplicate body fails the test.
 func take(t *testing.T, addr string, n int, seen map[string]bool) int {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn := dial(ctx, t, addr)
 	defer conn.Close(context.Background())
@@ -161,7 +161,7 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	// Consumers still work, and free disk space.
 	seen := map[string]bool{}
 	taken := take(t, p.addr(), int(full*3/4), seen)
-	wait.For(t, 2*maxWait, "sending again", func() (string, bool) {
+	wait.For(t, wait.Timeout, "sending again", func() (string, bool) {
 		return fmt.Sprintf("%d, %d KiB left", f.confirmed.Load(), room(t, dir)>>10),
 			f.confirmed.Load() > full+10
 	})
@@ -179,7 +179,7 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	mark = p.log.mark()
 	p.launch()
 	full2 := time.Now()
-	wait.For(t, 2*maxWait, "ready or told", func() (string, bool) {
+	wait.For(t, wait.Timeout, "ready or told", func() (string, bool) {
 		said := p.log.since(mark)
 		return said, strings.Contains(said, "ready\n") || strings.Contains(said, "disk is full")
 	})

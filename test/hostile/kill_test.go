@@ -10,6 +10,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // killRounds returns the minimum number of kills. A soak run continues until its time is up.
@@ -84,7 +85,7 @@ func dial(ctx context.Context, t testing.TB, addr string, o ...client.Option) *c
 // work runs all clients and kills the broker after the given time.
 func work(t *testing.T, p *process, lanes []lane, round int, after time.Duration) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, l := range lanes {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/wait"
 )
 
 // set is a set of message texts or of transactions.
@@ -336,7 +337,7 @@ func (l *moves) told() (string, int) {
 func asClient(t testing.TB, p *process, f func(context.Context, *client.Session),
 	o ...client.Option) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn := dial(ctx, t, p.addr(), o...)
 	defer conn.Close(ctx)

@@ -41,7 +41,7 @@ func TestLargeMessagesTakeAFewTimesTheirSizeAndGiveItBack(t *testing.T) {
 	if peak > 10*size {
 		t.Errorf("the peak is %d times the size of a message", peak/size)
 	}
-	wait.For(t, maxWait, "small again", func() (string, bool) {
+	wait.For(t, wait.Timeout, "small again", func() (string, bool) {
 		n := p.rss() - before
 		return fmt.Sprint(n>>20, " MiB"), n < 4*size
 	})
@@ -62,7 +62,7 @@ func TestManyLargeFramesAtOnceAreReadInTurn(t *testing.T) {
 		frame := k.frames(k.message(queueName("M"), 1, size))
 		go func() { _, _ = k.c.Write(frame[:size/4*3]) }()
 	}
-	wait.For(t, maxWait, "with many that wait", func() (string, bool) {
+	wait.For(t, wait.Timeout, "with many that wait", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprintf("%d wait, %d MiB", s.FramesWaiting, s.FrameBytes>>20), s.FramesWaiting > 20
 	})
@@ -82,7 +82,7 @@ func TestManyLargeFramesAtOnceAreReadInTurn(t *testing.T) {
 	}
 	liar.c.Close()
 	began := time.Now()
-	wait.For(t, 2*maxWait, "rid of them", func() (string, bool) {
+	wait.For(t, wait.Timeout, "rid of them", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprintf("%+v", s), s.FrameBytes == 0 && s.FramesWaiting == 0
 	})

@@ -153,7 +153,7 @@ func TestAThousandLiarsAtOnceCostLittle(t *testing.T) {
 	conns := make(chan net.Conn, crowd)
 	for i := range crowd {
 		all.Go(func() {
-			c, err := net.DialTimeout("tcp", p.addr(), maxWait)
+			c, err := net.DialTimeout("tcp", p.addr(), wait.Timeout)
 			if err != nil {
 				t.Error(err)
 				return
@@ -179,7 +179,7 @@ func TestAThousandLiarsAtOnceCostLittle(t *testing.T) {
 	for c := range conns {
 		c.Close()
 	}
-	wait.For(t, maxWait, "rid of the liars", func() (string, bool) {
+	wait.For(t, wait.Timeout, "rid of the liars", func() (string, bool) {
 		n := p.status().Connections
 		return fmt.Sprint(n, " connections"), n <= 2
 	})
@@ -192,7 +192,7 @@ func TestBeforeLoginFramesAreSmallAndAfterwardsNot(t *testing.T) {
 	big := make([]byte, 32<<20)
 	binary.BigEndian.PutUint32(big, uint32(len(big)-4))
 	big[4] = openwire.TypeConnectionInfo
-	_ = k.c.SetWriteDeadline(time.Now().Add(maxWait))
+	_ = k.c.SetWriteDeadline(time.Now().Add(wait.Timeout))
 	_, _ = k.c.Write(big)
 	closes(t, k.c)
 	if grown := p.peakRSS() - before; grown > 4<<20 {
@@ -288,7 +288,7 @@ func TestFramesCutAnywhereHarmNobody(t *testing.T) {
 	}
 	slow.answer(9)
 	friend.alive()
-	wait.For(t, maxWait, "rid of the connections that were cut", func() (string, bool) {
+	wait.For(t, wait.Timeout, "rid of the connections that were cut", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprint(s.Connections), s.Connections <= 2
 	})

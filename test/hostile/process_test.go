@@ -23,9 +23,6 @@ import (
 	"hopwire/test/wait"
 )
 
-// maxWait is the timeout for events that should happen promptly.
-const maxWait = 20 * time.Second
-
 // process is a broker run with "hopwire start". It can be restarted on the same directory.
 type process struct {
 	t      testing.TB
@@ -166,7 +163,7 @@ func (p *process) kill() {
 func (p *process) stop() int {
 	p.t.Helper()
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	return p.exit(maxWait)
+	return p.exit(wait.Timeout)
 }
 
 // exit waits for the process to exit and returns its exit code.
@@ -214,7 +211,7 @@ func (p *process) control() *control.Client {
 
 func (p *process) status() *manage.Status {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	s, err := p.control().Status(ctx)
 	if err != nil {
@@ -225,7 +222,7 @@ func (p *process) status() *manage.Status {
 
 func (p *process) explain(queue string) *manage.Explanation {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	x, err := p.control().Explain(ctx, queue, "")
 	if err != nil {
@@ -248,7 +245,7 @@ func queue(s *manage.Status, name string) manage.Destination {
 func (p *process) awaitLog(mark int, text string) string {
 	p.t.Helper()
 	line := ""
-	wait.For(p.t, maxWait, fmt.Sprintf("%q in the log", text), func() (string, bool) {
+	wait.For(p.t, wait.Timeout, fmt.Sprintf("%q in the log", text), func() (string, bool) {
 		said := p.log.since(mark)
 		before, after, found := strings.Cut(said, text)
 		if !found {

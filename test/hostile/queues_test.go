@@ -12,6 +12,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // Limits on the cost per queue. They are at least ten times the actual cost, and are meant to catch
@@ -157,7 +158,7 @@ func TestManyQueuesCostEachTheSame(t *testing.T) {
 	c.command(c.many*statusOfQueue, "status", "--json")
 	c.timed("explain", func() { c.p.explain("Q.10") })
 	c.timed("purge", func() {
-		ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		if x, err := c.p.control().Purge(ctx, "Q.10"); err != nil || x.Dropped != 1 {
 			t.Errorf("%+v %v", x, err)

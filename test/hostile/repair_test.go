@@ -22,7 +22,7 @@ import (
 func TestADamagedStoreIsRepaired(t *testing.T) {
 	const count, first = 3000, 1000
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), 30*maxWait) // it writes 1 GB
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute) // it writes 1 GB
 	defer cancel()
 	p.damage(ctx, count)
 	p.start()
@@ -34,7 +34,7 @@ func TestADamagedStoreIsRepaired(t *testing.T) {
 		t.Fatalf("%d are received", got)
 	}
 	p.churn(ctx, 500<<20)
-	wait.For(t, maxWait, "the rest is there", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the rest is there", func() (string, bool) {
 		q := queue(p.status(), "D")
 		return strconv.FormatInt(q.Size, 10), q.Size == count-first
 	})
@@ -95,7 +95,7 @@ func (p *process) receive(ctx context.Context, name string, n int) (got int) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	ctx, cancel := context.WithTimeout(ctx, wait.Timeout)
 	defer cancel()
 	for got < n {
 		if _, err := from.Receive(ctx); err != nil {

@@ -56,7 +56,7 @@ func (l *jobs) clients(round int) []worker {
 
 func (l *jobs) check(t *testing.T, p *process) {
 	t.Helper()
-	wait.For(t, maxWait, "all jobs have fired", func() (string, bool) {
+	wait.For(t, wait.Timeout, "all jobs have fired", func() (string, bool) {
 		left := queue(p.status(), "JOBS").Scheduled
 		return fmt.Sprint(left, " are left"), left == 0
 	})

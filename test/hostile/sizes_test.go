@@ -39,7 +39,7 @@ func TestATransactionLargerThanMemoryIsWholeAfterAKillInItsCommit(t *testing.T) 
 	sent := p.peakRSS()
 	p.kill()
 	p.start()
-	wait.For(t, 3*maxWait, "whole", func() (string, bool) {
+	wait.For(t, wait.Timeout, "whole", func() (string, bool) {
 		n := queue(p.status(), "L").Size
 		return fmt.Sprint(n, " messages"), n == count
 	})

@@ -23,7 +23,7 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 	stuck.takeLittle()
 	before := p.peakRSS()
 
-	ctx, cancel := context.WithTimeout(context.Background(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn := dial(ctx, t, p.addr())
 	defer conn.Close(ctx)
@@ -119,7 +119,7 @@ func TestAConsumerThatTakesNoByteIsGivenUp(t *testing.T) {
 		k.send(k.message(queueName("S"), i+1, 256<<10))
 	}
 	k.alive()
-	wait.For(t, maxWait, "rid of the stuck one", func() (string, bool) {
+	wait.For(t, wait.Timeout, "rid of the stuck one", func() (string, bool) {
 		s := p.status()
 		q := queue(s, "S")
 		return fmt.Sprintf("%d connections, %+v", s.Connections, q), s.Connections == 1 &&
@@ -158,7 +158,7 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
 	slow.c.Close()
-	wait.For(t, maxWait, "free again", func() (string, bool) {
+	wait.For(t, wait.Timeout, "free again", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprint(s.MemoryBytes), s.MemoryBytes == 0
 	})
@@ -170,7 +170,7 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 
 func TestAProducerWindowIsGivenBack(t *testing.T) {
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	conn := dial(ctx, t, p.addr())
 	defer conn.Close(ctx)
@@ -187,7 +187,7 @@ func TestAProducerWindowIsGivenBack(t *testing.T) {
 			t.Fatalf("send %d: %v", i, err)
 		}
 	}
-	wait.For(t, maxWait, "with all messages", func() (string, bool) {
+	wait.For(t, wait.Timeout, "with all messages", func() (string, bool) {
 		q := queue(p.status(), "W")
 		return fmt.Sprint(q.Size), q.Size == 5000
 	})
@@ -224,7 +224,7 @@ func TestSendsWithoutRoomWaitAndAcknowledgementsBehindThemDoNot(t *testing.T) {
 			t.Fatalf("message %d came as number %d", got, i+1)
 		}
 	}
-	wait.For(t, maxWait, "empty", func() (string, bool) {
+	wait.For(t, wait.Timeout, "empty", func() (string, bool) {
 		q := queue(p.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Size == 0 && q.Parked == 0
 	})
@@ -240,7 +240,7 @@ func TestSendsFailForSpaceWithActiveMQsWords(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newProcess(t, setup{body: small + c.usage})
-			ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+			ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 			defer cancel()
 			conn, err := client.Dial(ctx, p.url()+"?jms.alwaysSyncSend=true")
 			if err != nil {

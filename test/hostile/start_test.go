@@ -20,7 +20,7 @@ func refusal(t *testing.T, p *process, code int, want ...string) {
 	t.Helper()
 	mark := p.log.mark()
 	p.launch()
-	if got := p.exit(maxWait); got != code {
+	if got := p.exit(wait.Timeout); got != code {
 		t.Errorf("exit code %d, want %d: %s", got, code, p.log.since(mark))
 	}
 	var complaints []string
@@ -211,7 +211,7 @@ func TestStoppingIsQuickAndClean(t *testing.T) {
 	for _, k := range idle {
 		closes(t, k.c)
 	}
-	wait.For(t, maxWait, "off the list", func() (string, bool) {
+	wait.For(t, wait.Timeout, "off the list", func() (string, bool) {
 		list, _ := filepath.Glob(filepath.Join(p.dir, "hopwire-*", "*"))
 		return fmt.Sprint(list), len(list) == 0
 	})

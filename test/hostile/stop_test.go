@@ -43,7 +43,7 @@ func blocked(ctx context.Context, t *testing.T, p *process, how ...client.SendOp
 			}
 		}
 	}()
-	wait.For(t, maxWait, "held sends", func() (string, bool) {
+	wait.For(t, wait.Timeout, "held sends", func() (string, bool) {
 		q := queue(p.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Parked > 0
 	})

@@ -70,7 +70,7 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	if peak := p.peakRSS(); peak > burstRSS {
 		t.Errorf("it took %d MiB", peak>>20)
 	}
-	wait.For(t, maxWait, "an empty spool", func() (string, bool) {
+	wait.For(t, wait.Timeout, "an empty spool", func() (string, bool) {
 		st := p.status()
 		return fmt.Sprintf("%d are spooled, %d bytes in memory", st.Spooled,
 			st.MemoryBytes), st.Spooled == 0 && st.MemoryBytes < 10_000 // the last drained message
@@ -120,7 +120,7 @@ func (p *process) drainInOrder(name string, count int64) time.Duration {
 // When the store and the temp store share a disk, a full temp store blocks only producers of
 // non-persistent messages. Consumers free space, and all messages arrive in order, exactly once.
 func TestAFullSpoolIsNoFullStore(t *testing.T) {
-	need.Idle(t)         // the disk must fill within maxWait
+	need.Idle(t)         // the disk must fill before the timeout
 	const count = 60_000 // of 8 KiB, half compressible
 	dir := smallDisk(t, 256)
 	p := newProcess(t, setup{data: dir, body: memory64})
@@ -133,7 +133,7 @@ func TestAFullSpoolIsNoFullStore(t *testing.T) {
 	go func() { sent <- sendMuch(ctx, sender, count) }()
 	line := p.awaitLog(mark, "TEMP_FULL")
 	var st *manage.Status
-	wait.For(t, maxWait, "sends that wait for a full spool", func() (string, bool) {
+	wait.For(t, wait.Timeout, "sends that wait for a full spool", func() (string, bool) {
 		st = p.status() // at first the temp store may find space again
 		n := queue(st, "FULL").Parked
 		return fmt.Sprintf("full: %t, %d wait", st.TempFull, n), st.TempFull && n > 0

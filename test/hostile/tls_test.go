@@ -36,7 +36,7 @@ func newTLSProcess(t *testing.T) *tlsProcess {
 }
 
 func (p *tlsProcess) connect() *client.Producer {
-	ctx, cancel := context.WithTimeout(p.t.Context(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(p.t.Context(), wait.Timeout)
 	defer cancel()
 	c, err := client.Dial(ctx, "ssl://"+p.address+"?connectionTimeout=0", client.WithTLS(p.config))
 	if err != nil {
@@ -56,7 +56,7 @@ func (p *tlsProcess) connect() *client.Producer {
 
 // roundTrips makes confirmed sends on the connection, and returns their mean duration.
 func (p *tlsProcess) roundTrips(n int) time.Duration {
-	ctx, cancel := context.WithTimeout(p.t.Context(), 3*maxWait)
+	ctx, cancel := context.WithTimeout(p.t.Context(), wait.Timeout)
 	defer cancel()
 	began := time.Now()
 	for range n {
@@ -112,7 +112,7 @@ func TestConnectedClientsAreServedDuringAFloodOfTLSHandshakes(t *testing.T) {
 	p.awaitLog(mark, "TLS handshake failed")
 	busy := p.roundTrips(200)
 	p.connect()
-	wait.For(t, 6*maxWait, "flooded", func() (string, bool) {
+	wait.For(t, wait.Timeout, "flooded", func() (string, bool) {
 		return fmt.Sprint(done.Load(), " handshakes"), done.Load() >= handshakes
 	})
 	grown := p.peakRSS() - memory

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 // raw is an OpenWire client built directly on the codec, so that it can misbehave.
@@ -26,12 +27,12 @@ type raw struct {
 // knock connects and sends nothing.
 func knock(t testing.TB, addr string) net.Conn {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", addr, maxWait)
+	c, err := net.DialTimeout("tcp", addr, wait.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	_ = c.SetDeadline(time.Now().Add(3 * maxWait))
+	_ = c.SetDeadline(time.Now().Add(wait.Timeout))
 	return c
 }
 

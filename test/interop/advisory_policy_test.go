@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // toldOf holds the attributes that enable all of a policy's advisories.
@@ -61,7 +62,7 @@ var toldScenarios = []scenario{
 				Type: "type", ReplyTo: "queue://reply", Props: map[string]string{"n": "int:{}"}})
 			p.about("delivered", on[0], 2, "")
 			p.about("not consumed", on[1], 0, "")
-			p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(2, maxWait))
+			p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(2, wait.Timeout))
 			p.about("consumed", on[1], 2, "")
 		}
 	}},
@@ -71,8 +72,8 @@ var toldScenarios = []scenario{
 		s := p.as("c").Session(jms.Auto)
 		in, durable := p.conn.Consumer(dest), s.Consumer(p.durable(dest))
 		p.send(dest, 1)
-		p.got("heard", in.Wait(1, maxWait))
-		p.got("heard", durable.Wait(1, maxWait))
+		p.got("heard", in.Wait(1, wait.Timeout))
+		p.got("heard", durable.Wait(1, wait.Timeout))
 		p.about("delivered", on[0], 1, "")
 		p.pause(soon / 4)
 		p.about("consumed", on[1], 1, "")
@@ -89,7 +90,7 @@ var toldScenarios = []scenario{
 		p.failed("commit", s.Commit())
 		p.about("committed", on[0], 1, "")
 		c := p.pull(s, dest)
-		p.got("taken", c.Receive(1, maxWait))
+		p.got("taken", c.Receive(1, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.about("consumed", on[1], 1, "")
 	}},
@@ -124,7 +125,7 @@ var toldScenarios = []scenario{
 			p.entire("persistent", c.Received())
 			o.NonPersistent = true
 			p.conn.Put(o)
-			p.entire("not persistent", c.Wait(1, maxWait))
+			p.entire("not persistent", c.Wait(1, wait.Timeout))
 			in := p.pull(p.session(jms.Auto), dest)
 			p.conn.Put(o)
 			p.pause(soon / 4)
@@ -143,7 +144,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 4, Body: "n{}"})
 		p.pause(soon / 4)
 		p.about("more waits", c, 1, "")
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 		must(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.say("full again: %t", c.Count() > 1)
@@ -161,7 +162,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 1, Body: "o{}"})
 		p.pause(soon / 4)
 		p.about("and another", c, 1, "")
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 	}},
 	{"policies tell of fast producers", func(p *program) {
 		dest := p.under("told", "")
@@ -169,13 +170,13 @@ var toldScenarios = []scenario{
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(dest, 8, false))
 		p.stalls(done)
 		p.about("fast", on[0], 1, "")
-		full := on[1].Wait(1, maxWait)
+		full := on[1].Wait(1, wait.Timeout)
 		for _, m := range full {
 			p.say("%s %s %q type=%s count=%t", m.Dest, m.Data, m.Prop("usageName"), m.Type,
 				m.Prop("usageCount") > "4")
 		}
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(8, maxWait))
+		p.numbers("taken", c.Receive(8, wait.Timeout))
 		p.failed("sent", <-done)
 	}},
 	{"policies tell of what a topic's consumer does not get", func(p *program) {
@@ -186,7 +187,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, Body: "m"})
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 2, Body: "late{}", TTL: outlastsTheSend})
 		p.pause(outlastsTheSend + soon/4)
-		p.got("taken", in.Receive(1, maxWait))
+		p.got("taken", in.Receive(1, wait.Timeout))
 		must(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.about("discarded", on[0], 2, "")
@@ -199,7 +200,7 @@ var toldScenarios = []scenario{
 			Dest: dest + "?consumer.prefetchSize=1", Pull: true})
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 4, Body: "m{}"})
 		p.about("discarded", c, 2, "")
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 	}},
 	{"policies tell of temporary destinations", func(p *program) {
 		for _, topic := range []bool{false, true} {
@@ -213,7 +214,7 @@ var toldScenarios = []scenario{
 			p.about("delivered", on[0], 1, "")
 			p.say("nobody: %d", len(p.calm(other)))
 			if !topic {
-				p.got("taken", p.conn.Consumer(temp).Wait(1, maxWait))
+				p.got("taken", p.conn.Consumer(temp).Wait(1, wait.Timeout))
 				p.about("consumed", on[1], 1, "")
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // on subscribes to an advisory topic.
@@ -17,7 +18,7 @@ func (p *program) on(topic string) *jms.Consumer {
 func (p *program) about(label string, c *jms.Consumer, n int, word string) {
 	p.t.Helper()
 	var told []jms.Msg
-	for end := time.Now().Add(maxWait); len(told) < n && time.Now().Before(end); {
+	for end := time.Now().Add(wait.Timeout); len(told) < n && time.Now().Before(end); {
 		p.pause(20 * time.Millisecond)
 		told = nil
 		for _, m := range c.Received() {
@@ -145,7 +146,7 @@ var advisoryScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: p.topic(""), Body: "m", NonPersistent: true})
 		c := p.pull(p.session(jms.Auto), p.queue("")+"?consumer.prefetchSize=1")
 		p.send(p.queue(""), 5)
-		p.got("taken", c.Receive(5, maxWait))
+		p.got("taken", c.Receive(5, wait.Timeout))
 		p.pause(300 * time.Millisecond)
 		for _, a := range all {
 			p.about("none", a, 0, "")

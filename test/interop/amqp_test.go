@@ -15,6 +15,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // amqpClient is a session of Azure's go-amqp.
@@ -27,7 +28,7 @@ type amqpClient struct {
 // dialAMQP connects to one of the broker's entries of Options.Protocols.
 func dialAMQP(t *testing.T, b *broker.Broker, protocol string) *amqpClient {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	c := &amqpClient{t: t, ctx: ctx}
 	conn, err := amqp.Dial(ctx, fmt.Sprint("amqp://127.0.0.1:", b.PortOf(protocol)),
@@ -129,8 +130,8 @@ func TestAMQPClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 			if err != nil || string(out) != "hello, world\n" {
 				t.Errorf("from %s to %s: %v\n%s", way[0].Name(), way[1].Name(), err, out)
 			}
-			ours.For(t).WaitConsumers("greetings", 0, maxWait)
-			theirs.For(t).WaitConsumers("greetings", 0, maxWait)
+			ours.For(t).WaitConsumers("greetings", 0, wait.Timeout)
+			theirs.For(t).WaitConsumers("greetings", 0, wait.Timeout)
 		}
 	})
 }
@@ -147,7 +148,7 @@ func amqpToJMSAndBack(t *testing.T, atAMQP, atJMS *broker.Broker, suffix string)
 		&amqp.Message{Header: header, Data: [][]byte{[]byte("bytes")}},
 		&amqp.Message{Header: header, Value: map[string]any{"k": int64(1)}},
 		&amqp.Message{Header: header, Value: []any{true, "s"}})
-	got := java.Consumer("queue://toJMS."+suffix).Wait(4, maxWait)
+	got := java.Consumer("queue://toJMS."+suffix).Wait(4, wait.Timeout)
 	m := got[0]
 	const want = "text Zażółć true 6 true AMQP_BINARY:AB order topic://r int:5\n" +
 		"bytes bytes map[k:long:1] [bool:true string:s]\n"

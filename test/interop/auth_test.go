@@ -41,7 +41,7 @@ func TestABridgeLogsInAsItsUser(t *testing.T) {
 		}
 		c := login(b).Consumer(queue)
 		login(a).Send(queue, 10, "m{}")
-		c.Wait(10, maxWait)
+		c.Wait(10, wait.Timeout)
 	})
 }
 
@@ -51,11 +51,11 @@ func TestAWrongPasswordOfABridgeIsShownAndTriedAgain(t *testing.T) {
 		t.Run(k.String(), func(t *testing.T) {
 			b := guarded(t, k, "b", nil, "")
 			a := guarded(t, broker.Hopwire, "a", b, `userName="net" password="wrong"`)
-			wait.For(t, maxWait, "shown as refused", func() (string, bool) {
+			wait.For(t, wait.Timeout, "shown as refused", func() (string, bool) {
 				out, err := broker.Command(t, "status", "-b", a.Name()).CombinedOutput()
 				return fmt.Sprintf("%s %v", out, err), has(string(out), "bridge", "BACKOFF", refusal)
 			})
-			wait.For(t, maxWait, "tried again", func() (string, bool) {
+			wait.For(t, wait.Timeout, "tried again", func() (string, bool) {
 				out, err := broker.Command(t, "status", "-b", a.Name()).CombinedOutput()
 				return fmt.Sprintf("%s %v", out, err), threeTimes.Match(out)
 			})

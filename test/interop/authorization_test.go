@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // rights configures users and their permissions. The prefix of a destination's name indicates which
@@ -133,7 +134,7 @@ var refusedScenarios = []scenario{
 		_, err := s.TrySend(jms.SendOptions{Dest: p.of("SECRET", ""), Body: "x"})
 		p.why("refused", err)
 		s.Send(jms.SendOptions{Dest: p.of("USERS", ""), Body: "y"})
-		p.got("got", p.conn.Consumer(p.of("USERS", "")).Wait(1, maxWait))
+		p.got("got", p.conn.Consumer(p.of("USERS", "")).Wait(1, wait.Timeout))
 	}},
 	{"patterns of consumers", func(p *program) {
 		for _, pattern := range []string{">", "SECRET.>", "SECRET." + p.name + ".*", "SECRET.*.mix",
@@ -196,7 +197,7 @@ var refusedScenarios = []scenario{
 		_, err = carol.TryConsumer(jms.ConsumerOptions{Dest: temp})
 		p.why("carol listens", err)
 		p.session(jms.Auto).Send(jms.SendOptions{Dest: temp, Body: "y"})
-		p.got("alice", p.conn.Consumer(temp).Wait(1, maxWait))
+		p.got("alice", p.conn.Consumer(temp).Wait(1, wait.Timeout))
 	}},
 	{"transactions", func(p *program) {
 		p.made(p.of("SECRET", ""))
@@ -209,7 +210,7 @@ var refusedScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: p.of("USERS", ""), Body: "in"})
 		_, err = s.TrySend(jms.SendOptions{Dest: p.of("SECRET", ""), Body: "x", Anonymous: true})
 		p.why("send", err)
-		fault := p.conn.WaitFault(maxWait)
+		fault := p.conn.WaitFault(wait.Timeout)
 		p.say("listener: %s %s", class(fault), fault.Text)
 		p.say("committed: %t", s.Commit() == nil)
 		p.got("users", p.conn.Browse(p.of("USERS", ""), ""))
@@ -220,7 +221,7 @@ var refusedScenarios = []scenario{
 		_, err := s.TrySend(jms.SendOptions{Dest: p.of("SECRET", ""), Body: "x", Anonymous: true,
 			NonPersistent: true})
 		p.why("send", err)
-		fault := p.conn.WaitFault(maxWait)
+		fault := p.conn.WaitFault(wait.Timeout)
 		p.say("listener: %s %s", class(fault), fault.Text)
 		s.Send(jms.SendOptions{Dest: p.of("USERS", ""), Body: "y"})
 		p.got("users", p.conn.Browse(p.of("USERS", ""), ""))

@@ -46,7 +46,7 @@ func boss(t *testing.T, d *jms.Driver, on *broker.Broker) *jms.Conn {
 // tells waits until a hopwire command prints a line that contains all the words.
 func tells(t *testing.T, args []string, words ...string) {
 	t.Helper()
-	wait.For(t, maxWait, fmt.Sprintf("hopwire %v says %q", args, words), func() (string, bool) {
+	wait.For(t, wait.Timeout, fmt.Sprintf("hopwire %v says %q", args, words), func() (string, bool) {
 		out, err := broker.Command(t, args...).CombinedOutput()
 		return fmt.Sprintf("%s %v", out, err), has(string(out), words...)
 	})
@@ -55,7 +55,7 @@ func tells(t *testing.T, args []string, words ...string) {
 // logs waits until a broker's log contains text.
 func logs(t *testing.T, b *broker.Broker, text string) {
 	t.Helper()
-	wait.For(t, maxWait, "in the log: "+text, func() (string, bool) {
+	wait.For(t, wait.Timeout, "in the log: "+text, func() (string, bool) {
 		return b.Log(2 << 10), b.LogHas(text)
 	})
 }
@@ -74,10 +74,10 @@ func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 		there := boss(t, d, b)
 		secret, open := there.Consumer("queue://SECRET.Q"), there.Consumer("queue://OPEN.Q")
 		here := d.Connect(a.URL())
-		a.WaitConsumers("OPEN.Q", 1, maxWait)
+		a.WaitConsumers("OPEN.Q", 1, wait.Timeout)
 		here.Send("queue://SECRET.Q", 5, "s{}")
 		here.Send("queue://OPEN.Q", 5, "o{}")
-		open.Wait(5, maxWait)
+		open.Wait(5, wait.Timeout)
 		if p.a == broker.Hopwire {
 			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q is paused: REMOTE_DENIED", noWrite)
 			tells(t, []string{"status", "-b", a.Name()}, "bridge", "link", "RUNNING")
@@ -110,7 +110,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 		open := there.Consumer("queue://OPEN.Q")
 		here := boss(t, d, a)
 		here.Send("queue://OPEN.Q", 5, "o{}")
-		open.Wait(5, maxWait)
+		open.Wait(5, wait.Timeout)
 		secret := there.Consumer("queue://SECRET.Q")
 		here.Send("queue://SECRET.Q", 5, "s{}")
 		if p.a == broker.Hopwire {
@@ -118,7 +118,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q is not forwarded", noRead)
 			tells(t, []string{"status", "-b", a.Name()}, "bridge", "link", "RUNNING")
 			here.Send("queue://OPEN.Q", 5, "o{}")
-			open.Wait(10, maxWait)
+			open.Wait(10, wait.Timeout)
 		}
 		logs(t, a, noRead)
 		if n := len(here.Browse("queue://SECRET.Q", "")); n != 5 {
@@ -144,7 +144,7 @@ func TestABridgeThatMayNotHearOfDemandIsDegradedAndSaysWhy(t *testing.T) {
 		here := d.Connect(a.URL())
 		here.Send("queue://OPEN.Q", 1, "q")
 		here.Send("queue://OPEN.S", 5, "s{}")
-		static.Wait(5, maxWait)
+		static.Wait(5, wait.Timeout)
 		why := "User mute is not authorized to read from: ActiveMQ.Advisory.Consumer.>"
 		tells(t, []string{"status", "-b", a.Name()}, "bridge", "DEGRADED", "REMOTE_DENIED", why)
 		tells(t, []string{"explain", "-b", a.Name(), "OPEN.Q"}, "DEMAND_UNSEEN", why)

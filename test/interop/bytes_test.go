@@ -15,6 +15,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // tap is a TCP relay that records the traffic to (up) and from (down) the broker.
@@ -151,7 +152,7 @@ func crossAll(t *testing.T, a, b *broker.Broker, v jms.Version) {
 	d := jms.Start(t, v)
 	in, inURL := newTap(t, b)
 	c := d.Connect(inURL).Consumer("queue://" + queue)
-	a.WaitConsumers(queue, 1, maxWait)
+	a.WaitConsumers(queue, 1, wait.Timeout)
 	n := 0
 	var sent []*openwire.Message
 	for _, compress := range []string{"", "&jms.useCompression=true"} {
@@ -161,7 +162,7 @@ func crossAll(t *testing.T, a, b *broker.Broker, v jms.Version) {
 			o.Dest = "queue://" + queue
 			s.Send(o)
 			n++
-			c.Wait(n, maxWait)
+			c.Wait(n, wait.Timeout)
 		}
 		sent = append(sent, out.messages(t, &out.up, queue)...)
 	}

@@ -102,7 +102,7 @@ func (d *desk) launch(cmd *exec.Cmd) *started {
 // says waits until the process has printed want.
 func (s *started) says(want string) *started {
 	s.t.Helper()
-	wait.For(s.t, maxWait, "said: "+want, func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "said: "+want, func() (string, bool) {
 		out := s.out.String()
 		return out, strings.Contains(out, want)
 	})
@@ -112,7 +112,7 @@ func (s *started) says(want string) *started {
 // ends waits for the process to exit and checks its exit code.
 func (s *started) ends(code int) {
 	s.t.Helper()
-	wait.For(s.t, maxWait, "ended", func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "ended", func() (string, bool) {
 		select {
 		case <-s.ended:
 			return "", true
@@ -149,7 +149,7 @@ func TestTwoFilesRunInOneProcessAndCanBeAskedAndStopped(t *testing.T) {
 	d := newDesk(t)
 	portA, portB := broker.FreePort(t), broker.FreePort(t)
 	s := d.start(d.file("a", portA, link(portB, "")), d.file("b", portB, "")).says("ready")
-	wait.For(t, maxWait, "linked", func() (string, bool) {
+	wait.For(t, wait.Timeout, "linked", func() (string, bool) {
 		out, err := d.command("status").CombinedOutput()
 		return fmt.Sprintf("%s%v", out, err),
 			regexp.MustCompile(`bridge +link +-> b .* RUNNING`).Match(out)
@@ -208,13 +208,13 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	a := d.start("--log-level=debug", d.file("a", portA, link(portB, include))).says("RUNNING")
 	b.signal(syscall.SIGSTOP) // b will never confirm the forwarded messages
 	d.produce(portA, 3, "Q")
-	wait.For(t, maxWait, "forwarding", func() (string, bool) {
+	wait.For(t, wait.Timeout, "forwarding", func() (string, bool) {
 		out, _ := d.command("status", "-b", "a").CombinedOutput()
 		return string(out), strings.Contains(string(out), "3 unconfirmed")
 	})
 	a.signal(syscall.SIGTERM)
 	a.says("STOPPING") // and waits for the confirmations
-	wait.For(t, maxWait, "a second signal", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a second signal", func() (string, bool) {
 		_ = a.cmd.Process.Signal(syscall.SIGTERM) // an immediate repeat counts as the first signal
 		out := a.out.String()
 		return out, strings.Contains(out, "second signal")

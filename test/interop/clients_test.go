@@ -16,12 +16,10 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 var update = flag.Bool("update", false, "write testdata anew from what a real ActiveMQ does")
-
-// maxWait is the timeout for every event that must happen.
-const maxWait = 20 * time.Second
 
 // scenario is one JMS program run against one broker. Its transcript must be the same with ActiveMQ
 // and Hopwire, and with both generations of the client.
@@ -287,7 +285,7 @@ func (p *program) pull(s *jms.Session, dest string) *jms.Consumer {
 // one receives one message, and fails the test if none arrives.
 func (p *program) one(c *jms.Consumer) jms.Msg {
 	p.t.Helper()
-	got := c.Receive(1, maxWait)
+	got := c.Receive(1, wait.Timeout)
 	if len(got) == 0 {
 		p.t.Fatal("no message came")
 	}

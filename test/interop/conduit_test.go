@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // split describes scenario N001 or N002: 30 messages are sent to a broker with one consumer, which
@@ -35,7 +35,7 @@ func TestN002WithoutConduitEachRemoteConsumerCounts(t *testing.T) {
 }
 
 func (s split) play(t *testing.T, p pair) {
-	const queue, n, maxWait = "Q.TEST", 30, 15 * time.Second
+	const queue, n = "Q.TEST", 30
 	b := broker.Start(t, p.b, broker.Options{Name: "b"})
 	a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
 		Name: "ab", URI: broker.Static(b),
@@ -45,12 +45,12 @@ func (s split) play(t *testing.T, p pair) {
 	d := jms.Start(t, jms.V5)
 	onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
 	local := onA.Consumer("queue://" + queue)
-	a.WaitConsumers(queue, 1, maxWait)
+	a.WaitConsumers(queue, 1, wait.Timeout)
 	remote := []*jms.Consumer{onB.Consumer("queue://" + queue), onB.Consumer("queue://" + queue)}
-	a.WaitConsumers(queue, s.consumers, maxWait)
+	a.WaitConsumers(queue, s.consumers, wait.Timeout)
 
 	onA.Send("queue://"+queue, n, "m{}")
-	jms.WaitTotal(t, n, maxWait, local, remote[0], remote[1])
+	jms.WaitTotal(t, n, wait.Timeout, local, remote[0], remote[1])
 
 	counts := []int{remote[0].Count(), remote[1].Count()}
 	slices.Sort(counts)
@@ -63,8 +63,8 @@ func (s split) play(t *testing.T, p pair) {
 			t.Errorf("message %d of the local consumer is %s, want %s", i, got, want)
 		}
 	}
-	a.WaitDrained(queue, n, maxWait)
-	b.WaitDrained(queue, n-s.local, maxWait)
+	a.WaitDrained(queue, n, wait.Timeout)
+	b.WaitDrained(queue, n-s.local, wait.Timeout)
 	for _, on := range []*broker.Broker{a, b} {
 		if dead := on.Queue("ActiveMQ.DLQ"); dead.Size != 0 {
 			t.Errorf("dead letters on %s: %+v", on.Name(), dead)

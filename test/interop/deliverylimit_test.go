@@ -24,7 +24,7 @@ func pythonCrasher(t *testing.T, b *broker.Broker, protocol, kind, name string) 
 	python := need.Python(t,
 		map[string]string{"stomp": "stomp", "mqtt": "paho.mqtt", "amqp": "proton"}[protocol])
 	run := func(more ...string) []string {
-		ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, python, append([]string{"testdata/crasher.py", protocol,
 			strconv.Itoa(b.PortOf(protocol)), kind, name}, more...)...)
@@ -56,7 +56,7 @@ func jmsCrasher(t *testing.T, b *broker.Broker, kind, name string) crasher {
 		}
 		s := c.Session(jms.Transacted)
 		for k := s.Consumer(o); handles; handles = !slices.Contains(bodies, "m4") {
-			got := jms.Bodies(k.Receive(1, maxWait))
+			got := jms.Bodies(k.Receive(1, wait.Timeout))
 			bodies = append(bodies, got...)
 			if len(got) == 0 || got[0] == "m2" {
 				link.Break()
@@ -95,7 +95,7 @@ func TestOnlyTheMessageThatCrashesItsConsumerBecomesADeadLetter(t *testing.T) {
 			java := jms.Start(t, jms.V5).Connect(b.URL())
 			java.Send(kind+"://"+name, 5, "m{}")
 			var handled []string
-			wait.For(t, maxWait, "the last message", func() (string, bool) {
+			wait.For(t, wait.Timeout, "the last message", func() (string, bool) {
 				handled = append(handled, consume()...)
 				return strings.Join(handled, " "), slices.Contains(handled, "m4")
 			})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // declared lists the destinations that every broker in these scenarios creates at start-up.
@@ -36,7 +37,7 @@ var destinationScenarios = []scenario{
 		p.failed("again", p.conn.Destroy(p.queue("")))
 		_, err := s.TrySend(jms.SendOptions{Dest: p.queue(""), Body: "anew"})
 		p.failed("send", err)
-		p.got("then", p.conn.Consumer(p.queue("")).Wait(1, maxWait))
+		p.got("then", p.conn.Consumer(p.queue("")).Wait(1, wait.Timeout))
 	}},
 	{"a destination with consumers is not destroyed", func(p *program) {
 		for _, dest := range []string{p.queue(""), p.topic("")} {
@@ -44,7 +45,7 @@ var destinationScenarios = []scenario{
 			p.failed("destroy", p.conn.Destroy(dest))
 			p.failed("by another", p.d.Connect(p.b.URL()).Destroy(dest))
 			p.send(dest, 2)
-			p.got("goes on", c.Wait(2, maxWait))
+			p.got("goes on", c.Wait(2, wait.Timeout))
 			must(p.t, c.Close())
 			p.failed("after its close", p.conn.Destroy(dest))
 		}
@@ -59,12 +60,12 @@ var destinationScenarios = []scenario{
 		c = conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
 		p.got("what is left", p.calm(c))
 		p.send(p.topic(""), 1)
-		p.got("then", c.Wait(3, maxWait)[2:])
+		p.got("then", c.Wait(3, wait.Timeout)[2:])
 	}},
 	{"a destination of a pattern consumer is not destroyed", func(p *program) {
 		c := p.conn.Consumer(p.queue(".>"))
 		p.send(p.queue(".a"), 1)
-		c.Wait(1, maxWait)
+		c.Wait(1, wait.Timeout)
 		p.failed("destroy", p.conn.Destroy(p.queue(".a")))
 		must(p.t, c.Close())
 		p.failed("destroy", p.conn.Destroy(p.queue(".a")))
@@ -77,8 +78,8 @@ var destinationScenarios = []scenario{
 		other.Send(temp, 1, "before")
 		one, two := p.conn.Consumer(temp), p.conn.Consumer(temp)
 		other.Send(temp, 2, "m{}")
-		p.got("one", one.Wait(2, maxWait))
-		p.got("two", two.Wait(2, maxWait))
+		p.got("one", one.Wait(2, wait.Timeout))
+		p.got("two", two.Wait(2, wait.Timeout))
 		_, err = other.Session(jms.Auto).TryConsumer(jms.ConsumerOptions{Dest: temp})
 		p.failed("a stranger listens", err)
 	}},
@@ -110,7 +111,7 @@ var destinationScenarios = []scenario{
 		out.Send(jms.SendOptions{Dest: temp, Body: "m3"})
 		p.got("browsed by its owner", other.Browse(temp, ""))
 		c := p.pull(s, temp)
-		p.got("taken", c.Receive(1, maxWait))
+		p.got("taken", c.Receive(1, wait.Timeout))
 		must(p.t, c.Close())
 		p.got("left", other.Browse(temp, ""))
 		must(p.t, other.Close())
@@ -122,7 +123,7 @@ var destinationScenarios = []scenario{
 		must(p.t, err)
 		must(p.t, s.Close())
 		p.d.Connect(p.b.URL()).Send(temp, 1, "m")
-		p.got("another session", p.pull(p.session(jms.Auto), temp).Receive(1, maxWait))
+		p.got("another session", p.pull(p.session(jms.Auto), temp).Receive(1, wait.Timeout))
 	}},
 	{"a transaction sends to a temporary queue", func(p *program) {
 		s := p.session(jms.Transacted)
@@ -133,9 +134,9 @@ var destinationScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: temp, N: 2, Body: "m{}"})
 		p.failed("commit", s.Commit())
 		c := p.pull(s, temp)
-		p.got("taken", c.Receive(2, maxWait))
+		p.got("taken", c.Receive(2, wait.Timeout))
 		p.failed("rollback", s.Rollback())
-		p.got("again", c.Receive(2, maxWait))
+		p.got("again", c.Receive(2, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.none("left", c)
 	}},
@@ -147,7 +148,7 @@ var destinationScenarios = []scenario{
 		for _, dest := range []string{p.queue(".r"), p.topic(".r"), temp} {
 			c := p.conn.Consumer(dest)
 			p.conn.Put(jms.SendOptions{Dest: p.queue(""), Body: "?", ReplyTo: dest})
-			m := c.Wait(1, maxWait)[0]
+			m := c.Wait(1, wait.Timeout)[0]
 			p.say("%s: right %t", unnamed.ReplaceAllString(m.Dest, "ID"),
 				strings.HasSuffix(m.Body, m.CorrelationID))
 		}
@@ -164,7 +165,7 @@ var madeBySend = scenario{"a send makes a temporary queue again", func(p *progra
 	must(p.t, owner.Destroy(temp))
 	_, err = out.TrySend(jms.SendOptions{Dest: temp, Body: "m"})
 	p.failed("send", err)
-	p.got("its owner", p.pull(s, temp).Receive(1, maxWait))
+	p.got("its owner", p.pull(s, temp).Receive(1, wait.Timeout))
 }}
 
 // unsent records the outcome of a send to a deleted temporary destination. It pauses first, because

@@ -45,11 +45,11 @@ func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
 		found.Send("queue://THERE", 10, "{}")
 		atB.Send("queue://BACK", 10, "{}")
 		there := atB.Consumer("queue://THERE")
-		there.Wait(10, maxWait)
-		d.Connect(a.URL()).Consumer("queue://BACK").Wait(10, maxWait)
+		there.Wait(10, wait.Timeout)
+		d.Connect(a.URL()).Consumer("queue://BACK").Wait(10, wait.Timeout)
 		a.Stop()
 		found.Send("queue://THERE", 1, "last")
-		there.Wait(11, maxWait)
+		there.Wait(11, wait.Timeout)
 	})
 }
 
@@ -65,7 +65,7 @@ func spreadOver(t *testing.T, clients []located, brokers ...string) {
 // spreadAtLeast waits until each broker has at least one client and percent of an equal share.
 func spreadAtLeast(t *testing.T, percent int, clients []located, brokers ...string) {
 	t.Helper()
-	wait.For(t, 3*maxWait, fmt.Sprint("clients at ", brokers), func() (string, bool) {
+	wait.For(t, wait.Timeout, fmt.Sprint("clients at ", brokers), func() (string, bool) {
 		at := map[string]int{}
 		for _, c := range clients {
 			at[c.BrokerName()]++
@@ -113,7 +113,8 @@ func informing(t *testing.T, updates string) (a, b *broker.Broker) {
 	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Listener: updates})
 	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Listener: updates,
 		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b), Attributes: `duplex="true"`}}})
-	wait.For(t, maxWait, "the bridge", func() (string, bool) { return a.Log(5), a.LogHas("RUNNING") })
+	wait.For(t, wait.Timeout, "the bridge",
+		func() (string, bool) { return a.Log(5), a.LogHas("RUNNING") })
 	return a, b
 }
 
@@ -134,7 +135,7 @@ func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
 	for _, c := range conns {
 		c.Send("queue://Q", 1, "m")
 	}
-	conns[0].Consumer("queue://Q").Wait(2, maxWait)
+	conns[0].Consumer("queue://Q").Wait(2, wait.Timeout)
 }
 
 func TestN213JavaClientsFollowThreeBrokersInEachVariant(t *testing.T) {
@@ -195,8 +196,8 @@ func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 			// A client that switches to a backup connection may miss its BrokerInfo, so count the consumers
 			// at the brokers instead.
 			home := func() {
-				a.WaitConsumers("Q", len(all), maxWait)
-				b.WaitConsumers("Q", 1, maxWait) // the bridge
+				a.WaitConsumers("Q", len(all), wait.Timeout)
+				b.WaitConsumers("Q", 1, wait.Timeout) // the bridge
 			}
 			home()
 			for range 3 {
@@ -235,7 +236,7 @@ func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
 	b.Restart()
 	must(t, <-sent)
 	for _, x := range []*broker.Broker{a, b} {
-		d.Connect(x.URL()).Consumer("queue://Q").Wait(2, maxWait)
+		d.Connect(x.URL()).Consumer("queue://Q").Wait(2, wait.Timeout)
 	}
 }
 
@@ -249,7 +250,8 @@ func TestN241AJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
 		&openwire.ConnectionControl{ReconnectTo: "tcp://localhost" + link.Addr()[len("127.0.0.1"):]})
 	must(t, err)
 	link.Say(frame)
-	wait.For(t, maxWait, "a new socket", func() (string, bool) { return "", link.Connections() > 1 })
+	wait.For(t, wait.Timeout, "a new socket",
+		func() (string, bool) { return "", link.Connections() > 1 })
 	conn.Send("queue://Q", 1, "m")
-	c.Wait(1, maxWait)
+	c.Wait(1, wait.Timeout)
 }

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // sentPolicies enable dispatch advisories for destinations whose names begin with "sent" or
@@ -31,9 +32,9 @@ var sentScenarios = []scenario{
 			p.about("browsed", on, 0, "")
 			in := p.pull(p.session(jms.Client), dest)
 			p.about("dispatched", on, 2, "")
-			p.got("taken", in.Receive(1, maxWait))
+			p.got("taken", in.Receive(1, wait.Timeout))
 			must(p.t, in.Close())
-			p.got("again", p.pull(p.session(jms.Auto), dest).Receive(2, maxWait))
+			p.got("again", p.pull(p.session(jms.Auto), dest).Receive(2, wait.Timeout))
 			p.about("dispatched again", on, 4, "")
 		}
 	}},
@@ -42,7 +43,7 @@ var sentScenarios = []scenario{
 		p.send(dest, 3)
 		in := p.pull(p.session(jms.Auto), dest+"?consumer.prefetchSize=0")
 		p.about("not asked", on, 0, "")
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 		p.about("asked", on, 2, "")
 	}},
 	{"policies tell of what a client rolls back", func(p *program) {
@@ -50,9 +51,9 @@ var sentScenarios = []scenario{
 		p.send(dest, 1)
 		s := p.session(jms.Transacted)
 		in := p.pull(s, dest)
-		p.got("taken", in.Receive(1, maxWait))
+		p.got("taken", in.Receive(1, wait.Timeout))
 		p.failed("rollback", s.Rollback())
-		p.got("again", in.Receive(1, maxWait))
+		p.got("again", in.Receive(1, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.about("dispatched", on, 1, "")
 		p.pause(soon / 4)
@@ -67,7 +68,7 @@ var sentScenarios = []scenario{
 		durable := s.Consumer(p.durable(dest))
 		p.send(dest, 1)
 		for _, in := range []*jms.Consumer{one, two, durable} {
-			p.say("got: %d", len(in.Wait(1, maxWait)))
+			p.say("got: %d", len(in.Wait(1, wait.Timeout)))
 		}
 		p.about("dispatched", on, 3, "")
 	}},
@@ -81,7 +82,7 @@ var sentScenarios = []scenario{
 				"temp-topic": "TempTopic."}[kind] + name)
 			in := p.pull(s, temp)
 			p.conn.Put(jms.SendOptions{Dest: temp, Body: "m", NonPersistent: true})
-			p.got("taken", in.Receive(1, maxWait))
+			p.got("taken", in.Receive(1, wait.Timeout))
 			p.about("dispatched", on, 1, "")
 		}
 	}},
@@ -116,10 +117,10 @@ func TestPoliciesTellOfWhatIsForwarded(t *testing.T) {
 					strings.ToUpper(kind[:1]) + kind[1:] + "." + name)
 				before := demand.Count()
 				c := there.Consumer(dest)
-				demand.Wait(before+1, maxWait)
+				demand.Wait(before+1, wait.Timeout)
 				here.Send(dest, 3, "m{}")
-				c.Wait(3, maxWait)
-				for _, m := range on.Wait(3, maxWait) {
+				c.Wait(3, wait.Timeout)
+				for _, m := range on.Wait(3, wait.Timeout) {
 					if m.Prop("orignalDestination") != "string:"+dest && m.Prop("orignalDestination") != dest ||
 						m.Prop("consumerId") == "" {
 						t.Errorf("of %s is told %v", dest, m.Props)

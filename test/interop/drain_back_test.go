@@ -67,7 +67,7 @@ func fillForWayBack(t *testing.T, d *jms.Driver, b *broker.Broker) {
 		takeAll(t, tx.Consumer(jms.ConsumerOptions{Dest: queue, Pull: true}), 1)
 		must(t, tx.Rollback())
 	}
-	b.WaitQueue("ActiveMQ.DLQ", maxWait, "two dead letters",
+	b.WaitQueue("ActiveMQ.DLQ", wait.Timeout, "two dead letters",
 		func(s broker.Stats) bool { return s.Size == 2 })
 	must(t, c.Close())
 	furnish(t, d, b)
@@ -93,7 +93,7 @@ func backlogs(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]jms.Ms
 	}
 	all := map[string][]jms.Msg{}
 	for name, consumer := range consumers {
-		wait.For(t, maxWait, "the end of "+name, func() (string, bool) {
+		wait.For(t, wait.Timeout, "the end of "+name, func() (string, bool) {
 			got := consumer.Received()
 			end := slices.Index(jms.Bodies(got), "end")
 			all[name] = got[:max(end, 0)]
@@ -183,7 +183,7 @@ func TestADrainBackThatIsBrokenOffGivesActiveMQWhatHopwireHad(t *testing.T) {
 // checkNothingElseMoved checks the jobs and the empty subscription, and that Hopwire is empty.
 func checkNothingElseMoved(t *testing.T, d *jms.Driver, from, to *broker.Broker) {
 	c := dialAs(t, d, to, "app", false)
-	jobs := jms.Bodies(c.Ask(jobListRequest, maxWait))
+	jobs := jms.Bodies(c.Ask(jobListRequest, wait.Timeout))
 	slices.Sort(jobs)
 	if n := len(jobs); n != 124 || len(slices.Compact(jobs)) != 123 { // two have no body
 		t.Errorf("ActiveMQ has %d of 124 jobs: %v", n, jobs)
@@ -235,7 +235,8 @@ func wantBacklogs(t *testing.T, d *jms.Driver, b *broker.Broker, want map[string
 	c := dialAs(t, d, b, "app", false)
 	c.Send("topic://T", 1, "end")
 	for name, bodies := range want {
-		got := importedDurable(c.Session(jms.Auto), name).Receive(len(strings.Fields(bodies)), maxWait)
+		got := importedDurable(c.Session(jms.Auto), name).Receive(len(strings.Fields(bodies)),
+			wait.Timeout)
 		if got := strings.Join(jms.Bodies(got), " "); got != bodies {
 			t.Errorf("%s has %s, want %s", name, got, bodies)
 		}
@@ -296,7 +297,8 @@ func TestADrainBackRepeatsARefusedQueueAndTakesTheDeadLettersOfItsOwnRun(t *test
 
 	wantDrain(t, from, to, 1, `^queue://A: 0 moved; .*not authorized.*\nqueue://B: 5 moved\n`,
 		"A", "B", "--to-user=few", "--to-password=p")
-	wait.For(t, maxWait, "the expiry", func() (string, bool) { return "", time.Now().After(expired) })
+	wait.For(t, wait.Timeout, "the expiry",
+		func() (string, bool) { return "", time.Now().After(expired) })
 	wantDrain(t, from, to, 0, `^subscription all of app on topic://T: 0 moved\nqueue://A: 5 moved\n`)
 	for queue, want := range map[string]int{"A": 5, "B": 5, "Z": 1, "ActiveMQ.DLQ": 1} {
 		if was, is := from.Queue(queue).Size, to.Queue(queue).Size; was != 0 || is != want {

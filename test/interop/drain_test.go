@@ -8,6 +8,7 @@ import (
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 // furnish creates state on the old broker that a drain does not move.
@@ -50,7 +51,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		conn.Send("queue://held", 1, "m")
 		holder := conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{Dest: "queue://held",
 			Pull: true})
-		holder.Receive(1, maxWait)
+		holder.Receive(1, wait.Timeout)
 
 		to := "--to=" + fresh.URL()
 		drain(1, `both URLs lead to broker old`, "--to", old.URL())
@@ -70,7 +71,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		if was, is := old.Queue("A").Size, fresh.Queue("A").Size; was != 0 || is != len(ids) {
 			t.Errorf("the old broker has %d, the new one %d of %d", was, is, len(ids))
 		}
-		for i, m := range d.Connect(fresh.URL()).Consumer("queue://A").Wait(len(ids), maxWait) {
+		for i, m := range d.Connect(fresh.URL()).Consumer("queue://A").Wait(len(ids), wait.Timeout) {
 			if m.ID != ids[i] {
 				t.Fatalf("message %d is %s, want %s", i, m.ID, ids[i])
 			}
@@ -96,7 +97,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 	}
 	fresh.Kill9()
 	fresh.Restart()
-	fresh.WaitConsumers("Q", 1, maxWait)
+	fresh.WaitConsumers("Q", 1, wait.Timeout)
 	if s := fresh.Queue("Q"); s.Size == 0 || s.Dequeued > 0 {
 		t.Fatalf("the new broker did not keep what came: %+v", s)
 	}
@@ -116,7 +117,7 @@ func TestADrainLosesNothingToABridgeBack(t *testing.T) {
 			must(t, broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").Run())
 			has, empty := fresh, old // without replay nothing returns to a Hopwire broker
 			if k.Real() {
-				fresh.WaitDrained("Q", round*200, maxWait)
+				fresh.WaitDrained("Q", round*200, wait.Timeout)
 				has, empty = old, fresh
 			}
 			if n, none := has.Queue("Q").Size, empty.Queue("Q").Size; n != 200 || none != 0 {
@@ -132,7 +133,7 @@ func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
 	_, fresh := drainedInPart(t, broker.ActiveMQ)
 	kept := fresh.Queue("Q").Size
 	must(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
-	fresh.WaitDrained("Q", kept, maxWait)
+	fresh.WaitDrained("Q", kept, wait.Timeout)
 }
 
 func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {

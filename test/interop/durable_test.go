@@ -38,7 +38,7 @@ func (p *program) told(what string, err error) {
 // calm waits until a consumer has been idle for a while, and returns the messages it received.
 func (p *program) calm(c *jms.Consumer) []jms.Msg {
 	last, since := 0, time.Now()
-	wait.For(p.t, maxWait, "a while without messages", func() (string, bool) {
+	wait.For(p.t, wait.Timeout, "a while without messages", func() (string, bool) {
 		if n := c.Count(); n != last {
 			last, since = n, time.Now()
 		}
@@ -58,9 +58,9 @@ var durableScenarios = []scenario{
 		conn = p.as("r")
 		s := conn.Session(jms.Auto)
 		c := s.Consumer(p.durable(p.topic("")))
-		p.got("back", c.Wait(4, maxWait))
+		p.got("back", c.Wait(4, wait.Timeout))
 		p.send(p.topic(""), 2)
-		p.got("there", c.Wait(6, maxWait)[4:])
+		p.got("there", c.Wait(6, wait.Timeout)[4:])
 		must(p.t, c.Close())
 		p.told("unsubscribe", s.Unsubscribe("sub"))
 		p.send(p.topic(""), 1)
@@ -114,9 +114,9 @@ var durableScenarios = []scenario{
 		}
 		conn = p.as("r")
 		c := conn.Session(jms.Auto).Consumer(p.durable(p.topic(".>")))
-		c.Wait(4, maxWait)
+		c.Wait(4, wait.Timeout)
 		p.conn.Send(p.topic(".new"), 1, "e.new")
-		c.Wait(5, maxWait)
+		c.Wait(5, wait.Timeout)
 		bodies := map[string]bool{}
 		for _, m := range c.Received() {
 			bodies[m.Body] = true
@@ -128,13 +128,13 @@ var durableScenarios = []scenario{
 		a := one.Session(jms.Auto).Consumer(p.durable(p.topic("")))
 		b := two.Session(jms.Auto).Consumer(p.durable(p.topic("")))
 		p.send(p.topic(""), 2)
-		p.got("one", a.Wait(2, maxWait))
-		p.got("two", b.Wait(2, maxWait))
+		p.got("one", a.Wait(2, wait.Timeout))
+		p.got("two", b.Wait(2, wait.Timeout))
 		must(p.t, two.Close())
 		p.send(p.topic(""), 2)
-		p.got("one", a.Wait(4, maxWait)[2:])
+		p.got("one", a.Wait(4, wait.Timeout)[2:])
 		b = p.as("2").Session(jms.Auto).Consumer(p.durable(p.topic("")))
-		p.got("two", b.Wait(2, maxWait))
+		p.got("two", b.Wait(2, wait.Timeout))
 	}},
 	{"a rollback of a durable delivers again in order", func(p *program) {
 		conn := p.as("r")
@@ -143,13 +143,13 @@ var durableScenarios = []scenario{
 		o.Pull = true
 		c := s.Consumer(o)
 		p.send(p.topic(""), 3)
-		p.got("first", c.Receive(3, maxWait))
+		p.got("first", c.Receive(3, wait.Timeout))
 		p.failed("rollback", s.Rollback())
-		p.got("again", c.Receive(2, maxWait))
+		p.got("again", c.Receive(2, wait.Timeout))
 		p.failed("commit", s.Commit())
-		p.got("last", c.Receive(1, maxWait))
+		p.got("last", c.Receive(1, wait.Timeout))
 		must(p.t, conn.Close())
-		p.got("back", p.as("r").Session(jms.Auto).Consumer(p.durable(p.topic(""))).Wait(1, maxWait))
+		p.got("back", p.as("r").Session(jms.Auto).Consumer(p.durable(p.topic(""))).Wait(1, wait.Timeout))
 	}},
 	{"what a durable did not acknowledge comes back", func(p *program) {
 		conn := p.as("r")
@@ -157,12 +157,12 @@ var durableScenarios = []scenario{
 		o.Pull = true
 		c := conn.Session(jms.Client).Consumer(o)
 		p.send(p.topic(""), 4)
-		p.got("first", c.Receive(2, maxWait))
+		p.got("first", c.Receive(2, wait.Timeout))
 		must(p.t, c.Ack())
-		p.got("then", c.Receive(1, maxWait))
+		p.got("then", c.Receive(1, wait.Timeout))
 		must(p.t, conn.Close())
 		conn = p.as("r")
-		p.got("back", conn.Session(jms.Auto).Consumer(o).Receive(2, maxWait))
+		p.got("back", conn.Session(jms.Auto).Consumer(o).Receive(2, wait.Timeout))
 	}},
 	{"a transaction is kept for a durable from the commit on", func(p *program) {
 		conn := p.as("r")
@@ -174,7 +174,7 @@ var durableScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: p.topic(""), N: 2, Body: "yes{}"})
 		p.failed("commit", s.Commit())
 		conn = p.as("r")
-		p.got("back", conn.Session(jms.Auto).Consumer(p.durable(p.topic(""))).Wait(2, maxWait))
+		p.got("back", conn.Session(jms.Auto).Consumer(p.durable(p.topic(""))).Wait(2, wait.Timeout))
 	}},
 	{"poison of a durable goes to the dead letters", func(p *program) {
 		conn := p.as("r")
@@ -185,12 +185,12 @@ var durableScenarios = []scenario{
 			Props: map[string]string{"by": "string:" + p.name}})
 		dead := p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: "queue://ActiveMQ.DLQ",
 			Selector: "by = '" + p.name + "'"})
-		for _, m := range dead.Wait(1, maxWait) {
+		for _, m := range dead.Wait(1, wait.Timeout) {
 			p.say("%s %t", m.Body, strings.Contains(m.Prop("dlqDeliveryFailureCause"), "delivery"))
 		}
 		before := c.Count()
 		p.send(p.topic(""), 1)
-		p.got("then", c.Wait(before+1, maxWait)[before:])
+		p.got("then", c.Wait(before+1, wait.Timeout)[before:])
 	}},
 	{"a durable subscription may ignore its own connection", func(p *program) {
 		conn := p.as("r")
@@ -199,7 +199,7 @@ var durableScenarios = []scenario{
 		c := conn.Session(jms.Auto).Consumer(o)
 		conn.Send(p.topic(""), 2, "own")
 		p.send(p.topic(""), 1)
-		p.got("heard", c.Wait(1, maxWait))
+		p.got("heard", c.Wait(1, wait.Timeout))
 	}},
 	{"a durable of what cannot be one", func(p *program) {
 		conn := p.as("r")
@@ -217,7 +217,7 @@ var durableScenarios = []scenario{
 			TTL: 300 * time.Millisecond})
 		p.send(p.topic(""), 1)
 		over := time.Now().Add(500 * time.Millisecond)
-		wait.For(p.t, maxWait, "the end of its time", func() (string, bool) {
+		wait.For(p.t, wait.Timeout, "the end of its time", func() (string, bool) {
 			return "", time.Now().After(over)
 		})
 		conn = p.as("r")

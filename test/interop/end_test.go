@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // endScenarios cover client ids, the closing of open resources, and the atomicity of transactions.
@@ -32,7 +33,7 @@ var endScenarios = []scenario{
 				p.send(dest, 3)
 				conn := p.with(atOnce)
 				c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Does: does})
-				c.Wait(1, maxWait)
+				c.Wait(1, wait.Timeout)
 				p.say("%s, %s: %d", does, mode, len(p.calm(c)))
 				for _, f := range c.Faults() {
 					p.say("  in the listener: %s", class(f))
@@ -47,7 +48,7 @@ var endScenarios = []scenario{
 		s := conn.Session(jms.Client)
 		c := p.pull(s, p.queue(""))
 		p.send(p.queue(""), 2)
-		p.got("taken", c.Receive(1, maxWait))
+		p.got("taken", c.Receive(1, wait.Timeout))
 		p.failed("close the consumer", c.Close())
 		p.failed("ack", c.Ack())
 		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, soon))
@@ -61,12 +62,12 @@ var endScenarios = []scenario{
 		conn := p.d.Connect(p.b.URL())
 		s := conn.Session(jms.Transacted)
 		c := p.pull(s, p.queue(""))
-		p.got("taken", c.Receive(2, maxWait))
+		p.got("taken", c.Receive(2, wait.Timeout))
 		s.Send(jms.SendOptions{Dest: p.queue(".out"), Body: "out"})
 		p.failed("close the consumer", c.Close())
 		p.failed("close the session", s.Close())
 		p.failed("close", conn.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(3, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(3, wait.Timeout))
 		p.got("out", p.conn.Browse(p.queue(".out"), ""))
 	}},
 	{"transactions of nothing", func(p *program) {
@@ -79,7 +80,7 @@ var endScenarios = []scenario{
 		p.none("nothing", c)
 		p.failed("commit", s.Commit())
 		p.send(p.queue(""), 1)
-		p.got("taken", c.Receive(1, maxWait))
+		p.got("taken", c.Receive(1, wait.Timeout))
 		p.failed("close the consumer", c.Close())
 		p.failed("commit", s.Commit())
 		p.failed("commit", s.Commit())
@@ -99,8 +100,8 @@ var endScenarios = []scenario{
 			}
 		}
 		p.failed("commit", s.Commit())
-		p.say("of the queue %q", sorted(q.Wait(6, maxWait)))
-		p.say("of the topic %q", sorted(t.Wait(6, maxWait)))
+		p.say("of the queue %q", sorted(q.Wait(6, wait.Timeout)))
+		p.say("of the topic %q", sorted(t.Wait(6, wait.Timeout)))
 	}},
 	{"a transaction takes from one queue what it sent there before", func(p *program) {
 		s := p.session(jms.Transacted)
@@ -108,7 +109,7 @@ var endScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: p.queue(""), N: 2, Body: "m{}"})
 		p.none("its own", c)
 		p.failed("commit", s.Commit())
-		p.got("then", c.Receive(1, maxWait))
+		p.got("then", c.Receive(1, wait.Timeout))
 		s.Send(jms.SendOptions{Dest: p.queue(""), Body: "m2"})
 		p.failed("rollback", s.Rollback())
 		p.got("again", c.Receive(3, soon))
@@ -119,15 +120,15 @@ var endScenarios = []scenario{
 		one, two := p.session(jms.Transacted), p.session(jms.Transacted)
 		p.send(p.queue(""), 4)
 		a := p.pull(one, p.queue("")+"?consumer.prefetchSize=1")
-		p.got("one", a.Receive(1, maxWait))
+		p.got("one", a.Receive(1, wait.Timeout))
 		b := p.pull(two, p.queue("")+"?consumer.prefetchSize=1")
-		p.got("two", b.Receive(1, maxWait))
+		p.got("two", b.Receive(1, wait.Timeout))
 		p.failed("commit one", one.Commit())
 		must(p.t, a.Close())
 		p.failed("rollback two", two.Rollback())
-		p.got("two again", b.Receive(2, maxWait))
+		p.got("two again", b.Receive(2, wait.Timeout))
 		p.failed("commit two", two.Commit())
-		p.got("then", b.Receive(1, maxWait))
+		p.got("then", b.Receive(1, wait.Timeout))
 		p.failed("commit two", two.Commit())
 		p.got("left", p.conn.Browse(p.queue(""), ""))
 	}},
@@ -142,10 +143,10 @@ var endScenarios = []scenario{
 	{"a stopped connection's consumer is asked", func(p *program) {
 		p.send(p.queue(""), 2)
 		c := p.pull(p.session(jms.Auto), p.queue(""))
-		p.got("started", c.Receive(1, maxWait))
+		p.got("started", c.Receive(1, wait.Timeout))
 		p.failed("stop", p.conn.Stop())
 		p.none("stopped", c)
 		p.failed("start", p.conn.Start())
-		p.got("started again", c.Receive(1, maxWait))
+		p.got("started again", c.Receive(1, wait.Timeout))
 	}},
 }

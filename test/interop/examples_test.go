@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // TestTheExamplesStartOnBothKindsOfBroker starts the files in examples/pair, with other ports and
@@ -22,9 +22,9 @@ func TestTheExamplesStartOnBothKindsOfBroker(t *testing.T) {
 		a := example(t, p.a, "a", b.Port())
 		d := jms.Start(t, jms.V5)
 		got := d.Connect(b.URL()).Consumer("queue://orders")
-		a.WaitConsumers("orders", 1, 30*time.Second)
+		a.WaitConsumers("orders", 1, wait.Timeout)
 		d.Connect(a.URL()).Send("queue://orders", 1, "m{}")
-		got.Wait(1, 30*time.Second)
+		got.Wait(1, wait.Timeout)
 	})
 }
 
@@ -77,8 +77,8 @@ func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 		shop, err := d.Dial(jms.ConnectOptions{URL: hub.URL(), User: "shop", Password: "change-me"})
 		must(t, err)
 		got := shop.Consumer("queue://orders.new")
-		a.WaitConsumers("orders.new", 1, maxWait)
+		a.WaitConsumers("orders.new", 1, wait.Timeout)
 		d.Connect(a.URL()).Send("queue://orders.new", 3, "m{}")
-		got.Wait(3, maxWait)
+		got.Wait(3, wait.Timeout)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // In both queues the preferred consumer is on b, and a consumer that must get nothing is on a. The
@@ -29,12 +30,12 @@ func TestExclusiveAndPriorityOfAConsumerCrossABridge(t *testing.T) {
 		} {
 			queue, near, far := "queue://"+c.queue, d.Connect(c.near.URL()), d.Connect(c.far.URL())
 			first := near.Consumer(queue + "?consumer." + c.first)
-			c.far.WaitConsumers(c.queue, 1, maxWait)
+			c.far.WaitConsumers(c.queue, 1, wait.Timeout)
 			second := far.Consumer(queue + "?consumer." + c.second)
-			c.near.WaitConsumers(c.queue, 2, maxWait)
+			c.near.WaitConsumers(c.queue, 2, wait.Timeout)
 			near.Send(queue, 20, "near{}")
 			far.Send(queue, 20, "far{}")
-			jms.WaitTotal(t, 40, maxWait, first, second)
+			jms.WaitTotal(t, 40, wait.Timeout, first, second)
 			if first.Count() != 40 {
 				t.Errorf("%s: want 40 and 0: %s", c.queue, jms.Summary(first, second))
 			}

@@ -50,7 +50,7 @@ func sendOn(s *jms.Session, dest string) *sending {
 func (x *sending) more(t *testing.T, least int64) {
 	t.Helper()
 	goal := x.confirmed.Load() + least
-	wait.For(t, maxWait, "confirmed", func() (string, bool) {
+	wait.For(t, wait.Timeout, "confirmed", func() (string, bool) {
 		n := x.confirmed.Load()
 		return fmt.Sprintf("%d of %d", n, goal), n >= goal
 	})
@@ -78,17 +78,17 @@ func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 			s := out.Session(jms.Auto)
 			sent := sendOn(s, "queue://Q.IN")
 			for i := range kills {
-				c.Receive(50, maxWait) // left unacknowledged at the kill
+				c.Receive(50, wait.Timeout) // left unacknowledged at the kill
 				sent.more(t, least)
 				b.Kill9()
 				b.Restart()
-				out.WaitResumed(i+1, maxWait)
+				out.WaitResumed(i+1, wait.Timeout)
 			}
 			n := sent.end(t)
 			rest := d.Connect(b.URL()).Session(jms.Auto)
 			must(t, c.Close())
 			last := rest.Consumer(jms.ConsumerOptions{Dest: "queue://Q.IN"})
-			wait.For(t, maxWait, "all at the last consumer", func() (string, bool) {
+			wait.For(t, wait.Timeout, "all at the last consumer", func() (string, bool) {
 				return fmt.Sprintf("%d of %d", last.Count(), n), last.Count() >= n
 			})
 			last.Silent(100 * time.Millisecond)
@@ -187,7 +187,7 @@ func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 				b.Restart()
 				consume()
 				for _, conn := range conns {
-					conn.WaitResumed(i+1, maxWait)
+					conn.WaitResumed(i+1, wait.Timeout)
 				}
 			}
 			for i, x := range sent {

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 func TestABrokerStartsFromABrokerURI(t *testing.T) {
@@ -62,6 +63,6 @@ func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
 		app, err := driver.Dial(jms.ConnectOptions{URL: a.URL(), User: "app", Password: "secret"})
 		must(t, err)
 		app.Send("queue://Q", 3, "m{}")
-		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, maxWait)
+		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, wait.Timeout)
 	})
 }

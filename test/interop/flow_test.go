@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // narrowPolicies give destinations a small memory limit. Some do not spill to the temp store, and
@@ -67,13 +68,13 @@ var flowScenarios = []scenario{
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(30, maxWait))
+		p.numbers("taken", c.Receive(30, wait.Timeout))
 		p.failed("sent", <-done)
 	}},
 	{"what is stored takes no memory of its queue", func(p *program) {
 		dest := p.under("stored", "")
 		p.session(jms.Auto).Send(big(dest, 30, true))
-		p.numbers("taken", p.pull(p.session(jms.Auto), dest).Receive(30, maxWait))
+		p.numbers("taken", p.pull(p.session(jms.Auto), dest).Receive(30, wait.Timeout))
 	}},
 	{"what is not stored is spooled", func(p *program) {
 		for _, name := range []string{"spooled", "loose"} {
@@ -83,9 +84,9 @@ var flowScenarios = []scenario{
 			p.say("browsed: %d", len(p.conn.Browse(dest, "")))
 			s := p.session(jms.Transacted)
 			c := p.pull(s, dest)
-			p.numbers("taken", c.Receive(10, maxWait))
+			p.numbers("taken", c.Receive(10, wait.Timeout))
 			must(p.t, s.Rollback())
-			p.numbers("again", c.Receive(60, maxWait))
+			p.numbers("again", c.Receive(60, wait.Timeout))
 			must(p.t, s.Commit())
 			p.say("left: %d", len(p.conn.Browse(dest, "")))
 		}
@@ -95,7 +96,7 @@ var flowScenarios = []scenario{
 		slow := p.pull(p.session(jms.Auto), topic+"?consumer.prefetchSize=1")
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(topic, 60, false))
 		p.stalls(done)
-		p.numbers("heard", slow.Receive(60, maxWait))
+		p.numbers("heard", slow.Receive(60, wait.Timeout))
 		p.failed("sent", <-done)
 	}},
 	{"a held producer's connection goes on", func(p *program) {
@@ -105,9 +106,9 @@ var flowScenarios = []scenario{
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		conn.Send(p.queue(".other"), 1, "other")
-		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, maxWait))
+		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, wait.Timeout))
 		for range 30 {
-			c.Receive(1, maxWait)
+			c.Receive(1, wait.Timeout)
 			must(p.t, c.Ack())
 		}
 		p.numbers("taken", c.Received())
@@ -119,9 +120,9 @@ var flowScenarios = []scenario{
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		conn.Put(jms.SendOptions{Dest: p.queue(".other"), Body: "other"})
-		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, maxWait))
+		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, wait.Timeout))
 		c := p.pull(conn.Session(jms.Auto), dest)
-		p.say("taken: %d", len(c.Receive(30, maxWait))) // ActiveMQ occasionally reorders two
+		p.say("taken: %d", len(c.Receive(30, wait.Timeout))) // ActiveMQ occasionally reorders two
 		p.failed("sent", <-done)
 	}},
 	{"a producer without window and answers is held with its connection", func(p *program) {
@@ -129,14 +130,14 @@ var flowScenarios = []scenario{
 		dest := p.under("narrow", "")
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(30, maxWait))
+		p.numbers("taken", c.Receive(30, wait.Timeout))
 		p.failed("sent", <-done)
 	}},
 	{"a queue without flow control takes everything", func(p *program) {
 		dest := p.under("free", "")
 		p.session(jms.Auto).Send(big(dest, 30, true))
 		p.session(jms.Auto).Send(big(dest, 30, false))
-		p.say("taken: %d", len(p.pull(p.session(jms.Auto), dest).Receive(60, maxWait)))
+		p.say("taken: %d", len(p.pull(p.session(jms.Auto), dest).Receive(60, wait.Timeout)))
 	}},
 }
 
@@ -152,7 +153,7 @@ var refusalScenarios = []scenario{
 		p.say("taken: %t", len(c.Receive(20, soon/4)) > 1)
 		_, err = s.TrySend(big(dest, 1, false))
 		p.failed("with room", err)
-		p.numbers("then", c.Receive(1, maxWait))
+		p.numbers("then", c.Receive(1, wait.Timeout))
 	}},
 	{"a full queue tells who asked for no answer", func(p *program) {
 		dest := p.under("narrow", "")
@@ -162,7 +163,7 @@ var refusalScenarios = []scenario{
 		p.failed("sent", err)
 		p.faults(conn)
 		conn.Put(jms.SendOptions{Dest: p.queue(""), Body: "then"})
-		p.got("then", conn.Consumer(p.queue("")).Wait(1, maxWait))
+		p.got("then", conn.Consumer(p.queue("")).Wait(1, wait.Timeout))
 	}},
 	{"a transaction with a refused send", func(p *program) {
 		dest := p.under("narrow", "")
@@ -171,14 +172,14 @@ var refusalScenarios = []scenario{
 		conn := p.with(atOnce)
 		s := conn.Session(jms.Transacted)
 		c := p.pull(s, p.queue(".in"))
-		p.got("in", c.Receive(1, maxWait))
+		p.got("in", c.Receive(1, wait.Timeout))
 		s.Send(jms.SendOptions{Dest: p.queue(".out"), Body: "out"})
 		_, err := s.TrySend(big(dest, 1, false))
 		p.failed("sent", err)
 		p.faults(conn)
 		p.say("committed: %t", s.Commit() == nil)
 		p.got("out", p.conn.Browse(p.queue(".out"), ""))
-		p.got("in again", c.Receive(1, maxWait))
+		p.got("in again", c.Receive(1, wait.Timeout))
 		s.Send(jms.SendOptions{Dest: p.queue(".out"), Body: "then"})
 		p.failed("commit", s.Commit())
 		p.got("out", p.conn.Browse(p.queue(".out"), ""))

@@ -180,7 +180,7 @@ func dialAs(t *testing.T, d *jms.Driver, b *broker.Broker, clientID string, xa b
 
 func takeAll(t *testing.T, c *jms.Consumer, n int) []jms.Msg {
 	t.Helper()
-	got := c.Receive(n, maxWait)
+	got := c.Receive(n, wait.Timeout)
 	if len(got) != n {
 		t.Fatalf("received %d of %d messages", len(got), n)
 	}
@@ -302,8 +302,8 @@ func fillWithBranches(t *testing.T, d *jms.Driver, b *broker.Broker) {
 	branch("open", func() {})
 	last := dialAs(t, d, b, "other", false)
 	last.Session(jms.Transacted).Send(jms.SendOptions{Dest: "queue://TX.OUT", Body: "open{}"})
-	wait.For(t, maxWait, "the due job to be gone", func() (string, bool) {
-		jobs := jms.Bodies(last.Ask(jobListRequest, maxWait))
+	wait.For(t, wait.Timeout, "the due job to be gone", func() (string, bool) {
+		jobs := jms.Bodies(last.Ask(jobListRequest, wait.Timeout))
 		return fmt.Sprint(jobs), len(jobs) == 2
 	})
 	last.Send("queue://TX.OUT.LAST", 1, "") // synced, with all before it
@@ -315,7 +315,7 @@ var jobListRequest = jms.SendOptions{Dest: "topic://ActiveMQ.Scheduler.Managemen
 // waitForCompaction waits until the journal has a gap, and a file of compacted acknowledgements
 // whose source is gone.
 func waitForCompaction(t *testing.T, dir string) {
-	wait.For(t, maxWait, "a compaction of acknowledgements", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a compaction of acknowledgements", func() (string, bool) {
 		files, _ := filepath.Glob(filepath.Join(dir, "db-*.log"))
 		return fmt.Sprint(files), slices.ContainsFunc(files, func(name string) bool {
 			const typeAt, rewritten, sourceAt = 33, 16, 36 // of the first record
@@ -360,7 +360,7 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 	consume("", []string{"ORDER", "PRIORITY", "SEEN", "DELETED", "TX.IN", "TX.OUT", "XA.IN", "XA.OUT",
 		"CHURN", "MANY", "KINDS", "JOBS", "Consumer.A.VirtualTopic.V", "Ünï😀"},
 		slices.Sorted(maps.Keys(importedDurables)))
-	jobs := c.Request(jobListRequest, 2, maxWait) // the third would have fired again, into JOBS
+	jobs := c.Request(jobListRequest, 2, wait.Timeout) // the third would have fired again, into JOBS
 	slices.SortFunc(jobs, func(a, b jms.Msg) int { return strings.Compare(a.Body, b.Body) })
 	for _, job := range jobs {
 		all["jobs"] = append(all["jobs"], jms.Msg{Body: job.Body, Timestamp: job.Timestamp})
@@ -419,7 +419,7 @@ func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T)
 	d := jms.Start(t, jms.V5)
 	c := dialAs(t, d, peer, "app", false)
 	importedDurable(c.Session(jms.Auto), "all")
-	wait.For(t, maxWait, "the bridge's subscription", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the bridge's subscription", func() (string, bool) {
 		stats := old.Topic("T")
 		return fmt.Sprint(stats), stats.Consumers > 0
 	})
@@ -432,7 +432,10 @@ func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T)
 		Config: strings.ReplaceAll(string(file), old.Addr(), "127.0.0.1:{port}")})
 	slave.Launch()
 	logged := func(text string) {
-		wait.For(t, maxWait, text, func() (string, bool) { return slave.Log(500), slave.LogHas(text) })
+		wait.For(t, wait.Timeout, text, func() (string, bool) {
+			return slave.Log(500),
+				slave.LogHas(text)
+		})
 	}
 	logged("waiting as slave")
 	producer := d.Connect(old.URL())
@@ -443,7 +446,7 @@ func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T)
 	logged("imported KahaDB data")
 	logged("msg=ready")
 	// A topic keeps nothing for a new consumer, so Hopwire has fired these.
-	ticks := d.Connect(slave.URL()).Consumer("topic://TICK").Wait(2, maxWait)
+	ticks := d.Connect(slave.URL()).Consumer("topic://TICK").Wait(2, wait.Timeout)
 	if bodies := jms.Bodies(ticks); len(bodies) < 2 || bodies[0] != "tick" || bodies[1] != "tick" {
 		t.Errorf("the scheduled message came as %v", bodies)
 	}

@@ -14,6 +14,7 @@ import (
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
+	"hopwire/test/wait"
 )
 
 // putFiles writes files beside a broker's activemq.xml. In them, @ stands for ActiveMQ's JAAS
@@ -132,7 +133,7 @@ func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
 		for i, queue := range []string{"queue://users", "queue://staff"} {
 			got := conns[1-i].Consumer(queue)
 			conns[i].Send(queue, 3, "m{}")
-			got.Wait(3, maxWait)
+			got.Wait(3, wait.Timeout)
 		}
 	})
 }
@@ -239,8 +240,8 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 		forwarded, returned := atB.Consumer("queue://users"), atA.Consumer("queue://staff")
 		atA.Send("queue://users", 3, "m{}")
 		atB.Send("queue://staff", 3, "m{}")
-		forwarded.Wait(3, maxWait)
-		returned.Wait(3, maxWait)
+		forwarded.Wait(3, wait.Timeout)
+		returned.Wait(3, wait.Timeout)
 
 		client := func(name string, args ...string) (string, error) {
 			out, err := broker.Command(t, append(args, "--brokerUrl", url,
@@ -256,7 +257,7 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 		if out, err := client("CN=c, O=Shop", send...); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		if got := forwarded.Wait(4, maxWait)[3].Prop("JMSXUserID"); got != "CN=c, O=Shop" {
+		if got := forwarded.Wait(4, wait.Timeout)[3].Prop("JMSXUserID"); got != "CN=c, O=Shop" {
 			t.Errorf("JMSXUserID is %q", got)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // TestWhatAClientHadBeforeAKillComesAsRedelivered runs on both brokers. ActiveMQ needs
@@ -31,13 +32,13 @@ func TestWhatAClientHadBeforeAKillComesAsRedelivered(t *testing.T) {
 			conn := d.Connect(b.URL())
 			conn.Send("queue://Q", 4, "m{}")
 			s := conn.Session(jms.Individual)
-			had := s.Consumer(jms.ConsumerOptions{Dest: "queue://Q", Pull: true}).Receive(4, maxWait)
+			had := s.Consumer(jms.ConsumerOptions{Dest: "queue://Q", Pull: true}).Receive(4, wait.Timeout)
 			if len(had) != 4 || had[0].Redelivered {
 				t.Fatalf("%+v", had)
 			}
 			b.Kill9()
 			b.Restart()
-			for _, m := range d.Connect(b.URL()).Consumer("queue://Q").Wait(4, maxWait) {
+			for _, m := range d.Connect(b.URL()).Consumer("queue://Q").Wait(4, wait.Timeout) {
 				if n := m.Prop("JMSXDeliveryCount"); m.Redelivered != c.told || c.told != (n == "2") {
 					t.Errorf("%s: redelivered %v, count %s; want %v", m.Body, m.Redelivered, n, c.told)
 				}

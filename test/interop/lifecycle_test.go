@@ -13,7 +13,7 @@ import (
 // fits waits until the process's output matches a pattern.
 func (s *started) fits(pattern string) {
 	s.t.Helper()
-	wait.For(s.t, maxWait, "said: "+pattern, func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "said: "+pattern, func() (string, bool) {
 		out := s.out.String()
 		return out, regexp.MustCompile(`(?s)` + pattern).MatchString(out)
 	})
@@ -36,7 +36,7 @@ func TestTheLogTellsOfABrokersLifeAndStatusOfItsSlave(t *testing.T) {
 	idle.says("waiting as slave")
 	d.run(0, "^broker lock stopped\n$", "stop")
 	first.says(`msg=stopping broker=lock why="requested by hopwire stop"`).says("msg=stopped").ends(0)
-	wait.For(t, maxWait, "a take-over", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a take-over", func() (string, bool) {
 		out := slave.out.String() + idle.out.String()
 		return out, regexp.MustCompile(`(?s)msg="took over" .*msg=listening.*msg=ready`).MatchString(out)
 	})
@@ -63,7 +63,7 @@ func TestAHubTellsWhoIsLinkedToIt(t *testing.T) {
 		` what="tcp://\S+ as link_shop_outbound"` +
 		` peer=shop\n`)
 	d.produce(shop, 3, "Q")
-	wait.For(t, maxWait, "the messages", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the messages", func() (string, bool) {
 		out, _ := d.command("status", "-b", "hub").CombinedOutput()
 		line := `\n  bridge from shop \(tcp://127\S+\), received 3, for \S+\n`
 		return string(out), regexp.MustCompile(line).Match(out)

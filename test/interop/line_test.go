@@ -71,21 +71,21 @@ func selecting(t *testing.T, on [3]*broker.Broker, stays int) {
 			Selector: "color='" + color + "'"})
 	}
 	red := takes("red")
-	on[0].WaitConsumers(queue, 1, maxWait)
+	on[0].WaitConsumers(queue, 1, wait.Timeout)
 	send("red")
-	red.Wait(each, maxWait)
+	red.Wait(each, wait.Timeout)
 	blue := takes("blue")
 	send("blue")
 	send("grey")
 	send("red")
-	blue.Wait(each, maxWait)
-	red.Wait(2*each, maxWait)
+	blue.Wait(each, wait.Timeout)
+	red.Wait(2*each, wait.Timeout)
 	must(t, blue.Close())
 	send("red")
-	red.Wait(3*each, maxWait)
+	red.Wait(3*each, wait.Timeout)
 	grey := takes("green") // no selector matches grey, so those messages stay
 	grey.Silent(time.Second)
-	wait.For(t, maxWait, "what nobody takes stays", func() (string, bool) {
+	wait.For(t, wait.Timeout, "what nobody takes stays", func() (string, bool) {
 		s := on[stays].Queue(queue)
 		return fmt.Sprintf("%+v", s), s.Size == each
 	})

@@ -11,6 +11,7 @@ import (
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
@@ -28,7 +29,7 @@ func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
 			o.Dest = "queue://Q"
 			from.Put(o)
 		}
-		for _, m := range c.Wait(5, maxWait) {
+		for _, m := range c.Wait(5, wait.Timeout) {
 			if m.Body != long && m.Map["k"] != long && !slices.Contains(m.Stream, long) {
 				t.Errorf("the %s message has another body", m.Kind)
 			}
@@ -51,7 +52,7 @@ func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 		}
 		a := broker.Start(t, p.a, o)
 		jms.Start(t, jms.V5).Connect(b.URL()).Consumer("queue://Q").Silent(time.Minute)
-		a.WaitConsumers("Q", 2, maxWait)
+		a.WaitConsumers("Q", 2, wait.Timeout)
 		if link.Connections() != 2 {
 			t.Errorf("two bridges have made %d connections", link.Connections())
 		}

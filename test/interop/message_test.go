@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // whole records every part of a message that is the same in each run.
@@ -81,7 +82,7 @@ var messageScenarios = []scenario{
 			conn.Put(o)
 			p.whole("got", p.one(c))
 		}
-		t.Wait(10, maxWait)
+		t.Wait(10, wait.Timeout)
 		conn.Put(jms.SendOptions{Dest: p.queue(""), Body: strings.Repeat("long ", 50000)})
 		m := p.one(c)
 		p.say("long: %d %t", len(m.Body), m.Body == strings.Repeat("long ", 50000))
@@ -170,7 +171,7 @@ var messageScenarios = []scenario{
 		p.got("selected", p.conn.Browse(p.queue(""), "n > 3"))
 		s := p.session(jms.Client)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=2")
-		p.got("taken", c.Receive(1, maxWait))
+		p.got("taken", c.Receive(1, wait.Timeout))
 		p.holds(3)
 		p.got("all", p.conn.Browse(p.queue(""), ""))
 		p.got("selected", p.conn.Browse(p.queue(""), "n < 3"))

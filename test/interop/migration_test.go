@@ -60,13 +60,13 @@ func startMigration(t *testing.T) *migration {
 	m.withReaders(func(map[reader]*jms.Consumer) {
 		for b, n := range map[*broker.Broker]int{m.hub: 3, m.shop: 1, m.depot: 1} {
 			topic := map[bool]string{true: "prices", false: "sales"}[b == m.hub]
-			wait.For(t, maxWait, "the bridges' subscriptions", func() (string, bool) {
+			wait.For(t, wait.Timeout, "the bridges' subscriptions", func() (string, bool) {
 				s := b.Topic(topic)
 				return fmt.Sprintf("%s: %+v", b.Name(), s), s.Consumers == n
 			})
 		}
-		m.hub.WaitConsumers("Consumer.shop.VirtualTopic.events", 1, maxWait)
-		m.hub.WaitConsumers("Consumer.depot.VirtualTopic.events", 1, maxWait)
+		m.hub.WaitConsumers("Consumer.shop.VirtualTopic.events", 1, wait.Timeout)
+		m.hub.WaitConsumers("Consumer.depot.VirtualTopic.events", 1, wait.Timeout)
 	})
 	return m
 }
@@ -150,7 +150,7 @@ func (m *migration) settle(step string) {
 	m.withReaders(func(consumers map[reader]*jms.Consumer) {
 		for r, c := range consumers {
 			what := fmt.Sprintf("%s: the messages for %s at %s", step, r.dest, r.at.Name())
-			wait.For(m.t, 3*maxWait, what, func() (string, bool) {
+			wait.For(m.t, wait.Timeout, what, func() (string, bool) {
 				lacks := missing(m.owed[r], m.got[r], c.Received())
 				return fmt.Sprintf("%d are missing: %.300s", len(lacks), fmt.Sprint(lacks)), len(lacks) == 0
 			})
@@ -169,7 +169,7 @@ func (m *migration) settle(step string) {
 // checkEmpty waits until a broker has no message in a queue, nor Hopwire in a subscription.
 func (m *migration) checkEmpty(b *broker.Broker) {
 	if b.Kind() == broker.Hopwire {
-		wait.For(m.t, maxWait, b.Name()+" healthy and empty", func() (string, bool) {
+		wait.For(m.t, wait.Timeout, b.Name()+" healthy and empty", func() (string, bool) {
 			health, err := m.hopwire(b, "health").CombinedOutput()
 			status, _ := m.hopwire(b, "status", "--json").CombinedOutput()
 			return string(health) + string(status), err == nil &&
@@ -179,7 +179,8 @@ func (m *migration) checkEmpty(b *broker.Broker) {
 	}
 	for _, r := range m.readers() {
 		if queue, ok := strings.CutPrefix(r.dest, "queue://"); ok {
-			b.WaitQueue(queue, maxWait, queue+" empty", func(s broker.Stats) bool { return s.Size == 0 })
+			b.WaitQueue(queue, wait.Timeout, queue+" empty",
+				func(s broker.Stats) bool { return s.Size == 0 })
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // The peer and the consumer's connection have both seen the message's id, and would drop the
@@ -28,12 +29,12 @@ func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
 				_, err := brokers[0].Apply(t.Context(),
 					operate.MessageRequest{Action: operate.Copy, Queue: "SPARE", To: to}, nil)
 				must(t, err)
-				if m := c.Wait(n, maxWait)[n-1]; m.ID != id || m.Body != "m" {
+				if m := c.Wait(n, wait.Timeout)[n-1]; m.ID != id || m.Body != "m" {
 					t.Errorf("%s got %+v, want the id %s", to, m, id)
 				}
 			}
 		}
-		a.WaitDrained("LOCAL", 3, maxWait)
-		b.WaitDrained("Q", 3, maxWait)
+		a.WaitDrained("LOCAL", 3, wait.Timeout)
+		b.WaitDrained("Q", 3, wait.Timeout)
 	})
 }

@@ -22,7 +22,7 @@ func mqttAddress(b *broker.Broker) string { return fmt.Sprint("127.0.0.1:", b.Po
 
 func mqttTool(t *testing.T, program string, arguments ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, program, arguments...).CombinedOutput()
 	if err != nil {
@@ -78,13 +78,13 @@ func pahoResumes(t *testing.T, b *broker.Broker) {
 	got := make(chan string, 10)
 	await := func(token mqtt.Token) {
 		t.Helper()
-		if !token.WaitTimeout(maxWait) || token.Error() != nil {
+		if !token.WaitTimeout(wait.Timeout) || token.Error() != nil {
 			t.Fatal("no answer:", token.Error())
 		}
 	}
 	connect := func(id string) mqtt.Client {
 		c := mqtt.NewClient(mqtt.NewClientOptions().AddBroker(mqttAddress(b)).SetClientID(id).
-			SetCleanSession(false).SetAutoReconnect(false).SetConnectTimeout(maxWait).
+			SetCleanSession(false).SetAutoReconnect(false).SetConnectTimeout(wait.Timeout).
 			SetDefaultPublishHandler(func(_ mqtt.Client, m mqtt.Message) {
 				got <- fmt.Sprintf("%s %s %d", m.Topic(), m.Payload(), m.Qos())
 			}))
@@ -95,7 +95,7 @@ func pahoResumes(t *testing.T, b *broker.Broker) {
 	topic := "paho/" + b.Name()
 	reader := connect("reader-" + b.Name())
 	await(reader.Subscribe(topic+"/#", 2, nil))
-	reader.Disconnect(uint(maxWait.Milliseconds()))
+	reader.Disconnect(uint(wait.Timeout.Milliseconds()))
 	await(connect("writer-"+b.Name()).Publish(topic+"/a.b", 2, false, "offline"))
 	connect("reader-" + b.Name())
 	if m := receiveWithin(t, got); m != topic+"/a.b offline 2" {
@@ -105,7 +105,7 @@ func pahoResumes(t *testing.T, b *broker.Broker) {
 
 func receiveWithin[T any](t *testing.T, from <-chan T) (value T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	select {
 	case value = <-from:
@@ -116,7 +116,7 @@ func receiveWithin[T any](t *testing.T, from <-chan T) (value T) {
 }
 
 func propertiesArrive(t *testing.T, from, to *broker.Broker) {
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	got := make(chan *paho.Publish, 1000)
 	connect := func(b *broker.Broker) *paho.Client {
@@ -124,7 +124,7 @@ func propertiesArrive(t *testing.T, from, to *broker.Broker) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := paho.NewClient(paho.ClientConfig{Conn: conn, PacketTimeout: maxWait,
+		c := paho.NewClient(paho.ClientConfig{Conn: conn, PacketTimeout: wait.Timeout,
 			OnPublishReceived: []func(paho.PublishReceived) (bool, error){
 				func(r paho.PublishReceived) (bool, error) { got <- r.Packet; return true, nil }}})
 		if _, err := c.Connect(ctx, &paho.Connect{CleanStart: true}); err != nil {
@@ -137,7 +137,7 @@ func propertiesArrive(t *testing.T, from, to *broker.Broker) {
 		Subscriptions: []paho.SubscribeOptions{{Topic: "five/a,b?", QoS: 2}}}); err != nil {
 		t.Fatal(err)
 	}
-	wait.For(t, maxWait, "the demand to arrive", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the demand to arrive", func() (string, bool) {
 		stats := from.Topic("five.a&#44;b&#63;")
 		return fmt.Sprint(stats), stats.Consumers > 0
 	})

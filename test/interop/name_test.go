@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // reach sends to one destination and records which of the consumers receive the message.
@@ -60,11 +61,11 @@ var nameScenarios = []scenario{
 			long := "." + strings.Repeat("x", n)
 			c := p.conn.Consumer(p.queue(long))
 			p.send(p.queue(long), 2)
-			got := c.Wait(2, maxWait)
+			got := c.Wait(2, wait.Timeout)
 			p.say("%d: %d, as sent %t", n, len(got), got[0].Dest == p.queue(long))
 			c = p.conn.Consumer(p.topic(long))
 			p.send(p.topic(long), 1)
-			p.say("topic %d: %d", n, len(c.Wait(1, maxWait)))
+			p.say("topic %d: %d", n, len(c.Wait(1, wait.Timeout)))
 		}
 	}},
 	{"names differ by their case", func(p *program) {
@@ -112,7 +113,7 @@ var nameScenarios = []scenario{
 			p.reach(p.queue(pattern), p.queue(".a"), p.queue(".a.b"))
 			p.got("browsed", p.conn.Browse(p.queue(pattern), ""))
 			c := p.conn.Consumer(p.queue(pattern))
-			p.got("consumed", c.Wait(1, maxWait))
+			p.got("consumed", c.Wait(1, wait.Timeout))
 			must(p.t, c.Close())
 		}
 	}},
@@ -120,7 +121,7 @@ var nameScenarios = []scenario{
 		c := p.pull(p.session(jms.Auto), p.queue(".>"))
 		for _, suffix := range []string{".one", ".two.three", ""} {
 			p.send(p.queue(suffix), 1)
-			for _, m := range c.Receive(1, maxWait) {
+			for _, m := range c.Receive(1, wait.Timeout) {
 				p.say("%s %s", m.Dest, m.Body)
 			}
 		}
@@ -139,7 +140,7 @@ var nameScenarios = []scenario{
 		a, t := p.conn.Consumer(p.queue(".a")), p.conn.Consumer(p.topic(".t"))
 		p.conn.Put(jms.SendOptions{Dest: p.queue(".a") + "," + p.queue(".b") + "," + p.topic(".t"),
 			Body: "m", Props: map[string]string{"n": "int:1"}, ReplyTo: p.queue(".r")})
-		for _, m := range []jms.Msg{a.Wait(1, maxWait)[0], t.Wait(1, maxWait)[0],
+		for _, m := range []jms.Msg{a.Wait(1, wait.Timeout)[0], t.Wait(1, wait.Timeout)[0],
 			p.conn.Browse(p.queue(".b"), "")[0]} {
 			p.say("%s n=%s reply to %s", m.Dest, m.Prop("n"), m.ReplyTo)
 		}

@@ -59,7 +59,7 @@ func durableOf(s *jms.Session, topic string) *jms.Consumer {
 
 func waitSubscribed(t *testing.T, b *broker.Broker, topic string, n int) {
 	t.Helper()
-	wait.For(t, maxWait, fmt.Sprint(n, " subscriptions of ", topic), func() (string, bool) {
+	wait.For(t, wait.Timeout, fmt.Sprint(n, " subscriptions of ", topic), func() (string, bool) {
 		s := b.Topic(topic)
 		return fmt.Sprintf("%+v", s), s.Consumers == n
 	})
@@ -79,14 +79,14 @@ func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *tes
 			a.Kill9()
 			a.Restart()
 			link.Heal()
-			wait.For(t, maxWait, "all at b while the subscriber is away", func() (string, bool) {
+			wait.For(t, wait.Timeout, "all at b while the subscriber is away", func() (string, bool) {
 				s := b.Topic("T")
 				return fmt.Sprintf("%+v", s), s.Enqueued >= 3
 			})
 			c = durableOf(s, "T")
 			d.Connect(a.URL()).Send("topic://T", 1, "last")
 			want := []string{"m0", "m1", "m2", "last"}
-			if got := jms.Bodies(c.Wait(4, maxWait)); !slices.Equal(got, want) {
+			if got := jms.Bodies(c.Wait(4, wait.Timeout)); !slices.Equal(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 			must(t, c.Close())
@@ -116,11 +116,11 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 		publisher := d.Connect(a.URL())
 		publisher.Send("topic://F", 3, "m{}")
 		link.Heal()
-		plain.Wait(3, maxWait)
+		plain.Wait(3, wait.Timeout)
 		waitSubscribed(t, a, "T.new", 1)
 		waitSubscribed(t, a, "T.old", 0)
 		publisher.Send("topic://T.new", 1, "m")
-		durableOf(s, "T.new").Wait(1, maxWait)
+		durableOf(s, "T.new").Wait(1, wait.Timeout)
 	})
 }
 
@@ -164,7 +164,7 @@ func TestN089AProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
 			far := durableOf(s, "T")
 			waitSubscribed(t, a, "T", 1)
 			d.Connect(a.URL()).Send("topic://T", 3, "m{}")
-			far.Wait(3, maxWait)
+			far.Wait(3, wait.Timeout)
 			must(t, far.Close())
 			must(t, s.Unsubscribe("T"))
 			waitSubscribed(t, a, "T", 0)

@@ -129,23 +129,23 @@ func (h hop) play(t *testing.T, a, b *broker.Broker) (arrived, first, last time.
 	onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
 	before := onB.Session(jms.Auto).Consumer(
 		jms.ConsumerOptions{Dest: "queue://" + queue + "?consumer.prefetchSize=1", Pull: true})
-	a.WaitConsumers(queue, 1, maxWait)
+	a.WaitConsumers(queue, 1, wait.Timeout)
 	s := onA.Session(jms.Transacted)
 	s.Send(jms.SendOptions{Dest: "queue://" + queue, N: h.total, Body: "{}"})
 	must(t, s.Commit())
-	before.Receive(h.early, maxWait)
-	a.WaitQueue(queue, maxWait, "empty", empty)
+	before.Receive(h.early, wait.Timeout)
+	a.WaitQueue(queue, wait.Timeout, "empty", empty)
 	arrived = time.Now()
 	must(t, before.Close())
-	a.WaitConsumers(queue, 0, maxWait)
+	a.WaitConsumers(queue, 0, wait.Timeout)
 	after := onA.Session(jms.Auto).Consumer(
 		jms.ConsumerOptions{Dest: "queue://" + queue + "?consumer.prefetchSize=1"})
-	got := after.Wait(h.total-h.early, maxWait)
+	got := after.Wait(h.total-h.early, wait.Timeout)
 	first, last = got[0].At, got[len(got)-1].At
 	after.Silent(200 * time.Millisecond)
 	once(t, h.total, before, after)
-	a.WaitQueue(queue, maxWait, "empty", empty)
-	b.WaitQueue(queue, maxWait, "empty", empty)
+	a.WaitQueue(queue, wait.Timeout, "empty", empty)
+	b.WaitQueue(queue, wait.Timeout, "empty", empty)
 	return arrived, first, last
 }
 
@@ -191,14 +191,14 @@ func TestN001DuplexBridgesShareAsOneWayOnes(t *testing.T) {
 		d := jms.Start(t, jms.V6)
 		onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
 		local := onA.Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, maxWait)
-		b.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
+		b.WaitConsumers(queue, 1, wait.Timeout)
 		one := onB.Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 2, maxWait)
+		a.WaitConsumers(queue, 2, wait.Timeout)
 		two := onB.Consumer("queue://" + queue)
-		b.WaitConsumers(queue, 3, maxWait)
+		b.WaitConsumers(queue, 3, wait.Timeout)
 		onA.Send("queue://"+queue, n, "{}")
-		jms.WaitTotal(t, n, maxWait, local, one, two)
+		jms.WaitTotal(t, n, wait.Timeout, local, one, two)
 		counts := []int{one.Count(), two.Count()}
 		slices.Sort(counts)
 		if local.Count() != 15 || !slices.Equal(counts, []int{7, 8}) {
@@ -240,7 +240,7 @@ func asks(t *testing.T, a, b *broker.Broker) {
 	for _, v := range []jms.Version{jms.V5, jms.V6} {
 		conn := jms.Start(t, v).Connect(a.URL())
 		for range 5 {
-			got := conn.Request(jms.SendOptions{Dest: asked, Body: "?"}, 1, maxWait)
+			got := conn.Request(jms.SendOptions{Dest: asked, Body: "?"}, 1, wait.Timeout)
 			if len(got) != 1 || got[0].Body != "reply to "+got[0].CorrelationID {
 				t.Fatalf("replies %+v", got)
 			}
@@ -260,7 +260,7 @@ func asksAgain(t *testing.T, a, b *broker.Broker) {
 	c := s.Consumer(jms.ConsumerOptions{Dest: temp})
 	question := jms.SendOptions{Dest: asked, Body: "?", ReplyTo: temp}
 	next := time.Now()
-	wait.For(t, maxWait, "answered", func() (string, bool) {
+	wait.For(t, wait.Timeout, "answered", func() (string, bool) {
 		if c.Count() == 0 && time.Now().After(next) {
 			s.Send(question)
 			next = time.Now().Add(time.Second)
@@ -269,7 +269,7 @@ func asksAgain(t *testing.T, a, b *broker.Broker) {
 	})
 	n := c.Count()
 	ids := s.Send(jms.SendOptions{Dest: asked, N: 5, Body: "?", ReplyTo: temp})
-	for i, m := range c.Wait(n+5, maxWait)[n:] {
+	for i, m := range c.Wait(n+5, wait.Timeout)[n:] {
 		if m.CorrelationID != ids[i] {
 			t.Errorf("reply %d is to %s, want %s", i, m.CorrelationID, ids[i])
 		}
@@ -283,7 +283,7 @@ func serve(t *testing.T, a, b *broker.Broker) {
 	t.Helper()
 	d := jms.Start(t, jms.V5)
 	d.Connect(b.URL()).Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: asked, Reply: true})
-	a.WaitConsumers("Q.ASK", 1, maxWait)
+	a.WaitConsumers("Q.ASK", 1, wait.Timeout)
 	d.Connect(a.URL()).Consumer("queue://Q.BACK")
-	b.WaitConsumers("Q.BACK", 1, maxWait)
+	b.WaitConsumers("Q.BACK", 1, wait.Timeout)
 }

@@ -4,12 +4,13 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // holds waits until the queue's consumers hold n unacknowledged messages.
 func (p *program) holds(n int) {
 	p.t.Helper()
-	p.b.WaitQueue(p.bare(""), maxWait, "so many in flight",
+	p.b.WaitQueue(p.bare(""), wait.Timeout, "so many in flight",
 		func(s stats) bool { return s.Flying == n })
 	p.say("in flight: %d", n)
 }
@@ -27,30 +28,30 @@ var optionScenarios = []scenario{
 		p.failed("more", c.SetPrefetch(p.conn, 6))
 		p.holds(6)
 		p.failed("less", c.SetPrefetch(p.conn, 3))
-		p.got("taken", c.Receive(6, maxWait))
+		p.got("taken", c.Receive(6, wait.Timeout))
 		p.failed("ack", c.Ack())
 		p.holds(3)
 		p.failed("close", s.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(14, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(14, wait.Timeout))
 	}},
 	{"what a client received makes room for more", func(p *program) {
 		p.send(p.queue(""), 8)
 		s := p.session(jms.Client)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=2")
-		p.got("taken", c.Receive(8, maxWait))
+		p.got("taken", c.Receive(8, wait.Timeout))
 		other := p.pull(p.session(jms.Auto), p.queue(""))
 		p.none("other", other)
 		must(p.t, other.Close())
 		p.failed("close", s.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(8, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(8, wait.Timeout))
 	}},
 	{"what a transaction received makes room for more", func(p *program) {
 		p.send(p.queue(""), 8)
 		s := p.session(jms.Transacted)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=2")
-		p.got("taken", c.Receive(8, maxWait))
+		p.got("taken", c.Receive(8, wait.Timeout))
 		p.failed("rollback", s.Rollback())
-		p.got("again", c.Receive(8, maxWait))
+		p.got("again", c.Receive(8, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.got("left", p.conn.Browse(p.queue(""), ""))
 	}},
@@ -58,11 +59,11 @@ var optionScenarios = []scenario{
 		p.send(p.queue(""), 4)
 		s := p.session(jms.Individual)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=0")
-		got := c.Receive(3, maxWait)
+		got := c.Receive(3, wait.Timeout)
 		p.got("taken", got)
 		p.failed("ack", c.AckID(got[1].ID))
 		p.failed("close", s.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(3, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(3, wait.Timeout))
 	}},
 	{"optimized acknowledgements settle in the end", func(p *program) {
 		for _, mode := range []jms.Mode{jms.Auto, jms.DupsOK} {
@@ -70,7 +71,7 @@ var optionScenarios = []scenario{
 				conn := p.with("jms.optimizeAcknowledge=true", "jms.optimizeAcknowledgeTimeOut=200")
 				c := p.pull(conn.Session(mode), dest+"?consumer.prefetchSize=10")
 				p.send(dest, 25)
-				p.say("%s: %d", mode, len(c.Receive(25, maxWait)))
+				p.say("%s: %d", mode, len(c.Receive(25, wait.Timeout)))
 				must(p.t, conn.Close())
 				p.none("left", p.pull(p.session(jms.Auto), dest))
 			}
@@ -80,17 +81,17 @@ var optionScenarios = []scenario{
 		p.send(p.queue(""), 12)
 		s := p.session(jms.DupsOK)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=10")
-		p.got("taken", c.Receive(7, maxWait))
+		p.got("taken", c.Receive(7, wait.Timeout))
 		p.failed("close", s.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(5, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(5, wait.Timeout))
 	}},
 	{"a queue consumer may ignore its own connection", func(p *program) {
 		own := p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: p.queue(""), NoLocal: true})
 		p.send(p.queue(""), 2)
 		p.d.Connect(p.b.URL()).Send(p.queue(""), 1, "other")
-		p.got("own", own.Wait(1, maxWait))
+		p.got("own", own.Wait(1, wait.Timeout))
 		p.got("left", p.conn.Browse(p.queue(""), ""))
-		p.got("other", p.d.Connect(p.b.URL()).Consumer(p.queue("")).Wait(2, maxWait))
+		p.got("other", p.d.Connect(p.b.URL()).Consumer(p.queue("")).Wait(2, wait.Timeout))
 	}},
 	{"options of a consumer are in its destination's name", func(p *program) {
 		conn := p.d.Connect(p.b.URL())
@@ -103,9 +104,9 @@ var optionScenarios = []scenario{
 					Props: map[string]string{"n": "int:{}"}})
 			}
 		}
-		p.got("chosen", chosen.Wait(2, maxWait))
-		p.got("all", all.Wait(4, maxWait))
-		p.got("foreign", foreign.Wait(3, maxWait))
+		p.got("chosen", chosen.Wait(2, wait.Timeout))
+		p.got("all", all.Wait(4, wait.Timeout))
+		p.got("foreign", foreign.Wait(3, wait.Timeout))
 	}},
 	{"a selector in a name and one of the consumer", func(p *program) {
 		c := p.session(jms.Auto).Consumer(jms.ConsumerOptions{Selector: "n < 3", Pull: true,
@@ -138,7 +139,7 @@ var optionScenarios = []scenario{
 				conn := p.with(options)
 				conn.Put(jms.SendOptions{Dest: p.queue("") + "?" + option, N: 20, Body: "m{}",
 					NonPersistent: true})
-				got := c.Receive(20, maxWait)
+				got := c.Receive(20, wait.Timeout)
 				p.say("%s and %s: %d, the last %s of %t", option, options, len(got),
 					got[len(got)-1].Body, got[0].Dest == p.queue("")+"?"+option)
 			}
@@ -156,33 +157,33 @@ var optionScenarios = []scenario{
 		}
 		first, same := at("3"), at("3")
 		p.send(p.queue(""), 2)
-		p.got("first", first.Wait(2, maxWait))
+		p.got("first", first.Wait(2, wait.Timeout))
 		highest := at("127")
 		p.send(p.queue(""), 2)
-		p.got("highest", highest.Wait(2, maxWait))
+		p.got("highest", highest.Wait(2, wait.Timeout))
 		again := at("127")
 		p.send(p.queue(""), 2)
-		p.got("as high", again.Wait(2, maxWait))
+		p.got("as high", again.Wait(2, wait.Timeout))
 		must(p.t, again.Close())
 		must(p.t, highest.Close())
 		p.send(p.queue(""), 2)
-		p.got("first again", first.Wait(4, maxWait)[2:])
+		p.got("first again", first.Wait(4, wait.Timeout)[2:])
 		must(p.t, first.Close())
 		p.send(p.queue(""), 2)
-		p.got("of the same priority", same.Wait(2, maxWait))
+		p.got("of the same priority", same.Wait(2, wait.Timeout))
 	}},
 	{"a consumer's close and a connection's stop wait for nobody", func(p *program) {
 		c := p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: p.queue(""),
 			Does: "stop connection"})
 		must(p.t, p.conn.Start())
 		p.send(p.queue(""), 3)
-		c.Wait(1, maxWait)
+		c.Wait(1, wait.Timeout)
 		c.Silent(300 * time.Millisecond)
 		p.got("until the stop", c.Received())
 		for _, f := range c.Faults() {
 			p.say("in the listener: %s", class(f))
 		}
 		p.failed("start", p.conn.Start())
-		p.got("then", c.Wait(3, maxWait)[1:])
+		p.got("then", c.Wait(3, wait.Timeout)[1:])
 	}},
 }

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 type stats = broker.Stats
@@ -20,18 +21,18 @@ var otherScenarios = []scenario{
 		p.send(p.topic(""), 1)
 		one, two := p.conn.Consumer(p.topic("")), p.conn.Consumer(p.topic(""))
 		p.send(p.topic(""), 3)
-		p.got("one", one.Wait(3, maxWait))
-		p.got("two", two.Wait(3, maxWait))
+		p.got("one", one.Wait(3, wait.Timeout))
+		p.got("two", two.Wait(3, wait.Timeout))
 		p.failed("close", one.Close())
 		p.send(p.topic(""), 1)
-		p.got("two", two.Wait(4, maxWait)[3:])
+		p.got("two", two.Wait(4, wait.Timeout)[3:])
 	}},
 	{"a topic consumer may ignore its own connection", func(p *program) {
 		s := p.session(jms.Auto)
 		c := s.Consumer(jms.ConsumerOptions{Dest: p.topic(""), NoLocal: true})
 		p.send(p.topic(""), 2)
 		p.d.Connect(p.b.URL()).Send(p.topic(""), 1, "other")
-		p.got("heard", c.Wait(1, maxWait))
+		p.got("heard", c.Wait(1, wait.Timeout))
 	}},
 	{"selectors share a queue", func(p *program) {
 		s := p.session(jms.Auto)
@@ -62,20 +63,20 @@ var otherScenarios = []scenario{
 		p.got("browsed", p.conn.Browse(p.queue(""), ""))
 		s := p.session(jms.Client)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=1")
-		c.Receive(1, maxWait)
+		c.Receive(1, wait.Timeout)
 		p.got("browsed, one in flight", p.conn.Browse(p.queue(""), ""))
 		p.failed("close", s.Close())
-		p.got("taken", p.conn.Consumer(p.queue("")).Wait(3, maxWait))
+		p.got("taken", p.conn.Consumer(p.queue("")).Wait(3, wait.Timeout))
 		p.got("browsed", p.conn.Browse(p.queue(""), ""))
 	}},
 	{"the consumer of higher priority comes first", func(p *program) {
 		low := p.conn.Consumer(p.queue("") + "?consumer.priority=1")
 		high := p.conn.Consumer(p.queue("") + "?consumer.priority=9")
 		p.send(p.queue(""), 4)
-		p.got("high", high.Wait(4, maxWait))
+		p.got("high", high.Wait(4, wait.Timeout))
 		p.failed("close", high.Close())
 		p.send(p.queue(""), 2)
-		p.got("low", low.Wait(2, maxWait))
+		p.got("low", low.Wait(2, wait.Timeout))
 	}},
 	{"wildcards of consumers", func(p *program) {
 		star := p.conn.Consumer(p.queue(".*.b"))
@@ -87,9 +88,9 @@ var otherScenarios = []scenario{
 		for _, suffix := range []string{".a", ".a.b", ".a.b.c", ".b"} {
 			p.conn.Send(p.topic(suffix), 1, "on"+suffix)
 		}
-		p.got("star", star.Wait(2, maxWait))
-		p.got("rest", rest.Wait(3, maxWait))
-		p.got("twice", twice.Wait(3, maxWait))
+		p.got("star", star.Wait(2, wait.Timeout))
+		p.got("rest", rest.Wait(3, wait.Timeout))
+		p.got("twice", twice.Wait(3, wait.Timeout))
 		p.got("left", p.conn.Browse(p.queue(".a.c"), ""))
 	}},
 	{"composites go to each", func(p *program) {
@@ -98,15 +99,15 @@ var otherScenarios = []scenario{
 		p.send(dest, 2)
 		p.got("a", p.conn.Browse(p.queue(".a"), ""))
 		p.got("b", p.conn.Browse(p.queue(".b"), ""))
-		p.got("t", c.Wait(2, maxWait))
+		p.got("t", c.Wait(2, wait.Timeout))
 		both := p.conn.Consumer(p.queue(".a") + "," + p.queue(".b"))
-		p.say("both: %d", len(both.Wait(4, maxWait)))
+		p.say("both: %d", len(both.Wait(4, wait.Timeout)))
 	}},
 	{"request and reply by a temporary queue", func(p *program) {
 		p.d.Connect(p.b.URL()).Session(jms.Auto).Consumer(
 			jms.ConsumerOptions{Dest: p.queue(""), Reply: true})
 		for range 3 {
-			replies := p.conn.Request(jms.SendOptions{Dest: p.queue(""), Body: "?"}, 1, maxWait)
+			replies := p.conn.Request(jms.SendOptions{Dest: p.queue(""), Body: "?"}, 1, wait.Timeout)
 			p.say("%d replies, right %t", len(replies), len(replies) == 1 &&
 				strings.HasSuffix(replies[0].Body, replies[0].CorrelationID))
 		}
@@ -119,7 +120,7 @@ var otherScenarios = []scenario{
 		p.send(temp, 2)
 		_, err = p.session(jms.Auto).TryConsumer(jms.ConsumerOptions{Dest: temp})
 		p.failed("a stranger listens", err)
-		p.got("owner", other.Consumer(temp).Wait(2, maxWait))
+		p.got("owner", other.Consumer(temp).Wait(2, wait.Timeout))
 		must(p.t, other.Close())
 		_, err = p.session(jms.Auto).TrySend(jms.SendOptions{Dest: temp, Body: "late"})
 		p.failed("after its end", err)
@@ -130,31 +131,31 @@ var otherScenarios = []scenario{
 		}
 		consumers, producers := on("Consumer.Queue"), on("Producer.Queue")
 		c := p.conn.Consumer(p.queue(""))
-		consumers.Wait(1, maxWait)
+		consumers.Wait(1, wait.Timeout)
 		must(p.t, c.Close())
 		p.send(p.queue(""), 1)
-		p.advised("consumers", consumers.Wait(2, maxWait))
-		p.advised("producers", producers.Wait(1, maxWait))
+		p.advised("consumers", consumers.Wait(2, wait.Timeout))
+		p.advised("producers", producers.Wait(1, wait.Timeout))
 		late := on("Consumer.Queue")
 		late.Silent(200 * time.Millisecond)
 		p.conn.Consumer(p.queue(""))
-		late.Wait(1, maxWait)
+		late.Wait(1, wait.Timeout)
 		replayed := on("Consumer.Queue")
-		p.advised("who comes late", replayed.Wait(1, maxWait))
+		p.advised("who comes late", replayed.Wait(1, wait.Timeout))
 	}},
 	{"destinations and connections are advised of", func(p *program) {
 		queues := p.conn.Consumer("topic://ActiveMQ.Advisory.Queue")
 		before := queues.Count()
 		p.send(p.queue(""), 1)
 		p.conn.Consumer(p.queue(""))
-		queues.Wait(before+1, maxWait)
+		queues.Wait(before+1, wait.Timeout)
 		connections := p.conn.Consumer("topic://ActiveMQ.Advisory.Connection")
-		connections.Wait(1, maxWait)
+		connections.Wait(1, wait.Timeout)
 		before = connections.Count()
 		other := p.d.Connect(p.b.URL())
-		connections.Wait(before+1, maxWait)
+		connections.Wait(before+1, wait.Timeout)
 		must(p.t, other.Close())
-		p.advised("connection", connections.Wait(before+2, maxWait)[before:])
+		p.advised("connection", connections.Wait(before+2, wait.Timeout)[before:])
 	}},
 	{"mistakes have the classes of ActiveMQ", func(p *program) {
 		s := p.session(jms.Auto)

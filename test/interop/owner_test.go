@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // grouped sends one message in a message group. A sequence of 0 omits JMSXGroupSeq.
@@ -34,31 +35,31 @@ var ownerScenarios = []scenario{
 		plain := p.conn.Consumer(p.queue(""))
 		one := p.conn.Consumer(exclusive)
 		p.send(p.queue(""), 3)
-		p.got("one", one.Wait(3, maxWait))
+		p.got("one", one.Wait(3, wait.Timeout))
 		two := p.conn.Consumer(exclusive + "&consumer.priority=5")
 		p.send(p.queue(""), 2)
-		p.got("two", two.Wait(2, maxWait))
+		p.got("two", two.Wait(2, wait.Timeout))
 		must(p.t, two.Close())
 		p.send(p.queue(""), 2)
-		p.got("one again", one.Wait(5, maxWait)[3:])
+		p.got("one again", one.Wait(5, wait.Timeout)[3:])
 		must(p.t, one.Close())
 		p.send(p.queue(""), 1)
-		p.got("plain", plain.Wait(1, maxWait))
+		p.got("plain", plain.Wait(1, wait.Timeout))
 	}},
 	{"a message group has one consumer", func(p *program) {
 		one := p.conn.Consumer(p.queue(""))
 		for i, g := range []string{"a", "b", "a", "b", "a"} {
 			p.grouped(p.queue(""), g, 0, fmt.Sprint(g, i))
 		}
-		p.firsts("one", one.Wait(5, maxWait))
+		p.firsts("one", one.Wait(5, wait.Timeout))
 		two := p.conn.Consumer(p.queue(""))
 		p.grouped(p.queue(""), "a", 0, "a5")
 		p.grouped(p.queue(""), "b", 0, "b6")
-		p.firsts("one", one.Wait(7, maxWait)[5:])
+		p.firsts("one", one.Wait(7, wait.Timeout)[5:])
 		must(p.t, one.Close())
 		p.grouped(p.queue(""), "a", 0, "a7")
 		p.grouped(p.queue(""), "b", 0, "b8")
-		p.firsts("two", two.Wait(2, maxWait))
+		p.firsts("two", two.Wait(2, wait.Timeout))
 	}},
 	{"a message group is closed and begun again", func(p *program) {
 		one := p.conn.Consumer(p.queue(""))
@@ -67,7 +68,7 @@ var ownerScenarios = []scenario{
 		p.grouped(p.queue(""), "a", -1, "a2")
 		p.grouped(p.queue(""), "a", 0, "a3")
 		p.grouped(p.queue(""), "a", 1, "a4")
-		p.firsts("one", one.Wait(5, maxWait))
+		p.firsts("one", one.Wait(5, wait.Timeout))
 	}},
 	{"what a group's gone consumer had comes to another with the group", func(p *program) {
 		s := p.session(jms.Client)
@@ -75,10 +76,10 @@ var ownerScenarios = []scenario{
 		for i := range 4 {
 			p.grouped(p.queue(""), "a", 0, fmt.Sprint("a", i))
 		}
-		p.firsts("one", one.Receive(2, maxWait))
+		p.firsts("one", one.Receive(2, wait.Timeout))
 		must(p.t, one.Ack())
 		must(p.t, s.Close())
 		two := p.conn.Consumer(p.queue(""))
-		p.firsts("two", two.Wait(2, maxWait))
+		p.firsts("two", two.Wait(2, wait.Timeout))
 	}},
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // pendingPolicies configure topics that discard messages for slow consumers.
@@ -62,7 +63,7 @@ var pendingScenarios = []scenario{
 		quick := p.with().Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: dest, Pull: true})
 		s.Send(jms.SendOptions{Dest: dest, N: 12, Body: "m{}"})
 		p.rest("slow", c)
-		p.bodies("quick", quick.Receive(12, maxWait))
+		p.bodies("quick", quick.Receive(12, wait.Timeout))
 		p.buried(dest)
 	}},
 	{"what a slow consumer loses is not dead when it is not persistent", func(p *program) {
@@ -145,8 +146,8 @@ var pendingScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: dest, Body: "not stored", TTL: time.Second, NonPersistent: true})
 		s.Send(jms.SendOptions{Dest: dest, Body: "lasts"})
 		p.pause(1100 * time.Millisecond)
-		p.bodies("one", one.Receive(3, maxWait))
-		p.bodies("two", two.Receive(3, maxWait))
+		p.bodies("one", one.Receive(3, wait.Timeout))
+		p.bodies("two", two.Receive(3, wait.Timeout))
 		p.buried(dest)
 	}},
 	{"a durable subscription keeps all", func(p *program) {

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 const messagePlugins = `<forcePersistencyModeBrokerPlugin persistenceFlag="true"/>
@@ -50,7 +51,7 @@ func checkRewrittenMessage(t *testing.T, conn *jms.Conn) {
 	c := conn.Consumer("queue://orders/*")
 	conn.Put(jms.SendOptions{Dest: "queue://orders/eu", Body: "secret body", NonPersistent: true,
 		Props: map[string]string{"BrokerPath": "string:before"}})
-	m := c.Wait(1, maxWait)[0]
+	m := c.Wait(1, wait.Timeout)[0]
 	if m.Dest != "queue://orders.eu" || !m.Persistent || m.Prop("BrokerPath") != "before,one" {
 		t.Errorf("got %+v", m)
 	}
@@ -63,7 +64,7 @@ func checkDiscardedDeadLetters(t *testing.T, conn *jms.Conn) {
 		conn.Put(jms.SendOptions{Dest: "queue://" + name, Body: name, TTL: 200 * time.Millisecond})
 	}
 	conn.Put(jms.SendOptions{Dest: "queue://keep.a", Body: "keep.a", TTL: time.Second})
-	got := jms.Bodies(dlq.Wait(2, maxWait))
+	got := jms.Bodies(dlq.Wait(2, wait.Timeout))
 	slices.Sort(got)
 	if !slices.Equal(got, []string{"keep.a", "otherwise"}) {
 		t.Errorf("the dead letter queue got %q", got)
@@ -92,12 +93,12 @@ func checkHeaderStrategy(t *testing.T, conn *jms.Conn) {
 	conn.Put(jms.SendOptions{Dest: queue, Body: "600000"})
 	conn.Put(jms.SendOptions{Dest: queue, Body: "900000", TTL: time.Hour})
 	conn.Put(jms.SendOptions{Dest: "topic://VirtualTopic.T", Body: "600000"})
-	for _, m := range short.Wait(3, maxWait) {
+	for _, m := range short.Wait(3, wait.Timeout) {
 		if m.Persistent || strconv.FormatInt(m.Expires-m.Timestamp, 10) != m.Body {
 			t.Errorf("got %+v, want it non-persistent, with its body as the time to live", m)
 		}
 	}
-	if m := plain.Wait(1, maxWait)[0]; !m.Persistent || m.Expires != 0 {
+	if m := plain.Wait(1, wait.Timeout)[0]; !m.Persistent || m.Expires != 0 {
 		t.Errorf("the queue without the policy got %+v", m)
 	}
 }
@@ -125,7 +126,7 @@ func TestTheBrokerPathPropertyListsTheRoute(t *testing.T) {
 		d := jms.Start(t, jms.V5)
 		c := d.Connect(b.URL()).Consumer("queue://Q")
 		d.Connect(a.URL()).Send("queue://Q", 1, "m")
-		if route := c.Wait(1, maxWait)[0].Prop("route"); route != "a,b" {
+		if route := c.Wait(1, wait.Timeout)[0].Prop("route"); route != "a,b" {
 			t.Errorf("the route is %q", route)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 const prioritizedEntries = `<policyEntry queue="P.&gt;" prioritizedMessages="true"/>` +
@@ -58,20 +59,20 @@ func TestPrioritizedMessagesArriveHighestFirst(t *testing.T) {
 		for _, o := range []jms.SendOptions{{Dest: "queue://P.stored"},
 			{Dest: "queue://P.memory", NonPersistent: true}} {
 			want := sendPriorities(c, o, 2, allPriorities...)
-			b.WaitQueue(o.Dest[len("queue://"):], maxWait, "all messages",
+			b.WaitQueue(o.Dest[len("queue://"):], wait.Timeout, "all messages",
 				func(s broker.Stats) bool { return s.Size == len(want) })
 			wantBodies(t, "browsing "+o.Dest, c.Browse(o.Dest, ""), want)
-			wantBodies(t, o.Dest, c.Consumer(o.Dest).Wait(len(want), maxWait), want)
+			wantBodies(t, o.Dest, c.Consumer(o.Dest).Wait(len(want), wait.Timeout), want)
 		}
 
 		sendPriorities(c, jms.SendOptions{Dest: "queue://plain"}, 1, 1, 9)
-		wantBodies(t, "without the policy", c.Consumer("queue://plain").Wait(4, maxWait),
+		wantBodies(t, "without the policy", c.Consumer("queue://plain").Wait(4, wait.Timeout),
 			[]string{"1-0", "9-0", "1-1", "9-1"})
 
 		sendPriorities(c, jms.SendOptions{Dest: "queue://P.selected"}, 1, allPriorities...)
 		selective := c.Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: "queue://P.selected",
 			Selector: "JMSPriority = 1 OR JMSPriority = 7"})
-		wantBodies(t, "with a selector", selective.Wait(4, maxWait),
+		wantBodies(t, "with a selector", selective.Wait(4, wait.Timeout),
 			[]string{"7-0", "7-1", "1-0", "1-1"})
 
 		subscribe := func() (*jms.Conn, *jms.Consumer) {
@@ -89,8 +90,10 @@ func TestPrioritizedMessagesArriveHighestFirst(t *testing.T) {
 		want := sendPriorities(c, jms.SendOptions{Dest: "queue://P.kept"}, 3, storedPriorities(k)...)
 		b.Restart()
 		c, durable := subscribe()
-		wantBodies(t, "a durable subscription after a restart", durable.Wait(len(want), maxWait), want)
-		wantBodies(t, "a queue after a restart", c.Consumer("queue://P.kept").Wait(len(want), maxWait),
+		wantBodies(t, "a durable subscription after a restart", durable.Wait(len(want), wait.Timeout),
+			want)
+		wantBodies(t, "a queue after a restart",
+			c.Consumer("queue://P.kept").Wait(len(want), wait.Timeout),
 			want)
 	}))
 }
@@ -107,8 +110,8 @@ func TestABacklogCrossesABridgeHighestPriorityFirst(t *testing.T) {
 		d := jms.Start(t, jms.V5)
 		want := sendPriorities(d.Connect(a.URL()), jms.SendOptions{Dest: "queue://P.Q"}, 8,
 			storedPriorities(p.a)...)
-		got := d.Connect(b.URL()).Consumer("queue://P.Q").Wait(len(want), maxWait)
+		got := d.Connect(b.URL()).Consumer("queue://P.Q").Wait(len(want), wait.Timeout)
 		wantBodies(t, "beyond the bridge", got, want)
-		a.WaitDrained("P.Q", len(want), maxWait)
+		a.WaitDrained("P.Q", len(want), wait.Timeout)
 	})
 }

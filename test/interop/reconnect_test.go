@@ -9,12 +9,13 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 	t.Parallel()
 	eachPair(t, func(t *testing.T, p pair) {
-		const queue, batch, cuts, maxWait = "Q.CUT", 200, 3, 30 * time.Second
+		const queue, batch, cuts = "Q.CUT", 200, 3
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		link := proxy.Start(t, b.Addr())
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
@@ -23,7 +24,7 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 		}}})
 		d := jms.Start(t, jms.V5)
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
 		s := d.Connect(a.URL()).Session(jms.Auto)
 		for i := range cuts + 1 {
 			if i < cuts {
@@ -31,14 +32,14 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 			}
 			s.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * batch, N: batch, Body: "{}"})
 			if i < cuts {
-				a.WaitConsumers(queue, 0, maxWait)
+				a.WaitConsumers(queue, 0, wait.Timeout)
 				link.Heal()
-				a.WaitConsumers(queue, 1, maxWait)
+				a.WaitConsumers(queue, 1, wait.Timeout)
 			}
 		}
 		const n = batch * (cuts + 1)
-		c.Wait(n, maxWait)
-		a.WaitDrained(queue, n, maxWait)
+		c.Wait(n, wait.Timeout)
+		a.WaitDrained(queue, n, wait.Timeout)
 		got := jms.Bodies(c.Received())
 		slices.SortFunc(got, func(x, y string) int { return number(t, x) - number(t, y) })
 		if unique := slices.Compact(slices.Clone(got)); len(got) != n || len(unique) != n {
@@ -53,21 +54,21 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
-		const queue, maxWait = "Q.BACK", 30 * time.Second
+		const queue = "Q.BACK"
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
 			Name: "ab", URI: broker.Static(b) + "?initialReconnectDelay=1000&maxReconnectDelay=1000",
 		}}})
 		d := jms.Start(t, jms.V5)
 		d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
 		b.Kill9()
 		a.WaitConsumers(queue, 0, 10*time.Second)
 		b.Restart()
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
 		d.Connect(a.URL()).Send("queue://"+queue, 10, "m{}")
-		c.Wait(10, maxWait)
+		c.Wait(10, wait.Timeout)
 	})
 }
 

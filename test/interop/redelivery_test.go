@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // deadPolicies configure dead letter strategies. The prefix of a queue's name selects the strategy.
@@ -39,7 +40,7 @@ func (p *program) poison(dest string, send ...jms.SendOptions) {
 	for _, o := range send {
 		o.Dest = dest
 		p.conn.Put(o)
-		p.got("refused", c.Receive(1, maxWait))
+		p.got("refused", c.Receive(1, wait.Timeout))
 		p.failed("rollback", s.Rollback())
 	}
 	p.none("then", c)
@@ -50,7 +51,7 @@ func (p *program) poison(dest string, send ...jms.SendOptions) {
 func (p *program) rolled(s *jms.Session, c *jms.Consumer, n int) {
 	p.t.Helper()
 	for i := range n {
-		p.got(fmt.Sprint("delivery ", i+1), c.Receive(1, maxWait))
+		p.got(fmt.Sprint("delivery ", i+1), c.Receive(1, wait.Timeout))
 		p.failed("rollback", s.Rollback())
 	}
 }
@@ -58,7 +59,8 @@ func (p *program) rolled(s *jms.Session, c *jms.Consumer, n int) {
 // late records whether a message arrived at least the given time after since, and not much later.
 func (p *program) late(what string, least time.Duration, since time.Time, m jms.Msg) time.Time {
 	took := m.At.Sub(since)
-	p.say("%s: after %v %t", what, least, took > least-30*time.Millisecond && took < least+maxWait)
+	p.say("%s: after %v %t", what, least, took > least-30*time.Millisecond &&
+		took < least+20*time.Second)
 	return m.At
 }
 
@@ -71,7 +73,7 @@ var redeliveryScenarios = []scenario{
 		p.send(p.queue(""), 1)
 		p.rolled(s, c, 4)
 		must(p.t, conn.Close())
-		p.got("another", p.pull(p.session(jms.Auto), p.queue("")).Receive(1, maxWait))
+		p.got("another", p.pull(p.session(jms.Auto), p.queue("")).Receive(1, wait.Timeout))
 	}},
 	{"recovers are counted", func(p *program) {
 		conn := p.with(atOnce)
@@ -80,7 +82,7 @@ var redeliveryScenarios = []scenario{
 			dest := p.queue("." + string(mode))
 			c := p.pull(s, dest)
 			p.send(dest, 2)
-			p.got("first", c.Receive(2, maxWait))
+			p.got("first", c.Receive(2, wait.Timeout))
 			for range 2 {
 				p.failed("recover", s.Recover())
 				p.got("again", c.Receive(2, soon))
@@ -113,7 +115,7 @@ var redeliveryScenarios = []scenario{
 		c := p.pull(s, p.queue(""))
 		p.send(p.queue(""), 1)
 		p.rolled(s, c, 9)
-		p.got("at last", c.Receive(1, maxWait))
+		p.got("at last", c.Receive(1, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.none("then", c)
 	}},
@@ -127,7 +129,7 @@ var redeliveryScenarios = []scenario{
 			p.whole("dead", m)
 		}
 		c := p.conn.Consumer(p.under("DEAD.own", ""))
-		p.got("taken", c.Wait(3, maxWait))
+		p.got("taken", c.Wait(3, wait.Timeout))
 	}},
 	{"what expires goes where its queue says", func(p *program) {
 		for _, policy := range []string{"own", "passing", "brief", "drop"} {
@@ -136,7 +138,7 @@ var redeliveryScenarios = []scenario{
 				p.conn.Put(jms.SendOptions{Dest: dest, Body: fmt.Sprint("late ", np), NonPersistent: np,
 					TTL: 50 * time.Millisecond})
 			}
-			p.b.WaitQueue(policy+"."+p.name, maxWait, "empty", empty)
+			p.b.WaitQueue(policy+"."+p.name, wait.Timeout, "empty", empty)
 			p.say("%s:", policy)
 			for _, prefix := range []string{"queue://DEAD.", "queue://ActiveMQ.DLQ.Queue."} {
 				for _, suffix := range []string{"", ".SOON"} {
@@ -167,7 +169,7 @@ var redeliveryScenarios = []scenario{
 		s := conn.Session(jms.Transacted)
 		c := p.pull(s, dead)
 		p.rolled(s, c, 1)
-		p.got("again", c.Receive(1, maxWait))
+		p.got("again", c.Receive(1, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.none("left", c)
 	}},
@@ -188,7 +190,7 @@ var redeliveryScenarios = []scenario{
 		p.send(p.queue(""), 2)
 		p.got("heard", p.calm(c))
 		must(p.t, conn.Close())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, maxWait))
+		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, wait.Timeout))
 	}},
 	{"a listener rolls back or recovers by itself", func(p *program) {
 		for _, does := range []string{"rollback", "recover"} {
@@ -221,9 +223,9 @@ var redeliveryScenarios = []scenario{
 			dest := p.queue("." + string(mode))
 			p.send(dest, 4)
 			conn := p.d.Connect(p.b.URL())
-			p.got("taken", p.pull(conn.Session(mode), dest).Receive(2, maxWait))
+			p.got("taken", p.pull(conn.Session(mode), dest).Receive(2, wait.Timeout))
 			must(p.t, conn.Close())
-			p.got("left", p.pull(p.session(jms.Auto), dest).Receive(4, maxWait))
+			p.got("left", p.pull(p.session(jms.Auto), dest).Receive(4, wait.Timeout))
 		}
 	}},
 }

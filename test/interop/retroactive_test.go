@@ -168,16 +168,16 @@ var retroactiveScenarios = []scenario{
 		p.send(dest, 3)
 		s := p.session(jms.Client)
 		c := p.pull(s, dest+"?consumer.prefetchSize=1")
-		p.got("one at a time", c.Receive(3, maxWait))
+		p.got("one at a time", c.Receive(3, wait.Timeout))
 		must(p.t, c.Ack())
 		c = p.pull(s, dest+"?consumer.prefetchSize=0")
-		p.got("pulled", c.Receive(3, maxWait))
+		p.got("pulled", c.Receive(3, wait.Timeout))
 	}},
 	{"what is recovered is not expired", func(p *program) {
 		dest := p.kept("always", "")
 		p.session(jms.Auto).Send(jms.SendOptions{Dest: dest, Body: "short", TTL: 2 * time.Second})
 		p.send(dest, 1)
-		p.got("at once", p.conn.Consumer(dest).Wait(2, maxWait))
+		p.got("at once", p.conn.Consumer(dest).Wait(2, wait.Timeout))
 		p.conn.Consumer(p.topic(".other")).Silent(2100 * time.Millisecond)
 		p.heard("later", p.conn.Consumer(dest))
 	}},
@@ -341,7 +341,7 @@ func (l bridged) play(policy string, both bool) {
 			want = want[1:]
 		}
 		l.await(demand, "1")
-		if got := sorted(again.Wait(len(want), maxWait)); !slices.Equal(got, want) {
+		if got := sorted(again.Wait(len(want), wait.Timeout)); !slices.Equal(got, want) {
 			l.t.Errorf("%s, anew: %v, want %v", policy, got, want)
 		}
 		again.Silent(300 * time.Millisecond)
@@ -352,7 +352,7 @@ func (l bridged) play(policy string, both bool) {
 func (l bridged) has(who string, c *jms.Consumer, want string) {
 	l.t.Helper()
 	n := len(strings.Fields(want))
-	c.Wait(n, maxWait)
+	c.Wait(n, wait.Timeout)
 	c.Silent(300 * time.Millisecond)
 	if got := strings.Join(jms.Bodies(c.Received()), " "); got != want {
 		l.t.Errorf("%s: %q, want %q", who, got, want)
@@ -362,7 +362,7 @@ func (l bridged) has(who string, c *jms.Consumer, want string) {
 // await waits until the latest consumer advisory of a topic reports n consumers.
 func (l bridged) await(advisories *jms.Consumer, n string) {
 	l.t.Helper()
-	wait.For(l.t, maxWait, n+" consumers of the topic", func() (string, bool) {
+	wait.For(l.t, wait.Timeout, n+" consumers of the topic", func() (string, bool) {
 		all := advisories.Received()
 		if len(all) == 0 {
 			return "no advisory", false

@@ -7,6 +7,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // TestRoutesEndAtActiveMQ uses a line of duplex bridges without TTLs, a=b=c=x, where x is ActiveMQ.
@@ -29,16 +30,16 @@ func TestRoutesEndAtActiveMQ(t *testing.T) {
 			atA, atC, atX := d.Connect(a.URL()), d.Connect(c.URL()), d.Connect(x.URL())
 			far := []*jms.Consumer{atX.Consumer("queue://Q"), atX.Consumer("queue://Q")}
 			atX.Consumer("queue://TOLD") // a marker: c learns of it after both consumers of Q
-			c.WaitConsumers("TOLD", 1, maxWait)
+			c.WaitConsumers("TOLD", 1, wait.Timeout)
 			near := atC.Consumer("queue://Q")
-			a.WaitConsumers("Q", 1, maxWait)
+			a.WaitConsumers("Q", 1, wait.Timeout)
 
 			atC.Send("queue://Q", 30, "c{}")
 			for _, s := range append(far, near) {
-				s.Wait(10, maxWait)
+				s.Wait(10, wait.Timeout)
 			}
 			atA.Send("queue://Q", 30, "a{}") // these have used up the one hop allowed toward x
-			near.Wait(40, maxWait)
+			near.Wait(40, wait.Timeout)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 const (
@@ -67,14 +68,14 @@ func delayAndRepeats(t *testing.T, c *jms.Conn) {
 		Props: schedule("DELAY", "string:1500")})
 	c.Put(jms.SendOptions{Dest: "topic://repeated", NonPersistent: true,
 		Props: schedule("DELAY", "long:100", "PERIOD", "int:300", "REPEAT", "int:2")})
-	m := once.Wait(1, maxWait)[0]
+	m := once.Wait(1, wait.Timeout)[0]
 	// ActiveMQ rounds the time of the send down to a second.
 	if waited := m.Timestamp - sent.UnixMilli(); m.ID != ids[0] || waited < 500 ||
 		m.Expires-m.Timestamp != time.Hour.Milliseconds() {
 		t.Errorf("after %d ms came %+v, sent as %s", waited, m, ids[0])
 	}
-	wantFired(t, virtual.Wait(1, maxWait), 1)
-	got := repeated.Wait(3, maxWait)
+	wantFired(t, virtual.Wait(1, wait.Timeout), 1)
+	got := repeated.Wait(3, wait.Timeout)
 	wantFired(t, got, 3)
 	if got[0].Persistent {
 		t.Error("the message has become persistent")
@@ -96,7 +97,7 @@ func scheduledInTransactions(t *testing.T, c *jms.Conn) {
 	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "committed",
 		Props: schedule("DELAY", "long:50")})
 	must(t, s.Commit())
-	if got := k.Wait(1, maxWait); got[0].Body != "committed" {
+	if got := k.Wait(1, wait.Timeout); got[0].Body != "committed" {
 		t.Errorf("got %v", jms.Bodies(got))
 	}
 }
@@ -116,7 +117,8 @@ func manageJobs(t *testing.T, c *jms.Conn) {
 		t.Helper()
 		c.Put(request("BROWSE", props...))
 		c.Put(jms.SendOptions{Dest: "queue://jobs", Body: "end", NonPersistent: true})
-		for m := replies.Receive(1, maxWait)[0]; m.Body != "end"; m = replies.Receive(1, maxWait)[0] {
+		for m := replies.Receive(1, wait.Timeout)[0]; m.Body != "end"; m = replies.Receive(1,
+			wait.Timeout)[0] {
 			if m.Original == "queue://managed" { // ActiveMQ may still list a job that has just fired
 				jobs = append(jobs, m)
 			}
@@ -152,12 +154,12 @@ func redeliveries(t *testing.T, c *jms.Conn) {
 	id := c.Send("queue://retried.a", 1, "m")[0]
 	var seen []string
 	for range 3 {
-		m := k.Receive(1, maxWait)[0]
+		m := k.Receive(1, wait.Timeout)[0]
 		seen = append(seen, fmt.Sprint(m.ID == id, m.Redelivered, " ", m.Props["redeliveryDelay"]))
 		must(t, s.Rollback())
 	}
 	want := []string{"true false ", "true true long:1000", "true true long:1500"}
-	if !slices.Equal(seen, want) || dead.Wait(1, maxWait)[0].ID != id {
+	if !slices.Equal(seen, want) || dead.Wait(1, wait.Timeout)[0].ID != id {
 		t.Errorf("deliveries: %q, want %q", seen, want)
 	}
 }
@@ -181,14 +183,14 @@ func TestADelayAppliesOnceAcrossABridgeAndRepeatsSurviveARestart(t *testing.T) {
 			must(t, c.Close())
 		}
 		send()
-		wantFired(t, k.Wait(4, maxWait), 4)
+		wantFired(t, k.Wait(4, wait.Timeout), 4)
 		if p.a.Real() { // the ids of its repeats are not Hopwire's concern
 			return
 		}
-		a.WaitDrained("Q", 4, maxWait)
+		a.WaitDrained("Q", 4, wait.Timeout)
 		a.Kill9()
 		a.Restart()
 		send()
-		wantFired(t, k.Wait(8, maxWait), 8)
+		wantFired(t, k.Wait(8, wait.Timeout), 8)
 	})
 }

@@ -53,10 +53,10 @@ var slowScenarios = []scenario{
 		c := p.on("Consumer.Queue.ack." + p.name)
 		in := p.pull(p.session(jms.Client), dest+"?consumer.prefetchSize=2")
 		p.send(dest, 3)
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 		p.about("it came and went", c, 2, "")
 		p.over("it receives", in)
-		p.got("another", p.conn.Consumer(dest).Wait(3, maxWait))
+		p.got("another", p.conn.Consumer(dest).Wait(3, wait.Timeout))
 	}},
 	{"a consumer that does not look is aborted", func(p *program) {
 		dest := p.under("ack", "")
@@ -64,14 +64,14 @@ var slowScenarios = []scenario{
 		p.send(dest, 3)
 		p.pause(aborted)
 		p.over("it receives", in)
-		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(3, maxWait))
+		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(3, wait.Timeout))
 	}},
 	{"a transaction of a consumer that is aborted", func(p *program) {
 		dest := p.under("ack", "")
 		s := p.session(jms.Transacted)
 		in := p.pull(s, dest)
 		p.send(dest, 3)
-		p.got("taken", in.Receive(2, maxWait))
+		p.got("taken", in.Receive(2, wait.Timeout))
 		p.pause(aborted)
 		p.failed("it commits", s.Commit())
 		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(3, time.Second))
@@ -81,7 +81,7 @@ var slowScenarios = []scenario{
 		in := p.pull(p.session(jms.Auto), dest)
 		for range 10 {
 			p.send(dest, 1)
-			in.Receive(1, maxWait)
+			in.Receive(1, wait.Timeout)
 			p.pause(500 * time.Millisecond)
 		}
 		p.over("it receives", in)
@@ -110,9 +110,9 @@ var slowScenarios = []scenario{
 		conn := p.d.Connect(p.b.URL())
 		in := p.pull(conn.Session(jms.Client), dest)
 		p.send(dest, 3)
-		p.got("taken", in.Receive(1, maxWait))
-		p.say("cut: %t", conn.WaitFault(maxWait) != nil)
-		p.got("another", p.conn.Consumer(dest).Wait(3, maxWait))
+		p.got("taken", in.Receive(1, wait.Timeout))
+		p.say("cut: %t", conn.WaitFault(wait.Timeout) != nil)
+		p.got("another", p.conn.Consumer(dest).Wait(3, wait.Timeout))
 	}},
 	{"a slow consumer of a queue is aborted", func(p *program) {
 		dest := p.under("slow", "")
@@ -130,7 +130,7 @@ var slowScenarios = []scenario{
 		p.pause(aborted)
 		p.over("it receives", in)
 		p.say("consumers: %d", p.b.Topic("slow."+p.name).Consumers)
-		p.got("another", other.Receive(8, maxWait))
+		p.got("another", other.Receive(8, wait.Timeout))
 	}},
 	{"a consumer that is slow too often is aborted", func(p *program) {
 		dest := "topic://often." + p.name
@@ -162,15 +162,15 @@ func TestABridgeWhoseAdvisoriesAreAbortedHearsOn(t *testing.T) {
 	there := d.Connect(b.URL() + "?jms.watchTopicAdvisories=false")
 	there.Consumer("queue://first") // an advisory topic exists only after its first advisory
 	aborts := func() int { return strings.Count(a.Log(1<<20), "SLOW_CONSUMER") }
-	wait.For(t, maxWait, "an abort in the log", func() (string, bool) {
+	wait.For(t, wait.Timeout, "an abort in the log", func() (string, bool) {
 		return fmt.Sprint(aborts()), aborts() > 0
 	})
 	over := time.Now().Add(3 * time.Second) // allow more aborts
-	wait.For(t, maxWait, "time to go by", func() (string, bool) {
+	wait.For(t, wait.Timeout, "time to go by", func() (string, bool) {
 		return "", time.Now().After(over)
 	})
 	c := there.Consumer("queue://Q")
-	a.WaitConsumers("Q", 1, maxWait)
+	a.WaitConsumers("Q", 1, wait.Timeout)
 	d.Connect(a.URL()).Send("queue://Q", 30, "m{}")
-	c.Wait(30, maxWait)
+	c.Wait(30, wait.Timeout)
 }

@@ -96,7 +96,7 @@ func (s span) until(ttl time.Duration, bodies ...string) {
 // pause waits for d.
 func (p *program) pause(d time.Duration) {
 	over := time.Now().Add(d)
-	wait.For(p.t, maxWait, "time to go by", func() (string, bool) {
+	wait.For(p.t, wait.Timeout, "time to go by", func() (string, bool) {
 		return "", time.Now().After(over)
 	})
 }
@@ -105,12 +105,12 @@ func (p *program) pause(d time.Duration) {
 func (s span) feed(c *jms.Consumer, bodies ...string) []jms.Msg {
 	s.p.t.Helper()
 	var got []jms.Msg
-	wait := soon
+	within := soon
 	for i, body := range bodies {
 		s.put(body)
-		got = append(got, c.Receive(1, wait)...)
+		got = append(got, c.Receive(1, within)...)
 		if len(got) <= i {
-			wait = soon / 20 // the remaining messages will not arrive either
+			within = soon / 20 // the remaining messages will not arrive either
 		}
 	}
 	s.got("fed", got)
@@ -214,7 +214,7 @@ var spanScenarios = []scenario{
 		other := p.pull(session, p.queue("-other"))
 		s.feed(c, "a0", "b0")
 		p.send(p.queue("-other"), 1)
-		s.got("other", other.Receive(1, maxWait))
+		s.got("other", other.Receive(1, wait.Timeout))
 		s.failed("ack", other.Ack())
 		s.feed(c, "b1")
 		s.failed("close", session.Close())
@@ -333,11 +333,11 @@ var spanScenarios = []scenario{
 				"jms.redeliveryPolicy.initialRedeliveryDelay=10")
 			c = conn.Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: s.dest, Fail: 4})
 			s.put("a5")
-			c.Wait(2, maxWait)
+			c.Wait(2, wait.Timeout)
 			s.put("b5")
-			c.Wait(4, maxWait)
+			c.Wait(4, wait.Timeout)
 			s.put("a6")
-			s.got("heard", c.Wait(5, maxWait))
+			s.got("heard", c.Wait(5, wait.Timeout))
 			must(p.t, conn.Close())
 			s.rest()
 			s.dead()
@@ -354,7 +354,7 @@ var spanScenarios = []scenario{
 				session := conn.Session(mode)
 				c := s.pull(session)
 				p.conn.Send(s.dest, 3, "m{}")
-				got := c.Receive(9, maxWait)
+				got := c.Receive(9, wait.Timeout)
 				s.set("got", got)
 				if p.b.Kind().Real() {
 					// In ActiveMQ, the messages that an acknowledgement covers depend on a race in dispatch order.

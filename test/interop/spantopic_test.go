@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // modes lists the acknowledgement modes of a session.
@@ -73,11 +74,11 @@ var topicSpanScenarios = []scenario{
 			p.conn.Send(s.dest, 6, "m{}")
 			if p.b.Kind().Real() {
 				// Beyond the prefetch, the result depends on how ActiveMQ counts acknowledgements of one id.
-				s.set("prefetched", c.Receive(5, maxWait))
+				s.set("prefetched", c.Receive(5, wait.Timeout))
 				_ = conn.Close()
 				continue
 			}
-			got := c.Receive(12, maxWait)
+			got := c.Receive(12, wait.Timeout)
 			s.set("got", got)
 			s.settle(session, c, got)
 			p.say("exceptions: %d", len(conn.Faults()))

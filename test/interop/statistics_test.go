@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // statisticsScenarios query the statistics plugin.
@@ -34,9 +35,9 @@ var statisticsScenarios = []scenario{
 		worker := p.pull(conn.Session(jms.Client), queue)
 		conn.Send(topic, 3, "m{}")
 		conn.Send(queue, 4, "m{}")
-		durable.Receive(3, maxWait)
-		worker.Receive(4, maxWait)
-		plain.Receive(3, maxWait)
+		durable.Receive(3, wait.Timeout)
+		worker.Receive(4, wait.Timeout)
+		plain.Receive(3, wait.Timeout)
 		p.counters(conn, "topic", ".t")
 		p.counters(conn, "queue", ".q")
 		must(p.t, plain.Ack())
@@ -55,7 +56,7 @@ var statisticsScenarios = []scenario{
 		p.one(q)
 		must(p.t, q.Ack())
 		conn.Send(p.queue(".q"), 2, "m{}") // ordered after the acknowledgement
-		q.Receive(2, maxWait)
+		q.Receive(2, wait.Timeout)
 		p.send(p.topic(".t"), 3)
 		for _, m := range p.statistics("Subscription") {
 			if !strings.HasPrefix(m.Entry("destinationName"), p.name) {
@@ -76,14 +77,14 @@ var statisticsScenarios = []scenario{
 func (p *program) statistics(of string) []jms.Msg {
 	p.t.Helper()
 	return p.conn.Ask(jms.SendOptions{Dest: "queue://ActiveMQ.Statistics." + of, Kind: "none",
-		CorrelationID: "asked"}, maxWait)
+		CorrelationID: "asked"}, wait.Timeout)
 }
 
 // counters queries statistics over conn, so that they include that connection's acknowledgements.
 func (p *program) counters(conn *jms.Conn, kind, suffix string) {
 	p.t.Helper()
 	for _, m := range conn.Ask(jms.SendOptions{Kind: "none",
-		Dest: kind + "://ActiveMQ.Statistics.Destination." + p.name + suffix}, maxWait) {
+		Dest: kind + "://ActiveMQ.Statistics.Destination." + p.name + suffix}, wait.Timeout) {
 		p.say("%s", kind)
 		for _, name := range []string{"size", "enqueueCount", "dequeueCount", "dispatchCount",
 			"inflightCount", "expiredCount", "consumerCount"} {

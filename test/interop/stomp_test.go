@@ -8,6 +8,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // stompPy runs a Python program with the STOMP ports of the brokers as its arguments.
@@ -58,7 +59,7 @@ func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 	}
 	ours.Kill9()
 	ours.Restart()
-	m := java.Consumer("queue://out").Wait(1, maxWait)[0]
+	m := java.Consumer("queue://out").Wait(1, wait.Timeout)[0]
 	if m.Kind != "text" || m.Body != "Zażółć" || m.Type != "t" || m.Props["k"] != "string:a:b\nc" {
 		t.Errorf("JMS got %+v", m)
 	}
@@ -68,7 +69,7 @@ func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 		if got := stompPy(t, example, way...); got != "hello, world\n" {
 			t.Errorf("from %s: the example printed %q", way[0].Name(), got)
 		}
-		ours.WaitConsumers("greetings", 0, maxWait)
-		theirs.WaitConsumers("greetings", 0, maxWait)
+		ours.WaitConsumers("greetings", 0, wait.Timeout)
+		theirs.WaitConsumers("greetings", 0, wait.Timeout)
 	}
 }

@@ -29,10 +29,10 @@ func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 			c := d.Connect(failover(b)).Session(jms.Auto).Consumer(jms.ConsumerOptions{
 				Dest: "queue://Q.IN?consumer.prefetchSize=100", Delay: time.Millisecond})
 			for i := range stops {
-				c.Wait((i+1)*each, maxWait)
+				c.Wait((i+1)*each, wait.Timeout)
 				b.Restart()
 			}
-			c.Wait(n, maxWait)
+			c.Wait(n, wait.Timeout)
 			lost, twice := tally(t, n, c)
 			again := 0
 			for _, m := range c.Received() {
@@ -85,7 +85,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 	}()
 	for range stops {
 		goal := committed.Load() + each
-		wait.For(t, maxWait, "committed", func() (string, bool) {
+		wait.For(t, wait.Timeout, "committed", func() (string, bool) {
 			n := committed.Load()
 			return fmt.Sprintf("%d of %d", n, goal), n >= goal
 		})
@@ -95,7 +95,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 	<-ended
 	n := 2 * int(committed.Load())
 	c := d.Connect(b.URL()).Consumer("queue://Q.TX")
-	c.Wait(n, maxWait)
+	c.Wait(n, wait.Timeout)
 	c.Silent(100 * time.Millisecond)
 	lost, twice := tally(t, n, c)
 	t.Logf("%d committed in %d lives of the broker, %d commits failed, %d lost, %d twice", n,
@@ -110,7 +110,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
-		const queue, stops, each, maxWait = "Q.ON", 4, 300, time.Minute
+		const queue, stops, each = "Q.ON", 4, 300
 		const n = (stops + 1) * each
 		if p.a != broker.Hopwire && p.b != broker.Hopwire {
 			return // there is no Hopwire broker to stop
@@ -134,12 +134,12 @@ func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 			sent <- nil
 		}()
 		for i := range stops {
-			c.Wait((i+1)*each, maxWait)
+			c.Wait((i+1)*each, wait.Timeout)
 			if one := []*broker.Broker{a, b}[i%2]; one.Kind() == broker.Hopwire {
 				one.Restart()
 			}
 		}
-		c.Wait(n, maxWait)
+		c.Wait(n, wait.Timeout)
 		must(t, <-sent)
 		c.Silent(100 * time.Millisecond)
 		lost, twice := tally(t, n, c)

@@ -134,7 +134,7 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	s.faulted = nil
 	s.heal()
 	fault()
-	s.a.WaitQueue(queue, 60*time.Second, "empty", empty)
+	s.a.WaitQueue(queue, wait.Timeout, "empty", empty)
 	done()
 	passed := s.link.Passed(s.data)
 	for _, at := range s.faulted {
@@ -142,10 +142,10 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	}
 	c := d.Connect(s.b.URL()).Session(jms.DupsOK).Consumer(
 		jms.ConsumerOptions{Dest: "queue://" + queue})
-	wait.For(s.t, 60*time.Second, fmt.Sprintf("at the consumer of %s", queue), func() (string, bool) {
+	wait.For(s.t, wait.Timeout, fmt.Sprintf("at the consumer of %s", queue), func() (string, bool) {
 		return fmt.Sprintf("%d of %d", c.Count(), n), c.Count() >= n
 	})
-	s.b.WaitQueue(queue, maxWait, "empty", empty)
+	s.b.WaitQueue(queue, wait.Timeout, "empty", empty)
 	lost, twice := tally(s.t, n, c)
 	s.t.Logf("%s: %d sent, %d lost, %d twice; %d connections so far", queue, n, len(lost), len(twice),
 		s.link.Connections())
@@ -169,7 +169,7 @@ func (s *storm) cuts() {
 		}
 		goal := s.link.Passed(way) + bytes
 		s.link.CutAfterBytes(way, bytes)
-		wait.For(s.t, maxWait, "cut", func() (string, bool) {
+		wait.For(s.t, wait.Timeout, "cut", func() (string, bool) {
 			passed := s.link.Passed(way)
 			return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
 		})
@@ -200,7 +200,7 @@ func (s *storm) killOnce(b *broker.Broker) {
 // midst waits until some more messages have crossed, but not all.
 func (s *storm) midst() {
 	goal := s.link.Passed(s.data) + 100_000 + s.rand.Int64N(200_000)
-	wait.For(s.t, maxWait, "in the midst", func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "in the midst", func() (string, bool) {
 		passed := s.link.Passed(s.data)
 		return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
 	})

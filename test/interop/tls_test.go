@@ -11,6 +11,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // keytoolStores makes the stores of two brokers as ActiveMQ's manual does: self-signed certificates
@@ -55,7 +56,7 @@ func TestBridgesOverTLSWorkWithKeytoolsSelfSignedCertificates(t *testing.T) {
 			"both.back": {b, a}} {
 			c := d.Connect(way[1].URL()).Consumer("queue://" + queue)
 			d.Connect(way[0].URL()).Send("queue://"+queue, 30, "m{}")
-			c.Wait(30, maxWait)
+			c.Wait(30, wait.Timeout)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 // unusedPolicies remove destinations whose names begin with "brief" after one second of inactivity.
@@ -33,7 +34,7 @@ var unusedScenarios = []scenario{
 		p.about("made", c, 1, p.name)
 		p.pause(unused)
 		p.about("with a message", c, 1, p.name)
-		p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(1, maxWait))
+		p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(1, wait.Timeout))
 		p.pause(unused)
 		p.about("with a consumer", c, 1, p.name)
 	}},
@@ -42,7 +43,7 @@ var unusedScenarios = []scenario{
 		for range 2 {
 			p.leaves(dest)
 			in := p.pull(p.session(jms.Auto), dest)
-			p.got("taken", in.Receive(1, maxWait))
+			p.got("taken", in.Receive(1, wait.Timeout))
 			must(p.t, in.Close())
 			p.pause(unused)
 		}
@@ -62,7 +63,7 @@ var unusedScenarios = []scenario{
 		c, conn := p.on("Queue"), p.d.Connect(p.b.URL())
 		conn.Send(p.under("brief", ""), 1, "m")
 		in := p.pull(p.session(jms.Auto), p.under("brief", ""))
-		p.got("taken", in.Receive(1, maxWait))
+		p.got("taken", in.Receive(1, wait.Timeout))
 		must(p.t, in.Close())
 		p.pause(unused)
 		p.about("with a producer", c, 1, p.name)
@@ -77,13 +78,13 @@ var unusedScenarios = []scenario{
 		p.pause(unused)
 		p.about("away", c, 1, p.name)
 		p.leaves(dest)
-		p.got("kept", s.Consumer(p.durable(dest)).Wait(1, maxWait))
+		p.got("kept", s.Consumer(p.durable(dest)).Wait(1, wait.Timeout))
 	}},
 	{"a pattern keeps its queues", func(p *program) {
 		c := p.on("Queue")
 		in := p.conn.Consumer("queue://brief." + p.name + ".>")
 		p.leaves(p.under("brief", ".a"))
-		p.got("taken", in.Wait(1, maxWait))
+		p.got("taken", in.Wait(1, wait.Timeout))
 		p.pause(unused)
 		p.about("with a consumer", c, 1, p.name+".a")
 		must(p.t, in.Close())
@@ -94,7 +95,7 @@ var unusedScenarios = []scenario{
 		p.say("it is there: %t", p.b.Queue("brief.declared").Exists)
 		p.leaves("queue://brief.declared")
 		p.got("used", p.conn.Browse("queue://brief.declared", ""))
-		p.got("taken", p.conn.Consumer("queue://brief.declared").Wait(1, maxWait))
+		p.got("taken", p.conn.Consumer("queue://brief.declared").Wait(1, wait.Timeout))
 	}},
 }
 
@@ -123,12 +124,12 @@ func TestAQueueThatABridgeAloneConsumesMayGo(t *testing.T) {
 		c := d.Connect(b.URL()).Consumer("queue://Q")
 		conn := d.Connect(a.URL())
 		conn.Send("queue://Q", 3, "m{}")
-		c.Wait(3, maxWait)
+		c.Wait(3, wait.Timeout)
 		must(t, conn.Close())
 		if p.a == broker.Hopwire {
-			a.WaitQueue("Q", maxWait, "its end", func(s broker.Stats) bool { return !s.Exists })
+			a.WaitQueue("Q", wait.Timeout, "its end", func(s broker.Stats) bool { return !s.Exists })
 		}
 		d.Connect(a.URL()).Send("queue://Q", 3, "n{}")
-		c.Wait(6, maxWait)
+		c.Wait(6, wait.Timeout)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func TestN227ABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing.T) {
@@ -18,12 +19,12 @@ func TestN227ABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing
 		d := jms.Start(t, jms.V5)
 		conn := d.Connect(b.URL())
 		subscriber, group := conn.Consumer("topic://"+topic), conn.Consumer("queue://"+queue)
-		a.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
 		d.Connect(a.URL()).Send("topic://"+topic, 20, "m{}")
-		subscriber.Wait(20, maxWait)
-		a.WaitDrained(queue, 20, maxWait)
+		subscriber.Wait(20, wait.Timeout)
+		a.WaitDrained(queue, 20, wait.Timeout)
 		conn.Send("queue://"+queue, 1, "last")
-		if got := jms.Bodies(group.Wait(21, maxWait)); got[20] != "last" {
+		if got := jms.Bodies(group.Wait(21, wait.Timeout)); got[20] != "last" {
 			t.Errorf("the group got %q", got)
 		}
 		t.Logf("the queue at b: %+v", b.Queue(queue))

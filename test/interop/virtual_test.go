@@ -62,9 +62,9 @@ func (f *fanout) publishIn(s *jms.Session, o jms.SendOptions) {
 // await waits for the expected copies, and then briefly for unexpected ones. It cannot use an end
 // marker, because the rules under test would apply to the marker too.
 func (f *fanout) await(copies int) {
-	jms.WaitTotal(f.t, copies, maxWait, f.consumers...)
+	jms.WaitTotal(f.t, copies, wait.Timeout, f.consumers...)
 	since := time.Now()
-	wait.For(f.t, maxWait, "copies too many", func() (string, bool) {
+	wait.For(f.t, wait.Timeout, "copies too many", func() (string, bool) {
 		return "", time.Since(since) > 400*time.Millisecond
 	})
 }
@@ -137,16 +137,16 @@ func TestAVirtualTopicReachesARemoteConsumerOfItsQueueOnce(t *testing.T) {
 		})
 		d := jms.Start(t, jms.V5)
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, maxWait)
+		a.WaitConsumers(queue, 1, wait.Timeout)
 		onA := d.Connect(a.URL())
 		onA.Send("topic://VirtualTopic.T", 3, "m{}")
 		onA.Send("queue://"+queue, 1, "end")
 		want := []string{"m0", "m1", "m2", "end"}
-		if got := jms.Bodies(c.Wait(len(want), maxWait)); !slices.Equal(got, want) {
+		if got := jms.Bodies(c.Wait(len(want), wait.Timeout)); !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
-		a.WaitDrained(queue, len(want), maxWait)
-		b.WaitDrained(queue, len(want), maxWait)
+		a.WaitDrained(queue, len(want), wait.Timeout)
+		b.WaitDrained(queue, len(want), wait.Timeout)
 	})
 }
 

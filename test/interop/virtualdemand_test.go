@@ -38,14 +38,14 @@ func virtualDemand(t *testing.T, p pair, w way) {
 			<topic physicalName="VirtualTopic.>"/></dynamicallyIncludedDestinations>`})
 	demand := func(topic string, some bool) {
 		t.Helper()
-		wait.For(t, maxWait, "demand for "+topic, func() (string, bool) {
+		wait.For(t, wait.Timeout, "demand for "+topic, func() (string, bool) {
 			s := a.Topic(topic)
 			return fmt.Sprintf("%+v", s), s.Consumers > 0 == some
 		})
 	}
 	gets := func(c *jms.Consumer, want ...string) {
 		t.Helper()
-		if got := jms.Bodies(c.Wait(len(want), maxWait)); !slices.Equal(got, want) {
+		if got := jms.Bodies(c.Wait(len(want), wait.Timeout)); !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
@@ -57,7 +57,7 @@ func virtualDemand(t *testing.T, p pair, w way) {
 	demand("VirtualTopic.V", true)
 	onA.Send("topic://VirtualTopic.V", 2, "v{}")
 	gets(onB.Consumer("queue://"+group), "made", "v0", "v1")
-	b.WaitDrained(group, 3, maxWait)
+	b.WaitDrained(group, 3, wait.Timeout)
 
 	c := onB.Consumer("topic://U")
 	demand("T", true)
@@ -81,9 +81,9 @@ func TestAMistypedVirtualTopicQueueDoesNotBreakTheBridgeOfActiveMQ(t *testing.T)
 	plain := onB.Consumer("queue://plain")
 	a := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "a", Elements: rule,
 		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
-	a.WaitConsumers("composite", 1, maxWait)
+	a.WaitConsumers("composite", 1, wait.Timeout)
 	d.Connect(a.URL()).Send("queue://plain", 5, "m{}")
-	plain.Wait(5, maxWait)
+	plain.Wait(5, wait.Timeout)
 	if !b.LogHas("WARN", "not advertised", "Consumer.typo.") || b.LogHas("bridge disconnected") {
 		t.Errorf("want a warning, and a bridge that stays:\n%s", b.Log(4<<10))
 	}

@@ -7,6 +7,7 @@ import (
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 // TestAWeekOfReconnectsNeitherLosesNorDoubles breaks a link 10,000 times, about a week's worth at
@@ -30,12 +31,12 @@ func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 		for i := range cuts {
 			out.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * each, N: each, Body: "{} x"})
 			must(t, out.Commit())
-			jms.WaitTotal(t, i*each+1, maxWait, c)
+			jms.WaitTotal(t, i*each+1, wait.Timeout, c)
 			link.Break()
 		}
-		c.Wait(cuts*each, maxWait)
-		a.WaitQueue(queue, maxWait, "empty", empty)
-		b.WaitQueue(queue, maxWait, "empty", empty)
+		c.Wait(cuts*each, wait.Timeout)
+		a.WaitQueue(queue, wait.Timeout, "empty", empty)
+		b.WaitQueue(queue, wait.Timeout, "empty", empty)
 		lost, twice := tally(t, cuts*each, c)
 		t.Logf("%d connections, %d dead letters", link.Connections(), b.Queue("ActiveMQ.DLQ").Size)
 		if len(lost)+len(twice) > 0 {

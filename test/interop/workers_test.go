@@ -6,6 +6,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/wait"
 )
 
 // The workers take turns, so each must get exactly half of the jobs, however busy the machine is.
@@ -26,11 +27,11 @@ func TestALateWorkerGetsHalfOfTheJobsThatABridgeHasForwarded(t *testing.T) {
 		return r
 	}
 	early := worker(b)
-	a.WaitConsumers("jobs", 1, maxWait)
+	a.WaitConsumers("jobs", 1, wait.Timeout)
 	for i := range int64(jobs) {
 		c.send("jobs", &amqp.Message{Header: &amqp.MessageHeader{Durable: true}, Value: i})
 	}
-	a.WaitDrained("jobs", jobs, maxWait)
+	a.WaitDrained("jobs", jobs, wait.Timeout)
 
 	workers, done := []*amqp.Receiver{early, worker(a)}, map[int64]bool{}
 	for turn := range jobs {

@@ -52,7 +52,7 @@ func startAPIServer(t *testing.T, program string) *apiServer {
 		"users": [{"name": "u", "user": {"token": %q}}], "current-context": "x",
 		"contexts": [{"name": "x", "context": {"cluster": "c", "user": "u"}}]}`,
 		apiPort, certs.File(t, "ca.crt", s.ca.CertificatePEM()), adminToken))
-	wait.For(t, maxWait, "kube-apiserver", func() (string, bool) { return s.try("/readyz", "") })
+	wait.For(t, wait.Timeout, "kube-apiserver", func() (string, bool) { return s.try("/readyz", "") })
 	return s
 }
 
@@ -138,7 +138,7 @@ func (s *apiServer) pod(account, podName string) *kubernetes.Pod {
 // eventually waits for a request to succeed, because the API server learns of a Role with a delay.
 func eventually(t *testing.T, what string, request func() error) {
 	t.Helper()
-	wait.For(t, maxWait, what, func() (string, bool) {
+	wait.For(t, wait.Timeout, what, func() (string, bool) {
 		err := request()
 		return fmt.Sprint(err), err == nil
 	})

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -17,7 +16,6 @@ import (
 )
 
 const (
-	maxWait   = 2 * time.Minute
 	chart     = "../../packaging/helm/hopwire"
 	namespace = "shop"
 	name      = "mq-hopwire"

@@ -191,7 +191,7 @@ func (c *cluster) start(ordinals ...int) {
 	container := &c.set.Spec.Template.Spec.Containers[0]
 	for _, i := range ordinals {
 		for _, probe := range []probe{container.Liveness, container.Readiness} {
-			wait.For(c.t, maxWait, probe.Get.Path, func() (string, bool) {
+			wait.For(c.t, wait.Timeout, probe.Get.Path, func() (string, bool) {
 				if c.pods[i].Exited() {
 					c.t.Fatalf("pod %d has exited", i)
 				}
@@ -277,7 +277,7 @@ func (c *cluster) session(ordinal int, password string, options ...client.Option
 		scheme = "ssl"
 		options = append(options, client.WithTLS(c.clientTLS()))
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Timeout)
 	defer cancel()
 	conn, err := client.Dial(ctx, "failover:("+scheme+"://"+service+":61616)?maxReconnectDelay=200",
 		append([]client.Option{client.WithDialer(dial), client.WithLogin("app", password)},

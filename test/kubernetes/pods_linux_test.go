@@ -39,7 +39,7 @@ func send(t *testing.T, s *client.Session, to *client.Destination, prefix string
 func expect(t *testing.T, s *client.Session, from *client.Destination, texts []string,
 	options ...client.ConsumerOption) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	consumer, err := s.Consumer(ctx, from, options...)
 	must(t, err)
@@ -109,7 +109,7 @@ func startLoad(t *testing.T, consumer *client.Session, producers ...*client.Sess
 // await waits until done accepts the numbers of confirmed and of received messages.
 func (l *load) await(t *testing.T, done func(sent, received int) bool) {
 	t.Helper()
-	wait.For(t, maxWait, "received", func() (string, bool) {
+	wait.For(t, wait.Timeout, "received", func() (string, bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		must(t, l.err)
@@ -136,7 +136,7 @@ func (l *load) finish(t *testing.T) {
 // awaitMetric waits until a pod's metrics, read as the ServiceMonitor does, have a text.
 func (c *cluster) awaitMetric(ordinal int, secret, text string) {
 	c.t.Helper()
-	wait.For(c.t, maxWait, text, func() (string, bool) {
+	wait.For(c.t, wait.Timeout, text, func() (string, bool) {
 		body, ok := c.get(c.pods[ordinal], "/metrics", c.secrets[secret]["metrics-username"],
 			c.secrets[secret]["metrics-password"])
 		return body, ok && strings.Contains(body, text)
@@ -146,7 +146,7 @@ func (c *cluster) awaitMetric(ordinal int, secret, text string) {
 // awaitStatus waits until a pod's status has, or has not, a text.
 func (c *cluster) awaitStatus(ordinal int, text string, present bool) {
 	c.t.Helper()
-	wait.For(c.t, maxWait, fmt.Sprint(text, " ", present), func() (string, bool) {
+	wait.For(c.t, wait.Timeout, fmt.Sprint(text, " ", present), func() (string, bool) {
 		body, ok := c.get(c.pods[ordinal], "/api/control/status", "admin", password)
 		return body, ok && strings.Contains(body, text) == present
 	})
@@ -286,7 +286,7 @@ func TestThePairServesClientsFromOnePodThroughARollingUpdate(t *testing.T) {
 		c.secrets["db"] = map[string]string{"password": postgres.Password}
 		serves := func(ordinal int) {
 			t.Helper()
-			wait.For(t, maxWait, "the only endpoint", func() (string, bool) {
+			wait.For(t, wait.Timeout, "the only endpoint", func() (string, bool) {
 				return fmt.Sprint(c.endpoints()), slices.Equal(c.endpoints(), []string{c.pods[ordinal].ip})
 			})
 		}
@@ -340,7 +340,7 @@ func TestAReplicatedGroupServesAllMessagesAfterTheLossOfItsMastersVolume(t *test
 		}
 		texts := send(t, c.session(0, c.secrets[name]["password"]), client.Queue("q"), "m", 100)
 		master := 0
-		wait.For(t, maxWait, "the only endpoint", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the only endpoint", func() (string, bool) {
 			ips := c.endpoints()
 			master = slices.IndexFunc([]int{0, 1, 2},
 				func(i int) bool { return slices.Equal(ips, []string{c.pods[i].ip}) })
@@ -351,7 +351,7 @@ func TestAReplicatedGroupServesAllMessagesAfterTheLossOfItsMastersVolume(t *test
 		delete(c.volumes, master)
 		c.start(master)
 		// A failover that nobody asked for would redeliver, so the messages are only counted.
-		wait.For(t, maxWait, "the messages behind the Service", func() (body string, _ bool) {
+		wait.For(t, wait.Timeout, "the messages behind the Service", func() (body string, _ bool) {
 			for _, p := range c.pods {
 				if slices.Equal(c.endpoints(), []string{p.ip}) {
 					body, _ = c.get(p, "/api/control/status", "admin", password)

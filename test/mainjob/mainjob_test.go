@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func TestJMSMessagesCrossABridgeInBothDirections(t *testing.T) {
@@ -26,7 +26,7 @@ func TestJMSMessagesCrossABridgeInBothDirections(t *testing.T) {
 
 // exchange opens a duplex bridge from one broker to the other, and sends messages each way.
 func exchange(t *testing.T, from, to broker.Kind) {
-	const n, maxWait = 50, 20 * time.Second
+	const n = 50
 	o, version := broker.Options{Name: "b", Persistent: true}, jms.V5
 	if from == broker.ActiveMQ6 || to == broker.ActiveMQ6 {
 		o.Compat, version = 6, jms.V6
@@ -45,7 +45,7 @@ func exchange(t *testing.T, from, to broker.Kind) {
 	}
 	slices.Sort(want)
 	for _, c := range []*jms.Consumer{onB.Consumer("queue://TO.B"), onA.Consumer("queue://TO.A")} {
-		c.Wait(n, maxWait)
+		c.Wait(n, wait.Timeout)
 		got := jms.Bodies(c.Received())
 		slices.Sort(got)
 		if !slices.Equal(got, want) {

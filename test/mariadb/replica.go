@@ -56,7 +56,7 @@ func (s *Server) Promote(t testing.TB) {
 
 func (s *Server) waitTrue(t testing.TB, query string) {
 	t.Helper()
-	wait.For(t, maxWait, query, func() (saw string, done bool) {
+	wait.For(t, wait.Timeout, query, func() (saw string, done bool) {
 		err := s.Admin.QueryRow(query).Scan(&done)
 		return fmt.Sprint(err, "\n", s.Log), done
 	})

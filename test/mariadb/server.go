@@ -21,9 +21,6 @@ import (
 	"hopwire/test/wait"
 )
 
-// maxWait bounds the start and the stop of a server.
-const maxWait = 2 * time.Minute
-
 // The database that every server has, and a user who has all privileges on it and no others.
 const (
 	User     = "hopwire"
@@ -164,7 +161,7 @@ func (s *Server) Start(t testing.TB) {
 		_ = process.Wait() // the log says why
 		close(exited)
 	}()
-	wait.For(t, maxWait, "the database to accept connections", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the database to accept connections", func() (string, bool) {
 		select {
 		case <-exited:
 			t.Fatalf("the database has exited:\n%s", s.Log)
@@ -196,7 +193,7 @@ func (s *Server) signal(t testing.TB, signal os.Signal) {
 	select {
 	case <-s.exited:
 		s.process = nil
-	case <-time.After(maxWait):
+	case <-time.After(wait.Timeout):
 		t.Errorf("the database does not stop:\n%s", s.Log)
 	}
 }

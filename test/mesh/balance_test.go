@@ -10,6 +10,7 @@ import (
 	"hopwire/client"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
+	"hopwire/test/wait"
 )
 
 func TestABurstIsDividedByTheNumberOfConsumersBehindABridge(t *testing.T) {
@@ -44,7 +45,7 @@ func asker(t *testing.T, n *node, user string) func(question string) string {
 	c, err := net.Dial("tcp", strings.TrimPrefix(n.url, "tcp://"))
 	ok(t, err)
 	t.Cleanup(func() { c.Close() })
-	ok(t, c.SetDeadline(time.Now().Add(timeout)))
+	ok(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	hello, err := openwire.NewHello(openwire.MaxVersion, openwire.HelloOptions{
 		MaxFrameSize: 1 << 20, Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}})
 	ok(t, err)

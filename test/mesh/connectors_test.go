@@ -109,7 +109,7 @@ func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
 	a := plan(t, "a")
 	a.link(static(a) + "&amp;maxReconnectDelay=3600000").start().logs("SELF_CONNECT")
-	wait.For(t, timeout, "at rest", func() (string, bool) {
+	wait.For(t, wait.Timeout, "at rest", func() (string, bool) {
 		s := a.status()
 		return fmt.Sprintf("bridges %+v, incoming %+v", s.Bridges, s.Incoming),
 			s.Bridges[0].NextTryMs > 1_800_000 && len(s.Incoming) == 0
@@ -150,7 +150,7 @@ func comesBack200Times(t *testing.T, scheme string) {
 
 func noMoreThan(t *testing.T, goroutines int) {
 	t.Helper()
-	wait.For(t, timeout, fmt.Sprint(goroutines, " goroutines"), func() (string, bool) {
+	wait.For(t, wait.Timeout, fmt.Sprint(goroutines, " goroutines"), func() (string, bool) {
 		return fmt.Sprint(runtime.NumGoroutine()), runtime.NumGoroutine() <= goroutines
 	})
 }

@@ -79,7 +79,7 @@ func TestNobodyGetsInAndNothingIsLostUntilTheRightsAreKnown(t *testing.T) {
 
 	directory.Start()
 	take(1)
-	wait.For(t, timeout, "rights", func() (string, bool) {
+	wait.For(t, wait.Timeout, "rights", func() (string, bool) {
 		lines := a.status().LoginErrors
 		return fmt.Sprint(lines), len(lines) == 0
 	})

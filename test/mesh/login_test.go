@@ -65,7 +65,7 @@ func (a *app) trySend() error {
 
 func (a *app) isDisconnected() {
 	a.t.Helper()
-	wait.For(a.t, timeout, "disconnected", func() (string, bool) {
+	wait.For(a.t, wait.Timeout, "disconnected", func() (string, bool) {
 		_, err := a.Session(bound(a.t), client.AutoAck)
 		return "connected", err != nil
 	})

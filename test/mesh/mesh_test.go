@@ -19,10 +19,7 @@ import (
 	"hopwire/test/wait"
 )
 
-const (
-	timeout = time.Minute
-	quickly = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"
-)
+const quickly = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -67,7 +64,7 @@ func ok(t *testing.T, err error) {
 }
 
 func bound(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -127,7 +124,7 @@ func (n *node) stop() {
 
 func until(t *testing.T, want string, look func() string) {
 	t.Helper()
-	wait.For(t, timeout, want, func() (string, bool) { got := look(); return got, got == want })
+	wait.For(t, wait.Timeout, want, func() (string, bool) { got := look(); return got, got == want })
 }
 
 // shows waits until the broker has exactly these bridges. A running bridge is given by its peer's
@@ -153,7 +150,7 @@ func (n *node) shows(want ...string) {
 
 func (n *node) logs(words string) {
 	n.t.Helper()
-	wait.For(n.t, timeout, words, func() (string, bool) {
+	wait.For(n.t, wait.Timeout, words, func() (string, bool) {
 		return n.log.String(), strings.Contains(n.log.String(), words)
 	})
 }

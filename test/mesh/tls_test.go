@@ -35,7 +35,7 @@ func (n *node) with(options string) *node {
 // waitStatus waits until the node's status in JSON does or does not contain a text.
 func (n *node) waitStatus(text string, present bool) {
 	n.t.Helper()
-	wait.For(n.t, timeout, fmt.Sprint(n.name, "'s status has ", text, ": ", present),
+	wait.For(n.t, wait.Timeout, fmt.Sprint(n.name, "'s status has ", text, ": ", present),
 		func() (string, bool) {
 			s, err := n.Status(n.t.Context())
 			ok(n.t, err)
@@ -148,7 +148,7 @@ func TestAFailedHandshakeNamesItsCauseOnBothSides(t *testing.T) {
 			a.link("static:("+url+c.dialTo+")"+quickly).start().waitStatus(c.inStatus, true)
 			a.logs(c.inStatus)
 			b.logs(c.inLog)
-			wait.For(t, timeout, "several attempts", func() (string, bool) {
+			wait.For(t, wait.Timeout, "several attempts", func() (string, bool) {
 				bridge := a.Bridges()[0]
 				return fmt.Sprint(bridge), bridge.Attempt > 3
 			})
@@ -259,7 +259,7 @@ func advertised(t *testing.T, c net.Conn, url string) string {
 		&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: "c"}, ClientID: "c",
 			FaultTolerant: true})
 	ok(t, err)
-	ok(t, c.SetDeadline(time.Now().Add(timeout)))
+	ok(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	_, err = c.Write(out)
 	ok(t, err)
 	list := regexp.MustCompile(`[a-z]+://[0-9.:]+(,[a-z]+://[0-9.:]+)+`)

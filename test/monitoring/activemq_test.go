@@ -39,7 +39,7 @@ func startPair(t *testing.T) (activeMQ, hopwire *site) {
 		JVM: []string{fmt.Sprintf("-javaagent:%s=host=127.0.0.1,port=%d,agentContext=/api/jolokia,"+
 			"discoveryEnabled=false", agents[0], port)}})
 	activeMQ = &site{t: t, openWire: b.URL(), http: fmt.Sprint("http://127.0.0.1:", port)}
-	wait.For(t, maxWait, "the agent's start", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the agent's start", func() (string, bool) {
 		return b.Log(1000), b.LogHas("Jolokia: Agent", "started")
 	})
 	return activeMQ, startWith(t, text(), server.HTTPOptions{})
@@ -109,7 +109,7 @@ func TestJolokiaAnswersAsOnActiveMQ(t *testing.T) {
 	furnish(activeMQ)
 	furnish(hopwire)
 	t.Run("names and values", func(t *testing.T) {
-		wait.For(t, maxWait, "the same MBeans", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the same MBeans", func() (string, bool) {
 			differences := compareBeans(activeMQ.in(t), hopwire.in(t))
 			return strings.Join(differences, "\n"), len(differences) == 0
 		})

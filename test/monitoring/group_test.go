@@ -34,7 +34,7 @@ func lonelyMember(t *testing.T) scrape {
 		return err
 	})
 	t.Cleanup(func() { must(t, running.Wait()) })
-	wait.For(t, maxWait, "the HTTP port", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the HTTP port", func() (string, bool) {
 		s.http = regexp.MustCompile(`http://127\.0\.0\.1:\d+`).FindString(s.log.String())
 		return s.log.String(), s.http != ""
 	})

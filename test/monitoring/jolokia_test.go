@@ -229,7 +229,7 @@ func TestAReaderAndALinkInABrowserChangeNothing(t *testing.T) {
 	ann.value(write(q, "MemoryLimit", 12345))
 	ann.value(invoke(brokerBean, "createDurableSubscriber", "c", "s", "T", nil))
 	for _, change := range []string{"set memoryLimit to 12345", "durable subscription created"} {
-		wait.For(t, maxWait, "logged with the user: "+change, func() (string, bool) {
+		wait.For(t, wait.Timeout, "logged with the user: "+change, func() (string, bool) {
 			return s.log.String(), regexp.MustCompile(change + ".*user ann|user ann.*" + change).
 				MatchString(s.log.String())
 		})
@@ -365,7 +365,7 @@ func TestASlaveSaysThatItIsOne(t *testing.T) {
 	go func() { _, err := setup.Start(ctx); ended <- err }()
 	defer func() { cancel(); <-ended }()
 	slave := &site{t: t}
-	wait.For(t, maxWait, "serving HTTP", func() (string, bool) {
+	wait.For(t, wait.Timeout, "serving HTTP", func() (string, bool) {
 		slave.http = regexp.MustCompile(`http://127[\d.:]+\d`).FindString(log.String())
 		return log.String(), slave.http != ""
 	})

@@ -67,7 +67,7 @@ func (s scrape) expect(series string, want float64) {
 // awaitSeries scrapes until all the series have their values.
 func (s *site) awaitSeries(want map[string]float64) (last scrape) {
 	s.t.Helper()
-	wait.For(s.t, maxWait, "the expected metrics", func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "the expected metrics", func() (string, bool) {
 		last = s.scrape()
 		for series, value := range want {
 			if got, ok := last.values[series]; !ok || got != value {

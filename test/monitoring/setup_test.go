@@ -9,14 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/wait"
 )
-
-const maxWait = time.Minute
 
 // The names of MBeans of the broker "a".
 const (
@@ -197,7 +194,7 @@ func invoke(mbean, operation string, arguments ...any) object {
 // await repeats a request until its value has the given JSON.
 func (s *site) await(request object, want string) {
 	s.t.Helper()
-	wait.For(s.t, maxWait, jsonOf(request)+" = "+want, func() (string, bool) {
+	wait.For(s.t, wait.Timeout, jsonOf(request)+" = "+want, func() (string, bool) {
 		r := s.jolokia(request)
 		return fmt.Sprint(r.Status, " ", jsonOf(r.Value), r.Error), r.Status == http.StatusOK &&
 			jsonOf(r.Value) == want

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-const maxWait = time.Minute
+	"hopwire/test/wait"
+)
 
 // The first bytes of packets. A PUBLISH adds Retain and Dup to its QoS.
 const (
@@ -84,7 +84,7 @@ func Dial(t testing.TB, address string) *Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(maxWait)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	return &Client{Conn: conn, t: t, in: bufio.NewReader(conn)}

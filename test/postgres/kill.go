@@ -17,7 +17,7 @@ func (s *Server) Kill9(t testing.TB) {
 	t.Helper()
 	_ = s.process.Process.Signal(syscall.SIGSTOP) // so that it starts no further process
 	parent := s.process.Process.Pid
-	wait.For(t, maxWait, "PostgreSQL to pause", func() (string, bool) {
+	wait.For(t, wait.Timeout, "PostgreSQL to pause", func() (string, bool) {
 		state, _ := stateOf(parent)
 		return state, state == "T"
 	})
@@ -32,7 +32,7 @@ func (s *Server) Kill9(t testing.TB) {
 		}
 	}
 	for _, pid := range children { // a new server refuses to start beside one of them
-		wait.For(t, maxWait, "a process of PostgreSQL to end", func() (string, bool) {
+		wait.For(t, wait.Timeout, "a process of PostgreSQL to end", func() (string, bool) {
 			state, _ := stateOf(pid)
 			return state, state == "" || state == "Z"
 		})

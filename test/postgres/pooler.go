@@ -43,7 +43,7 @@ ignore_startup_parameters = search_path
 		_ = process.Process.Kill() // it may have exited
 		_ = process.Wait()         // it was killed
 	})
-	wait.For(t, maxWait, "PgBouncer to accept connections", func() (string, bool) {
+	wait.For(t, wait.Timeout, "PgBouncer to accept connections", func() (string, bool) {
 		conn, err := pgx.Connect(context.Background(), pooler.URL())
 		return log.String(), err == nil && conn.Close(context.Background()) == nil
 	})

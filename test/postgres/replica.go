@@ -48,7 +48,7 @@ func (s *Server) Promote(t testing.TB) {
 
 func (s *Server) waitTrue(t testing.TB, query string) {
 	t.Helper()
-	wait.For(t, maxWait, query, func() (saw string, done bool) {
+	wait.For(t, wait.Timeout, query, func() (saw string, done bool) {
 		ctx := context.Background()
 		conn, err := pgx.Connect(ctx, s.URL())
 		if err == nil {

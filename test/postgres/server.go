@@ -19,9 +19,6 @@ import (
 	"hopwire/test/wait"
 )
 
-// maxWait bounds the start and the stop of a server.
-const maxWait = 2 * time.Minute
-
 // The superuser, and the database that every server has.
 const (
 	User     = "hopwire"
@@ -89,7 +86,7 @@ func (s *Server) Start(t testing.TB) {
 		_ = process.Wait() // the log says why
 		close(exited)
 	}()
-	wait.For(t, maxWait, "PostgreSQL to accept connections", func() (string, bool) {
+	wait.For(t, wait.Timeout, "PostgreSQL to accept connections", func() (string, bool) {
 		select {
 		case <-exited:
 			t.Fatalf("PostgreSQL has exited:\n%s", s.Log)
@@ -124,7 +121,7 @@ func (s *Server) signal(t testing.TB, signal os.Signal) {
 	select {
 	case <-s.exited:
 		s.process = nil
-	case <-time.After(maxWait):
+	case <-time.After(wait.Timeout):
 		t.Errorf("PostgreSQL does not stop:\n%s", s.Log)
 	}
 }

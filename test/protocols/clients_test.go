@@ -17,10 +17,11 @@ import (
 	"github.com/go-stomp/stomp/v3/frame"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
 
 func deadline(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -59,7 +60,7 @@ func (c *jmsClient) subscribe(topic string) func() content {
 	consumer, n := c.session.Consumer(jms.ConsumerOptions{Dest: "topic://" + topic, Durable: "s"}), 0
 	return func() content {
 		n++
-		m := consumer.Wait(n, maxWait)[n-1]
+		m := consumer.Wait(n, wait.Timeout)[n-1]
 		return content{body: m.Body, text: m.Kind == "text", correlation: m.CorrelationID, kind: m.Type,
 			replyTo: strings.TrimPrefix(m.ReplyTo, "topic://"), property: m.Prop("note"),
 			priority: m.Priority}
@@ -211,7 +212,7 @@ func (c *mqtt3Client) subscribe(topic string) func() content {
 	return func() content { return next(c.t, c.received) }
 }
 
-func (c *mqtt3Client) close() { c.conn.Disconnect(uint(maxWait.Milliseconds())) }
+func (c *mqtt3Client) close() { c.conn.Disconnect(uint(wait.Timeout.Milliseconds())) }
 
 // mqtt5Client is Paho for MQTT 5.
 type mqtt5Client struct {
@@ -224,7 +225,7 @@ func connectMQTT5(t *testing.T, at site, id string) client {
 	c := &mqtt5Client{t: t, received: make(chan content, 100)}
 	// Paho writes a packet in parts, and those of two packets would mix on a WebSocket.
 	socket := packets.NewThreadSafeConn(at.dial(t, "mqtt"))
-	c.conn = paho5.NewClient(paho5.ClientConfig{Conn: socket, PacketTimeout: maxWait,
+	c.conn = paho5.NewClient(paho5.ClientConfig{Conn: socket, PacketTimeout: wait.Timeout,
 		OnPublishReceived: []func(paho5.PublishReceived) (bool, error){c.receive}})
 	_, err := c.conn.Connect(deadline(t), &paho5.Connect{ClientID: id,
 		Properties: &paho5.ConnectProperties{SessionExpiryInterval: new(uint32(3600))}})

@@ -16,8 +16,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = 2 * time.Minute
-
 // content is what all clients are asked to send, and what they report to have received.
 type content struct {
 	body string
@@ -144,7 +142,7 @@ func next[T any](t *testing.T, from <-chan T) (element T) {
 	t.Helper()
 	select {
 	case element = <-from:
-	case <-time.After(maxWait):
+	case <-time.After(wait.Timeout):
 		t.Fatal("no message arrived")
 	}
 	return element
@@ -178,7 +176,7 @@ func (r route) subscribe(t *testing.T) {
 		c, _ := r.subscriber(t, p)
 		c.close()
 	}
-	wait.For(t, maxWait, "a subscription of "+r.topic(), func() (string, bool) {
+	wait.For(t, wait.Timeout, "a subscription of "+r.topic(), func() (string, bool) {
 		s := r.from.Topic(r.topic())
 		return fmt.Sprintf("%+v", s), s.Consumers > 0
 	})

@@ -14,6 +14,7 @@ import (
 	openwire "hopwire/client"
 	"hopwire/internal/server"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/wait"
 )
 
 // guardedXML lets Ann and Bob both subscribe to news.*, but only Ann read news.ann.
@@ -102,7 +103,7 @@ func bobBySTOMP(t *testing.T, address string) {
 		"UNSUBSCRIBE\nactivemq.subscriptionName:"+annsSubscription+"\nreceipt:1\n\n\x00",
 		"DISCONNECT\n\n\x00")
 	check(t, err)
-	check(t, socket.SetDeadline(time.Now().Add(maxWait)))
+	check(t, socket.SetDeadline(time.Now().Add(wait.Timeout)))
 	if answer, _ := io.ReadAll(socket); !strings.Contains(string(answer), "not authorized to delete") {
 		t.Errorf("STOMP is answered with %q", answer)
 	}

@@ -13,8 +13,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = 10 * time.Second
-
 // echo starts an echo server and returns its address.
 func echo(t *testing.T) (addr string) {
 	t.Helper()
@@ -63,7 +61,7 @@ func pour(c net.Conn, text string) {
 // hears checks that want is echoed before the timeout.
 func hears(t *testing.T, c net.Conn, want string) {
 	t.Helper()
-	deadline(t, c, maxWait)
+	deadline(t, c, wait.Timeout)
 	got := make([]byte, len(want))
 	if n, err := io.ReadFull(c, got); err != nil || string(got) != want {
 		t.Fatalf("got %.40q, %v; want %.40q", got[:n], err, want)
@@ -86,11 +84,11 @@ func silent(t *testing.T, c net.Conn) {
 // then.
 func broken(t *testing.T, c net.Conn) string {
 	t.Helper()
-	deadline(t, c, maxWait)
+	deadline(t, c, wait.Timeout)
 	got, err := io.ReadAll(c)
 	var ne net.Error
 	if errors.As(err, &ne) && ne.Timeout() {
-		t.Fatalf("the connection is still open after %v", maxWait)
+		t.Fatalf("the connection is still open after %v", wait.Timeout)
 	}
 	return string(got)
 }
@@ -267,7 +265,7 @@ func TestClosingLeavesNoGoroutine(t *testing.T) {
 	p.Stall(Both)
 	p.Close()
 	p.Close()
-	wait.For(t, maxWait, "free of the proxy's goroutines", func() (string, bool) {
+	wait.For(t, wait.Timeout, "free of the proxy's goroutines", func() (string, bool) {
 		stacks := make([]byte, 1<<20)
 		stacks = stacks[:runtime.Stack(stacks, true)]
 		return string(stacks), !bytes.Contains(stacks, []byte("proxy.(*Proxy)"))

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -15,11 +14,8 @@ import (
 	"hopwire/test/wait"
 )
 
-const (
-	maxWait = 2 * time.Minute
-	// variable holds the argument of Repeat in the sandbox.
-	variable = "HOPWIRE_SANDBOX"
-)
+// variable holds the argument of Repeat in the sandbox.
+const variable = "HOPWIRE_SANDBOX"
 
 func must(t testing.TB, err error) {
 	t.Helper()
@@ -179,7 +175,7 @@ func (c *Container) Exec(args ...string) (string, int) {
 // Await waits until the container has printed a text.
 func (c *Container) Await(text string) {
 	c.t.Helper()
-	wait.For(c.t, maxWait, "printed: "+text, func() (string, bool) {
+	wait.For(c.t, wait.Timeout, "printed: "+text, func() (string, bool) {
 		exited := c.Exited()
 		found := strings.Contains(c.Log.String(), text)
 		if exited && !found {
@@ -205,7 +201,7 @@ func (c *Container) Exited() bool {
 // Wait waits for the container's end, and returns its exit code.
 func (c *Container) Wait() int {
 	c.t.Helper()
-	wait.For(c.t, maxWait, "exited", func() (string, bool) { return "", c.Exited() })
+	wait.For(c.t, wait.Timeout, "exited", func() (string, bool) { return "", c.Exited() })
 	return c.cmd.ProcessState.ExitCode()
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hopwire/test/need"
 	"hopwire/test/wait"
@@ -118,7 +117,7 @@ func (s *Server) Start() *Server {
 	s.process = exec.Command(s.binary, "-d", "none", "-f", s.file, "-h", s.URL)
 	s.process.Stderr = &log
 	s.must(s.process.Start())
-	wait.For(s.t, time.Minute, "slapd listens", func() (string, bool) {
+	wait.For(s.t, wait.Timeout, "slapd listens", func() (string, bool) {
 		c, err := net.Dial("tcp", s.address)
 		if err == nil {
 			c.Close()

@@ -69,7 +69,7 @@ func TestABridgeOutlivesItsTokensOnOneLink(t *testing.T) {
 			if duplex {
 				ledgers = append(ledgers, newLedger(t, hub, edge))
 			}
-			wait.For(t, maxWait, "a link that is older than two tokens", func() (string, bool) {
+			wait.For(t, wait.Timeout, "a link that is older than two tokens", func() (string, bool) {
 				for _, l := range ledgers {
 					l.send()
 					l.receive()
@@ -89,7 +89,7 @@ func TestABridgeLosesNothingWhileItsProviderIsDownOrItsGroupsChange(t *testing.T
 	l.send()
 	l.receive()
 	p.Change(func(s *idp.State) { s.Down = true })
-	wait.For(t, maxWait, "the end of the last token", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the end of the last token", func() (string, bool) {
 		l.send()
 		b := edge.bridge(t)
 		return b.State, b.State != "RUNNING"
@@ -99,7 +99,7 @@ func TestABridgeLosesNothingWhileItsProviderIsDownOrItsGroupsChange(t *testing.T
 	p.Change(func(s *idp.State) { s.Down = false })
 	l.receive()
 	changes := 0
-	wait.For(t, maxWait, "a token with other groups", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a token with other groups", func() (string, bool) {
 		changes++
 		p.Change(func(s *idp.State) { s.Access = idp.Claims{"groups": fmt.Sprint("apps,", changes)} })
 		l.send()
@@ -140,7 +140,7 @@ func TestABridgeAsksForItsScopeAndAudience(t *testing.T) {
 	start(t, p, "edge", fmt.Sprintf(`<networkConnector uri="static:(tcp://%s)" userName="edge"
 		password=%q tokenEndpoint="%s/token" tokenScope="read write" tokenAudience="mq"/>`,
 		start(t, p, "hub", "").address, idp.Secret, p.URL))
-	wait.For(t, maxWait, "a request with both", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a request with both", func() (string, bool) {
 		form := p.State().Asked
 		return form.Encode(), form.Get("scope") == "read write" && form.Get("audience") == "mq"
 	})

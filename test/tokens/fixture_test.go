@@ -23,8 +23,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = 2 * time.Minute
-
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -33,7 +31,7 @@ func check(t *testing.T, err error) {
 }
 
 func deadline(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -42,7 +40,7 @@ func await(t *testing.T, what string, done <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-done:
-	case <-time.After(maxWait):
+	case <-time.After(wait.Timeout):
 		t.Fatal("waited in vain for " + what)
 	}
 }
@@ -115,7 +113,7 @@ func wantNoSecrets(t *testing.T, text string) {
 
 func (n *node) awaitLog(t *testing.T, text string) {
 	t.Helper()
-	wait.For(t, maxWait, "a log line with "+text, func() (string, bool) {
+	wait.For(t, wait.Timeout, "a log line with "+text, func() (string, bool) {
 		return "none", strings.Contains(n.log.String(), text)
 	})
 }

@@ -53,7 +53,7 @@ func TestTheHTTPPortTakesATokenAsBearerOrPasswordUntilItExpires(t *testing.T) {
 		}
 		return nil
 	})
-	wait.For(t, maxWait, "the end of the token", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the end of the token", func() (string, bool) {
 		late := time.Now().After(expires)
 		status := as("Bearer " + token).StatusCode
 		if late && status == http.StatusOK {
@@ -162,7 +162,7 @@ func TestAConsoleSessionIsRenewedUntilTheProviderEndsIt(t *testing.T) {
 	n, b := start(t, p, "a", ""), newBrowser(t)
 	awaitSession := func(url string, status int, text string) {
 		t.Helper()
-		wait.For(t, maxWait, fmt.Sprint(status, " with ", text), func() (string, bool) {
+		wait.For(t, wait.Timeout, fmt.Sprint(status, " with ", text), func() (string, bool) {
 			r := b.do(get, url)
 			return r.body, r.StatusCode == status && strings.Contains(r.body, text)
 		})

@@ -66,7 +66,7 @@ func startKeycloak(t *testing.T, console string) *keycloak {
 			<-running.Done()
 		})}
 	t.Cleanup(k.stop)
-	wait.For(t, 5*maxWait, "Keycloak's realm", func() (string, bool) {
+	wait.For(t, 5*wait.Timeout, "Keycloak's realm", func() (string, bool) {
 		if running.Err() != nil {
 			t.Fatal(log.String())
 		}

@@ -7,6 +7,11 @@ import (
 	"time"
 )
 
+// Timeout is how long a test waits for a result that must come. It only ends a test that has
+// failed, so it allows for a very busy machine. A limit that is itself the assertion belongs in a
+// test with need.Idle.
+const Timeout = 2 * time.Minute
+
 // pause is the polling interval.
 const pause = 20 * time.Millisecond
 

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/test/wait"
@@ -93,7 +92,6 @@ func TestTheDirectoryIsKeptAfterAFailureAndOnRequest(t *testing.T) {
 }
 
 func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
-	const maxWait = time.Minute
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	var out wait.Output
@@ -107,14 +105,14 @@ func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
 		}
 	}()
 	var console string
-	wait.For(t, maxWait, "the console's address", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the console's address", func() (string, bool) {
 		_, rest, _ := strings.Cut(out.String(), "Open the console: ")
 		address, _, found := strings.Cut(rest, "\n")
 		console = address
 		return out.String(), found
 	})
 	shows := func(path, want string) (text string) {
-		wait.For(t, maxWait, want+" at /"+path, func() (string, bool) {
+		wait.For(t, wait.Timeout, want+" at /"+path, func() (string, bool) {
 			response, err := http.Get(console + path)
 			if err != nil {
 				return err.Error(), false

@@ -14,9 +14,8 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
+	"hopwire/test/wait"
 )
-
-const maxWait = time.Minute
 
 // start runs a broker with an AMQP and an OpenWire connector until the test ends.
 func start(t *testing.T, options, elements string) *server.Broker {
@@ -88,7 +87,7 @@ func dial(t *testing.T, b *server.Broker) *peer {
 func newPeer(t *testing.T, conn net.Conn) *peer {
 	t.Helper()
 	t.Cleanup(func() { conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(maxWait)))
+	must(t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
 	return &peer{t: t, conn: conn, in: bufio.NewReader(conn), window: math.MaxInt32,
 		received: map[uint32]uint32{}, brokerHandles: map[uint32]uint32{}}
 }

@@ -6,14 +6,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/server"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/wait"
 )
-
-const maxWait = time.Minute
 
 // testBroker is a broker with an OpenWire and an MQTT connector, which runs until the test ends.
 type testBroker struct {
@@ -99,7 +97,7 @@ type jms struct {
 
 func (b *testBroker) jms(o ...client.Option) *jms {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	b.t.Cleanup(cancel)
 	conn, err := client.Dial(ctx, b.Connectors()[0].Address, o...)
 	check(b.t, err)

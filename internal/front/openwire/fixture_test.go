@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -102,7 +103,7 @@ func newTestBroker(t testing.TB, options string, change func(*broker.Options)) *
 // ask runs f on the loop.
 func (h *testBroker) ask(f func()) {
 	h.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if !h.loop.Call(ctx, f) {
 		h.t.Fatal("the loop did not answer")
@@ -112,7 +113,7 @@ func (h *testBroker) ask(f func()) {
 // until polls on the loop until the condition holds.
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(timeout); ; {
+	for end := time.Now().Add(wait.Timeout); ; {
 		ok := false
 		h.ask(func() { ok = holds() })
 		if ok {
@@ -123,8 +124,6 @@ func (h *testBroker) until(what string, holds func() bool) {
 		}
 	}
 }
-
-const timeout = 10 * time.Second
 
 // client uses OpenWire through the bare codec.
 type client struct {
@@ -164,7 +163,7 @@ func (h *testBroker) dial(hello *openwire.WireFormatInfo) *client {
 
 func greet(t testing.TB, conn net.Conn, hello *openwire.WireFormatInfo) *client {
 	t.Helper()
-	_ = conn.SetDeadline(time.Now().Add(3 * timeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
 	c := &client{t: t, c: conn, r: openwire.NewFrameReader(conn)}
 	frame, err := hello.AppendFrame(nil)
 	if err != nil {

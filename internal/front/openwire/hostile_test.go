@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/security"
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 func unhex(t testing.TB, s string) []byte {
@@ -34,7 +35,7 @@ func (h *testBroker) knock(say []byte) {
 		h.t.Fatal(err)
 	}
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(timeout))
+	_ = c.SetDeadline(time.Now().Add(wait.Timeout))
 	if _, err := c.Write(say); err != nil {
 		h.t.Fatal(err)
 	}

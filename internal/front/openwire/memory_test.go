@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/wait"
 )
 
 // The count includes garbage, which stays resident until the next collection, and the client's
@@ -73,7 +74,7 @@ func loginAndSubscribe(t *testing.T, id string) []byte {
 
 // awaitResponse reads frames into buf up to a success response.
 func awaitResponse(t *testing.T, c net.Conn, buf []byte) {
-	_ = c.SetReadDeadline(time.Now().Add(timeout))
+	_ = c.SetReadDeadline(time.Now().Add(wait.Timeout))
 	for buf[0] = 0; buf[0] != openwire.TypeResponse; {
 		_, err := io.ReadFull(c, buf[:4])
 		if err == nil {

@@ -13,9 +13,8 @@ import (
 	"time"
 
 	"hopwire/internal/server"
+	"hopwire/test/wait"
 )
-
-const maxWait = time.Minute
 
 // start runs a broker with an OpenWire and a STOMP connector until the test ends.
 func start(t *testing.T, options, elements string) *server.Broker {
@@ -59,7 +58,7 @@ func dial(t *testing.T, b *server.Broker) *peer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(maxWait)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	return &peer{t, conn, bufio.NewReader(conn)}

@@ -234,7 +234,7 @@ func TestAnIndividualAckCoversOneMessageAndANackDeadLettersIt(t *testing.T) {
 
 func awaitConsumers(t *testing.T, b *server.Broker, n int) {
 	t.Helper()
-	wait.For(t, maxWait, fmt.Sprint(n, " consumers"), func() (string, bool) {
+	wait.For(t, wait.Timeout, fmt.Sprint(n, " consumers"), func() (string, bool) {
 		c, err := b.Clients(t.Context())
 		return fmt.Sprint(c, err), err == nil && len(c.Consumers) == n
 	})

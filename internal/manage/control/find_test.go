@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hopwire/test/need"
 	"hopwire/test/wait"
@@ -50,7 +49,7 @@ func TestABrokerIsFoundAfterTheTemporaryDirectoryWasCleaned(t *testing.T) {
 			if err := os.RemoveAll(RegistryDir()); err != nil {
 				t.Fatal(err)
 			}
-			wait.For(t, time.Minute, "back in the registry", func() (string, bool) {
+			wait.For(t, wait.Timeout, "back in the registry", func() (string, bool) {
 				list := running(t)
 				return fmt.Sprint(list), len(list) == 1
 			})

@@ -99,7 +99,7 @@ func watched(t *testing.T, a Agent) (sees func(peers, words string)) {
 	beside(t, func(ctx context.Context) { a.Watch(ctx, func(v View) { last.Store(&v) }) })
 	return func(peers, words string) {
 		t.Helper()
-		wait.For(t, time.Minute, peers+" "+words, func() (string, bool) {
+		wait.For(t, wait.Timeout, peers+" "+words, func() (string, bool) {
 			v := last.Load()
 			return fmt.Sprint(v), strings.Join(v.Peers, " ") == peers &&
 				strings.Contains(v.Failure+v.Why, words)

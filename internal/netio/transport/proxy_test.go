@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hopwire/test/wait"
 )
 
 const (
@@ -21,7 +23,7 @@ func dialWithHeader(t *testing.T, p *tlsPort, header string) (net.Conn, error) {
 	socket := p.send(header)
 	config := p.ca.ClientConfig()
 	config.ServerName = "127.0.0.1"
-	_ = socket.SetDeadline(time.Now().Add(tlsPatience))
+	_ = socket.SetDeadline(time.Now().Add(wait.Timeout))
 	return socket, tls.Client(socket, config).HandshakeContext(t.Context())
 }
 
@@ -74,7 +76,7 @@ func TestAListedProxyMustSendAHeaderAndOthersMustNot(t *testing.T) {
 
 func TestAnUnfinishedProxyHeaderTimesOut(t *testing.T) {
 	socket := listenTLS(t, "proxyProtocolFrom=127.0.0.1&connectionTimeout=50").send("PROXY TCP4")
-	_ = socket.SetDeadline(time.Now().Add(tlsPatience))
+	_ = socket.SetDeadline(time.Now().Add(wait.Timeout))
 	if _, err := io.ReadAll(socket); err != nil && strings.Contains(err.Error(), "timeout") {
 		t.Error("the connection stays open")
 	}

@@ -12,10 +12,8 @@ import (
 
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/test/certs"
+	"hopwire/test/wait"
 )
-
-// tlsPatience is the timeout for events that should happen promptly.
-const tlsPatience = time.Minute
 
 type fixedKeys tlsconfig.Credentials
 
@@ -53,7 +51,7 @@ func next[T any](t *testing.T, from chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(tlsPatience):
+	case <-time.After(wait.Timeout):
 		t.Fatalf("no %T", value)
 	}
 	return value
@@ -143,9 +141,9 @@ func TestCloseEndsABlockedWriteOverTLS(t *testing.T) {
 func TestHandshakesAreLimitedInTimeAndSize(t *testing.T) {
 	p := listenTLS(t, "connectionTimeout=100")
 	// If the time is over before the bytes arrive, the connection counts as a health check.
-	for began := time.Now(); len(p.failures) == 0 && time.Since(began) < tlsPatience; {
+	for began := time.Now(); len(p.failures) == 0 && time.Since(began) < wait.Timeout; {
 		c := p.send("\x16\x03")
-		_ = c.SetDeadline(began.Add(tlsPatience))
+		_ = c.SetDeadline(began.Add(wait.Timeout))
 		_, _ = io.Copy(io.Discard, c) // until the listener closes or resets it
 	}
 	p.fails("not finished within 100ms")

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // pair is two ends of a TCP connection.
@@ -260,7 +261,7 @@ func TestPiecesAreWrittenAtTheirOffsets(t *testing.T) {
 		return b, n.waiting > 0, nil
 	})
 	begin(t, w, far)
-	_ = far.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = far.SetDeadline(time.Now().Add(wait.Timeout))
 	for i := range 20 {
 		n.add(50)
 		if i%2 == 1 {

@@ -172,7 +172,7 @@ func TestANewKeyWorksAtOnceAndAWithdrawnOneEnds(t *testing.T) {
 	check(t, verify(v, p.Token(nil)))
 	check(t, verify(v, old))
 	p.Change(func(s *idp.State) { s.Keys = slices.Clone(s.Keys[1:]) })
-	wait.For(t, time.Minute, "the old key is refused", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the old key is refused", func() (string, bool) {
 		return "it is accepted", verify(v, old) != nil
 	})
 }
@@ -237,7 +237,7 @@ func TestASourceKeepsItsTokenThroughAnOutageUntilItExpires(t *testing.T) {
 	first, _, err := source.Token(t.Context())
 	check(t, err)
 	p.Change(func(s *idp.State) { s.Down = true })
-	wait.For(t, time.Minute, "the token ends", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the token ends", func() (string, bool) {
 		token, _, err := source.Token(t.Context())
 		return "the first token", token != first && err != nil
 	})
@@ -245,7 +245,7 @@ func TestASourceKeepsItsTokenThroughAnOutageUntilItExpires(t *testing.T) {
 		t.Errorf("the token lasted %v, with %d warnings", lasted, warnings)
 	}
 	p.Change(func(s *idp.State) { s.Down = false })
-	wait.For(t, time.Minute, "a new token", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a new token", func() (string, bool) {
 		token, _, err := source.Token(t.Context())
 		return "none", err == nil && token != first
 	})

@@ -14,8 +14,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = time.Minute
-
 // broker is a broker with a key for TLS.
 type broker struct {
 	*server.Broker
@@ -73,7 +71,7 @@ func (b *broker) dial(scheme string) net.Conn {
 		b.t.Fatal(err)
 	}
 	b.t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(maxWait)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(wait.Timeout)); err != nil {
 		b.t.Fatal(err)
 	}
 	if strings.HasSuffix(scheme, "ssl") {
@@ -87,7 +85,7 @@ func (b *broker) dial(scheme string) net.Conn {
 // logs waits for a text in the log.
 func (b *broker) logs(text string) {
 	b.t.Helper()
-	wait.For(b.t, maxWait, "the log to have "+text, func() (string, bool) {
+	wait.For(b.t, wait.Timeout, "the log to have "+text, func() (string, bool) {
 		return b.log.String(), strings.Contains(b.log.String(), text)
 	})
 }

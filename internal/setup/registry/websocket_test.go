@@ -11,6 +11,7 @@ import (
 	ws "github.com/coder/websocket"
 
 	"hopwire/test/certs"
+	"hopwire/test/wait"
 )
 
 // page is a STOMP client on a WebSocket.
@@ -24,7 +25,7 @@ type page struct {
 func (b *broker) upgrade(scheme, origin string, own []*certs.Identity, offered ...string,
 ) (p *page, status int) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	b.t.Cleanup(cancel)
 	o := &ws.DialOptions{Subprotocols: offered, HTTPHeader: http.Header{},
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: b.ca.ClientConfig(own...)}}}

@@ -154,7 +154,7 @@ func rests(s *disk.Store) bool {
 // soon waits for a condition.
 func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 	t.Helper()
-	wait.For(t, 20*time.Second, "so that "+what, func() (string, bool) {
+	wait.For(t, wait.Timeout, "so that "+what, func() (string, bool) {
 		return disk.Levels(s), is()
 	})
 }
@@ -309,7 +309,7 @@ func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
 		if !errors.Is(err, syscall.EIO) {
 			t.Errorf("it ends with %v", err)
 		}
-	case <-time.After(time.Minute):
+	case <-time.After(wait.Timeout):
 		t.Fatal("it does not come back")
 	}
 	f.open()
@@ -385,7 +385,7 @@ func TestDamagedTablesStopNoWrites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(time.Minute):
+	case <-time.After(wait.Timeout):
 		t.Fatal("writes wait for ever:", disk.Levels(s))
 	}
 	fails, amp := disk.CompactionHealth(s)

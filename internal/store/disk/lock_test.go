@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func TestASecondOpenIsRefusedWithTheHolder(t *testing.T) {
@@ -306,7 +307,7 @@ func TestAStoreThatLostItsLockStops(t *testing.T) {
 		}
 		select {
 		case err = <-fatal:
-		case <-time.After(20 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("%s: the store goes on", want)
 		}
 		if text := err.Error(); !strings.Contains(text, "has lost the lock and stops") ||

@@ -235,7 +235,7 @@ func TestAStoreAtItsLimitFreesATenthThatIsConsumed(t *testing.T) {
 	for seq := store.Seq(10); seq <= count; seq += 10 {
 		s.mustApply(t, store.Op{Kind: store.DeleteMessage, Dest: slowOne, Seq: seq})
 	}
-	wait.For(t, 20*time.Second, "smaller by a 16th", func() (string, bool) {
+	wait.For(t, wait.Timeout, "smaller by a 16th", func() (string, bool) {
 		return Levels(s), s.tableBytes() < before-before/16
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -58,7 +57,7 @@ func (l *backlogs) commit(b *store.Batch) {
 	if err := l.Apply([]*store.Batch{b}); err != nil {
 		l.t.Fatal(err)
 	}
-	wait.For(l.t, time.Minute, "at rest", func() (string, bool) {
+	wait.For(l.t, wait.Timeout, "at rest", func() (string, bool) {
 		m := l.db.Metrics()
 		busy := m.Flush.NumInProgress + m.Compact.NumInProgress
 		return fmt.Sprint(busy, " flushes and compactions run"), busy == 0

@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // tempPut returns a batch that puts a message, with the header that a broker uses in its temp
@@ -467,7 +468,7 @@ func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-		case <-time.After(time.Minute):
+		case <-time.After(wait.Timeout):
 			full.Store(false)
 			t.Fatalf("it takes no changes from %d on", from)
 		}

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
+	"hopwire/test/wait"
 )
 
 // badSector is a disk that fails every read of one byte of one file.
@@ -82,7 +83,7 @@ func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T)
 	select {
 	case err = <-fatal:
 		namesFileAndRepair(t, err, bad.path)
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("the store goes on")
 	}
 

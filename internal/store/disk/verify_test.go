@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // killed returns the directory of a killed store. It has messages in its log, and in a table that
@@ -399,7 +400,7 @@ func TestAnIrregularFileCountsAsMissing(t *testing.T) {
 			go func() {
 				select {
 				case <-done:
-				case <-time.After(time.Minute):
+				case <-time.After(wait.Timeout):
 					panic(due + ": it is waited for")
 				}
 			}()

@@ -19,8 +19,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = time.Minute
-
 var addresses = []string{"a", "b", "c"}
 
 // group is three members in this process, on one file system.
@@ -113,7 +111,7 @@ func (g *group) master() *replicated.Store {
 	select {
 	case s := <-g.opened:
 		return s
-	case <-time.After(maxWait):
+	case <-time.After(wait.Timeout):
 		for _, address := range addresses {
 			g.t.Logf("%+v", g.status(address))
 		}
@@ -134,7 +132,7 @@ func (g *group) status(address string) (s member.Status) {
 func (g *group) waitProblem(address string, kind member.ProblemKind) {
 	g.t.Helper()
 	what := fmt.Sprintf("%s with the problem %s", address, kind)
-	wait.For(g.t, maxWait, what, func() (string, bool) {
+	wait.For(g.t, wait.Timeout, what, func() (string, bool) {
 		s := g.status(address)
 		return fmt.Sprintf("%+v", s), s.Problem.Kind == kind
 	})
@@ -144,7 +142,7 @@ func (g *group) waitProblem(address string, kind member.ProblemKind) {
 func (g *group) waitWhole(master *replicated.Store) {
 	g.t.Helper()
 	since := master.Status()
-	wait.For(g.t, maxWait, "all members up to date", func() (string, bool) {
+	wait.For(g.t, wait.Timeout, "all members up to date", func() (string, bool) {
 		s := master.Status()
 		whole := s != since
 		for _, m := range s.Members {

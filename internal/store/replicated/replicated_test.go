@@ -220,7 +220,7 @@ func TestADamagedOrEmptyMemberRebuildsItself(t *testing.T) {
 			harm(t, g.fs)
 			put(t, master, 81, 90)
 			g.start("c")
-			wait.For(t, maxWait, "the damage set aside", func() (string, bool) {
+			wait.For(t, wait.Timeout, "the damage set aside", func() (string, bool) {
 				_, err := g.fs.Stat("c/set-aside")
 				_, marked := g.fs.Stat("c/damaged")
 				return fmt.Sprint(err, marked), err == nil && marked != nil || name == "empty"

@@ -39,7 +39,7 @@ func TestALostAnswerIsResolved(t *testing.T) {
 				b.apply(next()) // so that the statements are prepared
 				link.CutAfterBytes(way, bytes)
 				done := b.start(next())
-				wait.For(t, maxWait, "the outage", func() (string, bool) {
+				wait.For(t, wait.Timeout, "the outage", func() (string, bool) {
 					return "", b.Space().Unavailable != ""
 				})
 				committed[db.number("SELECT count(*) FROM hopwire_message") == int64(len(want))]++
@@ -70,14 +70,14 @@ func TestASingleBrokerOutlastsItsLeaseAndGoesOn(t *testing.T) {
 		b.apply(header(1, message.Queue), put(1, 1, 10))
 		db.Kill9(t)
 		done := b.start(put(1, 2, 10))
-		wait.For(t, maxWait, "the lease to run out", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the lease to run out", func() (string, bool) {
 			return b.log.String(), !b.Leased(time.Now()) && b.Space().Unavailable != ""
 		})
 		db.Start(t)
 		if err := receive(t, done); err != nil {
 			t.Fatal(err)
 		}
-		wait.For(t, maxWait, "the lease", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the lease", func() (string, bool) {
 			return b.log.String(), b.Leased(time.Now()) && b.Space().Unavailable == ""
 		})
 		b.awaitLog("outage: \n")
@@ -99,7 +99,7 @@ func TestAMasterThatIsCutOffGivesUpBeforeTheSlaveTakesOver(t *testing.T) {
 		o.Holder = "b"
 		slave, opened := begin(t, o)
 		slave.awaitLog("is in use by a; waiting as slave")
-		wait.For(t, maxWait, "the slave to be recorded", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the slave to be recorded", func() (string, bool) {
 			return "", db.number("SELECT count(*) FROM hopwire_lease WHERE slave_seen > '2000-01-01'") == 1
 		})
 		db.awaitRenewals(2)
@@ -142,7 +142,7 @@ func (db *database) freezeInAWrite(master *broker, link *proxy.Proxy) chan error
 	// The write needs several packets, and the answer to the first one does not arrive.
 	link.Stall(proxy.Down)
 	late := master.start(put(1, 2, 1<<20))
-	wait.For(db.t, maxWait, "the lock", func() (string, bool) {
+	wait.For(db.t, wait.Timeout, "the lock", func() (string, bool) {
 		_, err := db.maria.Admin.Exec("SELECT * FROM hopwire_state FOR UPDATE NOWAIT")
 		return "", err != nil
 	})
@@ -156,7 +156,7 @@ func (db *database) awaitRenewals(n int) {
 		"SELECT TIMESTAMPDIFF(MICROSECOND, '2000-01-01', expires) FROM hopwire_lease")
 	for range n {
 		before := db.number(expires)
-		wait.For(db.t, maxWait, "a renewal", func() (string, bool) {
+		wait.For(db.t, wait.Timeout, "a renewal", func() (string, bool) {
 			return "", db.number(expires) != before
 		})
 	}
@@ -229,7 +229,7 @@ func TestASlaveSaysAgainThatItIsOneAfterAnOutage(t *testing.T) {
 		link.Cut()
 		slave.awaitLog("unreachable: ")
 		link.Heal()
-		wait.For(t, maxWait, "the slave", func() (string, bool) {
+		wait.For(t, wait.Timeout, "the slave", func() (string, bool) {
 			log := slave.log.String()
 			return log, strings.LastIndex(log, "wait: ") > strings.LastIndex(log, "unreachable: ")
 		})

@@ -60,15 +60,15 @@ func receive[T any](t testing.TB, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(maxWait):
-		t.Fatal("nothing happened within", maxWait)
+	case <-time.After(wait.Timeout):
+		t.Fatal("nothing happened within", wait.Timeout)
 	}
 	return v
 }
 
 func (b *broker) awaitLog(text string) {
 	b.t.Helper()
-	wait.For(b.t, maxWait, text, func() (string, bool) {
+	wait.For(b.t, wait.Timeout, text, func() (string, bool) {
 		return b.log.String(), strings.Contains(b.log.String(), text)
 	})
 }

@@ -137,7 +137,7 @@ func TestAReadFromALaggingStandbyIsRepeated(t *testing.T) {
 	b.apply(header(1, message.Queue), put(1, 1, 10))
 	standby := onPostgreSQL(t, db.postgres.Replica(t))
 	standby.exec("SELECT pg_wal_replay_pause()")
-	wait.For(t, maxWait, "the pause", func() (string, bool) {
+	wait.For(t, wait.Timeout, "the pause", func() (string, bool) {
 		return "", standby.number("SELECT (pg_get_wal_replay_pause_state() = 'paused')::int") == 1
 	})
 	b.apply(put(1, 2, 10))

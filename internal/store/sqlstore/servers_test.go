@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	client "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
@@ -16,10 +15,8 @@ import (
 	"hopwire/test/need"
 	dbserver "hopwire/test/postgres"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
-
-// maxWait bounds every wait of these tests.
-const maxWait = time.Minute
 
 // server is what the servers of both dialects can do.
 type server interface {
@@ -115,7 +112,7 @@ type options struct {
 }
 
 func (db *database) options() options {
-	o := options{Options: sqlstore.Options{CreateTables: true, Holder: "a", Lease: maxWait}}
+	o := options{Options: sqlstore.Options{CreateTables: true, Holder: "a", Lease: wait.Timeout}}
 	if db.maria != nil {
 		o.MySQL = []*client.Config{db.maria.Config()}
 		return o

@@ -38,12 +38,6 @@ func (k Kind) String() string { return [...]string{"activemq", "hopwire", "activ
 // Real reports whether the kind is either version of ActiveMQ.
 func (k Kind) Real() bool { return k == ActiveMQ || k == ActiveMQ6 }
 
-// startTime and stopTime limit how long a broker may take to accept connections and to stop.
-const (
-	startTime = 60 * time.Second
-	stopTime  = 30 * time.Second
-)
-
 // Broker is one broker: its files, its port, and the process that may be running on them.
 type Broker struct {
 	t    testing.TB
@@ -175,8 +169,8 @@ func (b *Broker) Stop() {
 	select {
 	case <-b.run.ended:
 		b.run = nil
-	case <-time.After(stopTime):
-		b.t.Fatalf("%s %s did not stop within %v", b.kind, b.o.Name, stopTime)
+	case <-time.After(wait.Timeout):
+		b.t.Fatalf("%s %s did not stop within %v", b.kind, b.o.Name, wait.Timeout)
 	}
 }
 
@@ -219,7 +213,7 @@ func (b *Broker) signal(s syscall.Signal) {
 func (b *Broker) Restart() {
 	b.t.Helper()
 	b.Launch()
-	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.o.Name), b.greets)
+	wait.For(b.t, wait.Timeout, fmt.Sprintf("greeted by %s %s", b.kind, b.o.Name), b.greets)
 }
 
 // Launch is Restart without waiting. It returns the time just before the process was created.

@@ -6,7 +6,7 @@
 //	conn := d.Connect("tcp://127.0.0.1:61616")
 //	c := conn.Consumer("queue://Q?consumer.prefetchSize=1")
 //	conn.Send("queue://Q", 30, "m{}")
-//	c.Wait(30, 10*time.Second)
+//	c.Wait(30, wait.Timeout)
 //
 // Methods without an error result fail the test on an error, so they must be called from the test's
 // own goroutine. The others may be called from any goroutine. Everything that a test opens is

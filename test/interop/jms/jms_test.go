@@ -10,9 +10,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/wait"
 )
-
-const maxWait = 15 * time.Second
 
 type versionTest func(*testing.T, *jms.Driver, *broker.Broker)
 
@@ -60,7 +59,7 @@ func TestEveryKindOfMessageArrivesAsSent(t *testing.T) {
 		for i, o := range sent {
 			o.Dest = dest
 			ids := s.Send(o)
-			got := c.Wait(i+1, maxWait)
+			got := c.Wait(i+1, wait.Timeout)
 			m := got[i]
 			if m.ID != ids[0] || m.Kind != o.Kind || m.Body != o.Body || m.Dest != dest ||
 				m.Persistent == o.NonPersistent || m.Redelivered {
@@ -98,11 +97,11 @@ func TestAcknowledgementsDecideWhatComesAgain(t *testing.T) {
 			conn.Send(base+"client", 4, "m{}")
 			s := conn.Session(jms.Client)
 			c := s.Consumer(jms.ConsumerOptions{Dest: base + "client", Pull: true})
-			c.Receive(2, maxWait)
+			c.Receive(2, wait.Timeout)
 			must(t, c.Ack())
-			c.Receive(2, maxWait)
+			c.Receive(2, wait.Timeout)
 			must(t, s.Recover())
-			c.Receive(2, maxWait)
+			c.Receive(2, wait.Timeout)
 			must(t, c.Ack())
 			checkBodies(t, c.Received(), "m0 m1 m2 m3 m2 m3")
 			if m := c.Received()[5]; !m.Redelivered || m.Prop("JMSXDeliveryCount") != "2" {
@@ -113,7 +112,7 @@ func TestAcknowledgementsDecideWhatComesAgain(t *testing.T) {
 			conn.Send(base+"single", 3, "m{}")
 			s := conn.Session(jms.Individual)
 			c := s.Consumer(jms.ConsumerOptions{Dest: base + "single", Pull: true})
-			got := c.Receive(3, maxWait)
+			got := c.Receive(3, wait.Timeout)
 			must(t, c.AckID(got[1].ID))
 			must(t, s.Close())
 			checkBodies(t, conn.Browse(base+"single", ""), "m0 m2")
@@ -126,12 +125,12 @@ func TestAcknowledgementsDecideWhatComesAgain(t *testing.T) {
 			c := conn.Consumer(base + "tx")
 			c.Silent(200 * time.Millisecond)
 			must(t, s.Commit())
-			checkBodies(t, c.Wait(2, maxWait), "m0 m1")
+			checkBodies(t, c.Wait(2, wait.Timeout), "m0 m1")
 		})
 		t.Run("failing listener", func(t *testing.T) {
 			c := conn.Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: base + "fail", Fail: 1})
 			conn.Send(base+"fail", 1, "m{}")
-			checkBodies(t, c.Wait(2, maxWait), "m0 m0")
+			checkBodies(t, c.Wait(2, wait.Timeout), "m0 m0")
 		})
 	})
 }
@@ -147,10 +146,10 @@ func TestSelectorsBrowsersAndReplies(t *testing.T) {
 		checkBodies(t, conn.Browse(dest, ""), "m0 m1 m2 m3")
 		checkBodies(t, conn.Browse(dest, "n >= 2"), "m2 m3")
 		c := s.Consumer(jms.ConsumerOptions{Dest: dest, Selector: "n = 1"})
-		checkBodies(t, c.Wait(1, maxWait), "m1")
+		checkBodies(t, c.Wait(1, wait.Timeout), "m1")
 
 		conn.Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: dest + ".ask", Reply: true})
-		replies := conn.Request(jms.SendOptions{Dest: dest + ".ask", Body: "?"}, 1, maxWait)
+		replies := conn.Request(jms.SendOptions{Dest: dest + ".ask", Body: "?"}, 1, wait.Timeout)
 		if len(replies) != 1 || !strings.HasPrefix(replies[0].Body, "reply to ID:") {
 			t.Errorf("replies %+v", replies)
 		}
@@ -158,7 +157,7 @@ func TestSelectorsBrowsersAndReplies(t *testing.T) {
 		must(t, err)
 		onTemp := s.Consumer(jms.ConsumerOptions{Dest: temp})
 		conn.Send(temp, 1, "m{}")
-		checkBodies(t, onTemp.Wait(1, maxWait), "m0")
+		checkBodies(t, onTemp.Wait(1, wait.Timeout), "m0")
 	})
 }
 
@@ -180,7 +179,7 @@ func TestADurableSubscriptionOutlivesItsConnection(t *testing.T) {
 		must(t, err)
 		s := conn.Session(jms.Auto)
 		c := s.Consumer(sub)
-		checkBodies(t, c.Wait(2, maxWait), "m0 m1")
+		checkBodies(t, c.Wait(2, wait.Timeout), "m0 m1")
 		must(t, c.Close())
 		must(t, s.Unsubscribe("sub"))
 	})
@@ -224,15 +223,15 @@ func TestAKilledBrokerKeepsWhatItConfirmedAndClientsComeBack(t *testing.T) {
 			"?initialReconnectDelay=50&useExponentialBackOff=false")
 		over.Send("queue://"+queue, 3, "m{}")
 		b.Kill9()
-		if fault := plain.WaitFault(maxWait); !strings.HasSuffix(fault.Class, ".JMSException") {
+		if fault := plain.WaitFault(wait.Timeout); !strings.HasSuffix(fault.Class, ".JMSException") {
 			t.Errorf("the connection without failover: %v", fault)
 		}
 		b.Restart()
-		over.WaitResumed(1, maxWait)
+		over.WaitResumed(1, wait.Timeout)
 		if s := b.Queue(queue); s.Size != 3 {
 			t.Errorf("after the restart: %+v, want 3 messages", s)
 		}
-		checkBodies(t, over.Consumer("queue://"+queue).Wait(3, maxWait), "m0 m1 m2")
+		checkBodies(t, over.Consumer("queue://"+queue).Wait(3, wait.Timeout), "m0 m1 m2")
 	})
 }
 
@@ -240,9 +239,9 @@ func TestAKilledClientIsGoneFromTheBroker(t *testing.T) {
 	b := broker.Start(t, broker.ActiveMQ, broker.Options{})
 	d := jms.StartOwn(t, jms.V5)
 	d.Connect(b.URL()).Consumer("queue://q")
-	b.WaitConsumers("q", 1, maxWait)
+	b.WaitConsumers("q", 1, wait.Timeout)
 	d.Kill()
-	b.WaitConsumers("q", 0, maxWait)
+	b.WaitConsumers("q", 0, wait.Timeout)
 	if _, err := d.Dial(jms.ConnectOptions{URL: b.URL()}); err == nil {
 		t.Error("a killed driver connected")
 	}

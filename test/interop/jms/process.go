@@ -17,13 +17,14 @@ import (
 	"time"
 
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 //go:embed java/*.java
 var sources embed.FS
 
 // slack is added to the timeout of every command.
-const slack = 30 * time.Second
+const slack = wait.Timeout
 
 // errGone is returned by every call after the driver's JVM has exited.
 var errGone = errors.New("the JMS driver's JVM has ended")
@@ -201,8 +202,8 @@ func (p *process) take(l line) {
 	close(c.done)
 }
 
-// call sends a command and waits for its result, up to wait plus slack.
-func (p *process) call(verb string, args pairs, wait time.Duration) (line, []Msg, error) {
+// call sends a command and waits for its result, up to within plus slack.
+func (p *process) call(verb string, args pairs, within time.Duration) (line, []Msg, error) {
 	c := &call{done: make(chan struct{})}
 	p.mu.Lock()
 	p.seq++
@@ -217,11 +218,11 @@ func (p *process) call(verb string, args pairs, wait time.Duration) (line, []Msg
 	case <-c.done:
 	case <-p.ended:
 		return line{}, nil, fmt.Errorf("%s: %w: %s", verb, errGone, p.stderr)
-	case <-time.After(wait + slack):
+	case <-time.After(within + slack):
 		p.mu.Lock()
 		delete(p.calls, seq)
 		p.mu.Unlock()
-		return line{}, nil, fmt.Errorf("%s %v: no end within %v", verb, args, wait+slack)
+		return line{}, nil, fmt.Errorf("%s %v: no end within %v", verb, args, within+slack)
 	}
 	if c.reply.word == "err" {
 		return line{}, c.messages, &Error{

@@ -23,8 +23,6 @@ import (
 	"hopwire/test/wait"
 )
 
-const maxWait = time.Minute
-
 // node is a network that keeps what it receives, and echoes streams.
 type node struct {
 	*network
@@ -79,7 +77,7 @@ func start(t *testing.T, token string, k *keys) *node {
 
 func (n *node) listen(o Options) {
 	n.t.Helper()
-	wait.For(n.t, maxWait, "listening", func() (string, bool) { // a dialer may have got the port
+	wait.For(n.t, wait.Timeout, "listening", func() (string, bool) { // a dialer may have got the port
 		opened, err := Listen(o, n)
 		if err != nil {
 			return err.Error(), false
@@ -132,7 +130,7 @@ func (n *node) received(prefix string) (count int) {
 // deliver sends a text until it arrives, as a member does.
 func (n *node) deliver(to *node, text string, bulk bool) {
 	n.t.Helper()
-	wait.For(n.t, maxWait, text+" received", func() (string, bool) {
+	wait.For(n.t, wait.Timeout, text+" received", func() (string, bool) {
 		n.Send(to.address(), []byte(text), bulk)
 		return n.Fault(to.address()), to.received(text) > 0
 	})
@@ -180,7 +178,7 @@ func TestPacketsArriveWholeAndInOrder(t *testing.T) {
 func TestAStreamCarriesBothDirectionsAndEndsWithItsNetwork(t *testing.T) {
 	eachScheme(t, func(t *testing.T, a, b *node) {
 		dial := func() (s replicated.Stream) {
-			wait.For(t, maxWait, "a stream", func() (_ string, ok bool) {
+			wait.For(t, wait.Timeout, "a stream", func() (_ string, ok bool) {
 				var err error
 				s, err = a.Dial(t.Context(), b.address())
 				return a.Fault(b.address()), err == nil
@@ -213,14 +211,14 @@ func TestAPortCanBeReopenedAndNothingOldArrivesThere(t *testing.T) {
 			if err := b.Close(); err != nil {
 				t.Fatal(err)
 			}
-			wait.For(t, maxWait, "a fault", func() (string, bool) {
+			wait.For(t, wait.Timeout, "a fault", func() (string, bool) {
 				return "", a.Fault(b.address()) != "" && a.links[b.address()].small.outbox.Load() == nil
 			})
 			a.Send(b.address(), []byte("old"), false)
 			b.listen(b.opts)
 		}
 		a.deliver(b, "new", false)
-		wait.For(t, maxWait, "without a fault", func() (string, bool) {
+		wait.For(t, wait.Timeout, "without a fault", func() (string, bool) {
 			return a.Fault(b.address()), a.Fault(b.address()) == ""
 		})
 		if b.received("old") > 0 {
@@ -241,7 +239,7 @@ func TestAConnectionIntoABlackHoleIsReplaced(t *testing.T) {
 			a.deliver(b, "bulk", true)
 			before := b.front.Connections()
 			b.front.Stall(d) // it passes no close on, either
-			wait.For(t, maxWait, "dialed again", func() (string, bool) {
+			wait.For(t, wait.Timeout, "dialed again", func() (string, bool) {
 				a.Send(b.address(), []byte("lost"), false)
 				return "", b.front.Connections() >= before+2
 			})
@@ -295,7 +293,7 @@ func TestAWrongConfigurationIsRefusedWithItsCauseAndLoggedOnce(t *testing.T) {
 				to = b.listener.Addr().String()
 			}
 			refusals := 0
-			wait.For(t, maxWait, "refused three times", func() (string, bool) {
+			wait.For(t, wait.Timeout, "refused three times", func() (string, bool) {
 				a.Send(to, []byte("packet"), false)
 				_, err := a.Dial(t.Context(), to)
 				if err == nil {
@@ -318,7 +316,7 @@ func TestAReloadedKeyStoreTakesEffect(t *testing.T) {
 	t.Parallel()
 	trusted, other := newKeys(certs.NewCA(t, "ca")), newKeys(certs.NewCA(t, "other"))
 	a, b := start(t, "", trusted), start(t, "", other)
-	wait.For(t, maxWait, "a fault", func() (string, bool) {
+	wait.For(t, wait.Timeout, "a fault", func() (string, bool) {
 		a.Send(b.address(), []byte("refused"), false)
 		return "", a.Fault(b.address()) != ""
 	})
@@ -340,7 +338,7 @@ func TestIdleStrangersAreLimitedAndKeepNoMemberOut(t *testing.T) {
 		}
 		a.deliver(b, "member", false)
 		for _, c := range idle {
-			_ = c.SetReadDeadline(time.Now().Add(maxWait))
+			_ = c.SetReadDeadline(time.Now().Add(wait.Timeout))
 			if _, err := io.ReadAll(c); err != nil {
 				t.Fatalf("a stranger's connection ends with %v", err)
 			}
@@ -371,6 +369,7 @@ func TestAMemberThatGetsNoPacketsIsNotDialedForEver(t *testing.T) {
 	a.deliver(b, "before", false)
 	a.dropUnused()
 	a.dropUnused()
-	wait.For(t, maxWait, "disconnected", func() (string, bool) { return "", b.listener.Open() == 0 })
+	wait.For(t, wait.Timeout, "disconnected",
+		func() (string, bool) { return "", b.listener.Open() == 0 })
 	a.deliver(b, "after", false)
 }
