@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/must"
 )
 
 func embed(ctx context.Context, t *testing.T, name string) *Broker {
@@ -141,27 +142,21 @@ func TestAProgramThatStopsItsBrokerIsNamedInTheLog(t *testing.T) {
 
 func TestAConnectionOpensNoMoreThanItsConnectorAllows(t *testing.T) {
 	ctx := t.Context()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	setup, err := Parse("q.xml", `<broker persistent="false"
 		xmlns="http://activemq.apache.org/schema/core" brokerName="q"><transportConnectors>
 		<transportConnector uri="tcp://127.0.0.1:0" maximumProducersAllowedPerConnection="0"
 			maximumConsumersAllowedPerConnection="1"/></transportConnectors></broker>`, Options{})
-	check(err)
+	must.OK(t, err)
 	b, err := setup.Start(ctx)
-	check(err)
-	t.Cleanup(func() { check(b.Wait()) })
+	must.OK(t, err)
+	t.Cleanup(func() { must.OK(t, b.Wait()) })
 	conn, err := client.Dial(ctx, b.URL())
-	check(err)
+	must.OK(t, err)
 	defer conn.Close(ctx)
 	s, err := conn.Session(ctx, client.AutoAck)
-	check(err)
+	must.OK(t, err)
 	first, err := s.Consumer(ctx, client.Queue("Q"))
-	check(err)
+	must.OK(t, err)
 	_, ofConsumer := s.Consumer(ctx, client.Queue("Q"))
 	_, ofProducer := s.Producer(ctx, client.Queue("Q"))
 	for what, err := range map[string]error{"Consumers": ofConsumer, "Producers": ofProducer} {
@@ -169,7 +164,7 @@ func TestAConnectionOpensNoMoreThanItsConnectorAllows(t *testing.T) {
 			t.Errorf("one more of its %s: %v", what, err)
 		}
 	}
-	check(first.Close())
+	must.OK(t, first.Close())
 	_, err = s.Consumer(ctx, client.Queue("Q"))
-	check(err)
+	must.OK(t, err)
 }

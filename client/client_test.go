@@ -13,6 +13,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -22,7 +23,7 @@ func TestCloseTakesLeaveInOrder(t *testing.T) {
 	s, _ := p.produce(c, AutoAck)
 	p.consume(s)
 	var removed []openwire.DataStructure
-	ok(t, during(t, func() error { return c.Close(bound(t)) }, func() { removed = p.goodbye() }))
+	must.OK(t, during(t, func() error { return c.Close(bound(t)) }, func() { removed = p.goodbye() }))
 	var kinds []string
 	for _, x := range removed {
 		kinds = append(kinds, openwire.TypeName(x.TypeID()))
@@ -37,7 +38,7 @@ func TestCloseTakesLeaveInOrder(t *testing.T) {
 	if _, err := c.Session(bound(t), AutoAck); !errors.Is(err, ErrClosed) {
 		t.Errorf("after Close Session gives %v", err)
 	}
-	ok(t, c.Close(bound(t)))
+	must.OK(t, c.Close(bound(t)))
 }
 
 func TestWithoutFailoverALostConnectionIsFinal(t *testing.T) {
@@ -128,7 +129,7 @@ func TestAnUnencodableCommandFailsAlone(t *testing.T) {
 	if err := q.Send(bound(t), m); !errors.As(err, &bad) {
 		t.Fatalf("send gives %v", err)
 	}
-	ok(t, during(t, func() error { return q.Send(bound(t), NewText("y")) }, func() {
+	must.OK(t, during(t, func() error { return q.Send(bound(t), NewText("y")) }, func() {
 		p.answer(expect[*openwire.Message](p))
 	}))
 }
@@ -154,19 +155,19 @@ func TestTheWindowBoundsUnconfirmedSends(t *testing.T) {
 	s := session(t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
 	var q *Producer
-	ok(t, during(t, func() (err error) {
+	must.OK(t, during(t, func() (err error) {
 		q, err = s.Producer(bound(t), Queue("Q"), Window(2))
 		return err
 	}, func() { p.answer(expect[*openwire.ProducerInfo](p)) }))
-	ok(t, q.SendAsync(bound(t), NewText("1"), nil))
-	ok(t, q.SendAsync(bound(t), NewText("2"), nil))
+	must.OK(t, q.SendAsync(bound(t), NewText("1"), nil))
+	must.OK(t, q.SendAsync(bound(t), NewText("2"), nil))
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
 	if err := q.SendAsync(ctx, NewText("3"), nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("a third message: %v", err)
 	}
 	p.answer(expect[*openwire.Message](p))
-	ok(t, q.SendAsync(bound(t), NewText("3"), nil))
+	must.OK(t, q.SendAsync(bound(t), NewText("3"), nil))
 }
 
 func TestAckRangesAreWholeInTheOrderOfDispatch(t *testing.T) {
@@ -181,11 +182,11 @@ func TestAckRangesAreWholeInTheOrderOfDispatch(t *testing.T) {
 	c.mu.Lock()
 	err := k.redeliverLocked([]*delivery{d}, time.Now()) // given up at once
 	c.mu.Unlock()
-	ok(t, err)
+	must.OK(t, err)
 	if got := p.ack(); got != "1 2-2 1" {
 		t.Fatalf("ack %s", got)
 	}
-	ok(t, must[*Message](t)(k.delivered[0].received(), nil).Ack())
+	must.OK(t, must.Get(k.delivered[0].received(), nil)(t).Ack())
 	if got := []string{p.ack(), p.ack()}; !slices.Equal(got, []string{"2 1-1 1", "2 3-3 1"}) {
 		t.Fatalf("acks %q", got)
 	}
@@ -289,8 +290,8 @@ func TestURIs(t *testing.T) {
 			t.Errorf("%s speaks Go's words: %v", c.uri, err)
 		}
 	}
-	x := must[*target](t)(parseURI("failover:(tcp://a:1,tcp://b?wireFormat.version=9)?timeout=3000" +
-		"&maxReconnectAttempts=4&jms.redeliveryPolicy.maximumRedeliveries=-1"))
+	x := must.Get(parseURI("failover:(tcp://a:1,tcp://b?wireFormat.version=9)?timeout=3000" +
+		"&maxReconnectAttempts=4&jms.redeliveryPolicy.maximumRedeliveries=-1"))(t)
 	if len(x.endpoints) != 2 || x.endpoints[1].addr != "b:61616" || x.endpoints[1].version != 9 ||
 		x.endpoints[0].hello.Host != "" || x.failover.timeout != 3*time.Second ||
 		x.failover.maxAttempts != 4 || x.settings.redelivery.Maximum != -1 {
@@ -321,9 +322,9 @@ func TestDestinations(t *testing.T) {
 	c, p := b.dialed(b.uri())
 	s := session(t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
-	d := must[*Destination](t)(ParseDestination("queue://A?consumer.priority=3" +
-		"&consumer.exclusive=true&consumer.selector=x%3D1&consumer.prefetchSize=7"))
-	ok(t, during(t, func() error { _, err := s.Consumer(bound(t), d); return err }, func() {
+	d := must.Get(ParseDestination("queue://A?consumer.priority=3" +
+		"&consumer.exclusive=true&consumer.selector=x%3D1&consumer.prefetchSize=7"))(t)
+	must.OK(t, during(t, func() error { _, err := s.Consumer(bound(t), d); return err }, func() {
 		x := expect[*openwire.ConsumerInfo](p)
 		if x.Priority != 3 || !x.Exclusive || x.Selector != "x=1" || x.PrefetchSize != 7 ||
 			x.Destination.PhysicalName != "A" {
@@ -343,12 +344,12 @@ func TestDestinations(t *testing.T) {
 func TestPropertiesKeepTheirTypes(t *testing.T) {
 	m := NewText("x")
 	for name, value := range map[string]any{"i": 5, "l": 1 << 40, "f": 1.5, "b": true, "n": nil} {
-		ok(t, m.SetProperty(name, value))
+		must.OK(t, m.SetProperty(name, value))
 	}
 	if err := m.SetProperty("bad", struct{}{}); err == nil {
 		t.Error("a struct became a property")
 	}
-	p := must[primitive.Map](t)(m.Properties())
+	p := must.Get(m.Properties())(t)
 	got := map[string]any{}
 	for _, e := range p {
 		got[e.Key] = e.Value
@@ -361,13 +362,13 @@ func TestPropertiesKeepTheirTypes(t *testing.T) {
 
 func TestMapsAndStreamsTakeIntsAsPropertiesDo(t *testing.T) {
 	body := primitive.Map{{Key: "a", Value: 5}, {Key: "in", Value: primitive.List{1 << 40, "x"}}}
-	got := must[any](t)(must[*Message](t)(NewMap(body)).Body())
+	got := must.Get(must.Get(NewMap(body))(t).Body())(t)
 	want := primitive.Map{{Key: "a", Value: int32(5)},
 		{Key: "in", Value: primitive.List{int64(1 << 40), "x"}}}
 	if !reflect.DeepEqual(got, want) || body[0].Value != 5 {
 		t.Errorf("the map is %v, want %v; it was made of %v", got, want, body)
 	}
-	got = must[any](t)(must[*Message](t)(NewStream(primitive.List{7, true})).Body())
+	got = must.Get(must.Get(NewStream(primitive.List{7, true}))(t).Body())(t)
 	if want := (primitive.List{int32(7), true}); !reflect.DeepEqual(got, want) {
 		t.Errorf("the stream is %v, want %v", got, want)
 	}

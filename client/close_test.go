@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -23,7 +24,7 @@ func handling(t *testing.T, h func(*Conn, *Session) error) (*Conn, *Session, *pe
 	s := session(t, c, AutoAck)
 	result := make(chan error, 1)
 	var id *openwire.ConsumerId
-	ok(t, during(t, func() error {
+	must.OK(t, during(t, func() error {
 		_, err := s.Consume(bound(t), Queue("q"), func(context.Context, *Message) error {
 			result <- h(c, s)
 			return nil
@@ -60,7 +61,7 @@ func TestAHandlerCannotCloseItsOwnSessionOrConnection(t *testing.T) {
 			t.Fatalf("closing the %s waits for itself", what)
 		}
 		expect[*openwire.MessageAck](p) // the connection is as it was
-		ok(t, during(t, func() error { return c.Close(bound(t)) }, func() { p.goodbye() }))
+		must.OK(t, during(t, func() error { return c.Close(bound(t)) }, func() { p.goodbye() }))
 	}
 }
 
@@ -88,8 +89,8 @@ func TestCloseKeepsItsBoundWhileAHandlerRuns(t *testing.T) {
 		}
 	}
 	close(release)
-	ok(t, <-result)
-	ok(t, c.Close(bound(t)))
+	must.OK(t, <-result)
+	must.OK(t, c.Close(bound(t)))
 	p.conn.Close()
 }
 
@@ -105,7 +106,7 @@ func TestTheErrorAndStateHandlersMayClose(t *testing.T) {
 		}
 		var p *peer
 		c := new(*Conn)
-		ok(t, during(t, func() (err error) {
+		must.OK(t, during(t, func() (err error) {
 			*c, err = Dial(bound(t), b.uri(), option)
 			return err
 		}, func() { p = b.accept(); p.welcome(false) }))
@@ -113,11 +114,11 @@ func TestTheErrorAndStateHandlersMayClose(t *testing.T) {
 		p.conn.Close() // the connection fails, which both hear of
 		select {
 		case err := <-result:
-			ok(t, err)
+			must.OK(t, err)
 		case <-time.After(wait.Timeout):
 			t.Fatalf("Close by the %s handler waits for itself", what)
 		}
-		ok(t, (*c).Close(bound(t)))
+		must.OK(t, (*c).Close(bound(t)))
 	}
 }
 
@@ -240,7 +241,7 @@ func TestAClosedProducerSendsNothing(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())
 	s, q := p.produce(c, AutoAck)
-	ok(t, q.Close(bound(t)))
+	must.OK(t, q.Close(bound(t)))
 	for what, send := range map[string]func() error{
 		"Send":          func() error { return q.Send(bound(t), NewText("x")) },
 		"Send unstored": func() error { return q.Send(bound(t), NewText("x"), NonPersistent()) },
@@ -263,7 +264,7 @@ func TestAClosedProducersMessagesAreNotResent(t *testing.T) {
 		expect[*openwire.Message](p)
 		p.conn.Close()
 		interrupted(c)
-		ok(t, q.Close(bound(t)))
+		must.OK(t, q.Close(bound(t)))
 		p = b.accept()
 		p.welcome(true)
 		expect[*openwire.SessionInfo](p)
@@ -294,7 +295,7 @@ func TestTheEndOfAConnectionIsWrittenOnceAndLast(t *testing.T) {
 	expect[*openwire.SessionInfo](p)
 	k, info := p.consume(late)
 	p.deliver(info, 2)
-	m := must[*Message](t)(k.Receive(bound(t)))
+	m := must.Get(k.Receive(bound(t)))(t)
 	close(goOn)
 	var end *openwire.RemoveInfo
 	for end == nil {
@@ -309,15 +310,15 @@ func TestTheEndOfAConnectionIsWrittenOnceAndLast(t *testing.T) {
 			t.Errorf("%s of a session that the end overtook gives %v", what, err)
 		}
 	}
-	ok(t, k.Close())
-	ok(t, late.Close(bound(t)))
+	must.OK(t, k.Close())
+	must.OK(t, late.Close(bound(t)))
 	c.mu.Lock()
-	ok(t, c.undoLocked(context.Canceled, &openwire.RemoveInfo{ObjectID: info.ConsumerID}))
+	must.OK(t, c.undoLocked(context.Canceled, &openwire.RemoveInfo{ObjectID: info.ConsumerID}))
 	c.mu.Unlock()
 	p.answer(end)
 	expect[*openwire.ShutdownInfo](p)
 	p.conn.Close()
-	ok(t, errors.Join(<-closed, <-closed))
+	must.OK(t, errors.Join(<-closed, <-closed))
 }
 
 // strict is a broker that tracks what its client has registered, and records commands for anything
@@ -482,7 +483,7 @@ func TestNoTransactionOutlivesItsSession(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())
 	s, q := p.produce(c, Transacted)
-	ok(t, q.SendAsync(bound(t), NewText("x"), nil))
+	must.OK(t, q.SendAsync(bound(t), NewText("x"), nil))
 	expect[*openwire.TransactionInfo](p)
 	first := expect[*openwire.Message](p)
 	err := during(t, func() error { return s.Close(bound(t)) }, func() {
@@ -495,7 +496,7 @@ func TestNoTransactionOutlivesItsSession(t *testing.T) {
 			c.mu.Unlock()
 			runtime.Gosched()
 		}
-		ok(t, q.Send(bound(t), NewText("y")))
+		must.OK(t, q.Send(bound(t), NewText("y")))
 		begin := expect[*openwire.TransactionInfo](p)
 		expect[*openwire.Message](p)
 		p.answer(first)
@@ -508,5 +509,5 @@ func TestNoTransactionOutlivesItsSession(t *testing.T) {
 		}
 		expect[*openwire.RemoveInfo](p)
 	})
-	ok(t, err)
+	must.OK(t, err)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 )
 
 func TestN241AClientGoesWhereItsBrokerSendsIt(t *testing.T) {
@@ -22,7 +23,7 @@ func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
 	a, b := newScript(t), newScript(t)
 	c, p := a.dialed(a.failover(""))
 	_, q := p.produce(c, AutoAck)
-	ok(t, during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
+	must.OK(t, during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
 		sent := expect[*openwire.Message](p)
 		p.write(&openwire.ConnectionControl{RebalanceConnection: true,
 			ConnectedBrokers: "ssl://h:1,?," + b.uri() + "?x=y," + a.uri()})

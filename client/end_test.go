@@ -11,6 +11,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 )
 
 // The end of the caller's context is not reported as a problem of the broker.
@@ -55,7 +56,7 @@ func TestTheEndOfTheContextIsTheErrorOfDial(t *testing.T) {
 func TestNothingIsMadeWithAnError(t *testing.T) {
 	s := newScript(t)
 	c, _ := s.dialed(s.uri())
-	session := must[*Session](t)(c.Session(bound(t), AutoAck))
+	session := must.Get(c.Session(bound(t), AutoAck))(t)
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, makes := range map[string]func() (bool, error){
@@ -110,7 +111,7 @@ func TestADurableConsumerNeedsAClientID(t *testing.T) {
 	c, p = b.dialed(b.uri() + "?jms.clientID=me")
 	s = session(t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
-	ok(t, during(t, func() error {
+	must.OK(t, during(t, func() error {
 		_, err := s.Consumer(bound(t), Topic("T"), WithDurable("sub"))
 		return err
 	}, func() { p.answer(expect[*openwire.ConsumerInfo](p)) }))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 )
 
 func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {
 	s, q := p.produce(c, Transacted)
 	_, info := p.consume(s)
 	var temp *openwire.DestinationInfo
-	ok(t, during(t, func() error { _, err := c.TempQueue(bound(t)); return err }, func() {
+	must.OK(t, during(t, func() error { _, err := c.TempQueue(bound(t)); return err }, func() {
 		temp = expect[*openwire.DestinationInfo](p)
 		p.answer(temp)
 	}))
@@ -60,7 +61,7 @@ func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {
 		}
 		p.answer(again)
 	})
-	ok(t, err)
+	must.OK(t, err)
 	if a, b := <-states, <-states; a != Interrupted || b != Resumed {
 		t.Errorf("states %v, %v", a, b)
 	}
@@ -78,7 +79,7 @@ func TestHalfAFrameIsALostConnection(t *testing.T) {
 	m.Message.SetText("torn")
 	frame := p.frame(m)
 	_, err := p.conn.Write(frame[:len(frame)/2])
-	ok(t, err)
+	must.OK(t, err)
 	p.conn.Close()
 	p = b.accept()
 	p.welcome(true)
@@ -129,7 +130,7 @@ func failedOver(t *testing.T, mode AckMode) (
 	k, info = p.consume(s)
 	p.deliver(info, 1, 2, 3)
 	for range 2 {
-		got = append(got, must[*Message](t)(k.Receive(bound(t))))
+		got = append(got, must.Get(k.Receive(bound(t)))(t))
 	}
 	p.conn.Close()
 	p = b.accept()
@@ -162,7 +163,7 @@ func TestAHeldMessageIsTakenOverAndItsAckCounts(t *testing.T) {
 	if more := texts(t, k, 2); !slices.Equal(more, []string{"4", "3"}) {
 		t.Fatalf("after the failover came %q", more)
 	}
-	ok(t, got[0].Ack())
+	must.OK(t, got[0].Ack())
 	if got := p.ack(); got != "2 4-3 4" {
 		t.Fatalf("ack %s", got)
 	}
@@ -170,7 +171,7 @@ func TestAHeldMessageIsTakenOverAndItsAckCounts(t *testing.T) {
 
 func TestAnAckBeforeTheSecondDispatchIsRemembered(t *testing.T) {
 	_, _, k, got, p, info := failedOver(t, IndividualAck)
-	ok(t, got[0].Ack())
+	must.OK(t, got[0].Ack())
 	p.deliver(info, 1, 2, 3)
 	if more := texts(t, k, 1); more[0] != "3" {
 		t.Fatalf("after the failover came %q", more)
@@ -178,7 +179,7 @@ func TestAnAckBeforeTheSecondDispatchIsRemembered(t *testing.T) {
 	if got := p.ack(); got != "2 1-1 1" {
 		t.Fatalf("ack %s", got)
 	}
-	ok(t, got[1].Ack())
+	must.OK(t, got[1].Ack())
 	if got := p.ack(); got != "4 0-2 1" {
 		t.Fatalf("ack %s", got)
 	}
@@ -194,7 +195,7 @@ func TestATransactionSurvivesWhenItsMessagesComeAgain(t *testing.T) {
 		}
 		p.answer(expect[*openwire.TransactionInfo](p))
 	})
-	ok(t, err)
+	must.OK(t, err)
 }
 
 func TestATransactionIsRolledBackWhenItsMessagesDoNotComeAgain(t *testing.T) {
@@ -229,7 +230,7 @@ func TestAPullIsAskedForAgain(t *testing.T) {
 		}
 		p.deliver(info, 1)
 	})
-	ok(t, err)
+	must.OK(t, err)
 }
 
 func TestReconnectingEndsAfterMaxReconnectAttempts(t *testing.T) {
@@ -303,7 +304,7 @@ func TestCloseWorksWhileThereIsNoConnection(t *testing.T) {
 	b.l.Close()
 	p.conn.Close()
 	waitDown(t, c)
-	ok(t, c.Close(bound(t)))
+	must.OK(t, c.Close(bound(t)))
 }
 
 func TestABrowserDoesNotOutliveItsConnection(t *testing.T) {
@@ -312,7 +313,7 @@ func TestABrowserDoesNotOutliveItsConnection(t *testing.T) {
 	s := session(t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
 	var browser *Browser
-	ok(t, during(t, func() (err error) {
+	must.OK(t, during(t, func() (err error) {
 		browser, err = s.Browser(bound(t), Queue("Q"))
 		return err
 	}, func() { p.answer(expect[*openwire.ConsumerInfo](p)) }))
@@ -330,7 +331,7 @@ func TestALostConnectionIsNotTheEndOfAQueue(t *testing.T) {
 	s := session(t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
 	var browser *Browser
-	ok(t, during(t, func() (err error) {
+	must.OK(t, during(t, func() (err error) {
 		browser, err = s.Browser(bound(t), Queue("Q"))
 		return err
 	}, func() { p.answer(expect[*openwire.ConsumerInfo](p)) }))
@@ -346,7 +347,7 @@ func TestAsyncSendsAreConfirmedAcrossAFailover(t *testing.T) {
 	_, q := p.produce(c, AutoAck)
 	var confirmed []string
 	for i := range 3 {
-		ok(t, q.SendAsync(bound(t), NewText(fmt.Sprint(i)), func(err error) {
+		must.OK(t, q.SendAsync(bound(t), NewText(fmt.Sprint(i)), func(err error) {
 			confirmed = append(confirmed, fmt.Sprint(i, err))
 		}))
 	}
@@ -368,7 +369,7 @@ func TestAsyncSendsAreConfirmedAcrossAFailover(t *testing.T) {
 		}
 		p.answer(m)
 	}
-	ok(t, q.Flush(bound(t)))
+	must.OK(t, q.Flush(bound(t)))
 	cut(c)
 	if want := []string{"1 <nil>", "0 <nil>", "2 <nil>"}; !slices.Equal(confirmed, want) {
 		t.Errorf("confirmed %q, want %q", confirmed, want)
@@ -401,7 +402,7 @@ func TestAPartialCommitsAcknowledgementsHold(t *testing.T) {
 	expect[*openwire.SessionInfo](p)
 	k, info := p.consume(s)
 	p.deliver(info, 1, 2)
-	must[*Message](t)(k.Receive(bound(t)))
+	must.Get(k.Receive(bound(t)))(t)
 	err := during(t, func() error { return s.Commit(bound(t)) }, func() {
 		for {
 			x, is := p.read().(*openwire.TransactionInfo)
@@ -416,7 +417,7 @@ func TestAPartialCommitsAcknowledgementsHold(t *testing.T) {
 	if !errors.Is(err, ErrCommittedInPart) || errors.Is(err, ErrRolledBack) {
 		t.Errorf("commit gives %v", err)
 	}
-	if m := must[*Message](t)(k.Receive(bound(t))); m.Redelivered() {
+	if m := must.Get(k.Receive(bound(t)))(t); m.Redelivered() {
 		t.Error("what was acknowledged came again")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -20,28 +21,10 @@ func bound(t testing.TB) context.Context {
 	return ctx
 }
 
-func must[T any](t testing.TB) func(T, error) T {
-	t.Helper()
-	return func(x T, err error) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return x
-	}
-}
-
-func ok(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // open dials and closes at the end of the test.
 func open(t testing.TB, uri string, opts ...Option) *Conn {
 	t.Helper()
-	c := must[*Conn](t)(Dial(bound(t), uri, opts...))
+	c := must.Get(Dial(bound(t), uri, opts...))(t)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 		defer cancel()
@@ -54,17 +37,17 @@ func open(t testing.TB, uri string, opts ...Option) *Conn {
 
 func session(t testing.TB, c *Conn, mode AckMode) *Session {
 	t.Helper()
-	return must[*Session](t)(c.Session(bound(t), mode))
+	return must.Get(c.Session(bound(t), mode))(t)
 }
 
 func producer(t testing.TB, s *Session, d *Destination, opts ...SendOption) *Producer {
 	t.Helper()
-	return must[*Producer](t)(s.Producer(bound(t), d, opts...))
+	return must.Get(s.Producer(bound(t), d, opts...))(t)
 }
 
 func consumer(t testing.TB, s *Session, d *Destination, opts ...ConsumerOption) *Consumer {
 	t.Helper()
-	return must[*Consumer](t)(s.Consumer(bound(t), d, opts...))
+	return must.Get(s.Consumer(bound(t), d, opts...))(t)
 }
 
 // texts receives n messages and returns their texts.
@@ -76,7 +59,7 @@ func texts(t testing.TB, k *Consumer, n int) []string {
 		if err != nil {
 			t.Fatalf("after %q: %v", all, err)
 		}
-		all = append(all, must[string](t)(m.Text()))
+		all = append(all, must.Get(m.Text())(t))
 	}
 	return all
 }
@@ -84,7 +67,7 @@ func texts(t testing.TB, k *Consumer, n int) []string {
 func send(t testing.TB, p *Producer, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		ok(t, p.Send(bound(t), NewText(text)))
+		must.OK(t, p.Send(bound(t), NewText(text)))
 	}
 }
 

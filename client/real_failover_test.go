@@ -9,6 +9,7 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -42,7 +43,7 @@ func playFailover(t *testing.T, kind broker.Kind) {
 		send(t, p, "before")
 		b.Kill9()
 		err := during(t, func() error { return p.Send(bound(t), NewText("after")) }, b.Restart)
-		ok(t, err)
+		must.OK(t, err)
 		k := consumer(t, s, Queue("CRASH"))
 		if got := texts(t, k, 2); got[0] != "before" || got[1] != "after" {
 			t.Fatal(got)
@@ -58,11 +59,11 @@ func interrupt(t *testing.T, b *broker.Broker, link *proxy.Proxy, queue string) 
 		return
 	}
 	link.Cut()
-	r := must[*Requester](t)(open(t, b.URL()).Requester(bound(t)))
+	r := must.Get(open(t, b.URL()).Requester(bound(t)))(t)
 	statistics := Queue("ActiveMQ.Statistics.Destination." + queue)
 	wait.For(t, wait.Timeout, "without consumers", func() (string, bool) {
-		answer := must[*Message](t)(r.Do(bound(t), statistics, NewText("")))
-		count, _ := must[any](t)(answer.Body()).(primitive.Map).Get("consumerCount")
+		answer := must.Get(r.Do(bound(t), statistics, NewText("")))(t)
+		count, _ := must.Get(answer.Body())(t).(primitive.Map).Get("consumerCount")
 		return fmt.Sprint(count), count == int64(0)
 	})
 	link.Heal()
@@ -97,7 +98,7 @@ func exactlyOnce(t *testing.T, uri string, interrupt func()) {
 			}
 		}
 	})
-	ok(t, err)
+	must.OK(t, err)
 	select {
 	case err := <-refused:
 		t.Error(err)
@@ -126,8 +127,8 @@ func transactions(t *testing.T, uri string, interrupt func()) {
 			if errors.Is(err, context.DeadlineExceeded) {
 				break
 			}
-			ok(t, err)
-			send(t, to, must[string](t)(m.Text()))
+			must.OK(t, err)
+			send(t, to, must.Get(m.Text())(t))
 		}
 		if batch%4 == 1 {
 			interrupt()
@@ -159,10 +160,10 @@ func requestsAfterBreak(t *testing.T, uri string, interrupt func()) {
 		}
 		return answers.Reply(ctx, m, NewText(text+"!"))
 	})
-	ok(t, err)
-	r := must[*Requester](t)(open(t, uri).Requester(bound(t)))
+	must.OK(t, err)
+	r := must.Get(open(t, uri).Requester(bound(t)))(t)
 	for range 3 {
-		m := must[*Message](t)(r.Do(bound(t), Queue("ASK"), NewText("x")))
+		m := must.Get(r.Do(bound(t), Queue("ASK"), NewText("x")))(t)
 		if text, _ := m.Text(); text != "x!" {
 			t.Fatalf("the reply is %s", text)
 		}

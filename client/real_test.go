@@ -12,6 +12,7 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -85,17 +86,17 @@ func bodiesArrive(t *testing.T, uri, name string) {
 	body := primitive.Map{{Key: "n", Value: int32(5)}, {Key: "s", Value: "ü\x00\U0001F600"}}
 	list := primitive.List{true, int64(1 << 40), "x", []byte{1, 2}}
 	for i, m := range []*Message{
-		NewText("grüße \U0001F600"), NewBytes([]byte{0, 1, 255}), must[*Message](t)(NewMap(body)),
-		must[*Message](t)(NewStream(list)), NewEmpty(),
+		NewText("grüße \U0001F600"), NewBytes([]byte{0, 1, 255}), must.Get(NewMap(body))(t),
+		must.Get(NewStream(list))(t), NewEmpty(),
 		{},
 	} {
 		m.CorrelationID, m.Type, m.GroupID, m.GroupSequence = "c", "t", "g", int32(i+1)
 		m.ReplyTo = Topic("answers")
-		ok(t, m.SetProperty("i", i))
-		want := must[any](t)(m.Body())
-		ok(t, p.Send(bound(t), m))
-		got := must[*Message](t)(k.Receive(bound(t)))
-		if have := must[any](t)(got.Body()); !reflect.DeepEqual(have, want) {
+		must.OK(t, m.SetProperty("i", i))
+		want := must.Get(m.Body())(t)
+		must.OK(t, p.Send(bound(t), m))
+		got := must.Get(k.Receive(bound(t)))(t)
+		if have := must.Get(got.Body())(t); !reflect.DeepEqual(have, want) {
 			t.Errorf("body %v, want %v", have, want)
 		}
 		if n, _ := got.Property("i"); n != int32(i) {
@@ -117,7 +118,7 @@ func autoAckConsumes(t *testing.T, uri, name string) {
 	if got := texts(t, k, 2); !slices.Equal(got, []string{"a", "b"}) {
 		t.Fatal(got)
 	}
-	ok(t, k.Close())
+	must.OK(t, k.Close())
 	if got := texts(t, consumer(t, s, Queue(name)), 1); got[0] != "c" {
 		t.Fatal(got)
 	}
@@ -133,15 +134,15 @@ func clientAckExtends(t *testing.T, uri, name string) {
 	}
 	k := consumer(t, s, Queue(name), WithPrefetchSize(4))
 	texts(t, k, 20)
-	ok(t, s.Recover())
-	first := must[*Message](t)(k.Receive(bound(t)))
+	must.OK(t, s.Recover())
+	first := must.Get(k.Receive(bound(t)))(t)
 	if text, _ := first.Text(); text != "0" || first.DeliveryCount != 2 {
 		t.Fatalf("after Recover came %s, delivery %d", text, first.DeliveryCount)
 	}
 	texts(t, k, 48)
-	last := must[*Message](t)(k.Receive(bound(t)))
-	ok(t, last.Ack())
-	ok(t, k.Close())
+	last := must.Get(k.Receive(bound(t)))(t)
+	must.OK(t, last.Ack())
+	must.OK(t, k.Close())
 	none(t, consumer(t, s, Queue(name)), 300*time.Millisecond)
 	if err := asked.Load(); err != nil {
 		t.Fatal(err)
@@ -153,12 +154,12 @@ func individualAck(t *testing.T, uri, name string) {
 	send(t, producer(t, s, Queue(name)), "a", "b", "c")
 	k := consumer(t, s, Queue(name))
 	for range 3 {
-		m := must[*Message](t)(k.Receive(bound(t)))
+		m := must.Get(k.Receive(bound(t)))(t)
 		if text, _ := m.Text(); text == "b" {
-			ok(t, m.Ack())
+			must.OK(t, m.Ack())
 		}
 	}
-	ok(t, k.Close())
+	must.OK(t, k.Close())
 	if got := texts(t, consumer(t, s, Queue(name)), 2); !slices.Equal(got, []string{"a", "c"}) {
 		t.Fatal(got)
 	}
@@ -172,7 +173,7 @@ func dupsOK(t *testing.T, uri, name string) {
 	}
 	k := consumer(t, s, Queue(name), WithPrefetchSize(10))
 	texts(t, k, 23)
-	ok(t, k.Close())
+	must.OK(t, k.Close())
 	if got := texts(t, consumer(t, s, Queue(name)), 2); !slices.Equal(got, []string{"23", "24"}) {
 		t.Fatal(got)
 	}
@@ -184,22 +185,22 @@ func commitRollback(t *testing.T, uri, name string) {
 	p := producer(t, s, Queue(name))
 	k := consumer(t, s, Queue(name), WithPrefetchSize(2))
 	send(t, p, "lost")
-	ok(t, s.Rollback(bound(t)))
+	must.OK(t, s.Rollback(bound(t)))
 	send(t, p, "a", "b", "c", "d")
-	ok(t, s.Commit(bound(t)))
+	must.OK(t, s.Commit(bound(t)))
 	if got := texts(t, k, 3); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Fatal(got)
 	}
-	ok(t, s.Rollback(bound(t)))
-	m := must[*Message](t)(k.Receive(bound(t)))
+	must.OK(t, s.Rollback(bound(t)))
+	m := must.Get(k.Receive(bound(t)))(t)
 	if text, _ := m.Text(); text != "a" || m.DeliveryCount != 2 {
 		t.Fatalf("after the rollback came %s, delivery %d", text, m.DeliveryCount)
 	}
 	texts(t, k, 1)
-	ok(t, s.Commit(bound(t)))
+	must.OK(t, s.Commit(bound(t)))
 	texts(t, k, 1)
-	ok(t, k.Close()) // stays until the commit
-	ok(t, s.Commit(bound(t)))
+	must.OK(t, k.Close()) // stays until the commit
+	must.OK(t, s.Commit(bound(t)))
 	other := session(t, c, AutoAck)
 	if got := texts(t, consumer(t, other, Queue(name)), 1); got[0] != "d" {
 		t.Fatal(got)
@@ -211,21 +212,21 @@ func poison(t *testing.T, uri, name string) {
 	c := open(t, uri, WithRedelivery(Redelivery{Maximum: 2, Initial: time.Millisecond}))
 	s := session(t, c, Transacted)
 	send(t, producer(t, s, Queue(name)), "bad", "good")
-	ok(t, s.Commit(bound(t)))
+	must.OK(t, s.Commit(bound(t)))
 	k := consumer(t, s, Queue(name))
 	for i := 1; i <= 3; i++ {
-		m := must[*Message](t)(k.Receive(bound(t)))
+		m := must.Get(k.Receive(bound(t)))(t)
 		if text, _ := m.Text(); text != "bad" || m.DeliveryCount != i {
 			t.Fatalf("delivery %d: %s, count %d", i, text, m.DeliveryCount)
 		}
-		ok(t, s.Rollback(bound(t)))
+		must.OK(t, s.Rollback(bound(t)))
 	}
 	if got := texts(t, k, 1); got[0] != "good" {
 		t.Fatal(got)
 	}
-	ok(t, s.Commit(bound(t)))
+	must.OK(t, s.Commit(bound(t)))
 	dead := consumer(t, session(t, c, AutoAck), Queue("ActiveMQ.DLQ"))
-	m := must[*Message](t)(dead.Receive(bound(t)))
+	m := must.Get(dead.Receive(bound(t)))(t)
 	cause, _ := m.Property("dlqDeliveryFailureCause")
 	if text, _ := m.Text(); text != "bad" || cause == nil {
 		t.Fatalf("in the dead letter queue is %s, cause %v", text, cause)
@@ -250,7 +251,7 @@ func handlerRedelivers(t *testing.T, uri, name string) {
 			}
 			return m.Ack()
 		})
-		ok(t, err)
+		must.OK(t, err)
 		last := map[string]bool{}
 		for !last["a3"] || !last["b1"] && !last["b2"] && !last["b3"] {
 			select {
@@ -263,8 +264,8 @@ func handlerRedelivers(t *testing.T, uri, name string) {
 		if !last["a1"] || !last["a2"] {
 			t.Errorf("%v: saw %v", mode, last)
 		}
-		ok(t, k.Close())
-		ok(t, s.Close(bound(t)))
+		must.OK(t, k.Close())
+		must.OK(t, s.Close(bound(t)))
 		none(t, consumer(t, session(t, c, AutoAck), d), 100*time.Millisecond)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -28,14 +29,14 @@ func pulling(t *testing.T, uri, name string) {
 	// ActiveMQ may answer that there is nothing while it brings what was sent to its consumers.
 	wait.For(t, wait.Timeout, "a message that is pulled", func() (string, bool) {
 		m, err := k.ReceiveNoWait(bound(t))
-		ok(t, err)
+		must.OK(t, err)
 		return "nothing is pulled", m != nil
 	})
 	if got := texts(t, k, 1); got[0] != "b" {
 		t.Fatal(got)
 	}
 	// ActiveMQ may have given it to a pull that had ended without any.
-	ok(t, k.Close())
+	must.OK(t, k.Close())
 	if got := texts(t, consumer(t, s, Queue(name)), 1); got[0] != "c" {
 		t.Fatal(got)
 	}
@@ -46,14 +47,14 @@ func selectors(t *testing.T, uri, name string) {
 	p := producer(t, s, Queue(name))
 	red := consumer(t, s, Queue(name), WithSelector("color = 'red'"), WithPriority(3))
 	m := NewText("r")
-	ok(t, m.SetProperty("color", "red"))
-	ok(t, p.Send(bound(t), m))
+	must.OK(t, m.SetProperty("color", "red"))
+	must.OK(t, p.Send(bound(t), m))
 	send(t, p, "other")
 	if got := texts(t, red, 1); got[0] != "r" {
 		t.Fatal(got)
 	}
 	none(t, red, 100*time.Millisecond)
-	ok(t, red.Close())
+	must.OK(t, red.Close())
 	first := consumer(t, s, Queue(name), WithExclusive())
 	second := consumer(t, s, Queue(name))
 	send(t, p, "x")
@@ -70,16 +71,16 @@ func durable(t *testing.T, uri, name string) {
 	c := open(t, uri, WithClientID(name))
 	s := session(t, c, AutoAck)
 	k, err := s.Consumer(bound(t), Topic(name), WithDurable("sub"))
-	ok(t, err)
-	ok(t, k.Close())
+	must.OK(t, err)
+	must.OK(t, k.Close())
 	send(t, producer(t, s, Topic(name)), "while away")
 	k = consumer(t, s, Topic(name), WithDurable("sub"))
 	texts(t, k, 1)
 	if err := c.Unsubscribe(bound(t), "sub"); err == nil {
 		t.Fatal("a subscription in use was deleted")
 	}
-	ok(t, k.Close())
-	ok(t, c.Unsubscribe(bound(t), "sub"))
+	must.OK(t, k.Close())
+	must.OK(t, c.Unsubscribe(bound(t), "sub"))
 	if err := c.Unsubscribe(bound(t), "sub"); err == nil {
 		t.Fatal("a deleted subscription was deleted again")
 	}
@@ -102,14 +103,14 @@ func browse(t *testing.T, uri, name string) {
 		send(t, p, fmt.Sprint(i))
 	}
 	b, err := s.Browser(bound(t), Queue(name), WithPrefetchSize(4))
-	ok(t, err)
+	must.OK(t, err)
 	n := 0
 	for {
 		m, err := b.Next(bound(t))
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		ok(t, err)
+		must.OK(t, err)
 		if text, _ := m.Text(); text != fmt.Sprint(n) {
 			t.Fatalf("message %d is %s", n, text)
 		}
@@ -118,7 +119,7 @@ func browse(t *testing.T, uri, name string) {
 	if n != 30 {
 		t.Fatalf("saw %d of 30", n)
 	}
-	ok(t, b.Close())
+	must.OK(t, b.Close())
 	if got := texts(t, consumer(t, s, Queue(name)), 30); got[29] != "29" {
 		t.Fatal(got)
 	}
@@ -134,15 +135,15 @@ func requestReply(t *testing.T, uri, name string) {
 		}
 		return answers.Reply(ctx, m, NewText(text+"!"), NonPersistent())
 	})
-	ok(t, err)
-	r := must[*Requester](t)(open(t, uri).Requester(bound(t)))
+	must.OK(t, err)
+	r := must.Get(open(t, uri).Requester(bound(t)))(t)
 	for _, text := range []string{"a", "b"} {
-		m := must[*Message](t)(r.Do(bound(t), Queue(name), NewText(text)))
+		m := must.Get(r.Do(bound(t), Queue(name), NewText(text)))(t)
 		if got, _ := m.Text(); got != text+"!" {
 			t.Fatalf("the reply to %s is %s", text, got)
 		}
 	}
-	ok(t, r.Close(bound(t)))
+	must.OK(t, r.Close(bound(t)))
 }
 
 func advisories(t *testing.T, uri, name string) {
@@ -150,7 +151,7 @@ func advisories(t *testing.T, uri, name string) {
 	s := session(t, c, AutoAck)
 	watch := consumer(t, s, AdvisoryConsumer.For(Queue(name)))
 	k := consumer(t, s, Queue(name))
-	m := must[*Message](t)(watch.Receive(bound(t)))
+	m := must.Get(watch.Receive(bound(t)))(t)
 	info, _ := m.Structure().(*openwire.ConsumerInfo)
 	if info == nil || info.Destination.PhysicalName != name || !IsAdvisory(m.Destination) {
 		t.Fatalf("the advisory is about %v", m.Structure())
@@ -158,8 +159,8 @@ func advisories(t *testing.T, uri, name string) {
 	if n, _ := m.Property("consumerCount"); n != int32(1) {
 		t.Fatalf("consumerCount = %v", n)
 	}
-	ok(t, k.Close())
-	m = must[*Message](t)(watch.Receive(bound(t)))
+	must.OK(t, k.Close())
+	m = must.Get(watch.Receive(bound(t)))(t)
 	if _, is := m.Structure().(*openwire.RemoveInfo); !is {
 		t.Fatalf("the advisory is about %v", m.Structure())
 	}
@@ -170,14 +171,14 @@ func asyncWindow(t *testing.T, uri, name string) {
 	p := producer(t, s, Queue(name), Window(8))
 	var confirmed atomic.Int64
 	for i := range 200 {
-		ok(t, p.SendAsync(bound(t), NewText(fmt.Sprint(i)), func(err error) {
+		must.OK(t, p.SendAsync(bound(t), NewText(fmt.Sprint(i)), func(err error) {
 			if err == nil {
 				confirmed.Add(1)
 			}
 		}))
 	}
-	ok(t, p.Flush(bound(t)))
-	ok(t, p.Close(bound(t)))
+	must.OK(t, p.Flush(bound(t)))
+	must.OK(t, p.Close(bound(t)))
 	if got := texts(t, consumer(t, s, Queue(name)), 200); got[199] != "199" {
 		t.Fatal(got)
 	}
@@ -235,7 +236,7 @@ func timeToLive(t *testing.T, uri, name string) {
 	s := session(t, open(t, uri), AutoAck)
 	k := consumer(t, s, Queue(name)) // prefetches the message, so that it expires in the client
 	p := producer(t, s, Queue(name))
-	ok(t, p.Send(bound(t), NewText("short"), TTL(50*time.Millisecond)))
+	must.OK(t, p.Send(bound(t), NewText("short"), TTL(50*time.Millisecond)))
 	timer := time.NewTimer(150 * time.Millisecond)
 	<-timer.C
 	send(t, p, "long")
@@ -254,14 +255,14 @@ func refusals(t *testing.T, uri, name string) {
 	if !errors.As(err, &refused) || !refused.is("InvalidClientIDException") {
 		t.Fatalf("a client id in use gives %v", err)
 	}
-	temp := must[*Destination](t)(c.TempQueue(bound(t)))
-	ok(t, c.DeleteTemp(bound(t), temp))
+	temp := must.Get(c.TempQueue(bound(t)))(t)
+	must.OK(t, c.DeleteTemp(bound(t), temp))
 	p := producer(t, session(t, c, AutoAck), nil)
 	if err := p.Send(bound(t), NewText("x"), To(temp)); !errors.As(err, &refused) {
 		t.Fatalf("sending to a deleted temporary queue gives %v", err)
 	}
-	ok(t, c.AddDestination(bound(t), Queue(name)))
-	ok(t, c.RemoveDestination(bound(t), Queue(name)))
+	must.OK(t, c.AddDestination(bound(t), Queue(name)))
+	must.OK(t, c.RemoveDestination(bound(t), Queue(name)))
 }
 
 func countersAfterClose(t *testing.T, uri, name string) {
@@ -269,10 +270,10 @@ func countersAfterClose(t *testing.T, uri, name string) {
 	send(t, producer(t, s, Queue(name)), "m0", "m1", "m2", "m3")
 	k := consumer(t, s, Queue(name))
 	texts(t, k, 2)
-	ok(t, k.Close())
+	must.OK(t, k.Close())
 	k = consumer(t, s, Queue(name))
 	for i, want := range []int{2, 2, 1, 1} {
-		if m := must[*Message](t)(k.Receive(bound(t))); m.DeliveryCount != want {
+		if m := must.Get(k.Receive(bound(t)))(t); m.DeliveryCount != want {
 			t.Errorf("m%d comes with delivery count %d, want %d", i, m.DeliveryCount, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -21,7 +22,7 @@ type script struct {
 func newScript(t testing.TB) *script {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	ok(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { l.Close() })
 	return &script{t, l}
 }
@@ -41,30 +42,30 @@ type peer struct {
 // accept takes the next connection and exchanges hellos.
 func (s *script) accept(change ...func(*openwire.HelloOptions)) *peer {
 	s.t.Helper()
-	ok(s.t, s.l.(*net.TCPListener).SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(s.t, s.l.(*net.TCPListener).SetDeadline(time.Now().Add(wait.Timeout)))
 	conn, err := s.l.Accept()
-	ok(s.t, err)
+	must.OK(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
-	ok(s.t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(s.t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
 	options := openwire.DefaultHelloOptions()
 	for _, f := range change {
 		f(&options)
 	}
 	hello, err := openwire.NewHello(openwire.MaxVersion, options)
-	ok(s.t, err)
+	must.OK(s.t, err)
 	out, err := hello.AppendFrame(nil)
-	ok(s.t, err)
+	must.OK(s.t, err)
 	_, err = conn.Write(out)
-	ok(s.t, err)
+	must.OK(s.t, err)
 	p := &peer{s.t, &link{conn: conn}}
 	p.frames = openwire.NewFrameReader(conn)
 	batch, err := p.frames.ReadBatch()
-	ok(s.t, err)
+	must.OK(s.t, err)
 	theirs, err := openwire.DecodeHello(batch[0])
-	ok(s.t, err)
+	must.OK(s.t, err)
 	p.batch = batch[1:]
 	format, err := openwire.Negotiate(hello, theirs)
-	ok(s.t, err)
+	must.OK(s.t, err)
 	p.frames.SetLimit(0)
 	p.enc, p.dec = openwire.NewEncoder(format), openwire.NewDecoder(format)
 	return p
@@ -75,7 +76,7 @@ func (p *peer) read() openwire.Command {
 	p.t.Helper()
 	for {
 		x, err := p.next()
-		ok(p.t, err)
+		must.OK(p.t, err)
 		if _, alive := x.(*openwire.KeepAliveInfo); !alive {
 			return x.(openwire.Command)
 		}
@@ -97,7 +98,7 @@ func expect[T openwire.Command](p *peer) T {
 func (p *peer) frame(cmd openwire.Command) []byte {
 	p.t.Helper()
 	out, err := p.enc.Append(nil, cmd)
-	ok(p.t, err)
+	must.OK(p.t, err)
 	return out
 }
 
@@ -105,7 +106,7 @@ func (p *peer) write(cmds ...openwire.Command) {
 	p.t.Helper()
 	for _, cmd := range cmds {
 		_, err := p.conn.Write(p.frame(cmd))
-		ok(p.t, err)
+		must.OK(p.t, err)
 	}
 }
 
@@ -206,7 +207,7 @@ func (s *script) dialed(uri string, opts ...Option) (*Conn, *peer) {
 	if over := strings.HasPrefix(uri, "failover:"); info.FaultTolerant != over {
 		s.t.Errorf("faultTolerant is %t, over failover is %t", info.FaultTolerant, over)
 	}
-	ok(s.t, r.err)
+	must.OK(s.t, r.err)
 	s.t.Cleanup(func() { cut(r.conn) })
 	return r.conn, p
 }
@@ -240,7 +241,7 @@ func (p *peer) produce(c *Conn, mode AckMode) (*Session, *Producer) {
 	s := session(p.t, c, mode)
 	expect[*openwire.SessionInfo](p)
 	var made *Producer
-	ok(p.t, during(p.t, func() (err error) {
+	must.OK(p.t, during(p.t, func() (err error) {
 		made, err = s.Producer(bound(p.t), Queue("Q"))
 		return err
 	}, func() { p.answer(expect[*openwire.ProducerInfo](p)) }))
@@ -272,7 +273,7 @@ func (p *peer) busy(s *Session) (k *Consumer, info *openwire.ConsumerInfo, goOn 
 // making starts the creation of a consumer.
 func (p *peer) making(f func() (*Consumer, error)) (made *Consumer, info *openwire.ConsumerInfo) {
 	p.t.Helper()
-	ok(p.t, during(p.t, func() (err error) {
+	must.OK(p.t, during(p.t, func() (err error) {
 		made, err = f()
 		return err
 	}, func() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 )
 
 // A consumer that is closed as slow reports the last message that the program saw, and its session
@@ -76,7 +77,7 @@ func TestATransactionOfASlowConsumerRollsBack(t *testing.T) {
 		p.deliver(info, 1, 2)
 		texts(t, k, 2)
 		if sends {
-			ok(t, q.Send(bound(t), NewText("x")))
+			must.OK(t, q.Send(bound(t), NewText("x")))
 			expect[*openwire.TransactionInfo](p)
 			expect[*openwire.Message](p)
 		}
@@ -99,6 +100,6 @@ func TestATransactionOfASlowConsumerRollsBack(t *testing.T) {
 		if !errors.Is(err, ErrRolledBack) {
 			t.Errorf("commit with sends %t gives %v", sends, err)
 		}
-		ok(t, s.Commit(bound(t))) // of nothing
+		must.OK(t, s.Commit(bound(t))) // of nothing
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/openwire"
+	"hopwire/test/must"
 )
 
 // interrupted waits until the connection has no link.
@@ -35,7 +36,7 @@ func (p *peer) windowed(c *Conn) *Producer {
 	s := session(p.t, c, AutoAck)
 	expect[*openwire.SessionInfo](p)
 	var made *Producer
-	ok(p.t, during(p.t, func() (err error) {
+	must.OK(p.t, during(p.t, func() (err error) {
 		made, err = s.Producer(bound(p.t), Queue("Q"), WindowBytes(1000), NonPersistent())
 		return err
 	}, func() { p.answer(expect[*openwire.ProducerInfo](p)) }))
@@ -58,7 +59,7 @@ func TestASendThatFailedLeavesTheWindowAsItWas(t *testing.T) {
 	expect[*openwire.SessionInfo](q)
 	expect[*openwire.ProducerInfo](q)
 	q.answer(made.info)
-	ok(t, made.Send(bound(t), NewText("x")))
+	must.OK(t, made.Send(bound(t), NewText("x")))
 	if m := expect[*openwire.Message](q); m.MessageID.ProducerSequenceID != 4 {
 		t.Errorf("it is message %v", m.MessageID)
 	}
@@ -72,12 +73,12 @@ func TestAnErrorHandlerMayCloseWhatWaitsForConfirmations(t *testing.T) {
 	c, p := s.dialed(s.uri(), WithErrorHandler(func(error) { closed <- c.Close(bound(t)) }))
 	_, made := p.produce(c, AutoAck)
 	told := make(chan struct{})
-	ok(t, made.SendAsync(bound(t), NewText("x"), func(error) { close(told) }))
+	must.OK(t, made.SendAsync(bound(t), NewText("x"), func(error) { close(told) }))
 	m := expect[*openwire.Message](p)
 	p.write(&openwire.ConnectionError{Exception: &openwire.Throwable{Class: "c", Message: "m"}},
 		&openwire.Response{CorrelationID: m.CommandID})
 	p.goodbye()
-	ok(t, <-closed)
+	must.OK(t, <-closed)
 	<-told
 }
 
@@ -103,7 +104,7 @@ func TestAReceiveBesideAHandlerDoesNotHideTheHandler(t *testing.T) {
 	}
 	p.read() // the consumer
 	p.read() // the session
-	ok(t, <-closed)
+	must.OK(t, <-closed)
 }
 
 // If the program stops waiting for a request, its result is removed at the broker at once.

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -140,13 +141,6 @@ func (s *scene) advised(b *filed) {
 	})
 }
 
-func (s *scene) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 func receive(t *testing.T, k *client.Consumer) *client.Message {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
@@ -225,7 +219,7 @@ var brokerFixes = []fixCase{
 		a.put("Q", "m")
 		s.advised(a)
 		link.Heal()
-		s.must(a.StartConnector(s.t.Context(), "ab"))
+		must.OK(s.t, a.StartConnector(s.t.Context(), "ab"))
 		receive(s.t, b.consume("Q"))
 	})},
 	{message.SameName, "give each broker its own brokerName", onBrokers(func(s *scene) {
@@ -250,10 +244,10 @@ var brokerFixes = []fixCase{
 		ctx, a := s.t.Context(), startFiled(s.t, "a", "")
 		session := a.session(client.AutoAck)
 		_, err := session.Consumer(ctx, client.Queue("Q"), client.WithNoLocal())
-		s.must(err)
+		must.OK(s.t, err)
 		p, err := session.Producer(ctx, client.Queue("Q"))
-		s.must(err)
-		s.must(p.Send(ctx, client.NewText("m")))
+		must.OK(s.t, err)
+		must.OK(s.t, p.Send(ctx, client.NewText("m")))
 		s.advised(a)
 		receive(s.t, a.consume("Q"))
 	})},
@@ -284,14 +278,14 @@ var brokerFixes = []fixCase{
 		a.put("Q", "m")
 		session := a.session(client.AutoAck)
 		other, err := session.Consumer(ctx, client.Queue("other"))
-		s.must(err)
+		must.OK(s.t, err)
 		if _, err := session.Consumer(ctx, client.Queue("Q")); err == nil {
 			s.t.Fatal("a second consumer is accepted")
 		}
 		s.advised(a)
-		s.must(other.Close())
+		must.OK(s.t, other.Close())
 		k, err := session.Consumer(ctx, client.Queue("Q"))
-		s.must(err)
+		must.OK(s.t, err)
 		receive(s.t, k)
 	})},
 	{message.LinkStolen, "give each application its own client id", onBrokers(func(s *scene) {
@@ -302,7 +296,7 @@ var brokerFixes = []fixCase{
 		s.advised(a)
 		k, err := a.session(client.AutoAck, client.WithClientID("one")).Consumer(s.t.Context(),
 			client.Queue("Q"))
-		s.must(err)
+		must.OK(s.t, err)
 		a.session(client.AutoAck, client.WithClientID("two"))
 		a.put("Q", "m")
 		receive(s.t, k)
@@ -340,12 +334,12 @@ func (s *scene) stopped(duplex bool) {
 	b := startFiled(s.t, "b", "")
 	a := startFiled(s.t, "a", connectorTo(b.url(), fmt.Sprintf(`name="ab" duplex="%t"`, duplex), ""))
 	b.shows(`"[a b a`, b.outline) // b must know of a to miss it
-	s.must(a.StopConnector(ctx, "ab"))
+	must.OK(s.t, a.StopConnector(ctx, "ab"))
 	a.put("Q", "m")
 	k := b.consume("Q")
 	s.advised(b)
 	b.shows(`"unanswered":[{"broker":"a","why":"its bridge with b is down"}]`, b.locate("Q"))
-	s.must(a.StartConnector(ctx, "ab"))
+	must.OK(s.t, a.StartConnector(ctx, "ab"))
 	receive(s.t, k)
 }
 
@@ -354,10 +348,10 @@ func (s *scene) poison(a *filed) {
 	ctx := s.t.Context()
 	session := a.session(client.Transacted, client.WithRedelivery(client.Redelivery{}))
 	k, err := session.Consumer(ctx, client.Queue("Q"))
-	s.must(err)
+	must.OK(s.t, err)
 	_, err = a.Send(manage.WithOperator(ctx, "alice"), operate.SendRequest{Destination: "Q",
 		NonPersistent: true})
-	s.must(err)
+	must.OK(s.t, err)
 	receive(s.t, k)
-	s.must(session.Rollback(ctx))
+	must.OK(s.t, session.Rollback(ctx))
 }

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/test/must"
 )
 
 // These cases of TestFollowingTheFixOfEachReasonCodeMakesMessagesFlow need a message that cannot be
@@ -28,13 +29,13 @@ func (s *scene) damaged() {
 	ctx, a := s.t.Context(), startFiled(s.t, "a", "")
 	session := a.session(client.Transacted)
 	p, err := session.Producer(ctx, client.Queue("Q"))
-	s.must(err)
+	must.OK(s.t, err)
 	for range sent {
 		body := make([]byte, 4000)
 		_, _ = rand.Read(body) // it never fails
-		s.must(p.Send(ctx, client.NewBytes(body)))
+		must.OK(s.t, p.Send(ctx, client.NewBytes(body)))
 	}
-	s.must(session.Commit(ctx))
+	must.OK(s.t, session.Commit(ctx))
 	a.restart() // a start brings the log of the last run into a table
 	end(s.t, a.Broker)
 	s.damageLargestTable(a.DataFolder())
@@ -45,12 +46,12 @@ func (s *scene) damaged() {
 	end(s.t, a.Broker)
 	setup, err := Load(filepath.Join(a.dir, "activemq.xml"),
 		Options{Log: slog.New(slog.DiscardHandler)})
-	s.must(err)
+	must.OK(s.t, err)
 	_, err = setup.Repair(ctx)
-	s.must(err)
+	must.OK(s.t, err)
 	a.restart()
 	x, err := a.Explain(ctx, "Q", "")
-	s.must(err)
+	must.OK(s.t, err)
 	if n := x.Destination.Size; n < sent/2 || n >= sent {
 		s.t.Errorf("%d of %d messages are left", n, sent)
 	}
@@ -62,12 +63,12 @@ func (s *scene) damaged() {
 
 func (s *scene) damageLargestTable(dir string) {
 	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))
-	s.must(err)
+	must.OK(s.t, err)
 	var name string
 	var largest []byte
 	for _, table := range tables {
 		data, err := os.ReadFile(table)
-		s.must(err)
+		must.OK(s.t, err)
 		if len(data) > len(largest) {
 			name, largest = table, data
 		}
@@ -76,7 +77,7 @@ func (s *scene) damageLargestTable(dir string) {
 		s.t.Fatalf("the largest of %q has %d bytes", tables, len(largest))
 	}
 	largest[len(largest)/2] ^= 0x55
-	s.must(os.WriteFile(name, largest, 0o600))
+	must.OK(s.t, os.WriteFile(name, largest, 0o600))
 }
 
 func (s *scene) longHeader() {

@@ -20,6 +20,7 @@ import (
 	"hopwire/internal/manage/operate"
 	benchload "hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -195,29 +196,24 @@ func withQueues(t testing.TB, queues, every int) *Broker {
 	ctx := t.Context()
 	b, err := Embed(context.WithoutCancel(ctx), "b",
 		Options{NoHistory: true, Log: slog.New(slog.DiscardHandler)})
-	check := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	check(err)
-	t.Cleanup(func() { b.Stop(); check(b.Wait()) })
+	must.OK(t, err)
+	t.Cleanup(func() { b.Stop(); must.OK(t, b.Wait()) })
 	conn, err := client.Dial(ctx, "tcp://inside", client.WithDialer(b.Dial))
-	check(err)
+	must.OK(t, err)
 	s, err := conn.Session(ctx, client.AutoAck)
-	check(err)
+	must.OK(t, err)
 	for i := range queues {
 		name := fmt.Sprint("q", i)
 		if i%every != 0 {
-			check(b.Create(ctx, name))
+			must.OK(t, b.Create(ctx, name))
 			continue
 		}
 		p, err := s.Producer(ctx, client.Queue(name))
-		check(err)
-		check(p.Send(ctx, client.NewText("x")))
-		check(p.Close(ctx))
+		must.OK(t, err)
+		must.OK(t, p.Send(ctx, client.NewText("x")))
+		must.OK(t, p.Close(ctx))
 	}
-	check(conn.Close(ctx))
+	must.OK(t, conn.Close(ctx))
 	return b
 }
 

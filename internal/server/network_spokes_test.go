@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/server/spokes"
+	"hopwire/test/must"
 )
 
 func TestASpokeThatHasStoppedStaysOnTheMapWhileMessagesWaitForIt(t *testing.T) {
@@ -44,7 +45,7 @@ func TestAFinishedDrainIsNoMissingPeer(t *testing.T) {
 	t.Parallel()
 	old, b := startLinked(t, "old", "", Options{}), startLinked(t, "b", "", Options{})
 	d, err := drain.Open(t.Context(), drain.Login{URL: old.url()}, drain.Login{URL: b.url()}, nil)
-	noError(t, err)
+	must.OK(t, err)
 	d.Close()
 	b.shows(`"connections":0,`, func(ctx context.Context) (any, error) { return b.Status(ctx) })
 	b.consume("Q")

@@ -23,43 +23,37 @@ import (
 	"hopwire/internal/manage/export"
 	"hopwire/internal/manage/operate"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // sessionOn connects within the process. options is the query of the connection's URL.
 func sessionOn(t *testing.T, b *Broker, options string) *client.Session {
 	t.Helper()
 	conn, err := client.Dial(t.Context(), "tcp://inside?jms.alwaysSyncSend=true"+options,
 		client.WithDialer(b.Dial))
-	noError(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // the broker may have stopped
 	s, err := conn.Session(t.Context(), client.AutoAck)
-	noError(t, err)
+	must.OK(t, err)
 	return s
 }
 
 func sendAll(t *testing.T, s *client.Session, queue string, messages ...export.Outgoing) {
 	t.Helper()
 	p, err := s.Producer(t.Context(), client.Queue(queue))
-	noError(t, err)
+	must.OK(t, err)
 	for _, m := range messages {
-		noError(t, p.Send(t.Context(), m.Message, m.Options...))
+		must.OK(t, p.Send(t.Context(), m.Message, m.Options...))
 	}
 }
 
 // everyBodyType returns a message of each type that has a body.
 func everyBodyType(t *testing.T, text string) (list []export.Outgoing) {
 	asMap, err := client.NewMap(primitive.Map{{Key: "n", Value: int16(7)}, {Key: "s", Value: text}})
-	noError(t, err)
+	must.OK(t, err)
 	asStream, err := client.NewStream(primitive.List{float32(0.1), []byte(text), nil})
-	noError(t, err)
+	must.OK(t, err)
 	for _, m := range []*client.Message{client.NewText(text), client.NewBytes([]byte("\xff" + text)),
 		client.NewObject([]byte("\xac\xed" + text)), asMap, asStream} {
 		list = append(list, export.Outgoing{Message: m})
@@ -80,33 +74,33 @@ func sendByOtherProtocols(t *testing.T, b *Broker, text string) {
 		return hostPort
 	}
 	s, err := stomp.Dial("tcp", address(0))
-	noError(t, err)
-	noError(t, s.Send("/queue/all", "", []byte(text), stomp.SendOpt.Receipt))
-	noError(t, s.Disconnect())
+	must.OK(t, err)
+	must.OK(t, s.Send("/queue/all", "", []byte(text), stomp.SendOpt.Receipt))
+	must.OK(t, s.Disconnect())
 
 	m := mqtt.NewClient(mqtt.NewClientOptions().AddBroker("tcp://" + address(1)).SetClientID("m"))
 	connected := m.Connect()
 	<-connected.Done()
-	noError(t, connected.Error())
+	must.OK(t, connected.Error())
 	published := m.Publish("sensor", 1, false, text)
 	<-published.Done()
-	noError(t, published.Error())
+	must.OK(t, published.Error())
 	m.Disconnect(0)
 
 	a, err := amqp.Dial(ctx, "amqp://"+address(2),
 		&amqp.ConnOptions{SASLType: amqp.SASLTypeAnonymous()})
-	noError(t, err)
+	must.OK(t, err)
 	defer a.Close()
 	session, err := a.NewSession(ctx, nil)
-	noError(t, err)
+	must.OK(t, err)
 	sender, err := session.NewSender(ctx, "all", nil)
-	noError(t, err)
+	must.OK(t, err)
 	half := len(text) / 2
 	for _, x := range []*amqp.Message{{Value: text},
 		{Value: map[string]any{"s": text, "n": int64(7), "in": []any{uint8(200), 0.5, amqp.UUID{1}}}},
 		{Data: [][]byte{[]byte(text[:half]), []byte(text[half:])}},
 		{Value: "hay", ApplicationProperties: map[string]any{"s": text}}} {
-		noError(t, sender.Send(ctx, x, nil))
+		must.OK(t, sender.Send(ctx, x, nil))
 	}
 }
 
@@ -135,7 +129,7 @@ func TestASearchFindsBodiesOfEveryTypeAndProtocol(t *testing.T) {
 		r := grep("all", c.text)
 		r.IgnoreCase = c.ignoreCase
 		got, err := b.Search(t.Context(), r, nil)
-		noError(t, err)
+		must.OK(t, err)
 		if len(got.Items) != c.want || got.Examined != 26 || got.Unreadable > 0 {
 			t.Errorf("%q: %+v", c.text, got)
 		}
@@ -152,7 +146,7 @@ func TestAnActionOnASearchSparesLaterMessagesAndReachesTheStore(t *testing.T) {
 	b, ctx := withBacklog(t), t.Context()
 	r := grep("big", "<1") // 1, 10 and 11
 	found, err := b.Search(manage.ReadOnly(ctx), r, nil)
-	noError(t, err)
+	must.OK(t, err)
 	send(t, b, operate.SendRequest{Destination: "big", Text: "<1 more>"})
 	r.MaxSequence = found.MaxSequence
 	move := operate.MessageRequest{Action: operate.Move, Queue: "big", To: "topic://nobody",
@@ -162,9 +156,9 @@ func TestAnActionOnASearchSparesLaterMessagesAndReachesTheStore(t *testing.T) {
 	}
 	move.Action = operate.Delete
 	done, err := b.Apply(ctx, move, nil)
-	noError(t, err)
+	must.OK(t, err)
 	left, err := b.Search(ctx, grep("big", "<1"), nil)
-	noError(t, err)
+	must.OK(t, err)
 	if found.Matched != 3 || done.Done != 3 || left.Total != browsedCount-2 || left.Matched != 1 ||
 		left.Items[0].After != " more>" {
 		t.Errorf("found %d, then %+v, and left %+v", found.Matched, done, left)
@@ -182,7 +176,7 @@ func TestTheBrokerWorksWhileASearchIsBusyAndStopsItWhenCancelled(t *testing.T) {
 		cancel()
 	}, nil)
 	scans, loopErr := readLoop(t.Context(), b.Broker, b.core.ScanCount)
-	noError(t, loopErr)
+	must.OK(t, loopErr)
 	if !errors.Is(err, context.Canceled) || visited != 1 || scans != 0 {
 		t.Errorf("%v after %d messages, with %d scans left", err, visited, scans)
 	}
@@ -198,13 +192,13 @@ func TestDeadLettersAreGroupedWithoutTheirTimesAndIDs(t *testing.T) {
 	for i, c := range [][2]string{{"a", failed}, {"a", failed}, {"a", failed}, {"b", failed},
 		{"a", "java.lang.Throwable: Message Expired. Expiration:%d"}} {
 		m := client.NewText("x")
-		noError(t, m.SetProperty("dlqDeliveryFailureCause", fmt.Sprintf(c[1], i)))
+		must.OK(t, m.SetProperty("dlqDeliveryFailureCause", fmt.Sprintf(c[1], i)))
 		sendAll(t, s, c[0], export.Outgoing{Message: m})
 		_, err := b.Apply(ctx, operate.MessageRequest{Action: operate.Move, Queue: c[0], To: "dead"}, nil)
-		noError(t, err)
+		must.OK(t, err)
 	}
 	got, err := b.Search(ctx, operate.SearchRequest{Queue: "dead"}, nil)
-	noError(t, err)
+	must.OK(t, err)
 	var groups []string
 	for _, g := range got.Groups {
 		groups = append(groups, fmt.Sprint(g.Count, " ", g.Origin, " ", g.Cause))
@@ -224,7 +218,7 @@ func TestDeadLettersAreGroupedWithoutTheirTimesAndIDs(t *testing.T) {
 func exportOf(t *testing.T, b *Broker, queue string) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	noError(t, b.Export(t.Context(), operate.SearchRequest{Queue: queue}, &out))
+	must.OK(t, b.Export(t.Context(), operate.SearchRequest{Queue: queue}, &out))
 	return out.Bytes()
 }
 
@@ -234,12 +228,12 @@ func contents(t *testing.T, b *Broker, queue string) (list []string) {
 	_, err := b.eachMessage(t.Context(), operate.SearchRequest{Queue: queue}, func(x admin.Listed) {
 		m := x.Message
 		body, err := operate.DecodeBody(m)
-		noError(t, err)
+		must.OK(t, err)
 		list = append(list, fmt.Sprintf("%d %#v %q %v", m.Body, body, m.Properties, []any{m.ReplyTo,
 			m.CorrelationID, m.Type, m.GroupID, m.GroupSequence, m.Priority, m.Persistent,
 			max(0, m.Expiration-m.Timestamp)}))
 	}, nil)
-	noError(t, err)
+	must.OK(t, err)
 	return list
 }
 
@@ -254,7 +248,7 @@ func TestAnExportedMessageIsSentAgainUnchanged(t *testing.T) {
 	for i, value := range []any{true, int8(-1), int16(2), int32(3), int64(1<<62 + 1), float32(0.1),
 		1e-300, "7", "", loneSurrogate, nil, []byte{0, 255}, primitive.Char('é'),
 		primitive.Map{{Key: "k", Value: primitive.List{int8(1)}}}} {
-		noError(t, m.SetProperty(fmt.Sprintf("p%02d", i), value))
+		must.OK(t, m.SetProperty(fmt.Sprintf("p%02d", i), value))
 	}
 	sendAll(t, s, "first", append(everyBodyType(t, "é😀"), export.Outgoing{Message: client.NewEmpty()},
 		export.Outgoing{Message: m, Options: []client.SendOption{client.Priority(0),
@@ -262,11 +256,11 @@ func TestAnExportedMessageIsSentAgainUnchanged(t *testing.T) {
 	want := contents(t, b, "first")
 	// Later versions must read this export of the same messages.
 	sample, err := os.ReadFile("testdata/export-1.jsonl")
-	noError(t, err)
+	must.OK(t, err)
 	for queue, file := range map[string][]byte{"again": exportOf(t, b, "first"), "sample": sample} {
 		_, err := controlSubject{b}.SendFile(t.Context(),
 			operate.SendFileRequest{Destination: queue, File: string(file)})
-		noError(t, err)
+		must.OK(t, err)
 		if got := contents(t, b, queue); len(want) != 7 || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s has\n%s\nwant\n%s", queue, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
@@ -287,7 +281,7 @@ func TestTheMapHasTheConsolesOfPeers(t *testing.T) {
 		t.Errorf("a broker without a port has a console: %s", text)
 	}
 	name, err := os.Hostname()
-	noError(t, err)
+	must.OK(t, err)
 	if got := withHostName("https://[::]:8443/"); got != "https://"+name+":8443/" {
 		t.Errorf("a port on all addresses is advertised as %s", got)
 	}
@@ -320,9 +314,9 @@ func TestAPeersConsoleMustBeAPlainHTTPAddress(t *testing.T) {
 		"//a/", "http:a", "http://", "http://:80/", " http://a/", "http://ann:secret@a/", `http://a/\b`,
 		"http://a/?x", "http://a/#/queue", "http://a/\n", "http://a/" + strings.Repeat("x", 500)} {
 		quoted, err := json.Marshal(text)
-		noError(t, err)
+		must.OK(t, err)
 		var r operate.MapReport
-		noError(t, json.Unmarshal(fmt.Appendf(nil, `{"console":%s,"version":"1"}`, quoted), &r))
+		must.OK(t, json.Unmarshal(fmt.Appendf(nil, `{"console":%s,"version":"1"}`, quoted), &r))
 		if r.Console != "" || r.Version != "1" {
 			t.Errorf("%q gives %+v", text, r)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -41,7 +42,7 @@ func measuring(t *testing.T) *lab {
 func TestMeasureTargets(t *testing.T) {
 	l := measuring(t)
 	chosen, err := choose(*rowsFlag)
-	l.check(err)
+	must.OK(l.t, err)
 	theirs := broker.ActiveMQ
 	if os.Getenv("ACTIVEMQ") == "6" {
 		theirs = broker.ActiveMQ6

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -107,7 +108,7 @@ func (l *lab) sum(text []byte, name string) (sum float64) {
 	}
 	for _, m := range matches {
 		n, err := strconv.ParseFloat(string(m[1]), 64)
-		l.check(err)
+		must.OK(l.t, err)
 		sum += n
 	}
 	return sum
@@ -117,9 +118,9 @@ func (l *lab) sum(text []byte, name string) (sum float64) {
 func (c counted) total() (t cost) {
 	for _, b := range c.way {
 		var metrics bytes.Buffer
-		c.l.check(b.fetch(c.l.step(), "/metrics", "", &metrics))
+		must.OK(c.l.t, b.fetch(c.l.step(), "/metrics", "", &metrics))
 		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", b.PID()))
-		c.l.check(err)
+		must.OK(c.l.t, err)
 		t.allocations += c.l.sum(metrics.Bytes(), "go_memstats_mallocs_total")
 		t.calls += c.l.sum(counters, "sysc[rw]:")
 	}
@@ -129,7 +130,7 @@ func (c counted) total() (t cost) {
 // perMessage returns the cost of a message of a load, without that of asking for the counts.
 func (c counted) perMessage(o load.Options, count int) cost {
 	var totals []cost
-	c.l.check(load.Pass(c.l.step(), c.aim(o), count, func() {
+	must.OK(c.l.t, load.Pass(c.l.step(), c.aim(o), count, func() {
 		totals = append(totals, c.total(), c.total())
 	}))
 	before, after, again := totals[1], totals[2], totals[3]
@@ -144,7 +145,7 @@ func (c counted) perMessage(o load.Options, count int) cost {
 func (c counted) callsAlone(count int) float64 {
 	o := c.aim(load.Options{InFlight: 1})
 	calls, err := c.l.trace(o.PIDs, "read,write,readv,writev,pread64,pwrite64", func() {
-		c.l.check(load.Pass(c.l.step(), o, count, func() {}))
+		must.OK(c.l.t, load.Pass(c.l.step(), o, count, func() {}))
 	})
 	need.Feature(c.l.t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
 	all := regexp.MustCompile(`(?m)^\d+ +\w+\(\d+<`).FindAllString(calls, -1)
@@ -155,7 +156,7 @@ func (c counted) callsAlone(count int) float64 {
 func (c counted) syncsPerMessage(window, count int) float64 {
 	o := c.aim(load.Options{Persistent: true, Window: window})
 	if o.Protocol == load.MQTT { // it has no queues, so an offline session keeps the messages
-		c.l.check(load.Hold(c.l.step(), o, func() {}))
+		must.OK(c.l.t, load.Hold(c.l.step(), o, func() {}))
 	} else {
 		o.Dest = "queue://unread"
 	}

@@ -13,6 +13,7 @@ import (
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -62,7 +63,7 @@ func (m *members) roles() (master, slave *broker.Broker) {
 		return fmt.Sprint(err), at >= 0
 	})
 	_, err := load.Greeted(m.step(), m.lab.aim(load.Options{}, m.all[at]))
-	m.check(err)
+	must.OK(m.t, err)
 	return m.all[at], m.all[(at+1)%replicas]
 }
 
@@ -168,7 +169,8 @@ func (l *lab) quorumQueues(p peer) cluster {
 	nodes := l.startNodes(p, func(node *peer, i int) {
 		node.prepare = func(l *lab, cmd *exec.Cmd, config string) string {
 			l.rabbitNode(cmd, config, nodeName(i), names)
-			l.check(os.WriteFile(filepath.Join(cmd.Dir, ".erlang.cookie"), []byte("bench"+names), 0o600))
+			must.OK(l.t, os.WriteFile(filepath.Join(cmd.Dir, ".erlang.cookie"), []byte("bench"+names),
+				0o600))
 			cmd.Env = append(cmd.Env, "PATH="+bin+":"+os.Getenv("PATH"))
 			return ""
 		}

@@ -11,6 +11,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 var peersFlag = flag.String("peers", "", "names of the brokers beside Hopwire, with commas")
@@ -171,7 +172,7 @@ func (l *lab) comparison(keys []string, cases []peerCase) {
 func TestMeasurePeers(t *testing.T) {
 	l := measuring(t)
 	keys, err := choosePeers(*peersFlag)
-	l.check(err)
+	must.OK(l.t, err)
 	if chosen := chooseReplicated(*rowsFlag); chosen != nil {
 		l.replicatedTable(keys, chosen)
 		return
@@ -181,7 +182,7 @@ func TestMeasurePeers(t *testing.T) {
 		return
 	}
 	cases, err := choosePeerCases(*rowsFlag)
-	l.check(err)
+	must.OK(l.t, err)
 	l.comparison(keys, cases)
 }
 

@@ -9,6 +9,7 @@ import (
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
 	"hopwire/test/mariadb"
+	"hopwire/test/must"
 	"hopwire/test/postgres"
 	"hopwire/test/wait"
 )
@@ -100,8 +101,8 @@ func takeover(l *lab, k broker.Kind) figures {
 	master.Kill9()
 	ctx := l.step()
 	_, err := load.Greeted(ctx, l.aim(load.Options{}, slave))
-	l.check(err)
-	l.check(receiveOne(ctx, slave.URL(), strings.TrimPrefix(o.Dest, "queue://"), func() {
+	must.OK(l.t, err)
+	must.OK(l.t, receiveOne(ctx, slave.URL(), strings.TrimPrefix(o.Dest, "queue://"), func() {
 		f[takeoverTime] = millis(time.Since(killed))
 	}))
 	return f

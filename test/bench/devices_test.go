@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -23,7 +24,7 @@ var devicePhases = [...]string{"MQTT devices connect and subscribe, each to its 
 func (l *lab) devices(addr string, pid, n int) (phases []figures) {
 	l.settle(pid)
 	used := load.CPU(pid)
-	l.check(load.Devices(l.step(), addr, n, func() {
+	must.OK(l.t, load.Devices(l.step(), addr, n, func() {
 		l.settle(pid)
 		now := load.CPU(pid)
 		phases, used = append(phases, figures{cpuEach: micros(now-used) / float64(n)}), now
@@ -41,7 +42,7 @@ func (l *lab) devicesBesideMosquitto(n int) (ours, theirs []figures) {
 	i := slices.IndexFunc(peers, func(p peer) bool { return p.protocol == load.MQTT })
 	m := l.startPeer(peers[i], program)
 	theirs = l.devices(m.addr, m.pid, n)
-	l.check(syscall.Kill(m.pid, syscall.SIGKILL))
+	must.OK(l.t, syscall.Kill(m.pid, syscall.SIGKILL))
 	return ours, theirs
 }
 
@@ -49,8 +50,8 @@ func (l *lab) devicesBesideMosquitto(n int) (ours, theirs []figures) {
 // if the limit of open files is too low.
 func (l *lab) deviceScaling(wanted int) {
 	var files syscall.Rlimit
-	l.check(syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
-	l.check(syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)) // so that mosquitto inherits it
+	must.OK(l.t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
+	must.OK(l.t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)) // so that mosquitto inherits it
 	most := min(wanted, int(float64(min(files.Cur, 1<<20))/filesPerDevice)/500*500)
 	fmt.Fprintln(l.out)
 	l.columns("case", "devices", "CPU for each", "mosquitto", "of mosquitto's")

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/manage/history"
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // costOfHistory compares a broker that has --no-history with one that has a history. Each has n
@@ -57,7 +58,7 @@ func meanOf(values []float64) (mean, margin float64) {
 }
 
 func (l *lab) historyBytes(b *broker.Broker) (size int) {
-	l.check(filepath.Walk(b.Dir(), func(_ string, info fs.FileInfo, err error) error {
+	must.OK(l.t, filepath.Walk(b.Dir(), func(_ string, info fs.FileInfo, err error) error {
 		if err == nil && info.Name() == history.FileName {
 			size = int(info.Size())
 		}

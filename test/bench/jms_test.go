@@ -12,6 +12,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -31,11 +32,11 @@ func (l *lab) startJMS() *jmsClient {
 		c.cmd.Env = append(c.cmd.Environ(), "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1")
 	}
 	orders, err := c.cmd.StdinPipe()
-	l.check(err)
+	must.OK(l.t, err)
 	counts, err := c.cmd.StdoutPipe()
-	l.check(err)
+	must.OK(l.t, err)
 	c.orders, c.counts, c.cmd.Stderr = orders, bufio.NewReader(counts), &c.stderr
-	l.check(c.cmd.Start())
+	must.OK(l.t, c.cmd.Start())
 	l.pids = append(l.pids, c.cmd.Process.Pid)
 	l.t.Cleanup(func() {
 		_ = c.cmd.Wait() // killed at the end of the test
@@ -56,7 +57,7 @@ func transacted(l *lab, k broker.Kind) figures {
 	defer context.AfterFunc(l.step(), func() { _ = c.cmd.Cancel() })() // makes the next count fail
 	count := func() (n float64) {
 		_, err := fmt.Fscanln(c.counts, &n)
-		l.check(err)
+		must.OK(l.t, err)
 		return n
 	}
 	l.settle(l.pids...)

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -44,13 +45,6 @@ type lab struct {
 
 func newLab(t *testing.T, p plan, out, log io.Writer) *lab {
 	return &lab{plan: p, t: t, out: out, log: log, chains: map[string][]*broker.Broker{}}
-}
-
-func (l *lab) check(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
 }
 
 // step returns a context with the timeout for one step of a trial.
@@ -107,7 +101,7 @@ func (l *lab) start(b *broker.Broker) time.Duration {
 	l.settle(l.pids...)
 	began := b.Launch()
 	at, err := load.Greeted(l.step(), l.aim(load.Options{}, b))
-	l.check(err)
+	must.OK(l.t, err)
 	return at.Sub(began)
 }
 
@@ -140,7 +134,7 @@ func (l *lab) runAimed(o load.Options) figures {
 	o.InFlight = (o.InFlight + l.shrink - 1) / l.shrink
 	l.settle(l.pids...)
 	r, err := load.Run(l.step(), o)
-	l.check(err)
+	must.OK(l.t, err)
 	f := figures{cpu: micros(r.BrokerCPU), rate: r.Rate / 1e3, clientCPU: micros(r.ClientCPU),
 		p50: micros(r.P50), p99: micros(r.P99)}
 	if o.Rate > 0 {
@@ -159,9 +153,9 @@ func (l *lab) unread(d time.Duration, do func()) {
 // heading prints when, where and how a table is measured.
 func (l *lab) heading() {
 	var system syscall.Sysinfo_t
-	l.check(syscall.Sysinfo(&system))
+	must.OK(l.t, syscall.Sysinfo(&system))
 	info, err := os.ReadFile("/proc/cpuinfo")
-	l.check(err)
+	must.OK(l.t, err)
 	model := runtime.GOARCH
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
 		model = string(m[1])

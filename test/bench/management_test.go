@@ -13,6 +13,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // observed is a Hopwire broker that serves HTTP.
@@ -78,7 +79,7 @@ func (b observed) timed(title, path string) {
 	b.l.settle(b.PID())
 	for range 1 + 3*b.l.rounds {
 		began := time.Now()
-		b.l.check(b.request(b.l.step(), path, ""))
+		must.OK(b.l.t, b.request(b.l.step(), path, ""))
 		all = append(all, figures{answerTime: millis(time.Since(began))})
 	}
 	b.l.cells(title, answerTime.show(all[1:].median(answerTime)))
@@ -170,7 +171,7 @@ func (l *lab) costOfMoving(n int) {
 		select {
 		case <-tick:
 		case err := <-moved:
-			l.check(err)
+			must.OK(l.t, err)
 			l.cells("move "+thousands(n)+" persistent messages: rate, peak RSS",
 				rate.show(float64(n)/millis(time.Since(began)))+", "+rss.show(float64(most)/1e6))
 			return

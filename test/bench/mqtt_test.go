@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -71,6 +72,6 @@ func idleMQTT(l *lab, k broker.Kind) (f figures) {
 		n /= 10 // it needs a thread for each
 	}
 	o, cost := load.Options{Protocol: load.MQTT, Dest: "topic://", Lanes: n}, l.meter(b)
-	l.check(load.Hold(l.step(), l.aim(aimAtMQTT(o, b)), func() { f = cost(n) }))
+	must.OK(l.t, load.Hold(l.step(), l.aim(aimAtMQTT(o, b)), func() { f = cost(n) }))
 	return f
 }

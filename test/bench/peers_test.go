@@ -12,6 +12,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -95,7 +96,7 @@ func (p peer) find() (string, error) {
 // command chooses the type of journal and measures the disk to set journal-buffer-timeout.
 func artemis(l *lab, cmd *exec.Cmd, config string) string {
 	options, err := os.ReadFile(config)
-	l.check(err)
+	must.OK(l.t, err)
 	instance := filepath.Join(cmd.Dir, "instance")
 	args := append(append([]string{"create"}, strings.Fields(string(options))...), instance)
 	l.settle(l.pids...)
@@ -107,10 +108,10 @@ func artemis(l *lab, cmd *exec.Cmd, config string) string {
 
 	file := filepath.Join(instance, "etc", "broker.xml")
 	xml, err := os.ReadFile(file)
-	l.check(err)
+	must.OK(l.t, err)
 	// By default it blocks producers once 90 % of the disk is used, however much is left.
 	xml = regexp.MustCompile(`<max-disk-usage>\d+`).ReplaceAll(xml, []byte("<max-disk-usage>-1"))
-	l.check(os.WriteFile(file, xml, 0o644))
+	must.OK(l.t, os.WriteFile(file, xml, 0o644))
 	var terms strings.Builder
 	setting := regexp.MustCompile(`<(journal-(?:type|datasync|buffer-timeout))>(\w+)<`)
 	for _, m := range setting.FindAllSubmatch(xml, -1) {
@@ -141,7 +142,7 @@ func (l *lab) nameServer(epmd string) string {
 // of its name server.
 func (l *lab) rabbitNode(cmd *exec.Cmd, config, node, names string) {
 	plugins := filepath.Join(cmd.Dir, "plugins")
-	l.check(os.WriteFile(plugins, []byte("[rabbitmq_stomp].\n"), 0o644))
+	must.OK(l.t, os.WriteFile(plugins, []byte("[rabbitmq_stomp].\n"), 0o644))
 	cmd.Env = append(cmd.Environ(), "HOME="+cmd.Dir, "ERL_EPMD_PORT="+names,
 		"RABBITMQ_NODENAME="+node+"@localhost", "RABBITMQ_CONFIG_FILE="+config,
 		"RABBITMQ_ENABLED_PLUGINS_FILE="+plugins, "RABBITMQ_MNESIA_BASE="+cmd.Dir,
@@ -153,7 +154,7 @@ func (l *lab) rabbitNode(cmd *exec.Cmd, config, node, names string) {
 // spawn starts a process that is killed when the test ends or this process exits.
 func (l *lab) spawn(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	l.check(cmd.Start())
+	must.OK(l.t, cmd.Start())
 	l.pids = append(l.pids, cmd.Process.Pid)
 	l.t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have exited already
@@ -180,9 +181,9 @@ func (l *lab) launchPeer(p peer, program string) (ready func() rival) {
 	dir, port := l.t.TempDir(), fmt.Sprint(broker.FreePort(l.t))
 	config := filepath.Join(dir, "peer.conf")
 	text := strings.NewReplacer("{port}", port, "{dir}", dir).Replace(p.config)
-	l.check(os.WriteFile(config, []byte(text), 0o644))
+	must.OK(l.t, os.WriteFile(config, []byte(text), 0o644))
 	log, err := os.Create(filepath.Join(dir, "out.log"))
-	l.check(err)
+	must.OK(l.t, err)
 	defer log.Close()
 	cmd := exec.Command(program)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -59,7 +60,7 @@ func (l *lab) purgeableKind(k broker.Kind, port int) purgeable {
 	}
 	if k.Real() {
 		agents, err := filepath.Glob(filepath.Join(need.Jolokia(l.t), "*-javaagent.jar"))
-		l.check(err)
+		must.OK(l.t, err)
 		o.JVM = []string{fmt.Sprintf("-javaagent:%s=host=127.0.0.1,port=%d,discoveryEnabled=false",
 			agents[0], port)}
 		purge = func(ctx context.Context, queue string) error {
@@ -103,7 +104,7 @@ func (l *lab) purgeableRabbitMQ(p peer, port int) purgeable {
 	p.prepare = func(l *lab, cmd *exec.Cmd, config string) string {
 		bin := filepath.Join(rabbitPrefix, "bin")
 		l.rabbitNode(cmd, config, "bench", l.nameServer(filepath.Join(bin, "epmd")))
-		l.check(os.WriteFile(filepath.Join(cmd.Dir, "plugins"),
+		must.OK(l.t, os.WriteFile(filepath.Join(cmd.Dir, "plugins"),
 			[]byte("[rabbitmq_stomp, rabbitmq_management].\n"), 0o644))
 		cmd.Env = append(cmd.Env, "PATH="+bin+":"+os.Getenv("PATH"))
 		return ""

@@ -16,6 +16,7 @@ import (
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -168,7 +169,7 @@ func (m *members) handOver(queue string) (all samples) {
 				m.t.Fatalf("%v: %s", err, out)
 			}
 			_, err := load.Greeted(m.step(), m.lab.aim(load.Options{}, slave))
-			m.check(err)
+			must.OK(m.t, err)
 		}))
 	}
 	return all
@@ -184,13 +185,13 @@ func (m *members) longestPause(queue string, event func()) figures {
 	ctx, cancel := context.WithCancel(m.step())
 	conn, err := client.Dial(ctx, "failover:("+strings.Join(urls, ",")+")?maxReconnectDelay=10",
 		client.WithErrorHandler(func(error) {}))
-	m.check(err)
+	must.OK(m.t, err)
 	defer conn.Close(m.step())
 	defer cancel()
 	session, err := conn.Session(ctx, client.AutoAck)
-	m.check(err)
+	must.OK(m.t, err)
 	p, err := session.Producer(ctx, client.Queue(queue))
-	m.check(err)
+	must.OK(m.t, err)
 	var confirmed, longest atomic.Int64
 	go func() {
 		body := make([]byte, 1024)
@@ -218,16 +219,16 @@ func (m *members) rebuild(string) samples {
 		before = append(before, m.run(windowed, master))
 	}
 	slave.Kill9()
-	m.check(os.RemoveAll(slave.StoreDir()))
+	must.OK(m.t, os.RemoveAll(slave.StoreDir()))
 	began := slave.Launch()
 	memberPeak, masterPeak := m.watchMemory(slave.PID()), m.watchMemory(master.PID())
 	ctx := m.step()
 	for whole := false; !whole; _, whole = membership.SeesWhole(ctx, slave, replicas) {
-		m.check(ctx.Err())
+		must.OK(m.t, ctx.Err())
 		o := m.lab.aim(windowed, master)
 		o.Warm, o.Measure = 0, m.measure // without the pauses of lab.run, in which it would catch up
 		r, err := load.Run(ctx, o)
-		m.check(err)
+		must.OK(m.t, err)
 		during = append(during, figures{rate: r.Rate / 1e3})
 	}
 	return samples{{rebuildTime: time.Since(began).Seconds(), memberRSS: memberPeak(),

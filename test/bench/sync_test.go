@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // syncedSends is the number of messages sent to check that a broker syncs. They are persistent,
@@ -33,7 +34,7 @@ func (l *lab) trace(pids []int, names string, do func()) (string, error) {
 		cmd.Args = append(cmd.Args, "-p", fmt.Sprint(pid))
 	}
 	stderr, err := cmd.StderrPipe()
-	l.check(err)
+	must.OK(l.t, err)
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
@@ -45,10 +46,10 @@ func (l *lab) trace(pids []int, names string, do func()) (string, error) {
 		}
 	}
 	do()
-	l.check(cmd.Process.Signal(os.Interrupt))
+	must.OK(l.t, cmd.Process.Signal(os.Interrupt))
 	_ = cmd.Wait() // the signal makes it exit with an error
 	calls, err := os.ReadFile(file)
-	l.check(err)
+	must.OK(l.t, err)
 	return string(calls), nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // probes are the loads whose latency is measured. They run together, each on its own queue.
@@ -191,7 +192,7 @@ func (l *lab) tailTable(keys []string) {
 func TestMeasureTail(t *testing.T) {
 	l := measuring(t)
 	chosen, err := choosePeers(*peersFlag)
-	l.check(err)
+	must.OK(l.t, err)
 	keys := []string{broker.Hopwire.String()}
 	if os.Getenv("HOPWIRE_BASE") != "" {
 		keys = append(keys, broker.Base.String())

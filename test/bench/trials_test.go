@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // trial is one measurement on one kind of broker.
@@ -90,7 +91,7 @@ func connections(l *lab, k broker.Kind) (f figures) {
 	b, _ := l.fresh(k)
 	defer discard(b)
 	n, cost := 1000/l.shrink, l.meter(b)
-	l.check(load.Hold(l.step(), l.aim(load.Options{Lanes: n}, b), func() { f = cost(n) }))
+	must.OK(l.t, load.Hold(l.step(), l.aim(load.Options{Lanes: n}, b), func() { f = cost(n) }))
 	return f
 }
 
@@ -128,12 +129,12 @@ func (l *lab) backlogOf(kind load.Options, k broker.Kind) figures {
 
 func (l *lab) fill(o load.Options, n int) time.Duration {
 	took, err := load.Fill(l.step(), o, n)
-	l.check(err)
+	must.OK(l.t, err)
 	return took
 }
 
 func (l *lab) drain(o load.Options, n int) time.Duration {
 	_, took, err := load.Drain(l.step(), o, n)
-	l.check(err)
+	must.OK(l.t, err)
 	return took
 }

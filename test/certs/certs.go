@@ -28,6 +28,8 @@ import (
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"hopwire/test/must"
 )
 
 // Password protects every store and key.
@@ -94,7 +96,7 @@ func (id *Identity) Issue(subject string, options ...Option) *Identity {
 func create(t testing.TB, issuer *Identity, subject string, options []Option) *Identity {
 	const year = 365 * 24 * time.Hour
 	id := &Identity{Issuer: issuer, t: t}
-	id.Key = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	id.Key = must.Value(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	c := &x509.Certificate{Subject: name(subject), NotBefore: time.Now().Add(-year),
 		NotAfter: time.Now().Add(year)}
 	for _, o := range options {
@@ -104,8 +106,8 @@ func create(t testing.TB, issuer *Identity, subject string, options []Option) *I
 	if issuer != nil {
 		parent, key = issuer.Certificate, issuer.Key
 	}
-	der := must(x509.CreateCertificate(rand.Reader, c, parent, id.Key.Public(), key))
-	id.Certificate = must(x509.ParseCertificate(der))
+	der := must.Value(x509.CreateCertificate(rand.Reader, c, parent, id.Key.Public(), key))
+	id.Certificate = must.Value(x509.ParseCertificate(der))
 	return id
 }
 
@@ -117,12 +119,6 @@ func name(subject string) (n pkix.Name) {
 			pkix.AttributeTypeAndValue{Type: asn1.ObjectIdentifier{2, 5, 4, types[key]}, Value: value})
 	}
 	return n
-}
-
-// must is for calls that fail only through a mistake in this package.
-func must[T any](value T, err error) T {
-	check(err)
-	return value
 }
 
 func check(err error) {
@@ -166,7 +162,7 @@ func (id *Identity) CertificatePEM() []byte {
 // KeyPEM returns the private key.
 func (id *Identity) KeyPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY",
-		Bytes: must(x509.MarshalPKCS8PrivateKey(id.Key))})
+		Bytes: must.Value(x509.MarshalPKCS8PrivateKey(id.Key))})
 }
 
 // PEM returns a key store: the key and the chain.
@@ -180,14 +176,14 @@ func (id *Identity) PEM() []byte {
 
 // PKCS12 returns a key store.
 func (id *Identity) PKCS12() []byte {
-	return must(pkcs12.Modern2023.Encode(id.Key, id.Certificate, id.Chain()[1:], Password))
+	return must.Value(pkcs12.Modern2023.Encode(id.Key, id.Certificate, id.Chain()[1:], Password))
 }
 
 // JKS returns a store with a key entry for own, unless that is nil, and trusted certificates.
 func JKS(own *Identity, trusted ...*Identity) []byte {
 	store := jks.New()
 	if own != nil {
-		e := jks.PrivateKeyEntry{PrivateKey: must(x509.MarshalPKCS8PrivateKey(own.Key))}
+		e := jks.PrivateKeyEntry{PrivateKey: must.Value(x509.MarshalPKCS8PrivateKey(own.Key))}
 		for _, c := range own.Chain() {
 			e.CertificateChain = append(e.CertificateChain, jks.Certificate{Type: "X.509", Content: c.Raw})
 		}
@@ -212,7 +208,7 @@ func (id *Identity) CRL(validFor time.Duration, revoked ...*Identity) []byte {
 			x509.RevocationListEntry{SerialNumber: r.Certificate.SerialNumber, RevocationTime: issued})
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL",
-		Bytes: must(x509.CreateRevocationList(rand.Reader, l, id.Certificate, id.Key))})
+		Bytes: must.Value(x509.CreateRevocationList(rand.Reader, l, id.Certificate, id.Key))})
 }
 
 // File writes data into a new temporary directory, and returns the path.

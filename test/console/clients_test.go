@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 )
 
 // populate gives the brokers the messages and clients that the steps in the browser expect.
@@ -30,22 +31,22 @@ func (n *network) populate(t *testing.T) {
 	loader.send("letters", numbered(t, 3)...)
 	loader.send("binary", client.NewBytes([]byte("\x00\x01\xffbytes")))
 	for i := range 60 {
-		check(t, loader.conn.AddDestination(t.Context(), client.Queue(fmt.Sprintf("many.%02d", i))))
+		must.OK(t, loader.conn.AddDestination(t.Context(), client.Queue(fmt.Sprintf("many.%02d", i))))
 	}
 	job := client.NewText("later")
-	check(t, job.SetProperty("AMQ_SCHEDULED_DELAY", (24*time.Hour).Milliseconds()))
+	must.OK(t, job.SetProperty("AMQ_SCHEDULED_DELAY", (24*time.Hour).Milliseconds()))
 	loader.send("reports", job)
 
 	hostile := client.NewText(markup)
 	hostile.CorrelationID, hostile.Type = markup, markup
-	check(t, hostile.SetProperty(markup, markup))
+	must.OK(t, hostile.SetProperty(markup, markup))
 	named := connect(t, n.hub, markup)
 	named.send(markup, hostile)
 	named.consume(client.Topic(markup), nil, client.WithDurable(markup))
 
 	analytics := connect(t, n.hub, "analytics")
 	analytics.consume(client.Topic("prices"), nil, client.WithDurable("nightly"))
-	check(t, analytics.conn.Close(t.Context()))
+	must.OK(t, analytics.conn.Close(t.Context()))
 	connect(t, n.hub, "unwanted")
 	n.prepareBranches(t)
 }
@@ -54,7 +55,7 @@ func (n *network) populate(t *testing.T) {
 func (n *network) startOrders(t *testing.T) {
 	connect(t, n.legacy, "picking").consume(client.Queue("orders"), nil)
 	p, err := connect(t, n.edge, "checkout").session.Producer(t.Context(), client.Queue("orders"))
-	check(t, err)
+	must.OK(t, err)
 	traffic := rungroup.New(t.Context())
 	traffic.Go("orders", func(ctx context.Context) error {
 		for tick := time.Tick(50 * time.Millisecond); ; <-tick {
@@ -63,18 +64,18 @@ func (n *network) startOrders(t *testing.T) {
 			}
 		}
 	})
-	t.Cleanup(func() { check(t, traffic.Wait()) })
+	t.Cleanup(func() { must.OK(t, traffic.Wait()) })
 }
 
 // prepareBranches prepares two XA branches, which send one and two messages to the queue ledger.
 func (n *network) prepareBranches(t *testing.T) {
 	conn, err := jms.Start(t, jms.V5).Dial(jms.ConnectOptions{URL: n.hub.URL(), XA: true})
-	check(t, err)
+	must.OK(t, err)
 	s := conn.Session(jms.XA)
 	for sends, name := range []string{"first", "second"} {
 		for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
 			_, err := s.Branch(op, name)
-			check(t, err)
+			must.OK(t, err)
 			if op == jms.XAStart {
 				s.Send(jms.SendOptions{Dest: "queue://ledger", N: sends + 1, Body: name})
 			}
@@ -86,7 +87,7 @@ func (n *network) prepareBranches(t *testing.T) {
 func numbered(t *testing.T, count int) (list []*client.Message) {
 	for i := range count {
 		m := client.NewText(fmt.Sprintf(`{"number":%d,"account":12345678901234567890}`, i))
-		check(t, m.SetProperty("n", int32(i)))
+		must.OK(t, m.SetProperty("n", int32(i)))
 		list = append(list, m)
 	}
 	return list
@@ -102,10 +103,10 @@ type application struct {
 func connect(t *testing.T, b *broker.Broker, id string) *application {
 	conn, err := client.Dial(t.Context(), b.URL(), client.WithClientID(id),
 		client.WithRedelivery(client.Redelivery{Maximum: 0}), client.WithErrorHandler(func(error) {}))
-	check(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // a step may have closed it
 	session, err := conn.Session(t.Context(), client.AutoAck)
-	check(t, err)
+	must.OK(t, err)
 	return &application{t, conn, session}
 }
 
@@ -113,13 +114,13 @@ func connect(t *testing.T, b *broker.Broker, id string) *application {
 func (a *application) consume(d *client.Destination, result error, opts ...client.ConsumerOption) {
 	_, err := a.session.Consume(a.t.Context(), d,
 		func(context.Context, *client.Message) error { return result }, opts...)
-	check(a.t, err)
+	must.OK(a.t, err)
 }
 
 func (a *application) send(queue string, messages ...*client.Message) {
 	p, err := a.session.Producer(a.t.Context(), client.Queue(queue))
-	check(a.t, err)
+	must.OK(a.t, err)
 	for _, m := range messages {
-		check(a.t, p.Send(a.t.Context(), m))
+		must.OK(a.t, p.Send(a.t.Context(), m))
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -51,7 +52,7 @@ func startNetwork(t *testing.T) *network {
 	n.hub = broker.Start(t, broker.Hopwire, hub)
 
 	file, err := os.ReadFile(filepath.Join(n.hub.Dir(), "activemq.xml"))
-	check(t, err)
+	must.OK(t, err)
 	slave := broker.Options{Name: "hub", Config: string(file)}
 	n.slave, slave.Flags = serve()
 	broker.New(t, broker.Hopwire, slave).Launch()
@@ -69,17 +70,10 @@ func startNetwork(t *testing.T) *network {
 // behindPrefix starts a reverse proxy, and returns the URL at which it has the console.
 func behindPrefix(t *testing.T, console string) string {
 	target, err := url.Parse(console)
-	check(t, err)
+	must.OK(t, err)
 	proxy := httptest.NewServer(http.StripPrefix("/mq", httputil.NewSingleHostReverseProxy(target)))
 	t.Cleanup(proxy.Close)
 	return proxy.URL + "/mq/"
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
@@ -88,19 +82,19 @@ func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	dir := need.Node(t)
 	// Go's test cache notices only the files that this process reads.
 	_, err := os.ReadDir(filepath.Join(dir, "test"))
-	check(t, err)
+	must.OK(t, err)
 
 	n := startNetwork(t)
 	n.populate(t)
 	setting, err := json.Marshal(map[string]string{"console": n.console, "slave": n.slave,
 		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
 		"member": n.member, "edge": n.edgeConsole})
-	check(t, err)
+	must.OK(t, err)
 	node := exec.CommandContext(t.Context(), "node", "--test-reporter=spec",
 		"--test-name-pattern="+cmp.Or(os.Getenv("CONSOLE_STEPS"), "."),
 		filepath.Join(dir, "test", "all.js"))
 	node.Env = append(os.Environ(), "CONSOLE_SETTING="+string(setting))
 	out, err := node.CombinedOutput()
 	t.Logf("\n%s", out)
-	check(t, err)
+	must.OK(t, err)
 }

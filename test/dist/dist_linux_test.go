@@ -15,6 +15,7 @@ import (
 	"hopwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/sandbox"
 	"hopwire/test/wait"
@@ -28,13 +29,6 @@ const (
 	brokerUser = 65534
 	otherUser  = 65533
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // shell is a user's environment: a home directory, and no Go toolchain on the PATH.
 type shell struct {
@@ -50,8 +44,8 @@ func newShell(t *testing.T, uid int) shell {
 	if os.Geteuid() != 0 {
 		s.uid = os.Geteuid()
 	}
-	must(t, os.Chown(s.home, s.uid, -1))
-	must(t, os.Chmod(s.home, 0o755))
+	must.OK(t, os.Chown(s.home, s.uid, -1))
+	must.OK(t, os.Chmod(s.home, 0o755))
 	s.env = []string{"HOME=" + s.home, "TMPDIR=" + s.home, "PATH=/usr/bin:/bin"}
 	return s
 }
@@ -81,7 +75,7 @@ func (s shell) start(args ...string) (exited func()) {
 	var out wait.Output
 	cmd := s.command(args...)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	must(s.t, cmd.Start())
+	must.OK(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Process.Kill() }) // it has usually exited
 	wait.For(s.t, wait.Timeout, "ready", func() (string, bool) {
 		return out.String(), strings.Contains(out.String(), "\nready\n")
@@ -98,8 +92,8 @@ func (s shell) start(args ...string) (exited func()) {
 func edit(t *testing.T, file string, pairs ...string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, []byte(strings.NewReplacer(pairs...).Replace(string(text))), 0o644))
+	must.OK(t, err)
+	must.OK(t, os.WriteFile(file, []byte(strings.NewReplacer(pairs...).Replace(string(text))), 0o644))
 }
 
 func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", broker.FreePort(t)) }
@@ -128,8 +122,8 @@ func bridgeTo(s shell, program, peer string) {
 				t.Fatalf("message %d of %s is %s, want %s", i, queue, m.ID, sent[i])
 			}
 		}
-		must(t, from.Close())
-		must(t, to.Close())
+		must.OK(t, from.Close())
+		must.OK(t, to.Close())
 	}
 	s.expect(0, `^broker b .* RUNNING +forwarded 50, received 50`, program, "status", "-b", "b")
 	s.expect(0, `^broker b stopped$`, program, "stop", "--data-dir", "b")
@@ -143,7 +137,7 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 	}
 	need.ActiveMQ(t)
 	out := need.ShortDir(t)
-	must(t, os.Chmod(out, 0o755))
+	must.OK(t, os.Chmod(out, 0o755))
 	build := exec.Command("../../scripts/dist.sh", out, "linux/"+runtime.GOARCH)
 	// Another toolchain, or the profile, would compile every package again.
 	build.Env = append(os.Environ(), "HOPWIRE_TOOLCHAIN=local",
@@ -198,7 +192,7 @@ func testPackage(t *testing.T, out string) {
 	need.PackageTool(t, "dpkg-deb")
 	s := newShell(t, brokerUser)
 	debs, err := filepath.Glob(filepath.Join(out, "*.deb"))
-	must(t, err)
+	must.OK(t, err)
 	s.expect(0, `\A/etc/hopwire/activemq.xml\n/etc/hopwire/credentials.properties\n`,
 		"dpkg-deb", "--info", debs[0], "conffiles")
 	s.expect(0, `useradd --system`, "dpkg-deb", "--info", debs[0], "postinst")
@@ -208,7 +202,7 @@ func testPackage(t *testing.T, out string) {
 		"usr/share/doc/hopwire/CHANGELOG.md")
 	s.expect(0, demoPassed, filepath.Join(s.home, "usr/bin/hopwire"), "demo")
 	unit, err := os.ReadFile(filepath.Join(s.home, "usr/lib/systemd/system/hopwire.service"))
-	must(t, err)
+	must.OK(t, err)
 	args := strings.Fields(unitValues(unit, "ExecStart", s.home)[0])
 	if len(args) != 4 || args[2] != "--one-hop" {
 		t.Fatalf("the unit runs %q", args)
@@ -244,7 +238,7 @@ func testRPM(t *testing.T, out string) {
 	admin := s
 	admin.uid = 0
 	rpms, err := filepath.Glob(filepath.Join(out, "hopwire-"+hopwire.Version+"-1.*.rpm"))
-	must(t, err)
+	must.OK(t, err)
 	admin.expect(0, `^preinstall.*useradd --system`, "rpm", "--query", "--scripts", "-p", rpms[0])
 	admin.expect(0, `^drwxr-x--- root hopwire  /etc/hopwire\n.* cn /etc/hopwire/activemq.xml$`, "rpm",
 		"--query", "-p", rpms[0], "--queryformat",

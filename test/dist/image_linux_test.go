@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"hopwire"
+	"hopwire/test/must"
 	"hopwire/test/sandbox"
 )
 
@@ -45,8 +46,8 @@ func unpack(t *testing.T, out string) *image {
 	dir, i := t.TempDir(), &image{root: sandbox.Volume(t)}
 	read := func(name string, into any) {
 		text, err := os.ReadFile(filepath.Join(dir, name))
-		must(t, err)
-		must(t, json.Unmarshal(text, into))
+		must.OK(t, err)
+		must.OK(t, json.Unmarshal(text, into))
 	}
 	run(t, "tar", "-C", dir, "-xf",
 		filepath.Join(out, "hopwire-"+hopwire.Version+"-linux-"+runtime.GOARCH+".image.tar"))
@@ -101,14 +102,14 @@ func expectHTTP(t *testing.T, code int, path, user, password string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.2:8161"+path,
 		nil)
-	must(t, err)
+	must.OK(t, err)
 	r.Header.Set("X-Forwarded-For", "127.0.0.3")
 	r.Close = true
 	if user != "" {
 		r.SetBasicAuth(user, password)
 	}
 	response, err := http.DefaultClient.Do(r)
-	must(t, err)
+	must.OK(t, err)
 	defer response.Body.Close()
 	if body, _ := io.ReadAll(response.Body); response.StatusCode != code {
 		t.Errorf("%s as %q: %s\n%.300s\nwant %d", path, user, response.Status, body, code)
@@ -153,7 +154,7 @@ func (i *image) testDefaults(t *testing.T) {
 	c.Await("/opt/apache-activemq/data/kahadb")
 	for _, port := range []string{"61616", "5672", "61613", "1883", "61614", "8161"} {
 		conn, err := net.Dial("tcp", "127.0.0.2:"+port)
-		must(t, err)
+		must.OK(t, err)
 		conn.Close()
 		if _, ok := i.Config.ExposedPorts[port+"/tcp"]; !ok {
 			t.Errorf("port %s is not exposed", port)

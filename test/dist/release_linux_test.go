@@ -13,12 +13,13 @@ import (
 	"testing"
 
 	"hopwire"
+	"hopwire/test/must"
 )
 
 func read(t *testing.T, file string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(file)
-	must(t, err)
+	must.OK(t, err)
 	return data
 }
 
@@ -31,13 +32,13 @@ func testSBOM(t *testing.T, file, program string) {
 		}
 		Components []struct{ Name, Version string }
 	}
-	must(t, json.Unmarshal(read(t, file), &bom))
+	must.OK(t, json.Unmarshal(read(t, file), &bom))
 	if got, want := bom.Metadata.Component.Hashes[0].Content,
 		fmt.Sprintf("%x", sha256.Sum256(read(t, program))); got != want {
 		t.Errorf("the SBOM describes the program %s, want %s", got, want)
 	}
 	info, err := buildinfo.ReadFile(program)
-	must(t, err)
+	must.OK(t, err)
 	want := map[string]string{"stdlib": strings.TrimPrefix(info.GoVersion, "go")}
 	for _, m := range info.Deps {
 		want[m.Path] = m.Version

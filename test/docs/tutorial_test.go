@@ -16,6 +16,7 @@ import (
 
 	"hopwire/internal/cli"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -61,7 +62,7 @@ func newReader(t *testing.T) *reader {
 	t.Helper()
 	r := &reader{t: t, dir: need.ShortDir(t), bin: t.TempDir(), runtime: need.ShortDir(t)}
 	source, err := filepath.Abs(root)
-	must(t, err)
+	must.OK(t, err)
 	free := map[string]string{}
 	r.page = port.ReplaceAllStringFunc(read(t, "docs/start/tutorial.md"), func(p string) string {
 		if free[p] == "" {
@@ -71,16 +72,9 @@ func newReader(t *testing.T) *reader {
 	})
 	r.page = strings.ReplaceAll(r.page, "~/hopwire", "'"+source+"'")
 	self, err := os.Executable()
-	must(t, err)
-	must(t, os.Symlink(self, filepath.Join(r.bin, "hopwire")))
+	must.OK(t, err)
+	must.OK(t, os.Symlink(self, filepath.Join(r.bin, "hopwire")))
 	return r
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // follow takes the steps of the sections whose headings it is given true for, and returns how many
@@ -96,7 +90,7 @@ func (r *reader) follow(wanted func(heading string) bool) (compared int) {
 		case part("url") != "":
 			r.open(part("url"))
 		case part("file") != "":
-			must(r.t, os.WriteFile(filepath.Join(r.dir, part("file")), []byte(part("text")), 0o600))
+			must.OK(r.t, os.WriteFile(filepath.Join(r.dir, part("file")), []byte(part("text")), 0o600))
 		case part("kind") == "sh":
 			r.output = ""
 			for line := range strings.Lines(part("text")) {
@@ -125,7 +119,7 @@ func (r *reader) run(line string) {
 		"PATH="+r.bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	var output wait.Output
 	cmd.Stdout, cmd.Stderr = &output, &output
-	must(r.t, cmd.Start())
+	must.OK(r.t, cmd.Start())
 	if strings.HasPrefix(line, "hopwire start ") {
 		r.brokers = append(r.brokers, cmd)
 		r.t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context has killed it
@@ -156,13 +150,13 @@ func (r *reader) expect(lines string) {
 func (r *reader) open(url string) {
 	for path, want := range map[string]string{"": "<title>Hopwire", "api/v1/network": "invoices"} {
 		request, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, url+path, nil)
-		must(r.t, err)
+		must.OK(r.t, err)
 		wait.For(r.t, wait.Timeout, url+path+" to have "+want, func() (string, bool) {
 			response, err := http.DefaultClient.Do(request)
-			must(r.t, err)
+			must.OK(r.t, err)
 			defer response.Body.Close()
 			body, err := io.ReadAll(response.Body)
-			must(r.t, err)
+			must.OK(r.t, err)
 			return string(body), strings.Contains(string(body), want)
 		})
 	}
@@ -193,11 +187,11 @@ func TestTheTutorialsProgramsWorkAsTheyAreWritten(t *testing.T) {
 			r := newReader(t)
 			switch language {
 			case "Python":
-				must(t, os.Symlink(need.Python(t, "stomp"), filepath.Join(r.bin, "python3")))
+				must.OK(t, os.Symlink(need.Python(t, "stomp"), filepath.Join(r.bin, "python3")))
 			case "Java":
-				must(t, os.Symlink(need.JMS6(t), filepath.Join(r.dir, "lib")))
+				must.OK(t, os.Symlink(need.JMS6(t), filepath.Join(r.dir, "lib")))
 			case "JavaScript":
-				must(t, os.Symlink(filepath.Join(need.Node(t), "node_modules"),
+				must.OK(t, os.Symlink(filepath.Join(need.Node(t), "node_modules"),
 					filepath.Join(r.dir, "node_modules")))
 			}
 			compared := r.follow(func(heading string) bool {

@@ -12,6 +12,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -68,18 +69,18 @@ func TestEverythingStoredSurvivesOnMembersThatWereRebuiltOverTLS(t *testing.T) {
 	dial := func(o jms.ConnectOptions) *jms.Conn {
 		o.URL = s.url()
 		c, err := driver.Dial(o)
-		s.check(err)
+		must.OK(s.t, err)
 		return c
 	}
 	durable := jms.ConsumerOptions{Dest: "topic://news", Durable: "all"}
 	c, xa := dial(jms.ConnectOptions{ClientID: "reader"}), dial(jms.ConnectOptions{XA: true})
-	s.check(c.Session(jms.Auto).Consumer(durable).Close())
+	must.OK(s.t, c.Session(jms.Auto).Consumer(durable).Close())
 	c.Send(durable.Dest, 3, "news {}")
 	c.Put(jms.SendOptions{Dest: "topic://clock", Body: "tick", Props: map[string]string{
 		"AMQ_SCHEDULED_PERIOD": "long:1000", "AMQ_SCHEDULED_REPEAT": "int:1000"}})
 	branch := s.prepare(xa.Session(jms.XA), "queue://booked")
-	s.check(c.Close())
-	s.check(xa.Close())
+	must.OK(s.t, c.Close())
+	must.OK(s.t, xa.Close())
 	device := mqttraw.Login{ID: "device", Resume: true}
 	s.overMQTT("an MQTT session", func(t testing.TB, address string) {
 		mqttraw.Open(t, address, mqttraw.Login{ID: device.ID}, false).Leave()

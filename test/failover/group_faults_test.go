@@ -11,6 +11,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/membership"
+	"hopwire/test/must"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
@@ -148,23 +149,23 @@ func (s *site) damage(directory string) {
 	h := oneOf(s.hubs...)
 	oneOf(h.Kill9, h.Stop, s.killAll)()
 	aside := filepath.Join(h.StoreDir(), "set-aside")
-	s.check(os.RemoveAll(aside))
+	must.OK(s.t, os.RemoveAll(aside))
 	files, err := filepath.Glob(filepath.Join(h.StoreDir(), directory, "*"))
-	s.check(err)
+	must.OK(s.t, err)
 	files = slices.DeleteFunc(files, func(file string) bool {
 		info, err := os.Stat(file)
 		return err != nil || info.Size() == 0
 	})
 	file := oneOf(files...)
 	content, err := os.ReadFile(file)
-	s.check(err)
+	must.OK(s.t, err)
 	at, how := rand.IntN(len(content)), oneOf("flipped", "truncated")
 	if how == "flipped" {
 		content[at] ^= 1 << rand.IntN(8)
 	} else {
 		content = content[:at]
 	}
-	s.check(os.WriteFile(file, content, 0o644))
+	must.OK(s.t, os.WriteFile(file, content, 0o644))
 	s.promote(h)
 	s.expectOnly(stockQueue, noise(0, stockBytes))
 	_, err = os.Stat(aside)

@@ -14,6 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 )
@@ -79,14 +80,7 @@ func (s *site) promote(h *hub) {
 func (s *site) wipe(h *hub) {
 	s.t.Helper()
 	h.Kill9()
-	s.check(os.RemoveAll(h.StoreDir()))
-}
-
-func (s *site) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	must.OK(s.t, os.RemoveAll(h.StoreDir()))
 }
 
 // noise returns bytes that do not compress, and are the same for each seed.
@@ -108,9 +102,9 @@ func (s *site) sendBytes(queue string, body []byte) (confirmed func()) {
 	s.t.Helper()
 	ctx, result := s.t.Context(), make(chan error, 1)
 	conn, session, err := open(ctx, s.url())
-	s.check(err)
+	must.OK(s.t, err)
 	p, err := session.Producer(ctx, client.Queue(queue))
-	s.check(err)
+	must.OK(s.t, err)
 	go func() {
 		defer conn.Close(ctx)
 		result <- p.Send(ctx, client.NewBytes(body))
@@ -118,7 +112,7 @@ func (s *site) sendBytes(queue string, body []byte) (confirmed func()) {
 	return func() {
 		s.t.Helper()
 		s.until("confirmed to "+queue, func() (string, bool) { return "", len(result) > 0 })
-		s.check(<-result)
+		must.OK(s.t, <-result)
 	}
 }
 
@@ -199,7 +193,7 @@ func TestTheLedgerNoticesAGroupThatHasForgotten(t *testing.T) {
 	})
 	s.killAll()
 	for _, h := range s.hubs {
-		s.check(exec.Command("cp", "-a", h.StoreDir(), h.StoreDir()+".old").Run())
+		must.OK(s.t, exec.Command("cp", "-a", h.StoreDir(), h.StoreDir()+".old").Run())
 	}
 	s.transact(consumed, "")
 	s.advance([]*flow{kept, consumed})
@@ -207,7 +201,7 @@ func TestTheLedgerNoticesAGroupThatHasForgotten(t *testing.T) {
 	s.killAll()
 	for _, h := range s.hubs {
 		s.wipe(h)
-		s.check(os.Rename(h.StoreDir()+".old", h.StoreDir()))
+		must.OK(s.t, os.Rename(h.StoreDir()+".old", h.StoreDir()))
 	}
 	s.advance([]*flow{kept, consumed})
 	s.advance([]*flow{kept, consumed})

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"hopwire/test/must"
 )
 
 // Audience is in the tokens by default, and Secret is that of every confidential client.
@@ -100,21 +102,15 @@ func (p *Provider) Sign(key jose.JSONWebKey, claims ...Claims) string {
 	}
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
 	payload, err := json.Marshal(all)
-	p.must(err)
+	must.OK(p.t, err)
 	signer, err := jose.NewSigner(
 		jose.SigningKey{Algorithm: jose.SignatureAlgorithm(key.Algorithm), Key: key}, nil)
-	p.must(err)
+	must.OK(p.t, err)
 	signed, err := signer.Sign(payload)
-	p.must(err)
+	must.OK(p.t, err)
 	text, err := signed.CompactSerialize()
-	p.must(err)
+	must.OK(p.t, err)
 	return text
-}
-
-func (p *Provider) must(err error) {
-	if err != nil {
-		p.t.Fatal(err)
-	}
 }
 
 func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {

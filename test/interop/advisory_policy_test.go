@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -130,7 +131,7 @@ var toldScenarios = []scenario{
 			p.conn.Put(o)
 			p.pause(soon / 4)
 			p.entire("with a consumer", c.Received())
-			must(p.t, in.Close())
+			must.OK(p.t, in.Close())
 		}
 	}},
 	{"policies tell of a queue's slow consumers", func(p *program) {
@@ -145,7 +146,7 @@ var toldScenarios = []scenario{
 		p.pause(soon / 4)
 		p.about("more waits", c, 1, "")
 		p.got("taken", in.Receive(2, wait.Timeout))
-		must(p.t, in.Ack())
+		must.OK(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.say("full again: %t", c.Count() > 1)
 	}},
@@ -188,7 +189,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 2, Body: "late{}", TTL: outlastsTheSend})
 		p.pause(outlastsTheSend + soon/4)
 		p.got("taken", in.Receive(1, wait.Timeout))
-		must(p.t, in.Ack())
+		must.OK(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.about("discarded", on[0], 2, "")
 		p.say("expired: %d", len(p.calm(on[1])))
@@ -205,7 +206,7 @@ var toldScenarios = []scenario{
 	{"policies tell of temporary destinations", func(p *program) {
 		for _, topic := range []bool{false, true} {
 			temp, err := p.session(jms.Auto).Temporary(topic)
-			must(p.t, err)
+			must.OK(p.t, err)
 			kind, name, _ := strings.Cut(temp, "://")
 			family := map[string]string{"temp-queue": "TempQueue.", "temp-topic": "TempTopic."}[kind]
 			on := p.toldOn(family+name, "MessageDelivered", "MessageConsumed")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -49,12 +50,13 @@ var advisoryScenarios = []scenario{
 		queue, topic := p.on("Consumer.Queue."+p.name), p.on("Consumer.Topic."+p.name)
 		conn := p.as("c")
 		s := conn.Session(jms.Auto)
-		must(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue("") + "?consumer.prefetchSize=7" +
+		must.OK(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue("") + "?consumer.prefetchSize=7" +
 			"&consumer.exclusive=true&consumer.priority=3", Selector: "n > 5"}).Close())
 		p.about("queue", queue, 2, "")
-		must(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.topic("") + retroactive, NoLocal: true}).Close())
-		must(p.t, s.Consumer(p.durable(p.topic(""))).Close())
-		must(p.t, s.Unsubscribe("sub"))
+		must.OK(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.topic("") + retroactive,
+			NoLocal: true}).Close())
+		must.OK(p.t, s.Consumer(p.durable(p.topic(""))).Close())
+		must.OK(p.t, s.Unsubscribe("sub"))
 		p.about("topic", topic, 5, "")
 	}},
 	{"advisories tell of browsers and of ends", func(p *program) {
@@ -64,7 +66,7 @@ var advisoryScenarios = []scenario{
 		conn := p.d.Connect(p.b.URL())
 		conn.Consumer(p.queue(""))
 		conn.Consumer(p.queue(""))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.about("with the connection", queue, 6, "")
 	}},
 	{"advisories tell all of a producer", func(p *program) {
@@ -73,16 +75,16 @@ var advisoryScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: p.queue(""), Body: "m"})
 		s.Send(jms.SendOptions{Dest: p.topic(""), Body: "m"})
 		s.Send(jms.SendOptions{Dest: p.queue(""), Body: "m", Anonymous: true})
-		must(p.t, s.Close())
+		must.OK(p.t, s.Close())
 		p.about("queue", queue, 2, "")
 		p.about("topic", topic, 2, "")
 	}},
 	{"advisories tell of a pattern and of several destinations", func(p *program) {
 		c := p.on("Consumer.Queue." + p.name + ".>")
 		s := p.session(jms.Auto)
-		must(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue(".a") + "," + p.queue(".b")}).Close())
+		must.OK(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue(".a") + "," + p.queue(".b")}).Close())
 		p.about("two", c, 2, "")
-		must(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue(".c.*")}).Close())
+		must.OK(p.t, s.Consumer(jms.ConsumerOptions{Dest: p.queue(".c.*")}).Close())
 		p.about("a pattern", c, 4, "")
 	}},
 	{"advisories tell of queues and topics", func(p *program) {
@@ -103,15 +105,15 @@ var advisoryScenarios = []scenario{
 		for _, topic := range []bool{false, true} {
 			c := p.on(map[bool]string{false: "TempQueue", true: "TempTopic"}[topic])
 			temp, err := p.session(jms.Auto).Temporary(topic)
-			must(p.t, err)
+			must.OK(p.t, err)
 			p.about("made", c, 1, temp)
 			p.failed("delete", p.conn.Destroy(temp))
 			p.about("deleted", c, 2, temp)
 			conn := p.d.Connect(p.b.URL())
 			temp, err = conn.Session(jms.Auto).Temporary(topic)
-			must(p.t, err)
+			must.OK(p.t, err)
 			p.about("made by another", c, 1, temp)
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			p.about("with its connection", c, 2, temp)
 		}
 	}},
@@ -120,7 +122,7 @@ var advisoryScenarios = []scenario{
 		conn := p.as("x")
 		p.about("open", c, 1, p.name+"x")
 		p.about("who comes late", p.on("Connection"), 1, p.name+"x")
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 	}},
 	{"advisories tell of what expired", func(p *program) {
 		queue, topic := p.on("Expired.Queue.drop."+p.name), p.on("Expired.Topic."+p.name)

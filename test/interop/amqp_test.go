@@ -14,6 +14,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -33,41 +34,34 @@ func dialAMQP(t *testing.T, b *broker.Broker, protocol string) *amqpClient {
 	c := &amqpClient{t: t, ctx: ctx}
 	conn, err := amqp.Dial(ctx, fmt.Sprint("amqp://127.0.0.1:", b.PortOf(protocol)),
 		&amqp.ConnOptions{SASLType: amqp.SASLTypeAnonymous()})
-	c.check(err)
+	must.OK(c.t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	c.session, err = conn.NewSession(ctx, nil)
-	c.check(err)
+	must.OK(c.t, err)
 	return c
-}
-
-func (c *amqpClient) check(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 func (c *amqpClient) send(address string, messages ...*amqp.Message) {
 	c.t.Helper()
 	sender, err := c.session.NewSender(c.ctx, address, nil)
-	c.check(err)
+	must.OK(c.t, err)
 	for _, m := range messages {
-		c.check(sender.Send(c.ctx, m, nil))
+		must.OK(c.t, sender.Send(c.ctx, m, nil))
 	}
-	c.check(sender.Close(c.ctx))
+	must.OK(c.t, sender.Close(c.ctx))
 }
 
 func (c *amqpClient) receive(address string, n int) (messages []*amqp.Message) {
 	c.t.Helper()
 	receiver, err := c.session.NewReceiver(c.ctx, address, &amqp.ReceiverOptions{Credit: 100})
-	c.check(err)
+	must.OK(c.t, err)
 	for range n {
 		m, err := receiver.Receive(c.ctx, nil)
-		c.check(err)
-		c.check(receiver.AcceptMessage(c.ctx, m))
+		must.OK(c.t, err)
+		must.OK(c.t, receiver.AcceptMessage(c.ctx, m))
 		messages = append(messages, m)
 	}
-	c.check(receiver.Close(c.ctx))
+	must.OK(c.t, receiver.Close(c.ctx))
 	return messages
 }
 
@@ -189,13 +183,13 @@ func TestAcceptedAMQPMessagesSurviveAKill(t *testing.T) {
 	c := dialAMQP(t, b, amqpNative)
 	c.send("rich", richMessage())
 	sender, err := c.session.NewSender(c.ctx, "q", nil)
-	c.check(err)
+	must.OK(c.t, err)
 	const confirmed = 300
 	receipts := make([]amqp.SendReceipt, 2*confirmed)
 	for i := range receipts {
 		receipts[i], err = sender.SendWithReceipt(c.ctx,
 			&amqp.Message{Header: &amqp.MessageHeader{Durable: true, Priority: 4}, Value: int64(i)}, nil)
-		c.check(err)
+		must.OK(c.t, err)
 	}
 	for i := range confirmed {
 		state, err := receipts[i].Wait(c.ctx)

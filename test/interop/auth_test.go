@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -36,7 +37,7 @@ func TestABridgeLogsInAsItsUser(t *testing.T) {
 		d := jms.Start(t, jms.V5)
 		login := func(on *broker.Broker) *jms.Conn {
 			conn, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "net", Password: "secret"})
-			must(t, err)
+			must.OK(t, err)
 			return conn
 		}
 		c := login(b).Consumer(queue)

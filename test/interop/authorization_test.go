@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -67,7 +68,7 @@ var unnamed = regexp.MustCompile(`ID:[-.:\w]+`)
 func (p *program) user(name, more string) *jms.Conn {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL() + more, User: name, Password: "p"})
-	must(p.t, err)
+	must.OK(p.t, err)
 	return c
 }
 
@@ -91,7 +92,7 @@ func (p *program) tries(conn *jms.Conn, dest string) {
 	c, err := s.TryConsumer(jms.ConsumerOptions{Dest: dest})
 	p.why("consume "+dest, err)
 	if err == nil {
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 	}
 	_, err = s.TrySend(jms.SendOptions{Dest: dest, Body: "x"})
 	p.why("produce "+dest, err)
@@ -105,7 +106,7 @@ func (p *program) made(dests ...string) {
 	for _, d := range dests {
 		boss.Send(d, 1, "boss")
 	}
-	must(p.t, boss.Close())
+	must.OK(p.t, boss.Close())
 }
 
 // refusedScenarios cover operations that a user is not authorized for.
@@ -142,7 +143,7 @@ var refusedScenarios = []scenario{
 			c, err := p.session(jms.Auto).TryConsumer(jms.ConsumerOptions{Dest: "queue://" + pattern})
 			p.why(pattern, err)
 			if err == nil {
-				must(p.t, c.Close())
+				must.OK(p.t, c.Close())
 			}
 		}
 		p.made(p.of("READ", ".mix"), p.of("SECRET", ".mix"))
@@ -170,14 +171,14 @@ var refusedScenarios = []scenario{
 	{"durable subscriptions", func(p *program) {
 		c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL(), User: "alice", Password: "p",
 			ClientID: p.name})
-		must(p.t, err)
+		must.OK(p.t, err)
 		s := c.Session(jms.Auto)
 		for _, right := range []string{"SECRET", "USERS"} {
 			sub, err := s.TryConsumer(jms.ConsumerOptions{Dest: "topic://" + right + "." + p.name,
 				Durable: right})
 			p.why("subscribe "+right, err)
 			if err == nil {
-				must(p.t, sub.Close())
+				must.OK(p.t, sub.Close())
 			}
 			p.why("unsubscribe "+right, s.Unsubscribe(right))
 		}
@@ -190,7 +191,7 @@ var refusedScenarios = []scenario{
 			p.why("carol makes one", err)
 		}
 		temp, err := p.session(jms.Auto).Temporary(false)
-		must(p.t, err)
+		must.OK(p.t, err)
 		carol := p.user("carol", "").Session(jms.Auto)
 		_, err = carol.TrySend(jms.SendOptions{Dest: temp, Body: "x"})
 		p.why("carol answers", err)
@@ -233,7 +234,7 @@ var refusedScenarios = []scenario{
 		deaf, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL() + "?jms.watchTopicAdvisories=false",
 			User: "deaf", Password: "p"})
 		p.why("who does not want them", err)
-		must(p.t, err)
+		must.OK(p.t, err)
 		p.tries(deaf, "topic://ActiveMQ.Advisory.Queue")
 		p.tries(deaf, "topic://ActiveMQ.Advisory.Consumer.>")
 		p.tries(deaf, p.of("USERS", ""))

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -17,7 +18,7 @@ func TestJavaClientsSendBlobsWithALoginInThePath(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	dir, http := t.TempDir(), fmt.Sprint("127.0.0.1:", broker.FreePort(t))
-	must(t, os.WriteFile(filepath.Join(dir, "ID_old-1_1"), []byte("from ActiveMQ"), 0o600))
+	must.OK(t, os.WriteFile(filepath.Join(dir, "ID_old-1_1"), []byte("from ActiveMQ"), 0o600))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Flags: []string{
 		"--http", http, "--http-fileserver", dir, "--http-fileserver-limit", "2mb",
 		"--http-users", certs.File(t, "users", []byte("app: k3y, fileserver"))}})

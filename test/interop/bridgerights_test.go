@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -39,7 +40,7 @@ func ruled(t *testing.T, k broker.Kind, name, plugins string, peer *broker.Broke
 func boss(t *testing.T, d *jms.Driver, on *broker.Broker) *jms.Conn {
 	t.Helper()
 	conn, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "boss", Password: "p"})
-	must(t, err)
+	must.OK(t, err)
 	return conn
 }
 

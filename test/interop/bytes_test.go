@@ -15,6 +15,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -33,7 +34,7 @@ const plain = "?wireFormat.cacheEnabled=false&wireFormat.tightEncodingEnabled=fa
 func newTap(t *testing.T, b *broker.Broker) (p *tap, url string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.OK(t, err)
 	p = &tap{listen: l}
 	var relays sync.WaitGroup
 	relays.Go(func() {
@@ -85,17 +86,17 @@ func (p *tap) messages(t *testing.T, from *bytes.Buffer, queue string) []*openwi
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return out
 		}
-		must(t, err)
+		must.OK(t, err)
 		for _, frame := range batch {
 			if d == nil { // the first frame is the WireFormatInfo, which gives the version
 				hello, err := openwire.DecodeHello(frame)
-				must(t, err)
+				must.OK(t, err)
 				d = openwire.NewDecoder(openwire.Format{Version: min(int(hello.Version),
 					openwire.MaxVersion), StackTrace: true})
 				continue
 			}
 			x, err := d.Decode(bytes.Clone(frame))
-			must(t, err)
+			must.OK(t, err)
 			if dispatch, ok := x.(*openwire.MessageDispatch); ok {
 				x = dispatch.Message
 			}

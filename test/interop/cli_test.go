@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -25,7 +26,7 @@ type desk struct {
 func newDesk(t *testing.T) *desk {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "hw") // a short path, because it will contain sockets
-	must(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return &desk{t, dir}
 }
@@ -46,7 +47,7 @@ func (d *desk) file(name string, port int, inside string) string {
 func (d *desk) text(name, text string) string {
 	d.t.Helper()
 	file := filepath.Join(d.dir, name)
-	must(d.t, os.WriteFile(file, []byte(text), 0o644))
+	must.OK(d.t, os.WriteFile(file, []byte(text), 0o644))
 	return file
 }
 
@@ -87,7 +88,7 @@ func (d *desk) launch(cmd *exec.Cmd) *started {
 	d.t.Helper()
 	s := &started{desk: d, cmd: cmd, ended: make(chan struct{})}
 	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
-	must(d.t, s.cmd.Start())
+	must.OK(d.t, s.cmd.Start())
 	go func() {
 		_ = s.cmd.Wait() // ends checks the exit code
 		close(s.ended)
@@ -127,7 +128,7 @@ func (s *started) ends(code int) {
 
 func (s *started) signal(sig os.Signal) {
 	s.t.Helper()
-	must(s.t, s.cmd.Process.Signal(sig))
+	must.OK(s.t, s.cmd.Process.Signal(sig))
 }
 
 // link returns the XML of a network connector to a port.
@@ -184,7 +185,7 @@ func TestMistakesInFilesAndArgumentsEndWith2(t *testing.T) {
 func TestAPortOrAFolderInUseEndsWith3(t *testing.T) {
 	d := newDesk(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.OK(t, err)
 	defer l.Close()
 	d.run(3, `port.xml:5:\d+: .*address already in use`, "start",
 		d.file("port", l.Addr().(*net.TCPAddr).Port, ""))

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -181,7 +182,7 @@ func (p *program) compare(folder string, s scenario, got string) {
 				p.differs(file, newer, got)
 			}
 		case (p.b.Kind() == p.model || better[s.name] != "") && p.d.Version() == p.writes():
-			must(p.t, os.WriteFile(file, []byte(got), 0o644))
+			must.OK(p.t, os.WriteFile(file, []byte(got), 0o644))
 		}
 		return
 	}
@@ -189,7 +190,7 @@ func (p *program) compare(folder string, s scenario, got string) {
 		file = newer
 	}
 	want, err := os.ReadFile(file)
-	must(p.t, err)
+	must.OK(p.t, err)
 	if p.certain(got) != p.certain(string(want)) {
 		p.t.Errorf("it says\n%sbut %s has\n%s", got, file, want)
 	}
@@ -221,11 +222,11 @@ func (p *program) writes() jms.Version {
 func (p *program) differs(file, newer, got string) {
 	p.t.Helper()
 	same, err := os.ReadFile(file)
-	must(p.t, err)
+	must.OK(p.t, err)
 	if got != string(same) {
-		must(p.t, os.WriteFile(newer, []byte(got), 0o644))
+		must.OK(p.t, os.WriteFile(newer, []byte(got), 0o644))
 	} else if exists(newer) {
-		must(p.t, os.Remove(newer))
+		must.OK(p.t, os.Remove(newer))
 	}
 }
 
@@ -295,11 +296,4 @@ func (p *program) one(c *jms.Consumer) jms.Msg {
 // none records the result of a short receive that is expected to return nothing.
 func (p *program) none(label string, c *jms.Consumer) {
 	p.got(label, c.Receive(1, 300*time.Millisecond))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -46,7 +47,7 @@ var destinationScenarios = []scenario{
 			p.failed("by another", p.d.Connect(p.b.URL()).Destroy(dest))
 			p.send(dest, 2)
 			p.got("goes on", c.Wait(2, wait.Timeout))
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 			p.failed("after its close", p.conn.Destroy(dest))
 		}
 	}},
@@ -54,7 +55,7 @@ var destinationScenarios = []scenario{
 		conn := p.as("r")
 		c := conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
 		p.failed("while one is active", p.conn.Destroy(p.topic("")))
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.send(p.topic(""), 2)
 		p.failed("while none is active", p.conn.Destroy(p.topic("")))
 		c = conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
@@ -67,13 +68,13 @@ var destinationScenarios = []scenario{
 		p.send(p.queue(".a"), 1)
 		c.Wait(1, wait.Timeout)
 		p.failed("destroy", p.conn.Destroy(p.queue(".a")))
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.failed("destroy", p.conn.Destroy(p.queue(".a")))
 	}},
 	{"a temporary topic is for who listens", func(p *program) {
 		s := p.session(jms.Auto)
 		temp, err := s.Temporary(true)
-		must(p.t, err)
+		must.OK(p.t, err)
 		other := p.d.Connect(p.b.URL())
 		other.Send(temp, 1, "before")
 		one, two := p.conn.Consumer(temp), p.conn.Consumer(temp)
@@ -87,14 +88,14 @@ var destinationScenarios = []scenario{
 		for _, topic := range []bool{false, true} {
 			s := p.session(jms.Auto)
 			temp, err := s.Temporary(topic)
-			must(p.t, err)
+			must.OK(p.t, err)
 			other := p.d.Connect(p.b.URL())
 			out := other.Session(jms.Auto)
 			out.Send(jms.SendOptions{Dest: temp, Body: "m"})
 			c := p.pull(s, temp)
 			p.failed("with a consumer", p.conn.Destroy(temp))
 			p.failed("by a stranger", other.Destroy(temp))
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 			p.failed("without", p.conn.Destroy(temp))
 			p.unsent("a stranger sends", out, temp)
 			_, err = s.TryConsumer(jms.ConsumerOptions{Dest: temp})
@@ -105,30 +106,30 @@ var destinationScenarios = []scenario{
 		other := p.d.Connect(p.b.URL())
 		s := other.Session(jms.Auto)
 		temp, err := s.Temporary(false)
-		must(p.t, err)
+		must.OK(p.t, err)
 		p.send(temp, 3)
 		out := p.session(jms.Auto)
 		out.Send(jms.SendOptions{Dest: temp, Body: "m3"})
 		p.got("browsed by its owner", other.Browse(temp, ""))
 		c := p.pull(s, temp)
 		p.got("taken", c.Receive(1, wait.Timeout))
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.got("left", other.Browse(temp, ""))
-		must(p.t, other.Close())
+		must.OK(p.t, other.Close())
 		p.unsent("after its end", out, temp)
 	}},
 	{"a temporary queue lives as long as its connection, not its session", func(p *program) {
 		s := p.session(jms.Auto)
 		temp, err := s.Temporary(false)
-		must(p.t, err)
-		must(p.t, s.Close())
+		must.OK(p.t, err)
+		must.OK(p.t, s.Close())
 		p.d.Connect(p.b.URL()).Send(temp, 1, "m")
 		p.got("another session", p.pull(p.session(jms.Auto), temp).Receive(1, wait.Timeout))
 	}},
 	{"a transaction sends to a temporary queue", func(p *program) {
 		s := p.session(jms.Transacted)
 		temp, err := s.Temporary(false)
-		must(p.t, err)
+		must.OK(p.t, err)
 		s.Send(jms.SendOptions{Dest: temp, N: 2, Body: "gone{}"})
 		p.failed("rollback", s.Rollback())
 		s.Send(jms.SendOptions{Dest: temp, N: 2, Body: "m{}"})
@@ -144,7 +145,7 @@ var destinationScenarios = []scenario{
 		p.d.Connect(p.b.URL()).Session(jms.Auto).Consumer(
 			jms.ConsumerOptions{Dest: p.queue(""), Reply: true})
 		temp, err := p.session(jms.Auto).Temporary(true)
-		must(p.t, err)
+		must.OK(p.t, err)
 		for _, dest := range []string{p.queue(".r"), p.topic(".r"), temp} {
 			c := p.conn.Consumer(dest)
 			p.conn.Put(jms.SendOptions{Dest: p.queue(""), Body: "?", ReplyTo: dest})
@@ -161,8 +162,8 @@ var madeBySend = scenario{"a send makes a temporary queue again", func(p *progra
 	owner, out := p.with(deaf), p.with(deaf).Session(jms.Auto)
 	s := owner.Session(jms.Auto)
 	temp, err := s.Temporary(false)
-	must(p.t, err)
-	must(p.t, owner.Destroy(temp))
+	must.OK(p.t, err)
+	must.OK(p.t, owner.Destroy(temp))
 	_, err = out.TrySend(jms.SendOptions{Dest: temp, Body: "m"})
 	p.failed("send", err)
 	p.got("its owner", p.pull(s, temp).Receive(1, wait.Timeout))

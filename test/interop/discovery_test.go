@@ -12,6 +12,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -234,7 +235,7 @@ func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
 	case <-time.After(3 * time.Second):
 	}
 	b.Restart()
-	must(t, <-sent)
+	must.OK(t, <-sent)
 	for _, x := range []*broker.Broker{a, b} {
 		d.Connect(x.URL()).Consumer("queue://Q").Wait(2, wait.Timeout)
 	}
@@ -248,7 +249,7 @@ func TestN241AJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
 	c := conn.Consumer("queue://Q")
 	frame, err := openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion}).Append(nil,
 		&openwire.ConnectionControl{ReconnectTo: "tcp://localhost" + link.Addr()[len("127.0.0.1"):]})
-	must(t, err)
+	must.OK(t, err)
 	link.Say(frame)
 	wait.For(t, wait.Timeout, "a new socket",
 		func() (string, bool) { return "", link.Connections() > 1 })

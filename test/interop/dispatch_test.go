@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -33,7 +34,7 @@ var sentScenarios = []scenario{
 			in := p.pull(p.session(jms.Client), dest)
 			p.about("dispatched", on, 2, "")
 			p.got("taken", in.Receive(1, wait.Timeout))
-			must(p.t, in.Close())
+			must.OK(p.t, in.Close())
 			p.got("again", p.pull(p.session(jms.Auto), dest).Receive(2, wait.Timeout))
 			p.about("dispatched again", on, 4, "")
 		}
@@ -76,7 +77,7 @@ var sentScenarios = []scenario{
 		for _, topic := range []bool{false, true} {
 			s := p.session(jms.Auto)
 			temp, err := s.Temporary(topic)
-			must(p.t, err)
+			must.OK(p.t, err)
 			kind, name, _ := strings.Cut(temp, "://")
 			on := p.on("MessageDispatched." + map[string]string{"temp-queue": "TempQueue.",
 				"temp-topic": "TempTopic."}[kind] + name)

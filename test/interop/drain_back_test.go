@@ -14,6 +14,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/postgres"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -37,13 +38,13 @@ func fillForWayBack(t *testing.T, d *jms.Driver, b *broker.Broker) {
 	c := dialAs(t, d, b, "app", false)
 	auto, tx := c.Session(jms.Auto), c.Session(jms.Transacted)
 	for _, name := range []string{"all", "red", "again", "wild", "priority", "xa", "virtual"} {
-		must(t, importedDurable(auto, name).Close())
+		must.OK(t, importedDurable(auto, name).Close())
 	}
-	must(t, auto.Consumer(jms.ConsumerOptions{Dest: "topic://IDLE.>", Durable: "idle"}).Close())
-	must(t, c.Consumer("queue://Consumer.A.VirtualTopic.V").Close())
+	must.OK(t, auto.Consumer(jms.ConsumerOptions{Dest: "topic://IDLE.>", Durable: "idle"}).Close())
+	must.OK(t, c.Consumer("queue://Consumer.A.VirtualTopic.V").Close())
 	c.Send("topic://VirtualTopic.V", 1, "v{}")
 	c.Send("topic://T", 4, "t{}")
-	must(t, importedDurable(auto, "late").Close())
+	must.OK(t, importedDurable(auto, "late").Close())
 	c.Put(jms.SendOptions{Dest: "topic://T", Body: "red{}", Props: red})
 	c.Put(jms.SendOptions{Dest: "topic://T", Body: "t{}", From: 4})
 	fillWithHeaders(c)
@@ -51,32 +52,32 @@ func fillForWayBack(t *testing.T, d *jms.Driver, b *broker.Broker) {
 	tx.Send(jms.SendOptions{Dest: "queue://BULK", N: 700, Body: "{}" + strings.Repeat("b", 3000)})
 	tx.Send(jms.SendOptions{Dest: "queue://LATER", N: 120, Body: "l{}",
 		Props: schedule("DELAY", anHour)})
-	must(t, tx.Commit())
+	must.OK(t, tx.Commit())
 	c.Put(jms.SendOptions{Dest: "queue://DEAD.A,DEAD.B", Body: "dead"}) // two with one id
-	must(t, c.Close())
+	must.OK(t, c.Close())
 
 	c, err := d.Dial(jms.ConnectOptions{ClientID: "app",
 		URL: b.URL() + "?jms.sendAcksAsync=false&jms.redeliveryPolicy.maximumRedeliveries=0"})
-	must(t, err)
+	must.OK(t, err)
 	again := importedDurable(c.Session(jms.Individual), "again")
 	got := takeAll(t, again, 6)
-	must(t, again.AckID(got[1].ID))
-	must(t, again.AckID(got[3].ID))
+	must.OK(t, again.AckID(got[1].ID))
+	must.OK(t, again.AckID(got[3].ID))
 	tx = c.Session(jms.Transacted)
 	for _, queue := range []string{"queue://DEAD.A", "queue://DEAD.B"} {
 		takeAll(t, tx.Consumer(jms.ConsumerOptions{Dest: queue, Pull: true}), 1)
-		must(t, tx.Rollback())
+		must.OK(t, tx.Rollback())
 	}
 	b.WaitQueue("ActiveMQ.DLQ", wait.Timeout, "two dead letters",
 		func(s broker.Stats) bool { return s.Size == 2 })
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	furnish(t, d, b)
 }
 
 // backlogs consumes everything that fillForWayBack has left, up to a marker.
 func backlogs(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]jms.Msg {
 	c, err := d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "app"})
-	must(t, err)
+	must.OK(t, err)
 	defer c.Close()
 	consumers, marked := map[string]*jms.Consumer{}, map[string]bool{}
 	for name := range wayBackSizes {
@@ -124,7 +125,7 @@ func drainWithCuts(t *testing.T, from, to *broker.Broker) string {
 		cmd := broker.Command(t, "drain", source.URL(), "--to", link.URL())
 		out, err := cmd.StdoutPipe()
 		cmd.Stderr = cmd.Stdout
-		must(t, errors.Join(err, cmd.Start()))
+		must.OK(t, errors.Join(err, cmd.Start()))
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			if strings.HasSuffix(lines.Text(), "to hub (ActiveMQ)") && !atJobs {
 				atJobs = true
@@ -194,7 +195,7 @@ func checkNothingElseMoved(t *testing.T, d *jms.Driver, from, to *broker.Broker)
 	if to.Queue("Hopwire.Drain.hub").Exists || to.Topic("Hopwire.Drain.hub").Exists {
 		t.Error("the drain has left its own destinations")
 	}
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	out, err := broker.Command(t, "drain", "--check", from.URL(), "--to", to.URL()).CombinedOutput()
 	if err != nil || regexp.MustCompile(` has [1-9]`).Match(out) ||
 		!strings.Contains(string(out), "subscription wild of app on topic://W.> has 0 messages") {
@@ -207,17 +208,17 @@ func gapped(t *testing.T, d *jms.Driver) *broker.Broker {
 	b := broker.Start(t, broker.Hopwire, wayBackOptions)
 	c := dialAs(t, d, b, "app", false)
 	s := c.Session(jms.Individual)
-	must(t, importedDurable(s, "all").Close())
-	must(t, importedDurable(s, "again").Close())
+	must.OK(t, importedDurable(s, "all").Close())
+	must.OK(t, importedDurable(s, "again").Close())
 	c.Send("topic://T", 4, "t{}")
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	c, err := d.Dial(jms.ConnectOptions{ClientID: "app", URL: b.URL() + "?jms.sendAcksAsync=false"})
-	must(t, err)
+	must.OK(t, err)
 	again := importedDurable(c.Session(jms.Individual), "again")
 	got := takeAll(t, again, 4)
-	must(t, again.AckID(got[1].ID))
-	must(t, again.AckID(got[3].ID))
-	must(t, c.Close())
+	must.OK(t, again.AckID(got[1].ID))
+	must.OK(t, again.AckID(got[3].ID))
+	must.OK(t, c.Close())
 	return b
 }
 
@@ -257,7 +258,7 @@ func TestADrainBackMovesASubscriptionThatWasInUseLaterAndNeverFiresAJobEarly(t *
 	wantDrain(t, from, to, 1, `^stays on Hopwire: all scheduled messages, because ActiveMQ has no`+
 		`.*\nstays on Hopwire: subscription busy of other on topic://T: its subscriber .* connected\n`+
 		`subscription again of app on topic://T: 3 moved\n`)
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	wantDrain(t, from, to, 1, `warning: ActiveMQ already has (?s:.*)`+
 		`subscription busy of other on topic://T: 1 moved\n(?s:.*)1 message got`)
 	to.Restart()
@@ -287,13 +288,13 @@ func TestADrainBackRepeatsARefusedQueueAndTakesTheDeadLettersOfItsOwnRun(t *test
 	to := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "hub", Persistent: true,
 		Plugins: users})
 	c := dialAs(t, jms.Start(t, jms.V5), from, "app", false)
-	must(t, importedDurable(c.Session(jms.Auto), "all").Close())
+	must.OK(t, importedDurable(c.Session(jms.Auto), "all").Close())
 	c.Send("queue://A", 5, "a{}")
 	c.Send("queue://B", 5, "b{}")
 	c.Put(jms.SendOptions{Dest: "queue://Z", TTL: time.Second})
 	c.Send("queue://Z", 1, "z")
 	expired := time.Now().Add(time.Second)
-	must(t, c.Close())
+	must.OK(t, c.Close())
 
 	wantDrain(t, from, to, 1, `^queue://A: 0 moved; .*not authorized.*\nqueue://B: 5 moved\n`,
 		"A", "B", "--to-user=few", "--to-password=p")

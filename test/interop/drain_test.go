@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -13,13 +14,13 @@ import (
 
 // furnish creates state on the old broker that a drain does not move.
 func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
-	must(t, durableOf(subscriberAt(t, d, old), "prices").Close())
+	must.OK(t, durableOf(subscriberAt(t, d, old), "prices").Close())
 	xa, err := d.Dial(jms.ConnectOptions{URL: old.URL(), XA: true})
-	must(t, err)
+	must.OK(t, err)
 	s := xa.Session(jms.XA)
 	for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
 		_, err := s.Branch(op, "x")
-		must(t, err)
+		must.OK(t, err)
 		if op == jms.XAStart {
 			s.Send(jms.SendOptions{Dest: "queue://empty"})
 		}
@@ -47,7 +48,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		conn := d.Connect(old.URL())
 		s := conn.Session(jms.Transacted)
 		ids := s.Send(jms.SendOptions{Dest: "queue://A,B", N: 300, Body: "m{}"})
-		must(t, s.Commit())
+		must.OK(t, s.Commit())
 		conn.Send("queue://held", 1, "m")
 		holder := conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{Dest: "queue://held",
 			Pull: true})
@@ -57,7 +58,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		drain(1, `both URLs lead to broker old`, "--to", old.URL())
 		drain(0, `queue://A has messages\n(?s:.*)queue://empty has no messages\n`, to, "--check")
 		drain(1, `queue://held: 0 moved; the rest is held`, to, "--wait=1ms", "held")
-		must(t, holder.Close())
+		must.OK(t, holder.Close())
 		link := proxy.Start(t, fresh.Addr())
 		link.CutAfterBytes(proxy.Down, 2000) // in the middle of the responses
 		drain(3, `queue://A: .*run the same command again`, "--to", link.URL())
@@ -89,7 +90,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 				`</staticallyIncludedDestinations>`}}})
 	s := jms.Start(t, jms.V5).Connect(old.URL()).Session(jms.Transacted)
 	s.Send(jms.SendOptions{Dest: "queue://Q", N: 200})
-	must(t, s.Commit())
+	must.OK(t, s.Commit())
 	link := proxy.Start(t, fresh.Addr())
 	link.CutAfterBytes(proxy.Down, 2000) // in the middle of the responses
 	if broker.Command(t, "drain", old.URL(), "--to", link.URL(), "Q").Run() == nil {
@@ -114,7 +115,7 @@ func TestADrainLosesNothingToABridgeBack(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		old, fresh := drainedInPart(t, k)
 		for round := 1; round <= 2; round++ {
-			must(t, broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").Run())
+			must.OK(t, broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").Run())
 			has, empty := fresh, old // without replay nothing returns to a Hopwire broker
 			if k.Real() {
 				fresh.WaitDrained("Q", round*200, wait.Timeout)
@@ -132,7 +133,7 @@ func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
 	t.Parallel()
 	_, fresh := drainedInPart(t, broker.ActiveMQ)
 	kept := fresh.Queue("Q").Size
-	must(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
+	must.OK(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
 	fresh.WaitDrained("Q", kept, wait.Timeout)
 }
 
@@ -140,9 +141,9 @@ func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {
 	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
-	must(t, broker.Command(t, "producer", "Q", "--messageCount=5", "--brokerUrl", a.URL()).Run())
+	must.OK(t, broker.Command(t, "producer", "Q", "--messageCount=5", "--brokerUrl", a.URL()).Run())
 	for move := range 3 {
-		must(t, broker.Command(t, "drain", a.URL(), "--to", b.URL()).Run())
+		must.OK(t, broker.Command(t, "drain", a.URL(), "--to", b.URL()).Run())
 		if n := b.Queue("Q").Size; n != 5 {
 			t.Fatalf("move %d brought %d of 5 messages", move+1, n)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -12,7 +13,7 @@ import (
 func (p *program) as(client string) *jms.Conn {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL(), ClientID: p.name + client})
-	must(p.t, err)
+	must.OK(p.t, err)
 	return c
 }
 
@@ -52,7 +53,7 @@ var durableScenarios = []scenario{
 	{"a durable subscription keeps what is sent while it is away", func(p *program) {
 		conn := p.as("r")
 		conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.send(p.topic(""), 3)
 		p.session(jms.Auto).Send(jms.SendOptions{Dest: p.topic(""), Body: "np", NonPersistent: true})
 		conn = p.as("r")
@@ -61,7 +62,7 @@ var durableScenarios = []scenario{
 		p.got("back", c.Wait(4, wait.Timeout))
 		p.send(p.topic(""), 2)
 		p.got("there", c.Wait(6, wait.Timeout)[4:])
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.told("unsubscribe", s.Unsubscribe("sub"))
 		p.send(p.topic(""), 1)
 		c = s.Consumer(p.durable(p.topic("")))
@@ -74,7 +75,7 @@ var durableScenarios = []scenario{
 		try := func(what string, o jms.ConsumerOptions) {
 			c := s.Consumer(o)
 			p.got(what, p.calm(c))
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 			p.session(jms.Auto).Send(jms.SendOptions{Dest: p.topic(""), N: 2, Body: "m{}",
 				Props: map[string]string{"n": "int:{}"}})
 		}
@@ -101,14 +102,14 @@ var durableScenarios = []scenario{
 		p.told("unsubscribe unknown", s.Unsubscribe("nothing"))
 		_, err = p.d.Dial(jms.ConnectOptions{URL: p.b.URL(), ClientID: p.name + "r"})
 		p.failed("a second connection", err)
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.told("unsubscribe", s.Unsubscribe("sub"))
 		p.told("unsubscribe again", s.Unsubscribe("sub"))
 	}},
 	{"a durable subscription of a pattern keeps all its topics", func(p *program) {
 		conn := p.as("r")
 		conn.Session(jms.Auto).Consumer(p.durable(p.topic(".>")))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		for i, suffix := range []string{".a", ".b", ".a.c", ".a"} {
 			p.conn.Send(p.topic(suffix), 1, string(rune('a'+i))+suffix)
 		}
@@ -130,7 +131,7 @@ var durableScenarios = []scenario{
 		p.send(p.topic(""), 2)
 		p.got("one", a.Wait(2, wait.Timeout))
 		p.got("two", b.Wait(2, wait.Timeout))
-		must(p.t, two.Close())
+		must.OK(p.t, two.Close())
 		p.send(p.topic(""), 2)
 		p.got("one", a.Wait(4, wait.Timeout)[2:])
 		b = p.as("2").Session(jms.Auto).Consumer(p.durable(p.topic("")))
@@ -148,7 +149,7 @@ var durableScenarios = []scenario{
 		p.got("again", c.Receive(2, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.got("last", c.Receive(1, wait.Timeout))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.got("back", p.as("r").Session(jms.Auto).Consumer(p.durable(p.topic(""))).Wait(1, wait.Timeout))
 	}},
 	{"what a durable did not acknowledge comes back", func(p *program) {
@@ -158,16 +159,16 @@ var durableScenarios = []scenario{
 		c := conn.Session(jms.Client).Consumer(o)
 		p.send(p.topic(""), 4)
 		p.got("first", c.Receive(2, wait.Timeout))
-		must(p.t, c.Ack())
+		must.OK(p.t, c.Ack())
 		p.got("then", c.Receive(1, wait.Timeout))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		conn = p.as("r")
 		p.got("back", conn.Session(jms.Auto).Consumer(o).Receive(2, wait.Timeout))
 	}},
 	{"a transaction is kept for a durable from the commit on", func(p *program) {
 		conn := p.as("r")
 		conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		s := p.session(jms.Transacted)
 		s.Send(jms.SendOptions{Dest: p.topic(""), N: 2, Body: "no{}"})
 		p.failed("rollback", s.Rollback())
@@ -212,7 +213,7 @@ var durableScenarios = []scenario{
 	{"a durable subscription drops what expires while it is away", func(p *program) {
 		conn := p.as("r")
 		conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.session(jms.Auto).Send(jms.SendOptions{Dest: p.topic(""), Body: "short",
 			TTL: 300 * time.Millisecond})
 		p.send(p.topic(""), 1)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -19,7 +20,7 @@ var endScenarios = []scenario{
 		dial("the same", p.name)
 		dial("another", p.name+".2")
 		dial("of odd characters", p.name+" ünï/:,*>")
-		must(p.t, one.Close())
+		must.OK(p.t, one.Close())
 		dial("the same after its close", p.name)
 		late := p.d.Connect(p.b.URL())
 		late.Send(p.queue(""), 1, "m")
@@ -38,7 +39,7 @@ var endScenarios = []scenario{
 				for _, f := range c.Faults() {
 					p.say("  in the listener: %s", class(f))
 				}
-				must(p.t, conn.Close())
+				must.OK(p.t, conn.Close())
 				p.got("left", p.pull(p.session(jms.Auto), dest).Receive(3, soon/4))
 			}
 		}
@@ -124,7 +125,7 @@ var endScenarios = []scenario{
 		b := p.pull(two, p.queue("")+"?consumer.prefetchSize=1")
 		p.got("two", b.Receive(1, wait.Timeout))
 		p.failed("commit one", one.Commit())
-		must(p.t, a.Close())
+		must.OK(p.t, a.Close())
 		p.failed("rollback two", two.Rollback())
 		p.got("two again", b.Receive(2, wait.Timeout))
 		p.failed("commit two", two.Commit())

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -65,7 +66,7 @@ func adapt(text string, peer int) string {
 func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "rights", "hub.xml"))
-	must(t, err)
+	must.OK(t, err)
 	config := folder.ReplaceAllString(listens.ReplaceAllString(string(text), "${1}{port}"),
 		`dataDirectory="{data}"`)
 	config = strings.Replace(config, "<plugins>", `<managementContext><managementContext `+
@@ -75,7 +76,7 @@ func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 		a := ruled(t, p.a, "a", "", hub, `remoteUserName="link" remotePassword="change-me"`, "")
 		d := jms.Start(t, jms.V5)
 		shop, err := d.Dial(jms.ConnectOptions{URL: hub.URL(), User: "shop", Password: "change-me"})
-		must(t, err)
+		must.OK(t, err)
 		got := shop.Consumer("queue://orders.new")
 		a.WaitConsumers("orders.new", 1, wait.Timeout)
 		d.Connect(a.URL()).Send("queue://orders.new", 3, "m{}")

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -60,7 +61,7 @@ func (x *sending) more(t *testing.T, least int64) {
 func (x *sending) end(t *testing.T) int {
 	t.Helper()
 	close(x.stop)
-	must(t, <-x.ended)
+	must.OK(t, <-x.ended)
 	return int(x.confirmed.Load())
 }
 
@@ -86,7 +87,7 @@ func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 			}
 			n := sent.end(t)
 			rest := d.Connect(b.URL()).Session(jms.Auto)
-			must(t, c.Close())
+			must.OK(t, c.Close())
 			last := rest.Consumer(jms.ConsumerOptions{Dest: "queue://Q.IN"})
 			wait.For(t, wait.Timeout, "all at the last consumer", func() (string, bool) {
 				return fmt.Sprintf("%d of %d", last.Count(), n), last.Count() >= n
@@ -163,7 +164,7 @@ func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 			consume := func() {
 				// Do not use failover: a failover client would filter out duplicates itself.
 				conn, err := d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "reader"})
-				must(t, err)
+				must.OK(t, err)
 				for i, o := range wants {
 					takes[i].takeOn(conn.Session(jms.Transacted), o)
 				}

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -29,7 +30,7 @@ func TestABrokerUnderNohupIgnoresSIGHUP(t *testing.T) {
 	d := newDesk(t)
 	cmd := d.command("start", d.file("a", broker.FreePort(t), ""))
 	nohup, err := exec.LookPath("nohup")
-	must(t, err)
+	must.OK(t, err)
 	cmd.Path, cmd.Args = nohup, append([]string{"nohup"}, cmd.Args...)
 	s := d.launch(cmd).says("msg=ready")
 	s.signal(syscall.SIGHUP)
@@ -45,7 +46,7 @@ func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
 	d.run(0, "created", "init", ".")
 	conf := filepath.Join(d.dir, "conf")
 	text, err := os.ReadFile(filepath.Join(conf, "activemq.xml"))
-	must(t, err)
+	must.OK(t, err)
 	d.text("conf/credentials.properties", "app.password=secret\nbridge.password=other\n")
 	plain := strings.NewReplacer("${activemq.conf}", conf, "${activemq.data}", "{data}",
 		"127.0.0.1:61616", "127.0.0.1:{port}").Replace(string(text))
@@ -61,7 +62,7 @@ func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
 			t.Error("a client without a login was accepted")
 		}
 		app, err := driver.Dial(jms.ConnectOptions{URL: a.URL(), User: "app", Password: "secret"})
-		must(t, err)
+		must.OK(t, err)
 		app.Send("queue://Q", 3, "m{}")
 		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, wait.Timeout)
 	})

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -85,9 +86,9 @@ var flowScenarios = []scenario{
 			s := p.session(jms.Transacted)
 			c := p.pull(s, dest)
 			p.numbers("taken", c.Receive(10, wait.Timeout))
-			must(p.t, s.Rollback())
+			must.OK(p.t, s.Rollback())
 			p.numbers("again", c.Receive(60, wait.Timeout))
-			must(p.t, s.Commit())
+			must.OK(p.t, s.Commit())
 			p.say("left: %d", len(p.conn.Browse(dest, "")))
 		}
 	}},
@@ -109,7 +110,7 @@ var flowScenarios = []scenario{
 		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, wait.Timeout))
 		for range 30 {
 			c.Receive(1, wait.Timeout)
-			must(p.t, c.Ack())
+			must.OK(p.t, c.Ack())
 		}
 		p.numbers("taken", c.Received())
 		p.failed("sent", <-done)

@@ -16,6 +16,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -93,7 +94,7 @@ func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
 			imports := []*broker.Broker{copyOfBroker(t, data, o)}
 			if c.adapter == uncleaned {
 				b := copyOfBroker(t, data, o)
-				must(t, os.Remove(filepath.Join(b.Dir(), "data", "kahadb", "db.data")))
+				must.OK(t, os.Remove(filepath.Join(b.Dir(), "data", "kahadb", "db.data")))
 				imports = append(imports, b)
 			}
 			old.Restart()
@@ -174,7 +175,7 @@ func importedDurable(s *jms.Session, name string) *jms.Consumer {
 func dialAs(t *testing.T, d *jms.Driver, b *broker.Broker, clientID string, xa bool) *jms.Conn {
 	c, err := d.Dial(jms.ConnectOptions{ClientID: clientID, XA: xa,
 		URL: b.URL() + "?jms.sendAcksAsync=false&jms.prefetchPolicy.all=1"})
-	must(t, err)
+	must.OK(t, err)
 	return c
 }
 
@@ -194,7 +195,7 @@ func fillForImport(t *testing.T, d *jms.Driver, b *broker.Broker, settle func())
 	auto := c.Session(jms.Auto)
 	take := func(from *jms.Consumer, n int) {
 		takeAll(t, from, n)
-		must(t, from.Close())
+		must.OK(t, from.Close())
 	}
 	pull := func(s *jms.Session, queue string) *jms.Consumer {
 		return s.Consumer(jms.ConsumerOptions{Dest: "queue://" + queue, Pull: true})
@@ -204,10 +205,10 @@ func fillForImport(t *testing.T, d *jms.Driver, b *broker.Broker, settle func())
 		take(pull(auto, "CHURN"), 10)
 	}
 	for _, name := range []string{"all", "red", "again", "wild", "priority", "xa", "virtual"} {
-		must(t, importedDurable(auto, name).Close())
+		must.OK(t, importedDurable(auto, name).Close())
 	}
-	must(t, pull(auto, "Consumer.A.VirtualTopic.V").Close())
-	must(t, pull(auto, "EMPTY").Close())
+	must.OK(t, pull(auto, "Consumer.A.VirtualTopic.V").Close())
+	must.OK(t, pull(auto, "EMPTY").Close())
 	for dest, n := range map[string]int{"queue://ORDER o": 10, "queue://SEEN s": 1, "topic://T t": 4,
 		"queue://DELETED old": 2, "queue://TX.IN i": 3, "queue://XA.IN x": 4, "topic://W.A w": 2,
 		"topic://K k": 2, "topic://VirtualTopic.V v": 1, "queue://Ünï😀 u": 1} {
@@ -219,31 +220,31 @@ func fillForImport(t *testing.T, d *jms.Driver, b *broker.Broker, settle func())
 	take(pull(auto, "ORDER"), 3)
 	take(importedDurable(auto, "all"), 2)
 	churn()
-	must(t, c.Destroy("queue://DELETED")) // clean-up deletes these two records
-	must(t, auto.Unsubscribe("again"))
+	must.OK(t, c.Destroy("queue://DELETED")) // clean-up deletes these two records
+	must.OK(t, auto.Unsubscribe("again"))
 	churn()
 	tx := c.Session(jms.Transacted)
 	tx.Send(jms.SendOptions{Dest: "queue://TX.OUT", Body: "undone{}"})
-	must(t, tx.Rollback())
+	must.OK(t, tx.Rollback())
 	in := pull(tx, "TX.IN")
 	takeAll(t, in, 2)
 	churn() // the commit comes files later
 	tx.Send(jms.SendOptions{Dest: "queue://TX.OUT", Body: "committed{}"})
-	must(t, tx.Commit())
+	must.OK(t, tx.Commit())
 	seen := pull(c.Session(jms.Client), "SEEN")
 	takeAll(t, seen, 1)
 	churn()
 	settle()
 
 	c.Put(jms.SendOptions{Dest: "topic://T", Body: "red{}", Props: red})
-	must(t, importedDurable(auto, "late").Close())
-	must(t, importedDurable(auto, "again").Close())
+	must.OK(t, importedDurable(auto, "late").Close())
+	must.OK(t, importedDurable(auto, "again").Close())
 	c.Put(jms.SendOptions{Dest: "topic://T", Body: "t{}", From: 4})
 	c.Put(jms.SendOptions{Dest: "queue://ORDER", Body: "o{}", From: 1})
 	c.Send("queue://DELETED", 1, "new{}")
 	tx.Send(jms.SendOptions{Dest: "queue://MANY", N: 150, Body: "{}"}) // several pages of the index
-	must(t, tx.Commit())
-	must(t, c.Close())
+	must.OK(t, tx.Commit())
+	must.OK(t, c.Close())
 	fillWithBranches(t, d, b)
 }
 
@@ -283,12 +284,12 @@ func fillWithBranches(t *testing.T, d *jms.Driver, b *broker.Broker) {
 	in := s.Consumer(jms.ConsumerOptions{Dest: "queue://XA.IN", Pull: true})
 	branch := func(name string, work func(), ends ...jms.XAOp) {
 		_, err := s.Branch(jms.XAStart, name)
-		must(t, err)
+		must.OK(t, err)
 		s.Send(jms.SendOptions{Dest: "queue://XA.OUT", Body: name + "{}"})
 		work()
 		for _, op := range append([]jms.XAOp{jms.XAEnd}, ends...) {
 			_, err := s.Branch(op, name)
-			must(t, err)
+			must.OK(t, err)
 		}
 	}
 	branch("done", func() {}, jms.XAPrepare, jms.XACommit)
@@ -342,7 +343,7 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 				got = append(got, m)
 			}
 		}
-		must(t, from.Close())
+		must.OK(t, from.Close())
 		return got
 	}
 	consume := func(suffix string, queues, durables []string) {
@@ -367,11 +368,11 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 	}
 	xa := dialAs(t, d, b, "manager", true).Session(jms.XA)
 	names, err := xa.Branch(jms.XARecover, "")
-	must(t, err)
+	must.OK(t, err)
 	for _, name := range slices.Compact(slices.Sorted(strings.FieldsSeq(names))) {
 		all["branches"] = append(all["branches"], jms.Msg{Body: name})
 		_, err := xa.Branch(jms.XAOp(name), name)
-		must(t, err)
+		must.OK(t, err)
 	}
 	consume(" afterwards", []string{"XA.IN", "XA.OUT", "Consumer.A.VirtualTopic.V"},
 		[]string{"xa", "virtual"})
@@ -389,7 +390,7 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 // copyOfBroker returns a Hopwire broker, not yet started, on a copy of a data directory.
 func copyOfBroker(t *testing.T, data string, o broker.Options) *broker.Broker {
 	b := broker.New(t, broker.Hopwire, o)
-	must(t, os.CopyFS(filepath.Join(b.Dir(), "data"), os.DirFS(data)))
+	must.OK(t, os.CopyFS(filepath.Join(b.Dir(), "data"), os.DirFS(data)))
 	return b
 }
 
@@ -397,7 +398,7 @@ func copyOfBroker(t *testing.T, data string, o broker.Options) *broker.Broker {
 func kahaDBFiles(t *testing.T, dir string) map[string][sha256.Size]byte {
 	sums := map[string][sha256.Size]byte{}
 	name := regexp.MustCompile(`^(db-\d+\.log|.*\.(data|redo|free))$`)
-	must(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+	must.OK(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && name.MatchString(e.Name()) {
 			var b []byte
 			b, err = os.ReadFile(path)
@@ -423,11 +424,11 @@ func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T)
 		stats := old.Topic("T")
 		return fmt.Sprint(stats), stats.Consumers > 0
 	})
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	peer.Stop()
 
 	file, err := os.ReadFile(filepath.Join(old.Dir(), "activemq.xml"))
-	must(t, err)
+	must.OK(t, err)
 	slave := broker.New(t, broker.Hopwire, broker.Options{Name: "hub", Flags: []string{"--one-hop"},
 		Config: strings.ReplaceAll(string(file), old.Addr(), "127.0.0.1:{port}")})
 	slave.Launch()

@@ -12,6 +12,7 @@ import (
 	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
 	"hopwire/test/wait"
@@ -23,7 +24,7 @@ func putFiles(t *testing.T, b *broker.Broker, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
 		text = strings.ReplaceAll(text, "@", "org.apache.activemq.jaas.")
-		must(t, os.WriteFile(filepath.Join(b.Dir(), name), []byte(text), 0o600))
+		must.OK(t, os.WriteFile(filepath.Join(b.Dir(), name), []byte(text), 0o600))
 	}
 }
 
@@ -101,7 +102,7 @@ func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
 		putFiles(t, b, map[string]string{"users": "new=n", "groups.properties": "readers=new"})
 		later := time.Now().Add(time.Hour) // ActiveMQ compares the time with that of its last read
 		for _, name := range []string{"users", "groups.properties"} {
-			must(t, os.Chtimes(filepath.Join(b.Dir(), name), later, later))
+			must.OK(t, os.Chtimes(filepath.Join(b.Dir(), name), later, later))
 		}
 		expect("new", "n", "[any readers]")
 		expect("amy", "a", "[amy"+invalid)
@@ -127,7 +128,7 @@ func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
 		var conns []*jms.Conn
 		for _, on := range []*broker.Broker{a, b} {
 			c, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "link", Password: "secret"})
-			must(t, err)
+			must.OK(t, err)
 			conns = append(conns, c)
 		}
 		for i, queue := range []string{"queue://users", "queue://staff"} {
@@ -151,7 +152,7 @@ func TestEncryptAndDecryptAreInterchangeableWithActiveMQs(t *testing.T) {
 	t.Parallel()
 	const plain = "sixteen-bytes-ä"
 	jars, source := need.ActiveMQ6(t), filepath.Join(t.TempDir(), "Loop.java")
-	must(t, os.WriteFile(source, []byte(shellLoop), 0o600))
+	must.OK(t, os.WriteFile(source, []byte(shellLoop), 0o600))
 	results := func(c *exec.Cmd) (texts []string) {
 		out, err := c.CombinedOutput()
 		for line := range strings.Lines(string(out)) {
@@ -203,7 +204,7 @@ func secured(t *testing.T, k broker.Kind, name string, ca *certs.Identity,
 		Plugins:    `<jaasDualAuthenticationPlugin/>` + probedRights(),
 		Elements:   certs.SSLContext(t, ca.Issue("CN="+name+", O=Shop", certs.Loopback), ca)})
 	text, err := os.ReadFile(filepath.Join(b.Dir(), "activemq.xml"))
-	must(t, err)
+	must.OK(t, err)
 	listener := `<transportConnector name="ssl" uri="` + url + `?needClientAuth=true"/>`
 	putFiles(t, b, map[string]string{
 		"activemq.xml": strings.Replace(string(text), "</transportConnectors>",
@@ -233,7 +234,7 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 			connector(url, "staff", `duplex="true"`))
 		login := func(on *broker.Broker) *jms.Conn {
 			c, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "app", Password: "secret"})
-			must(t, err)
+			must.OK(t, err)
 			return c
 		}
 		atA, atB := login(a), login(b)

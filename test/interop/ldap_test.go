@@ -8,6 +8,7 @@ import (
 	"hopwire/test/golden"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
 )
@@ -48,7 +49,7 @@ func ldapDecisions(t *testing.T, b *broker.Broker) string {
 	for _, user := range []string{"amy", "bob", "cy", "dora"} {
 		c, err := d.Dial(jms.ConnectOptions{URL: b.URL() + "?jms.watchTopicAdvisories=false",
 			User: user, Password: "p"})
-		must(t, err)
+		must.OK(t, err)
 		s := c.Session(jms.Auto)
 		_, err = s.Temporary(false)
 		fmt.Fprintf(&out, "%s creates a temporary queue: %v\n", user, err == nil)
@@ -59,7 +60,7 @@ func ldapDecisions(t *testing.T, b *broker.Broker) string {
 			consumer, err := s.TryConsumer(jms.ConsumerOptions{Dest: dest})
 			if err == nil {
 				may += "r"
-				must(t, consumer.Close())
+				must.OK(t, consumer.Close())
 			}
 			if !strings.HasSuffix(dest, ">") && !strings.Contains(dest, "Advisory") {
 				_, err = s.TrySend(jms.SendOptions{Dest: dest, N: 1, Body: "x"})
@@ -69,7 +70,7 @@ func ldapDecisions(t *testing.T, b *broker.Broker) string {
 			}
 			fmt.Fprintf(&out, "%s %s [%s]\n", user, dest, may)
 		}
-		must(t, c.Close())
+		must.OK(t, c.Close())
 	}
 	return out.String()
 }

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -80,7 +81,7 @@ func selecting(t *testing.T, on [3]*broker.Broker, stays int) {
 	send("red")
 	blue.Wait(each, wait.Timeout)
 	red.Wait(2*each, wait.Timeout)
-	must(t, blue.Close())
+	must.OK(t, blue.Close())
 	send("red")
 	red.Wait(3*each, wait.Timeout)
 	grey := takes("green") // no selector matches grey, so those messages stay

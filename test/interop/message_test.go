@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -118,9 +119,9 @@ var messageScenarios = []scenario{
 	{"replies are asked for at each kind of destination", func(p *program) {
 		s := p.session(jms.Auto)
 		queue, err := s.Temporary(false)
-		must(p.t, err)
+		must.OK(p.t, err)
 		topic, err := s.Temporary(true)
-		must(p.t, err)
+		must.OK(p.t, err)
 		c := p.pull(s, p.queue(""))
 		for _, dest := range []string{p.queue(".r"), p.topic(".r"), queue, topic,
 			p.queue(".a") + "," + p.topic(".b"), p.queue(".r") + "?consumer.prefetchSize=1",

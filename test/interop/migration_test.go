@@ -14,6 +14,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -114,7 +115,7 @@ func (m *migration) produce(from *broker.Broker) {
 	send("queue://reminders."+from.Name(), schedule("DELAY", "long:2000"))
 	s.Send(jms.SendOptions{Dest: "queue://tomorrow", Props: schedule("DELAY", "long:86400000")})
 	m.farJobs[from]++
-	must(m.t, s.Commit())
+	must.OK(m.t, s.Commit())
 }
 
 func (m *migration) withReaders(work func(map[reader]*jms.Consumer)) {
@@ -122,8 +123,8 @@ func (m *migration) withReaders(work func(map[reader]*jms.Consumer)) {
 	for _, b := range m.brokers() {
 		c, err := m.d.Dial(jms.ConnectOptions{ClientID: "app-" + b.Name(),
 			URL: b.URL() + "?jms.sendAcksAsync=false"})
-		must(m.t, err)
-		defer func() { must(m.t, c.Close()) }()
+		must.OK(m.t, err)
+		defer func() { must.OK(m.t, c.Close()) }()
 		for _, r := range m.readers() {
 			o := jms.ConsumerOptions{Dest: r.dest}
 			if topic, ok := strings.CutPrefix(r.dest, "topic://"); ok {
@@ -208,9 +209,9 @@ func (m *migration) step(b, away *broker.Broker, change func(*broker.Broker)) {
 // folder.
 func (m *migration) service(b *broker.Broker) (start, env []string, dir string) {
 	unit, err := os.ReadFile("../../packaging/hopwire.service")
-	must(m.t, err)
+	must.OK(m.t, err)
 	guide, err := os.ReadFile("../../docs/start/migrating.md")
-	must(m.t, err)
+	must.OK(m.t, err)
 	dropIn := regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1]
 	paths := strings.NewReplacer("/opt/activemq", b.Dir(), "/var/lib/hopwire",
 		filepath.Join(b.Dir(), "empty"), "/run/hopwire", filepath.Join(b.Dir(), "run"))
@@ -246,11 +247,11 @@ func (m *migration) run(cmd *exec.Cmd, want string) {
 func (m *migration) replace(b *broker.Broker) {
 	data, file := filepath.Join(b.Dir(), "data"), filepath.Join(b.Dir(), "conf", "activemq.xml")
 	text, err := os.ReadFile(filepath.Join(b.Dir(), "activemq.xml"))
-	must(m.t, err)
-	must(m.t, os.Mkdir(filepath.Dir(file), 0o700))
+	must.OK(m.t, err)
+	must.OK(m.t, os.Mkdir(filepath.Dir(file), 0o700))
 	stock := strings.NewReplacer(data, "${activemq.data}", "<broker ", `<bean class="org.`+
 		`springframework.beans.factory.config.PropertyPlaceholderConfigurer"/><broker `)
-	must(m.t, os.WriteFile(file, []byte(stock.Replace(string(text))), 0o600))
+	must.OK(m.t, os.WriteFile(file, []byte(stock.Replace(string(text))), 0o600))
 
 	m.run(m.hopwire(b, "check", "--one-hop", file), `served`)
 	start, _, _ := m.service(b)
@@ -267,14 +268,14 @@ func (m *migration) goBack(b *broker.Broker) {
 	leaving := broker.New(m.t, broker.Hopwire, alone)
 	returning := broker.New(m.t, broker.ActiveMQ, alone)
 	data := func(b *broker.Broker) string { return filepath.Join(b.Dir(), "data") }
-	must(m.t, os.Rename(data(b), data(leaving)))
+	must.OK(m.t, os.Rename(data(b), data(leaving)))
 	leaving.Restart()
 	returning.Restart()
 	m.run(broker.Command(m.t, "drain", leaving.URL(), "--to", returning.URL()),
 		`^subscription (?s:.*)queue://tomorrow: \d+ scheduled messages moved\n$`)
 	leaving.Stop()
 	returning.Stop()
-	must(m.t, os.Rename(data(returning), data(b)))
+	must.OK(m.t, os.Rename(data(returning), data(b)))
 	b.Become(broker.ActiveMQ, nil)
 	b.Restart()
 }

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -19,7 +20,7 @@ func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
 		a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
 			Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
 		brokers, err := control.InDirectory(t.Context(), a.Dir())
-		must(t, err)
+		must.OK(t, err)
 		d := jms.Start(t, jms.V5)
 		id := d.Connect(a.URL()).Send("queue://SPARE", 1, "m")[0]
 		remote := d.Connect("failover:(" + b.URL() + ")").Consumer("queue://Q")
@@ -28,7 +29,7 @@ func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
 			for to, c := range map[string]*jms.Consumer{"Q": remote, "LOCAL": local} {
 				_, err := brokers[0].Apply(t.Context(),
 					operate.MessageRequest{Action: operate.Copy, Queue: "SPARE", To: to}, nil)
-				must(t, err)
+				must.OK(t, err)
 				if m := c.Wait(n, wait.Timeout)[n-1]; m.ID != id || m.Body != "m" {
 					t.Errorf("%s got %+v, want the id %s", to, m, id)
 				}

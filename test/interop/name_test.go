@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -35,7 +36,7 @@ func (p *program) reach(to string, consumers ...string) {
 			}
 		}
 	}
-	must(p.t, s.Close())
+	must.OK(p.t, s.Close())
 }
 
 // waitFor waits briefly for a consumer's first message.
@@ -114,7 +115,7 @@ var nameScenarios = []scenario{
 			p.got("browsed", p.conn.Browse(p.queue(pattern), ""))
 			c := p.conn.Consumer(p.queue(pattern))
 			p.got("consumed", c.Wait(1, wait.Timeout))
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 		}
 	}},
 	{"a pattern consumer gets what comes to be later", func(p *program) {
@@ -125,7 +126,7 @@ var nameScenarios = []scenario{
 				p.say("%s %s", m.Dest, m.Body)
 			}
 		}
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.send(p.queue(".one"), 1)
 		p.got("left", p.conn.Browse(p.queue(".one"), ""))
 	}},

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -49,7 +50,7 @@ func eachMixedWay(t *testing.T, usual string, o broker.Connector,
 func subscriberAt(t *testing.T, d *jms.Driver, b *broker.Broker) *jms.Session {
 	t.Helper()
 	conn, err := d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "till"})
-	must(t, err)
+	must.OK(t, err)
 	return conn.Session(jms.Auto)
 }
 
@@ -73,7 +74,7 @@ func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *tes
 			s := subscriberAt(t, d, b)
 			c := durableOf(s, "T")
 			waitSubscribed(t, a, "T", 1)
-			must(t, c.Close())
+			must.OK(t, c.Close())
 			link.Cut()
 			d.Connect(a.URL()).Send("topic://T", 3, "m{}")
 			a.Kill9()
@@ -89,8 +90,8 @@ func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *tes
 			if got := jms.Bodies(c.Wait(4, wait.Timeout)); !slices.Equal(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
-			must(t, c.Close())
-			must(t, s.Unsubscribe("T"))
+			must.OK(t, c.Close())
+			must.OK(t, s.Unsubscribe("T"))
 			waitSubscribed(t, a, "T", 0)
 		})
 }
@@ -108,9 +109,9 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 		waitSubscribed(t, a, "T.old", 1)
 		waitSubscribed(t, a, "F", 1)
 		link.Cut()
-		must(t, old.Close())
-		must(t, s.Unsubscribe("T.old"))
-		must(t, durableOf(s, "T.new").Close())
+		must.OK(t, old.Close())
+		must.OK(t, s.Unsubscribe("T.old"))
+		must.OK(t, durableOf(s, "T.new").Close())
 		a.Stop() // ActiveMQ only manages network durable subscriptions that existed at its start
 		a.Restart()
 		publisher := d.Connect(a.URL())
@@ -135,7 +136,7 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 		for _, at := range []*broker.Broker{a, b} {
 			s := subscriberAt(t, jms.Start(t, jms.V5), at)
 			for n := range each {
-				must(t, s.Consumer(jms.ConsumerOptions{Dest: "topic://T",
+				must.OK(t, s.Consumer(jms.ConsumerOptions{Dest: "topic://T",
 					Durable: fmt.Sprint(strings.Repeat(at.Name(), 1000), n)}).Close())
 			}
 		}
@@ -165,8 +166,8 @@ func TestN089AProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
 			waitSubscribed(t, a, "T", 1)
 			d.Connect(a.URL()).Send("topic://T", 3, "m{}")
 			far.Wait(3, wait.Timeout)
-			must(t, far.Close())
-			must(t, s.Unsubscribe("T"))
+			must.OK(t, far.Close())
+			must.OK(t, s.Unsubscribe("T"))
 			waitSubscribed(t, a, "T", 0)
 		})
 	}

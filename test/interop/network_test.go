@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -132,11 +133,11 @@ func (h hop) play(t *testing.T, a, b *broker.Broker) (arrived, first, last time.
 	a.WaitConsumers(queue, 1, wait.Timeout)
 	s := onA.Session(jms.Transacted)
 	s.Send(jms.SendOptions{Dest: "queue://" + queue, N: h.total, Body: "{}"})
-	must(t, s.Commit())
+	must.OK(t, s.Commit())
 	before.Receive(h.early, wait.Timeout)
 	a.WaitQueue(queue, wait.Timeout, "empty", empty)
 	arrived = time.Now()
-	must(t, before.Close())
+	must.OK(t, before.Close())
 	a.WaitConsumers(queue, 0, wait.Timeout)
 	after := onA.Session(jms.Auto).Consumer(
 		jms.ConsumerOptions{Dest: "queue://" + queue + "?consumer.prefetchSize=1"})
@@ -256,7 +257,7 @@ func asksAgain(t *testing.T, a, b *broker.Broker) {
 	serve(t, a, b)
 	s := jms.Start(t, jms.V5).Connect(a.URL()).Session(jms.Auto)
 	temp, err := s.Temporary(false)
-	must(t, err)
+	must.OK(t, err)
 	c := s.Consumer(jms.ConsumerOptions{Dest: temp})
 	question := jms.SendOptions{Dest: asked, Body: "?", ReplyTo: temp}
 	next := time.Now()

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -41,7 +42,7 @@ var optionScenarios = []scenario{
 		p.got("taken", c.Receive(8, wait.Timeout))
 		other := p.pull(p.session(jms.Auto), p.queue(""))
 		p.none("other", other)
-		must(p.t, other.Close())
+		must.OK(p.t, other.Close())
 		p.failed("close", s.Close())
 		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(8, wait.Timeout))
 	}},
@@ -72,7 +73,7 @@ var optionScenarios = []scenario{
 				c := p.pull(conn.Session(mode), dest+"?consumer.prefetchSize=10")
 				p.send(dest, 25)
 				p.say("%s: %d", mode, len(c.Receive(25, wait.Timeout)))
-				must(p.t, conn.Close())
+				must.OK(p.t, conn.Close())
 				p.none("left", p.pull(p.session(jms.Auto), dest))
 			}
 		}
@@ -164,18 +165,18 @@ var optionScenarios = []scenario{
 		again := at("127")
 		p.send(p.queue(""), 2)
 		p.got("as high", again.Wait(2, wait.Timeout))
-		must(p.t, again.Close())
-		must(p.t, highest.Close())
+		must.OK(p.t, again.Close())
+		must.OK(p.t, highest.Close())
 		p.send(p.queue(""), 2)
 		p.got("first again", first.Wait(4, wait.Timeout)[2:])
-		must(p.t, first.Close())
+		must.OK(p.t, first.Close())
 		p.send(p.queue(""), 2)
 		p.got("of the same priority", same.Wait(2, wait.Timeout))
 	}},
 	{"a consumer's close and a connection's stop wait for nobody", func(p *program) {
 		c := p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: p.queue(""),
 			Does: "stop connection"})
-		must(p.t, p.conn.Start())
+		must.OK(p.t, p.conn.Start())
 		p.send(p.queue(""), 3)
 		c.Wait(1, wait.Timeout)
 		c.Silent(300 * time.Millisecond)

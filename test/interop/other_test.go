@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -43,7 +44,7 @@ var otherScenarios = []scenario{
 		} {
 			c := s.Consumer(jms.ConsumerOptions{Dest: p.queue(""), Selector: selector, Pull: true})
 			p.got(selector, c.Receive(6, 500*time.Millisecond))
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 		}
 	}},
 	{"selectors see headers", func(p *program) {
@@ -116,12 +117,12 @@ var otherScenarios = []scenario{
 		other := p.d.Connect(p.b.URL())
 		s := other.Session(jms.Auto)
 		temp, err := s.Temporary(false)
-		must(p.t, err)
+		must.OK(p.t, err)
 		p.send(temp, 2)
 		_, err = p.session(jms.Auto).TryConsumer(jms.ConsumerOptions{Dest: temp})
 		p.failed("a stranger listens", err)
 		p.got("owner", other.Consumer(temp).Wait(2, wait.Timeout))
-		must(p.t, other.Close())
+		must.OK(p.t, other.Close())
 		_, err = p.session(jms.Auto).TrySend(jms.SendOptions{Dest: temp, Body: "late"})
 		p.failed("after its end", err)
 	}},
@@ -132,7 +133,7 @@ var otherScenarios = []scenario{
 		consumers, producers := on("Consumer.Queue"), on("Producer.Queue")
 		c := p.conn.Consumer(p.queue(""))
 		consumers.Wait(1, wait.Timeout)
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		p.send(p.queue(""), 1)
 		p.advised("consumers", consumers.Wait(2, wait.Timeout))
 		p.advised("producers", producers.Wait(1, wait.Timeout))
@@ -154,7 +155,7 @@ var otherScenarios = []scenario{
 		before = connections.Count()
 		other := p.d.Connect(p.b.URL())
 		connections.Wait(before+1, wait.Timeout)
-		must(p.t, other.Close())
+		must.OK(p.t, other.Close())
 		p.advised("connection", connections.Wait(before+2, wait.Timeout)[before:])
 	}},
 	{"mistakes have the classes of ActiveMQ", func(p *program) {

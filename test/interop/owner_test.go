@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -39,10 +40,10 @@ var ownerScenarios = []scenario{
 		two := p.conn.Consumer(exclusive + "&consumer.priority=5")
 		p.send(p.queue(""), 2)
 		p.got("two", two.Wait(2, wait.Timeout))
-		must(p.t, two.Close())
+		must.OK(p.t, two.Close())
 		p.send(p.queue(""), 2)
 		p.got("one again", one.Wait(5, wait.Timeout)[3:])
-		must(p.t, one.Close())
+		must.OK(p.t, one.Close())
 		p.send(p.queue(""), 1)
 		p.got("plain", plain.Wait(1, wait.Timeout))
 	}},
@@ -56,7 +57,7 @@ var ownerScenarios = []scenario{
 		p.grouped(p.queue(""), "a", 0, "a5")
 		p.grouped(p.queue(""), "b", 0, "b6")
 		p.firsts("one", one.Wait(7, wait.Timeout)[5:])
-		must(p.t, one.Close())
+		must.OK(p.t, one.Close())
 		p.grouped(p.queue(""), "a", 0, "a7")
 		p.grouped(p.queue(""), "b", 0, "b8")
 		p.firsts("two", two.Wait(2, wait.Timeout))
@@ -77,8 +78,8 @@ var ownerScenarios = []scenario{
 			p.grouped(p.queue(""), "a", 0, fmt.Sprint("a", i))
 		}
 		p.firsts("one", one.Receive(2, wait.Timeout))
-		must(p.t, one.Ack())
-		must(p.t, s.Close())
+		must.OK(p.t, one.Ack())
+		must.OK(p.t, s.Close())
 		two := p.conn.Consumer(p.queue(""))
 		p.firsts("two", two.Wait(2, wait.Timeout))
 	}},

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -83,7 +84,7 @@ func checkMaxDestinations(t *testing.T, conn *jms.Conn) {
 			t.Errorf("a third destination: %v", err)
 		}
 	}
-	must(t, conn.Destroy("queue://few.1"))
+	must.OK(t, conn.Destroy("queue://few.1"))
 	conn.Send("queue://few.3", 1, "m")
 }
 

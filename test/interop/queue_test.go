@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -144,7 +145,7 @@ func (p *program) deadLetter(body string) {
 	got := c.Receive(1, 2*time.Second)
 	if len(got) == 0 { // on some brokers JMSDestination in a selector is the dead letter queue
 		p.say("the dead letters are selected by no destination")
-		must(p.t, c.Close())
+		must.OK(p.t, c.Close())
 		c = s.Consumer(jms.ConsumerOptions{Dest: dest, Pull: true})
 		got = c.Receive(1, wait.Timeout)
 	}
@@ -161,5 +162,5 @@ func (p *program) deadLetter(body string) {
 			m.Expires != 0, before, after)
 	}
 	p.none("more dead", c)
-	must(p.t, c.Close())
+	must.OK(p.t, c.Close())
 }

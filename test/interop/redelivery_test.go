@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -44,7 +45,7 @@ func (p *program) poison(dest string, send ...jms.SendOptions) {
 		p.failed("rollback", s.Rollback())
 	}
 	p.none("then", c)
-	must(p.t, conn.Close())
+	must.OK(p.t, conn.Close())
 }
 
 // rolled receives and rolls back n times, and records each delivery.
@@ -72,7 +73,7 @@ var redeliveryScenarios = []scenario{
 		c := p.pull(s, p.queue(""))
 		p.send(p.queue(""), 1)
 		p.rolled(s, c, 4)
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.got("another", p.pull(p.session(jms.Auto), p.queue("")).Receive(1, wait.Timeout))
 	}},
 	{"recovers are counted", func(p *program) {
@@ -87,7 +88,7 @@ var redeliveryScenarios = []scenario{
 				p.failed("recover", s.Recover())
 				p.got("again", c.Receive(2, soon))
 			}
-			must(p.t, s.Close())
+			must.OK(p.t, s.Close())
 			p.got("another", p.pull(p.session(jms.Auto), dest).Receive(2, soon))
 		}
 	}},
@@ -100,7 +101,7 @@ var redeliveryScenarios = []scenario{
 		p.send(p.queue(""), 1)
 		at := p.one(c).At
 		for _, ms := range []time.Duration{200, 400, 500} {
-			must(p.t, s.Rollback())
+			must.OK(p.t, s.Rollback())
 			at = p.late("redelivered", ms*time.Millisecond, at, p.one(c))
 		}
 		p.failed("commit", s.Commit())
@@ -180,7 +181,7 @@ var redeliveryScenarios = []scenario{
 			c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Fail: 2})
 			p.send(dest, 2)
 			p.got(string(mode), p.calm(c))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			p.got("left", p.pull(p.session(jms.Auto), dest).Receive(2, 300*time.Millisecond))
 		}
 	}},
@@ -189,7 +190,7 @@ var redeliveryScenarios = []scenario{
 		c := conn.Session(jms.Transacted).Consumer(jms.ConsumerOptions{Dest: p.queue(""), Fail: 1})
 		p.send(p.queue(""), 2)
 		p.got("heard", p.calm(c))
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, wait.Timeout))
 	}},
 	{"a listener rolls back or recovers by itself", func(p *program) {
@@ -203,7 +204,7 @@ var redeliveryScenarios = []scenario{
 			c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Does: does})
 			p.send(dest, 3)
 			p.got(does, p.calm(c))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 		}
 	}},
 	{"a topic's poison goes to the dead letters of its own", func(p *program) {
@@ -224,7 +225,7 @@ var redeliveryScenarios = []scenario{
 			p.send(dest, 4)
 			conn := p.d.Connect(p.b.URL())
 			p.got("taken", p.pull(conn.Session(mode), dest).Receive(2, wait.Timeout))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			p.got("left", p.pull(p.session(jms.Auto), dest).Receive(4, wait.Timeout))
 		}
 	}},

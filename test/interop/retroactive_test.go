@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -169,7 +170,7 @@ var retroactiveScenarios = []scenario{
 		s := p.session(jms.Client)
 		c := p.pull(s, dest+"?consumer.prefetchSize=1")
 		p.got("one at a time", c.Receive(3, wait.Timeout))
-		must(p.t, c.Ack())
+		must.OK(p.t, c.Ack())
 		c = p.pull(s, dest+"?consumer.prefetchSize=0")
 		p.got("pulled", c.Receive(3, wait.Timeout))
 	}},
@@ -186,10 +187,10 @@ var retroactiveScenarios = []scenario{
 		s := p.session(jms.Transacted)
 		s.Send(jms.SendOptions{Dest: dest, N: 3, Body: "m{}"})
 		p.heard("open", p.conn.Consumer(dest+retroactive))
-		must(p.t, s.Commit())
+		must.OK(p.t, s.Commit())
 		p.heard("committed", p.conn.Consumer(dest+retroactive))
 		s.Send(jms.SendOptions{Dest: dest, N: 3, Body: "n{}"})
-		must(p.t, s.Rollback())
+		must.OK(p.t, s.Rollback())
 		p.heard("rolled back", p.conn.Consumer(dest+retroactive))
 	}},
 	{"a durable subscription recovers when it becomes active", func(p *program) {
@@ -201,9 +202,9 @@ var retroactiveScenarios = []scenario{
 				s := conn.Session(jms.Auto)
 				c := s.Consumer(p.durable(dest + o))
 				p.heard(policy+o+" new", c)
-				must(p.t, c.Close())
+				must.OK(p.t, c.Close())
 				p.heard("again", s.Consumer(p.durable(dest+o)))
-				must(p.t, conn.Close())
+				must.OK(p.t, conn.Close())
 				p.conn.Send(dest, 3, "away{}")
 				conn = p.as("r")
 				s = conn.Session(jms.Auto)
@@ -211,9 +212,9 @@ var retroactiveScenarios = []scenario{
 				p.heard("back", c)
 				p.conn.Send(dest, 1, "new")
 				p.heard("and new", c)
-				must(p.t, c.Close())
-				must(p.t, s.Unsubscribe("sub"))
-				must(p.t, conn.Close())
+				must.OK(p.t, c.Close())
+				must.OK(p.t, s.Unsubscribe("sub"))
+				must.OK(p.t, conn.Close())
 			}
 		}
 	}},
@@ -222,15 +223,15 @@ var retroactiveScenarios = []scenario{
 			dest := p.kept(policy, "")
 			conn := p.as("other")
 			conn.Session(jms.Auto).Consumer(p.durable(dest))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			p.send(dest, 4)
 			conn = p.as("r")
 			s := conn.Session(jms.Auto)
 			c := s.Consumer(p.durable(dest + retroactive))
 			p.heard(policy, c)
-			must(p.t, c.Close())
+			must.OK(p.t, c.Close())
 			p.heard("again", s.Consumer(p.durable(dest+retroactive)))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 		}
 	}},
 	{"a durable subscription recovers what is retained", func(p *program) {
@@ -241,7 +242,7 @@ var retroactiveScenarios = []scenario{
 			c := conn.Session(jms.Auto).Consumer(p.durable(dest))
 			p.say("%s: %s", what, strings.Join(sorted(p.calm(c)), " "))
 			f()
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 		}
 		try("new", func() {})
 		p.send(dest, 2)
@@ -331,8 +332,8 @@ func (l bridged) play(policy string, both bool) {
 	default:
 		l.has("beside it", second, "x")
 	}
-	must(l.t, first.Close())
-	must(l.t, second.Close())
+	must.OK(l.t, first.Close())
+	must.OK(l.t, second.Close())
 	for range 2 {
 		l.await(demand, "0")
 		again := l.onB.Consumer(topic + retroactive)
@@ -345,7 +346,7 @@ func (l bridged) play(policy string, both bool) {
 			l.t.Errorf("%s, anew: %v, want %v", policy, got, want)
 		}
 		again.Silent(300 * time.Millisecond)
-		must(l.t, again.Close())
+		must.OK(l.t, again.Close())
 	}
 }
 

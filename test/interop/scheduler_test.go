@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -93,10 +94,10 @@ func scheduledInTransactions(t *testing.T, c *jms.Conn) {
 	k, s := c.Consumer("queue://tx"), c.Session(jms.Transacted)
 	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "rolled back",
 		Props: schedule("DELAY", "long:1")})
-	must(t, s.Rollback())
+	must.OK(t, s.Rollback())
 	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "committed",
 		Props: schedule("DELAY", "long:50")})
-	must(t, s.Commit())
+	must.OK(t, s.Commit())
 	if got := k.Wait(1, wait.Timeout); got[0].Body != "committed" {
 		t.Errorf("got %v", jms.Bodies(got))
 	}
@@ -156,7 +157,7 @@ func redeliveries(t *testing.T, c *jms.Conn) {
 	for range 3 {
 		m := k.Receive(1, wait.Timeout)[0]
 		seen = append(seen, fmt.Sprint(m.ID == id, m.Redelivered, " ", m.Props["redeliveryDelay"]))
-		must(t, s.Rollback())
+		must.OK(t, s.Rollback())
 	}
 	want := []string{"true false ", "true true long:1000", "true true long:1500"}
 	if !slices.Equal(seen, want) || dead.Wait(1, wait.Timeout)[0].ID != id {
@@ -180,7 +181,7 @@ func TestADelayAppliesOnceAcrossABridgeAndRepeatsSurviveARestart(t *testing.T) {
 			c.Put(jms.SendOptions{Dest: "queue://Q", Body: "late", Props: schedule("DELAY", "long:500")})
 			c.Put(jms.SendOptions{Dest: "queue://Q", Body: "repeated",
 				Props: schedule("DELAY", "long:1", "PERIOD", "long:100", "REPEAT", "int:2")})
-			must(t, c.Close())
+			must.OK(t, c.Close())
 		}
 		send()
 		wantFired(t, k.Wait(4, wait.Timeout), 4)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -163,7 +164,7 @@ func (s span) left() []jms.Msg {
 	s.p.t.Helper()
 	conn := s.p.d.Connect(s.p.b.URL())
 	got := s.pull(conn.Session(jms.Auto)).Receive(100, 300*time.Millisecond)
-	must(s.p.t, conn.Close())
+	must.OK(s.p.t, conn.Close())
 	return got
 }
 
@@ -173,7 +174,7 @@ func (s span) dead() {
 	c := s.p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: "queue://ActiveMQ.DLQ",
 		Selector: "by = '" + s.p.name + "'", Pull: true})
 	s.set("dead", c.Receive(100, 300*time.Millisecond))
-	must(s.p.t, c.Close())
+	must.OK(s.p.t, c.Close())
 }
 
 // spanScenarios are about acknowledgements of consumers of several queues.
@@ -185,9 +186,9 @@ var spanScenarios = []scenario{
 				s.feed(c, "a0", "b0", "b1", "a1")
 				s.put("a2", "b2")
 				s.set(string(mode), c.Receive(2, soon))
-				must(p.t, c.Close())
+				must.OK(p.t, c.Close())
 			}
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 		}, 1000, 1, 0)
 	}},
@@ -227,12 +228,12 @@ var spanScenarios = []scenario{
 				got := s.feed(c, fmt.Sprint("a", i), fmt.Sprint("b", i))
 				for j, m := range got {
 					if i%4 != 3 || j == 1 {
-						must(p.t, c.AckID(m.ID))
+						must.OK(p.t, c.AckID(m.ID))
 					}
 				}
 			}
 			p.say("exceptions: %d", len(conn.Faults()))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 		}, 1000, 5, 1)
 	}},
@@ -251,7 +252,7 @@ var spanScenarios = []scenario{
 			s.failed("commit", session.Commit())
 			s.feed(c, "b3", "a3")
 			s.put("a4")
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 		}, 1000, 2, 0)
 	}},
@@ -266,7 +267,7 @@ var spanScenarios = []scenario{
 			c = s.pull(session)
 			s.feed(c, "b4", "a4", "a5")
 			p.say("exceptions: %d", len(conn.Faults()))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 		}, 1000, 5, 0)
 	}},
@@ -307,7 +308,7 @@ var spanScenarios = []scenario{
 			s.feed(c, "a4", "b4", "a5", "b5")
 			s.settle(session, c, c.Received())
 			p.say("exceptions: %d", len(conn.Faults()))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 		}
 		p.pattern("all", "ab").dead()
@@ -326,7 +327,7 @@ var spanScenarios = []scenario{
 			s.feed(c, "b1")
 			s.failed("commit", session.Commit())
 			p.say("exceptions: %d", len(conn.Faults()))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 			s.dead()
 			conn = p.with("jms.redeliveryPolicy.maximumRedeliveries=1",
@@ -338,7 +339,7 @@ var spanScenarios = []scenario{
 			c.Wait(4, wait.Timeout)
 			s.put("a6")
 			s.got("heard", c.Wait(5, wait.Timeout))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 			s.rest()
 			s.dead()
 		}
@@ -363,7 +364,7 @@ var spanScenarios = []scenario{
 				}
 				s.settle(session, c, got)
 				p.say("exceptions: %d", len(conn.Faults()))
-				must(p.t, conn.Close())
+				must.OK(p.t, conn.Close())
 				p.say("%s, some come again: %t", s.title, len(s.left()) > 0)
 			}
 		}
@@ -380,7 +381,7 @@ func (s span) settle(session *jms.Session, c *jms.Consumer, got []jms.Msg) {
 		s.failed("commit", session.Commit())
 	case jms.Individual:
 		for _, m := range got {
-			must(s.p.t, c.AckCopy(m))
+			must.OK(s.p.t, c.AckCopy(m))
 		}
 	}
 }

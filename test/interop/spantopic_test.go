@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -17,7 +18,7 @@ func (s span) durable(mode jms.Mode, options string) {
 	dial := func() *jms.Conn {
 		c, err := s.p.d.Dial(jms.ConnectOptions{URL: s.p.b.URL() + "?" + options,
 			ClientID: s.p.name + s.title})
-		must(s.p.t, err)
+		must.OK(s.p.t, err)
 		return c
 	}
 	conn := dial()
@@ -28,12 +29,12 @@ func (s span) durable(mode jms.Mode, options string) {
 	s.feed(c, "U3", "T3")
 	s.put("T4", "U4")
 	s.p.say("exceptions: %d", len(conn.Faults()))
-	must(s.p.t, conn.Close())
+	must.OK(s.p.t, conn.Close())
 	s.put("T5")
 	conn = dial()
 	session = conn.Session(jms.Auto)
 	s.set("back", session.Consumer(o).Receive(9, 300*time.Millisecond))
-	must(s.p.t, conn.Close())
+	must.OK(s.p.t, conn.Close())
 }
 
 // topicSpanScenarios are about acknowledgements of consumers of several topics, or of queues and
@@ -52,7 +53,7 @@ var topicSpanScenarios = []scenario{
 				s.settle(session, c, s.feed(c, "T0", "U0", "U1", "T1", "T2", "U2"))
 				s.feed(c, "U3", "T3", "T4", "U4", "T5", "U5")
 				p.say("exceptions: %d", len(conn.Faults()))
-				must(p.t, conn.Close())
+				must.OK(p.t, conn.Close())
 			}
 		}
 	}},
@@ -82,7 +83,7 @@ var topicSpanScenarios = []scenario{
 			s.set("got", got)
 			s.settle(session, c, got)
 			p.say("exceptions: %d", len(conn.Faults()))
-			must(p.t, conn.Close())
+			must.OK(p.t, conn.Close())
 		}
 	}},
 	{"queues and topics of one consumer are acknowledged", func(p *program) {
@@ -112,16 +113,16 @@ func (p *program) mixed(letters string, mode jms.Mode, n int) {
 	got := s.feed(c, "T1", "a2", "T2")
 	switch mode {
 	case jms.Client:
-		must(p.t, session.Recover())
+		must.OK(p.t, session.Recover())
 		s.got("again", c.Receive(3, soon))
 	case jms.Transacted:
-		must(p.t, session.Rollback())
+		must.OK(p.t, session.Rollback())
 		s.got("again", c.Receive(3, soon))
 	}
 	s.settle(session, c, got)
 	s.feed(c, "a3", "a4", "T3", "T4", "a5", "T5", "a6")
 	p.say("exceptions: %d", len(conn.Faults()))
-	must(p.t, conn.Close())
+	must.OK(p.t, conn.Close())
 	s.dest = s.of("a")
 	s.rest()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -26,7 +27,7 @@ var statisticsScenarios = []scenario{
 	{"statistics count as ActiveMQ does", func(p *program) {
 		topic, queue := p.topic(".t"), p.queue(".q")
 		offline := p.as("off").Session(jms.Auto).Consumer(p.durable(topic))
-		must(p.t, offline.Close())
+		must.OK(p.t, offline.Close())
 		conn := p.as("on")
 		options := p.durable(topic)
 		options.Pull = true
@@ -40,8 +41,8 @@ var statisticsScenarios = []scenario{
 		plain.Receive(3, wait.Timeout)
 		p.counters(conn, "topic", ".t")
 		p.counters(conn, "queue", ".q")
-		must(p.t, plain.Ack())
-		must(p.t, worker.Ack())
+		must.OK(p.t, plain.Ack())
+		must.OK(p.t, worker.Ack())
 		p.counters(conn, "topic", ".t")
 		p.counters(conn, "queue", ".q")
 	}},
@@ -54,7 +55,7 @@ var statisticsScenarios = []scenario{
 		conn.Session(jms.Auto).Consumer(p.durable(p.topic(".durable")))
 		p.send(p.queue(".q"), 1)
 		p.one(q)
-		must(p.t, q.Ack())
+		must.OK(p.t, q.Ack())
 		conn.Send(p.queue(".q"), 2, "m{}") // ordered after the acknowledgement
 		q.Receive(2, wait.Timeout)
 		p.send(p.topic(".t"), 3)

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -140,7 +141,7 @@ func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 			}
 		}
 		c.Wait(n, wait.Timeout)
-		must(t, <-sent)
+		must.OK(t, <-sent)
 		c.Silent(100 * time.Millisecond)
 		lost, twice := tally(t, n, c)
 		dead := len(d.Connect(b.URL()).Browse("queue://ActiveMQ.DLQ", ""))

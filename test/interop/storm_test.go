@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -111,7 +112,7 @@ func (s *storm) demand(queue string) (done func()) {
 	conn := jms.Start(s.t, jms.V5).Connect(failover(s.b))
 	conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{
 		Dest: "queue://" + queue + "?consumer.prefetchSize=1", Pull: true})
-	return func() { must(s.t, conn.Close()) }
+	return func() { must.OK(s.t, conn.Close()) }
 }
 
 // cross sends n confirmed messages to a while the link is cut, and lets them cross during fault. It
@@ -126,9 +127,9 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	for from := 0; from < n; from += part {
 		out.Send(jms.SendOptions{Dest: "queue://" + queue, From: from, N: part,
 			Body: "{} " + strings.Repeat("x", 200)})
-		must(s.t, out.Commit())
+		must.OK(s.t, out.Commit())
 	}
-	must(s.t, conn.Close())
+	must.OK(s.t, conn.Close())
 	done := s.demand(queue)
 	before := s.link.Passed(s.data)
 	s.faulted = nil

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -23,7 +24,7 @@ func (p *program) leaves(dest string) {
 	p.t.Helper()
 	conn := p.d.Connect(p.b.URL())
 	conn.Send(dest, 1, "m")
-	must(p.t, conn.Close())
+	must.OK(p.t, conn.Close())
 }
 
 // unusedScenarios cover the removal of inactive destinations.
@@ -44,7 +45,7 @@ var unusedScenarios = []scenario{
 			p.leaves(dest)
 			in := p.pull(p.session(jms.Auto), dest)
 			p.got("taken", in.Receive(1, wait.Timeout))
-			must(p.t, in.Close())
+			must.OK(p.t, in.Close())
 			p.pause(unused)
 		}
 		p.about("made and gone, twice", c, 4, p.name)
@@ -56,7 +57,7 @@ var unusedScenarios = []scenario{
 		in := p.conn.Consumer(dest)
 		p.pause(unused)
 		p.about("with a consumer", c, 3, p.name)
-		must(p.t, in.Close())
+		must.OK(p.t, in.Close())
 		p.about("without", c, 4, p.name)
 	}},
 	{"a producer keeps its queue", func(p *program) {
@@ -64,17 +65,17 @@ var unusedScenarios = []scenario{
 		conn.Send(p.under("brief", ""), 1, "m")
 		in := p.pull(p.session(jms.Auto), p.under("brief", ""))
 		p.got("taken", in.Receive(1, wait.Timeout))
-		must(p.t, in.Close())
+		must.OK(p.t, in.Close())
 		p.pause(unused)
 		p.about("with a producer", c, 1, p.name)
-		must(p.t, conn.Close())
+		must.OK(p.t, conn.Close())
 		p.about("without", c, 2, p.name)
 	}},
 	{"a durable subscription keeps its topic", func(p *program) {
 		dest, c := "topic://brief."+p.name, p.on("Topic")
 		conn := p.as("c")
 		s := conn.Session(jms.Auto)
-		must(p.t, s.Consumer(p.durable(dest)).Close())
+		must.OK(p.t, s.Consumer(p.durable(dest)).Close())
 		p.pause(unused)
 		p.about("away", c, 1, p.name)
 		p.leaves(dest)
@@ -87,7 +88,7 @@ var unusedScenarios = []scenario{
 		p.got("taken", in.Wait(1, wait.Timeout))
 		p.pause(unused)
 		p.about("with a consumer", c, 1, p.name+".a")
-		must(p.t, in.Close())
+		must.OK(p.t, in.Close())
 		p.about("without", c, 2, p.name+".a")
 	}},
 	{"an unused queue that was declared", func(p *program) {
@@ -125,7 +126,7 @@ func TestAQueueThatABridgeAloneConsumesMayGo(t *testing.T) {
 		conn := d.Connect(a.URL())
 		conn.Send("queue://Q", 3, "m{}")
 		c.Wait(3, wait.Timeout)
-		must(t, conn.Close())
+		must.OK(t, conn.Close())
 		if p.a == broker.Hopwire {
 			a.WaitQueue("Q", wait.Timeout, "its end", func(s broker.Stats) bool { return !s.Exists })
 		}

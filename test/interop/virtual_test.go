@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -44,7 +45,7 @@ func (f *fanout) consume(conn *jms.Conn, o jms.ConsumerOptions) {
 }
 
 // visit opens and closes a consumer, which creates its queue.
-func (f *fanout) visit(dest string) { must(f.t, f.conn.Consumer(f.own(dest)).Close()) }
+func (f *fanout) visit(dest string) { must.OK(f.t, f.conn.Consumer(f.own(dest)).Close()) }
 
 func (f *fanout) publish(dest string, bodies ...string) {
 	s := f.session(jms.Auto)
@@ -180,10 +181,10 @@ var builtInVirtualScenarios = []virtualScenario{
 		f.listen(groupA, groupB, virtualTopic)
 		s := f.session(jms.Transacted)
 		f.publishIn(s, jms.SendOptions{Dest: virtualTopic, Body: "rolled back"})
-		must(f.t, s.Rollback())
+		must.OK(f.t, s.Rollback())
 		f.publishIn(s, jms.SendOptions{Dest: virtualTopic, Body: "committed"})
 		f.listen(groupC)
-		must(f.t, s.Commit())
+		must.OK(f.t, s.Commit())
 		f.publishIn(s, jms.SendOptions{Dest: virtualTopic, Body: "open"})
 	}},
 	{"virtual topics are parts of a composite", 4, "", func(f *fanout) {
@@ -230,7 +231,7 @@ var builtInVirtualScenarios = []virtualScenario{
 		f.publish("@", "m")
 		s := f.session(jms.Transacted)
 		f.publishIn(s, jms.SendOptions{Dest: "@", Body: "rolled back"})
-		must(f.t, s.Rollback())
+		must.OK(f.t, s.Rollback())
 	}},
 	{"the queue of a virtual topic has a mirror", 4, "", func(f *fanout) {
 		f.listen(groupA, "topic://VirtualTopic.Mirror."+groupA)

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -63,7 +64,7 @@ func virtualDemand(t *testing.T, p pair, w way) {
 	demand("T", true)
 	onA.Send("topic://T", 2, "t{}")
 	gets(c, "t0", "t1")
-	must(t, c.Close())
+	must.OK(t, c.Close())
 	demand("T", false)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -30,7 +31,7 @@ func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 		out := d.Connect(a.URL()).Session(jms.Transacted)
 		for i := range cuts {
 			out.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * each, N: each, Body: "{} x"})
-			must(t, out.Commit())
+			must.OK(t, out.Commit())
 			jms.WaitTotal(t, i*each+1, wait.Timeout, c)
 			link.Break()
 		}

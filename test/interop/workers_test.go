@@ -6,6 +6,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -23,7 +24,7 @@ func TestALateWorkerGetsHalfOfTheJobsThatABridgeHasForwarded(t *testing.T) {
 	worker := func(at *broker.Broker) *amqp.Receiver {
 		r, err := dialAMQP(t, at, amqpNative).session.NewReceiver(c.ctx, "jobs",
 			&amqp.ReceiverOptions{Credit: -1}) // credit is issued by hand
-		c.check(err)
+		must.OK(c.t, err)
 		return r
 	}
 	early := worker(b)
@@ -36,10 +37,10 @@ func TestALateWorkerGetsHalfOfTheJobsThatABridgeHasForwarded(t *testing.T) {
 	workers, done := []*amqp.Receiver{early, worker(a)}, map[int64]bool{}
 	for turn := range jobs {
 		w := workers[turn%2]
-		c.check(w.IssueCredit(1))
+		must.OK(c.t, w.IssueCredit(1))
 		m, err := w.Receive(c.ctx, nil)
-		c.check(err)
-		c.check(w.AcceptMessage(c.ctx, m))
+		must.OK(c.t, err)
+		must.OK(c.t, w.AcceptMessage(c.ctx, m))
 		done[m.Value.(int64)] = true
 	}
 	if len(done) != jobs {

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -23,7 +24,7 @@ type manager struct {
 func (p *program) manager(options string) *manager {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL() + options, XA: true})
-	must(p.t, err)
+	must.OK(p.t, err)
 	return &manager{p, c, c.Session(jms.XA)}
 }
 
@@ -54,7 +55,7 @@ func (m *manager) all(name string, ops ...jms.XAOp) {
 func (m *manager) prepared() {
 	m.p.t.Helper()
 	names, err := m.Branch(jms.XARecover, "")
-	must(m.p.t, err)
+	must.OK(m.p.t, err)
 	var own []string
 	for name := range strings.FieldsSeq(names) {
 		if rest, ok := strings.CutPrefix(name, m.p.name); ok {
@@ -258,7 +259,7 @@ var xaScenarios = []scenario{
 	{"a durable subscription in a prepared branch", func(p *program) {
 		url := p.b.URL() + "?jms.prefetchPolicy.all=1"
 		c, err := p.d.Dial(jms.ConnectOptions{URL: url, ClientID: p.name + "r", XA: true})
-		must(p.t, err)
+		must.OK(p.t, err)
 		m, other := &manager{p, c, c.Session(jms.XA)}, p.manager("")
 		o := p.durable(p.topic(""))
 		o.Pull = true
@@ -274,7 +275,7 @@ var xaScenarios = []scenario{
 		p.failed("close", m.conn.Close())
 		again := p.as("r")
 		p.got("beside", again.Session(jms.Auto).Consumer(o).Receive(2, wait.Timeout))
-		must(p.t, again.Close())
+		must.OK(p.t, again.Close())
 		other.do(jms.XACommit, "1")
 		again = p.as("r")
 		p.none("left", again.Session(jms.Auto).Consumer(o))
@@ -282,7 +283,7 @@ var xaScenarios = []scenario{
 	{"a durable subscription ends while a prepared branch has messages of it", func(p *program) {
 		url := p.b.URL() + "?jms.prefetchPolicy.all=1"
 		c, err := p.d.Dial(jms.ConnectOptions{URL: url, ClientID: p.name + "r", XA: true})
-		must(p.t, err)
+		must.OK(p.t, err)
 		m, other := &manager{p, c, c.Session(jms.XA)}, p.manager("")
 		o := p.durable(p.topic(""))
 		o.Pull = true

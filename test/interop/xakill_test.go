@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 )
 
 // decisions is a transaction manager's durable log: the branches that must be committed.
@@ -67,14 +68,14 @@ func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string) (n int
 // many it rolled back.
 func (d *decisions) recover(t *testing.T, s *jms.Session) (ends [2]int) {
 	names, err := s.Branch(jms.XARecover, "")
-	must(t, err)
+	must.OK(t, err)
 	for name := range strings.FieldsSeq(names) {
 		op, i := jms.XARollback, 1
 		if d.has(name) {
 			op, i = jms.XACommit, 0
 		}
 		_, err := s.Branch(op, name)
-		must(t, err)
+		must.OK(t, err)
 		ends[i]++
 	}
 	return ends
@@ -90,7 +91,7 @@ func TestMessagesMoveOnceByXAHoweverOftenTheBrokerIsKilled(t *testing.T) {
 	log := &decisions{commit: map[string]bool{}}
 	dial := func() *jms.Session {
 		c, err := d.Dial(jms.ConnectOptions{URL: b.URL() + "?jms.prefetchPolicy.all=5", XA: true})
-		must(t, err)
+		must.OK(t, err)
 		return c.Session(jms.XA)
 	}
 	var committed, rolledBack int

@@ -14,6 +14,7 @@ import (
 
 	"hopwire/internal/cli/kubernetes"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -61,7 +62,7 @@ func daemon(t *testing.T, program string, args ...string) {
 	var log strings.Builder
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = &log, &log, []string{"GOGC=400"}
-	must(t, cmd.Start())
+	must.OK(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Wait() // it is killed
 		if t.Failed() {
@@ -78,7 +79,7 @@ func (s *apiServer) try(path, body string) (string, bool) {
 	}
 	r, err := http.NewRequestWithContext(s.t.Context(), method, "https://127.0.0.1:"+apiPort+path,
 		strings.NewReader(body))
-	must(s.t, err)
+	must.OK(s.t, err)
 	r.Header.Set("Authorization", "Bearer "+adminToken)
 	r.Header.Set("Content-Type", "application/json")
 	response, err := (&http.Transport{TLSClientConfig: s.ca.ClientConfig(),
@@ -106,7 +107,7 @@ func (s *apiServer) request(path, body string) (o apiObject) {
 	if !ok {
 		s.t.Fatalf("%s: %s", path, text)
 	}
-	must(s.t, json.Unmarshal([]byte(text), &o))
+	must.OK(s.t, json.Unmarshal([]byte(text), &o))
 	return o
 }
 
@@ -126,12 +127,12 @@ func (s *apiServer) pod(account, podName string) *kubernetes.Pod {
 	issued := s.request(namespaced+"/serviceaccounts/"+account+"/token", `{"spec": {}}`)
 	for file, text := range map[string]string{"token": issued.Status.Token, "namespace": namespace,
 		"ca.crt": string(s.ca.CertificatePEM())} {
-		must(s.t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+		must.OK(s.t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 	}
 	env := map[string]string{"POD_NAME": podName, "KUBERNETES_SERVICE_HOST": "127.0.0.1",
 		"KUBERNETES_SERVICE_PORT": apiPort}
 	p, err := kubernetes.Find(func(name string) string { return env[name] }, dir)
-	must(s.t, err)
+	must.OK(s.t, err)
 	return p
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"hopwire"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -22,13 +23,6 @@ const (
 	closed    = "--values=" + chart + "/values-closed.yaml"
 	pairSet   = "mode=failover,failover.existingSecret=db,failover.url=jdbc:postgresql://db/mq"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // object has the fields that the tests use, of all kinds of Kubernetes objects.
 type object struct {
@@ -116,7 +110,7 @@ func render(t *testing.T, set string, flags ...string) map[string]*object {
 		if errors.Is(err, io.EOF) {
 			return all
 		}
-		must(t, err)
+		must.OK(t, err)
 		all[o.Kind+"/"+o.Metadata.Name] = &o
 	}
 }

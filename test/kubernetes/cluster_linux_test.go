@@ -25,6 +25,7 @@ import (
 	"hopwire/client"
 	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/sandbox"
 	"hopwire/test/wait"
@@ -80,7 +81,7 @@ func install(t *testing.T, binary, set string, flags ...string) *cluster {
 	if err != nil {
 		t.Fatalf("root.sh: %v\n%s", err, out)
 	}
-	must(t, os.WriteFile(c.root+"/etc/resolv.conf", []byte("nameserver 127.0.0.1\n"), 0o644))
+	must.OK(t, os.WriteFile(c.root+"/etc/resolv.conf", []byte("nameserver 127.0.0.1\n"), 0o644))
 	for _, o := range c.objects {
 		if o.Kind != "Secret" {
 			continue
@@ -88,7 +89,7 @@ func install(t *testing.T, binary, set string, flags ...string) *cluster {
 		c.secrets[o.Metadata.Name] = map[string]string{}
 		for key, value := range o.Data {
 			text, err := base64.StdEncoding.DecodeString(value)
-			must(t, err)
+			must.OK(t, err)
 			c.secrets[o.Metadata.Name][key] = string(text)
 		}
 	}
@@ -102,8 +103,8 @@ func install(t *testing.T, binary, set string, flags ...string) *cluster {
 	c.api.StartTLS()
 	t.Cleanup(c.api.Close)
 	dns, err := net.ListenPacket("udp", "127.0.0.1:53")
-	must(t, err)
-	t.Cleanup(func() { must(t, dns.Close()) })
+	must.OK(t, err)
+	t.Cleanup(func() { must.OK(t, dns.Close()) })
 	go c.serveDNS(dns)
 	return c
 }
@@ -135,7 +136,7 @@ func (c *cluster) spec(ordinal int, p *pod) sandbox.Spec {
 		Args: []string{"hopwire", "container"},
 		Env:  []string{"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}}
 	dockerfile, err := os.ReadFile("../../Dockerfile")
-	must(c.t, err)
+	must.OK(c.t, err)
 	for _, m := range imageVariable.FindAllSubmatch(dockerfile, -1) {
 		s.Env = append(s.Env, string(m[1]))
 	}
@@ -206,7 +207,7 @@ func (c *cluster) get(p *pod, path, user, password string) (string, bool) {
 	scheme := strings.ToLower(c.set.Spec.Template.Spec.Containers[0].Liveness.Get.Scheme)
 	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet,
 		scheme+"://"+p.ip+":8161"+path, nil)
-	must(c.t, err)
+	must.OK(c.t, err)
 	if user != "" {
 		r.SetBasicAuth(user, password)
 	}
@@ -282,10 +283,10 @@ func (c *cluster) session(ordinal int, password string, options ...client.Option
 	conn, err := client.Dial(ctx, "failover:("+scheme+"://"+service+":61616)?maxReconnectDelay=200",
 		append([]client.Option{client.WithDialer(dial), client.WithLogin("app", password)},
 			options...)...)
-	must(c.t, err)
+	must.OK(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close(c.t.Context()) }) // the context has ended: it does not wait
 	session, err := conn.Session(ctx, client.AutoAck)
-	must(c.t, err)
+	must.OK(c.t, err)
 	return session
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/must"
 	"hopwire/test/postgres"
 	"hopwire/test/sandbox"
 	"hopwire/test/wait"
@@ -25,13 +26,13 @@ const password = `#{1+1} ${POD_NAME} <a b="c"/>&amp;, \ '`
 func send(t *testing.T, s *client.Session, to *client.Destination, prefix string, n int) []string {
 	t.Helper()
 	p, err := s.Producer(t.Context(), to, client.Window(100))
-	must(t, err)
+	must.OK(t, err)
 	var texts []string
 	for i := range n {
 		texts = append(texts, fmt.Sprint(prefix, i))
-		must(t, p.Send(t.Context(), client.NewText(texts[i])))
+		must.OK(t, p.Send(t.Context(), client.NewText(texts[i])))
 	}
-	must(t, p.Close(t.Context()))
+	must.OK(t, p.Close(t.Context()))
 	return texts
 }
 
@@ -42,7 +43,7 @@ func expect(t *testing.T, s *client.Session, from *client.Destination, texts []s
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	consumer, err := s.Consumer(ctx, from, options...)
-	must(t, err)
+	must.OK(t, err)
 	for _, want := range texts {
 		m, err := consumer.Receive(ctx)
 		if err != nil {
@@ -81,7 +82,7 @@ func (l *load) record(err error, change func()) bool {
 func startLoad(t *testing.T, consumer *client.Session, producers ...*client.Session) *load {
 	l, queue := &load{received: map[string]int{}}, client.Queue("live")
 	c, err := consumer.Consumer(t.Context(), queue)
-	must(t, err)
+	must.OK(t, err)
 	go func() {
 		for {
 			m, err := c.Receive(t.Context())
@@ -92,7 +93,7 @@ func startLoad(t *testing.T, consumer *client.Session, producers ...*client.Sess
 	}()
 	for i, s := range producers {
 		p, err := s.Producer(t.Context(), queue)
-		must(t, err)
+		must.OK(t, err)
 		l.producers.Go(func() {
 			for n, pace := 0, time.Tick(5*time.Millisecond); !l.stop.Load(); n++ {
 				<-pace
@@ -112,7 +113,7 @@ func (l *load) await(t *testing.T, done func(sent, received int) bool) {
 	wait.For(t, wait.Timeout, "received", func() (string, bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		must(t, l.err)
+		must.OK(t, l.err)
 		return fmt.Sprint(len(l.received), " of ", l.sent), done(l.sent, len(l.received))
 	})
 }
@@ -182,10 +183,10 @@ func TestAScaleInUnderLoadLosesAndDoublesNothing(t *testing.T) {
 		// These messages have come from pod 0 for a consumer that has left, and must go back there.
 		visitor, err := c.session(3, password).Consumer(t.Context(), client.Queue("back"),
 			client.WithPrefetchSize(0))
-		must(t, err)
+		must.OK(t, err)
 		back := send(t, c.session(0, password), client.Queue("back"), "c", 50)
 		c.awaitStatus(3, `"name":"queue://back","size":50,`, true)
-		must(t, visitor.Close())
+		must.OK(t, visitor.Close())
 
 		l := startLoad(t, c.session(3, password), c.session(0, password), c.session(1, password),
 			c.session(3, password))
@@ -227,10 +228,10 @@ func TestWhatIsNotHandedOverStaysOnTheVolume(t *testing.T) {
 		s := c.session(1, generated)
 		texts := send(t, s, client.Queue("q"), "m", 10)
 		later := client.NewText("later")
-		must(t, later.SetProperty("AMQ_SCHEDULED_DELAY", int64(3_600_000)))
+		must.OK(t, later.SetProperty("AMQ_SCHEDULED_DELAY", int64(3_600_000)))
 		p, err := s.Producer(t.Context(), client.Queue("q"))
-		must(t, err)
-		must(t, p.Send(t.Context(), later))
+		must.OK(t, err)
+		must.OK(t, p.Send(t.Context(), later))
 		c.stop(1, 0, "keeps its messages") // a restart
 
 		c.start(1)
@@ -261,9 +262,9 @@ func TestTheBacklogOfADurableSubscriberFollowsItAtAScaleIn(t *testing.T) {
 		topic, id, durable := client.Topic("prices"), client.WithClientID("till"), client.WithDurable("s")
 		subscriber := c.session(1, password, id)
 		consumer, err := subscriber.Consumer(t.Context(), topic, durable)
-		must(t, err)
+		must.OK(t, err)
 		c.awaitStatus(0, "NC-DS_", true)
-		must(t, consumer.Close())
+		must.OK(t, consumer.Close())
 		texts := send(t, c.session(0, password), topic, "m", 100)
 		c.awaitStatus(1, `"size":100,`, true)
 		c.scale(1)

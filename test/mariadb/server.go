@@ -17,6 +17,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -64,10 +65,10 @@ func newServer(t testing.TB, settings []string) *Server {
 	config := s.Config()
 	config.User, config.MultiStatements, config.Logger = admin, true, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(config)
-	must(t, err)
+	must.OK(t, err)
 	s.Admin = sql.OpenDB(connector)
 	t.Cleanup(func() {
-		must(t, s.Admin.Close())
+		must.OK(t, s.Admin.Close())
 		s.Kill9(t)
 	})
 	return s
@@ -106,7 +107,7 @@ GRANT ALL ON ` + Database + `.* TO ` + User + ";\n"
 func (s *Server) reset(t testing.TB) {
 	t.Helper()
 	program, err := os.Stat(s.program)
-	must(t, err)
+	must.OK(t, err)
 	key := sha256.Sum256(fmt.Append(nil, s.program, program.ModTime().Unix(), s.options(""), setUp))
 	template := filepath.Join(need.Cache(), fmt.Sprintf("mariadb-%x", key[:8]))
 	creating.Lock()
@@ -116,18 +117,18 @@ func (s *Server) reset(t testing.TB) {
 	}
 	lastID++
 	s.id = lastID
-	must(t, os.RemoveAll(s.Dir))
-	must(t, os.CopyFS(s.Dir, os.DirFS(template)))
+	must.OK(t, os.RemoveAll(s.Dir))
+	must.OK(t, os.CopyFS(s.Dir, os.DirFS(template)))
 }
 
 func (s *Server) install(t testing.TB, template string) {
 	t.Helper()
-	must(t, os.MkdirAll(need.Cache(), 0o755))
+	must.OK(t, os.MkdirAll(need.Cache(), 0o755))
 	work, err := os.MkdirTemp(need.Cache(), "install-db-")
-	must(t, err)
+	must.OK(t, err)
 	defer os.RemoveAll(work)
 	fresh, script := filepath.Join(work, "data"), filepath.Join(work, "setup.sql")
-	must(t, os.WriteFile(script, []byte(setUp), 0o600))
+	must.OK(t, os.WriteFile(script, []byte(setUp), 0o600))
 	install := exec.Command("mariadb-install-db",
 		append(s.options(fresh), "--skip-test-db", "--extra-file="+script)...)
 	if s.IsMySQL() {
@@ -138,7 +139,7 @@ func (s *Server) install(t testing.TB, template string) {
 		t.Fatalf("%s: %v\n%s", install.Path, err, out)
 	}
 	if err := os.Rename(fresh, template); !os.IsExist(err) { // another process may have been faster
-		must(t, err)
+		must.OK(t, err)
 	}
 }
 
@@ -155,7 +156,7 @@ func (s *Server) Start(t testing.TB) {
 	}
 	process, exited := exec.Command(s.program, args...), make(chan struct{})
 	process.Stdout, process.Stderr = s.Log, s.Log
-	must(t, process.Start())
+	must.OK(t, process.Start())
 	s.process, s.exited = process, exited
 	go func() {
 		_ = process.Wait() // the log says why
@@ -219,12 +220,5 @@ func (s *Server) Exec(t testing.TB, statements string) {
 	t.Helper()
 	if _, err := s.Admin.Exec(statements); err != nil {
 		t.Fatalf("%.200s: %v", statements, err)
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"hopwire/client"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -30,9 +31,9 @@ func TestABurstIsDividedByTheNumberOfConsumersBehindABridge(t *testing.T) {
 		pass(t, local, far, "after", "the demand for Q has arrived before that for this queue")
 
 		p, err := local.session.Producer(bound(t), client.Queue("Q"), client.NonPersistent())
-		ok(t, err)
+		must.OK(t, err)
 		for range burst {
-			ok(t, p.Send(t.Context(), client.NewText("x")))
+			must.OK(t, p.Send(t.Context(), client.NewText("x")))
 		}
 		until(t, "900", func() string { return fmt.Sprint(b.destination("queue://Q").InFlight) })
 		take(100)
@@ -43,27 +44,27 @@ func TestABurstIsDividedByTheNumberOfConsumersBehindABridge(t *testing.T) {
 // control command and returns the answer.
 func asker(t *testing.T, n *node, user string) func(question string) string {
 	c, err := net.Dial("tcp", strings.TrimPrefix(n.url, "tcp://"))
-	ok(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { c.Close() })
-	ok(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	hello, err := openwire.NewHello(openwire.MaxVersion, openwire.HelloOptions{
 		MaxFrameSize: 1 << 20, Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}})
-	ok(t, err)
+	must.OK(t, err)
 	out, err := hello.AppendFrame(nil)
-	ok(t, err)
+	must.OK(t, err)
 	encoder := openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion})
 	frames := openwire.NewFrameReader(c)
 	write := func(command openwire.DataStructure) {
 		out, err = encoder.Append(out, command)
-		ok(t, err)
+		must.OK(t, err)
 		_, err = c.Write(out)
-		ok(t, err)
+		must.OK(t, err)
 		out = nil
 	}
 	await := func(kind byte) string {
 		for {
 			batch, err := frames.ReadBatch()
-			ok(t, err)
+			must.OK(t, err)
 			for _, frame := range batch {
 				if frame[0] == kind {
 					return string(frame)

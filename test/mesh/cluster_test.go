@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"hopwire/test/must"
 )
 
 const balancing = `updateClusterClients="true" rebalanceClusterClients="true"
@@ -99,7 +101,7 @@ func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
 	first.consume("queue://Q")
 	dial(t, b.url).send("queue://Q", 50)
 	until(t, "50", func() string { return fmt.Sprint(b.destination("queue://Q").Forwarded) })
-	ok(t, first.Close(bound(t)))
+	must.OK(t, first.Close(bound(t)))
 	apps := clients(t, 30, a, b)
 	spread(t, apps, a, b)
 	a.stop()

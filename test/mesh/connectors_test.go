@@ -9,6 +9,7 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -24,10 +25,10 @@ func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {
 		if d := a.destination("queue://Q"); d.Size != 1 || d.Networks != 0 {
 			t.Errorf("while it is stopped: %+v", d)
 		}
-		ok(t, a.StartConnector(t.Context(), "NC"))
+		must.OK(t, a.StartConnector(t.Context(), "NC"))
 		take(1)
 		a.shows("b")
-		ok(t, a.StopConnector(t.Context(), "NC"))
+		must.OK(t, a.StopConnector(t.Context(), "NC"))
 	}
 }
 
@@ -36,9 +37,9 @@ func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 	a := plan(t, "a").link(static(c)).start()
 	for _, name := range []string{"NC1", "NC2"} {
 		_, err := a.AddConnector(t.Context(), element(static(b), `name="`+name+`"`))
-		ok(t, err)
+		must.OK(t, err)
 		crosses(t, a.url, b.url)
-		ok(t, a.RemoveConnector(t.Context(), name))
+		must.OK(t, a.RemoveConnector(t.Context(), name))
 		a.shows("c")
 		if a.StartConnector(t.Context(), name) == nil {
 			t.Errorf("%s is still known", name)
@@ -204,7 +205,7 @@ func TestN077AProgramSeesABridgeStartForwardAndStop(t *testing.T) {
 	a := plan(t, "a").link(static(b)).start()
 	crosses(t, a.url, b.url)
 	until(t, "1", func() string { return fmt.Sprint(a.Bridges()[0].Forwarded) })
-	ok(t, a.StopConnector(t.Context(), "NC"))
+	must.OK(t, a.StopConnector(t.Context(), "NC"))
 	a.stop()
 	for _, state := range []string{"state=RUNNING", "state=STOPPED"} {
 		if strings.Count(a.log.String(), state) != 1 {
@@ -223,7 +224,7 @@ func TestABridgeGivesUpAfterMaxReconnectAttemptsUntilItIsStarted(t *testing.T) {
 		t.Errorf("%+v", x)
 	}
 	b.start()
-	ok(t, a.StartConnector(t.Context(), "NC"))
+	must.OK(t, a.StartConnector(t.Context(), "NC"))
 	crosses(t, a.url, b.url)
 }
 
@@ -253,8 +254,8 @@ func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
 	for from, to := range map[*node]*node{hub: shop, shop: hub} {
 		p, err := dial(t, from.url+"?jms.useCompression=true").session.Producer(bound(t),
 			client.Queue(to.name))
-		ok(t, err)
-		ok(t, p.Send(bound(t), client.NewText(body)))
+		must.OK(t, err)
+		must.OK(t, p.Send(bound(t), client.NewText(body)))
 		if got, err := dial(t, to.url).consume("queue://" + to.name)(1).Text(); got != body {
 			t.Errorf("%s got %d bytes, %v", to.name, len(got), err)
 		}
@@ -270,7 +271,7 @@ func TestN187N252N319UnsupportedConnectorsAreNamedAndTheRestRuns(t *testing.T) {
 	a.elements = `<jmsBridgeConnectors><jmsQueueConnector/></jmsBridgeConnectors>`
 	crosses(t, a.link(static(b)).start().url, b.url)
 	s, err := hopwire.Load(a.file, hopwire.Options{})
-	ok(t, err)
+	must.OK(t, err)
 	for _, name := range []string{"ldapNetworkConnector", "jmsBridgeConnectors"} {
 		if told := fmt.Sprint(s.Notices()); !strings.Contains(told, name) {
 			t.Errorf("nothing of %s in %s", name, told)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 )
@@ -85,7 +86,7 @@ func TestAConnectorThatFindsNobodyExplainsIt(t *testing.T) {
 	a.logs("cannot be announced")
 	dial(t, a.url).send("queue://Q", 1)
 	x, err := a.Explain(t.Context(), "Q", "")
-	ok(t, err)
+	must.OK(t, err)
 	if len(x.Ways) != 1 || !strings.Contains(x.Ways[0].Error, "no network interface") {
 		t.Errorf("the ways are %+v", x.Ways)
 	}
@@ -116,8 +117,8 @@ func TestAConnectorByDNSStopsAndStarts(t *testing.T) {
 	a := plan(t, "a").link(strings.Replace(b.url, "tcp://127.0.0.1", "dns://localhost", 1)).start()
 	for range 2 {
 		crosses(t, a.url, b.url)
-		ok(t, a.StopConnector(t.Context(), "NC"))
+		must.OK(t, a.StopConnector(t.Context(), "NC"))
 		a.shows("STOPPED")
-		ok(t, a.StartConnector(t.Context(), "NC"))
+		must.OK(t, a.StartConnector(t.Context(), "NC"))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
 	"hopwire/test/wait"
@@ -24,11 +25,11 @@ func TestRightsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
 	a := withRightsIn(plan(t, "a"), directory).start()
 	staff, senders := dial(t, a.as("staff")), dial(t, a.as("senders"))
 	staff.consume("queue://q")
-	ok(t, senders.trySend())
+	must.OK(t, senders.trySend())
 
 	directory.Stop()
 	a.logs("so the last ones stay")
-	ok(t, dial(t, a.as("senders")).trySend())
+	must.OK(t, dial(t, a.as("senders")).trySend())
 	if dial(t, a.as("odd")).trySend() == nil {
 		t.Error("an outage has granted a right")
 	}
@@ -43,7 +44,7 @@ func TestRightsFollowTheDirectoryAndOutlastItsOutage(t *testing.T) {
 	if senders.trySend() == nil {
 		t.Error("a connected client has kept its right")
 	}
-	ok(t, dial(t, a.as("odd")).trySend())
+	must.OK(t, dial(t, a.as("odd")).trySend())
 	lines := a.status().LoginErrors
 	if len(lines) != 0 || strings.Contains(a.log.String(), "account") {
 		t.Errorf("the status has %q, and the log\n%s", lines, a.log.String())
@@ -63,7 +64,7 @@ func TestNobodyGetsInAndNothingIsLostUntilTheRightsAreKnown(t *testing.T) {
 	c.Leave()
 	mqttraw.Open(t, mqtt, mqttraw.Login{ID: "sender", User: "staff", Password: "secret"}, false).
 		Publish(mqttraw.QoS1, "news/a", "kept")
-	ok(t, dial(t, a.as("staff")).trySend())
+	must.OK(t, dial(t, a.as("staff")).trySend())
 	a.stop()
 
 	directory.Stop()

@@ -14,6 +14,7 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
 	"hopwire/test/wait"
@@ -23,8 +24,8 @@ import (
 func (n *node) put(name, text string) {
 	path := filepath.Join(filepath.Dir(n.file), name)
 	text = strings.ReplaceAll(text, "@", "org.apache.activemq.jaas.")
-	ok(n.t, os.WriteFile(path+".new", []byte(text), 0o600))
-	ok(n.t, os.Rename(path+".new", path))
+	must.OK(n.t, os.WriteFile(path+".new", []byte(text), 0o600))
+	must.OK(n.t, os.Rename(path+".new", path))
 }
 
 // as returns the broker's URL for a user whose password is "secret".
@@ -89,8 +90,8 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	take := amy.consume("queue://q")
 	bob.consume("queue://other")
 	p, err := cy.session.Producer(bound(t), client.Queue("q"))
-	ok(t, err)
-	ok(t, p.Send(bound(t), client.NewText("x")))
+	must.OK(t, err)
+	must.OK(t, p.Send(bound(t), client.NewText("x")))
 	if amy.trySend() == nil {
 		t.Fatal("amy may send")
 	}
@@ -100,13 +101,13 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "not authorized") {
 		t.Errorf("an open producer has kept its right: %v", err)
 	}
-	ok(t, amy.trySend())
+	must.OK(t, amy.trySend())
 	take(2)
 	a.reloading(simpleUsers("amy", "dan") + rightsTo("amy", "amy"))
 	cy.isDisconnected()
 	invalidLogin(t, a.as("cy"))
 	dial(t, a.as("dan"))
-	ok(t, amy.trySend())
+	must.OK(t, amy.trySend())
 	if strings.Contains(a.log.String(), "not applied") {
 		t.Error(a.log.String())
 	}
@@ -141,13 +142,13 @@ func TestAUserWhoLeavesAGroupIsDisconnected(t *testing.T) {
 	a.put("user", "amy=secret\nbob=secret")
 	a.put("group", "g=amy,bob")
 	amy, bob := dial(t, a.start().as("amy")), dial(t, a.as("bob"))
-	ok(t, bob.trySend())
+	must.OK(t, bob.trySend())
 	a.put("group", "g=amy")
 	bob.isDisconnected()
 	if dial(t, a.as("bob")).trySend() == nil {
 		t.Error("bob may still send")
 	}
-	ok(t, amy.trySend())
+	must.OK(t, amy.trySend())
 }
 
 func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
@@ -183,7 +184,7 @@ func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
 		slapd.Options+`; };`)
 	invalidLogin(t, a.start().as("dora"))
 	a.logs("unknown issuer")
-	ok(t, os.WriteFile(trust, certs.JKS(nil, ca), 0o600))
+	must.OK(t, os.WriteFile(trust, certs.JKS(nil, ca), 0o600))
 	dial(t, a.as("dora"))
 }
 
@@ -218,7 +219,7 @@ func TestN191N207ABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
 func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 	need.OpenSSL(t)
 	dir := t.TempDir()
-	ok(t, os.CopyFS(dir, os.DirFS("../../examples/secure")))
+	must.OK(t, os.CopyFS(dir, os.DirFS("../../examples/secure")))
 	out, err := exec.Command("sh", filepath.Join(dir, "make-keys.sh")).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -230,16 +231,16 @@ func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 	for _, n := range []*node{hub, shop} {
 		file := filepath.Join(dir, n.name+".xml")
 		text, err := os.ReadFile(file)
-		ok(t, err)
-		ok(t, os.WriteFile(file, []byte(ports.Replace(string(text))), 0o600))
+		must.OK(t, err)
+		must.OK(t, os.WriteFile(file, []byte(ports.Replace(string(text))), 0o600))
 		s, err := hopwire.Load(file,
 			hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
-		ok(t, err)
+		must.OK(t, err)
 		if warnings, err := s.Check(); err != nil || len(warnings) > 0 {
 			t.Errorf("%s: %v, %v", n.name, warnings, err)
 		}
 		n.Broker, err = s.Start(t.Context())
-		ok(t, err)
+		must.OK(t, err)
 		t.Cleanup(n.stop)
 	}
 	const login = "?jms.userName=app&jms.password=change-me"

@@ -16,6 +16,7 @@ import (
 
 	"hopwire"
 	"hopwire/client"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -56,13 +57,6 @@ func plan(t *testing.T, name string) *node {
 	return nil
 }
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func bound(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
@@ -101,8 +95,8 @@ func (n *node) write() {
 		<transportConnector uri="%s?maximumConnections=999%s" %s>%s</transportConnector>%s
 		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.options,
 		n.listener, n.policy, n.ports)
-	ok(n.t, os.WriteFile(n.file+".new", text, 0o600))
-	ok(n.t, os.Rename(n.file+".new", n.file))
+	must.OK(n.t, os.WriteFile(n.file+".new", text, 0o600))
+	must.OK(n.t, os.Rename(n.file+".new", n.file))
 }
 
 func (n *node) start() *node {
@@ -110,16 +104,16 @@ func (n *node) start() *node {
 	n.write()
 	s, err := hopwire.Load(n.file,
 		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
-	ok(n.t, err)
+	must.OK(n.t, err)
 	n.Broker, err = s.Start(n.t.Context())
-	ok(n.t, err)
+	must.OK(n.t, err)
 	n.t.Cleanup(n.stop)
 	return n
 }
 
 func (n *node) stop() {
 	n.Stop()
-	ok(n.t, n.Wait())
+	must.OK(n.t, n.Wait())
 }
 
 func until(t *testing.T, want string, look func() string) {
@@ -157,7 +151,7 @@ func (n *node) logs(words string) {
 
 func (n *node) status() *hopwire.Status {
 	s, err := n.Status(n.t.Context())
-	ok(n.t, err)
+	must.OK(n.t, err)
 	return s
 }
 
@@ -185,22 +179,22 @@ type app struct {
 func dial(t *testing.T, uri string, options ...client.Option) *app {
 	t.Helper()
 	c, err := client.Dial(bound(t), uri, options...)
-	ok(t, err)
+	must.OK(t, err)
 	// the context has ended, so this cuts the connection
 	t.Cleanup(func() { _ = c.Close(t.Context()) })
 	s, err := c.Session(bound(t), client.AutoAck)
-	ok(t, err)
+	must.OK(t, err)
 	return &app{c, t, s}
 }
 
 func (a *app) send(to string, n int) {
 	a.t.Helper()
 	d, err := client.ParseDestination(to)
-	ok(a.t, err)
+	must.OK(a.t, err)
 	p, err := a.session.Producer(bound(a.t), d)
-	ok(a.t, err)
+	must.OK(a.t, err)
 	for i := range n {
-		ok(a.t, p.Send(bound(a.t), client.NewText(fmt.Sprint(i))))
+		must.OK(a.t, p.Send(bound(a.t), client.NewText(fmt.Sprint(i))))
 	}
 }
 
@@ -208,14 +202,14 @@ func (a *app) send(to string, n int) {
 func (a *app) consume(from string, o ...client.ConsumerOption) (take func(n int) *client.Message) {
 	a.t.Helper()
 	d, err := client.ParseDestination(from)
-	ok(a.t, err)
+	must.OK(a.t, err)
 	k, err := a.session.Consumer(bound(a.t), d, o...)
-	ok(a.t, err)
+	must.OK(a.t, err)
 	return func(n int) (m *client.Message) {
 		a.t.Helper()
 		for range n {
 			m, err = k.Receive(bound(a.t))
-			ok(a.t, err)
+			must.OK(a.t, err)
 		}
 		return m
 	}
@@ -228,7 +222,7 @@ func crosses(t *testing.T, from, to string) *client.Message {
 	x, y := dial(t, from), dial(t, to)
 	x.send(queue, 1)
 	m := y.consume(queue)(1)
-	ok(t, x.Close(bound(t)))
-	ok(t, y.Close(bound(t)))
+	must.OK(t, x.Close(bound(t)))
+	must.OK(t, y.Close(bound(t)))
 	return m
 }

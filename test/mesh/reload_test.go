@@ -8,6 +8,7 @@ import (
 
 	"hopwire"
 	"hopwire/client"
+	"hopwire/test/must"
 )
 
 const follows = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/></plugins>`
@@ -45,7 +46,7 @@ func TestAConnectorThatIsRenamedInTheFileLeavesOrphansThatLoseNothing(t *testing
 	}
 	a.demanded("topic://b", 1)
 	b.demanded("topic://a", 1)
-	ok(t, a.StopConnector(t.Context(), "old"))
+	must.OK(t, a.StopConnector(t.Context(), "old"))
 	b.demanded("topic://a", 0)
 	send := func(n int) {
 		dial(t, a.url).send("topic://b", n)
@@ -63,7 +64,7 @@ func TestAConnectorThatIsRenamedInTheFileLeavesOrphansThatLoseNothing(t *testing
 			t.Fatalf("%s has the orphans %+v, want one with 5 messages or more", n.name, o)
 		}
 		_, err := n.AdoptDurable(t.Context(), o[0].ClientID, o[0].Name, "")
-		ok(t, err)
+		must.OK(t, err)
 	}
 	for i, n := range nodes {
 		takes[i](8)
@@ -84,7 +85,7 @@ func TestAConnectorAddedByHandStaysUntilTheFileHasItsName(t *testing.T) {
 	a, b, c, d := plan(t, "a"), plan(t, "b").start(), plan(t, "c").start(), plan(t, "d").start()
 	a.elements = follows
 	_, err := a.start().AddConnector(t.Context(), element(static(b), `name="x"`))
-	ok(t, err)
+	must.OK(t, err)
 	a.link(static(c)).write()
 	a.shows("b", "c")
 	a.link(static(d), `name="x"`).write()
@@ -98,7 +99,7 @@ func TestAFailedReloadIsLoggedAndChangesNothing(t *testing.T) {
 	a.networks = "<networkConector/>"
 	a.write()
 	a.logs("networkConector")
-	ok(t, os.Remove(a.file))
+	must.OK(t, os.Remove(a.file))
 	a.logs("no such file")
 	a.name, a.networks = "other", ""
 	a.write()
@@ -145,7 +146,7 @@ func TestPoliciesAndTheDestinationListFollowTheFile(t *testing.T) {
 	sender, sent := dial(t, a.start().url), make(chan error, 1)
 	sender.send("queue://orders.eu", 1)
 	p, err := sender.session.Producer(bound(t), client.Queue("orders.eu"))
-	ok(t, err)
+	must.OK(t, err)
 	go func() { sent <- p.Send(bound(t), client.NewText("blocked")) }()
 	a.logs("MEMORY_FULL")
 
@@ -159,7 +160,7 @@ func TestPoliciesAndTheDestinationListFollowTheFile(t *testing.T) {
 
 	a.elements = policies(raised) + declared("new")
 	a.write()
-	ok(t, <-sent)
+	must.OK(t, <-sent)
 	a.logs("only new consumers get queuePrefetch")
 	a.logs("restart the broker to apply the change of prioritizedMessages of queue://orders.eu")
 	for _, name := range []string{"queue://old", "queue://new"} {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire/client"
+	"hopwire/test/must"
 )
 
 const duplex = `duplex="true"`
@@ -48,7 +49,7 @@ func TestAFarSubscribersMessagesOutliveTheBrokersOnTheWay(t *testing.T) {
 	for range 2 {
 		sender := dial(t, a.url)
 		sender.send("topic://T", 2)
-		ok(t, sender.Close(bound(t)))
+		must.OK(t, sender.Close(bound(t)))
 		a.stop()
 		a.start()
 	}
@@ -63,7 +64,7 @@ func TestABacklogFollowsItsSubscriber(t *testing.T) {
 	a.attributes, b.attributes = `followDurable="true"`, `followDurable="true"`
 	a.link(static(b.start()), duplex).start()
 	first, _ := a.subscriber()
-	ok(t, first.Close(bound(t)))
+	must.OK(t, first.Close(bound(t)))
 	sender := dial(t, a.url)
 	sender.send("topic://T", 3)
 	_, take := b.subscriber()
@@ -90,17 +91,17 @@ func TestAGroupThatIsSentAtTwoBrokersHasOneOwner(t *testing.T) {
 				got <- [2]string{m.GroupID, n.name}
 				return nil
 			})
-		ok(t, err)
+		must.OK(t, err)
 	}
 	a.demanded("queue://Q", 1)
 	b.demanded("queue://Q", 1)
 	for _, n := range []*node{a, b} {
 		p, err := dial(t, n.url).session.Producer(bound(t), client.Queue("Q"))
-		ok(t, err)
+		must.OK(t, err)
 		for i := range groups {
 			m := client.NewEmpty()
 			m.GroupID = fmt.Sprint("g", i)
-			ok(t, p.Send(bound(t), m))
+			must.OK(t, p.Send(bound(t), m))
 		}
 	}
 	until(t, fmt.Sprint(2*groups), func() string { return fmt.Sprint(len(got)) })

@@ -8,16 +8,17 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/proxy"
 )
 
 func (a *app) sendText(queue, text string) {
 	a.t.Helper()
 	d, err := client.ParseDestination(queue)
-	ok(a.t, err)
+	must.OK(a.t, err)
 	p, err := a.session.Producer(bound(a.t), d)
-	ok(a.t, err)
-	ok(a.t, p.Send(bound(a.t), client.NewText(text)))
+	must.OK(a.t, err)
+	must.OK(a.t, p.Send(bound(a.t), client.NewText(text)))
 }
 
 func TestEitherSideCanCompressAndLimitALinkWhileClientsStayPlain(t *testing.T) {

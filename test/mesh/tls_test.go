@@ -14,6 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/openwire"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -38,9 +39,9 @@ func (n *node) waitStatus(text string, present bool) {
 	wait.For(n.t, wait.Timeout, fmt.Sprint(n.name, "'s status has ", text, ": ", present),
 		func() (string, bool) {
 			s, err := n.Status(n.t.Context())
-			ok(n.t, err)
+			must.OK(n.t, err)
 			all, err := json.Marshal(s)
-			ok(n.t, err)
+			must.OK(n.t, err)
 			return string(all), strings.Contains(string(all), text) == present
 		})
 }
@@ -55,12 +56,12 @@ func pass(t *testing.T, from, to *app, queue, body string) {
 	t.Helper()
 	ctx := bound(t)
 	producer, err := from.session.Producer(ctx, client.Queue(queue))
-	ok(t, err)
-	ok(t, producer.Send(ctx, client.NewText(body)))
+	must.OK(t, err)
+	must.OK(t, producer.Send(ctx, client.NewText(body)))
 	consumer, err := to.session.Consumer(ctx, client.Queue(queue))
-	ok(t, err)
+	must.OK(t, err)
 	m, err := consumer.Receive(ctx)
-	ok(t, err)
+	must.OK(t, err)
 	if text, _ := m.Text(); text != body {
 		t.Errorf("received %d bytes, want %d", len(text), len(body))
 	}
@@ -174,8 +175,8 @@ func TestRenewedFilesAreUsedWithoutDroppingAConnection(t *testing.T) {
 
 	// A half-written key store is not used, and does not hold back a revocation.
 	next := renewed.Issue("CN=n", certs.Loopback).PKCS12()
-	ok(t, os.WriteFile(keys, next[:len(next)/2], 0o600))
-	ok(t, os.WriteFile(crl, old.CRL(7*day, bob), 0o600))
+	must.OK(t, os.WriteFile(keys, next[:len(next)/2], 0o600))
+	must.OK(t, os.WriteFile(crl, old.CRL(7*day, bob), 0o600))
 	n.logs("incomplete or damaged; the previous key store stays in use")
 	n.waitStatus("the previous key store stays in use", true)
 	n.logs("revocation list reloaded")
@@ -183,9 +184,9 @@ func TestRenewedFilesAreUsedWithoutDroppingAConnection(t *testing.T) {
 	refused(t, n.url, old.ClientConfig(bob), "the peer refused our certificate")
 	n.logs("was revoked on")
 
-	ok(t, os.WriteFile(keys, next, 0o600))
-	ok(t, os.WriteFile(trust, renewed.CertificatePEM(), 0o600))
-	ok(t, os.WriteFile(crl, renewed.CRL(7*day), 0o600))
+	must.OK(t, os.WriteFile(keys, next, 0o600))
+	must.OK(t, os.WriteFile(trust, renewed.CertificatePEM(), 0o600))
+	must.OK(t, os.WriteFile(crl, renewed.CRL(7*day), 0o600))
 	n.waitStatus(`"warnings":[]`, true)
 	n.waitStatus("CN=Old", false)
 	n.logs("trust store reloaded")
@@ -240,7 +241,7 @@ func TestClientsOverTLSLearnOnlyAddressesWithTLS(t *testing.T) {
 	a.ports = `<transportConnector uri="` + second.url + `" updateClusterClients="true"/>`
 	a.start().shows("b", "plain")
 	socket, err := tls.Dial("tcp", strings.TrimPrefix(second.url, "ssl://"), ca.ClientConfig())
-	ok(t, err)
+	must.OK(t, err)
 	defer socket.Close()
 	if got, want := advertised(t, socket, b.url), second.url+","+b.url; got != want {
 		t.Errorf("advertised %s, want %s", got, want)
@@ -252,20 +253,20 @@ func advertised(t *testing.T, c net.Conn, url string) string {
 	o := openwire.DefaultHelloOptions()
 	o.CacheEnabled, o.TightEncodingEnabled = false, false
 	hello, err := openwire.NewHello(openwire.MaxVersion, o)
-	ok(t, err)
+	must.OK(t, err)
 	out, err := hello.AppendFrame(nil)
-	ok(t, err)
+	must.OK(t, err)
 	out, err = openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion}).Append(out,
 		&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: "c"}, ClientID: "c",
 			FaultTolerant: true})
-	ok(t, err)
-	ok(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(t, err)
+	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	_, err = c.Write(out)
-	ok(t, err)
+	must.OK(t, err)
 	list := regexp.MustCompile(`[a-z]+://[0-9.:]+(,[a-z]+://[0-9.:]+)+`)
 	for frames := openwire.NewFrameReader(c); ; {
 		batch, err := frames.ReadBatch()
-		ok(t, err)
+		must.OK(t, err)
 		for _, frame := range batch {
 			if found := string(list.Find(frame)); strings.Contains(found, url) {
 				return found

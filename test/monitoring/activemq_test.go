@@ -14,6 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -52,7 +53,7 @@ func furnish(s *site) {
 	p.send(client.Queue(`odd:name='x'`), 1)
 	work := c.consumer(client.Queue("WORK"), client.WithSelector("n < 2"), client.WithPriority(3))
 	p.send(client.Queue("WORK"), 3)
-	must(s.t, c.receive(work).Ack())
+	must.OK(s.t, c.receive(work).Ack())
 	away := s.connect("away")
 	away.consumer(client.Topic("KEPT"), client.WithDurable("off"))
 	away.close()
@@ -60,11 +61,12 @@ func furnish(s *site) {
 	c.consumer(client.Topic("NEWS"))
 	p.send(client.Topic("KEPT"), 3)
 	p.send(client.Topic("NEWS"), 2)
-	must(s.t, c.receive(online).Ack())
-	must(s.t, p.producer(client.Queue("WAITING")).Send(s.t.Context(), client.NewBytes([]byte{1, 255})))
+	must.OK(s.t, c.receive(online).Ack())
+	must.OK(s.t, p.producer(client.Queue("WAITING")).Send(s.t.Context(),
+		client.NewBytes([]byte{1, 255})))
 	p.producer(nil)
 	_, err := p.conn.TempQueue(s.t.Context())
-	must(s.t, err)
+	must.OK(s.t, err)
 }
 
 // accidental matches what differs between two runs: ids, ports and times.

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/server"
 	"hopwire/internal/web/classic"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 )
 
 // element is any XML element, as Telegraf's activemq input and scripts read it.
@@ -36,11 +37,11 @@ func TestTheXMLListsHaveActiveMQsShape(t *testing.T) {
 	s := start(t, "")
 	p := s.connect(`c&"1"`)
 	p.send(client.Queue("<Q>"), 2)
-	must(t, p.consumer(client.Topic("T"), client.WithDurable("off"), client.WithSelector("n < 2")).
+	must.OK(t, p.consumer(client.Topic("T"), client.WithDurable("off"), client.WithSelector("n < 2")).
 		Close())
 	online := p.consumer(client.Topic("T"), client.WithDurable("on"))
 	p.send(client.Topic("T"), 3)
-	must(t, p.receive(online).Ack())
+	must.OK(t, p.receive(online).Ack())
 	s.await(read(topicBean+"T", "DequeueCount"), "1")
 	id := s.value(read(topicBean+"T,endpoint=Consumer,clientId=c&_1_,consumerId=Durable(c&_1__on)",
 		"ConnectionId"))
@@ -55,7 +56,7 @@ func TestTheXMLListsHaveActiveMQsShape(t *testing.T) {
 			` enqueueCounter=3 dequeueCounter=1[]]]`,
 	} {
 		var root element
-		must(t, xml.Unmarshal([]byte(s.get("/admin/xml/"+page+".jsp").body), &root))
+		must.OK(t, xml.Unmarshal([]byte(s.get("/admin/xml/"+page+".jsp").body), &root))
 		if !strings.Contains(root.String(), want) {
 			t.Errorf("%s.jsp is\n%s, want\n%s", page, root, want)
 		}
@@ -134,14 +135,14 @@ func TestAGetConsumesOneMessage(t *testing.T) {
 	// This request's wait has ended, so its consumer must not take the next message.
 	s.get("/api/message/Q?type=queue&readTimeout=10&clientId=k").expect(t, 204, "")
 	entries, err := client.NewMap(primitive.Map{{Key: "a", Value: 1}})
-	must(t, err)
+	must.OK(t, err)
 	for name, value := range map[string]string{"Set-Cookie": "a=b", "Refresh": "0",
 		"x": "1\r\nEvil: 2"} {
-		must(t, entries.SetProperty(name, value))
+		must.OK(t, entries.SetProperty(name, value))
 	}
 	producer := p.producer(client.Queue("Q"))
-	must(t, producer.Send(t.Context(), entries))
-	must(t, producer.Send(t.Context(), client.NewBytes([]byte{0, 255})))
+	must.OK(t, producer.Send(t.Context(), entries))
+	must.OK(t, producer.Send(t.Context(), client.NewBytes([]byte{0, 255})))
 	h := s.get(path).expect(t, 200, `{"a":1}`).header
 	if h.Get("Set-Cookie")+h.Get("Refresh")+h.Get("Evil") != "" || h.Get("x") != "1  Evil: 2" {
 		t.Errorf("a producer has set these headers: %v", h)
@@ -173,13 +174,13 @@ func TestAClientThatStopsWaitingKeepsItsSubscription(t *testing.T) {
 	const path = "/api/message/T?clientId=k"
 	s.get(path+"&readTimeout=0").expect(t, 204, "")
 	conn, err := net.Dial("tcp", strings.TrimPrefix(s.http, "http://"))
-	must(t, err)
+	must.OK(t, err)
 	defer conn.Close()
 	_, err = fmt.Fprint(conn, "GET "+path+" HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	must(t, err)
-	must(t, conn.(*net.TCPConn).CloseWrite())
+	must.OK(t, err)
+	must.OK(t, conn.(*net.TCPConn).CloseWrite())
 	_, err = io.Copy(io.Discard, conn) // until the request has ended
-	must(t, err)
+	must.OK(t, err)
 	s.connect("p").send(client.Topic("T"), 1)
 	s.get(path).expect(t, 200, "m0")
 }
@@ -188,16 +189,16 @@ func TestAMessageStaysIfItsResponseCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")
 	const size = 24 << 20 // more than the sockets' buffers hold
-	must(t, s.connect("p").producer(client.Queue("Q")).Send(t.Context(),
+	must.OK(t, s.connect("p").producer(client.Queue("Q")).Send(t.Context(),
 		client.NewBytes(make([]byte, size))))
 	conn, err := net.Dial("tcp", strings.TrimPrefix(s.http, "http://"))
-	must(t, err)
+	must.OK(t, err)
 	_, err = fmt.Fprint(conn, "GET /api/message/Q?type=queue HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	must(t, err)
+	must.OK(t, err)
 	if line, err := bufio.NewReader(conn).ReadString('\n'); line != "HTTP/1.1 200 OK\r\n" {
 		t.Fatalf("the response begins with %q, %v", line, err)
 	}
-	must(t, conn.Close())
+	must.OK(t, conn.Close())
 	s.await(read(queueBean+"Q", "QueueSize,ConsumerCount"), `{"ConsumerCount":0,"QueueSize":1}`)
 	if a := s.get("/api/message/Q?type=queue"); len(a.body) != size {
 		t.Errorf("the second request got status %d and %d bytes", a.status, len(a.body))

@@ -9,6 +9,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -33,12 +34,12 @@ func TestAPreparedTransactionCanBeDecidedThroughItsMBean(t *testing.T) {
 	s := startWith(t, configuration("a", "", ""), server.HTTPOptions{})
 	s.connect("p").send(client.Queue("Q"), 1)
 	conn, err := jms.Start(t, jms.V5).Dial(jms.ConnectOptions{URL: s.openWire, XA: true})
-	must(t, err)
+	must.OK(t, err)
 	session := conn.Session(jms.XA)
 	for _, decision := range []string{"heuristicRollback", "heuristicCommit"} {
 		for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
 			_, err := session.Branch(op, decision)
-			must(t, err)
+			must.OK(t, err)
 			if op == jms.XAStart {
 				session.Send(jms.SendOptions{Dest: "queue://Q"})
 			}
@@ -51,5 +52,5 @@ func TestAPreparedTransactionCanBeDecidedThroughItsMBean(t *testing.T) {
 		s.value(invoke(names[0].(string), decision))
 	}
 	s.await(read(queueBean+"Q", "QueueSize"), "2")
-	must(t, conn.Close())
+	must.OK(t, conn.Close())
 }

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -33,7 +34,7 @@ func lonelyMember(t *testing.T) scrape {
 		_, err := setup.Open(ctx)
 		return err
 	})
-	t.Cleanup(func() { must(t, running.Wait()) })
+	t.Cleanup(func() { must.OK(t, running.Wait()) })
 	wait.For(t, wait.Timeout, "the HTTP port", func() (string, bool) {
 		s.http = regexp.MustCompile(`http://127\.0\.0\.1:\d+`).FindString(s.log.String())
 		return s.log.String(), s.http != ""

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/server"
 	"hopwire/internal/web/jolokia"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -25,7 +26,7 @@ func TestKEDAReadsTheSizeOfAQueue(t *testing.T) {
 	a := s.as("admin", "admin").get("/api/jolokia/read/"+queueBean+"ORDERS/QueueSize",
 		"Content-Type", "application/json", "Origin", s.http)
 	var got struct{ Value, Status, Timestamp int64 }
-	must(t, json.Unmarshal([]byte(a.body), &got))
+	must.OK(t, json.Unmarshal([]byte(a.body), &got))
 	if a.status != http.StatusOK || got.Status != http.StatusOK || got.Value != 7 ||
 		got.Timestamp == 0 {
 		t.Errorf("got %d %s", a.status, a.body)
@@ -56,7 +57,7 @@ func TestTelegrafsStockConfigurationGetsItsValues(t *testing.T) {
 			TempPercentUsage TempLimit`)),
 	}
 	var replies []reply
-	must(t, json.Unmarshal([]byte(s.do(http.MethodPost, "/api/jolokia/read", jsonOf(requests),
+	must.OK(t, json.Unmarshal([]byte(s.do(http.MethodPost, "/api/jolokia/read", jsonOf(requests),
 		"Origin", "http://localhost").body), &replies))
 	if len(replies) != len(requests) {
 		t.Fatalf("%d replies to %d requests", len(replies), len(requests))
@@ -176,7 +177,7 @@ func TestABulkRequestStopsAtTheLimitOfValues(t *testing.T) {
 		requests[i]["path"] = "nothing"
 	}
 	var replies []reply
-	must(t, json.Unmarshal([]byte(s.do(http.MethodPost, "/api/jolokia", jsonOf(requests)).body),
+	must.OK(t, json.Unmarshal([]byte(s.do(http.MethodPost, "/api/jolokia", jsonOf(requests)).body),
 		&replies))
 	if last := replies[39]; replies[0].Value != "Q7" || replies[1].Status != http.StatusOK ||
 		!strings.Contains(last.Error, "at most 1000000 values") {
@@ -192,7 +193,7 @@ func TestAReaderAndALinkInABrowserChangeNothing(t *testing.T) {
 		server.HTTPOptions{Users: users, Messages: true})
 	p := s.connect("p")
 	ids := p.send(client.Queue("Q"), 2)
-	must(t, p.consumer(client.Topic("T"), client.WithDurable("d")).Close())
+	must.OK(t, p.consumer(client.Topic("T"), client.WithDurable("d")).Close())
 	ann, rob, q := s.as("ann", "pw1"), s.as("rob", "pw2"), queueBean+"Q"
 	for _, request := range []object{
 		invoke(q, "purge"), invoke(q, "purge", 1), invoke(q, "removeMessage", ids[0]),
@@ -261,7 +262,7 @@ func TestAWrittenLimitBlocksAndReleasesProducers(t *testing.T) {
 			s.await(read(queueBean+"Q", []string{"BlockedSends", "QueueSize"}),
 				`{"BlockedSends":1,"QueueSize":3}`)
 			s.expect(write(tt.mbean, tt.limit, jsonOf(old)), "100")
-			must(t, <-sent)
+			must.OK(t, <-sent)
 			s.expect(read(queueBean+"Q", "QueueSize"), "4")
 		})
 	}

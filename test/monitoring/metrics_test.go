@@ -20,6 +20,7 @@ import (
 	"hopwire/internal/server"
 	"hopwire/internal/web/metrics"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -39,7 +40,7 @@ func (s *site) scrape() scrape {
 	}
 	samples, err := expfmt.ExtractSamples(&expfmt.DecodeOptions{},
 		slices.Collect(maps.Values(families))...)
-	must(s.t, err)
+	must.OK(s.t, err)
 	out := scrape{s.t, map[string]float64{}, map[string]map[string]bool{}}
 	for _, sample := range samples {
 		name, series := string(sample.Metric[model.MetricNameLabel]), sample.Metric.String()
@@ -95,11 +96,11 @@ func busyBroker(t *testing.T) scrape {
 	p.send(client.Queue("FAR"), 2)
 	p.send(client.Queue("say \"hi\"\\\n"), 3)
 	p.send(client.Queue("WORK"), 5)
-	must(t, p.receive(p.consumer(client.Queue("WORK"), client.WithPrefetchSize(2))).Ack())
-	must(t, p.consumer(client.Topic("T"), client.WithDurable("d")).Close())
+	must.OK(t, p.receive(p.consumer(client.Queue("WORK"), client.WithPrefetchSize(2))).Ack())
+	must.OK(t, p.consumer(client.Topic("T"), client.WithDurable("d")).Close())
 	p.send(client.Topic("T"), 4)
 	temp, err := p.conn.TempQueue(t.Context())
-	must(t, err)
+	must.OK(t, err)
 	p.send(temp, 1)
 	p.send(client.Queue("GONE"), 1)
 	s.value(invoke(queueBean+"GONE", "purge"))
@@ -165,7 +166,7 @@ func TestAScrapeHasWhatTheDashboardTheRulesAndTheManualName(t *testing.T) {
 func readFile(t testing.TB, path string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../" + path)
-	must(t, err)
+	must.OK(t, err)
 	return string(text)
 }
 
@@ -179,7 +180,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 			Targets []struct{ Expr, LegendFormat string }
 		}
 	}
-	must(t, json.Unmarshal([]byte(readFile(t, "monitoring/dashboard.json")), &dashboard))
+	must.OK(t, json.Unmarshal([]byte(readFile(t, "monitoring/dashboard.json")), &dashboard))
 	for _, variable := range dashboard.Templating.List {
 		if variable.Type == "query" {
 			queries = append(queries, variable.Query)
@@ -247,13 +248,13 @@ func BenchmarkScrape(b *testing.B) {
 		for _, encoding := range []string{"identity", "gzip"} {
 			b.Run(fmt.Sprintf("queues=%d/%s", count, encoding), func(b *testing.B) {
 				r, err := http.NewRequestWithContext(b.Context(), http.MethodGet, s.http+"/metrics", nil)
-				must(b, err)
+				must.OK(b, err)
 				r.Header.Set("Accept-Encoding", encoding)
 				b.ReportAllocs()
 				cpu, size := wait.CPU(), int64(0)
 				for b.Loop() {
 					response, err := http.DefaultClient.Do(r)
-					must(b, err)
+					must.OK(b, err)
 					size, err = io.Copy(io.Discard, response.Body)
 					response.Body.Close()
 					if err != nil || response.StatusCode != http.StatusOK {

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -57,7 +58,7 @@ func load(t testing.TB, text, data string, o server.HTTPOptions, log io.Writer) 
 	setup, err := server.Parse(filepath.Join(t.TempDir(), "activemq.xml"),
 		strings.NewReplacer("{port}", "0", "{data}", data).Replace(text),
 		server.Options{Compat: 6, NoControl: true, HTTP: o, Log: slog.New(slog.NewTextHandler(log, nil))})
-	must(t, err)
+	must.OK(t, err)
 	return setup
 }
 
@@ -65,11 +66,11 @@ func startWith(t testing.TB, text string, o server.HTTPOptions) *site {
 	t.Helper()
 	log := &wait.Output{}
 	b, err := load(t, text, t.TempDir(), o, log).Start(t.Context())
-	must(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() {
 		http.DefaultClient.CloseIdleConnections()
 		b.Stop()
-		must(t, b.Wait())
+		must.OK(t, b.Wait())
 	})
 	return &site{t: t, openWire: b.URL(), http: strings.TrimSuffix(b.HTTPURLs()[0], "/"), log: log}
 }
@@ -77,13 +78,6 @@ func startWith(t testing.TB, text string, o server.HTTPOptions) *site {
 func bridgeTo(peer *site, attributes string) string {
 	return `<networkConnectors><networkConnector name="out" uri="static:(` + peer.openWire + `)" ` +
 		attributes + `/></networkConnectors>`
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // as returns the site with another login.
@@ -110,7 +104,7 @@ type answer struct {
 func (s *site) do(method, path, body string, headers ...string) answer {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), method, s.http+path, strings.NewReader(body))
-	must(s.t, err)
+	must.OK(s.t, err)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
@@ -118,10 +112,10 @@ func (s *site) do(method, path, body string, headers ...string) answer {
 		r.SetBasicAuth(s.user, s.password)
 	}
 	response, err := http.DefaultClient.Do(r)
-	must(s.t, err)
+	must.OK(s.t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	must(s.t, err)
+	must.OK(s.t, err)
 	return answer{response.StatusCode, response.Header, string(text)}
 }
 
@@ -220,17 +214,17 @@ func (s *site) connect(clientID string) *party {
 	s.t.Helper()
 	conn, err := client.Dial(s.t.Context(), s.openWire+"?jms.alwaysSyncSend=true",
 		client.WithClientID(clientID), client.WithLogin(s.user, s.password))
-	must(s.t, err)
+	must.OK(s.t, err)
 	s.t.Cleanup(func() { _ = conn.Close(s.t.Context()) })
 	session, err := conn.Session(s.t.Context(), client.IndividualAck)
-	must(s.t, err)
+	must.OK(s.t, err)
 	return &party{s.t, conn, session}
 }
 
 func (p *party) producer(to *client.Destination) *client.Producer {
 	p.t.Helper()
 	producer, err := p.session.Producer(p.t.Context(), to)
-	must(p.t, err)
+	must.OK(p.t, err)
 	return producer
 }
 
@@ -241,11 +235,11 @@ func (p *party) send(to *client.Destination, count int, options ...client.SendOp
 	producer := p.producer(to)
 	for n := range count {
 		m := client.NewText(fmt.Sprint("m", n))
-		must(p.t, m.SetProperty("n", n))
-		must(p.t, producer.Send(p.t.Context(), m, options...))
+		must.OK(p.t, m.SetProperty("n", n))
+		must.OK(p.t, producer.Send(p.t.Context(), m, options...))
 		ids = append(ids, m.ID)
 	}
-	must(p.t, producer.Close(p.t.Context()))
+	must.OK(p.t, producer.Close(p.t.Context()))
 	return ids
 }
 
@@ -253,15 +247,15 @@ func (p *party) consumer(from *client.Destination, options ...client.ConsumerOpt
 ) *client.Consumer {
 	p.t.Helper()
 	consumer, err := p.session.Consumer(p.t.Context(), from, options...)
-	must(p.t, err)
+	must.OK(p.t, err)
 	return consumer
 }
 
 func (p *party) receive(c *client.Consumer) *client.Message {
 	p.t.Helper()
 	m, err := c.Receive(p.t.Context())
-	must(p.t, err)
+	must.OK(p.t, err)
 	return m
 }
 
-func (p *party) close() { p.t.Helper(); must(p.t, p.conn.Close(p.t.Context())) }
+func (p *party) close() { p.t.Helper(); must.OK(p.t, p.conn.Close(p.t.Context())) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/test/must"
 )
 
 // application is a consumer of a script, over all its connections.
@@ -63,12 +64,12 @@ func (p *play) connect(c command, mode client.AckMode) *connection {
 		defer stop()
 		_ = conn.Close(bounded) // its broker may be gone
 	}
-	ok(p.t, err)
+	must.OK(p.t, err)
 	p.t.Cleanup(v.leave)
 	v.session, err = conn.Session(ctx, mode)
-	ok(p.t, err)
+	must.OK(p.t, err)
 	v.producer, err = v.session.Producer(ctx, nil)
-	ok(p.t, err)
+	must.OK(p.t, err)
 	return v
 }
 
@@ -131,7 +132,7 @@ func (p *play) consume(c command, a *application, v *connection, from *client.De
 	k, err := v.session.Consumer(p.t.Context(), from, client.WithDurable(c.Options["durable"]),
 		client.WithPrefetchSize(int32(c.number("prefetch", 1000))),
 		client.WithSelector(c.Options["selector"]))
-	ok(p.t, err)
+	must.OK(p.t, err)
 	v.work(func(ctx context.Context) {
 		for left := c.number("max", -1); left != 0 && pause(ctx, c.time("work")); left-- {
 			m, err := k.Receive(ctx)
@@ -157,23 +158,23 @@ func (p *play) close(c command) {
 
 func (p *play) ack(c command) {
 	for _, m := range p.applications[c.Words[0]].messages() {
-		ok(p.t, m.Ack())
+		must.OK(p.t, m.Ack())
 	}
 }
 
 func (p *play) unsubscribe(c command) {
 	_, v := p.enter(c)
-	ok(p.t, v.conn.Unsubscribe(p.t.Context(), c.Options["durable"]))
+	must.OK(p.t, v.conn.Unsubscribe(p.t.Context(), c.Options["durable"]))
 }
 
 func (p *play) make(c command) {
 	k, err := p.connect(c, client.AutoAck).session.Producer(p.t.Context(), c.destination())
-	ok(p.t, err)
-	ok(p.t, k.Close(p.t.Context()))
+	must.OK(p.t, err)
+	must.OK(p.t, k.Close(p.t.Context()))
 }
 
 func (p *play) delete(c command) {
-	ok(p.t, p.connect(c, client.AutoAck).conn.RemoveDestination(p.t.Context(), c.destination()))
+	must.OK(p.t, p.connect(c, client.AutoAck).conn.RemoveDestination(p.t.Context(), c.destination()))
 }
 
 // post sends one message for a command. All the command's options become properties.
@@ -213,7 +214,7 @@ func (p *play) send(c command) {
 func (p *play) request(c command) {
 	a, v := p.enter(c)
 	temp, err := v.conn.TempQueue(p.t.Context())
-	ok(p.t, err)
+	must.OK(p.t, err)
 	p.consume(c, a, v, temp)
 	for range c.number("n", 1) {
 		p.post(p.t.Context(), c, v, temp)

@@ -14,6 +14,7 @@ import (
 
 	"hopwire"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -77,9 +78,9 @@ func startHost(t *testing.T) host {
 	var said wait.Output
 	cmd.Stderr = &said
 	in, err := cmd.StdinPipe()
-	ok(t, err)
-	ok(t, cmd.Start())
-	t.Cleanup(func() { ok(t, errors.Join(in.Close(), cmd.Wait())) })
+	must.OK(t, err)
+	must.OK(t, cmd.Start())
+	t.Cleanup(func() { must.OK(t, errors.Join(in.Close(), cmd.Wait())) })
 	wait.For(t, timeout, "a JVM that listens", func() (string, bool) {
 		conn, err := net.Dial("tcp", "127.0.0.1:"+port)
 		return said.String(), err == nil && conn.Close() == nil
@@ -90,7 +91,7 @@ func startHost(t *testing.T) host {
 // activeMQEngine runs an ActiveMQ broker in the JVM.
 func (h host) activeMQEngine(t *testing.T) engine {
 	conn, err := net.Dial("tcp", string(h))
-	ok(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { conn.Close() })
 	answers := bufio.NewScanner(conn)
 	return func(word, argument string) (int, error) {

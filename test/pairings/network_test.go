@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/test/must"
 	"hopwire/test/proxy"
 )
 
@@ -36,7 +37,7 @@ func (n *node) addr() string { return fmt.Sprint("127.0.0.1:", n.port) }
 
 func (p *play) ask(n *node, word, argument string) int {
 	count, err := n.engine(word, argument)
-	ok(p.t, err)
+	must.OK(p.t, err)
 	return count
 }
 
@@ -143,7 +144,7 @@ func (p *play) clog(c command) {
 // run waits for the given time, but ends early after idleTimeout without traffic.
 func (p *play) run(c command) {
 	d, err := time.ParseDuration(c.Words[0])
-	ok(p.t, err)
+	must.OK(p.t, err)
 	end := time.Now().Add(d)
 	p.until(func() bool { return time.Now().After(end) })
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/sim/script"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -69,13 +70,6 @@ type play struct {
 	answers      []answer
 }
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestN326ScriptsHoldInEveryPairing(t *testing.T) { playScripts(t, pairs) }
 
 func TestScriptsOfThreeBrokersHoldWithActiveMQAtEachPlace(t *testing.T) { playScripts(t, triples) }
@@ -84,13 +78,13 @@ func TestScriptsOfThreeBrokersHoldWithActiveMQAtEachPlace(t *testing.T) { playSc
 func playScripts(t *testing.T, pairings []string) {
 	need.Soak(t)
 	files, err := filepath.Glob("../network/n[0-3]*.txt")
-	ok(t, err)
+	must.OK(t, err)
 	h := startHost(t)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		ok(t, err)
+		must.OK(t, err)
 		commands, err := script.Commands(string(text))
-		ok(t, err)
+		must.OK(t, err)
 		if networkSize(commands) == len(pairings[0]) {
 			name := strings.TrimSuffix(filepath.Base(file), ".txt")
 			t.Run(name, func(t *testing.T) {
@@ -161,7 +155,7 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 	for i, c := range commands {
 		// the pairing decides which brokers are ActiveMQ
 		out, err := p.sim.Play(strings.Replace(c.Text, " activemq", "", 1))
-		ok(t, err)
+		must.OK(t, err)
 		for name := range p.watched {
 			p.watched[name] += strings.Count("\n"+out, "\n"+name+": ")
 		}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"hopwire/test/must"
 )
 
 // answer is a number measured on real brokers, with the simulation's value.
@@ -27,10 +29,10 @@ func (p *play) compare(what string, want int, look func() int) {
 // simulated returns the number that follows a word in the simulation's output, or 0.
 func (p *play) simulated(question, word string) (n int) {
 	out, err := p.sim.Play(question)
-	ok(p.t, err)
+	must.OK(p.t, err)
 	if _, rest, found := strings.Cut(out, word); found {
 		_, err = fmt.Sscanf(rest, "%d", &n)
-		ok(p.t, err)
+		must.OK(p.t, err)
 	}
 	return n
 }

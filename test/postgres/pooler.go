@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -33,12 +34,12 @@ pool_mode = transaction
 server_reset_query_always = 1
 ignore_startup_parameters = search_path
 `, s.Port, pooler.Port, users)} {
-		must(t, os.WriteFile(path, []byte(text), 0o600))
+		must.OK(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	var log wait.Output
 	process := unprivileged(need.PgBouncer(t), file)
 	process.Stdout, process.Stderr = &log, &log
-	must(t, process.Start())
+	must.OK(t, process.Start())
 	t.Cleanup(func() {
 		_ = process.Process.Kill() // it may have exited
 		_ = process.Wait()         // it was killed

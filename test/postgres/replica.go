@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) Replica(t testing.TB) *Server {
 // primary's standby.
 func (s *Server) Follow(t testing.TB, primary *Server) {
 	t.Helper()
-	must(t, os.RemoveAll(s.Dir))
+	must.OK(t, os.RemoveAll(s.Dir))
 	if out, err := s.command("pg_basebackup", "-d", primary.URL(), "-D", s.Dir, "-R", "--no-sync",
 		"--no-manifest", "--checkpoint=fast").CombinedOutput(); err != nil {
 		t.Fatalf("pg_basebackup: %v\n%s", err, out)

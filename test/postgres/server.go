@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -42,8 +43,8 @@ type Server struct {
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s := newServer(t, settings)
-	must(t, os.CopyFS(s.Dir, os.DirFS(s.template(t))))
-	must(t, os.Chmod(s.Dir, 0o700)) // PostgreSQL insists
+	must.OK(t, os.CopyFS(s.Dir, os.DirFS(s.template(t))))
+	must.OK(t, os.Chmod(s.Dir, 0o700)) // PostgreSQL insists
 	s.Start(t)
 	return s
 }
@@ -80,7 +81,7 @@ func (s *Server) Start(t testing.TB) {
 	}
 	process, exited := s.command("postgres", args...), make(chan struct{})
 	process.Stdout, process.Stderr = s.Log, s.Log
-	must(t, process.Start())
+	must.OK(t, process.Start())
 	s.process, s.exited = process, exited
 	go func() {
 		_ = process.Wait() // the log says why
@@ -146,7 +147,7 @@ func (s *Server) Store(lease time.Duration) *broker.Database {
 func (s *Server) Connect(t testing.TB) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(context.Background(), s.URL())
-	must(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return conn
 }

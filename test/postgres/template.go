@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -20,7 +21,7 @@ func (s *Server) template(t testing.TB) string {
 	t.Helper()
 	args := []string{"-U", User, "--no-sync", "-A", "password", "-E", "UTF8", "--locale", "C"}
 	program, err := os.Stat(filepath.Join(s.bin, "initdb"))
-	must(t, err)
+	must.OK(t, err)
 	key := sha256.Sum256(fmt.Appendln(nil, s.bin, program.ModTime().Unix(), args, Password))
 	dir := filepath.Join(need.Cache(), fmt.Sprintf("postgresql-%x", key[:8]))
 
@@ -29,25 +30,18 @@ func (s *Server) template(t testing.TB) string {
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
-	must(t, os.MkdirAll(need.Cache(), 0o755))
+	must.OK(t, os.MkdirAll(need.Cache(), 0o755))
 	work, err := os.MkdirTemp(need.Cache(), "initdb-")
-	must(t, err)
+	must.OK(t, err)
 	defer os.RemoveAll(work)
 	fresh, passwordFile := filepath.Join(work, "data"), filepath.Join(work, "password")
-	must(t, os.WriteFile(passwordFile, []byte(Password), 0o600))
+	must.OK(t, os.WriteFile(passwordFile, []byte(Password), 0o600))
 	initdb := s.command("initdb", append(args, "-D", fresh, "--pwfile", passwordFile)...)
 	if out, err := initdb.CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
 	if err := os.Rename(fresh, dir); !os.IsExist(err) { // another test process may have been faster
-		must(t, err)
+		must.OK(t, err)
 	}
 	return dir
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

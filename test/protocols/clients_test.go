@@ -17,6 +17,7 @@ import (
 	"github.com/go-stomp/stomp/v3/frame"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -39,7 +40,7 @@ func connectJMS(t *testing.T, at site, id string) client {
 		url = fmt.Sprint("tcp://127.0.0.1:", at.PortOf("auto"))
 	}
 	conn, err := jms.Start(t, jms.V5).Dial(jms.ConnectOptions{URL: url, ClientID: id})
-	check(t, err)
+	must.OK(t, err)
 	return &jmsClient{t, conn, conn.Session(jms.Auto)}
 }
 
@@ -67,7 +68,7 @@ func (c *jmsClient) subscribe(topic string) func() content {
 	}
 }
 
-func (c *jmsClient) close() { check(c.t, c.conn.Close()) }
+func (c *jmsClient) close() { must.OK(c.t, c.conn.Close()) }
 
 // stompClient is go-stomp.
 type stompClient struct {
@@ -78,7 +79,7 @@ type stompClient struct {
 func connectSTOMP(t *testing.T, at site, id string) client {
 	conn, err := stomp.Connect(at.dial(t, "stomp"), stomp.ConnOpt.Header("client-id", id),
 		stomp.ConnOpt.HeartBeat(0, 0))
-	check(t, err)
+	must.OK(t, err)
 	return &stompClient{t, conn}
 }
 
@@ -90,17 +91,17 @@ func (c *stompClient) send(topic string, m content) {
 	if m.text {
 		options = append(options, stomp.SendOpt.NoContentLength)
 	}
-	check(c.t, c.conn.Send("/topic/"+topic, "", []byte(m.body), options...))
+	must.OK(c.t, c.conn.Send("/topic/"+topic, "", []byte(m.body), options...))
 }
 
 func (c *stompClient) subscribe(topic string) func() content {
 	s, err := c.conn.Subscribe("/topic/"+topic, stomp.AckClientIndividual,
 		stomp.SubscribeOpt.Header("activemq.subscriptionName", "s"))
-	check(c.t, err)
+	must.OK(c.t, err)
 	return func() content {
 		m := next(c.t, s.C)
-		check(c.t, m.Err)
-		check(c.t, c.conn.Ack(m))
+		must.OK(c.t, m.Err)
+		must.OK(c.t, c.conn.Ack(m))
 		h := m.Header.Get
 		priority, _ := strconv.Atoi(h("priority"))
 		return content{body: string(m.Body), text: h("content-length") == "", kind: h("type"),
@@ -109,7 +110,7 @@ func (c *stompClient) subscribe(topic string) func() content {
 	}
 }
 
-func (c *stompClient) close() { check(c.t, c.conn.Disconnect()) }
+func (c *stompClient) close() { must.OK(c.t, c.conn.Disconnect()) }
 
 // amqpClient is Azure's go-amqp.
 type amqpClient struct {
@@ -121,15 +122,15 @@ type amqpClient struct {
 func connectAMQP(t *testing.T, at site, id string) client {
 	conn, err := amqp.NewConn(deadline(t), at.dial(t, "amqp"),
 		&amqp.ConnOptions{ContainerID: id, SASLType: amqp.SASLTypeAnonymous()})
-	check(t, err)
+	must.OK(t, err)
 	session, err := conn.NewSession(deadline(t), nil)
-	check(t, err)
+	must.OK(t, err)
 	return &amqpClient{t, conn, session}
 }
 
 func (c *amqpClient) send(topic string, m content) {
 	sender, err := c.session.NewSender(deadline(c.t), "topic://"+topic, nil)
-	check(c.t, err)
+	must.OK(c.t, err)
 	out := &amqp.Message{Header: &amqp.MessageHeader{Durable: true, Priority: uint8(m.priority)},
 		Properties: &amqp.MessageProperties{CorrelationID: m.correlation, Subject: &m.kind,
 			ReplyTo: new("topic://" + m.replyTo)},
@@ -139,18 +140,18 @@ func (c *amqpClient) send(topic string, m content) {
 	} else {
 		out.Data = [][]byte{[]byte(m.body)}
 	}
-	check(c.t, sender.Send(deadline(c.t), out, nil))
+	must.OK(c.t, sender.Send(deadline(c.t), out, nil))
 }
 
 func (c *amqpClient) subscribe(topic string) func() content {
 	receiver, err := c.session.NewReceiver(deadline(c.t), "topic://"+topic, &amqp.ReceiverOptions{
 		Name: "s", SourceDurability: amqp.DurabilityUnsettledState,
 		SourceExpiryPolicy: amqp.ExpiryPolicyNever})
-	check(c.t, err)
+	must.OK(c.t, err)
 	return func() (got content) {
 		m, err := receiver.Receive(deadline(c.t), nil)
-		check(c.t, err)
-		check(c.t, receiver.AcceptMessage(deadline(c.t), m))
+		must.OK(c.t, err)
+		must.OK(c.t, receiver.AcceptMessage(deadline(c.t), m))
 		if got.body, got.text = m.Value.(string); !got.text {
 			got.body = string(m.GetData())
 		}
@@ -173,7 +174,7 @@ func textOf(s *string) string {
 	return *s
 }
 
-func (c *amqpClient) close() { check(c.t, c.conn.Close()) }
+func (c *amqpClient) close() { must.OK(c.t, c.conn.Close()) }
 
 func slashes(topic string) string { return strings.ReplaceAll(topic, ".", "/") }
 
@@ -200,7 +201,7 @@ func connectMQTT3(t *testing.T, at site, id string) client {
 
 func (c *mqtt3Client) await(token paho3.Token) {
 	next(c.t, token.Done())
-	check(c.t, token.Error())
+	must.OK(c.t, token.Error())
 }
 
 func (c *mqtt3Client) send(topic string, m content) {
@@ -229,7 +230,7 @@ func connectMQTT5(t *testing.T, at site, id string) client {
 		OnPublishReceived: []func(paho5.PublishReceived) (bool, error){c.receive}})
 	_, err := c.conn.Connect(deadline(t), &paho5.Connect{ClientID: id,
 		Properties: &paho5.ConnectProperties{SessionExpiryInterval: new(uint32(3600))}})
-	check(t, err)
+	must.OK(t, err)
 	return c
 }
 
@@ -245,14 +246,14 @@ func (c *mqtt5Client) send(topic string, m content) {
 		Payload: []byte(m.body), Properties: &paho5.PublishProperties{
 			CorrelationData: []byte(m.correlation), ResponseTopic: slashes(m.replyTo),
 			User: paho5.UserProperties{{Key: "note", Value: m.property}}}})
-	check(c.t, err)
+	must.OK(c.t, err)
 }
 
 func (c *mqtt5Client) subscribe(topic string) func() content {
 	_, err := c.conn.Subscribe(deadline(c.t), &paho5.Subscribe{
 		Subscriptions: []paho5.SubscribeOptions{{Topic: slashes(topic), QoS: 2}}})
-	check(c.t, err)
+	must.OK(c.t, err)
 	return func() content { return next(c.t, c.received) }
 }
 
-func (c *mqtt5Client) close() { check(c.t, c.conn.Disconnect(&paho5.Disconnect{})) }
+func (c *mqtt5Client) close() { must.OK(c.t, c.conn.Disconnect(&paho5.Disconnect{})) }

@@ -12,6 +12,7 @@ import (
 	ws "github.com/coder/websocket"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -98,7 +99,7 @@ func (s site) dial(t *testing.T, protocol string) net.Conn {
 	if s.via == "ws" {
 		conn, _, err := ws.Dial(t.Context(), fmt.Sprint("ws://127.0.0.1:", s.PortOf("ws")),
 			&ws.DialOptions{Subprotocols: []string{protocol}})
-		check(t, err)
+		must.OK(t, err)
 		t.Cleanup(func() { _ = conn.CloseNow() })
 		return &webSocket{Conn: ws.NetConn(context.Background(), conn, ws.MessageBinary), ws: conn}
 	}
@@ -106,7 +107,7 @@ func (s site) dial(t *testing.T, protocol string) net.Conn {
 		protocol = s.via
 	}
 	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", s.PortOf(protocol)))
-	check(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
@@ -128,13 +129,6 @@ func (w *webSocket) Read(p []byte) (n int, err error) {
 	n = copy(p, w.unread)
 	w.unread = w.unread[n:]
 	return n, err
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // next returns the next element of a channel.

@@ -9,6 +9,7 @@ import (
 	openwire "hopwire/client"
 	"hopwire/internal/server"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 )
 
 const perUserXML = `<broker xmlns="http://activemq.apache.org/schema/core" persistent="false"
@@ -29,12 +30,12 @@ const perUserXML = `<broker xmlns="http://activemq.apache.org/schema/core" persi
 func startBroker(t *testing.T, xml string) (*server.Broker, string) {
 	s, err := server.Parse("a.xml", xml,
 		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-	check(t, err)
+	must.OK(t, err)
 	b, err := s.Start(t.Context())
-	check(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() {
 		b.Stop()
-		check(t, b.Wait())
+		must.OK(t, b.Wait())
 	})
 	_, address, _ := strings.Cut(b.Connectors()[0].Address, "://")
 	return b, address
@@ -65,31 +66,31 @@ func TestADeviceReachesNoQueueOfAnotherThroughAWildcard(t *testing.T) {
 	login := func(user string) (*openwire.Conn, *openwire.Session, func(to string) error) {
 		conn, err := openwire.Dial(ctx, "tcp://"+address+"?jms.alwaysSyncSend=true",
 			openwire.WithLogin(user, "p"))
-		check(t, err)
+		must.OK(t, err)
 		t.Cleanup(func() { _ = conn.Close(ctx) }) // ctx has ended, so this cuts the connection
 		session, err := conn.Session(ctx, openwire.AutoAck)
-		check(t, err)
+		must.OK(t, err)
 		producer, err := session.Producer(ctx, nil)
-		check(t, err)
+		must.OK(t, err)
 		return conn, session, func(to string) error {
 			return producer.Send(ctx, openwire.NewText(user), openwire.To(openwire.Queue(to)))
 		}
 	}
 	_, _, sendAsAnn := login("ann")
 	bob, session, sendAsBob := login("bob")
-	check(t, sendAsAnn("dev.ann.in"))
-	check(t, sendAsBob("dev.bob.in"))
+	must.OK(t, sendAsAnn("dev.ann.in"))
+	must.OK(t, sendAsBob("dev.bob.in"))
 	wantRefusal(t, sendAsBob("dev.ann.in"), "not authorized")
 	wantRefusal(t, sendAsBob("dev.bob.in,dev.ann.in"), "not authorized")
 	// These may succeed for bob's own queue.
 	_, _ = sendAsBob("dev.*.in"), bob.RemoveDestination(ctx, openwire.Queue("dev.*.in"))
-	check(t, sendAsBob("dev.bob.in"))
+	must.OK(t, sendAsBob("dev.bob.in"))
 	consumer, err := session.Consumer(ctx, openwire.Queue("dev.*.in"))
-	check(t, err)
+	must.OK(t, err)
 	_, err = consumer.Receive(ctx)
-	check(t, err)
+	must.OK(t, err)
 	status, err := b.Status(ctx)
-	check(t, err)
+	must.OK(t, err)
 	for _, q := range status.Destinations {
 		if q.Name == "queue://dev.ann.in" && q.Size == 1 && q.Consumers == 0 {
 			return

@@ -11,6 +11,7 @@ import (
 
 	openwire "hopwire/client"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -32,18 +33,18 @@ listen two
 // startHAProxy returns the addresses that lead to a broker with versions 1 and 2 of the header.
 func startHAProxy(t *testing.T, to string) (addresses []string) {
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
-	check(t, os.WriteFile(file, fmt.Appendf(nil, haproxyFile, to), 0o600))
+	must.OK(t, os.WriteFile(file, fmt.Appendf(nil, haproxyFile, to), 0o600))
 	cmd := exec.CommandContext(t.Context(), need.HAProxy(t), "-db", "-n", "100", "-f", file)
 	cmd.Stderr = os.Stderr
 	for range 2 {
 		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		check(t, err)
+		must.OK(t, err)
 		socket, err := l.File()
-		check(t, err)
+		must.OK(t, err)
 		t.Cleanup(func() { _, _ = l.Close(), socket.Close() })
 		cmd.ExtraFiles, addresses = append(cmd.ExtraFiles, socket), append(addresses, l.Addr().String())
 	}
-	check(t, cmd.Start())
+	must.OK(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test has killed it
 	return addresses
 }
@@ -60,12 +61,12 @@ func TestTheBrokerSeesTheClientsBehindHAProxy(t *testing.T) {
 		id := fmt.Sprint("device", i)
 		want[id] = "tcp://" + raw.Open(t, address, raw.Login{ID: id}, false).LocalAddr().String()
 		conn, err := openwire.Dial(ctx, "tcp://"+address, openwire.WithClientID("jms-"+id))
-		check(t, err)
+		must.OK(t, err)
 		t.Cleanup(func() { _ = conn.Close(ctx) }) // ctx has ended, so this cuts the connection
 		want["jms-"+id] = "tcp://127.0.0.1:"
 	}
 	clients, err := b.Clients(ctx)
-	check(t, err)
+	must.OK(t, err)
 	for _, c := range clients.Connections {
 		if !strings.HasPrefix(c.Address, want[c.ClientID]) {
 			t.Errorf("%s is at %s, want %s", c.ClientID, c.Address, want[c.ClientID])

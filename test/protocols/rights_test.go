@@ -14,6 +14,7 @@ import (
 	openwire "hopwire/client"
 	"hopwire/internal/server"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -40,12 +41,12 @@ func TestNoProtocolLetsAClientIDReachAnotherUsersSubscription(t *testing.T) {
 	with := func(use func(address string)) {
 		s, err := server.Parse("a.xml", xml,
 			server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-		check(t, err)
+		must.OK(t, err)
 		b, err := s.Start(t.Context())
-		check(t, err)
+		must.OK(t, err)
 		defer func() {
 			b.Stop()
-			check(t, b.Wait())
+			must.OK(t, b.Wait())
 		}()
 		_, address, _ := strings.Cut(b.Connectors()[0].Address, "://")
 		use(address)
@@ -85,25 +86,25 @@ func bobByOpenWire(t *testing.T, address string) {
 	ctx := deadline(t)
 	conn, err := openwire.Dial(ctx, "tcp://"+address, openwire.WithLogin("bob", "p"),
 		openwire.WithClientID("c"))
-	check(t, err)
+	must.OK(t, err)
 	session, err := conn.Session(ctx, openwire.AutoAck)
-	check(t, err)
+	must.OK(t, err)
 	_, err = session.Consumer(ctx, openwire.Topic("news.*"), openwire.WithDurable(annsSubscription))
 	wantRefusal(t, err, "not authorized to resume")
 	wantRefusal(t, conn.Unsubscribe(ctx, annsSubscription), "not authorized to delete")
-	check(t, conn.Close(ctx))
+	must.OK(t, conn.Close(ctx))
 }
 
 func bobBySTOMP(t *testing.T, address string) {
 	socket, err := net.Dial("tcp", address)
-	check(t, err)
+	must.OK(t, err)
 	defer socket.Close()
 	// A bare socket shows when the broker has closed the connection, which frees the client id.
 	_, err = fmt.Fprint(socket, "CONNECT\nlogin:bob\npasscode:p\nclient-id:c\n\n\x00",
 		"UNSUBSCRIBE\nactivemq.subscriptionName:"+annsSubscription+"\nreceipt:1\n\n\x00",
 		"DISCONNECT\n\n\x00")
-	check(t, err)
-	check(t, socket.SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(t, err)
+	must.OK(t, socket.SetDeadline(time.Now().Add(wait.Timeout)))
 	if answer, _ := io.ReadAll(socket); !strings.Contains(string(answer), "not authorized to delete") {
 		t.Errorf("STOMP is answered with %q", answer)
 	}
@@ -113,13 +114,13 @@ func bobByAMQP(t *testing.T, address string) {
 	ctx := deadline(t)
 	conn, err := amqp.Dial(ctx, "amqp://"+address,
 		&amqp.ConnOptions{ContainerID: "c", SASLType: amqp.SASLTypePlain("bob", "p")})
-	check(t, err)
+	must.OK(t, err)
 	session, err := conn.NewSession(ctx, nil)
-	check(t, err)
+	must.OK(t, err)
 	_, err = session.NewReceiver(ctx, "topic://news.all", &amqp.ReceiverOptions{Name: annsSubscription,
 		SourceDurability: amqp.DurabilityUnsettledState, SourceExpiryPolicy: amqp.ExpiryPolicyNever})
 	wantRefusal(t, err, "not authorized to delete")
-	check(t, conn.Close())
+	must.OK(t, conn.Close())
 }
 
 func bobByMQTT(t *testing.T, address string) {

@@ -10,19 +10,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 // variable holds the argument of Repeat in the sandbox.
 const variable = "HOPWIRE_SANDBOX"
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // Repeat runs the top-level test of t again in a sandbox, where Entered returns arg.
 func Repeat(t *testing.T, arg string) {
@@ -49,14 +43,14 @@ func Entered(t testing.TB) (arg string, entered bool) {
 	if arg, entered = os.LookupEnv(variable); !entered {
 		return "", false
 	}
-	must(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
+	must.OK(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
-	must(t, err)
+	must.OK(t, err)
 	loopback, err := unix.NewIfreq("lo")
-	must(t, err)
+	must.OK(t, err)
 	loopback.SetUint16(unix.IFF_UP | unix.IFF_LOOPBACK | unix.IFF_RUNNING)
-	must(t, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, loopback))
-	must(t, unix.Close(socket))
+	must.OK(t, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, loopback))
+	must.OK(t, unix.Close(socket))
 	return arg, true
 }
 
@@ -90,7 +84,7 @@ type Container struct {
 func Volume(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, os.Chmod(dir, 0o777))
+	must.OK(t, os.Chmod(dir, 0o777))
 	return dir
 }
 
@@ -99,7 +93,7 @@ func Files(t testing.TB, files map[string]string) string {
 	t.Helper()
 	dir := Volume(t)
 	for name, text := range files {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		must.OK(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
 	return dir
 }
@@ -110,7 +104,7 @@ func Start(t testing.TB, s Spec) *Container {
 	t.Helper()
 	c := &Container{t: t, spec: s, root: t.TempDir(), exited: make(chan struct{})}
 	c.mount(Mount{From: s.Root, Path: "/"})
-	t.Cleanup(func() { must(t, unix.Unmount(c.root, unix.MNT_DETACH)) })
+	t.Cleanup(func() { must.OK(t, unix.Unmount(c.root, unix.MNT_DETACH)) })
 	c.mount(Mount{From: Volume(t), Path: "/dev/shm", Writable: true})
 	c.mount(Mount{From: Files(t, map[string]string{"hosts": "127.0.0.1 localhost\n"}) + "/hosts",
 		Path: "/etc/hosts"})
@@ -120,7 +114,7 @@ func Start(t testing.TB, s Spec) *Container {
 	c.cmd = c.command(s.Args)
 	c.cmd.SysProcAttr.Cloneflags = unix.CLONE_NEWPID
 	c.cmd.Stdout, c.cmd.Stderr = &c.Log, &c.Log
-	must(t, c.cmd.Start())
+	must.OK(t, c.cmd.Start())
 	go func() {
 		_ = c.cmd.Wait() // Wait returns the exit code
 		close(c.exited)
@@ -140,18 +134,18 @@ func (c *Container) mount(m Mount) {
 	c.t.Helper()
 	point, target := filepath.Join(c.spec.Root, m.Path), filepath.Join(c.root, m.Path)
 	info, err := os.Stat(m.From)
-	must(c.t, err)
+	must.OK(c.t, err)
 	if info.IsDir() {
-		must(c.t, os.MkdirAll(point, 0o755))
+		must.OK(c.t, os.MkdirAll(point, 0o755))
 	} else {
-		must(c.t, os.WriteFile(point, nil, 0o644))
+		must.OK(c.t, os.WriteFile(point, nil, 0o644))
 	}
-	must(c.t, unix.Mount(m.From, target, "", unix.MS_BIND, ""))
+	must.OK(c.t, unix.Mount(m.From, target, "", unix.MS_BIND, ""))
 	if !m.Writable {
 		var fs unix.Statfs_t
-		must(c.t, unix.Statfs(target, &fs))
+		must.OK(c.t, unix.Statfs(target, &fs))
 		locked := uintptr(fs.Flags) & (unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC)
-		must(c.t, unix.Mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY|locked, ""))
+		must.OK(c.t, unix.Mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY|locked, ""))
 	}
 }
 

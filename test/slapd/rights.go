@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	goldap "github.com/go-ldap/ldap/v3"
+
+	"hopwire/test/must"
 )
 
 // Form is a way to keep rights in the directory, and the name of the unit that has them.
@@ -96,8 +98,8 @@ func rights() string {
 func (s *Server) asRoot() *goldap.Conn {
 	s.t.Helper()
 	c, err := goldap.DialURL(s.URL)
-	s.must(err)
-	s.must(c.Bind("cn=root,dc=test", "root"))
+	must.OK(s.t, err)
+	must.OK(s.t, c.Bind("cn=root,dc=test", "root"))
 	return c
 }
 
@@ -108,7 +110,7 @@ func (s *Server) Grant(f Form, right, queue, group string) {
 	defer c.Close()
 	change := goldap.NewModifyRequest("cn="+right+",cn="+queue+",ou=queues,"+f.base(), nil)
 	change.Replace("member", []string{f.member(group)})
-	s.must(c.Modify(change))
+	must.OK(s.t, c.Modify(change))
 }
 
 // AddQueues adds the queues many.0 to many.N-1, to which the group staff may write.
@@ -119,10 +121,10 @@ func (s *Server) AddQueues(f Form, n int) {
 	for i := range n {
 		queue := goldap.NewAddRequest(fmt.Sprintf("cn=many.%d,ou=queues,%s", i, f.base()), nil)
 		queue.Attribute("objectClass", []string{"applicationProcess"})
-		s.must(c.Add(queue))
+		must.OK(s.t, c.Add(queue))
 		right := goldap.NewAddRequest("cn=write,"+queue.DN, nil)
 		right.Attribute("objectClass", []string{"groupOfNames"})
 		right.Attribute("member", []string{f.member("staff")})
-		s.must(c.Add(right))
+		must.OK(s.t, c.Add(right))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -88,19 +89,19 @@ func New(t testing.TB, pem []byte) *Server {
 	dir := t.TempDir()
 	s := &Server{t: t, binary: need.Slapd(t), file: filepath.Join(dir, "slapd.conf")}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
+	must.OK(s.t, err)
 	s.address = l.Addr().String()
-	s.must(l.Close())
+	must.OK(s.t, l.Close())
 	s.URL = "ldap://" + s.address
 	tls := ""
 	if pem != nil {
 		keys := filepath.Join(dir, "keys.pem")
-		s.must(os.WriteFile(keys, pem, 0o600))
+		must.OK(s.t, os.WriteFile(keys, pem, 0o600))
 		s.URL = "ldaps://" + s.address
 		tls = fmt.Sprintf("TLSCertificateFile %q\nTLSCertificateKeyFile %q", keys, keys)
 	}
 	text := strings.NewReplacer("{dir}", dir, "{tls}", tls).Replace(config)
-	s.must(os.WriteFile(s.file, []byte(text), 0o600))
+	must.OK(s.t, os.WriteFile(s.file, []byte(text), 0o600))
 	add := exec.Command(s.binary, "-T", "add", "-f", s.file)
 	add.Stdin = strings.NewReader(entries())
 	if out, err := add.CombinedOutput(); err != nil {
@@ -116,7 +117,7 @@ func (s *Server) Start() *Server {
 	var log wait.Output
 	s.process = exec.Command(s.binary, "-d", "none", "-f", s.file, "-h", s.URL)
 	s.process.Stderr = &log
-	s.must(s.process.Start())
+	must.OK(s.t, s.process.Start())
 	wait.For(s.t, wait.Timeout, "slapd listens", func() (string, bool) {
 		c, err := net.Dial("tcp", s.address)
 		if err == nil {
@@ -128,7 +129,7 @@ func (s *Server) Start() *Server {
 }
 
 // Pause freezes the server: connections are accepted, and never answered.
-func (s *Server) Pause() { s.must(s.process.Process.Signal(syscall.SIGSTOP)) }
+func (s *Server) Pause() { must.OK(s.t, s.process.Process.Signal(syscall.SIGSTOP)) }
 
 // Stop kills the server if it runs.
 func (s *Server) Stop() {
@@ -136,12 +137,5 @@ func (s *Server) Stop() {
 		_ = s.process.Process.Kill() // it may have ended already
 		_ = s.process.Wait()         // reports the kill
 		s.process = nil
-	}
-}
-
-func (s *Server) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
 	}
 }

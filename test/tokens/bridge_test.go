@@ -10,6 +10,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/test/idp"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -28,7 +29,7 @@ func startPair(t *testing.T, duplex bool) (p *idp.Provider, edge, hub *node) {
 
 func (n *node) bridge(t *testing.T) manage.Bridge {
 	status, err := n.Status(deadline(t))
-	check(t, err)
+	must.OK(t, err)
 	return status.Bridges[0]
 }
 
@@ -42,13 +43,13 @@ func newLedger(t *testing.T, from, to *node) ledger {
 	queue := client.Queue("shared.from." + from.address[len("127.0.0.1:"):])
 	next := subscribe(t, to.address, queue)
 	_, s, err := dial(t, from.address, "carl", "plain")
-	check(t, err)
+	must.OK(t, err)
 	producer, err := s.Producer(deadline(t), queue)
-	check(t, err)
+	must.OK(t, err)
 	sent, received := 0, 0
 	return ledger{send: func() {
 		sent++
-		check(t, producer.Send(deadline(t), client.NewText(strconv.Itoa(sent))))
+		must.OK(t, producer.Send(deadline(t), client.NewText(strconv.Itoa(sent))))
 	}, receive: func() {
 		for received < sent {
 			received++

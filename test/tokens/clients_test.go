@@ -8,6 +8,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/idp"
+	"hopwire/test/must"
 )
 
 func TestInEachProtocolTheTokenAndNotTheUserNameIsTheIdentity(t *testing.T) {
@@ -17,13 +18,13 @@ func TestInEachProtocolTheTokenAndNotTheUserNameIsTheIdentity(t *testing.T) {
 	// About 15,000 bytes, like the token of a user in some hundred groups.
 	token := p.Token(idp.Claims{"groups": []string{"apps", strings.Repeat("g", 11_000)}})
 	_, s, err := dial(t, n.address, "", token)
-	check(t, err)
+	must.OK(t, err)
 	own := consume(t, s, client.Topic("own.ann"))
 	carls := subscribe(t, n.address, client.Topic("own.carl"))
 	for name, login := range protocols {
 		c, err := login(t, n.address, "carl", token)
-		check(t, err)
-		check(t, c.publish("own.ann"))
+		must.OK(t, err)
+		must.OK(t, c.publish("own.ann"))
 		if m := own(); m.UserID != "ann" {
 			t.Errorf("%s: JMSXUserID is %q", name, m.UserID)
 		}
@@ -31,8 +32,8 @@ func TestInEachProtocolTheTokenAndNotTheUserNameIsTheIdentity(t *testing.T) {
 			t.Errorf("%s: the typed name has given its rights", name)
 		}
 		c, err = login(t, n.address, "carl", "plain")
-		check(t, err)
-		check(t, c.publish("own.carl"))
+		must.OK(t, err)
+		must.OK(t, c.publish("own.carl"))
 		if m := carls(); m.UserID != "carl" {
 			t.Errorf("%s: a message of %q has reached carl's topic", name, m.UserID)
 		}
@@ -51,7 +52,7 @@ func TestRefusedTokensDoNotSlowValidOnesAndNoTokenIsEchoed(t *testing.T) {
 			}
 		}
 		_, err := login(t, n.address, "x", p.Token(nil))
-		check(t, err)
+		must.OK(t, err)
 		_, err = login(t, n.address, p.Token(nil), "x")
 		if err == nil || strings.Contains(err.Error(), "eyJ") {
 			t.Errorf("%s with a token as the user name: %v", name, err)
@@ -66,7 +67,7 @@ func shortly(t *testing.T, p *idp.Provider, use func(token string) error) (expir
 		expires = time.Now().Add(life).Truncate(time.Second)
 		err := use(p.Token(idp.Claims{"exp": expires.Unix(), "groups": "apps,viewers"}))
 		if err == nil || time.Now().Before(expires) {
-			check(t, err)
+			must.OK(t, err)
 			return expires
 		}
 	}
@@ -85,7 +86,7 @@ func TestAConnectionEndsWithItsTokenAndNotWithTheProvider(t *testing.T) {
 	var ends []time.Time
 	for _, login := range protocols {
 		c, err := login(t, n.address, "x", p.Token(idp.Claims{"groups": "apps"}))
-		check(t, err)
+		must.OK(t, err)
 		long = append(long, c)
 		p.Change(func(s *idp.State) { s.Down = true })
 		ends = append(ends, shortly(t, p, func(token string) error {
@@ -101,7 +102,7 @@ func TestAConnectionEndsWithItsTokenAndNotWithTheProvider(t *testing.T) {
 		}
 	}
 	for _, c := range long {
-		check(t, c.publish("own.ann"))
+		must.OK(t, c.publish("own.ann"))
 	}
 	n.awaitLog(t, "of user ann at tcp://127.0.0.1")
 	n.awaitLog(t, "is disconnected: its token has expired")

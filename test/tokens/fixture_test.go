@@ -20,15 +20,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/idp"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func deadline(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
@@ -60,7 +54,7 @@ func writeLogins(t *testing.T, module string) string {
 	for name, text := range map[string]string{"user": "carl=plain", "group": "apps=carl\nadmins=carl",
 		"login.config": "broker {\n" + module + ";\n" +
 			"org.apache.activemq.jaas.PropertiesLoginModule sufficient;\n};"} {
-		check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		must.OK(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	return filepath.Join(dir, "login.config")
 }
@@ -87,12 +81,12 @@ func start(t *testing.T, p *idp.Provider, name, connectors string) *node {
 			HTTP:    server.HTTPOptions{Address: "0", Realm: "broker", FileServer: t.TempDir()},
 			Defines: map[string]string{"java.security.auth.login.config": logins},
 			Log:     slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
-	check(t, err)
+	must.OK(t, err)
 	n.Broker, err = s.Start(t.Context())
-	check(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() {
 		n.Stop()
-		check(t, n.Wait())
+		must.OK(t, n.Wait())
 		wantNoSecrets(t, n.log.String())
 		if log := n.log.String(); t.Failed() {
 			t.Logf("log of %s:\n%s", name, log[max(0, len(log)-5000):])
@@ -175,7 +169,7 @@ func (c watchedConn) Close() error {
 
 func bySTOMP(t *testing.T, address, user, password string) (session, error) {
 	socket, err := net.Dial("tcp", address)
-	check(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() { socket.Close() })
 	open, end := context.WithCancel(context.Background())
 	conn, err := stomp.Connect(watchedConn{socket, end}, stomp.ConnOpt.Login(user, password),
@@ -221,17 +215,17 @@ func byAMQP(t *testing.T, address, user, password string) (session, error) {
 // subscribe opens a consumer as carl, and returns a function that receives the next message.
 func subscribe(t *testing.T, address string, d *client.Destination) func() *client.Message {
 	_, s, err := dial(t, address, "carl", "plain")
-	check(t, err)
+	must.OK(t, err)
 	return consume(t, s, d)
 }
 
 func consume(t *testing.T, s *client.Session, d *client.Destination) func() *client.Message {
 	consumer, err := s.Consumer(deadline(t), d)
-	check(t, err)
+	must.OK(t, err)
 	return func() *client.Message {
 		t.Helper()
 		m, err := consumer.Receive(deadline(t))
-		check(t, err)
+		must.OK(t, err)
 		return m
 	}
 }
@@ -246,15 +240,15 @@ type response struct {
 func request(t *testing.T, c *http.Client, method, url string, headers ...string) response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(deadline(t), method, url, nil)
-	check(t, err)
+	must.OK(t, err)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	got, err := c.Do(r)
-	check(t, err)
+	must.OK(t, err)
 	defer got.Body.Close()
 	body, err := io.ReadAll(got.Body)
-	check(t, err)
+	must.OK(t, err)
 	return response{got, string(body)}
 }
 

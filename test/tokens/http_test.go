@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/test/idp"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -43,10 +44,10 @@ func TestTheHTTPPortTakesATokenAsBearerOrPasswordUntilItExpires(t *testing.T) {
 	expires := shortly(t, p, func(next string) error {
 		token = next
 		r, err := http.NewRequestWithContext(deadline(t), get, n.console+"api/v1/stream", nil)
-		check(t, err)
+		must.OK(t, err)
 		r.Header.Set("Authorization", "Bearer "+token)
 		stream, err = http.DefaultClient.Do(r)
-		check(t, err)
+		must.OK(t, err)
 		t.Cleanup(func() { stream.Body.Close() })
 		if stream.StatusCode != http.StatusOK {
 			return fmt.Errorf("status %d", stream.StatusCode)
@@ -62,7 +63,7 @@ func TestTheHTTPPortTakesATokenAsBearerOrPasswordUntilItExpires(t *testing.T) {
 		return "", status == http.StatusUnauthorized
 	})
 	_, _ = io.Copy(io.Discard, stream.Body) // the broker cuts the connection
-	check(t, stream.Request.Context().Err())
+	must.OK(t, stream.Request.Context().Err())
 }
 
 func TestTheFileServerTakesItsRolesFromAToken(t *testing.T) {
@@ -91,7 +92,7 @@ type browser struct {
 
 func newBrowser(t *testing.T) *browser {
 	jar, err := cookiejar.New(nil)
-	check(t, err)
+	must.OK(t, err)
 	b := &browser{t: t}
 	b.client = http.Client{Jar: jar, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		if r.URL.Path == b.stopAt {

@@ -18,6 +18,7 @@ import (
 	"hopwire/test/idp"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -33,11 +34,11 @@ type keycloak struct {
 func startKeycloak(t *testing.T, console string) *keycloak {
 	installed, home, port := need.Keycloak(t), t.TempDir(), broker.FreePort(t)
 	realm, err := os.ReadFile("testdata/realm.json")
-	check(t, err)
-	check(t, os.MkdirAll(filepath.Join(home, "data", "import"), 0o700))
-	check(t, os.WriteFile(filepath.Join(home, "data", "import", "shop-realm.json"),
+	must.OK(t, err)
+	must.OK(t, os.MkdirAll(filepath.Join(home, "data", "import"), 0o700))
+	must.OK(t, os.WriteFile(filepath.Join(home, "data", "import", "shop-realm.json"),
 		[]byte(strings.ReplaceAll(string(realm), "{console}", console)), 0o600))
-	check(t, os.Symlink(filepath.Join(installed, "lib"), filepath.Join(home, "lib")))
+	must.OK(t, os.Symlink(filepath.Join(installed, "lib"), filepath.Join(home, "lib")))
 	ca := certs.NewCA(t, "Keycloak's CA")
 	own := ca.Issue("CN=keycloak", certs.Loopback)
 	java := exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
@@ -52,7 +53,7 @@ func startKeycloak(t *testing.T, console string) *keycloak {
 		"--https-certificate-key-file="+certs.File(t, "key.pem", own.KeyPEM()))
 	var log wait.Output
 	java.Dir, java.Stdout, java.Stderr = home, &log, &log
-	check(t, java.Start())
+	must.OK(t, java.Start())
 	running, exited := context.WithCancel(context.Background())
 	go func() {
 		_ = java.Wait() // it is killed
@@ -84,12 +85,12 @@ func (k *keycloak) tokenEndpoint() string { return k.issuer + "/protocol/openid-
 func (k *keycloak) token(t *testing.T, client string) string {
 	r, err := k.client.PostForm(k.tokenEndpoint(), url.Values{"grant_type": {"client_credentials"},
 		"client_id": {client}, "client_secret": {idp.Secret}})
-	check(t, err)
+	must.OK(t, err)
 	defer r.Body.Close()
 	var grant struct {
 		Token string `json:"access_token"`
 	}
-	check(t, json.NewDecoder(r.Body).Decode(&grant))
+	must.OK(t, json.NewDecoder(r.Body).Decode(&grant))
 	if grant.Token == "" {
 		t.Fatalf("no token for %s: %s", client, r.Status)
 	}
@@ -138,7 +139,7 @@ func TestKeycloaksTokensServeClientsABridgeAndTheConsole(t *testing.T) {
 	next := subscribe(t, hub.Addr(), client.Queue("shared.in"))
 	java, err := jms.Start(t, jms.V5).
 		Dial(jms.ConnectOptions{URL: edge.URL(), User: "any", Password: token})
-	check(t, err)
+	must.OK(t, err)
 	send := func() {
 		java.Send("queue://shared.in", 1, "m{}")
 		if m := next(); m.UserID != "orders" {
@@ -154,8 +155,8 @@ func TestKeycloaksTokensServeClientsABridgeAndTheConsole(t *testing.T) {
 	next = subscribe(t, address, client.Topic("shared.news"))
 	for name, login := range protocols {
 		c, err := login(t, address, "carl", token)
-		check(t, err)
-		check(t, c.publish("shared.news"))
+		must.OK(t, err)
+		must.OK(t, c.publish("shared.news"))
 		if m := next(); m.UserID != "service-account-orders" {
 			t.Errorf("%s: JMSXUserID is %q", name, m.UserID)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/test/certs"
+	"hopwire/test/must"
 )
 
 func TestExternalLogsInWithTheCertificate(t *testing.T) {
@@ -17,7 +18,7 @@ func TestExternalLogsInWithTheCertificate(t *testing.T) {
 			org.apache.activemq.jaas.TextFileCertificateLoginModule required
 			org.apache.activemq.jaas.textfiledn.user="users"
 			org.apache.activemq.jaas.textfiledn.group="groups"; };`} {
-		must(t, os.WriteFile(filepath.Join(conf, name), []byte(text), 0o600))
+		must.OK(t, os.WriteFile(filepath.Join(conf, name), []byte(text), 0o600))
 	}
 	b := startWith(t, "amqp+ssl://127.0.0.1:0?needClientAuth=true",
 		`<plugins><jaasCertificateAuthenticationPlugin configuration="activemq"/></plugins>`+
@@ -25,7 +26,7 @@ func TestExternalLogsInWithTheCertificate(t *testing.T) {
 		map[string]string{"activemq.conf": conf})
 	for name, want := range map[string]codec.SASLCode{"known": codec.SASLOK, "other": codec.SASLAuth} {
 		conn, err := tls.Dial("tcp", address(b, "amqp+ssl"), ca.ClientConfig(ca.Issue("CN="+name)))
-		must(t, err)
+		must.OK(t, err)
 		p, open := newPeer(t, conn), container("")
 		p.exchangeHeader(codec.SASLHeader)
 		p.send(&codec.SASLInit{Mechanism: expect[*codec.SASLMechanisms](p).Mechanisms[0],

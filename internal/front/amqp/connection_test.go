@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/test/must"
 )
 
 const guarded = `<plugins><simpleAuthenticationPlugin><users>
@@ -284,7 +285,7 @@ func TestExplainNamesTheMissingCredit(t *testing.T) {
 		publish(t, b, name, "1", "2")
 		p.message("1", 0)
 		x, err := b.Explain(t.Context(), name, "")
-		must(t, err)
+		must.OK(t, err)
 		if !slices.ContainsFunc(x.Rows, func(r manage.ExplanationRow) bool {
 			return r.Reason == string(message.NoCredit) && r.Count == 1
 		}) {
@@ -302,7 +303,7 @@ func TestAnOperatorSeesTheBodyOfANativeMessage(t *testing.T) {
 	p.deliver(link, "", numbered(2, "Zażółć"))
 	page, err := b.Browse(t.Context(), operate.BrowseRequest{Queue: "q", Selector: "n = 2", Limit: 5,
 		BodyBytes: 5})
-	must(t, err)
+	must.OK(t, err)
 	want := operate.Body{Type: "text", Length: 10, Text: "Zaż", Truncated: true}
 	if len(page.Items) != 1 || !reflect.DeepEqual(page.Items[0].Body, want) {
 		t.Errorf("got %+v", page.Items)

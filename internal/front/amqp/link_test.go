@@ -8,6 +8,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/front/amqp/codec"
+	"hopwire/test/must"
 )
 
 func TestAConsumerHoldsNoMoreThanItsCredit(t *testing.T) {
@@ -286,14 +287,14 @@ func TestCompressedMessagesDoNotPileUpForAClientThatDoesNotRead(t *testing.T) {
 	const messages, size = 12, 6 << 20
 	b, ctx := start(t, "", ""), t.Context()
 	conn, err := client.Dial(ctx, "tcp://"+address(b, "tcp"), client.WithCompression())
-	must(t, err)
+	must.OK(t, err)
 	defer conn.Close(ctx)
 	session, err := conn.Session(ctx, client.AutoAck)
-	must(t, err)
+	must.OK(t, err)
 	producer, err := session.Producer(ctx, client.Queue("q"))
-	must(t, err)
+	must.OK(t, err)
 	for range messages {
-		must(t, producer.Send(ctx, client.NewBytes(make([]byte, size))))
+		must.OK(t, producer.Send(ctx, client.NewBytes(make([]byte, size))))
 	}
 	stalled, other := connect(t, b), connect(t, b)
 	stalled.receiver(source("q"), messages)

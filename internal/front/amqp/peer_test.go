@@ -14,6 +14,7 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -32,9 +33,9 @@ func startWith(t *testing.T, uri, elements string, defines map[string]string) *s
 		<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
 		</transportConnectors></broker>`,
 		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true, Defines: defines})
-	must(t, err)
+	must.OK(t, err)
 	b, err := s.Start(context.Background())
-	must(t, err)
+	must.OK(t, err)
 	t.Cleanup(func() {
 		b.Stop()
 		if err := b.Wait(); err != nil {
@@ -42,13 +43,6 @@ func startWith(t *testing.T, uri, elements string, defines map[string]string) *s
 		}
 	})
 	return b
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // address returns the address of the connector with a scheme, without the scheme.
@@ -80,14 +74,14 @@ type peer struct {
 func dial(t *testing.T, b *server.Broker) *peer {
 	t.Helper()
 	conn, err := net.Dial("tcp", address(b, "amqp"))
-	must(t, err)
+	must.OK(t, err)
 	return newPeer(t, conn)
 }
 
 func newPeer(t *testing.T, conn net.Conn) *peer {
 	t.Helper()
 	t.Cleanup(func() { conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
+	must.OK(t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
 	return &peer{t: t, conn: conn, in: bufio.NewReader(conn), window: math.MaxInt32,
 		received: map[uint32]uint32{}, brokerHandles: map[uint32]uint32{}}
 }
@@ -126,7 +120,7 @@ func connect(t *testing.T, b *server.Broker) *peer {
 func (p *peer) write(b []byte) {
 	p.t.Helper()
 	_, err := p.conn.Write(b)
-	must(p.t, err)
+	must.OK(p.t, err)
 }
 
 func (p *peer) exchangeHeader(header string) {
@@ -162,17 +156,17 @@ func (p *peer) sendWith(t *codec.Transfer, payload []byte) {
 func (p *peer) read() codec.Performative {
 	p.t.Helper()
 	head, err := p.in.Peek(codec.FrameHeaderBytes)
-	must(p.t, err)
+	must.OK(p.t, err)
 	buf := make([]byte, binary.BigEndian.Uint32(head))
 	_, err = io.ReadFull(p.in, buf)
-	must(p.t, err)
+	must.OK(p.t, err)
 	f, _, err := codec.SplitFrame(buf, len(buf))
-	must(p.t, err)
+	must.OK(p.t, err)
 	if len(f.Body) == 0 {
 		return nil
 	}
 	body, payload, err := f.Parse()
-	must(p.t, err)
+	must.OK(p.t, err)
 	p.payload = payload
 	if t, ok := body.(*codec.Transfer); ok {
 		p.framesIn++
@@ -335,9 +329,9 @@ func (p *peer) receive(first *codec.Transfer) got {
 		m.payload = append(m.payload, p.payload...)
 	}
 	s, err := codec.SplitMessage(m.payload)
-	must(p.t, err)
+	must.OK(p.t, err)
 	m.header, err = codec.ParseHeader(s.Header)
-	must(p.t, err)
+	must.OK(p.t, err)
 	if s.Body.IsText() || s.Body.Type() == codec.Binary {
 		m.body = string(s.Body.Bytes())
 	}

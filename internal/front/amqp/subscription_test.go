@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/front/amqp/codec"
+	"hopwire/test/must"
 )
 
 // filters returns a source's filters: one that no broker knows, and a selector unless that is "".
@@ -113,7 +114,7 @@ func TestAnAnnotationSchedulesAMessage(t *testing.T) {
 	p.receiver(source("q"), 2)
 	p.message("soon", 0)
 	jobs, err := b.Jobs(t.Context(), "")
-	must(t, err)
+	must.OK(t, err)
 	if len(jobs) == 0 {
 		t.Error("no message is scheduled")
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/client"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 )
 
 func TestAllowLinkStealingFalseKeepsTheFirstConnection(t *testing.T) {
@@ -76,8 +77,8 @@ func TestANonPersistentJMSMessageIsRepeatedUntilItIsAcknowledged(t *testing.T) {
 	c, j := b.open(login), b.jms()
 	c.Subscribe("t", 2)
 	p, err := j.Producer(j.ctx, client.Topic("t"))
-	check(t, err)
-	check(t, p.Send(j.ctx, client.NewText("x"), client.NonPersistent()))
+	must.OK(t, err)
+	must.OK(t, p.Send(j.ctx, client.NewText("x"), client.NonPersistent()))
 	c.Expect(c.Message(raw.QoS1, 1, "t", "x"))
 	b.resume(login).Expect(c.Message(raw.QoS1|raw.Dup, 1, "t", "x"))
 }

@@ -10,6 +10,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -44,9 +45,9 @@ func (b *testBroker) restart() {
 	b.stop()
 	s, err := server.Parse("a.xml", b.xml,
 		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-	check(b.t, err)
+	must.OK(b.t, err)
 	running, err := s.Start(context.Background())
-	check(b.t, err)
+	must.OK(b.t, err)
 	b.Broker, b.stop = running, sync.OnceFunc(func() {
 		running.Stop()
 		if err := running.Wait(); err != nil {
@@ -54,13 +55,6 @@ func (b *testBroker) restart() {
 		}
 	})
 	b.t.Cleanup(b.stop)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (b *testBroker) address() string {
@@ -100,10 +94,10 @@ func (b *testBroker) jms(o ...client.Option) *jms {
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	b.t.Cleanup(cancel)
 	conn, err := client.Dial(ctx, b.Connectors()[0].Address, o...)
-	check(b.t, err)
+	must.OK(b.t, err)
 	b.t.Cleanup(func() { _ = conn.Close(ctx) })
 	session, err := conn.Session(ctx, client.AutoAck)
-	check(b.t, err)
+	must.OK(b.t, err)
 	return &jms{session, b.t, ctx}
 }
 
@@ -111,11 +105,11 @@ func (b *testBroker) jms(o ...client.Option) *jms {
 func (j *jms) consume(from *client.Destination, o ...client.ConsumerOption) func() *client.Message {
 	j.t.Helper()
 	k, err := j.Consumer(j.ctx, from, o...)
-	check(j.t, err)
+	must.OK(j.t, err)
 	return func() *client.Message {
 		j.t.Helper()
 		m, err := k.Receive(j.ctx)
-		check(j.t, err)
+		must.OK(j.t, err)
 		return m
 	}
 }
@@ -123,8 +117,8 @@ func (j *jms) consume(from *client.Destination, o ...client.ConsumerOption) func
 func (j *jms) send(to *client.Destination, m *client.Message) {
 	j.t.Helper()
 	p, err := j.Producer(j.ctx, to)
-	check(j.t, err)
-	check(j.t, p.Send(j.ctx, m))
+	must.OK(j.t, err)
+	must.OK(j.t, p.Send(j.ctx, m))
 }
 
 // neighbour starts a broker that has a duplex bridge to b.

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/client"
 	raw "hopwire/test/mqttraw"
+	"hopwire/test/must"
 )
 
 func TestAMessageHasTheLowerQoSOfPublisherAndSubscriber(t *testing.T) {
@@ -92,9 +93,9 @@ func TestAJMSMessageCannotBreakAPacket(t *testing.T) {
 	c := b.open(raw.Login{Version: 5})
 	c.Subscribe("#", 1)
 	m := client.NewText("a\x00€")
-	check(t, m.SetProperty("k\x00\n", strings.Repeat("€", 30_000)))
-	check(t, m.SetProperty("ActiveMQ.MQTT.QoS", int32(7)))
-	check(t, m.SetProperty("ActiveMQ.MQTT.UserProperties", "[[1"))
+	must.OK(t, m.SetProperty("k\x00\n", strings.Repeat("€", 30_000)))
+	must.OK(t, m.SetProperty("ActiveMQ.MQTT.QoS", int32(7)))
+	must.OK(t, m.SetProperty("ActiveMQ.MQTT.UserProperties", "[[1"))
 	m.ReplyTo = client.Topic("r.>")
 	b.jms().send(client.Topic("a.x*.y>\x00\uffff"), m)
 	c.Expect(c.Message(raw.QoS1, 1, "a/x\ufffd/y\ufffd\ufffd\ufffd", "a\x00€", "\x01\x01",
@@ -213,7 +214,7 @@ func TestRightsApplyToPublishesSubscriptionsWillsAndRetainedMessages(t *testing.
 	old := b.open(raw.Login{Version: 3, User: "app", Password: "b"})
 	old.Subscribe("secret", 1)
 	old.Ping()
-	check(t, c.Close())
+	must.OK(t, c.Close())
 	admin.Expect(admin.Message(raw.QoS0, 0, "open/will", "will"))
 	admin.Subscribe("secret", 0)
 	admin.Expect(admin.Message(raw.QoS0|raw.Retain, 0, "secret", "kept"))
@@ -230,7 +231,7 @@ func TestAWillIsPublishedUnlessTheClientDisconnects(t *testing.T) {
 	b.open(will("never")).Leave()
 	b.open(will("asked for")).Send(raw.Packet(raw.Disconnect, "\x04"))
 	expect("asked for")
-	check(t, b.open(will("cut")).Close())
+	must.OK(t, b.open(will("cut")).Close())
 	expect("cut")
 
 	old, next := b.open(will("taken over")), raw.Dial(t, b.address())
@@ -245,7 +246,7 @@ func TestAWillIsPublishedUnlessTheClientDisconnects(t *testing.T) {
 	delayed.Resume, delayed.Will = true, "its session has ended"
 	b.resume(delayed)
 	delayed.Resume, delayed.Will, delayed.WillProperties = false, "late", "\x18"+raw.Long(1)
-	check(t, b.open(delayed).Close())
+	must.OK(t, b.open(delayed).Close())
 	expect("its session has ended")
 	expect("late")
 }
@@ -288,7 +289,7 @@ func TestRetainedMessagesFollowTheSubscriptionOptionsAndSurviveARestart(t *testi
 	b.publish(raw.QoS1|raw.Retain, "r/a", "old", "new")
 	b.publish(raw.QoS0|raw.Retain, "r/b", "cleared", "")
 	m := client.NewBytes([]byte("jms"))
-	check(t, m.SetProperty("ActiveMQ.Retain", true))
+	must.OK(t, m.SetProperty("ActiveMQ.Retain", true))
 	b.jms().send(client.Topic("r.c"), m)
 	b.restart()
 
@@ -307,7 +308,7 @@ func TestRetainedMessagesFollowTheSubscriptionOptionsAndSurviveARestart(t *testi
 	c.Leave()
 
 	_, err := b.Remove(t.Context(), "topic://r.c")
-	check(t, err)
+	must.OK(t, err)
 	b.restart()
 	c = b.open(raw.Login{Version: 5})
 	c.Subscribe("r/+", 0)
@@ -526,7 +527,7 @@ func TestLeavingWithDeliveriesQueuedLosesNothing(t *testing.T) {
 		c = raw.Dial(t, b.address())
 		c.Send(c.Connect(login))
 		c.Leave()
-		check(t, b.resume(login).Close())
+		must.OK(t, b.resume(login).Close())
 		b.resume(login)
 		drain(t, b.resume(login), 300)
 	})
@@ -564,7 +565,7 @@ func TestSubscriptionsUnderActiveMQsNamesBecomeASession(t *testing.T) {
 	j := b.jms(client.WithClientID("c"))
 	j.consume(client.Topic("a.*"), client.WithDurable("AT_LEAST_ONCE:a/+"))
 	j.consume(client.Queue("Consumer.v/1:EXACTLY_ONCE.VirtualTopic.b.>"))
-	check(t, j.Close(j.ctx))
+	must.OK(t, j.Close(j.ctx))
 	b.publish(raw.QoS1, "a/x", "durable")
 	b.publish(raw.QoS1, "VirtualTopic/b/x", "queue")
 	b.restart()
@@ -575,7 +576,7 @@ func TestSubscriptionsUnderActiveMQsNamesBecomeASession(t *testing.T) {
 	c.Expect(c.Message(raw.QoS1, 1, "b/x", "queue"))
 
 	_, err := b.RemoveDurable(t.Context(), "c", "AT_LEAST_ONCE:a/+")
-	check(t, err)
+	must.OK(t, err)
 	b.open(raw.Login{ID: "c", Resume: true})
 }
 
@@ -729,7 +730,7 @@ func TestABurstBeyondTheReceiveMaximumCompletesAndAStopIsAnnounced(t *testing.T)
 	c = b.open(raw.Login{Version: 5})
 	go b.Stop()
 	c.ExpectStart(raw.Disconnect, "\x8b")
-	check(t, c.Close())
+	must.OK(t, c.Close())
 }
 
 // A subscriber that acknowledges nothing must not make the front hold its messages, where they
@@ -743,7 +744,7 @@ func TestDeliveriesThatCannotBeSentWaitInTheBroker(t *testing.T) {
 	c.Subscribe("t", 1)
 	b.numbers("t", 3000)
 	clients, err := b.Clients(t.Context())
-	check(t, err)
+	must.OK(t, err)
 	if pending := clients.Consumers[0].Pending; pending < 1900 {
 		t.Errorf("only %d messages wait in the broker", pending)
 	}

@@ -14,16 +14,10 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/golden"
+	"hopwire/test/must"
 )
 
 var update = flag.Bool("update", false, "rewrite what is expected of the stored sample")
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // busyMinute writes a file with every type of record but a stop, and returns its recorder.
 func busyMinute(t testing.TB, path string) *rig {
@@ -90,7 +84,7 @@ func TestAClockThatWentBackDuringARestartLosesNothing(t *testing.T) {
 func TestAFileOfFormat1IsRead(t *testing.T) {
 	r := newRig(t, "testdata/format-1", noon.Add(time.Minute))
 	text, err := json.MarshalIndent(r.everything(), "", " ")
-	must(t, err)
+	must.OK(t, err)
 	golden.Page(t, "testdata/format-1.json", string(text)+"\n", *update)
 	if r.log.Len() > 0 {
 		t.Error(&r.log)
@@ -99,7 +93,7 @@ func TestAFileOfFormat1IsRead(t *testing.T) {
 
 func TestADamagedFileIsReadUpToTheDamageAndReplaced(t *testing.T) {
 	whole, err := os.ReadFile("testdata/format-1")
-	must(t, err)
+	must.OK(t, err)
 	flipped := bytes.Clone(whole)
 	flipped[len(flipped)-400] ^= 1
 	for name, c := range map[string]struct {
@@ -108,7 +102,7 @@ func TestADamagedFileIsReadUpToTheDamageAndReplaced(t *testing.T) {
 	}{"empty": {nil, 0}, "foreign": {[]byte("<xml/>\n"), 0}, "cut": {whole[:len(whole)-400], 20},
 		"flipped": {flipped, 20}, "zeros": {append(bytes.Clone(whole), make([]byte, 4096)...), 30}} {
 		path := filepath.Join(t.TempDir(), FileName)
-		must(t, os.WriteFile(path, c.content, 0o600))
+		must.OK(t, os.WriteFile(path, c.content, 0o600))
 		r := newRig(t, path, noon.Add(time.Minute))
 		r.run(3*period, func() {})
 		next := newRig(t, path, r.now)
@@ -121,7 +115,7 @@ func TestADamagedFileIsReadUpToTheDamageAndReplaced(t *testing.T) {
 
 func TestAFileOfALaterVersionIsLeftAlone(t *testing.T) {
 	path, content := filepath.Join(t.TempDir(), FileName), "hopwire history 2\nunknown"
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	must.OK(t, os.WriteFile(path, []byte(content), 0o600))
 	r := busyMinute(t, path)
 	r.stop(r.now)
 	after, err := os.ReadFile(path)
@@ -133,9 +127,9 @@ func TestAFileOfALaterVersionIsLeftAlone(t *testing.T) {
 func TestAFailureToWriteIsLoggedOnceAndMadeUpFor(t *testing.T) {
 	for name, set := range map[string]func(r *rig, dir string, broken bool){
 		"no directory": func(_ *rig, dir string, broken bool) {
-			must(t, os.RemoveAll(dir))
+			must.OK(t, os.RemoveAll(dir))
 			if !broken {
-				must(t, os.Mkdir(dir, 0o700))
+				must.OK(t, os.Mkdir(dir, 0o700))
 			}
 		},
 		"the store needs the disk": func(r *rig, _ string, broken bool) {
@@ -153,9 +147,9 @@ func TestAFailureToWriteIsLoggedOnceAndMadeUpFor(t *testing.T) {
 		if n := len(newRig(t, path, r.now).ask(Query{}).Samples); n > 30 {
 			t.Errorf("%s: %d samples were written", name, n)
 		}
-		must(t, os.RemoveAll(dir))
+		must.OK(t, os.RemoveAll(dir))
 		r.run(time.Minute, func() {})
-		must(t, os.MkdirAll(dir, 0o700))
+		must.OK(t, os.MkdirAll(dir, 0o700))
 		set(r, dir, false)
 		r.run(time.Minute+period, func() {})
 		if n := len(newRig(t, path, r.now).ask(Query{}).Samples); n != 151 || r.warnings() != 1 {
@@ -169,7 +163,7 @@ func TestTheFileStopsGrowing(t *testing.T) {
 	r := newRig(t, path, noon)
 	r.run(2*time.Hour+time.Minute, func() {})
 	info, err := os.Stat(path)
-	must(t, err)
+	must.OK(t, err)
 	if info.Size() > 2000 {
 		t.Errorf("an idle broker's file has %d bytes", info.Size())
 	}
@@ -178,7 +172,7 @@ func TestTheFileStopsGrowing(t *testing.T) {
 // The checksums keep random bytes from the decoder, so this gives it the bodies of records.
 func FuzzARecordNeverPanics(f *testing.F) {
 	whole, err := os.ReadFile("testdata/format-1")
-	must(f, err)
+	must.OK(f, err)
 	r := busyMinute(f, "")
 	var round, series encoder
 	round.round(&r.sampler.round)
@@ -188,12 +182,12 @@ func FuzzARecordNeverPanics(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := newRig(t, "", noon.Add(time.Minute))
 		l := loader{table: r.table, timeline: &r.timeline}
-		must(t, l.load(strings.NewReader(string(whole))))
+		must.OK(t, l.load(strings.NewReader(string(whole))))
 		if len(body) > 0 {
 			l.apply(body[0], &decoder{data: body[1:]})
 		}
 		r.step(period)
 		_, err := json.Marshal(r.everything())
-		must(t, err)
+		must.OK(t, err)
 	})
 }

@@ -12,14 +12,8 @@ import (
 	"time"
 
 	"hopwire/test/certs"
+	"hopwire/test/must"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func with(id asn1.ObjectIdentifier, critical bool, value []byte) certs.Option {
 	return func(c *x509.Certificate) {
@@ -36,12 +30,12 @@ func tagged(kind int, content []byte) asn1.RawValue {
 
 func permits(critical bool, base asn1.RawValue) certs.Option {
 	return with([]int{2, 5, 29, 30}, critical,
-		must(asn1.Marshal(nameConstraints{Permitted: []subtree{{base}}})))
+		must.Value(asn1.Marshal(nameConstraints{Permitted: []subtree{{base}}})))
 }
 
 func excludes(base asn1.RawValue) certs.Option {
 	return with([]int{2, 5, 29, 30}, false,
-		must(asn1.Marshal(nameConstraints{Excluded: []subtree{{base}}})))
+		must.Value(asn1.Marshal(nameConstraints{Excluded: []subtree{{base}}})))
 }
 
 // ruleCase is a client's certificate, the one in the trust store, and a part of the refusal.
@@ -112,7 +106,7 @@ func TestNameConstraintsCoverTheNameThatLogsIn(t *testing.T) {
 // changed returns an identity whose certificate has other bytes, and so an invalid signature.
 func changed(id *certs.Identity, old, replacement string) *certs.Identity {
 	der := bytes.ReplaceAll(id.Certificate.Raw, []byte(old), []byte(replacement))
-	return &certs.Identity{Certificate: must(x509.ParseCertificate(der)), Issuer: id.Issuer}
+	return &certs.Identity{Certificate: must.Value(x509.ParseCertificate(der)), Issuer: id.Issuer}
 }
 
 func TestEveryStatedPurposeCountsAndTheCertificateAtFaultIsNamed(t *testing.T) {
@@ -124,7 +118,7 @@ func TestEveryStatedPurposeCountsAndTheCertificateAtFaultIsNamed(t *testing.T) {
 		return root.Issue("CN=a", with([]int{2, 16, 840, 1, 113730, 1, 1}, true, []byte{3, 2, 0, bits}))
 	}
 	unknown := with([]int{1, 2, 3}, true, asn1.NullBytes)
-	upn := with([]int{2, 5, 29, 17}, true, must(asn1.Marshal([]asn1.RawValue{tagged(0,
+	upn := with([]int{2, 5, 29, 17}, true, must.Value(asn1.Marshal([]asn1.RawValue{tagged(0,
 		[]byte("\x06\x0a\x2b\x06\x01\x04\x01\x82\x37\x14\x02\x03\xa0\x05\x0c\x03a@b"))})))
 	own := certs.SelfSigned(t, "CN=own", certs.ServerOnly, unknown)
 	odd := certs.SelfSigned(t, "CN=odd", certs.Authority, unknown)

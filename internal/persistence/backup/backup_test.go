@@ -25,6 +25,7 @@ import (
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/sqlstore"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/must"
 	dbserver "hopwire/test/postgres"
 )
 
@@ -37,25 +38,18 @@ var (
 	news   = message.Destination{Kind: message.Topic, Name: "NEWS"}
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func openDisk(t testing.TB) store.Store {
 	t.Helper()
 	st, err := disk.Open(t.Context(), disk.Options{Dir: t.TempDir(), ReserveBytes: -1})
-	must(t, err)
-	t.Cleanup(func() { must(t, st.Close()) })
+	must.OK(t, err)
+	t.Cleanup(func() { must.OK(t, st.Close()) })
 	return st
 }
 
 func backUp(t testing.TB, st store.Store) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	must(t, Write(t.Context(), &out, st, Info{Broker: "b", Version: "1.0", Time: made}))
+	must.OK(t, Write(t.Context(), &out, st, Info{Broker: "b", Version: "1.0", Time: made}))
 	return out.Bytes()
 }
 
@@ -105,7 +99,7 @@ func sample(t testing.TB) *mem.Store {
 			Dedup: store.DedupRecord{N: n, Key: store.Key{byte(n)}}}
 	}
 	st := mem.New()
-	must(t, st.Apply([]*store.Batch{{Ops: []store.Op{
+	must.OK(t, st.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.PutMeta, Name: MetaBrokerID, Value: []byte("ID:b-1")},
 		{Kind: store.PutMeta, Name: journal.MetaNextSequence, Value: []byte("100000")},
 		header(store.Header{ID: queueID, Destination: orders, Count: 3, Bands: bands, DeliveredBelow: 2,
@@ -155,48 +149,48 @@ func dump(t testing.TB, st store.Store) (lines []string) {
 		return string(slices.Concat(rec, m.Properties, m.Content))
 	}
 	v, err := st.Snapshot()
-	must(t, err)
+	must.OK(t, err)
 	names, err := v.MetaNames()
-	must(t, errors.Join(err, v.Close()))
+	must.OK(t, errors.Join(err, v.Close()))
 	for _, name := range names {
 		value, err := st.Meta(name)
-		must(t, err)
+		must.OK(t, err)
 		if name != journal.MetaNextSequence {
 			add("meta %s %q", name, value)
 		}
 	}
 	headers, err := st.Headers()
-	must(t, err)
+	must.OK(t, err)
 	for _, h := range headers {
 		add("header %d %x %v", h.ID, record.AppendHeader(nil, &h), record.DefinitionOf(&h))
 		page, err := st.Page(store.PageRequest{Dest: h.ID, To: math.MaxUint64})
-		must(t, err)
+		must.OK(t, err)
 		for i := 0; i < len(page) && !h.IsLog(); i++ {
 			add("%d %d %v %s", page[i].Seq, page[i].Redelivery, page[i].Damage, whole(page[i].Message))
 		}
 		state, err := st.Dedup(h.ID)
-		must(t, err)
+		must.OK(t, err)
 		add("peers %v", state.Peers)
 		for _, p := range state.Producers {
 			add("producer %v %x", p.Producer, p.Window.Append(nil))
 		}
 	}
 	totals, err := st.JobTotals()
-	must(t, err)
+	must.OK(t, err)
 	for _, total := range totals {
 		page, err := st.Jobs(store.JobRequest{Destination: total.Destination, Until: math.MaxInt64})
-		must(t, err)
+		must.OK(t, err)
 		for _, j := range page.Jobs {
 			add("job %v %d %d %d %s", j.JobKey, j.Kind, j.Fired, j.Subscription, whole(j.Message))
 		}
 	}
 	records, err := st.Records()
-	must(t, err)
+	must.OK(t, err)
 	for _, r := range records {
 		add("record %q %q %s", r.Key, r.Value, whole(r.Message))
 	}
 	expired, err := st.Expired(nil, math.MaxInt64, 1<<20)
-	must(t, err)
+	must.OK(t, err)
 	add("expiring %v", expired)
 	return lines
 }
@@ -230,7 +224,7 @@ func TestRandomContentSurvivesAMoveBetweenKindsOfStores(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		from := mem.New()
-		must(t, from.Apply(storetest.Batches(seed, 150)))
+		must.OK(t, from.Apply(storetest.Batches(seed, 150)))
 		moveThrough(t, from, openDisk(t), mem.New())
 	}
 }
@@ -239,14 +233,14 @@ func TestRandomContentSurvivesAMoveBetweenKindsOfStores(t *testing.T) {
 func TestTheSampleOfFormat1IsRestored(t *testing.T) {
 	t.Parallel()
 	if *update {
-		must(t, os.WriteFile(fmt.Sprintf("testdata/format%d.backup", Format), backUp(t, sample(t)),
+		must.OK(t, os.WriteFile(fmt.Sprintf("testdata/format%d.backup", Format), backUp(t, sample(t)),
 			0o644))
 	}
 	data, err := os.ReadFile("testdata/format1.backup")
-	must(t, err)
+	must.OK(t, err)
 	to := openDisk(t)
 	s, err := restore(t, data, to)
-	must(t, err)
+	must.OK(t, err)
 	same(t, to, sample(t))
 	if s.String() != sampleTotals || s.Broker != "b" || s.BrokerID != "ID:b-1" ||
 		!s.Time.Equal(made) || s.Bytes != int64(len(data)) {
@@ -280,7 +274,7 @@ func TestLongTopicsAreWrittenOnceForAllSubscriptions(t *testing.T) {
 			store.Op{Kind: store.PutReference, Dest: 2, Seq: seq, Source: log})
 	}
 	from := mem.New()
-	must(t, from.Apply([]*store.Batch{{Ops: ops}}))
+	must.OK(t, from.Apply([]*store.Batch{{Ops: ops}}))
 	moveThrough(t, from, openDisk(t), mem.New())
 	if s, err := Verify(t.Context(), bytes.NewReader(backUp(t, from)), nil); err != nil ||
 		s.Messages != messages {
@@ -306,9 +300,9 @@ func TestEveryTruncatedOrChangedBackupIsRefusedAndLeavesNoUsableStore(t *testing
 	}
 	refuse("twice", slices.Concat(good, good))
 	in, err := newFrameReader(bytes.NewReader(good))
-	for must(t, err); in.offset < int64(len(good)); {
+	for must.OK(t, err); in.offset < int64(len(good)); {
 		_, err := in.next()
-		must(t, err)
+		must.OK(t, err)
 		refuse(fmt.Sprint("no frame at ", in.start), slices.Concat(good[:in.start], good[in.offset:]))
 	}
 }
@@ -353,7 +347,7 @@ func TestAStoreWithDataIsNotChanged(t *testing.T) {
 			Message: text(orders, 1)}},
 	} {
 		st := mem.New()
-		must(t, st.Apply([]*store.Batch{{Ops: []store.Op{op}}}))
+		must.OK(t, st.Apply([]*store.Batch{{Ops: []store.Op{op}}}))
 		before := st.CrashClone(0)
 		if _, err := restore(t, backUp(t, sample(t)), st); !errors.Is(err, ErrNotEmpty) {
 			t.Errorf("a store with a %s: %v", name, err)
@@ -366,15 +360,15 @@ func TestAStoreWithDataIsNotChanged(t *testing.T) {
 func restoreOverAnUnfinishedOne(t *testing.T, st store.Store) {
 	other := sample(t)
 	expiring := text(orders, 9)
-	must(t, other.Apply([]*store.Batch{{Ops: []store.Op{
+	must.OK(t, other.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.PutMessage, Dest: queueID, Seq: 9, Message: expiring},
 		{Kind: store.PutMeta, Name: "other", Value: []byte("x")}}}}))
 	_, err := restore(t, backUp(t, other), st)
-	must(t, err)
-	must(t, st.Apply([]*store.Batch{{Ops: []store.Op{
+	must.OK(t, err)
+	must.OK(t, st.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.PutMeta, Name: metaUnfinished, Value: []byte("1")}}}}))
 	moveThrough(t, sample(t), st)
-	must(t, CheckComplete(st))
+	must.OK(t, CheckComplete(st))
 }
 
 func TestARestoreReplacesAnUnfinishedOne(t *testing.T) {
@@ -395,13 +389,13 @@ func TestUnreadableMessagesAreReportedAndTheRestIsConsistent(t *testing.T) {
 	}
 	to := mem.New()
 	s, err := restore(t, data, to)
-	must(t, err)
+	must.OK(t, err)
 	if s.LossCount != 3 || s.Messages != 3 || s.Losses[1].What != "subscription c:all to topic://>" {
 		t.Errorf("%s, with the losses %v", s, s.Losses)
 	}
-	must(t, to.Check())
+	must.OK(t, to.Check())
 	headers, err := to.Headers()
-	must(t, err)
+	must.OK(t, err)
 	if p := headers[branchID-1].Prepared; p.Lost != 1 || len(p.Acks) != 0 {
 		t.Errorf("the branch is %+v, want one lost send and no acknowledgement", p)
 	}
@@ -412,15 +406,16 @@ func TestADanglingReferenceDoesNotEndTheCopyOfAReplica(t *testing.T) {
 	t.Parallel()
 	from, to := openDisk(t), openDisk(t)
 	_, err := restore(t, backUp(t, sample(t)), from)
-	must(t, err)
-	must(t, from.Apply([]*store.Batch{{Ops: []store.Op{{Kind: store.DropDestination, Dest: newsID}}}}))
+	must.OK(t, err)
+	must.OK(t, from.Apply([]*store.Batch{{Ops: []store.Op{{Kind: store.DropDestination,
+		Dest: newsID}}}}))
 	_, err = Verify(t.Context(), bytes.NewReader(backUp(t, from)), func(l *Loss) error { return l })
 	if err == nil {
 		t.Fatal("the backup reports no loss, so no reference is dangling")
 	}
 	var exported bytes.Buffer
-	must(t, Replicas{}.Export(t.Context(), &exported, from))
-	must(t, Replicas{}.Import(t.Context(), &exported, to))
+	must.OK(t, Replicas{}.Export(t.Context(), &exported, from))
+	must.OK(t, Replicas{}.Import(t.Context(), &exported, to))
 }
 
 // flakyLog is a store whose topic log of prices is damaged, except when a subscription reads it.
@@ -441,7 +436,7 @@ func (f flakyPages) Page(r store.PageRequest) ([]store.Stored, error) {
 func TestAnExactCopyEndsAtDamageThatOnlyATopicLogReports(t *testing.T) {
 	t.Parallel()
 	snapshot, err := sample(t).Snapshot()
-	must(t, err)
+	must.OK(t, err)
 	err = Replicas{}.Export(t.Context(), new(bytes.Buffer), flakyLog{snapshot})
 	if message.KindOf(err) != message.Corrupt {
 		t.Errorf("the copy lacks a message, and its result is %v", err)
@@ -455,9 +450,9 @@ func TestEachRestoreContinuesAboveTheSequencesThatWereUsedBefore(t *testing.T) {
 		st := mem.New()
 		_, err := Restore(t.Context(), bytes.NewReader(data), st,
 			RestoreOptions{Now: made.Add(hour * time.Hour)})
-		must(t, err)
+		must.OK(t, err)
 		next, err := journal.ReadNextSequence(st)
-		must(t, err)
+		must.OK(t, err)
 		if next <= used || store.Seq(next).Band() != 0 {
 			t.Fatalf("restore %d continues at %d, and %d was used", hour, next, used)
 		}
@@ -473,19 +468,19 @@ func TestContentSurvivesAMoveThroughPostgreSQL(t *testing.T) {
 	server, opened := dbserver.Start(t, "fsync=off"), 0
 	open := func() store.Store {
 		config, err := pgx.ParseConfig(server.URL())
-		must(t, err)
+		must.OK(t, err)
 		opened++
 		st, err := sqlstore.Open(t.Context(), &postgres.Database{Config: config}, sqlstore.Options{
 			CreateTables: true, Lease: time.Minute, TablePrefix: fmt.Sprintf("t%d_", opened)})
-		must(t, err)
-		t.Cleanup(func() { must(t, st.Close()) })
+		must.OK(t, err)
+		t.Cleanup(func() { must.OK(t, st.Close()) })
 		return st
 	}
 	moveThrough(t, sample(t), openDisk(t), open(), openDisk(t))
 	restoreOverAnUnfinishedOne(t, open())
 	for seed := range uint64(2) {
 		from := mem.New()
-		must(t, from.Apply(storetest.Batches(seed, 150)))
+		must.OK(t, from.Apply(storetest.Batches(seed, 150)))
 		moveThrough(t, from, open(), mem.New())
 	}
 }

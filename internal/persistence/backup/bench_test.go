@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/store"
+	"hopwire/test/must"
 )
 
 // heapWatch records the largest live heap that it sees at a read or a write.
@@ -39,19 +40,19 @@ func BenchmarkMillion(b *testing.B) {
 		m.Content = make([]byte, 1024)
 		_, _ = random.Read(m.Content)
 		fill.add(store.Op{Kind: store.PutMessage, Dest: 1, Seq: seq, Message: m})
-		must(b, fill.flushIfFull())
+		must.OK(b, fill.flushIfFull())
 	}
-	must(b, fill.flush())
+	must.OK(b, fill.flush())
 	f, err := os.Create(filepath.Join(b.TempDir(), "backup"))
-	must(b, err)
+	must.OK(b, err)
 	defer f.Close()
 	run := func(name string, use func(*testing.B, io.ReadWriter) error) {
 		b.Run(name, func(b *testing.B) {
 			file := &heapWatch{ReadWriter: f}
 			for b.Loop() {
 				_, err := f.Seek(0, io.SeekStart)
-				must(b, err)
-				must(b, use(b, file))
+				must.OK(b, err)
+				must.OK(b, use(b, file))
 			}
 			b.ReportMetric(float64(file.peak)/(1<<20), "live-heap-MiB")
 		})

@@ -7,17 +7,18 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store/mem"
+	"hopwire/test/must"
 )
 
 // FuzzRestore reads its input as it is, and also as a list of frames that get correct checksums.
 func FuzzRestore(f *testing.F) {
 	good := backUp(f, sample(f))
 	in, err := newFrameReader(bytes.NewReader(good))
-	must(f, err)
+	must.OK(f, err)
 	var frames fields
 	for in.offset < int64(len(good)) {
 		content, err := in.next()
-		must(f, err)
+		must.OK(f, err)
 		frames = frames.bytes(content)
 	}
 	f.Add(good)
@@ -26,9 +27,9 @@ func FuzzRestore(f *testing.F) {
 		var sealed bytes.Buffer
 		out := newFrameWriter(&sealed)
 		for p := (&parser{b: data}); p.more(); {
-			must(t, out.frame(p.bytes()))
+			must.OK(t, out.frame(p.bytes()))
 		}
-		must(t, out.w.Flush())
+		must.OK(t, out.w.Flush())
 		for _, data := range [][]byte{data, sealed.Bytes()} {
 			st := mem.New()
 			_, err := restore(t, data, st)

@@ -18,17 +18,11 @@ import (
 	"hopwire/internal/base/advice"
 	"hopwire/internal/security/oidc"
 	"hopwire/test/idp"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
 type options = map[string]string
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
@@ -41,7 +35,7 @@ func verifier(t *testing.T, p *idp.Provider, more options) *oidc.Verifier {
 	o := options{"provider": p.URL, "audience": "other, " + idp.Audience}
 	maps.Copy(o, more)
 	v, err := oidc.New(t.Context(), oidc.Artemis, o, nil)
-	check(t, err)
+	must.OK(t, err)
 	return v
 }
 
@@ -56,18 +50,18 @@ func TestAForgedOrForeignTokenIsRefusedWithoutBeingQuoted(t *testing.T) {
 	t.Parallel()
 	p := idp.Start(t)
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
-	check(t, err)
+	must.OK(t, err)
 	weak, err := rsa.GenerateKey(rand.Reader, 1024)
-	check(t, err)
+	must.OK(t, err)
 	public, err := x509.MarshalPKIXPublicKey(&private.PublicKey)
-	check(t, err)
+	must.OK(t, err)
 	key := jose.JSONWebKey{Key: private, KeyID: "rsa", Algorithm: "RS256"}
 	short := jose.JSONWebKey{Key: weak, KeyID: "short", Algorithm: "RS256"}
 	encrypting, impostor := idp.NewKey(t), idp.NewKey(t)
 	encrypting.Use, impostor.KeyID = "enc", p.State().Keys[0].KeyID
 	p.Change(func(s *idp.State) { s.Keys = append(s.Keys, short, encrypting, key) })
 	v, good := verifier(t, p, options{"requiredClaims": "jti"}), p.Token(nil)
-	check(t, verify(v, good))
+	must.OK(t, verify(v, good))
 	parts, other := strings.Split(good, "."), strings.Split(p.Token(idp.Claims{"sub": "root"}), ".")
 	with := func(name string, value any) string { return p.Token(idp.Claims{name: value}) }
 	var all sync.WaitGroup // those with an unknown key share one fetch
@@ -134,7 +128,7 @@ func TestClaimsBecomeNamesAndGroupsInBothSpellings(t *testing.T) {
 		o := maps.Clone(c.base)
 		maps.Copy(o, c.more)
 		v, err := oidc.New(t.Context(), c.spelling, o, nil)
-		check(t, err)
+		must.OK(t, err)
 		u, err := v.Verify(token, nil)
 		if err != nil || strings.Join(u.Names, "|") != c.names || strings.Join(u.Groups, "|") != c.want {
 			t.Errorf("%v: got %+v, %v", o, u, err)
@@ -156,7 +150,7 @@ func TestMaxClockSkewProlongsATokenAndABoundOneNeedsItsCertificate(t *testing.T)
 	sum := sha256.Sum256(leaf.Raw)
 	bound := p.Token(idp.Claims{"cnf": idp.Claims{"x5t#S256": encode(sum[:])}})
 	_, err = v.Verify(bound, leaf)
-	check(t, err)
+	must.OK(t, err)
 	_, err = v.Verify(bound, &x509.Certificate{Raw: []byte("b")})
 	wantError(t, err, "cnf claim")
 	_, err = v.Verify(p.Token(nil), leaf)
@@ -167,10 +161,10 @@ func TestANewKeyWorksAtOnceAndAWithdrawnOneEnds(t *testing.T) {
 	t.Parallel()
 	p := idp.Start(t)
 	v, old := verifier(t, p, options{"cacheKeysSeconds": "1"}), p.Token(nil)
-	check(t, verify(v, old))
+	must.OK(t, verify(v, old))
 	p.Change(func(s *idp.State) { s.Keys = append(s.Keys, idp.NewKey(t)) })
-	check(t, verify(v, p.Token(nil)))
-	check(t, verify(v, old))
+	must.OK(t, verify(v, p.Token(nil)))
+	must.OK(t, verify(v, old))
 	p.Change(func(s *idp.State) { s.Keys = slices.Clone(s.Keys[1:]) })
 	wait.For(t, wait.Timeout, "the old key is refused", func() (string, bool) {
 		return "it is accepted", verify(v, old) != nil
@@ -202,10 +196,10 @@ func TestKnownKeysOutlastAnOutageAndTheFirstAreFetchedAfterOne(t *testing.T) {
 	v := verifier(t, p, options{"cacheKeysSeconds": "0"})
 	wantError(t, verify(v, p.Token(nil)), "cannot fetch the provider's keys: "+p.URL)
 	p.Change(func(s *idp.State) { s.Down = false })
-	check(t, verify(v, p.Token(nil)))
+	must.OK(t, verify(v, p.Token(nil)))
 	p.Change(func(s *idp.State) { s.Down = true })
 	wantError(t, verify(v, p.Sign(idp.NewKey(t))), "HTTP status 503")
-	check(t, verify(v, p.Token(nil)))
+	must.OK(t, verify(v, p.Token(nil)))
 }
 
 func TestAMistakeInTheOptionsNamesItsOption(t *testing.T) {
@@ -235,7 +229,7 @@ func TestASourceKeepsItsTokenThroughAnOutageUntilItExpires(t *testing.T) {
 	o.Secret = idp.Secret
 	source, began := oidc.NewSource(o), time.Now()
 	first, _, err := source.Token(t.Context())
-	check(t, err)
+	must.OK(t, err)
 	p.Change(func(s *idp.State) { s.Down = true })
 	wait.For(t, wait.Timeout, "the token ends", func() (string, bool) {
 		token, _, err := source.Token(t.Context())

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -216,19 +217,13 @@ func TestBacklogOfAMillion(t *testing.T) {
 			rss()>>20, used(dir)>>20)
 		return took
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	reopen := func() { must(s.Close()); s = openIn(t, dir, inline); l.s = s }
+	reopen := func() { must.OK(t, s.Close()); s = openIn(t, dir, inline); l.s = s }
 	timed("load, 100 an Apply", func() {
 		for range total / 100 {
-			must(l.put(100))
+			must.OK(t, l.put(100))
 		}
 	})
-	timed("close", func() { must(s.Close()) })
+	timed("close", func() { must.OK(t, s.Close()) })
 	took := timed("open", func() {
 		s = openIn(t, dir, inline)
 		l.s = s
@@ -239,28 +234,28 @@ func TestBacklogOfAMillion(t *testing.T) {
 	if took > time.Second {
 		t.Errorf("open took %v, want under a second", took)
 	}
-	timed("first page of 200", func() { _, err := l.page(200); must(err) })
-	timed("read all, pages of 200", func() { must(l.readAll(200)) })
+	timed("first page of 200", func() { _, err := l.page(200); must.OK(t, err) })
+	timed("read all, pages of 200", func() { must.OK(t, l.readAll(200)) })
 	timed("remove 95 %, 100 an Apply", func() {
 		for l.h.Count > int64(total/20) {
 			p, err := l.page(100)
-			must(err)
-			must(l.remove(p))
+			must.OK(t, err)
+			must.OK(t, l.remove(p))
 		}
 	})
-	timed("first page behind them", func() { _, err := l.page(200); must(err) })
+	timed("first page behind them", func() { _, err := l.page(200); must.OK(t, err) })
 	timed("page from the very start", func() {
 		_, err := s.Page(store.PageRequest{Dest: 1, From: 1, To: l.next, Count: 200})
-		must(err)
+		must.OK(t, err)
 	})
 	timed("close and open", reopen)
-	timed("first page", func() { _, err := l.page(200); must(err) })
+	timed("first page", func() { _, err := l.page(200); must.OK(t, err) })
 	timed("one Apply that removes 200", func() {
 		p, err := l.page(200)
-		must(err)
-		must(l.remove(p))
+		must.OK(t, err)
+		must.OK(t, l.remove(p))
 	})
-	must(s.Close())
+	must.OK(t, s.Close())
 }
 
 func rss() int64 {

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -90,7 +91,7 @@ func TestAGroupKeepsTheContract(t *testing.T) {
 	g := newGroup(t, formed)
 	g.start(addresses...)
 	g.waitWhole(g.master())
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	opens := 0
 	storetest.Run(t, func() storetest.World {
 		return newWorld(t, formed.CrashClone(vfs.CrashCloneCfg{}), &opens)

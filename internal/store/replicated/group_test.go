@@ -233,10 +233,3 @@ type pipe struct {
 
 func (p pipe) CloseWrite() error { return p.PipeWriter.Close() }
 func (p pipe) Close() error      { return errors.Join(p.PipeReader.Close(), p.PipeWriter.Close()) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 	"hopwire/internal/store/storetest"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -32,7 +33,7 @@ func put(t *testing.T, st store.Store, from, to store.Seq) {
 	for seq := from; seq <= to; seq++ {
 		body := make([]byte, 2000)
 		_, _ = rand.NewChaCha8([32]byte{byte(seq), byte(seq >> 8)}).Read(body)
-		must(t, st.Apply([]*store.Batch{{Bytes: 2000, Ops: []store.Op{
+		must.OK(t, st.Apply([]*store.Batch{{Bytes: 2000, Ops: []store.Op{
 			{Kind: store.PutHeader, Header: &store.Header{ID: 1, Head: 1, Reserved: 10000,
 				Count: int64(seq), Destination: message.Destination{Kind: message.Queue, Name: "q"}}},
 			{Kind: store.PutMessage, Dest: 1, Seq: seq, Message: &message.Message{Content: body}}}}}))
@@ -42,7 +43,7 @@ func put(t *testing.T, st store.Store, from, to store.Seq) {
 func wantMessages(t *testing.T, st store.Store, n int) {
 	t.Helper()
 	page, err := st.Page(store.PageRequest{Dest: 1, From: 1, To: 10000})
-	must(t, err)
+	must.OK(t, err)
 	if len(page) != n || n > 0 && page[n-1].Seq != store.Seq(n) {
 		t.Fatalf("%d messages, want %d", len(page), n)
 	}
@@ -65,8 +66,8 @@ func (g *group) stepDown(from *replicated.Store, to string) *replicated.Store {
 	g.t.Helper()
 	g.waitWhole(from)
 	_, err := from.Prefer(to)
-	must(g.t, err)
-	must(g.t, g.stop(from.Status().Address))
+	must.OK(g.t, err)
+	must.OK(g.t, g.stop(from.Status().Address))
 	next := g.master()
 	if got := next.Status().Address; got != to {
 		g.t.Fatalf("%s is the master, want %s", got, to)
@@ -77,7 +78,7 @@ func (g *group) stepDown(from *replicated.Store, to string) *replicated.Store {
 func content(t *testing.T, st store.Store) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	must(t, backup.Replicas{}.Export(t.Context(), &out, st))
+	must.OK(t, backup.Replicas{}.Export(t.Context(), &out, st))
 	return out.Bytes()
 }
 
@@ -85,17 +86,17 @@ func TestAnExistingStoreBecomesAGroupWhoseMembersStayEqual(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, roomyFS())
 	single, err := disk.Open(t.Context(), g.options("b").Disk)
-	must(t, err)
+	must.OK(t, err)
 	batches := storetest.Batches(7, 120)
-	must(t, single.Apply(batches[:60]))
-	must(t, single.Close())
+	must.OK(t, single.Apply(batches[:60]))
+	must.OK(t, single.Close())
 
 	g.start(addresses...)
 	master := g.master()
 	for _, b := range batches[60:] {
 		// The generator's dedup numbers may be below those that the store had when it was opened.
 		b.Ops = slices.DeleteFunc(b.Ops, func(op store.Op) bool { return op.Kind == store.PutDedup })
-		must(t, master.Apply([]*store.Batch{b}))
+		must.OK(t, master.Apply([]*store.Batch{b}))
 	}
 	want := content(t, master)
 	for _, address := range []string{"a", "c"} {
@@ -104,7 +105,7 @@ func TestAnExistingStoreBecomesAGroupWhoseMembersStayEqual(t *testing.T) {
 			t.Errorf("%s has %d bytes that differ from the founder's %d", address, len(got), len(want))
 		}
 	}
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	if _, err := disk.Open(t.Context(), g.options("b").Disk); message.KindOf(err) !=
 		message.IllegalState {
 		t.Errorf("a member was opened as a single store: %v", err)
@@ -117,13 +118,13 @@ func TestASlaveTakesADedupNumberBelowThoseOfItsStart(t *testing.T) {
 	g.start(addresses...)
 	master := g.handOver(g.master(), "a")
 	dedup := func(n uint64) {
-		must(t, master.Apply([]*store.Batch{{Ops: []store.Op{
+		must.OK(t, master.Apply([]*store.Batch{{Ops: []store.Op{
 			{Kind: store.PutDedup, Dest: 1, Peer: "p", Dedup: store.DedupRecord{N: n}}}}}))
 	}
 	put(t, master, 1, 1)
 	dedup(5)
-	must(t, g.stop("b"))
-	must(t, g.fs.RemoveAll("b"))
+	must.OK(t, g.stop("b"))
+	must.OK(t, g.fs.RemoveAll("b"))
 	g.start("b")
 	g.waitProblem("b", "")
 	g.waitWhole(master)
@@ -144,7 +145,7 @@ func TestANewMasterRefusesADedupNumberThatTheOldOneSkipped(t *testing.T) {
 			{Kind: store.PutDedup, Dest: 1, Peer: "p", Dedup: store.DedupRecord{N: n}}}}})
 	}
 	put(t, master, 1, 1)
-	must(t, dedup(5))
+	must.OK(t, dedup(5))
 	master = g.handOver(master, "b")
 	if err := dedup(4); err == nil || message.KindOf(err) != message.Internal {
 		t.Errorf("%v, want an Internal error, as from a store that was reopened", err)
@@ -155,7 +156,7 @@ func TestANewMasterRefusesADedupNumberThatTheOldOneSkipped(t *testing.T) {
 func eachFile(t *testing.T, fs vfs.FS, dir, suffix string, f func(path string, content []byte)) {
 	t.Helper()
 	names, err := fs.List(dir)
-	must(t, err)
+	must.OK(t, err)
 	found := false
 	for _, name := range names {
 		path := fs.PathJoin(dir, name)
@@ -175,9 +176,9 @@ func flip(t *testing.T, fs vfs.FS, dir, suffix string, at int64) {
 	t.Helper()
 	eachFile(t, fs, dir, suffix, func(path string, content []byte) {
 		f, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
-		must(t, err)
+		must.OK(t, err)
 		_, err = f.WriteAt([]byte{^content[at]}, at)
-		must(t, errors.Join(err, f.Close()))
+		must.OK(t, errors.Join(err, f.Close()))
 	})
 }
 
@@ -186,9 +187,9 @@ func shorten(t *testing.T, fs vfs.FS, dir, suffix string) {
 	t.Helper()
 	eachFile(t, fs, dir, suffix, func(path string, content []byte) {
 		f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
-		must(t, err)
+		must.OK(t, err)
 		_, err = f.Write(content[:100])
-		must(t, errors.Join(err, f.Close()))
+		must.OK(t, errors.Join(err, f.Close()))
 	})
 }
 
@@ -205,9 +206,9 @@ func (g *group) fillTableAndLog() *replicated.Store {
 
 func TestADamagedOrEmptyMemberRebuildsItself(t *testing.T) {
 	for name, harm := range map[string]func(*testing.T, vfs.FS){
-		"empty":         func(t *testing.T, fs vfs.FS) { must(t, fs.RemoveAll("c")) },
-		"no log":        func(t *testing.T, fs vfs.FS) { must(t, fs.RemoveAll("c/raft")) },
-		"no database":   func(t *testing.T, fs vfs.FS) { must(t, fs.RemoveAll("c/db")) },
+		"empty":         func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c")) },
+		"no log":        func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c/raft")) },
+		"no database":   func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c/db")) },
 		"short log":     func(t *testing.T, fs vfs.FS) { shorten(t, fs, "c/raft/db", ".log") },
 		"flipped store": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".log", 20) },
 		"flipped table": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".sst", 19000) },
@@ -237,9 +238,9 @@ func TestAMemberBeyondTheLogGetsACopyAndKeepsItsVote(t *testing.T) {
 	g.start(addresses...)
 	master := g.handOver(g.master(), "a")
 	g.waitWhole(master)
-	must(t, g.stop("c"))
+	must.OK(t, g.stop("c"))
 	put(t, master, 1, 50)
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	g.start("a", "b") // they compact their logs when they start
 	master = g.master()
 	put(t, master, 51, 60)
@@ -283,31 +284,31 @@ func TestWithoutAMajorityNothingIsConfirmedAndOneMemberCanBeRecovered(t *testing
 	master := g.handOver(g.master(), "a")
 	put(t, master, 1, 20)
 	g.waitWhole(master)
-	must(t, errors.Join(g.stop("b"), g.stop("c")))
+	must.OK(t, errors.Join(g.stop("b"), g.stop("c")))
 	err := master.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.DeleteMessage, Dest: 1, Seq: 20}}}})
 	if !errors.Is(err, store.ErrLeaseLost) {
 		t.Fatalf("a write without a majority: %v", err)
 	}
-	must(t, g.stop("a"))
+	must.OK(t, g.stop("a"))
 
 	offline, err := replicated.OpenOffline(t.Context(), g.options("a"))
-	must(t, err)
+	must.OK(t, err)
 	wantMessages(t, offline, 20)
 	if err := offline.Apply([]*store.Batch{{}}); message.KindOf(err) != message.IllegalState {
 		t.Errorf("a stopped member was written to: %v", err)
 	}
-	must(t, offline.Close())
+	must.OK(t, offline.Close())
 
 	a, err := replicated.Recover(t.Context(), g.options("a"), true)
-	must(t, err)
+	must.OK(t, err)
 	b, err := replicated.Recover(t.Context(), g.options("b"), false)
 	if err != nil || b.Index != a.Index-1 || !b.Votes || !slices.Equal(b.Members, addresses) {
 		t.Fatalf("%+v, %v; a has %+v", b, err, a)
 	}
 	g.start("b", "c")
 	g.waitProblem("c", member.NoMajority) // it is of the old group
-	must(t, errors.Join(g.stop("c"), g.fs.RemoveAll("a"), g.fs.RemoveAll("c")))
+	must.OK(t, errors.Join(g.stop("c"), g.fs.RemoveAll("a"), g.fs.RemoveAll("c")))
 	g.start("a", "c")
 	master = g.handOver(g.master(), "c")
 	wantMessages(t, master, 20)
@@ -322,7 +323,7 @@ func TestAMemberWhoseRecoveryIsInterruptedDoesNotReturnToItsGroup(t *testing.T) 
 	g.start(addresses...)
 	master := g.handOver(g.master(), "a")
 	g.waitWhole(master)
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	o := g.options("b")
 	o.Copier = interrupted{}
 	if _, err := replicated.Recover(t.Context(), o, false); !errors.Is(err, context.Canceled) {
@@ -337,13 +338,13 @@ func TestRecoverRefusesTheLogOfANewerVersion(t *testing.T) {
 	g := newGroup(t, roomyFS())
 	g.start(addresses...)
 	g.waitWhole(g.master())
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	o := g.options("b").Disk
 	o.Dir, o.Replica = "b/raft", true
 	log, err := disk.Open(t.Context(), o)
-	must(t, err)
+	must.OK(t, err)
 	newer := &store.Batch{Ops: []store.Op{{Kind: store.PutMeta, Name: "log", Value: []byte{200}}}}
-	must(t, errors.Join(log.ApplyCommitted([]*store.Batch{newer}, true), log.Close()))
+	must.OK(t, errors.Join(log.ApplyCommitted([]*store.Batch{newer}, true), log.Close()))
 	_, err = replicated.Recover(t.Context(), g.options("b"), false)
 	if _, gone := g.fs.Stat(o.Dir); message.KindOf(err) != message.IllegalState || gone != nil {
 		t.Errorf("%v, %v; want a refusal that keeps the log", err, gone)

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"
+	"hopwire/test/must"
 )
 
 var update = flag.Bool("update", false, "write the sample, if there is none")
@@ -32,9 +33,9 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 		writeSample(t)
 	}
 	alone, err := disk.Open(t.Context(), disk.Options{Dir: "b", FS: readSample(t), Replica: true})
-	must(t, err)
+	must.OK(t, err)
 	wantMessages(t, alone, 5)
-	must(t, alone.Close())
+	must.OK(t, alone.Close())
 
 	g := newGroup(t, readSample(t))
 	g.start(addresses...)
@@ -55,16 +56,16 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 func readSample(t *testing.T) vfs.FS {
 	t.Helper()
 	archive, err := zip.OpenReader(sample)
-	must(t, err)
+	must.OK(t, err)
 	defer archive.Close()
 	mem := roomyFS()
 	for _, entry := range archive.File {
 		content, err := fs.ReadFile(archive, entry.Name)
-		must(t, errors.Join(err, mem.MkdirAll(path.Dir(entry.Name), 0o700)))
+		must.OK(t, errors.Join(err, mem.MkdirAll(path.Dir(entry.Name), 0o700)))
 		f, err := mem.Create(entry.Name, vfs.WriteCategoryUnspecified)
-		must(t, err)
+		must.OK(t, err)
 		_, err = f.Write(content)
-		must(t, errors.Join(err, f.Close()))
+		must.OK(t, errors.Join(err, f.Close()))
 	}
 	return mem
 }
@@ -77,12 +78,12 @@ func writeSample(t *testing.T) {
 	master := g.master()
 	put(t, master, 1, 5)
 	g.waitWhole(master)
-	must(t, g.stopAll())
+	must.OK(t, g.stopAll())
 	g.start(addresses...)
 	master = g.master()
 	g.waitWhole(master)
 	put(t, master, 6, 10)
-	must(t, master.Apply([]*store.Batch{{Ops: []store.Op{
+	must.OK(t, master.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.PutRecord, Name: "large", Value: sampleRecord}}}}))
 	g.waitWhole(master)
 	crashed := mem.CrashClone(vfs.CrashCloneCfg{})
@@ -92,13 +93,13 @@ func writeSample(t *testing.T) {
 	add = func(name string) {
 		if content, err := integrity.Read(crashed, name); err == nil {
 			w, err := archive.Create(name)
-			must(t, err)
+			must.OK(t, err)
 			_, err = w.Write(content)
-			must(t, err)
+			must.OK(t, err)
 			return
 		}
 		names, err := crashed.List(name)
-		must(t, err)
+		must.OK(t, err)
 		for _, below := range names {
 			add(path.Join(name, below))
 		}
@@ -106,5 +107,5 @@ func writeSample(t *testing.T) {
 	for _, address := range addresses {
 		add(address)
 	}
-	must(t, errors.Join(archive.Close(), os.WriteFile(sample, out.Bytes(), 0o644)))
+	must.OK(t, errors.Join(archive.Close(), os.WriteFile(sample, out.Bytes(), 0o644)))
 }

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -98,11 +99,11 @@ func TestAcknowledgementsDecideWhatComesAgain(t *testing.T) {
 			s := conn.Session(jms.Client)
 			c := s.Consumer(jms.ConsumerOptions{Dest: base + "client", Pull: true})
 			c.Receive(2, wait.Timeout)
-			must(t, c.Ack())
+			must.OK(t, c.Ack())
 			c.Receive(2, wait.Timeout)
-			must(t, s.Recover())
+			must.OK(t, s.Recover())
 			c.Receive(2, wait.Timeout)
-			must(t, c.Ack())
+			must.OK(t, c.Ack())
 			checkBodies(t, c.Received(), "m0 m1 m2 m3 m2 m3")
 			if m := c.Received()[5]; !m.Redelivered || m.Prop("JMSXDeliveryCount") != "2" {
 				t.Errorf("%+v is not marked as delivered again", m)
@@ -113,18 +114,18 @@ func TestAcknowledgementsDecideWhatComesAgain(t *testing.T) {
 			s := conn.Session(jms.Individual)
 			c := s.Consumer(jms.ConsumerOptions{Dest: base + "single", Pull: true})
 			got := c.Receive(3, wait.Timeout)
-			must(t, c.AckID(got[1].ID))
-			must(t, s.Close())
+			must.OK(t, c.AckID(got[1].ID))
+			must.OK(t, s.Close())
 			checkBodies(t, conn.Browse(base+"single", ""), "m0 m2")
 		})
 		t.Run("transacted", func(t *testing.T) {
 			s := conn.Session(jms.Transacted)
 			s.Send(jms.SendOptions{Dest: base + "tx", N: 2, Body: "gone"})
-			must(t, s.Rollback())
+			must.OK(t, s.Rollback())
 			s.Send(jms.SendOptions{Dest: base + "tx", N: 2, Body: "m{}"})
 			c := conn.Consumer(base + "tx")
 			c.Silent(200 * time.Millisecond)
-			must(t, s.Commit())
+			must.OK(t, s.Commit())
 			checkBodies(t, c.Wait(2, wait.Timeout), "m0 m1")
 		})
 		t.Run("failing listener", func(t *testing.T) {
@@ -154,7 +155,7 @@ func TestSelectorsBrowsersAndReplies(t *testing.T) {
 			t.Errorf("replies %+v", replies)
 		}
 		temp, err := s.Temporary(false)
-		must(t, err)
+		must.OK(t, err)
 		onTemp := s.Consumer(jms.ConsumerOptions{Dest: temp})
 		conn.Send(temp, 1, "m{}")
 		checkBodies(t, onTemp.Wait(1, wait.Timeout), "m0")
@@ -168,20 +169,20 @@ func TestADurableSubscriptionOutlivesItsConnection(t *testing.T) {
 		sub := jms.ConsumerOptions{Dest: topic, Durable: "sub"}
 		id := jms.ConnectOptions{URL: b.URL(), ClientID: "reader-" + d.Version().String()}
 		conn, err := d.Dial(id)
-		must(t, err)
+		must.OK(t, err)
 		conn.Session(jms.Auto).Consumer(sub)
 		if _, err := d.Dial(id); exception(err) != "InvalidClientIDException" {
 			t.Errorf("a second connection with the client id: %v", err)
 		}
-		must(t, conn.Close())
+		must.OK(t, conn.Close())
 		d.Connect(b.URL()).Send(topic, 2, "m{}")
 		conn, err = d.Dial(id)
-		must(t, err)
+		must.OK(t, err)
 		s := conn.Session(jms.Auto)
 		c := s.Consumer(sub)
 		checkBodies(t, c.Wait(2, wait.Timeout), "m0 m1")
-		must(t, c.Close())
-		must(t, s.Unsubscribe("sub"))
+		must.OK(t, c.Close())
+		must.OK(t, s.Unsubscribe("sub"))
 	})
 }
 
@@ -193,7 +194,7 @@ func TestWhatTheClientThrowsIsToldByClass(t *testing.T) {
 			t.Errorf("a wrong password: %v", err)
 		}
 		conn, err := d.Dial(jms.ConnectOptions{URL: b.URL(), User: "u", Password: "p"})
-		must(t, err)
+		must.OK(t, err)
 		broken := jms.ConsumerOptions{Dest: "queue://q", Selector: "a ="}
 		_, err = conn.Session(jms.Auto).TryConsumer(broken)
 		if exception(err) != "InvalidSelectorException" {
@@ -261,13 +262,6 @@ func TestAQueueNobodyMadeHasNoStatistics(t *testing.T) {
 	b.Restart()
 	if !b.LogHas("INFO", "lone", "started") {
 		t.Error("the log does not tell of the start")
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

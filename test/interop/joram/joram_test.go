@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -97,21 +98,14 @@ func last(b *bytes.Buffer) string {
 func compile(t *testing.T, classpath string) string {
 	t.Helper()
 	folder := t.TempDir()
-	must(t, os.CopyFS(folder, sources))
+	must.OK(t, os.CopyFS(folder, sources))
 	java := filepath.Join(folder, "java")
 	files, err := filepath.Glob(filepath.Join(java, "*.java"))
-	must(t, err)
+	must.OK(t, err)
 	args := append([]string{"-J-XX:TieredStopAtLevel=1", "-nowarn", "-d", java, "-cp", classpath},
 		files...)
 	if text, err := exec.Command("javac", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	return java
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -21,7 +22,7 @@ func TestCandidatesDifferNowhere(t *testing.T) {
 	file := os.Getenv("ACTIVEMQ_CANDIDATES")
 	need.Request(t, file != "", "ACTIVEMQ_CANDIDATES names a file of classes")
 	names, err := os.ReadFile(file)
-	must(t, err)
+	must.OK(t, err)
 	ours := standIns(t)
 	for _, c := range candidates(string(names)) {
 		t.Run(strings.TrimPrefix(c.name, "org.apache.activemq."), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 )
 
 // page is the documentation page that holds the list of tests.
@@ -59,14 +60,14 @@ func (c class) choice(k broker.Kind) (args []string) {
 func readList(t *testing.T) []class {
 	t.Helper()
 	text, err := os.ReadFile(page)
-	must(t, err)
+	must.OK(t, err)
 	_, list, ok := strings.Cut(string(text), "```text list\n")
 	list, _, closed := strings.Cut(list, "```\n")
 	if !ok || !closed {
 		t.Fatalf("%s has no list", page)
 	}
 	classes, err := parseList(list)
-	must(t, err)
+	must.OK(t, err)
 	return classes
 }
 
@@ -116,7 +117,7 @@ func parseList(text string) (classes []class, err error) {
 
 func TestTheListSaysWhichMethodsAreRun(t *testing.T) {
 	classes, err := parseList("org.A 2 -x\n  !y*2\norg.B 1 +z !y\norg.C 3 each\n")
-	must(t, err)
+	must.OK(t, err)
 	tests := []struct{ activemq, hopwire string }{
 		{"-x", "-x -y"}, {"+z +y", "+z"}, {"", ""},
 	}
@@ -154,7 +155,7 @@ func TestThePageTellsTheSumsOfItsList(t *testing.T) {
 		}
 	}
 	text, err := os.ReadFile(page)
-	must(t, err)
+	must.OK(t, err)
 	said := total.FindStringSubmatch(string(text))
 	want := fmt.Sprint([]int{len(classes), both, differ, differing})
 	if len(said) == 0 || fmt.Sprint(said[1:]) != want {

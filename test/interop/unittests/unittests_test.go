@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -72,7 +73,7 @@ func (c class) methods(t *testing.T, k broker.Kind, classpath string) []string {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	names, err := os.ReadFile(lines)
-	must(t, err)
+	must.OK(t, err)
 	return strings.Fields(string(names))
 }
 
@@ -133,7 +134,7 @@ func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...st
 	folder := t.TempDir()
 	lines, out := filepath.Join(folder, "results"), filepath.Join(folder, "out")
 	said, err := os.Create(out)
-	must(t, err)
+	must.OK(t, err)
 	defer said.Close()
 	args := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
 		"-Dhopwire.url=" + b.URL(), "-Dbasedir=" + folder, "-Djava.io.tmpdir=" + folder,
@@ -143,7 +144,7 @@ func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...st
 	cmd.Dir, cmd.Stdout, cmd.Stderr = folder, said, said
 	failed := cmd.Run()
 	text, err := os.ReadFile(lines)
-	must(t, err)
+	must.OK(t, err)
 	results, ended := parseResults(t, string(text))
 	if failed != nil || !ended {
 		all, _ := os.ReadFile(out) // partial output is enough
@@ -175,17 +176,17 @@ func standIns(t *testing.T) []string {
 	t.Helper()
 	home := need.ActiveMQ(t)
 	folder := t.TempDir()
-	must(t, os.CopyFS(folder, glue))
+	must.OK(t, os.CopyFS(folder, glue))
 	ours := filepath.Join(folder, "java")
 	classpath := []string{ours}
 	for _, pattern := range []string{filepath.Join(need.Joram(t), "*.jar"),
 		filepath.Join(home, "lib", "*.jar"), filepath.Join(home, "lib", "optional", "*.jar")} {
 		found, err := filepath.Glob(pattern)
-		must(t, err)
+		must.OK(t, err)
 		classpath = append(classpath, found...)
 	}
 	var own []string
-	must(t, filepath.WalkDir(ours, func(path string, _ os.DirEntry, err error) error {
+	must.OK(t, filepath.WalkDir(ours, func(path string, _ os.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".java") {
 			own = append(own, path)
 		}
@@ -239,10 +240,3 @@ func (c class) file(t *testing.T, roots []string) string {
 }
 
 func join(paths ...string) string { return strings.Join(paths, string(filepath.ListSeparator)) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

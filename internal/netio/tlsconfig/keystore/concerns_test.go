@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hopwire/test/certs"
+	"hopwire/test/must"
 )
 
 // changed returns a certificate in PEM with other bytes. A trust store checks no signature.
@@ -31,7 +32,8 @@ func TestEachTrustedCertificateThatDoesNotWorkAsInJavaIsNamed(t *testing.T) {
 		`"CN=c-a" is signed with SHA-224`:    changed(ca, "\x3d\x04\x03\x02", "\x3d\x04\x03\x01"),
 		`"CN=c-a" has a key for the`:         changed(ca, "\xce\x3d\x02\x01", "\xce\x3d\x02\x09"),
 	} {
-		c := must(Open(Files{TrustStore: certs.File(t, "t", slices.Concat(ca.CertificatePEM(), entry))}))
+		c := must.Value(Open(Files{TrustStore: certs.File(t, "t",
+			slices.Concat(ca.CertificatePEM(), entry))}))
 		got := ""
 		for _, concern := range c.Concerns(x509.ExtKeyUsageClientAuth) {
 			got += concern.Text

@@ -10,6 +10,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"hopwire/test/certs"
+	"hopwire/test/must"
 )
 
 // Without a password the checksum of a file is not verified, so that mutations reach its content.
@@ -17,10 +18,11 @@ func FuzzKeyStore(f *testing.F) {
 	root := certs.NewCA(f, "root")
 	leaf, chain := root.Issue("CN=leaf"), []*x509.Certificate{root.Certificate}
 	for _, e := range []*pkcs12.Encoder{pkcs12.Modern2023, pkcs12.LegacyDES, pkcs12.LegacyRC2} {
-		f.Add(must(e.WithIterations(1).Encode(leaf.Key, leaf.Certificate, chain, certs.Password)), true)
+		f.Add(must.Value(e.WithIterations(1).Encode(leaf.Key, leaf.Certificate, chain, certs.Password)),
+			true)
 	}
-	f.Add(must(pkcs12.Passwordless.Encode(leaf.Key, leaf.Certificate, chain, "")), false)
-	f.Add(must(pkcs12.Passwordless.EncodeTrustStore(chain, "")), false)
+	f.Add(must.Value(pkcs12.Passwordless.Encode(leaf.Key, leaf.Certificate, chain, "")), false)
+	f.Add(must.Value(pkcs12.Passwordless.EncodeTrustStore(chain, "")), false)
 	f.Add(certs.JKS(leaf, root), false)
 	f.Add(append(leaf.PEM(), root.CRL(time.Hour, leaf)...), false)
 	f.Fuzz(func(t *testing.T, data []byte, withPassword bool) {

@@ -14,15 +14,9 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"hopwire/test/certs"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 // content lists the common names of a store's keys with their chains, and of what it trusts.
 func content(data []byte, password, keyPassword string) string {
@@ -39,7 +33,7 @@ func content(data []byte, password, keyPassword string) string {
 		for _, c := range all {
 			var chain []string
 			for _, der := range c.Certificate {
-				chain = append(chain, must(x509.ParseCertificate(der)).Subject.CommonName)
+				chain = append(chain, must.Value(x509.ParseCertificate(der)).Subject.CommonName)
 			}
 			keys = append(keys, strings.Join(chain, "<"))
 		}
@@ -61,11 +55,11 @@ func TestEveryFormatGivesItsKeysAndTrustsWhatJavaTrusts(t *testing.T) {
 	leaf := middle.Issue("CN=leaf")
 	const pw, own = certs.Password, "keys [leaf<middle<root], trusts [leaf]"
 	p12 := func(e *pkcs12.Encoder, password string) []byte {
-		return must(e.Encode(leaf.Key, leaf.Certificate,
+		return must.Value(e.Encode(leaf.Key, leaf.Certificate,
 			[]*x509.Certificate{root.Certificate, other.Certificate, middle.Certificate}, password))
 	}
 	trust := func(e *pkcs12.Encoder, password string) []byte {
-		return must(e.EncodeTrustStore([]*x509.Certificate{root.Certificate}, password))
+		return must.Value(e.EncodeTrustStore([]*x509.Certificate{root.Certificate}, password))
 	}
 	for name, c := range map[string]struct {
 		data           []byte
@@ -124,7 +118,7 @@ func TestStoresOfKeytoolAreRead(t *testing.T) {
 		{"jks", certs.Password, ErrKeyPassword.Error()},
 		{"dsa", certs.Password, errKeyType.Error()},
 	} {
-		data := must(os.ReadFile(filepath.Join(dir, c.file)))
+		data := must.Value(os.ReadFile(filepath.Join(dir, c.file)))
 		if got := content(data, certs.Password, c.keyPassword); got != c.want {
 			t.Errorf("%s: %s, want %s", c.file, got, c.want)
 		}
@@ -134,9 +128,9 @@ func TestStoresOfKeytoolAreRead(t *testing.T) {
 func TestAnEncryptedKeyInPEMNeedsItsPassword(t *testing.T) {
 	id := certs.SelfSigned(t, "CN=a")
 	// A PKCS#12 file has the key in the form that openssl pkcs8 -topk8 writes.
-	file := must(decode[pfx](id.PKCS12()))
-	parts := must(decode[[]contentInfo](must(decode[[]byte](file.Safe.Content.Bytes))))
-	key := must(parts[1].bags(certs.Password))[0].Value.Bytes
+	file := must.Value(decode[pfx](id.PKCS12()))
+	parts := must.Value(decode[[]contentInfo](must.Value(decode[[]byte](file.Safe.Content.Bytes))))
+	key := must.Value(parts[1].bags(certs.Password))[0].Value.Bytes
 	data := append(id.CertificatePEM(),
 		pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: key})...)
 	for password, want := range map[string]string{certs.Password: "keys [a], trusts [a]",
@@ -149,7 +143,7 @@ func TestAnEncryptedKeyInPEMNeedsItsPassword(t *testing.T) {
 
 func TestATruncatedOrChangedStoreIsAnErrorAndNoPanic(t *testing.T) {
 	id := certs.SelfSigned(t, "CN=a")
-	fast := must(pkcs12.Modern2023.WithIterations(1).Encode(id.Key, id.Certificate, nil, ""))
+	fast := must.Value(pkcs12.Modern2023.WithIterations(1).Encode(id.Key, id.Certificate, nil, ""))
 	for password, whole := range map[string][]byte{certs.Password: certs.JKS(id, id), "": fast} {
 		for n := range whole {
 			if _, err := parseStore(whole[:n], password); err == nil {
@@ -166,7 +160,7 @@ func TestACertificateAndItsKeyAreReplacedTogether(t *testing.T) {
 	old, renewed := certs.SelfSigned(t, "CN=old"), certs.SelfSigned(t, "CN=renewed")
 	f := Files{KeyStore: certs.File(t, "cert", old.CertificatePEM()),
 		KeyFile: certs.File(t, "key", old.KeyPEM())}
-	c := must(Open(f))
+	c := must.Value(Open(f))
 	refresh := func(changes int, stale bool, serves *certs.Identity) {
 		t.Helper()
 		got := c.Refresh()
@@ -197,9 +191,9 @@ func TestACertificateAndItsKeyAreReplacedTogether(t *testing.T) {
 func TestRemovingTheLastTrustedCertificateWithdrawsIt(t *testing.T) {
 	id := certs.SelfSigned(t, "CN=a")
 	for format, empty := range map[string][]byte{"JKS": certs.JKS(nil),
-		"PKCS#12": must(pkcs12.Modern2023.EncodeTrustStore(nil, certs.Password))} {
+		"PKCS#12": must.Value(pkcs12.Modern2023.EncodeTrustStore(nil, certs.Password))} {
 		path := certs.File(t, "trust", certs.JKS(nil, id))
-		c := must(Open(Files{TrustStore: path, TrustStorePassword: certs.Password}))
+		c := must.Value(Open(Files{TrustStore: path, TrustStorePassword: certs.Password}))
 		if err := os.Rename(certs.File(t, "new", empty), path); err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +207,8 @@ func TestRemovingTheLastTrustedCertificateWithdrawsIt(t *testing.T) {
 
 func TestWarningsBegin30DaysBeforeExpiry(t *testing.T) {
 	ca := certs.NewCA(t, "ca")
-	c := must(Open(Files{KeyStore: certs.File(t, "k", ca.Issue("CN=a", certs.ExpiresIn(40*day)).PEM()),
+	c := must.Value(Open(Files{KeyStore: certs.File(t, "k",
+		ca.Issue("CN=a", certs.ExpiresIn(40*day)).PEM()),
 		TrustStore: certs.File(t, "t", ca.CertificatePEM()), CRL: certs.File(t, "c", ca.CRL(7*day))}))
 	for days, want := range map[time.Duration]string{0: "[]", 6: "[revocation list]",
 		9: "[revocation list]", 11: "[key store revocation list]",

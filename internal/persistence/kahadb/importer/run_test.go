@@ -15,20 +15,14 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
+	"hopwire/test/must"
 )
 
 var queue = message.Destination{Kind: message.Queue, Name: "Q"}
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func find(t testing.TB, dir string) *kahadb.Files {
 	files, err := kahadb.Find(kahadb.Source{Dir: dir})
-	must(t, err)
+	must.OK(t, err)
 	return files
 }
 
@@ -37,7 +31,7 @@ func imported(t *testing.T) string {
 	dir := t.TempDir()
 	jt.Write(t, dir, map[int][]byte{1: jt.File(jt.Tx{}.Add(jt.Message(queue, 1, "a")))})
 	_, err := Run(t.Context(), find(t, dir), Options{Dir: dir})
-	must(t, err)
+	must.OK(t, err)
 	return dir
 }
 
@@ -46,23 +40,23 @@ func TestAnImportThatWasKilledAtAnyStepEndsInOneWholeStore(t *testing.T) {
 	for moved := range len(parts) + 1 {
 		dir := imported(t)
 		work := filepath.Join(dir, workDir)
-		must(t, os.Mkdir(work, 0o700))
-		must(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db"))) // the last step
+		must.OK(t, os.Mkdir(work, 0o700))
+		must.OK(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db"))) // the last step
 		for _, name := range parts[moved:] {
-			must(t, move(dir, work, name))
+			must.OK(t, move(dir, work, name))
 		}
-		must(t, Tidy(dir))
+		must.OK(t, Tidy(dir))
 		if committed := moved >= 2; committed != disk.Exists(dir) {
 			t.Fatalf("after %d moves, the store exists: %t", moved, !committed)
 		}
 		if StateOf(dir, find(t, dir)) == Pending {
 			_, err := Run(t.Context(), find(t, dir), Options{Dir: dir})
-			must(t, err)
+			must.OK(t, err)
 		}
 		st, err := disk.Open(t.Context(), disk.Options{Dir: dir})
-		must(t, err)
+		must.OK(t, err)
 		page, err := st.Page(store.PageRequest{Dest: 1, From: 1, To: 100})
-		must(t, errors.Join(err, st.Close()))
+		must.OK(t, errors.Join(err, st.Close()))
 		if state := StateOf(dir, find(t, dir)); len(page) != 1 || state != Imported || exists(work) {
 			t.Errorf("after %d moves: %d messages, state %d", moved, len(page), state)
 		}
@@ -72,7 +66,7 @@ func TestAnImportThatWasKilledAtAnyStepEndsInOneWholeStore(t *testing.T) {
 func TestDataIsImportedOnlyOnce(t *testing.T) {
 	remove := func(dir string, names ...string) {
 		for _, name := range names {
-			must(t, os.RemoveAll(filepath.Join(dir, name)))
+			must.OK(t, os.RemoveAll(filepath.Join(dir, name)))
 		}
 	}
 	const db = "hopwire-db"
@@ -102,22 +96,22 @@ func TestDataIsImportedOnlyOnce(t *testing.T) {
 func TestDeletingKahaDBsFilesByPatternSparesTheStore(t *testing.T) {
 	count := func(dir string) int {
 		st, err := disk.Open(t.Context(), disk.Options{Dir: dir})
-		must(t, err)
+		must.OK(t, err)
 		page, err := st.Page(store.PageRequest{Dest: 1, From: 1, To: 100})
-		must(t, errors.Join(err, st.Close()))
+		must.OK(t, errors.Join(err, st.Close()))
 		return len(page)
 	}
 	for name, prepare := range map[string]func(dir string){
 		"just imported": func(string) {},
 		"imported by an older version, and opened": func(dir string) {
-			must(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db")))
-			must(t, os.WriteFile(filepath.Join(dir, formatName), []byte("hopwire store 1\n"), 0o600))
+			must.OK(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db")))
+			must.OK(t, os.WriteFile(filepath.Join(dir, formatName), []byte("hopwire store 1\n"), 0o600))
 			count(dir)
 		},
 		"repaired": func(dir string) {
-			must(t, os.Remove(filepath.Join(dir, "hopwire-db", "known")))
+			must.OK(t, os.Remove(filepath.Join(dir, "hopwire-db", "known")))
 			report, err := repair.Run(t.Context(), repair.Options{Dir: dir})
-			must(t, err)
+			must.OK(t, err)
 			if report.Kept == "" {
 				t.Error("the repair has not replaced the database")
 			}
@@ -127,7 +121,7 @@ func TestDeletingKahaDBsFilesByPatternSparesTheStore(t *testing.T) {
 		prepare(dir)
 		old, _ := filepath.Glob(filepath.Join(dir, "db*"))
 		for _, path := range old {
-			must(t, os.RemoveAll(path))
+			must.OK(t, os.RemoveAll(path))
 		}
 		format, _ := os.ReadFile(filepath.Join(dir, formatName))
 		if n := count(dir); n != 1 || string(format) != "hopwire store 9\n" {
@@ -153,13 +147,13 @@ func BenchmarkImport(b *testing.B) {
 		runtime.GC()
 	}
 	cpu := func() (usage syscall.Rusage, seconds float64) {
-		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+		must.OK(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 		return usage, float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
 	}
 	_, before := cpu()
 	for b.Loop() {
 		report, err := Run(b.Context(), find(b, dir), Options{Dir: b.TempDir()})
-		must(b, err)
+		must.OK(b, err)
 		if report.Messages != files*perFile {
 			b.Fatal(report.Summary())
 		}
