@@ -157,7 +157,8 @@ func play(p *program, s scenario) {
 // transcript returns the path of a scenario's transcript, and the path of the variant that exists
 // if ActiveMQ 6 differs.
 func (p *program) transcript(folder string, s scenario) (file, newer string) {
-	base := filepath.Join("testdata", folder, strings.ReplaceAll(s.name, " ", "-"))
+	// Go cannot fetch a module that has a file with an apostrophe in its name.
+	base := filepath.Join("testdata", folder, strings.NewReplacer(" ", "-", "'", "").Replace(s.name))
 	if better[s.name] != "" && p.b.Kind().Real() {
 		return base + ".activemq.txt", base + ".activemq6.txt"
 	}
