@@ -175,14 +175,14 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 // tooLarge returns the error for a frame that exceeds r.bodyLimit. It begins with ActiveMQ's words.
 func (r *reader) tooLarge() error {
 	switch {
-	case r.bodyLimit == r.limits.body:
+	case r.bodyLimit == r.limits.body && r.limits.body < r.limits.frame:
 		return message.Errorf(message.Limit, "The maximum data length was exceeded: a body may have"+
 			" %d bytes (maxDataLength)", r.limits.body)
 	case r.bodyLimit == session.PreLoginFrame && !r.source.Trusted():
 		return message.Errorf(message.Limit, "before the login, a body may have %d bytes", r.bodyLimit)
 	}
-	return message.Errorf(message.Limit, "The maximum frame size was exceeded: headers and body may"+
-		" have %d bytes together (maxFrameSize)", r.limits.frame)
+	return message.Errorf(message.Limit, "The maximum frame size was exceeded: a body may have"+
+		" %d bytes (maxFrameSize)", r.limits.frame)
 }
 
 // endOfHeaders returns the position after the line that ends the headers, or 0. The first from
@@ -235,14 +235,12 @@ func (r *reader) parseHead(head string) (err error) {
 		return refuse("a frame has more than %d headers", maxHeaders)
 	}
 	f.headers = make([]header, 0, count)
-	size := len(f.command) // ActiveMQ does not count line ends
 	for range count {
 		var line string
 		line, rest, _ = strings.Cut(rest, "\n")
 		if r.version != v11 || strings.HasSuffix(command, "\r") { // 1.1 has no CRLF, but some use it
 			line = strings.TrimSuffix(line, "\r")
 		}
-		size += len(line)
 		name, value, _ := strings.Cut(line, ":")
 		if strings.IndexByte(name, 0) >= 0 {
 			err = refuse("%.20q has NUL before the empty line that ends its headers", f.command)
@@ -255,18 +253,15 @@ func (r *reader) parseHead(head string) (err error) {
 	}
 	f.version = r.version
 	f.decodeHeaders()
-	return cmp.Or(err, r.checkLength(size), r.checkCommand())
+	return cmp.Or(err, r.checkLength(), r.checkCommand())
 }
 
-// checkLength sets the length of the current frame's body and its limit. headSize is what the
-// command and the headers count towards the frame's limit.
-func (r *reader) checkLength(headSize int) error {
-	r.bodyLength, r.bodyLimit = -1, min(r.limits.body, r.limits.frame-headSize)
+// checkLength sets the length of the current frame's body and its limit.
+func (r *reader) checkLength() error {
+	r.bodyLength = -1
+	r.bodyLimit = min(r.limits.body, r.limits.frame)
 	if !r.source.Trusted() {
 		r.bodyLimit = min(r.bodyLimit, session.PreLoginFrame)
-	}
-	if r.bodyLimit < 0 {
-		return r.tooLarge()
 	}
 	// Only a SEND has a body. Some clients repeat all headers of a MESSAGE in its ACK.
 	text, ok := r.current.lookup("content-length")

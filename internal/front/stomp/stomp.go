@@ -35,9 +35,10 @@ type Settings struct {
 	grace     float64   // hbGracePeriodMultiplier
 }
 
-// limits are the sizes that a frame from a client may have, in bytes.
+// limits are the sizes that the body of a client's frame may have, in bytes. ActiveMQ counts the
+// headers towards maxFrameSize too, but that would refuse frames which Hopwire 0.2.0 accepts.
 type limits struct {
-	frame int // maxFrameSize: the command, the headers and the body
+	frame int // maxFrameSize
 	body  int // maxDataLength
 }
 
@@ -48,7 +49,7 @@ func limitsOf(o transport.Options) (l limits, err error) {
 	}
 	l.body, err = converter.Size(o, "maxDataLength", l.frame)
 	if _, set := o.ProtocolOption("maxFrameSize"); !set {
-		l.frame = l.body + maxHeaderBytes
+		l.frame = math.MaxInt32
 	}
 	return l, err
 }

@@ -154,11 +154,15 @@ func setConsumerOptions(info *message.ConsumerInfo, f *frame) error {
 		checkShort(header{"activemq.subscriptionName", info.SubscriptionName}))
 }
 
-// unsubscribe closes a subscription. With activemq.subscriptionName it deletes a durable one
-// instead, which fails while that is open. Clients of ActiveMQ that repeat the headers of their
-// SUBSCRIBE rely on that to keep their messages.
+// unsubscribe closes a subscription. With activemq.subscriptionName it deletes a durable one.
 func (c *connection) unsubscribe(f *frame) error {
 	if durable := f.get("activemq.subscriptionName"); durable != "" {
+		// ActiveMQ refuses to delete an open subscription. Programs for Hopwire 0.2.0 rely on it.
+		for _, s := range c.consumers {
+			if s.info.SubscriptionName == durable {
+				c.closeSubscription(s, nil)
+			}
+		}
 		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID, ClientID: c.clientID,
 			SubscriptionName: strings.Clone(durable)}, c.receiptOrError(f))
 		return nil
