@@ -36,6 +36,8 @@ type builder struct {
 	followed  int                   // elements that were read through references
 	beanDepth int                   // how many <bean> elements are being read inside each other
 	viaBean   map[*bean]bool        // beans that were not written as ActiveMQ's elements in place
+
+	pluginDepth int // how many <plugins> elements are being read
 }
 
 func newBuilder(doc *spring.Document, o *Options, java *startscript.Java, log *finding.Log,
@@ -149,14 +151,26 @@ func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
 	return out
 }
 
-// looseText reports text between the children of an element. It refuses a template's marker.
+// looseText reports text between the children of an element. It refuses a template's marker that
+// may stand for a restriction.
 func (b *builder) looseText(n *spring.Node, name string) {
-	if templateMarker.MatchString(n.Text) {
+	if templateMarker.MatchString(n.Text) && b.mayHoldRestriction(name) {
 		b.textForElements(n)
 		return
 	}
 	b.Risk(n.Pos, "<%s> contains loose text", name).So("the text has no effect").
 		Fix("write it as an attribute or a comment")
+}
+
+// mayHoldRestriction reports whether a child of the element that is being read could limit who
+// connects, what a user may do, or which messages leave the broker.
+func (b *builder) mayHoldRestriction(element string) bool {
+	switch element {
+	case "broker", "transportConnector", "networkConnector", "sslContext", "excludedDestinations",
+		"dynamicallyIncludedDestinations":
+		return true
+	}
+	return b.pluginDepth > 0
 }
 
 // templateMarker matches what Maven, Ansible, Puppet, envsubst and the like would replace.
@@ -345,6 +359,10 @@ func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
 				Fix("%s", cmp.Or(b.belongs(a.Name, to.el, p, true), "set it on the element inside"))
 		}
 	}
+	if p.Name == "plugins" {
+		b.pluginDepth++
+		defer func() { b.pluginDepth-- }()
+	}
 	for _, c := range n.Children {
 		b.member(to, c, p)
 	}
@@ -354,7 +372,8 @@ func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
 	case text == "", text == "#null":
 	case isRef && len(n.Children) == 0:
 		b.follow(to, p, id, n.Pos)
-	case len(n.Children) == 0, p.Name == "plugins": // any word may stand for a login plugin
+	case p.Name == "plugins", // any word may stand for a login plugin
+		len(n.Children) == 0 && b.mayHoldRestriction(p.Name):
 		b.textForElements(n)
 	default:
 		b.looseText(n, n.Name)

@@ -78,14 +78,16 @@ func (b *builder) options(u *URI, at Pos, base string, places ...string) map[str
 }
 
 // validOption checks the value of an option. ActiveMQ skips one that it cannot convert, so that is
-// a warning, unless the option restricts access. A number out of range is a problem.
+// a warning, unless the option restricts access. A number out of range is a problem, unless the
+// option is lenient.
 func (b *builder) validOption(a *schema.Attribute, value string, at Pos, what string) bool {
 	err := a.Check(value)
 	_, notANumber := schema.ParseInt(value)
+	outOfRange := a.Status == schema.Supported && a.Type != schema.Bool && notANumber == nil
 	switch {
 	case err == nil:
 		b.noteUse(a, value, at, what)
-	case a.Guards, a.Status == schema.Supported && a.Type != schema.Bool && notANumber == nil:
+	case a.Guards, outOfRange && !a.Lenient:
 		b.Problem(at, "%s: %v", what, err).Fix("correct the value")
 	default:
 		b.Risk(at, "%s: %v", what, err).So("the option has no effect").Fix("correct the value")

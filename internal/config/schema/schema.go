@@ -70,6 +70,7 @@ type Attribute struct {
 	Own      bool     // ActiveMQ does not have it
 	Guards   bool     // it restricts access, so a misspelling or an invalid value must not be skipped
 	Strict   bool     // ActiveMQ refuses a number outside the range, too
+	Lenient  bool     // of a URI's option: a number outside the range is skipped with a warning
 	Without  string   // a value that turns the feature off, and so is always accepted
 	Default6 string   // the default at compatibility level 6, where it differs
 	Since    int      // 518: only in ActiveMQ 5.18 and later; 600: only in 6.x; 0: in 5.17
@@ -270,6 +271,13 @@ func (a Attribute) from(least int64) Attribute {
 
 // intFrom is from where ActiveMQ has an int, whatever the row's type.
 func (a Attribute) intFrom(least int64) Attribute { return a.within(least, math.MaxInt32) }
+
+// lenient marks an option that an earlier release ignored, whatever its value. A file on which that
+// release starts must not be refused.
+func (a Attribute) lenient() Attribute {
+	a.Lenient = true
+	return a
+}
 
 // DefaultAt returns the default at a compatibility level.
 func (a *Attribute) DefaultAt(compat int) string {

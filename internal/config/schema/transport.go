@@ -181,7 +181,8 @@ var (
 )
 
 var connectAttemptTimeout = attr("connectAttemptTimeout", Millis, "30000", Supported,
-	"STOMP, MQTT and AMQP: overrides connectionTimeout, if it is above 0").intFrom(math.MinInt32)
+	"STOMP, MQTT and AMQP: overrides connectionTimeout, if it is above 0").
+	intFrom(math.MinInt32).lenient()
 
 // protocolOptions are the options with the prefix "transport." of each protocol but OpenWire.
 var protocolOptions = map[string][]Attribute{
@@ -191,7 +192,7 @@ var protocolOptions = map[string][]Attribute{
 		attr("hbGracePeriodMultiplier", Float, "1.0", Supported,
 			"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
 		attr("maxDataLength", Size, "104857600", Supported, "STOMP: overrides wireFormat.maxDataLength").
-			from(1),
+			from(1).lenient(),
 	},
 	"mqtt": {
 		attr("defaultKeepAlive", Millis, "0", Supported,
@@ -212,7 +213,7 @@ var protocolOptions = map[string][]Attribute{
 // commonProtocolOptions are those that all three have.
 var commonProtocolOptions = []Attribute{connectAttemptTimeout,
 	attr("maxFrameSize", Size, "104857600", Supported,
-		"STOMP, MQTT and AMQP: overrides wireFormat.maxFrameSize").from(1)}
+		"STOMP, MQTT and AMQP: overrides wireFormat.maxFrameSize").from(1).lenient()}
 
 // amqpWireFormatOptions returns the options with the prefix "transport.wireFormat.".
 func amqpWireFormatOptions() (out []Attribute) {
@@ -221,7 +222,7 @@ func amqpWireFormatOptions() (out []Attribute) {
 		case "maxFrameSize", "maxAmqpFrameSize", "allowNonSaslConnections", "connectAttemptTimeout",
 			"transformer", "producerCredit", "idleTimeout":
 			a.Name, a.Doc = "wireFormat."+a.Name, "AMQP: overrides wireFormat."+a.Name
-			out = append(out, a)
+			out = append(out, a.lenient())
 		}
 	}
 	return out
@@ -291,7 +292,8 @@ var wireFormatOptions = []Attribute{
 	attr("maxDataLength", Size, "104857600", Supported, "STOMP: the largest body in bytes").from(1),
 	attr("connectionAttemptTimeout", Millis, "30000", NoEffect, "use transport.connectAttemptTimeout"),
 	connectAttemptTimeout,
-	attr("idelTimeout", Int, "30000", Supported, "AMQP: ActiveMQ's spelling of idleTimeout"),
+	attr("idelTimeout", Int, "30000", Supported, "AMQP: ActiveMQ's spelling of idleTimeout").
+		lenient(),
 	attr("maxAmqpFrameSize", Int, "65536", Supported,
 		"AMQP: the largest frame in bytes; a message may have many"),
 	attr("allowNonSaslConnections", Bool, "false", Supported,
