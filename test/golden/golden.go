@@ -1,4 +1,4 @@
-// Package golden keeps generated pages of the manual current.
+// Package golden keeps generated pages of the manual current, and released encodings unchanged.
 package golden
 
 import (

@@ -11,12 +11,5 @@
 //   - A [NetworkDurable] keeps topic messages for remote durable subscribers between links.
 //
 // Between Hopwire brokers, all additions use OpenWire fields that ActiveMQ ignores. Their encodings
-// are released and must stay compatible:
-//
-//   - The text of a ControlCommand carries queries about messages in doubt ([Control]) and clock
-//     readings ([TimeRequest]); see control.go. It also carries each [CapacityQuery] and
-//     [SkipQuery].
-//   - Properties of consumer advisories carry [RemoteDemand] and each [DurableRoute]; see
-//     advisory.go and durable.go.
-//   - The cluster field of a message carries its [Targets] and each [FedQueue]; see targets.go.
+// are released and must stay compatible; docs/reference/bridge-protocol.md lists them.
 package network

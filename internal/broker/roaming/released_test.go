@@ -1,0 +1,27 @@
+package roaming
+
+import (
+	"testing"
+
+	"hopwire/test/golden"
+)
+
+// The literals in this file are what released brokers send and read. Add to them, but do not change
+// them; see docs/reference/bridge-protocol.md.
+
+func TestCommandsKeepTheirBytes(t *testing.T) {
+	golden.JSON[command](t, `{"role":"hub", "release":"D", "resync":1, "echoed":2,
+		"claim":{"clientId":"D", "login":"u", "state":"left", "stamp":3, "born":4, "age":5,
+			"native":true, "will":6},
+		"note":{}, "id":7, "echo":true, "to":["b"], "path":["a"], "hops":64, "reads":[["t.*"]]}`)
+	if got := [...]role{listed, relay, hub, none}; got != [...]role{"listed", "relay", "hub", "none"} {
+		t.Errorf("the roles are %q", got)
+	}
+	states := [...]State{Connecting, Connected, Offline, Left, Ended}
+	if states != [...]State{"connecting", "connected", "offline", "left", "ended"} {
+		t.Errorf("the states are %q", states)
+	}
+	if morePrefix != "+" || willSession != -2 {
+		t.Errorf("a part begins with %q, and a will has session %d", morePrefix, willSession)
+	}
+}
