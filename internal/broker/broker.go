@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 
@@ -29,7 +28,6 @@ import (
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
@@ -118,8 +116,9 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		journal.Config{Linger: o.AckLinger, NextID: o.Stored.NextID})
 	b.journal.RestoreJobs(o.Stored.Jobs)
 	b.conns = conn.NewTable()
-	b.channels = &channels.Table{PeerGroups: o.PeerGroups != nil}
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
+	b.channels = channels.New(b.peers,
+		channels.Config{PeerGroups: o.PeerGroups != nil, HubLinks: o.HubLinks})
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
 		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps, FollowDurable: o.FollowDurable,
@@ -137,7 +136,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed})
 	b.advisories = advisory.New(advisory.Deps{Runtime: rt, Dests: b.dests, Conns: b.conns,
 		Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress, Channels: b.channels},
-		advisory.Config{Guarded: b.access.Enabled(), HubLinks: cmp.Or(o.HubLinks, network.HubLinks),
+		advisory.Config{Guarded: b.access.Enabled(),
 			Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
 	devices := roaming.New(rt, b.channels)

@@ -86,15 +86,15 @@ func (x *demand) consumersOf(topics []message.Destination) []*advertised {
 	return found
 }
 
-// isHub reports whether new subscriptions are withheld from peers whose consumerTTL is 1. Such a
-// peer uses the subscriptions of this broker's other bridges only in explanations (TTL_CONSUMER).
-// On a hub, advertising them would send each spoke's consumers to every other spoke.
-func (p *Publisher) isHub() bool { return len(p.peers.Links()) > network.HubLinks }
+// withholdsSubscriptions reports whether new subscriptions are withheld from peers whose
+// consumerTTL is 1. Such a peer uses the subscriptions of this broker's other bridges only in
+// explanations (TTL_CONSUMER).
+func (p *Publisher) withholdsSubscriptions() bool { return p.channels.HasManyLinks() }
 
 // SubscriptionOpened advertises a bridge's subscription.
 func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	x := &p.demand
-	a := x.add(&x.subs, s.Info.Destination, &advertised{sub: s, withheld: p.isHub()})
+	a := x.add(&x.subs, s.Info.Destination, &advertised{sub: s, withheld: p.withholdsSubscriptions()})
 	x.bySub[s.Info.ID] = a
 	p.dests.NoteAdvertised(s.Info.Destination)
 	p.routeChanged(s.Info, s.RemoteDemand)

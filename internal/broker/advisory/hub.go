@@ -135,12 +135,10 @@ func (p *Publisher) onRole(l *channels.Link, role string) (valid bool) {
 	return true
 }
 
-// becomeHub starts to filter once there are many peers. Those of earlier runs count, so that the
-// first spokes to return after a restart are treated like the others. Virtual consumers are derived
-// from single consumers, and rule it out.
+// becomeHub starts to filter once there are many peers. Virtual consumers are derived from single
+// consumers, and rule it out.
 func (p *Publisher) becomeHub() {
-	if p.hub.on || !p.cfg.Enabled || p.cfg.VirtualDemand ||
-		max(len(p.role.peers), p.peers.Count()) <= p.cfg.HubLinks {
+	if p.hub.on || !p.cfg.Enabled || p.cfg.VirtualDemand || !p.channels.SummarizesRoutes() {
 		return
 	}
 	p.hub.on = true

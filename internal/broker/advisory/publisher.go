@@ -34,9 +34,6 @@ type Config struct {
 	VirtualDemand      bool // useVirtualDestSubs
 	DemandOnCreation   bool // useVirtualDestSubsOnCreation
 	Guarded            bool // the broker enforces authorization
-	// HubLinks is the number of peers, and of routes to one destination, above which the broker
-	// filters and summarizes routes for its spokes.
-	HubLinks int
 }
 
 // Deps are the parts of the core that a Publisher uses.
@@ -72,7 +69,7 @@ func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
 		subs: newSubscribers(), demand: newDemand(),
-		role: spokeRole{peers: map[message.BrokerID]int{}, waiting: map[string][]*dest.Destination{}},
+		role: spokeRole{waiting: map[string][]*dest.Destination{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
 			apart: map[memberKey]bool{}}}}
@@ -107,7 +104,7 @@ func (p *Publisher) Publish(name string, data message.Command, props ...message.
 // audience narrows the subscribers that get an advisory. The zero value is all of them.
 type audience struct {
 	hopwireOnly bool // only Hopwire peers
-	notOneHop   bool // no peer whose consumerTTL is 1; see isHub
+	notOneHop   bool // no peer whose consumerTTL is 1; see withholdsSubscriptions
 	spokesOnly  bool // only the filtered spokes
 	visible     visibility
 

@@ -119,7 +119,7 @@ func (p *Publisher) replay(emit emitter, r reader) {
 	}
 	if r.hopwire && slices.ContainsFunc(r.topics, mayAdvertiseDurables) {
 		p.emitOffline(emit, func(s *dest.Durable) bool {
-			return (!r.oneHop || !p.isHub()) &&
+			return (!r.oneHop || !p.withholdsSubscriptions()) &&
 				(r.spoke == nil || !p.hub.coversKey(memberKey{durable: s.Key}))
 		})
 	}
@@ -165,7 +165,7 @@ func (p *Publisher) emitClients(emit emitter, topics []message.Destination) {
 // emitSubscriptions advertises the bridges' subscriptions whose advisories may be on one of the
 // topics. It leaves out those whose end would not be advertised to a one-hop peer; see isHub.
 func (p *Publisher) emitSubscriptions(emit emitter, topics []message.Destination, oneHop bool) {
-	if oneHop && p.isHub() {
+	if oneHop && p.withholdsSubscriptions() {
 		return
 	}
 	for _, a := range p.demand.subs.Overlapping(topics...) {

@@ -48,15 +48,10 @@ const routeWait = 2 * time.Second
 
 // spokeRole is what this broker reports to its peers about itself.
 type spokeRole struct {
-	peers map[message.BrokerID]int // the number of links with each, in either direction
-	relay bool                     // see countLink
-	// name is that of the peer, while there is only one. hadOthers records a second name beside it.
-	name      string
-	hadOthers bool
-	askedBy   []*channels.Link
-	created   []*dest.Destination            // queues that are not reported yet
-	waiting   map[string][]*dest.Destination // for their routes, by the number of a syncCommand
-	syncs     int
+	askedBy []*channels.Link
+	created []*dest.Destination            // queues that are not reported yet
+	waiting map[string][]*dest.Destination // for their routes, by the number of a syncCommand
+	syncs   int
 }
 
 func (p *Publisher) listenAsSpoke() {
@@ -78,21 +73,11 @@ func (p *Publisher) countBridge(c *conn.Conn, by int) {
 	}
 }
 
-// countLink records that a link has started or ended, and reports a change of the role. A broker
-// that has had two peers at once stays a relay, because routes through the second may need a
-// detour. Two ids with one name do not count for long: they are a peer and its replacement.
+// countLink records that a link has started or ended, and reports a change of the role.
 func (p *Publisher) countLink(peer message.BrokerID, name string, by int) {
-	r := &p.role
-	if len(r.peers) == 0 {
-		r.name = name
-	}
-	r.hadOthers = r.hadOthers || name != r.name
-	r.peers[peer] += by
-	if r.peers[peer] <= 0 {
-		delete(r.peers, peer)
-	}
-	if relay := len(r.peers) > 1 || r.hadOthers; relay != r.relay {
-		r.relay = relay
+	relayed := p.channels.RelaysRoutes()
+	p.channels.CountBridge(peer, name, by)
+	if p.channels.RelaysRoutes() != relayed {
 		for _, l := range p.channels.All() {
 			p.sendRole(l)
 		}
@@ -100,11 +85,12 @@ func (p *Publisher) countLink(peer message.BrokerID, name string, by int) {
 }
 
 func (p *Publisher) sendRole(l *channels.Link) {
+	isForAbsentPeer := func(s *dest.Durable) bool {
+		return s.Metadata.Routed && s.Metadata.PeerName != l.PeerName
+	}
 	switch {
 	case !l.Terms.Routed:
-	case p.role.relay, slices.ContainsFunc(p.dests.NetworkDurables(), func(s *dest.Durable) bool {
-		return s.Metadata.Routed && s.Metadata.PeerName != l.PeerName // a peer that is away
-	}):
+	case p.channels.RelaysRoutes(), slices.ContainsFunc(p.dests.NetworkDurables(), isForAbsentPeer):
 		l.Send(roleCommand, roleRelay)
 	case p.cfg.Guarded:
 		l.Send(roleCommand, roleGuarded)

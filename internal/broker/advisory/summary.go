@@ -149,7 +149,7 @@ func (p *Publisher) join(k memberKey, info *message.ConsumerInfo, demand network
 	x.members[k], h.members[k] = m, m
 	x.peers[m.peer]++
 	switch {
-	case x.info == nil && len(x.members) > p.cfg.HubLinks && len(x.peers) > 1:
+	case x.info == nil && len(x.members) > p.channels.HubLinks() && len(x.peers) > 1:
 		p.activate(x, demand.Prefetch)
 	case x.info != nil && h.apart[k]:
 		p.withdraw(info, p.toSpokes(key.dest))

@@ -1,5 +1,6 @@
 // Package channels lets the parts of the core exchange commands with the same parts of neighbouring
-// Hopwire brokers. It owns the list of links that have network.DeviceLevel.
+// Hopwire brokers. It owns the list of links that have network.DeviceLevel, and the rules by which
+// a broker acts as a hub or as a spoke ([Neighbours]).
 //
 // A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
 // Commands go in both directions, also on a one-way bridge. They arrive in order, and are lost only
@@ -7,10 +8,12 @@
 package channels
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -35,40 +38,49 @@ func (l *Link) Send(kind, body string) {
 // Handler handles a peer's command, and reports whether it is valid.
 type Handler func(from *Link, body string) (valid bool)
 
-// Table has the open links of one broker. The zero value is ready to use.
+// Table has the open links of one broker.
 type Table struct {
+	Neighbours
 	Opened, Closed core.Listeners[*Link]
+
+	peerGroups bool
+	all        []*Link
+	byChannel  map[*network.Channel]*Link
+	handlers   map[string]Handler
+}
+
+// Config configures a Table.
+type Config struct {
 	// PeerGroups means that only the users of those groups may connect as peers.
 	PeerGroups bool
+	// HubLinks is the result of Neighbours.HubLinks. Default network.HubLinks.
+	HubLinks int
+}
 
-	all       []*Link
-	byChannel map[*network.Channel]*Link
-	byPeer    map[message.BrokerID]int // the number of links
-	handlers  map[string]Handler
+// New creates a table without links.
+func New(directory *peers.Directory, c Config) *Table {
+	return &Table{
+		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
+			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{}},
+		peerGroups: c.PeerGroups,
+		byChannel:  map[*network.Channel]*Link{},
+		handlers:   map[string]Handler{},
+	}
 }
 
 // Handle registers the handler of a kind of command. kind is one word.
 func (t *Table) Handle(kind string, h Handler) {
-	if t.handlers == nil {
-		t.handlers = map[string]Handler{}
-	}
 	t.handlers[kind] = h
 }
 
 // All returns the open links, oldest first. Later changes do not affect the result.
 func (t *Table) All() []*Link { return slices.Clip(t.all) }
 
-// Has reports whether there is a link to a peer.
-func (t *Table) Has(peer message.BrokerID) bool { return t.byPeer[peer] > 0 }
-
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
-	if t.byChannel == nil {
-		t.byChannel, t.byPeer = map[*network.Channel]*Link{}, map[message.BrokerID]int{}
-	}
-	t.byPeer[c.Peer]++
+	t.countChannel(c, 1)
 	all := []string{">"}
-	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.PeerGroups ||
+	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.peerGroups ||
 		rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)}
 	t.all, t.byChannel[c] = append(t.all, l), l
 	t.Opened.Notify(l)
@@ -83,9 +95,7 @@ func (t *Table) Close(c *network.Channel) {
 	i := slices.Index(t.all, l)
 	t.all = slices.Concat(t.all[:i], t.all[i+1:])
 	delete(t.byChannel, c)
-	if t.byPeer[c.Peer]--; t.byPeer[c.Peer] == 0 {
-		delete(t.byPeer, c.Peer)
-	}
+	t.countChannel(c, -1)
 	t.Closed.Notify(l)
 }
 

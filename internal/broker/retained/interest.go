@@ -6,14 +6,13 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
 const (
-	// hubLinger is how long a broker stays a hub after it has lost its second peer.
-	hubLinger = time.Hour
 	// Await gives up on a peer that is silent for maxSilence, and on any after maxWait.
 	maxSilence = 2 * time.Second
 	maxWait    = 5 * time.Second
@@ -80,30 +79,12 @@ func (t *Table) sweepInterests() bool {
 }
 
 // LinkChanged must be called when a link of one of this broker's bridges starts or stops.
-func (t *Table) LinkChanged(network.Event) { t.updateRole() }
+func (t *Table) LinkChanged(network.Event) { t.updateRole(nil) }
 
-// hasSeveralPeers counts ActiveMQ and older brokers too, which are served from this broker's
-// topics.
-func (t *Table) hasSeveralPeers() bool {
-	if len(t.links) == 0 {
-		return false
-	}
-	first, bridges := t.links[0].Peer, t.Peers.Links()
-	for i := range bridges {
-		if bridges[i].Peer.ID != first {
-			return true
-		}
-	}
-	return slices.ContainsFunc(t.links, func(l *link) bool { return l.Peer != first })
-}
-
-// updateRole decides whether this broker is a hub, and informs the peers of a change.
-func (t *Table) updateRole() {
-	now := t.Runtime.Mono()
-	if t.hasSeveralPeers() {
-		t.hubUntil = now + hubLinger
-	}
-	hub := now < t.hubUntil
+// updateRole decides whether this broker is a hub, and informs the peers of a change. closing is a
+// link that has just closed, or nil.
+func (t *Table) updateRole(closing *channels.Link) {
+	hub := t.Channels.StoresAllRetained(t.Runtime.Mono(), closing)
 	if hub == t.hub {
 		return
 	}

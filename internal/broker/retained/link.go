@@ -79,7 +79,7 @@ func (t *Table) linkOpened(c *channels.Link) {
 	t.links, t.byChannel[c] = append(t.links, l), l
 	t.joinNetwork()
 	wasHub := t.hub
-	t.updateRole()
+	t.updateRole(nil)
 	if t.hub == wasHub {
 		l.introduce()
 	}
@@ -87,7 +87,7 @@ func (t *Table) linkOpened(c *channels.Link) {
 
 func (t *Table) linkClosed(c *channels.Link) {
 	l := t.byChannel[c]
-	t.updateRole() // while it counts, so that a hub lingers from now on
+	t.updateRole(c) // while it counts, so that a hub lingers from now on
 	delete(t.byChannel, c)
 	lists.Remove(&t.links, l)
 	lists.Remove(&t.hubLinks, l)

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// hubPeers is the number of peers above which a broker is a hub, until it stops.
-	hubPeers = 16
 	// maxListed limits the client ids of one neighbour. Beyond it, the neighbour gets all claims.
 	maxListed = 2_000_000
 	// resyncDelay collects the requests to claim all sessions again.
@@ -65,9 +63,10 @@ func (n *neighbour) isChild() bool { return !n.getsAll() }
 // Network is one broker's view of the other brokers that may hold sessions.
 type Network struct {
 	rt       *core.Runtime
+	channels *channels.Table
 	sessions Sessions
 	joined   bool
-	isHub    bool
+	isHub    bool // channels.Neighbours.ListsClientIDs has been true
 
 	links   []*neighbour
 	flooded []*neighbour // those of links that get all claims
@@ -87,7 +86,7 @@ type Network struct {
 
 // New creates a network without neighbours. SetSessions must be called before a link opens.
 func New(rt *core.Runtime, links *channels.Table) *Network {
-	w := &Network{rt: rt, byLink: map[*channels.Link]*neighbour{},
+	w := &Network{rt: rt, channels: links, byLink: map[*channels.Link]*neighbour{},
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
 		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{}}
 	links.Opened.Add(w.opened)
@@ -120,7 +119,7 @@ func (w *Network) opened(l *channels.Link) {
 		w.setRole(n, hub)
 		return
 	}
-	w.isHub = len(w.byPeer) > hubPeers
+	w.isHub = w.channels.ListsClientIDs(len(w.byPeer))
 	w.chooseRoles()
 	if n.ours == listed {
 		w.announce(w.sessions.ClientIDs(), n)

@@ -66,11 +66,7 @@ func (t *Table) listenToLinks() {
 
 // notePeer tells the first peer when the broker gets a second one.
 func (t *Table) notePeer(id message.BrokerID) {
-	if t.firstPeer == "" {
-		t.firstPeer = id
-	}
-	if id != t.firstPeer && !t.several {
-		t.several = true
+	if t.Channels.NoteGroupPeer(id) {
 		t.sendToFeeders(kindHello, roleOther)
 	}
 }
@@ -93,11 +89,11 @@ func (t *Table) linkOpened(c *channels.Link) {
 	}
 	t.notePeer(c.Peer)
 	t.links[c] = &link{Link: c}
-	t.linksTo[c.Peer]++
 	if !c.Forwards {
 		return
 	}
-	if t.several {
+	needsAll := t.Channels.NeedsAllGroups()
+	if needsAll {
 		c.Send(kindHello, roleOther)
 	} else {
 		c.Send(kindHello, roleSpoke)
@@ -105,7 +101,7 @@ func (t *Table) linkOpened(c *channels.Link) {
 	// Only an answer shows that a group has ended while the link was down.
 	fromPeer := func(o *offer) bool { return o.PeerName == c.PeerName }
 	for _, g := range t.groups {
-		if g.sub != nil && validName(g.name) && (!t.several || slices.ContainsFunc(g.offers, fromPeer)) {
+		if g.sub != nil && validName(g.name) && (!needsAll || slices.ContainsFunc(g.offers, fromPeer)) {
 			c.Send(kindAsk, g.name)
 		}
 	}
@@ -117,9 +113,7 @@ func (t *Table) linkClosed(c *channels.Link) {
 		return
 	}
 	delete(t.links, c)
-	t.linksTo[c.Peer]--
-	if t.linksTo[c.Peer] == 0 {
-		delete(t.linksTo, c.Peer)
+	if !t.Channels.HasDynamic(c.Peer) {
 		delete(t.spokes, c.Peer)
 	}
 	lists.Remove(&t.askAll, l)

@@ -38,20 +38,16 @@ type Table struct {
 	groups  []*group // in creation order
 	created uint64
 
-	links     map[*channels.Link]*link
-	linksTo   map[message.BrokerID]int // counts the links by peer
-	askAll    []*link                  // those whose peers have asked for every group, oldest first
-	firstPeer message.BrokerID
-	several   bool                      // the broker has had more than one peer, so it is no spoke
-	spokes    map[message.BrokerID]bool // the peers that are spokes
+	links  map[*channels.Link]*link
+	askAll []*link                   // those whose peers have asked for every group, oldest first
+	spokes map[message.BrokerID]bool // the peers that are spokes
 }
 
 // New creates an empty table. Call it before the advisories listen to the consumers, so that a peer
 // hears of a new group before it has demand for the group's topic.
 func New(d Deps, advisorySupport bool) *Table {
 	t := &Table{Deps: d, advertises: advisorySupport, byName: map[string]*group{},
-		links: map[*channels.Link]*link{}, linksTo: map[message.BrokerID]int{},
-		spokes: map[message.BrokerID]bool{}}
+		links: map[*channels.Link]*link{}, spokes: map[message.BrokerID]bool{}}
 	d.Consumers.Events.Opened.Add(t.memberConnected)
 	d.Consumers.Events.Closed.Add(t.memberDisconnected)
 	d.Dests.Events.Unsubscribed.Add(t.subscriptionRemoved)
@@ -159,7 +155,7 @@ func (g *group) topic() message.Destination { return g.sub.Dest.Name }
 
 func (g *group) adopt(s *dest.Durable) {
 	g.sub = s
-	if !g.t.several {
+	if !g.t.Channels.NeedsAllGroups() {
 		g.askAgain()
 	}
 }
@@ -226,7 +222,7 @@ func (g *group) release() {
 	g.updateLenders()
 	g.setRemote(false)
 	g.sub, g.members = nil, members{}
-	if !g.t.several {
+	if !g.t.Channels.NeedsAllGroups() {
 		g.t.sendToFeeders(kindForget, g.name)
 	}
 }
