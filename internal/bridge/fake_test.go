@@ -157,7 +157,11 @@ func (h *fakeLocal) Describe(id message.ConsumerID, b network.RemoteDemand) {
 	h.subs[id].RemoteDemand = b
 }
 
-func (h *fakeLocal) Control(network.Peer, string, func(string)) bool { return false }
+func (*fakeLocal) Capacity(network.Peer, network.CapacityQuery, func(network.CapacityReport)) {}
+
+func (*fakeLocal) MaySkip(network.Peer, []string) network.SkipVerdict { return network.SkipNo }
+
+func (*fakeLocal) OnCapacity(message.BrokerID, network.CapacityReport) {}
 
 func (h *fakeLocal) BestRouteOnly(message.Destination) bool { return false }
 

@@ -200,23 +200,17 @@ func (s *session) duplex(info *message.BrokerInfo) {
 	s.acceptor = a
 }
 
-// receive routes an inbound command. On a duplex connection, responses, messages and advisories go
-// to the acceptor. Everything else is handled as from a client.
+// receive routes an inbound command. On a duplex connection, responses, messages, advisories and
+// control commands go to the acceptor. Everything else is handled as from a client.
 func (s *session) receive(cmd message.Command) {
 	if s.acceptor != nil {
 		switch c := cmd.(type) {
-		case *message.Response, *message.BrokerSubscriptionInfo, *message.Message:
+		case *message.Response, *message.BrokerSubscriptionInfo, *message.Message,
+			*message.ControlCommand:
 			s.acceptor.Receive(c)
 			return
 		case *message.KeepAliveInfo:
 			if !c.ResponseRequired {
-				s.acceptor.Receive(c)
-				return
-			}
-		case *message.ControlCommand:
-			t, err := network.ParseControl(c.Command)
-			if err == nil && t.Kind != network.Ask || network.IsLevel3(c.Command) ||
-				network.IsLevel4(c.Command) {
 				s.acceptor.Receive(c)
 				return
 			}

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
@@ -34,24 +33,5 @@ func (d *demandSub) widenWindow(n int) {
 	d.window = n
 	if wasFull {
 		s.group.env.Soon(func() { s.group.local.Ready(d.id) })
-	}
-}
-
-// onLevel3 handles a command of protocol level 3, and reports whether text is one.
-func (s *Session) onLevel3(text string) bool {
-	if s.hello.HopwireLevel < network.BalanceLevel || !network.IsLevel3(text) {
-		return false
-	}
-	if a, ok := network.ParseSkipAnswer(text); ok {
-		s.onSkipAnswer(a)
-	} else if !s.group.local.Control(s.peerIdentity(), text, s.sendText) {
-		s.reportInvalid("the peer sent the invalid control command %.60q", text)
-	}
-	return true
-}
-
-func (s *Session) sendText(text string) {
-	if s.phase != Ended {
-		s.send(&message.ControlCommand{Command: text})
 	}
 }

@@ -39,28 +39,6 @@ func (s *Session) closeChannel() {
 	}
 }
 
-// onLevel4 passes on a command of protocol level 4, and reports whether text is one.
-func (s *Session) onLevel4(text string) bool {
-	if s.hello.HopwireLevel < network.DeviceLevel || !network.IsLevel4(text) {
-		return false
-	}
-	if !s.group.local.ChannelCommand(s.channel, text) {
-		s.reportInvalid("the peer sent the invalid control command %.60q", text)
-	}
-	return true
-}
-
-// onSurvey passes on a survey command, and reports whether text is one.
-func (s *Session) onSurvey(text string) bool {
-	if s.hello.HopwireLevel < network.SurveyLevel || !network.IsSurvey(text) {
-		return false
-	}
-	if receive := s.group.onSurvey; receive != nil {
-		receive(s.channel, text)
-	}
-	return true
-}
-
 // Channels returns the links to Hopwire peers, oldest first.
 func (g *Group) Channels() (out []*network.Channel) {
 	for _, s := range g.sessions {

@@ -75,7 +75,7 @@ func SkewText(aheadMs int64) string {
 func (c *peerClock) request(s *Session, now time.Duration) {
 	if s.hello.hasClock() && !c.outstanding && now >= c.next {
 		c.outstanding, c.asked, c.next = true, now, now+clockEvery
-		if s.group.isHub() && !s.table.Routed { // routes need a fresh round-trip time
+		if s.group.hasManyLinks() && !s.table.Routed { // routes need a fresh round-trip time
 			c.next = now + hubClockEvery
 		}
 		s.sendText(network.TimeRequest)
@@ -84,16 +84,12 @@ func (c *peerClock) request(s *Session, now time.Duration) {
 
 func (h *Hello) hasClock() bool { return h.HopwireLevel > 0 && h.Clock != 0 }
 
-// onControl handles a time request or reply, and reports whether text was one.
-func (c *peerClock) onControl(s *Session, text string) bool {
-	if text == network.TimeRequest {
-		s.sendText(network.TimeReply(s.group.env.Wall()))
-		return true
+// onReply takes the time that the peer has read.
+func (c *peerClock) onReply(s *Session, wall int64) {
+	if !c.outstanding {
+		return
 	}
-	wall, replied := network.ParseTimeReply(text)
-	if replied && c.outstanding {
-		c.outstanding, c.trips = false, [2]time.Duration{s.group.env.Mono() - c.asked, c.trips[0]}
-		c.sample(s, wall, c.asked)
-	}
-	return replied
+	c.outstanding = false
+	c.trips = [2]time.Duration{s.group.env.Mono() - c.asked, c.trips[0]}
+	c.sample(s, wall, c.asked)
 }

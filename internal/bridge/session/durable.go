@@ -44,7 +44,6 @@ type sessionDurables struct {
 	remembered map[network.DurableKey][]*demandSub // by the subscribers that placeholders represent
 	closed     []*demandSub                        // may include reopened and removed ones
 	handovers  handovers
-	carried    map[int32]func(error) // by command id; see carrier
 	advertised advertisedRoutes
 	synced     bool                  // an ActiveMQ peer has listed its subscribers
 	replayed   []message.Destination // advisory topics that a Hopwire peer has replayed completely

@@ -2,7 +2,6 @@ package session
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -129,7 +128,8 @@ func (s *Session) onHandoverRefused(d *demandSub, x *message.Throwable) {
 // local broker starts itself, and which may pass through it.
 type carrier struct{ *Session }
 
-// maxCarried limits the unanswered messages of a carrier, which those of a peer could fill.
+// maxCarried is the number of unanswered requests at which Carry refuses, because a peer's
+// messages could fill the memory.
 const maxCarried = 1 << 18
 
 // Refuses implements network.Carrier.
@@ -139,43 +139,24 @@ func (s carrier) Refuses(m *message.Message) message.Reason {
 
 // Carry implements network.Carrier.
 func (s carrier) Carry(m *message.Message, done func(error)) {
-	if s.stopping || len(s.durables.carried) >= maxCarried {
+	if s.stopping || len(s.requests) >= maxCarried {
 		s.fail(done)
 		return
 	}
-	if s.durables.carried == nil {
-		s.durables.carried = map[int32]func(error){}
-	}
-	m = s.outgoing(network.Delivery{Message: m, Redelivery: m.RedeliveryCounter})
-	m.ResponseRequired = true
-	s.durables.carried[s.send(m)] = done
+	s.sendRequest(m, m.RedeliveryCounter, request{
+		answered: func(refusal *message.Throwable) {
+			if refusal != nil {
+				done(refusal)
+			} else {
+				done(nil)
+			}
+		},
+		abandoned: func() { s.fail(done) },
+	})
 }
 
 func (s carrier) fail(done func(error)) {
 	s.group.env.Soon(func() {
 		done(message.Errorf(message.Unavailable, "the bridge to %s is down or busy", s.peer.Name))
 	})
-}
-
-// onResponse reports whether a response is to a message of Carry, and passes it on if so.
-func (s carrier) onResponse(r *message.Response) bool {
-	done := s.durables.carried[r.Correlation]
-	delete(s.durables.carried, r.Correlation)
-	switch {
-	case done == nil:
-		return false
-	case r.Exception != nil:
-		done(r.Exception)
-	default:
-		s.counters.forwarded++
-		done(nil)
-	}
-	return true
-}
-
-func (s carrier) abandon() {
-	for _, id := range slices.Sorted(maps.Keys(s.durables.carried)) {
-		s.fail(s.durables.carried[id])
-	}
-	s.durables.carried = nil
 }

@@ -78,7 +78,7 @@ func (d *demandSub) askToSkipAfter(wait time.Duration) {
 	if k := &d.skipping; !k.busy && len(k.held) > 0 {
 		k.busy = true
 		id := d.id
-		d.session.after(wait, func() {
+		d.session.group.env.After(wait, func() {
 			if d.id == id && d.State.Subscribed() {
 				d.askToSkip()
 			}

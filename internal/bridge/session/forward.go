@@ -114,7 +114,7 @@ func (s *Session) onResponse(r *message.Response) {
 	}
 	p, ok := s.pending[r.Correlation]
 	if !ok {
-		if !s.onLoanResponse(r) && !(carrier{s}).onResponse(r) {
+		if !s.onRequestAnswered(r) {
 			s.onUnexpectedResponse(r)
 		}
 		return

@@ -72,8 +72,8 @@ func (g *Group) Find(match func(*Session) bool) *Session {
 // RouteCount returns the number of routes, including those in hold-down.
 func (g *Group) RouteCount() int { return len(g.routes) }
 
-// isHub reports whether there are so many sessions that their periodic work adds up.
-func (g *Group) isHub() bool { return len(g.sessions) > network.HubLinks }
+// hasManyLinks reports whether there are so many sessions that their periodic work adds up.
+func (g *Group) hasManyLinks() bool { return len(g.sessions) > network.HubLinks }
 
 // FindTo is Find among the sessions with one peer.
 func (g *Group) FindTo(peer message.BrokerID, match func(*Session) bool) *Session {

@@ -123,7 +123,7 @@ func (s *Session) onPage(page []network.InDoubtEntry) {
 	case len(page) == 0:
 		s.resolve()
 	case s.siblingIsQuerying():
-		s.after(siblingRetry, s.resolve)
+		s.group.env.After(siblingRetry, s.resolve)
 	default:
 		a.after, a.total = page[len(page)-1].Ref, a.total+len(page)
 		a.page = s.releaseUnreadable(page)
@@ -160,38 +160,13 @@ func (s *Session) siblingIsQuerying() bool {
 	})
 }
 
-// onControl handles the text of a ControlCommand.
-func (s *Session) onControl(text string) {
-	if s.hello.HopwireLevel == 0 || !network.IsControl(text) {
-		s.ignore(message.NotTarget)
-		return
-	}
-	if s.onSurvey(text) || s.onLevel3(text) || s.onLevel4(text) || s.clock.onControl(s, text) {
-		return
-	}
-	t, err := network.ParseControl(text)
-	if err != nil {
-		s.Fail(message.Protocol, "%w", err)
-		return
-	}
-	switch t.Kind {
-	case network.Ask:
-		from := network.Asker{Peer: s.peer.ID, User: s.hello.As.User, Ours: !s.accepted}
-		t.Answer(func(done func([]bool, bool)) { s.group.local.Known(from, t.Links, t.Keys, done) },
-			s.after, func() bool { return s.phase != Ended }, s.sendText)
-	case network.Known:
-		s.confirmLogin()
-		s.onKnown(t)
-	case network.Later: // the peer is alive, but cannot answer yet
-		s.confirmLogin()
-		if s.phase == Resolving && s.resolution.awaits(t) {
-			s.group.outages.Responded(s.peer.ID)
-			s.setDeadline(queryTimeout, noAnswer)
-		}
+// onLater handles the peer's notice that it is alive, but cannot answer yet.
+func (s *Session) onLater(t network.Control) {
+	if s.phase == Resolving && s.resolution.awaits(t) {
+		s.group.outages.Responded(s.peer.ID)
+		s.setDeadline(queryTimeout, noAnswer)
 	}
 }
-
-func (s *Session) after(d time.Duration, f func()) { s.group.env.After(d, f) }
 
 // onKnown handles the peer's answer to a query.
 func (s *Session) onKnown(t network.Control) {

@@ -49,9 +49,11 @@ type Local interface {
 	// have received an unknown message before this broker was killed.
 	Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
 		done func(known []bool, seen bool))
-	// Control handles a peer's network.CapacityQuery or network.SkipQuery, which it answers through
-	// reply, or its network.CapacityReport. It reports whether text is valid.
-	Control(from network.Peer, text string, reply func(text string)) (valid bool)
+	// Capacity and MaySkip answer a peer's queries, and OnCapacity takes its answer to one of the
+	// broker's own.
+	Capacity(from network.Peer, q network.CapacityQuery, done func(network.CapacityReport))
+	MaySkip(from network.Peer, topics []string) network.SkipVerdict
+	OnCapacity(from message.BrokerID, r network.CapacityReport)
 	// OpenChannel and CloseChannel report the start and the end of a link of network.DeviceLevel.
 	// ChannelCommand handles a command of that level, and reports whether it is valid.
 	OpenChannel(c *network.Channel)

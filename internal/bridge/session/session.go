@@ -94,8 +94,8 @@ type Session struct {
 	degraded   string // why demand may be invisible; "" if advisories work
 
 	// Forwarding.
-	pending      map[int32]pending // by command id
-	loans        loans
+	pending      map[int32]pending                    // by command id
+	requests     map[int32]request                    // by command id
 	lastPath     struct{ in, out []message.BrokerID } // of the last forward, for reuse
 	lastResponse time.Duration                        // or the first send after an idle period
 	suspended    suspensions
@@ -132,7 +132,7 @@ func New(g *Group, c Config) *Session {
 		onPhase: c.OnPhase, onEnd: c.OnEnd, duplex: o.Duplex, principal: o.As,
 		self: g.local.Info(), began: g.env.Mono(),
 		pending: map[int32]pending{}, suspended: suspensions{}, unsendable: unsendable{},
-		skipQueries: map[uint64]*demandSub{}, loans: loans{}}
+		skipQueries: map[uint64]*demandSub{}, requests: map[int32]request{}}
 	c.Link.OnRoom(s.resumeAll)
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
@@ -445,7 +445,7 @@ func (s *Session) send(c message.Command) int32 {
 // for each of them.
 func (s *Session) scheduleTick() {
 	g, wait := s.group, tick
-	if g.isHub() {
+	if g.hasManyLinks() {
 		wait += tick/2 - (g.env.Mono()+tick/2)%tick
 	}
 	s.ticker = g.env.After(wait, s.onTick)
@@ -531,7 +531,7 @@ func (s *Session) End(err error) {
 		d.withdraw()
 	}
 	s.durables.handovers.closeAll()
-	carrier{s}.abandon()
+	s.abandonRequests()
 	if inDoubt || s.resolution.begun {
 		s.group.outages.LinkEnded(s, inDoubt)
 	}

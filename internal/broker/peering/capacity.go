@@ -68,30 +68,33 @@ func refusedReport(q network.CapacityQuery) network.CapacityReport {
 	return network.CapacityReport{ID: q.ID, Room: blindRoom}
 }
 
-// onCapacity handles a query or a report, and reports whether text is a valid one.
-func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text string,
-	reply func(text string)) (valid bool) {
-	if r, ok := network.ParseCapacityReport(text); ok {
-		if sent, ok := p.queries.sent[r.ID]; ok && sent.peer == peer {
-			delete(p.queries.sent, r.ID)
-			sent.timeout.Stop()
-			sent.done(r, true)
-		}
-		return true
+// OnCapacity implements bridge.Local.
+func (p *Peering) OnCapacity(from message.BrokerID, r network.CapacityReport) {
+	if sent, ok := p.queries.sent[r.ID]; ok && sent.peer == from {
+		delete(p.queries.sent, r.ID)
+		sent.timeout.Stop()
+		sent.done(r, true)
 	}
-	q, ok := network.ParseCapacityQuery(text)
-	if !ok {
-		return false
-	}
+}
+
+// Capacity implements bridge.Local.
+func (p *Peering) Capacity(from network.Peer, q network.CapacityQuery,
+	done func(network.CapacityReport)) {
+	p.capacity(p.ingress.BridgeRights(from.As, from.ID), q, done)
+}
+
+// capacity answers the query of a peer that has these rights.
+func (p *Peering) capacity(rights *access.Rights, q network.CapacityQuery,
+	done func(network.CapacityReport)) {
 	name := message.Destination{Kind: message.Queue, Name: q.Queue}
 	d := p.dests.Find(name)
 	if !rights.Has(access.Write, name) {
-		reply(refusedReport(q).Encode())
-		return true
+		done(refusedReport(q))
+		return
 	}
 	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil {
-		reply(network.CapacityReport{ID: q.ID, Room: blindRoom}.Encode())
-		return true
+		done(network.CapacityReport{Room: blindRoom})
+		return
 	}
 	p.queries.open++
 	// A peer's first messages wait outside the queue, until its dedup records are loaded.
@@ -99,11 +102,9 @@ func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text 
 	p.waitFor(settled, settleSteps, func() {
 		p.answer(d, q, func(r network.CapacityReport) {
 			p.queries.open--
-			r.ID = q.ID
-			reply(r.Encode())
+			done(r)
 		})
 	})
-	return true
 }
 
 // settled reports whether a queue has dispatched all it can, and has sent the messages that are

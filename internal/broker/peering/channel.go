@@ -24,26 +24,6 @@ func (b *Inbound) closeChannel() {
 	}
 }
 
-// onLevel4 handles a valid command of protocol level 4, and reports whether text is one. The first
-// has the terms of the peer's connector, with which the channel opens.
-func (b *Inbound) onLevel4(text string) bool {
-	if b.conn.Remote.HopwireLevel < network.DeviceLevel || !network.IsLevel4(text) {
-		return false
-	}
-	if b.channel == nil {
-		return true
-	}
-	if b.channel.Terms.Connector != "" {
-		return b.p.channels.Receive(b.channel, text)
-	}
-	terms, ok := network.ParseLinkTerms(text)
-	if ok && terms.Connector != "" {
-		b.channel.Terms = terms
-		b.p.channels.Open(b.channel, b.conn.Rights)
-	}
-	return ok
-}
-
 // OpenChannel implements bridge.Local.
 func (p *Peering) OpenChannel(c *network.Channel) {
 	p.channels.Open(c, p.ingress.BridgeRights(c.As, c.Peer))
@@ -55,17 +35,6 @@ func (p *Peering) CloseChannel(c *network.Channel) { p.channels.Close(c) }
 // ChannelCommand implements bridge.Local.
 func (p *Peering) ChannelCommand(c *network.Channel, text string) (valid bool) {
 	return p.channels.Receive(c, text)
-}
-
-// onSurvey passes on a survey command, and reports whether text is one.
-func (b *Inbound) onSurvey(text string) bool {
-	if b.conn.Remote.HopwireLevel < network.SurveyLevel || !network.IsSurvey(text) {
-		return false
-	}
-	if receive := b.p.cfg.OnSurvey; receive != nil && b.channel != nil {
-		receive(b.channel, text)
-	}
-	return true
 }
 
 // Channels returns the one-way bridges of Hopwire peers to this broker, oldest first.

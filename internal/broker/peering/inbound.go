@@ -141,47 +141,6 @@ func (b *Inbound) syncDurables() {
 	b.subscribers = nil
 }
 
-// Control answers a Hopwire peer's control command: a request for the time, or a question about
-// in-doubt messages or capacity. It passes on those of surveys.
-func (b *Inbound) Control(cmd *message.ControlCommand) {
-	p, c := b.p, b.conn
-	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) ||
-		b.onLevel3(cmd.Command) || b.onLevel4(cmd.Command) {
-		return
-	}
-	if cmd.Command == network.TimeRequest {
-		b.sendControl(network.TimeReply(p.rt.Wall()))
-		return
-	}
-	t, err := network.ParseControl(cmd.Command)
-	if err != nil {
-		p.rt.Emit(event.Event{Kind: event.PeerWarning, Of: string(c.Peer.ID),
-			Text: c.Peer.Name + ": " + err.Error()})
-		return
-	}
-	if t.Kind == network.Ask {
-		from := network.Asker{Peer: c.Peer.ID, User: c.Principal.User}
-		t.Answer(func(done func([]bool, bool)) { p.Known(from, t.Links, t.Keys, done) },
-			func(d time.Duration, f func()) { p.rt.After(d, f) }, func() bool { return c.Opened },
-			b.sendControl)
-	}
-}
-
-func (b *Inbound) sendControl(text string) {
-	b.conn.Out.Send(&message.ControlCommand{Command: text})
-}
-
-// onLevel3 handles a valid command of protocol level 3, and reports whether text is one.
-func (b *Inbound) onLevel3(text string) bool {
-	c := b.conn
-	return c.Remote.HopwireLevel >= network.BalanceLevel && network.IsLevel3(text) &&
-		b.p.onLevel3(c.Peer.ID, c.Rights, text, func(answer string) {
-			if c.Opened {
-				b.sendControl(answer)
-			}
-		})
-}
-
 // Limits of the list of peers' bridges that were lost.
 const (
 	MaxLostBridges = 300

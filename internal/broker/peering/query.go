@@ -7,20 +7,9 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// Control implements bridge.Local.
-func (p *Peering) Control(from network.Peer, text string, reply func(text string)) (valid bool) {
-	return p.onLevel3(from.ID, p.ingress.BridgeRights(from.As, from.ID), text, reply)
-}
-
-// onLevel3 handles a control message of network.BalanceLevel: a skip query, a capacity query or a
-// capacity report. It reports whether text is valid.
-func (p *Peering) onLevel3(peer message.BrokerID, rights *access.Rights, text string,
-	reply func(text string)) (valid bool) {
-	if q, ok := network.ParseSkipQuery(text); ok {
-		reply(network.SkipAnswer{ID: q.ID, Verdict: p.maySkip(peer, rights, q.Topics)}.Encode())
-		return true
-	}
-	return p.onCapacity(peer, rights, text, reply)
+// MaySkip implements bridge.Local.
+func (p *Peering) MaySkip(from network.Peer, topics []string) network.SkipVerdict {
+	return p.maySkip(from.ID, p.ingress.BridgeRights(from.As, from.ID), topics)
 }
 
 // maySkip decides whether a peer may drop the messages that no advertised selector matches. A peer

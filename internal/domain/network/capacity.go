@@ -96,10 +96,6 @@ func (r CapacityReport) Encode() string {
 	return text
 }
 
-// IsLevel3 reports whether the text of a ControlCommand is meant as a CapacityQuery, a SkipQuery or
-// an answer to one.
-func IsLevel3(text string) bool { return strings.HasPrefix(text, level3Prefix) }
-
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 	_, err := fmt.Sscanf(text, queryFormat, &q.ID, &q.Hops, &q.Broker, &q.Queue)
@@ -122,7 +118,7 @@ func clampRoom(n int) int { return min(max(n, -MaxRoom), MaxRoom) }
 // Balancer is an optional interface of a Sink, for subscriptions with RemoteDemand.Prefetch.
 type Balancer interface {
 	// SendCapacityQuery sends a query to the peer, behind the messages delivered so far. The report
-	// comes back through bridge.Local.Control, unless the link ends first.
+	// comes back through bridge.Local.OnCapacity, unless the link ends first.
 	SendCapacityQuery(q CapacityQuery)
 	// OpenWindow ends the slow start of the subscription's window. During slow start, the subscription
 	// would lose its round-robin turns to other consumers.

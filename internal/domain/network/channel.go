@@ -1,8 +1,6 @@
 package network
 
 import (
-	"strings"
-
 	"hopwire/internal/domain/message"
 )
 
@@ -12,9 +10,6 @@ const SurveyLevel = 2
 // SurveyPrefix begins the text of the ControlCommands of a survey. The core passes them on without
 // reading further; package manage/survey defines the rest.
 const SurveyPrefix = controlPrefix + "2 "
-
-// IsSurvey reports whether the text of a ControlCommand belongs to a survey.
-func IsSurvey(text string) bool { return strings.HasPrefix(text, SurveyPrefix) }
 
 // Channel is a link to a Hopwire peer as surveys and package broker/channels use it. It works in
 // both directions, also on a one-way bridge.

@@ -29,27 +29,6 @@ const (
 // LaterEvery is the interval between Later commands.
 const LaterEvery = 10 * time.Second
 
-// Answer answers the Ask c through send. lookUp passes the result to its argument, now or later.
-// Until then, and while the link is open, Later is sent every LaterEvery.
-func (c Control) Answer(lookUp func(done func(known []bool, seen bool)),
-	after func(time.Duration, func()), open func() bool, send func(text string)) {
-	answered := false
-	lookUp(func(known []bool, seen bool) {
-		answered = true
-		send(Control{Kind: Known, ID: c.ID, Known: known, Seen: seen && c.Seen}.Encode())
-	})
-	var later func()
-	later = func() {
-		if !answered && open() {
-			send(Control{Kind: Later, ID: c.ID}.Encode())
-			after(LaterEvery, later)
-		}
-	}
-	if !answered && c.Seen { // a peer that asks for Seen also understands Later
-		after(LaterEvery, later)
-	}
-}
-
 var controlWords = [...]string{Ask: "ask", Known: "known", Later: "later"}
 
 // Control is a command of the protocol that Hopwire brokers speak in addition to OpenWire. It is
@@ -156,10 +135,6 @@ func (c Control) Encode() string {
 	}
 	return b.String()
 }
-
-// IsControl reports whether the text of a ControlCommand belongs to any version of the Hopwire
-// protocol.
-func IsControl(text string) bool { return strings.HasPrefix(text, controlPrefix) }
 
 // ParseControl decodes the text of a ControlCommand. Errors have kind message.Protocol.
 func ParseControl(text string) (Control, error) {

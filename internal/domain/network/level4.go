@@ -17,9 +17,6 @@ const (
 	termsKind    = "terms"
 )
 
-// IsLevel4 reports whether the text of a ControlCommand belongs to DeviceLevel.
-func IsLevel4(text string) bool { return strings.HasPrefix(text, level4Prefix) }
-
 // Level4 returns the text of a ControlCommand of DeviceLevel. kind is one word.
 func Level4(kind, body string) string { return level4Prefix + kind + " " + body }
 
