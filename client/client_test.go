@@ -48,7 +48,7 @@ func TestWithoutFailoverALostConnectionIsFinal(t *testing.T) {
 	k, _ := p.consume(s)
 	err := during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
 		expect[*openwire.Message](p)
-		p.conn.Close()
+		p.Socket.Close()
 	})
 	if !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("send gives %v", err)
@@ -63,7 +63,7 @@ func TestASilentBrokerIsGivenUp(t *testing.T) {
 	b := newScript(t)
 	const quick = "?wireFormat.maxInactivityDuration=90&wireFormat.maxInactivityDurationInitalDelay=1"
 	c, p := b.dialed(b.uri() + quick)
-	x, err := p.next() // the client itself is not silent
+	x, err := p.Read() // the client itself is not silent
 	if _, alive := x.(*openwire.KeepAliveInfo); !alive {
 		t.Fatalf("the client sent %T, %v", x, err)
 	}
@@ -80,8 +80,8 @@ func TestASilentBrokerIsGivenUp(t *testing.T) {
 func TestAKeepAliveThatAsksIsAnswered(t *testing.T) {
 	b := newScript(t)
 	_, p := b.dialed(b.uri() + "?wireFormat.maxInactivityDuration=0")
-	p.write(&openwire.KeepAliveInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true}})
-	x, err := p.next()
+	p.Send(&openwire.KeepAliveInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true}})
+	x, err := p.Read()
 	if alive, is := x.(*openwire.KeepAliveInfo); !is || alive.ResponseRequired {
 		t.Fatalf("the answer is %+v, %v", x, err)
 	}
@@ -91,7 +91,7 @@ func TestAConnectionErrorIsReportedAndTheConnectionGoesOn(t *testing.T) {
 	b := newScript(t)
 	reported := make(chan error, 1)
 	c, p := b.dialed(b.uri(), WithErrorHandler(func(err error) { reported <- err }))
-	p.write(&openwire.ConnectionError{Exception: &openwire.Throwable{
+	p.Send(&openwire.ConnectionError{Exception: &openwire.Throwable{
 		Class: "javax.jms.JMSException", Message: "Unmatched acknowledge",
 	}})
 	var refused *BrokerError
@@ -107,13 +107,13 @@ func TestABrokerMayCloseOrResizeAConsumer(t *testing.T) {
 	s := session(t, c, ClientAck)
 	expect[*openwire.SessionInfo](p)
 	k, info := p.consume(s)
-	p.write(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Prefetch: 2})
+	p.Send(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Prefetch: 2})
 	p.deliver(info, 1)
 	texts(t, k, 1)
 	if got := p.ack(); got != "0 1-1 1" {
 		t.Fatalf("half of a prefetch of 2 gives %s", got)
 	}
-	p.write(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
+	p.Send(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
 	if _, err := k.Receive(bound(t)); !errors.Is(err, ErrClosed) {
 		t.Fatalf("receive gives %v", err)
 	}

@@ -36,7 +36,7 @@ func handling(t *testing.T, h func(*Conn, *Session) error) (*Conn, *Session, *pe
 		id = info.ConsumerID
 		p.answer(info)
 	}))
-	p.write(&openwire.MessageDispatch{ConsumerID: id, Destination: Queue("q"),
+	p.Send(&openwire.MessageDispatch{ConsumerID: id, Destination: Queue("q"),
 		Message: &openwire.Message{
 			Type:        openwire.TypeTextMessage,
 			Destination: Queue("q"),
@@ -91,7 +91,7 @@ func TestCloseKeepsItsBoundWhileAHandlerRuns(t *testing.T) {
 	close(release)
 	must.OK(t, <-result)
 	must.OK(t, c.Close(bound(t)))
-	p.conn.Close()
+	p.Socket.Close()
 }
 
 func TestTheErrorAndStateHandlersMayClose(t *testing.T) {
@@ -111,7 +111,7 @@ func TestTheErrorAndStateHandlersMayClose(t *testing.T) {
 			return err
 		}, func() { p = b.accept(); p.welcome(false) }))
 		ready <- *c
-		p.conn.Close() // the connection fails, which both hear of
+		p.Socket.Close() // the connection fails, which both hear of
 		select {
 		case err := <-result:
 			must.OK(t, err)
@@ -171,7 +171,7 @@ func TestABrowserEndsWithItsLinkAndNoOtherConsumer(t *testing.T) {
 		for _, k := range consumers {
 			holds(k, 1)
 		}
-		p.conn.Close()
+		p.Socket.Close()
 		interrupted(c)
 		for _, x := range browsers {
 			if _, err := x.Next(bound(t)); !errors.Is(err, ErrInterrupted) {
@@ -226,7 +226,7 @@ func TestABrowserThatIsInterruptedAtItsStartIsNotMade(t *testing.T) {
 	expect[*openwire.SessionInfo](p)
 	err := during(t, func() error { _, err := s.Browser(bound(t), Queue("Q")); return err }, func() {
 		expect[*openwire.ConsumerInfo](p)
-		p.conn.Close()
+		p.Socket.Close()
 		p = b.accept()
 		p.welcome(true)
 		expect[*openwire.SessionInfo](p)
@@ -262,7 +262,7 @@ func TestAClosedProducersMessagesAreNotResent(t *testing.T) {
 	s, q := p.produce(c, AutoAck)
 	err := during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
 		expect[*openwire.Message](p)
-		p.conn.Close()
+		p.Socket.Close()
 		interrupted(c)
 		must.OK(t, q.Close(bound(t)))
 		p = b.accept()
@@ -317,7 +317,7 @@ func TestTheEndOfAConnectionIsWrittenOnceAndLast(t *testing.T) {
 	c.mu.Unlock()
 	p.answer(end)
 	expect[*openwire.ShutdownInfo](p)
-	p.conn.Close()
+	p.Socket.Close()
 	must.OK(t, errors.Join(<-closed, <-closed))
 }
 
@@ -368,12 +368,12 @@ func (b *strict) serve() {
 			need(x, x.ConsumerID)
 		case *openwire.MessagePull:
 			need(x, x.ConsumerID)
-			b.write(&openwire.MessageDispatch{ConsumerID: x.ConsumerID})
+			b.Send(&openwire.MessageDispatch{ConsumerID: x.ConsumerID})
 		case *openwire.RemoveInfo:
 			need(x, x.ObjectID)
 			delete(b.there, key(x.ObjectID))
 		case *openwire.ShutdownInfo:
-			b.conn.Close()
+			b.Socket.Close()
 			return
 		default:
 			need(x, nil)
@@ -488,7 +488,7 @@ func TestNoTransactionOutlivesItsSession(t *testing.T) {
 	first := expect[*openwire.Message](p)
 	err := during(t, func() error { return s.Close(bound(t)) }, func() {
 		back := expect[*openwire.TransactionInfo](p)
-		p.write(&openwire.ExceptionResponse{CorrelationID: back.CommandID, // it is gone, which is meant
+		p.Send(&openwire.ExceptionResponse{CorrelationID: back.CommandID, // it is gone, which is meant
 			Exception: &openwire.Throwable{Class: "javax.jms.JMSException", Message: "not started"}})
 		for begun := false; !begun; { // the producer waits for its confirmation
 			c.mu.Lock()

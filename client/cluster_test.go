@@ -10,7 +10,7 @@ import (
 func TestN241AClientGoesWhereItsBrokerSendsIt(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.failover(""))
-	p.write(&openwire.ConnectionControl{ReconnectTo: b.uri()})
+	p.Send(&openwire.ConnectionControl{ReconnectTo: b.uri()})
 	p.goodbye()
 	p = b.accept()
 	if info := p.welcome(true); *info.ConnectionID != *c.id {
@@ -25,7 +25,7 @@ func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
 	_, q := p.produce(c, AutoAck)
 	must.OK(t, during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
 		sent := expect[*openwire.Message](p)
-		p.write(&openwire.ConnectionControl{RebalanceConnection: true,
+		p.Send(&openwire.ConnectionControl{RebalanceConnection: true,
 			ConnectedBrokers: "ssl://h:1,?," + b.uri() + "?x=y," + a.uri()})
 		p.answer(sent)
 	}))
@@ -36,7 +36,7 @@ func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
 func TestTheSameBrokersInAnotherOrderCauseNoMove(t *testing.T) {
 	a := newScript(t)
 	c, p := a.dialed(a.failover(""))
-	p.write(&openwire.ConnectionControl{ConnectedBrokers: a.uri() + ",tcp://h:1"},
+	p.Send(&openwire.ConnectionControl{ConnectedBrokers: a.uri() + ",tcp://h:1"},
 		&openwire.ConnectionControl{ConnectedBrokers: "tcp://h:1," + a.uri(), RebalanceConnection: true})
 	p.produce(c, AutoAck)
 }
@@ -44,7 +44,7 @@ func TestTheSameBrokersInAnotherOrderCauseNoMove(t *testing.T) {
 func TestAClientMayIgnoreItsBrokersWishes(t *testing.T) {
 	a := newScript(t)
 	c, p := a.dialed(a.failover("&updateURIsSupported=false&reconnectSupported=false"))
-	p.write(&openwire.ConnectionControl{RebalanceConnection: true, ConnectedBrokers: "tcp://h:1",
+	p.Send(&openwire.ConnectionControl{RebalanceConnection: true, ConnectedBrokers: "tcp://h:1",
 		ReconnectTo: "tcp://h:1"})
 	p.produce(c, AutoAck)
 	p.produce(c, AutoAck)

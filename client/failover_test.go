@@ -32,7 +32,7 @@ func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {
 	var sent *openwire.Message
 	err := during(t, func() error { return plain.Send(bound(t), NewText("x")) }, func() {
 		sent = expect[*openwire.Message](p)
-		p.conn.Close() // the confirmation is lost
+		p.Socket.Close() // the confirmation is lost
 		p = b.accept()
 		p.welcome(true)
 		if x := expect[*openwire.DestinationInfo](p); x.CommandID != temp.CommandID {
@@ -77,10 +77,10 @@ func TestHalfAFrameIsALostConnection(t *testing.T) {
 		ConsumerID: info.ConsumerID, Destination: Queue("Q"), Message: &openwire.Message{},
 	}
 	m.Message.SetText("torn")
-	frame := p.frame(m)
-	_, err := p.conn.Write(frame[:len(frame)/2])
+	frame := p.Encode(m)
+	_, err := p.Socket.Write(frame[:len(frame)/2])
 	must.OK(t, err)
-	p.conn.Close()
+	p.Socket.Close()
 	p = b.accept()
 	p.welcome(true)
 	expect[*openwire.SessionInfo](p)
@@ -103,7 +103,7 @@ func TestACommitWithoutAnswerIsInDoubtAndNotRepeated(t *testing.T) {
 	expect[*openwire.Message](p)
 	err := during(t, func() error { return s.Commit(bound(t)) }, func() {
 		expect[*openwire.TransactionInfo](p)
-		p.conn.Close()
+		p.Socket.Close()
 	})
 	if !errors.Is(err, ErrInDoubt) {
 		t.Fatalf("commit gives %v", err)
@@ -132,7 +132,7 @@ func failedOver(t *testing.T, mode AckMode) (
 	for range 2 {
 		got = append(got, must.Get(k.Receive(bound(t)))(t))
 	}
-	p.conn.Close()
+	p.Socket.Close()
 	p = b.accept()
 	p.welcome(true)
 	expect[*openwire.SessionInfo](p)
@@ -220,7 +220,7 @@ func TestAPullIsAskedForAgain(t *testing.T) {
 	k, _ := p.consume(s, WithPrefetchSize(0))
 	err := during(t, func() error { _, err := k.Receive(bound(t)); return err }, func() {
 		first := expect[*openwire.MessagePull](p)
-		p.conn.Close()
+		p.Socket.Close()
 		p = b.accept()
 		p.welcome(true)
 		expect[*openwire.SessionInfo](p)
@@ -240,7 +240,7 @@ func TestReconnectingEndsAfterMaxReconnectAttempts(t *testing.T) {
 		WithErrorHandler(func(err error) { failed <- err }))
 	s := session(t, c, AutoAck)
 	b.l.Close()
-	p.conn.Close()
+	p.Socket.Close()
 	select {
 	case <-c.Done():
 	case <-bound(t).Done():
@@ -276,7 +276,7 @@ func TestSendsWaitForAConnectionNoLongerThanTheTimeout(t *testing.T) {
 	c, p := b.dialed(b.failover("&timeout=50"))
 	_, q := p.produce(c, AutoAck)
 	b.l.Close()
-	p.conn.Close()
+	p.Socket.Close()
 	waitDown(t, c)
 	if err := q.Send(bound(t), NewText("x")); !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("send gives %v", err)
@@ -302,7 +302,7 @@ func TestCloseWorksWhileThereIsNoConnection(t *testing.T) {
 	s, _ := p.produce(c, AutoAck)
 	p.consume(s)
 	b.l.Close()
-	p.conn.Close()
+	p.Socket.Close()
 	waitDown(t, c)
 	must.OK(t, c.Close(bound(t)))
 }
@@ -317,7 +317,7 @@ func TestABrowserDoesNotOutliveItsConnection(t *testing.T) {
 		browser, err = s.Browser(bound(t), Queue("Q"))
 		return err
 	}, func() { p.answer(expect[*openwire.ConsumerInfo](p)) }))
-	p.conn.Close()
+	p.Socket.Close()
 	p = b.accept()
 	p.welcome(true)
 	if _, err := browser.Next(bound(t)); !errors.Is(err, ErrInterrupted) {
@@ -335,7 +335,7 @@ func TestALostConnectionIsNotTheEndOfAQueue(t *testing.T) {
 		browser, err = s.Browser(bound(t), Queue("Q"))
 		return err
 	}, func() { p.answer(expect[*openwire.ConsumerInfo](p)) }))
-	p.conn.Close()
+	p.Socket.Close()
 	if _, err := browser.Next(bound(t)); !errors.Is(err, ErrUnavailable) || errors.Is(err, io.EOF) {
 		t.Fatalf("next gives %v, which is io.EOF: %t", err, errors.Is(err, io.EOF))
 	}
@@ -355,9 +355,9 @@ func TestAsyncSendsAreConfirmedAcrossAFailover(t *testing.T) {
 	for range 3 {
 		ids = append(ids, expect[*openwire.Message](p).CommandID)
 	}
-	p.write(&openwire.Response{CorrelationID: ids[1]})
+	p.Send(&openwire.Response{CorrelationID: ids[1]})
 	waitPending(t, c, 2)
-	p.conn.Close()
+	p.Socket.Close()
 	p = b.accept()
 	p.welcome(true)
 	expect[*openwire.SessionInfo](p)
@@ -407,7 +407,7 @@ func TestAPartialCommitsAcknowledgementsHold(t *testing.T) {
 		for {
 			x, is := p.read().(*openwire.TransactionInfo)
 			if is && x.Type == openwire.TransactionCommitOnePhase {
-				p.write(&openwire.ExceptionResponse{CorrelationID: x.CommandID,
+				p.Send(&openwire.ExceptionResponse{CorrelationID: x.CommandID,
 					Exception: &openwire.Throwable{Class: "javax.jms.JMSException",
 						Message: "TX:c:1 is committed in part: 1 message could not be read"}})
 				return

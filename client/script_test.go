@@ -10,6 +10,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/test/must"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -36,7 +37,7 @@ func (s *script) failover(options string) string {
 // peer is the broker's end of a connection.
 type peer struct {
 	t testing.TB
-	*link
+	*openwireraw.Conn
 }
 
 // accept takes the next connection and exchanges hellos.
@@ -47,40 +48,13 @@ func (s *script) accept(change ...func(*openwire.HelloOptions)) *peer {
 	must.OK(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
 	must.OK(s.t, conn.SetDeadline(time.Now().Add(wait.Timeout)))
-	options := openwire.DefaultHelloOptions()
-	for _, f := range change {
-		f(&options)
-	}
-	hello, err := openwire.NewHello(openwire.MaxVersion, options)
-	must.OK(s.t, err)
-	out, err := hello.AppendFrame(nil)
-	must.OK(s.t, err)
-	_, err = conn.Write(out)
-	must.OK(s.t, err)
-	p := &peer{s.t, &link{conn: conn}}
-	p.frames = openwire.NewFrameReader(conn)
-	batch, err := p.frames.ReadBatch()
-	must.OK(s.t, err)
-	theirs, err := openwire.DecodeHello(batch[0])
-	must.OK(s.t, err)
-	p.batch = batch[1:]
-	format, err := openwire.Negotiate(hello, theirs)
-	must.OK(s.t, err)
-	p.frames.SetLimit(0)
-	p.enc, p.dec = openwire.NewEncoder(format), openwire.NewDecoder(format)
-	return p
+	return &peer{s.t, openwireraw.Greet(s.t, conn, openwireraw.Hello(change...))}
 }
 
 // read returns the next command that is not a KeepAliveInfo.
 func (p *peer) read() openwire.Command {
 	p.t.Helper()
-	for {
-		x, err := p.next()
-		must.OK(p.t, err)
-		if _, alive := x.(*openwire.KeepAliveInfo); !alive {
-			return x.(openwire.Command)
-		}
-	}
+	return must.Get(p.Next())(p.t).(openwire.Command)
 }
 
 // expect reads a command that must be of a type.
@@ -94,26 +68,10 @@ func expect[T openwire.Command](p *peer) T {
 	return x
 }
 
-// frame encodes a command.
-func (p *peer) frame(cmd openwire.Command) []byte {
-	p.t.Helper()
-	out, err := p.enc.Append(nil, cmd)
-	must.OK(p.t, err)
-	return out
-}
-
-func (p *peer) write(cmds ...openwire.Command) {
-	p.t.Helper()
-	for _, cmd := range cmds {
-		_, err := p.conn.Write(p.frame(cmd))
-		must.OK(p.t, err)
-	}
-}
-
 // answer confirms a command.
 func (p *peer) answer(cmd openwire.Command) {
 	p.t.Helper()
-	p.write(&openwire.Response{CorrelationID: cmd.Base().CommandID})
+	p.Send(&openwire.Response{CorrelationID: cmd.Base().CommandID})
 }
 
 // welcome accepts a connection and confirms its ConnectionInfo. After a failover, a
@@ -129,7 +87,7 @@ func (p *peer) welcome(again bool) *openwire.ConnectionInfo {
 	if info.FailoverReconnect != again {
 		p.t.Errorf("failoverReconnect is %t, want %t", info.FailoverReconnect, again)
 	}
-	p.write(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: "b"}, BrokerName: "script"})
+	p.Send(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: "b"}, BrokerName: "script"})
 	p.answer(info)
 	return info
 }
@@ -145,7 +103,7 @@ func (p *peer) goodbye() (removed []openwire.DataStructure) {
 				p.answer(x)
 			}
 		case *openwire.ShutdownInfo:
-			p.conn.Close()
+			p.Socket.Close()
 			return removed
 		case *openwire.MessageAck:
 		default:
@@ -166,7 +124,7 @@ func (p *peer) deliver(to *openwire.ConsumerInfo, sequences ...int64) {
 		m.MessageID = &openwire.MessageId{
 			ProducerID: m.ProducerID, ProducerSequenceID: n, BrokerSequenceID: n,
 		}
-		p.write(&openwire.MessageDispatch{
+		p.Send(&openwire.MessageDispatch{
 			ConsumerID: to.ConsumerID, Destination: to.Destination, Message: m,
 		})
 	}

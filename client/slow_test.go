@@ -27,7 +27,7 @@ func TestASlowConsumerIsClosedAtTheBroker(t *testing.T) {
 			p.ack()
 			p.ack()
 		}
-		p.write(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
+		p.Send(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
 		if mode == DupsOKAck {
 			if got := p.ack(); got != "2 1-2 2" {
 				t.Errorf("%v: what the program has is acknowledged by %s", mode, got)
@@ -51,7 +51,7 @@ func TestASlowHandlersEndIsReportedToTheErrorHandler(t *testing.T) {
 	s := session(t, c, DupsOKAck)
 	expect[*openwire.SessionInfo](p)
 	_, info, goOn := p.busy(s)
-	p.write(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
+	p.Send(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
 	if r := expect[*openwire.RemoveInfo](p); r.LastDeliveredSequenceID != 1 {
 		t.Errorf("the client sent %+v", r)
 	}
@@ -81,7 +81,7 @@ func TestATransactionOfASlowConsumerRollsBack(t *testing.T) {
 			expect[*openwire.TransactionInfo](p)
 			expect[*openwire.Message](p)
 		}
-		p.write(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
+		p.Send(&openwire.ConsumerControl{ConsumerID: info.ConsumerID, Close: true})
 		if r := expect[*openwire.RemoveInfo](p); r.LastDeliveredSequenceID != 2 {
 			t.Errorf("the client sent %+v", r)
 		}

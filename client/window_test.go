@@ -47,7 +47,7 @@ func TestASendThatFailedLeavesTheWindowAsItWas(t *testing.T) {
 	s := newScript(t)
 	c, p := s.dialed(s.failover(""))
 	made := p.windowed(c)
-	p.conn.Close()
+	p.Socket.Close()
 	interrupted(c)
 	for range 3 {
 		if err := made.Send(over(t), NewText("x")); !errors.Is(err, context.Canceled) {
@@ -75,7 +75,7 @@ func TestAnErrorHandlerMayCloseWhatWaitsForConfirmations(t *testing.T) {
 	told := make(chan struct{})
 	must.OK(t, made.SendAsync(bound(t), NewText("x"), func(error) { close(told) }))
 	m := expect[*openwire.Message](p)
-	p.write(&openwire.ConnectionError{Exception: &openwire.Throwable{Class: "c", Message: "m"}},
+	p.Send(&openwire.ConnectionError{Exception: &openwire.Throwable{Class: "c", Message: "m"}},
 		&openwire.Response{CorrelationID: m.CommandID})
 	p.goodbye()
 	must.OK(t, <-closed)

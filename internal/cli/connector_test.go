@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"hopwire"
+	"hopwire/test/inproc"
+	"hopwire/test/must"
 	"hopwire/test/need"
 )
 
@@ -16,14 +18,8 @@ func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
 		s, err := hopwire.Parse(name, `<broker xmlns="http://activemq.apache.org/schema/core"
 			persistent="false" brokerName="`+name+`"/>`,
 			hopwire.Options{AllowNewConnectors: name == "open", Log: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := s.Start(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = b.Wait() })
+		must.OK(t, err)
+		inproc.Run(t, s)
 	}
 	file := filepath.Join(t.TempDir(), "nc.xml")
 	text := `<networkConnector name="nc" uri="dns://localhost:1" autoStart="false"/>`

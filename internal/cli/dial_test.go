@@ -1,35 +1,19 @@
 package cli
 
 import (
-	"log/slog"
 	"net"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
-	"hopwire"
+	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/wait"
 )
 
 // shared is a command's output that a test can read while the command runs.
-type shared struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (s *shared) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.Write(p)
-}
-
-func (s *shared) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.String()
-}
+type shared struct{ wait.Output }
 
 // until waits for output that matches a pattern.
 func (s *shared) until(t *testing.T, pattern string) {
@@ -47,26 +31,11 @@ func TestWaitingForABrokerIsReported(t *testing.T) {
 	}
 	at := free.Addr().String()
 	free.Close()
-	start := func() *hopwire.Broker {
+	start := func() *server.Broker {
 		text := `<broker xmlns="http://activemq.apache.org/schema/core" persistent="false">
 			<transportConnectors><transportConnector name="a" uri="tcp://` + at + `"/>
 			</transportConnectors></broker>`
-		s, err := hopwire.Parse(filepath.Join(t.TempDir(), "a.xml"), text,
-			hopwire.Options{NoControl: true, Log: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := s.Start(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
-	}
-	stop := func(b *hopwire.Broker) {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
+		return inproc.Start(t, text, server.Options{})
 	}
 	url := "failover:(tcp://" + at + ")?maxReconnectDelay=50"
 	const waiting = `^hopwire: waiting for the broker; last error: `
@@ -93,12 +62,12 @@ func TestWaitingForABrokerIsReported(t *testing.T) {
 	for _, e := range errs {
 		e.until(t, refused+`\n`+connected)
 	}
-	stop(b)
+	inproc.Stop(t, b)
 	errs[2].until(t, connected+`\n`+waiting)
 	b = start()
 	errs[2].until(t, connected+`\n`+waiting+`[^\n]*\n`+connected)
 	expect(t, exitDone, `^producer-1: sent 1 message to queue://Q in[^\n]*\n$`, "producer",
 		"--brokerUrl", url, "--messageCount", "1", "Q")
 	all.Wait()
-	stop(b)
+	inproc.Stop(t, b)
 }

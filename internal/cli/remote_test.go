@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +10,8 @@ import (
 
 	"hopwire"
 	"hopwire/test/certs"
+	"hopwire/test/inproc"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -28,15 +29,9 @@ func remoteBrokerWith(t *testing.T, o hopwire.HTTPOptions, connectors string,
 	o.Address = "127.0.0.1:0"
 	setup, err := hopwire.Parse("far.xml", `<broker brokerName="far" persistent="false"
 		schedulerSupport="true">`+connectors+`</broker>`, hopwire.Options{HTTP: o, NoControl: true,
-		AllowNewConnectors: true, Log: slog.New(slog.NewTextHandler(log, nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := setup.Start(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Wait() }) // the test's context stops it
+		AllowNewConnectors: true, Log: inproc.Log(log)})
+	must.OK(t, err)
+	b := inproc.Run(t, setup)
 	return b, b.HTTPURLs()[0], log
 }
 

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 // rig is a dialer under synctest's fake clock, whose connections are pipes.
@@ -119,11 +120,7 @@ func (r *rig) swallow() {
 // greet sends the peer's handshake and keeps reading.
 func (r *rig) greet() {
 	r.t.Helper()
-	hello, err := openwire.NewHello(12, openwire.DefaultHelloOptions())
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	frame, _ := hello.AppendFrame(nil)
+	frame := openwireraw.HelloFrame()
 	r.swallow()
 	if _, err := r.far.Write(frame); err != nil {
 		r.t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 // flaky is a proxy in front of a broker that breaks the first connections.
@@ -59,14 +60,7 @@ func pass(c net.Conn, target string, ended <-chan struct{}) {
 	<-done
 }
 
-func sayHello(c net.Conn) {
-	hello, err := openwire.NewHello(12, openwire.DefaultHelloOptions())
-	if err != nil {
-		return
-	}
-	frame, _ := hello.AppendFrame(nil)
-	_, _ = c.Write(frame)
-}
+func sayHello(c net.Conn) { _, _ = c.Write(openwireraw.HelloFrame()) }
 
 // Wherever the peer abandons the handshake, the bridge retries until it succeeds.
 func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/wait"
+	"hopwire/test/must"
 )
 
 // file writes a configuration with a broker of these attributes and content.
@@ -69,19 +69,14 @@ func run(t *testing.T, attributes, content string, o Options) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
-	b, err := s.Start(ctx)
-	if err != nil {
-		cancel()
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-		cancel()
-	})
+	return startUntilCleanup(t, s)
+}
+
+// startUntilCleanup is inproc.Run, which imports this package.
+func startUntilCleanup(t *testing.T, s *Setup) *Broker {
+	t.Helper()
+	b := must.Get(s.Start(context.Background()))(t)
+	t.Cleanup(func() { end(t, b) })
 	return b
 }
 

@@ -43,16 +43,6 @@ func withJetty(t *testing.T, attributes, port, users string, o Options) (*Setup,
 	return s, log
 }
 
-func startUntilCleanup(t *testing.T, s *Setup) *Broker {
-	t.Helper()
-	b, err := s.Start(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Wait() }) // the test's context stops it
-	return b
-}
-
 // fetch returns the status and body of a GET, or the error.
 func fetch(url string) string { return fetchTLS(url, nil) }
 

@@ -35,12 +35,7 @@ func startLinked(t *testing.T, name, content string, o Options) linked {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := s.Start(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { end(t, b) })
-	return linked{controlSubject{b}, t}
+	return linked{controlSubject{startUntilCleanup(t, s)}, t}
 }
 
 func (m linked) url() string { return m.listeners[0].address() }

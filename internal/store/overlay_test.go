@@ -65,7 +65,8 @@ func placed(seq store.Seq, size int, expiration int64) store.Op {
 		Content:     make([]byte, size), Expiration: expiration}}
 }
 
-func must(err error) {
+// succeeds is the callback of an operation that cannot fail.
+func succeeds(err error) {
 	if err != nil {
 		panic(err)
 	}
@@ -131,8 +132,8 @@ func TestAnOverlayReadsBothInOneOrder(t *testing.T) {
 		for i, w := range where {
 			ops[w] = append(ops[w], placed(store.Seq(i+1), rapid.IntRange(0, 3000).Draw(t, "size"), 0))
 		}
-		p.Commit(batchOf(ops[1]...), must)
-		p.Temp().Commit(batchOf(ops[2]...), must)
+		p.Commit(batchOf(ops[1]...), succeeds)
+		p.Temp().Commit(batchOf(ops[2]...), succeeds)
 		unread := [3][last + 2]bool{}
 		for range rapid.IntRange(0, 3).Draw(t, "damages") {
 			from := rapid.IntRange(1, last).Draw(t, "from")
@@ -171,8 +172,8 @@ func TestAnOverlayFindsExpiredMessagesInBoth(t *testing.T) {
 			w := rapid.IntRange(0, 1).Draw(t, "where")
 			ops[w] = append(ops[w], placed(store.Seq(i+1), 1, rapid.Int64Range(1, 10).Draw(t, "time")))
 		}
-		p.Commit(batchOf(ops[0]...), must)
-		p.Temp().Commit(batchOf(ops[1]...), must)
+		p.Commit(batchOf(ops[0]...), succeeds)
+		p.Temp().Commit(batchOf(ops[1]...), succeeds)
 		limit := rapid.IntRange(1, 9).Draw(t, "limit")
 		var after *store.ExpiredRef
 		seen := map[store.Seq]bool{}
@@ -180,7 +181,7 @@ func TestAnOverlayFindsExpiredMessagesInBoth(t *testing.T) {
 			var refs []store.ExpiredRef
 			p.Expired(after, 100, limit, func(got []store.ExpiredRef, err error) {
 				refs = got
-				must(err)
+				succeeds(err)
 			})
 			for _, r := range refs {
 				if seen[r.Seq] || after != nil && r.Expiration < after.Expiration {
@@ -203,27 +204,27 @@ func TestAnEmptyTempStoreIsNotRead(t *testing.T) {
 	p := newPair()
 	read := func(want int) {
 		t.Helper()
-		p.Page(store.PageRequest{Dest: 1, To: 100}, func(_ []store.Stored, err error) { must(err) })
-		p.Page(store.PageRequest{Dest: 2, To: 100}, func(_ []store.Stored, err error) { must(err) })
-		p.Expired(nil, 100, 10, func(_ []store.ExpiredRef, err error) { must(err) })
+		p.Page(store.PageRequest{Dest: 1, To: 100}, func(_ []store.Stored, err error) { succeeds(err) })
+		p.Page(store.PageRequest{Dest: 2, To: 100}, func(_ []store.Stored, err error) { succeeds(err) })
+		p.Expired(nil, 100, 10, func(_ []store.ExpiredRef, err error) { succeeds(err) })
 		if p.spooled.reads != want || p.stored.reads%3 != 0 {
 			t.Errorf("the spool is read %d times, want %d; the store %d", p.spooled.reads, want,
 				p.stored.reads)
 		}
 	}
-	p.Commit(batchOf(placed(1, 1, 0)), must)
+	p.Commit(batchOf(placed(1, 1, 0)), succeeds)
 	read(0)
-	p.Temp().Commit(batchOf(placed(2, 1, 0)), must)
+	p.Temp().Commit(batchOf(placed(2, 1, 0)), succeeds)
 	read(2)
-	p.Temp().Commit(&store.Batch{Ops: []store.Op{{Kind: store.DropDestination, Dest: 1}}}, must)
+	p.Temp().Commit(&store.Batch{Ops: []store.Op{{Kind: store.DropDestination, Dest: 1}}}, succeeds)
 	read(2)
 }
 
 func TestAnErrorOfEitherFailsTheRead(t *testing.T) {
 	for i := range 2 {
 		p := newPair()
-		p.Commit(batchOf(placed(1, 1, 0)), must)
-		p.Temp().Commit(batchOf(placed(2, 1, 5)), must)
+		p.Commit(batchOf(placed(1, 1, 0)), succeeds)
+		p.Temp().Commit(batchOf(placed(2, 1, 5)), succeeds)
 		[]*atOnce{p.stored, p.spooled}[i].err = errors.New("it cannot be read")
 		p.Page(store.PageRequest{Dest: 1, To: 100}, func(page []store.Stored, err error) {
 			if err == nil || page != nil {

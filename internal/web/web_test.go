@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -17,6 +16,7 @@ import (
 	"hopwire/internal/server"
 	"hopwire/internal/web/api"
 	"hopwire/test/certs"
+	"hopwire/test/inproc"
 	"hopwire/test/wait"
 )
 
@@ -34,12 +34,8 @@ func start(t *testing.T, o server.HTTPOptions) *site {
 	t.Helper()
 	log := new(wait.Output)
 	o.Address = "127.0.0.1:0"
-	b, err := server.Embed(t.Context(), "b", server.Options{HTTP: o,
-		Log: slog.New(slog.NewTextHandler(log, nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Wait() }) // the test's context stops it
+	b := inproc.Start(t, `<broker brokerName="b" persistent="false"/>`,
+		server.Options{HTTP: o, Log: inproc.Log(log)})
 	return &site{b, t, strings.TrimSuffix(b.HTTPURLs()[0], "/"), log}
 }
 

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"hopwire/test/bench/load"
+	"hopwire/test/child"
 	"hopwire/test/interop/broker"
 	"hopwire/test/must"
 	"hopwire/test/need"
@@ -153,13 +153,9 @@ func (l *lab) rabbitNode(cmd *exec.Cmd, config, node, names string) {
 
 // spawn starts a process that is killed when the test ends or this process exits.
 func (l *lab) spawn(cmd *exec.Cmd) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must.OK(l.t, cmd.Start())
-	l.pids = append(l.pids, cmd.Process.Pid)
-	l.t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited already
-		_ = cmd.Wait()
-	})
+	p := child.Start(l.t, cmd)
+	l.pids = append(l.pids, p.PID())
+	l.t.Cleanup(p.Kill)
 }
 
 // rival is a running broker. Each rival is one column of the table.

@@ -27,7 +27,7 @@ func TestABacklogIsReopenedAtOnceAndDrainedInLittleMemory(t *testing.T) {
 	defer cancel()
 	p := newProcess(t, setup{})
 	o := load.Options{ProducerAddr: p.addr(), ConsumerAddr: p.addr(), Dest: "queue://backlog",
-		Persistent: true, Size: 1024, PIDs: []int{p.cmd.Process.Pid}}
+		Persistent: true, Size: 1024, PIDs: []int{p.run.PID()}}
 	filled, err := load.Fill(ctx, o, count)
 	if err != nil {
 		t.Fatal(err)

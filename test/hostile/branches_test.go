@@ -79,7 +79,7 @@ func (l *branches) move(t testing.TB) {
 			m := k.message(queueName("XA.OUT"), int64(n)*txSize+int64(len(keys)), 0)
 			m.TransactionID, m.Persistent = x.id, true
 			m.SetText(text)
-			k.send(m, &openwire.MessageAck{Destination: l.from(), TransactionID: x.id,
+			k.Send(m, &openwire.MessageAck{Destination: l.from(), TransactionID: x.id,
 				ConsumerID: k.consumer(1), AckType: openwire.AckIndividual,
 				LastMessageID: d.Message.MessageID, MessageCount: 1})
 			keys = append(keys, text)
@@ -111,7 +111,7 @@ func (x *branch) global() string { return string(x.id.GlobalTransactionID) }
 func (x *branch) step(how byte) {
 	x.k.t.Helper()
 	x.last++
-	x.k.send(&openwire.TransactionInfo{BaseCommand: command(x.last, true),
+	x.k.Send(&openwire.TransactionInfo{BaseCommand: command(x.last, true),
 		ConnectionID: &openwire.ConnectionId{Value: x.k.id}, TransactionID: x.id, Type: how})
 	if how == openwire.TransactionPrepare {
 		await[*openwire.IntegerResponse](x.k)
@@ -124,7 +124,7 @@ func (x *branch) step(how byte) {
 func (l *branches) decide(t *testing.T, p *process) {
 	t.Helper()
 	k := login(t, p.addr(), "manager")
-	k.send(&openwire.TransactionInfo{BaseCommand: command(999, true),
+	k.Send(&openwire.TransactionInfo{BaseCommand: command(999, true),
 		ConnectionID: &openwire.ConnectionId{Value: k.id}, Type: openwire.TransactionRecover})
 	for _, found := range await[*openwire.DataArrayResponse](k).Data {
 		id, ok := found.(*openwire.XATransactionId)
@@ -138,7 +138,7 @@ func (l *branches) decide(t *testing.T, p *process) {
 		}
 		x.step(how)
 	}
-	k.c.Close()
+	k.Socket.Close()
 }
 
 func (l *branches) check(t *testing.T, p *process) {

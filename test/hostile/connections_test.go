@@ -3,7 +3,6 @@ package hostile
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -17,6 +16,8 @@ import (
 	"hopwire"
 	"hopwire/internal/manage"
 	"hopwire/openwire"
+	"hopwire/test/inproc"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -24,7 +25,7 @@ func TestAThousandIdleConnectionsCostLittle(t *testing.T) {
 	const crowd = 1000
 	p := newProcess(t, setup{})
 	for i := range 20 {
-		login(t, p.addr(), fmt.Sprint("warm", i)).c.Close()
+		login(t, p.addr(), fmt.Sprint("warm", i)).Socket.Close()
 	}
 	before, files := p.rss(), p.files()
 	for i := range crowd {
@@ -65,22 +66,9 @@ func inside(t testing.TB, s setup, log *logged) *hopwire.Broker {
 	t.Helper()
 	s.unborn = true
 	p := newProcess(t, s)
-	loaded, err := hopwire.Load(p.file(), hopwire.Options{NoWait: true,
-		Log: slog.New(slog.NewTextHandler(log, nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := loaded.Start(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
-	return b
+	t.Setenv("TMPDIR", p.dir)
+	o := hopwire.Options{NoWait: true, Log: inproc.Log(log)}
+	return inproc.Run(t, must.Get(hopwire.Load(p.file(), o))(t))
 }
 
 func address(b *hopwire.Broker) string {
@@ -131,7 +119,7 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 			case 2, 3:
 				k := greetOver(t, c)
 				k.id = fmt.Sprint("c", clients)
-				k.send(&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: k.id},
+				k.Send(&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: k.id},
 					ClientID: k.id}, &openwire.SessionInfo{SessionID: &openwire.SessionId{
 					ConnectionID: k.id, Value: 1}}, &openwire.ProducerInfo{ProducerID: k.producer()})
 				k.subscribe(1, queueName("Q"), 10)
@@ -140,10 +128,10 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 				}
 				m := k.message(queueName("Q"), 1, 100)
 				m.CommandID, m.ResponseRequired = 9, true
-				k.send(m)
+				k.Send(m)
 				k.answer(9)
 				ack := await[*openwire.MessageDispatch](k)
-				k.send(&openwire.MessageAck{BaseCommand: command(10, true),
+				k.Send(&openwire.MessageAck{BaseCommand: command(10, true),
 					ConsumerID: k.consumer(1), Destination: queueName("Q"),
 					AckType: openwire.AckStandard, MessageCount: 1,
 					FirstMessageID: ack.Message.MessageID, LastMessageID: ack.Message.MessageID})
@@ -185,7 +173,7 @@ func TestClientsThatVanishInAnyPhaseLoseNothing(t *testing.T) {
 	for i := range int64(backlog) {
 		m := k.message(queueName("VANISH"), i+1, 200)
 		m.Persistent, m.CommandID, m.ResponseRequired = true, int32(1000+i), true
-		k.send(m)
+		k.Send(m)
 		k.answer(int32(1000 + i))
 	}
 	random := rand.New(rand.NewPCG(3, 4))
@@ -196,13 +184,13 @@ func TestClientsThatVanishInAnyPhaseLoseNothing(t *testing.T) {
 		begin := &openwire.TransactionInfo{ConnectionID: tx.ConnectionID, TransactionID: tx}
 		switch i % 4 {
 		case 0: // in the middle of a send
-			b := k.frames(k.message(queueName("VANISH"), 1, 5000))
-			k.write(b[:1+random.IntN(len(b)-1)])
+			b := k.Encode(k.message(queueName("VANISH"), 1, 5000))
+			k.Write(b[:1+random.IntN(len(b)-1)])
 		case 1: // in a transaction with sends
-			k.send(begin)
+			k.Send(begin)
 			m := k.message(queueName("VANISH"), 1, 100)
 			m.TransactionID, m.CommandID, m.ResponseRequired = tx, 9, true
-			k.send(m)
+			k.Send(m)
 			k.answer(9)
 		case 2: // with deliveries that were not acknowledged
 			k.subscribe(1, queueName("VANISH"), 50)
@@ -210,16 +198,16 @@ func TestClientsThatVanishInAnyPhaseLoseNothing(t *testing.T) {
 		case 3: // in a transaction with acknowledgements
 			k.subscribe(1, queueName("VANISH"), 50)
 			d := await[*openwire.MessageDispatch](k)
-			k.send(begin, &openwire.MessageAck{BaseCommand: command(9, true),
+			k.Send(begin, &openwire.MessageAck{BaseCommand: command(9, true),
 				ConsumerID: k.consumer(1), Destination: queueName("VANISH"), TransactionID: tx,
 				AckType: openwire.AckStandard, MessageCount: 1,
 				FirstMessageID: d.Message.MessageID, LastMessageID: d.Message.MessageID})
 			k.answer(9)
 		}
-		if tcp, ok := k.c.(*net.TCPConn); ok && i%2 == 0 {
+		if tcp, ok := k.Socket.(*net.TCPConn); ok && i%2 == 0 {
 			_ = tcp.SetLinger(0) // close with a TCP reset
 		}
-		k.c.Close()
+		k.Socket.Close()
 	}
 	wait.For(t, wait.Timeout, "as it was filled", func() (string, bool) {
 		s := p.status()
@@ -250,7 +238,7 @@ func TestTheLimitOfOpenFilesIsToldAndSurvived(t *testing.T) {
 	for i := range int64(2000) {
 		m := friend.message(queueName("STORED"), i+1, 4000)
 		m.Persistent = true
-		friend.send(m)
+		friend.Send(m)
 	}
 	friend.alive()
 	for _, c := range crowd {

@@ -46,7 +46,7 @@ func TestAStartOnAFullDiskCanBeStopped(t *testing.T) {
 		if err := p.control().Stop(ctx); err != nil {
 			t.Fatal(err)
 		}
-		t.Log("exit code", p.exit(wait.Timeout))
+		t.Log("exit code", p.run.Wait(t))
 	}
 	if err := os.Remove(filepath.Join(dir, "others")); err != nil {
 		t.Fatal(err)

@@ -26,12 +26,12 @@ func TestLargeMessagesTakeAFewTimesTheirSizeAndGiveItBack(t *testing.T) {
 	for i := range int64(times) {
 		m := k.message(queueName("L"), i+1, size)
 		m.Persistent, m.CommandID, m.ResponseRequired = true, int32(10+i), true
-		go k.send(m)
+		go k.Send(m)
 		d := await[*openwire.MessageDispatch](k)
 		if len(d.Message.Content) != size {
 			t.Fatalf("%d bytes came", len(d.Message.Content))
 		}
-		k.send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName("L"),
+		k.Send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName("L"),
 			AckType: openwire.AckStandard, MessageCount: 1,
 			FirstMessageID: d.Message.MessageID, LastMessageID: d.Message.MessageID})
 	}
@@ -54,13 +54,13 @@ func TestManyLargeFramesAtOnceAreReadInTurn(t *testing.T) {
 	p := newProcess(t, setup{body: memory64})
 	before := p.rss()
 	liar := login(t, p.addr(), "liar")
-	liar.write(binary.BigEndian.AppendUint32(nil, 90<<20))
+	liar.Write(binary.BigEndian.AppendUint32(nil, 90<<20))
 	var all []*raw
 	for i := range crowd {
 		k := login(t, p.addr(), fmt.Sprint("c", i))
 		all = append(all, k)
-		frame := k.frames(k.message(queueName("M"), 1, size))
-		go func() { _, _ = k.c.Write(frame[:size/4*3]) }()
+		frame := k.Encode(k.message(queueName("M"), 1, size))
+		go func() { _, _ = k.Socket.Write(frame[:size/4*3]) }()
 	}
 	wait.For(t, wait.Timeout, "with many that wait", func() (string, bool) {
 		s := p.status()
@@ -75,12 +75,12 @@ func TestManyLargeFramesAtOnceAreReadInTurn(t *testing.T) {
 	}
 	login(t, p.addr(), "small").alive()
 	for _, k := range all {
-		if tcp, ok := k.c.(*net.TCPConn); ok {
+		if tcp, ok := k.Socket.(*net.TCPConn); ok {
 			_ = tcp.SetLinger(0)
 		}
-		k.c.Close()
+		k.Socket.Close()
 	}
-	liar.c.Close()
+	liar.Socket.Close()
 	began := time.Now()
 	wait.For(t, wait.Timeout, "rid of them", func() (string, bool) {
 		s := p.status()

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/test/need"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -116,7 +117,7 @@ func TestLyingHellosAreRefusedWithAReason(t *testing.T) {
 func TestANewerVersionIsNegotiatedDown(t *testing.T) {
 	p := newProcess(t, setup{})
 	c := knock(t, p.addr())
-	_, frame := helloFrame(t)
+	frame := openwireraw.HelloFrame(unmonitored)
 	binary.BigEndian.PutUint32(frame[4+1+8:], 99)
 	if _, err := c.Write(frame); err != nil {
 		t.Fatal(err)
@@ -192,16 +193,16 @@ func TestBeforeLoginFramesAreSmallAndAfterwardsNot(t *testing.T) {
 	big := make([]byte, 32<<20)
 	binary.BigEndian.PutUint32(big, uint32(len(big)-4))
 	big[4] = openwire.TypeConnectionInfo
-	_ = k.c.SetWriteDeadline(time.Now().Add(wait.Timeout))
-	_, _ = k.c.Write(big)
-	closes(t, k.c)
+	_ = k.Socket.SetWriteDeadline(time.Now().Add(wait.Timeout))
+	_, _ = k.Socket.Write(big)
+	closes(t, k.Socket)
 	if grown := p.peakRSS() - before; grown > 4<<20 {
 		t.Errorf("a frame of 32 MiB before the login took %d KiB", grown>>10)
 	}
 	k = login(t, p.addr(), "in")
 	m := k.message(queueName("Q"), 1, 32<<20)
 	m.CommandID, m.ResponseRequired = 9, true
-	k.send(m)
+	k.Send(m)
 	k.answer(9)
 }
 
@@ -212,7 +213,7 @@ func TestGarbageAfterTheHelloEndsOnlyItsConnection(t *testing.T) {
 	for i := range 300 {
 		k := greet(t, p.addr())
 		if i%2 == 0 {
-			k.c.Close()
+			k.Socket.Close()
 			k = login(t, p.addr(), fmt.Sprint("bad", i))
 		}
 		b := make([]byte, 4+random.IntN(2000))
@@ -222,11 +223,11 @@ func TestGarbageAfterTheHelloEndsOnlyItsConnection(t *testing.T) {
 		if i%3 > 0 { // give the frame a correct length prefix
 			binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 		}
-		_, _ = k.c.Write(b)
+		_, _ = k.Socket.Write(b)
 		if i%5 == 0 {
-			closeWrite(k.c)
+			closeWrite(k.Socket)
 		}
-		k.c.Close()
+		k.Socket.Close()
 	}
 	friend.alive()
 	if n := p.log.count(0, "panic"); n > 0 {
@@ -245,7 +246,7 @@ func (k *raw) alive() {
 	k.t.Helper()
 	m := k.message(queueName("alive."+k.id), time.Now().UnixNano(), 10)
 	m.CommandID, m.ResponseRequired = 77, true
-	k.send(m)
+	k.Send(m)
 	k.answer(77)
 }
 
@@ -254,10 +255,10 @@ func TestUnknownCommandsAreAnsweredOrEndTheConnection(t *testing.T) {
 	friend := login(t, p.addr(), "friend")
 	for number := range 256 {
 		k := greet(t, p.addr())
-		k.write([]byte{0, 0, 0, 6, byte(number), 0, 0, 0, 1, 1})
-		closeWrite(k.c)
-		_, _ = io.Copy(io.Discard, k.c)
-		k.c.Close()
+		k.Write([]byte{0, 0, 0, 6, byte(number), 0, 0, 0, 1, 1})
+		closeWrite(k.Socket)
+		_, _ = io.Copy(io.Discard, k.Socket)
+		k.Socket.Close()
 	}
 	friend.alive()
 }
@@ -266,25 +267,25 @@ func TestFramesCutAnywhereHarmNobody(t *testing.T) {
 	p := newProcess(t, setup{})
 	friend := login(t, p.addr(), "friend")
 	k := login(t, p.addr(), "cutter")
-	whole := k.frames(k.message(queueName("CUT"), 1, 300),
+	whole := k.Encode(k.message(queueName("CUT"), 1, 300),
 		&openwire.ConsumerInfo{BaseCommand: command(5, true), ConsumerID: k.consumer(1),
 			Destination: queueName("CUT"), PrefetchSize: 10, Selector: "a = 'b'"},
 		&openwire.TransactionInfo{BaseCommand: command(6, true),
 			ConnectionID: &openwire.ConnectionId{Value: "cutter"},
 			TransactionID: &openwire.LocalTransactionId{Value: 1,
 				ConnectionID: &openwire.ConnectionId{Value: "cutter"}}})
-	k.c.Close()
+	k.Socket.Close()
 	for cut := 1; cut < len(whole); cut += 7 {
 		k := login(t, p.addr(), fmt.Sprint("cut", cut))
-		k.write(whole[:cut])
-		k.c.Close()
+		k.Write(whole[:cut])
+		k.Socket.Close()
 	}
 	// A frame sent one byte at a time is still valid.
 	slow := login(t, p.addr(), "slow")
 	m := slow.message(queueName("SLOW"), 1, 100)
 	m.CommandID, m.ResponseRequired = 9, true
-	for _, b := range slow.frames(m) {
-		slow.write([]byte{b})
+	for _, b := range slow.Encode(m) {
+		slow.Write([]byte{b})
 	}
 	slow.answer(9)
 	friend.alive()

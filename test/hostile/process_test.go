@@ -2,22 +2,19 @@ package hostile
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/test/child"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/wait"
@@ -25,17 +22,15 @@ import (
 
 // process is a broker run with "hopwire start". It can be restarted on the same directory.
 type process struct {
-	t      testing.TB
-	name   string
-	dir    string // kept short, because it contains a socket
-	data   string // the data directory
-	port   int
-	shell  string // shell commands to run before the broker
-	flags  []string
-	cmd    *exec.Cmd
-	ended  chan struct{}
-	failed error
-	log    *logged
+	t     testing.TB
+	name  string
+	dir   string // kept short, because it contains a socket
+	data  string // the data directory
+	port  int
+	shell string // shell commands to run before the broker
+	flags []string
+	run   *child.Process // nil before the first start
+	log   *logged
 }
 
 // setup describes the configuration of a test broker.
@@ -125,15 +120,7 @@ func (p *process) command() *exec.Cmd {
 // launch starts the process without waiting for it.
 func (p *process) launch() {
 	p.t.Helper()
-	p.cmd = p.command()
-	if err := p.cmd.Start(); err != nil {
-		p.t.Fatal(err)
-	}
-	p.ended = make(chan struct{})
-	go func(cmd *exec.Cmd, ended chan struct{}) {
-		p.failed = cmd.Wait()
-		close(ended)
-	}(p.cmd, p.ended)
+	p.run = child.Start(p.t, p.command())
 }
 
 // start starts the process, waits until its port is open, and returns the time that took.
@@ -151,41 +138,15 @@ func (p *process) start() time.Duration {
 
 // kill kills the process, to simulate a crash.
 func (p *process) kill() {
-	if p.cmd == nil {
-		return
+	if p.run != nil {
+		p.run.Kill()
 	}
-	_ = p.cmd.Process.Kill()
-	<-p.ended
-	p.cmd = nil
 }
 
 // stop stops the process cleanly and returns its exit code.
 func (p *process) stop() int {
 	p.t.Helper()
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	return p.exit(wait.Timeout)
-}
-
-// exit waits for the process to exit and returns its exit code.
-func (p *process) exit(within time.Duration) int {
-	p.t.Helper()
-	timer := time.NewTimer(within)
-	defer timer.Stop()
-	select {
-	case <-p.ended:
-	case <-timer.C:
-		p.t.Fatalf("%s did not end within %v", p.name, within)
-	}
-	p.cmd = nil
-	var code *exec.ExitError
-	switch {
-	case p.failed == nil:
-		return 0
-	case errors.As(p.failed, &code):
-		return code.ExitCode()
-	}
-	p.t.Fatal(p.failed)
-	return -1
+	return p.run.Stop(p.t)
 }
 
 func (p *process) addr() string { return "127.0.0.1:" + strconv.Itoa(p.port) }
@@ -197,7 +158,7 @@ func (p *process) control() *control.Client {
 	p.t.Helper()
 	list, _ := filepath.Glob(filepath.Join(p.dir, "hopwire-*", p.name+".*"))
 	for _, entry := range list {
-		if strings.HasSuffix(entry, "."+strconv.Itoa(p.cmd.Process.Pid)) {
+		if strings.HasSuffix(entry, "."+strconv.Itoa(p.run.PID())) {
 			socket, err := os.ReadFile(entry)
 			if err != nil {
 				p.t.Fatal(err)
@@ -261,13 +222,13 @@ func (p *process) awaitLog(mark int, text string) string {
 // rss returns the process's resident memory in bytes.
 func (p *process) rss() int64 {
 	p.t.Helper()
-	return procStatus(p.t, p.cmd.Process.Pid, "VmRSS:") << 10
+	return procStatus(p.t, p.run.PID(), "VmRSS:") << 10
 }
 
 // peakRSS returns the process's peak resident memory in bytes.
 func (p *process) peakRSS() int64 {
 	p.t.Helper()
-	return procStatus(p.t, p.cmd.Process.Pid, "VmHWM:") << 10
+	return procStatus(p.t, p.run.PID(), "VmHWM:") << 10
 }
 
 func procStatus(t testing.TB, pid int, field string) int64 {
@@ -291,7 +252,7 @@ func procStatus(t testing.TB, pid int, field string) int64 {
 // files returns the number of files and sockets that the process has open.
 func (p *process) files() int {
 	p.t.Helper()
-	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.cmd.Process.Pid))
+	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.run.PID()))
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -299,28 +260,11 @@ func (p *process) files() int {
 }
 
 // logged collects the output of a process.
-type logged struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
+type logged struct{ wait.Output }
 
-func (l *logged) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
+func (l *logged) mark() int { return len(l.String()) }
 
-func (l *logged) mark() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Len()
-}
-
-func (l *logged) since(mark int) string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.b.Bytes()[mark:])
-}
+func (l *logged) since(mark int) string { return l.String()[mark:] }
 
 func (l *logged) tail(n int) string {
 	all := l.since(0)

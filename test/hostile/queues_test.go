@@ -29,13 +29,13 @@ const (
 func pulse(t *testing.T, p *process, name string) (stop func() time.Duration) {
 	t.Helper()
 	k := login(t, p.addr(), name)
-	_ = k.c.SetDeadline(time.Now().Add(time.Hour))
+	_ = k.Socket.SetDeadline(time.Now().Add(time.Hour))
 	over, longest := make(chan struct{}), make(chan time.Duration)
 	go func() {
 		most := time.Duration(0)
 		for n := int32(1000); ; n++ {
 			began := time.Now()
-			k.send(&openwire.DestinationInfo{BaseCommand: command(n, true),
+			k.Send(&openwire.DestinationInfo{BaseCommand: command(n, true),
 				ConnectionID: &openwire.ConnectionId{Value: k.id}, Destination: queueName("pulse")})
 			k.answer(n)
 			most = max(most, time.Since(began))
@@ -82,7 +82,7 @@ func (c *crowd) timed(what string, f func()) {
 func (c *crowd) patient(id string) *raw {
 	c.Helper()
 	k := login(c.T, c.p.addr(), id)
-	_ = k.c.SetDeadline(time.Now().Add(time.Hour))
+	_ = k.Socket.SetDeadline(time.Now().Add(time.Hour))
 	return k
 }
 
@@ -93,10 +93,10 @@ func (c *crowd) fill() {
 		if n%10 == 0 {
 			m := c.k.message(name, int64(n), 100)
 			m.Persistent = true
-			c.k.send(m)
+			c.k.Send(m)
 			continue
 		}
-		c.k.send(&openwire.DestinationInfo{ConnectionID: &openwire.ConnectionId{Value: c.k.id},
+		c.k.Send(&openwire.DestinationInfo{ConnectionID: &openwire.ConnectionId{Value: c.k.id},
 			Destination: name})
 	}
 	c.k.alive()
@@ -122,11 +122,11 @@ func (c *crowd) ask() {
 	k.subscribe(1, queueName("answers"), 1<<30)
 	m := k.message(queueName("ActiveMQ.Statistics.Destination.Q.>"), 1, 0)
 	m.ReplyTo = queueName("answers")
-	k.send(m)
+	k.Send(m)
 	for range c.many {
 		await[*openwire.MessageDispatch](k)
 	}
-	k.c.Close()
+	k.Socket.Close()
 }
 
 // restart starts the stopped or killed broker and checks its start-up time.
@@ -172,7 +172,7 @@ func TestManyQueuesCostEachTheSame(t *testing.T) {
 			await[*openwire.MessageDispatch](all)
 		}
 	})
-	all.c.Close()
+	all.Socket.Close()
 	c.timed("its end", c.k.alive)
 	c.p.stop()
 	c.restart("after a clean stop")

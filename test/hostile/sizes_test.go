@@ -25,15 +25,15 @@ func TestATransactionLargerThanMemoryIsWholeAfterAKillInItsCommit(t *testing.T) 
 	k := login(t, p.addr(), "large")
 	conn := &openwire.ConnectionId{Value: k.id}
 	tx := &openwire.LocalTransactionId{ConnectionID: conn, Value: 1}
-	k.send(&openwire.TransactionInfo{ConnectionID: conn, TransactionID: tx,
+	k.Send(&openwire.TransactionInfo{ConnectionID: conn, TransactionID: tx,
 		Type: openwire.TransactionBegin})
 	m := k.noise(queueName("L"), size)
 	for n := range int64(count) {
 		m.TransactionID, m.MessageID.ProducerSequenceID = tx, n+1
-		k.send(m)
+		k.Send(m)
 	}
 	k.subscribe(1, queueName("L"), 1)
-	k.send(&openwire.TransactionInfo{ConnectionID: conn, TransactionID: tx,
+	k.Send(&openwire.TransactionInfo{ConnectionID: conn, TransactionID: tx,
 		Type: openwire.TransactionCommitOnePhase})
 	await[*openwire.MessageDispatch](k)
 	sent := p.peakRSS()
@@ -50,7 +50,7 @@ func TestATransactionLargerThanMemoryIsWholeAfterAKillInItsCommit(t *testing.T) 
 // idleDurables creates offline durable subscriptions to topic T, numbered from..to.
 func (k *raw) idleDurables(from, to int64) {
 	for n := from; n <= to; n++ {
-		k.send(&openwire.ConsumerInfo{ConsumerID: k.consumer(n), Destination: topicName("T"),
+		k.Send(&openwire.ConsumerInfo{ConsumerID: k.consumer(n), Destination: topicName("T"),
 			SubscriptionName: fmt.Sprint("s", n)}, &openwire.RemoveInfo{ObjectID: k.consumer(n)})
 	}
 	k.alive()
@@ -64,10 +64,10 @@ func TestManyDurablesShareOneCopyAndStartAtOnce(t *testing.T) {
 	k.idleDurables(1, 1000)
 	m := k.noise(topicName("T"), size)
 	m.BaseCommand = command(7, true)
-	k.send(m)
+	k.Send(m)
 	k.answer(7)
 	k.idleDurables(1001, many)
-	k.c.Close()
+	k.Socket.Close()
 	best := time.Hour // best of several starts, because the machine may be busy
 	for i := 0; i < 3 && best > time.Second; i++ {
 		p.stop()
@@ -86,9 +86,9 @@ func TestAMessageOfAHundredMegabytesComesBack(t *testing.T) {
 	k := login(t, newProcess(t, setup{}).addr(), "both")
 	m := k.message(queueName("L"), 1, size)
 	m.Persistent, m.BaseCommand = true, command(7, true)
-	k.send(m)
+	k.Send(m)
 	k.answer(7)
-	k.send(&openwire.ConsumerInfo{ConsumerID: k.consumer(1), Destination: queueName("L"),
+	k.Send(&openwire.ConsumerInfo{ConsumerID: k.consumer(1), Destination: queueName("L"),
 		PrefetchSize: 1})
 	if n := len(await[*openwire.MessageDispatch](k).Message.Content); n != size {
 		t.Errorf("%d bytes came", n)

@@ -68,7 +68,7 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 	}
 	// When the stuck consumer disconnects, its prefetched messages go to the other consumer.
 	began = time.Now()
-	stuck.c.Close()
+	stuck.Socket.Close()
 	defer func() { t.Log("came back after", time.Since(began)) }()
 	for range prefetch {
 		select {
@@ -81,7 +81,7 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 
 // takeLittle shrinks the socket's receive buffer, so that the kernel holds little unread data.
 func (k *raw) takeLittle() {
-	if tcp, ok := k.c.(*net.TCPConn); ok {
+	if tcp, ok := k.Socket.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(4096)
 	}
 }
@@ -116,7 +116,7 @@ func TestAConsumerThatTakesNoByteIsGivenUp(t *testing.T) {
 	stuck.subscribe(1, queueName("S"), 1000)
 	k := login(t, p.addr(), "sender")
 	for i := range int64(100) {
-		k.send(k.message(queueName("S"), i+1, 256<<10))
+		k.Send(k.message(queueName("S"), i+1, 256<<10))
 	}
 	k.alive()
 	wait.For(t, wait.Timeout, "rid of the stuck one", func() (string, bool) {
@@ -142,9 +142,9 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 	go func() {
 		var frames []byte
 		for i := range int64(20_000) {
-			frames = append(frames, k.frames(k.message(topicName("T"), i+1, 2048))...)
+			frames = append(frames, k.Encode(k.message(topicName("T"), i+1, 2048))...)
 		}
-		_, err := k.c.Write(frames)
+		_, err := k.Socket.Write(frames)
 		sent <- err
 	}()
 	t.Log(p.awaitLog(0, "reason=MEMORY_FULL"))
@@ -157,7 +157,7 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 	if grown > 100<<20 || s.MemoryBytes > 25<<20 {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
-	slow.c.Close()
+	slow.Socket.Close()
 	wait.For(t, wait.Timeout, "free again", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprint(s.MemoryBytes), s.MemoryBytes == 0
@@ -204,7 +204,7 @@ func TestSendsWithoutRoomWaitAndAcknowledgementsBehindThemDoNot(t *testing.T) {
 	k := login(t, p.addr(), "both")
 	const messages = 3000
 	for i := range int64(messages) {
-		k.send(k.message(queueName("FULL"), i+1, 1024))
+		k.Send(k.message(queueName("FULL"), i+1, 1024))
 	}
 	mark := 0
 	p.awaitLog(mark, "reason=MEMORY_FULL")
@@ -217,7 +217,7 @@ func TestSendsWithoutRoomWaitAndAcknowledgementsBehindThemDoNot(t *testing.T) {
 	k.subscribe(1, queueName("FULL"), 50)
 	for i := range messages {
 		d := await[*openwire.MessageDispatch](k)
-		k.send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName("FULL"),
+		k.Send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName("FULL"),
 			AckType: openwire.AckStandard, MessageCount: 1,
 			FirstMessageID: d.Message.MessageID, LastMessageID: d.Message.MessageID})
 		if got := d.Message.MessageID.ProducerSequenceID; got != int64(i+1) {

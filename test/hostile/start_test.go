@@ -20,7 +20,7 @@ func refusal(t *testing.T, p *process, code int, want ...string) {
 	t.Helper()
 	mark := p.log.mark()
 	p.launch()
-	if got := p.exit(wait.Timeout); got != code {
+	if got := p.run.Wait(t); got != code {
 		t.Errorf("exit code %d, want %d: %s", got, code, p.log.since(mark))
 	}
 	var complaints []string
@@ -49,12 +49,12 @@ func TestAFolderInUseIsWaitedForByName(t *testing.T) {
 	second.launch()
 	line := second.awaitLog(0, "in use by")
 	t.Log(line)
-	if !strings.Contains(line, "pid "+strconv.Itoa(first.cmd.Process.Pid)) ||
+	if !strings.Contains(line, "pid "+strconv.Itoa(first.run.PID())) ||
 		!strings.Contains(line, first.data) {
 		t.Errorf("the line is %s", line)
 	}
 	third := newProcess(t, setup{data: first.data, unborn: true, flags: []string{"--no-wait"}})
-	refusal(t, third, 3, "in use by pid "+strconv.Itoa(first.cmd.Process.Pid))
+	refusal(t, third, 3, "in use by pid "+strconv.Itoa(first.run.PID()))
 	first.kill()
 	began := time.Now()
 	second.awaitLog(0, "ready\n")
@@ -209,7 +209,7 @@ func TestStoppingIsQuickAndClean(t *testing.T) {
 	}
 	t.Logf("stopped with %d clients in %v", len(idle), time.Since(began).Round(time.Millisecond))
 	for _, k := range idle {
-		closes(t, k.c)
+		closes(t, k.Socket)
 	}
 	wait.For(t, wait.Timeout, "off the list", func() (string, bool) {
 		list, _ := filepath.Glob(filepath.Join(p.dir, "hopwire-*", "*"))

@@ -45,13 +45,13 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	p := newProcess(t, setup{body: memory64})
 	o := load.Options{ProducerAddr: p.addr(), Dest: "queue://burst", Size: 1024}
 	p.wantSpool(false, "before the first message")
-	used := load.CPU(p.cmd.Process.Pid)
+	used := load.CPU(p.run.PID())
 	took, err := load.Fill(ctx, o, burst)
 	if err != nil {
 		t.Fatal(err)
 	}
 	st := p.status()
-	filled := load.CPU(p.cmd.Process.Pid) - used
+	filled := load.CPU(p.run.PID()) - used
 	t.Logf("%d of 1 KiB came in %v: %.0f msg/s; %d are in the spool, %d MiB there, %d MiB in memory;"+
 		" %d MiB resident at most", burst, took.Round(time.Millisecond),
 		float64(burst)/took.Seconds(), st.Spooled, st.TempBytes>>20, st.MemoryBytes>>20,
@@ -61,10 +61,10 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 			st.Spooled)
 	}
 	p.wantSpool(true, "with messages in it")
-	used = load.CPU(p.cmd.Process.Pid)
+	used = load.CPU(p.run.PID())
 	drained := p.drainInOrder("burst", burst)
 	t.Logf("CPU of the broker for a message: %v in, %v out", filled/burst,
-		(load.CPU(p.cmd.Process.Pid)-used)/burst)
+		(load.CPU(p.run.PID())-used)/burst)
 	t.Logf("consumed in %v: %.0f msg/s; %d MiB resident at most", drained.Round(time.Millisecond),
 		burst/drained.Seconds(), p.peakRSS()>>20)
 	if peak := p.peakRSS(); peak > burstRSS {
@@ -107,7 +107,7 @@ func (p *process) drainInOrder(name string, count int64) time.Duration {
 			first = id
 		}
 		if n%100 == 0 || n == count {
-			k.send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName(name),
+			k.Send(&openwire.MessageAck{ConsumerID: k.consumer(1), Destination: queueName(name),
 				AckType: openwire.AckStandard, MessageCount: int32(n - first.ProducerSequenceID + 1),
 				FirstMessageID: first, LastMessageID: id})
 			first = nil

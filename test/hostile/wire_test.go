@@ -9,17 +9,14 @@ import (
 	"time"
 
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
 // raw is an OpenWire client built directly on the codec, so that it can misbehave.
 type raw struct {
+	*openwireraw.Conn
 	t     testing.TB
-	c     net.Conn
-	r     *openwire.FrameReader
-	d     *openwire.Decoder
-	e     *openwire.Encoder
-	queue [][]byte
 	early []openwire.DataStructure // received while waiting for a response
 	id    string
 }
@@ -36,20 +33,8 @@ func knock(t testing.TB, addr string) net.Conn {
 	return c
 }
 
-func helloFrame(t testing.TB) (*openwire.WireFormatInfo, []byte) {
-	t.Helper()
-	o := openwire.DefaultHelloOptions()
-	o.MaxInactivityDuration = 0
-	hello, err := openwire.NewHello(openwire.MaxVersion, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	frame, err := hello.AppendFrame(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return hello, frame
-}
+// unmonitored turns the inactivity monitor off, so that a client need not send keep-alives.
+func unmonitored(o *openwire.HelloOptions) { o.MaxInactivityDuration = 0 }
 
 // greet connects and exchanges WireFormatInfo.
 func greet(t testing.TB, addr string) *raw {
@@ -59,25 +44,7 @@ func greet(t testing.TB, addr string) *raw {
 
 func greetOver(t testing.TB, c net.Conn) *raw {
 	t.Helper()
-	hello, frame := helloFrame(t)
-	k := &raw{t: t, c: c, r: openwire.NewFrameReader(c)}
-	k.write(frame)
-	first, err := k.r.ReadBatch()
-	if err != nil {
-		t.Fatal(err)
-	}
-	theirs, err := openwire.DecodeHello(first[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	f, err := openwire.Negotiate(hello, theirs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	k.queue = append(k.queue, first[1:]...)
-	k.r.SetLimit(0)
-	k.d, k.e = openwire.NewDecoder(f), openwire.NewEncoder(f)
-	return k
+	return &raw{Conn: openwireraw.Greet(t, c, openwireraw.Hello(unmonitored)), t: t}
 }
 
 // login connects and opens connection, session 1 and producer 1.
@@ -85,10 +52,10 @@ func login(t testing.TB, addr, id string) *raw {
 	t.Helper()
 	k := greet(t, addr)
 	k.id = id
-	k.send(&openwire.ConnectionInfo{BaseCommand: command(1, true),
+	k.Send(&openwire.ConnectionInfo{BaseCommand: command(1, true),
 		ConnectionID: &openwire.ConnectionId{Value: id}, ClientID: id})
 	k.answer(1)
-	k.send(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: id, Value: 1}},
+	k.Send(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: id, Value: 1}},
 		&openwire.ProducerInfo{ProducerID: k.producer()})
 	return k
 }
@@ -123,58 +90,22 @@ func (k *raw) message(d *openwire.Destination, seq int64, n int) *openwire.Messa
 // subscribe creates consumer number n.
 func (k *raw) subscribe(n int64, d *openwire.Destination, prefetch int32) {
 	k.t.Helper()
-	k.send(&openwire.ConsumerInfo{BaseCommand: command(int32(100+n), true), ConsumerID: k.consumer(n),
+	k.Send(&openwire.ConsumerInfo{BaseCommand: command(int32(100+n), true), ConsumerID: k.consumer(n),
 		Destination: d, PrefetchSize: prefetch})
 	k.answer(int32(100 + n))
-}
-
-func (k *raw) write(b []byte) {
-	k.t.Helper()
-	if _, err := k.c.Write(b); err != nil {
-		k.t.Fatal(err)
-	}
-}
-
-func (k *raw) frames(xs ...openwire.DataStructure) []byte {
-	k.t.Helper()
-	var b []byte
-	var err error
-	for _, x := range xs {
-		if b, err = k.e.Append(b, x); err != nil {
-			k.t.Fatal(err)
-		}
-	}
-	return b
-}
-
-func (k *raw) send(xs ...openwire.DataStructure) {
-	k.t.Helper()
-	k.write(k.frames(xs...))
 }
 
 // next returns the next structure other than a keep-alive, or nil when the connection closes.
 func (k *raw) next() openwire.DataStructure {
 	k.t.Helper()
-	for {
-		for len(k.queue) == 0 {
-			fs, err := k.r.ReadBatch()
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				k.t.Fatalf("%s: the broker says nothing more", k.id)
-			}
-			if err != nil {
-				return nil
-			}
-			k.queue = append(k.queue, fs...)
-		}
-		x, err := k.d.Decode(k.queue[0])
-		if err != nil {
-			k.t.Fatal(err)
-		}
-		k.queue = k.queue[1:]
-		if _, alive := x.(*openwire.KeepAliveInfo); !alive {
-			return x
-		}
+	x, err := k.Next()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		k.t.Fatalf("%s: the broker says nothing more", k.id)
 	}
+	if err != nil {
+		return nil
+	}
+	return x
 }
 
 // await reads until a structure of type T arrives.

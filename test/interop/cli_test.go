@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hopwire/test/child"
 	"hopwire/test/interop/broker"
 	"hopwire/test/must"
 	"hopwire/test/wait"
@@ -74,9 +75,8 @@ func (d *desk) run(code int, says string, args ...string) {
 // started is a running "hopwire start" process.
 type started struct {
 	*desk
-	cmd   *exec.Cmd
-	out   wait.Output
-	ended chan struct{}
+	*child.Process
+	out wait.Output
 }
 
 func (d *desk) start(args ...string) *started {
@@ -86,17 +86,10 @@ func (d *desk) start(args ...string) *started {
 
 func (d *desk) launch(cmd *exec.Cmd) *started {
 	d.t.Helper()
-	s := &started{desk: d, cmd: cmd, ended: make(chan struct{})}
-	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
-	must.OK(d.t, s.cmd.Start())
-	go func() {
-		_ = s.cmd.Wait() // ends checks the exit code
-		close(s.ended)
-	}()
-	d.t.Cleanup(func() {
-		_ = s.cmd.Process.Kill() // it may have exited already
-		<-s.ended
-	})
+	s := &started{desk: d}
+	cmd.Stdout, cmd.Stderr = &s.out, &s.out
+	s.Process = child.Start(d.t, cmd)
+	d.t.Cleanup(s.Kill)
 	return s
 }
 
@@ -114,21 +107,16 @@ func (s *started) says(want string) *started {
 func (s *started) ends(code int) {
 	s.t.Helper()
 	wait.For(s.t, wait.Timeout, "ended", func() (string, bool) {
-		select {
-		case <-s.ended:
-			return "", true
-		default:
-			return s.out.String(), false
-		}
+		return s.out.String(), !s.Running()
 	})
-	if got := s.cmd.ProcessState.ExitCode(); got != code {
+	if got := s.Wait(s.t); got != code {
 		s.t.Errorf("it ended with %d, want %d:\n%s", got, code, s.out.String())
 	}
 }
 
-func (s *started) signal(sig os.Signal) {
+func (s *started) signal(sig syscall.Signal) {
 	s.t.Helper()
-	must.OK(s.t, s.cmd.Process.Signal(sig))
+	must.OK(s.t, s.Signal(sig))
 }
 
 // link returns the XML of a network connector to a port.
@@ -192,7 +180,7 @@ func TestAPortOrAFolderInUseEndsWith3(t *testing.T) {
 	file := d.file("lock", broker.FreePort(t), "")
 	first := d.start(file).says("ready")
 	d.run(3, "in use|locked|held", "start", "--no-wait", file)
-	slave := d.start(file).says(fmt.Sprint(first.cmd.Process.Pid))
+	slave := d.start(file).says(fmt.Sprint(first.PID()))
 	first.signal(syscall.SIGTERM)
 	first.says("stopped").ends(0)
 	slave.says("ready")
@@ -216,7 +204,7 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	a.signal(syscall.SIGTERM)
 	a.says("STOPPING") // and waits for the confirmations
 	wait.For(t, wait.Timeout, "a second signal", func() (string, bool) {
-		_ = a.cmd.Process.Signal(syscall.SIGTERM) // an immediate repeat counts as the first signal
+		_ = a.Signal(syscall.SIGTERM) // an immediate repeat counts as the first signal
 		out := a.out.String()
 		return out, strings.Contains(out, "second signal")
 	})

@@ -23,7 +23,7 @@ func TestTheLogTellsOfABrokersLifeAndStatusOfItsSlave(t *testing.T) {
 	d := newDesk(t)
 	file := d.file("lock", broker.FreePort(t), "")
 	first := d.start(file).says("ready")
-	pid := first.cmd.Process.Pid
+	pid := first.PID()
 	first.fits(fmt.Sprintf(`time=\S+ level=INFO msg=starting broker=lock version=\S+ pid=%d`+
 		` file=\S+lock.xml\n.* msg=listening broker=lock connector=openwire address=tcp://127\S+\n`+
 		`.* msg=ready broker=lock\n`, pid))
@@ -31,7 +31,7 @@ func TestTheLogTellsOfABrokersLifeAndStatusOfItsSlave(t *testing.T) {
 	slave.fits(fmt.Sprintf(` msg="waiting as slave" broker=lock folder=\S+ what="[^"]*%d`, pid))
 	d.run(0, fmt.Sprintf(`(?s)broker lock .* pid %d  up .*broker lock .* pid %d  waiting: store .*%d`+
 		`|pid %[2]d  waiting: store .*%[1]d.*broker lock .* pid %[1]d  up `, pid,
-		slave.cmd.Process.Pid, pid), "status")
+		slave.PID(), pid), "status")
 	idle := d.start(file)
 	idle.says("waiting as slave")
 	d.run(0, "^broker lock stopped\n$", "stop")

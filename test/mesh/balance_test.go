@@ -11,6 +11,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 	"hopwire/test/must"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -47,40 +48,20 @@ func asker(t *testing.T, n *node, user string) func(question string) string {
 	must.OK(t, err)
 	t.Cleanup(func() { c.Close() })
 	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
-	hello, err := openwire.NewHello(openwire.MaxVersion, openwire.HelloOptions{
-		MaxFrameSize: 1 << 20, Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}})
-	must.OK(t, err)
-	out, err := hello.AppendFrame(nil)
-	must.OK(t, err)
-	encoder := openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion})
-	frames := openwire.NewFrameReader(c)
-	write := func(command openwire.DataStructure) {
-		out, err = encoder.Append(out, command)
-		must.OK(t, err)
-		_, err = c.Write(out)
-		must.OK(t, err)
-		out = nil
-	}
-	await := func(kind byte) string {
-		for {
-			batch, err := frames.ReadBatch()
-			must.OK(t, err)
-			for _, frame := range batch {
-				if frame[0] == kind {
-					return string(frame)
-				}
-			}
-		}
-	}
-	write(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
+	peer := openwireraw.Greet(t, c, openwireraw.Hello(func(o *openwire.HelloOptions) {
+		*o = openwire.HelloOptions{MaxFrameSize: 1 << 20,
+			Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}}
+	}))
+	peer.Send(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
 		NetworkConnection: true})
-	write(&openwire.ConnectionInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true},
+	peer.Send(&openwire.ConnectionInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true},
 		ConnectionID: &openwire.ConnectionId{Value: user}, ClientID: user, UserName: user,
 		Password: "secret"})
-	await(openwire.TypeResponse)
+	openwireraw.Await[*openwire.Response](peer)
 	return func(question string) string {
-		write(&openwire.ControlCommand{Command: "hopwire/3 " + question})
-		_, answer, _ := strings.Cut(await(openwire.TypeControlCommand), "hopwire/3 ")
+		peer.Send(&openwire.ControlCommand{Command: "hopwire/3 " + question})
+		reply := openwireraw.Await[*openwire.ControlCommand](peer)
+		_, answer, _ := strings.Cut(reply.Command, "hopwire/3 ")
 		return answer
 	}
 }

@@ -2,7 +2,6 @@ package mesh
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/test/certs"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/slapd"
@@ -233,15 +233,12 @@ func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 		text, err := os.ReadFile(file)
 		must.OK(t, err)
 		must.OK(t, os.WriteFile(file, []byte(ports.Replace(string(text))), 0o600))
-		s, err := hopwire.Load(file,
-			hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
+		s, err := hopwire.Load(file, hopwire.Options{NoControl: true, Log: inproc.Log(&n.log)})
 		must.OK(t, err)
 		if warnings, err := s.Check(); err != nil || len(warnings) > 0 {
 			t.Errorf("%s: %v, %v", n.name, warnings, err)
 		}
-		n.Broker, err = s.Start(t.Context())
-		must.OK(t, err)
-		t.Cleanup(n.stop)
+		n.Broker = inproc.Run(t, s)
 	}
 	const login = "?jms.userName=app&jms.password=change-me"
 	pass(t, dial(t, shop.url+login), dial(t, hub.url+login), "orders.new", "x")

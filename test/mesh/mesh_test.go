@@ -3,7 +3,6 @@ package mesh
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"hopwire"
 	"hopwire/client"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
 	"hopwire/test/wait"
 )
@@ -102,19 +102,13 @@ func (n *node) write() {
 func (n *node) start() *node {
 	n.t.Helper()
 	n.write()
-	s, err := hopwire.Load(n.file,
-		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
+	s, err := hopwire.Load(n.file, hopwire.Options{NoControl: true, Log: inproc.Log(&n.log)})
 	must.OK(n.t, err)
-	n.Broker, err = s.Start(n.t.Context())
-	must.OK(n.t, err)
-	n.t.Cleanup(n.stop)
+	n.Broker = inproc.Run(n.t, s)
 	return n
 }
 
-func (n *node) stop() {
-	n.Stop()
-	must.OK(n.t, n.Wait())
-}
+func (n *node) stop() { inproc.Stop(n.t, n) }
 
 func until(t *testing.T, want string, look func() string) {
 	t.Helper()

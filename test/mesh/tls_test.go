@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/certs"
 	"hopwire/test/must"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -250,27 +250,14 @@ func TestClientsOverTLSLearnOnlyAddressesWithTLS(t *testing.T) {
 
 // advertised logs in as a failover client, and returns the first list of brokers that has url.
 func advertised(t *testing.T, c net.Conn, url string) string {
-	o := openwire.DefaultHelloOptions()
-	o.CacheEnabled, o.TightEncodingEnabled = false, false
-	hello, err := openwire.NewHello(openwire.MaxVersion, o)
-	must.OK(t, err)
-	out, err := hello.AppendFrame(nil)
-	must.OK(t, err)
-	out, err = openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion}).Append(out,
-		&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: "c"}, ClientID: "c",
-			FaultTolerant: true})
-	must.OK(t, err)
 	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
-	_, err = c.Write(out)
-	must.OK(t, err)
-	list := regexp.MustCompile(`[a-z]+://[0-9.:]+(,[a-z]+://[0-9.:]+)+`)
-	for frames := openwire.NewFrameReader(c); ; {
-		batch, err := frames.ReadBatch()
-		must.OK(t, err)
-		for _, frame := range batch {
-			if found := string(list.Find(frame)); strings.Contains(found, url) {
-				return found
-			}
+	peer := openwireraw.Greet(t, c, openwireraw.Hello())
+	peer.Send(&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: "c"},
+		ClientID: "c", FaultTolerant: true})
+	for {
+		list := openwireraw.Await[*openwire.ConnectionControl](peer).ConnectedBrokers
+		if strings.Contains(list, ",") && strings.Contains(list, url) {
+			return list
 		}
 	}
 }

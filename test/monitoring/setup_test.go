@@ -4,14 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"hopwire/client"
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
 	"hopwire/test/wait"
 )
@@ -55,23 +54,15 @@ func start(t testing.TB, elements string) *site {
 func load(t testing.TB, text, data string, o server.HTTPOptions, log io.Writer) *server.Setup {
 	t.Helper()
 	o.Address = "127.0.0.1:0"
-	setup, err := server.Parse(filepath.Join(t.TempDir(), "activemq.xml"),
-		strings.NewReplacer("{port}", "0", "{data}", data).Replace(text),
-		server.Options{Compat: 6, NoControl: true, HTTP: o, Log: slog.New(slog.NewTextHandler(log, nil))})
-	must.OK(t, err)
-	return setup
+	return inproc.Parse(t, strings.NewReplacer("{port}", "0", "{data}", data).Replace(text),
+		server.Options{Compat: 6, HTTP: o, Log: inproc.Log(log)})
 }
 
 func startWith(t testing.TB, text string, o server.HTTPOptions) *site {
 	t.Helper()
 	log := &wait.Output{}
-	b, err := load(t, text, t.TempDir(), o, log).Start(t.Context())
-	must.OK(t, err)
-	t.Cleanup(func() {
-		http.DefaultClient.CloseIdleConnections()
-		b.Stop()
-		must.OK(t, b.Wait())
-	})
+	b := inproc.Run(t, load(t, text, t.TempDir(), o, log))
+	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	return &site{t: t, openWire: b.URL(), http: strings.TrimSuffix(b.HTTPURLs()[0], "/"), log: log}
 }
 

@@ -2,12 +2,12 @@ package protocols
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
 	openwire "hopwire/client"
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	raw "hopwire/test/mqttraw"
 	"hopwire/test/must"
 )
@@ -28,15 +28,7 @@ const perUserXML = `<broker xmlns="http://activemq.apache.org/schema/core" persi
 
 // startBroker runs a broker until the test ends, and returns the address of its first connector.
 func startBroker(t *testing.T, xml string) (*server.Broker, string) {
-	s, err := server.Parse("a.xml", xml,
-		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-	must.OK(t, err)
-	b, err := s.Start(t.Context())
-	must.OK(t, err)
-	t.Cleanup(func() {
-		b.Stop()
-		must.OK(t, b.Wait())
-	})
+	b := inproc.Start(t, xml, server.Options{})
 	_, address, _ := strings.Cut(b.Connectors()[0].Address, "://")
 	return b, address
 }

@@ -3,7 +3,6 @@ package protocols
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -12,7 +11,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	openwire "hopwire/client"
-	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	raw "hopwire/test/mqttraw"
 	"hopwire/test/must"
 	"hopwire/test/wait"
@@ -39,16 +38,8 @@ func TestNoProtocolLetsAClientIDReachAnotherUsersSubscription(t *testing.T) {
 	t.Parallel()
 	xml := fmt.Sprintf(guardedXML, t.TempDir())
 	with := func(use func(address string)) {
-		s, err := server.Parse("a.xml", xml,
-			server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-		must.OK(t, err)
-		b, err := s.Start(t.Context())
-		must.OK(t, err)
-		defer func() {
-			b.Stop()
-			must.OK(t, b.Wait())
-		}()
-		_, address, _ := strings.Cut(b.Connectors()[0].Address, "://")
+		b, address := startBroker(t, xml)
+		defer inproc.Stop(t, b)
 		use(address)
 	}
 	ann := raw.Login{ID: "c", Resume: true, User: "ann", Password: "p"}

@@ -20,6 +20,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/idp"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
 	"hopwire/test/wait"
 )
@@ -71,22 +72,18 @@ func start(t *testing.T, p *idp.Provider, name, connectors string) *node {
 	n := &node{log: new(wait.Output)}
 	logins := writeLogins(t, fmt.Sprintf(`org.apache.activemq.jaas.OAuth2LoginModule sufficient
 		oauth2.issuer=%q oauth2.audience=%s consoleClientId=console`, p.URL, idp.Audience))
-	s, err := server.Parse("a.xml", fmt.Sprintf(`<broker brokerName=%q dataDirectory=%q
+	n.Broker = inproc.Start(t, fmt.Sprintf(`<broker brokerName=%q dataDirectory=%q
 		xmlns="http://activemq.apache.org/schema/core" populateJMSXUserID="true">
 		<networkConnectors>%s</networkConnectors>
 		<plugins>%s<loggingBrokerPlugin logConnectionEvents="true"/></plugins>
 		<transportConnectors><transportConnector name="auto" uri="auto://127.0.0.1:0"/>
 		</transportConnectors></broker>`, name, t.TempDir(), connectors, plugins),
-		server.Options{NoControl: true,
+		server.Options{
 			HTTP:    server.HTTPOptions{Address: "0", Realm: "broker", FileServer: t.TempDir()},
 			Defines: map[string]string{"java.security.auth.login.config": logins},
 			Log:     slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
-	must.OK(t, err)
-	n.Broker, err = s.Start(t.Context())
-	must.OK(t, err)
 	t.Cleanup(func() {
-		n.Stop()
-		must.OK(t, n.Wait())
+		inproc.Stop(t, n)
 		wantNoSecrets(t, n.log.String())
 		if log := n.log.String(); t.Failed() {
 			t.Logf("log of %s:\n%s", name, log[max(0, len(log)-5000):])

@@ -1,26 +1,17 @@
 package messaging
 
 import (
-	"log/slog"
 	"testing"
-	"time"
 
-	"hopwire"
 	"hopwire/client"
+	"hopwire/internal/server"
+	"hopwire/test/inproc"
+	"hopwire/test/wait"
 )
 
 // A thread that has all its messages releases the prefetched ones to the other threads.
 func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
-	b, err := hopwire.Embed(t.Context(), "b", hopwire.Options{Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-	}()
+	b := inproc.Start(t, `<broker brokerName="b" persistent="false"/>`, server.Options{})
 	conn, err := client.Dial(t.Context(), "tcp://b", client.WithDialer(b.Dial))
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +30,7 @@ func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := &Consumer{BatchSize: 10, Wait: span{10 * time.Second}}
+	c := &Consumer{BatchSize: 10, Wait: span{wait.Timeout}}
 	for _, name := range []string{"consumer-1", "consumer-2"} {
 		n, _, err := c.receive(t.Context(), conn, client.Queue("Q"), client.AutoAck, name, 5,
 			func(*client.Message) error { return nil })

@@ -2,10 +2,8 @@ package amqp_test
 
 import (
 	"bufio"
-	"context"
 	"encoding/binary"
 	"io"
-	"log/slog"
 	"math"
 	"net"
 	"strings"
@@ -14,6 +12,7 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
 	"hopwire/test/wait"
 )
@@ -27,22 +26,11 @@ func start(t *testing.T, options, elements string) *server.Broker {
 func startWith(t *testing.T, uri, elements string, defines map[string]string) *server.Broker {
 	t.Helper()
 	t.Parallel()
-	s, err := server.Parse("a.xml", `<broker xmlns="http://activemq.apache.org/schema/core"
+	return inproc.Start(t, `<broker xmlns="http://activemq.apache.org/schema/core"
 		dataDirectory="`+t.TempDir()+`" schedulerSupport="true">`+elements+`<transportConnectors>
 		<transportConnector name="amqp" uri="`+uri+`"/>
 		<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
-		</transportConnectors></broker>`,
-		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true, Defines: defines})
-	must.OK(t, err)
-	b, err := s.Start(context.Background())
-	must.OK(t, err)
-	t.Cleanup(func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
-	return b
+		</transportConnectors></broker>`, server.Options{Defines: defines})
 }
 
 // address returns the address of the connector with a scheme, without the scheme.

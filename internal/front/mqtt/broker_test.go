@@ -2,13 +2,12 @@ package mqtt_test
 
 import (
 	"context"
-	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"hopwire/client"
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	raw "hopwire/test/mqttraw"
 	"hopwire/test/must"
 	"hopwire/test/wait"
@@ -43,18 +42,9 @@ func startAnother(t *testing.T, name, options, elements string) *testBroker {
 func (b *testBroker) restart() {
 	b.t.Helper()
 	b.stop()
-	s, err := server.Parse("a.xml", b.xml,
-		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-	must.OK(b.t, err)
-	running, err := s.Start(context.Background())
-	must.OK(b.t, err)
-	b.Broker, b.stop = running, sync.OnceFunc(func() {
-		running.Stop()
-		if err := running.Wait(); err != nil {
-			b.t.Error(err)
-		}
-	})
-	b.t.Cleanup(b.stop)
+	running := inproc.Start(b.t, b.xml, server.Options{})
+	b.Broker = running
+	b.stop = func() { inproc.Stop(b.t, running) }
 }
 
 func (b *testBroker) address() string {

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 // received returns the sequence numbers of the messages that the broker sends until it is idle.
 func (c *client) received() (sequences []int64) {
 	c.t.Helper()
 	for range 2 { // a queue dispatches after the first response
-		c.send(&openwire.FlushCommand{BaseCommand: base(1000, true)})
+		c.Send(&openwire.FlushCommand{BaseCommand: base(1000, true)})
 		for answered := false; !answered; {
 			switch x := c.next().(type) {
 			case *openwire.MessageDispatch:
@@ -37,14 +38,14 @@ func TestARunOfAcksInOneReadConsumesExactlyItsMessages(t *testing.T) {
 		"queue":   {openwire.TypeQueue, "", []int64{4, 8, 9, 10, 11, 12, 13, 14}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newTestBroker(t, "", nil).dial(clientHello(t, func(o *openwire.HelloOptions) {
+			c := newTestBroker(t, "", nil).dial(openwireraw.Hello(func(o *openwire.HelloOptions) {
 				o.TightEncodingEnabled, o.CacheEnabled = false, false
 			}))
 			c.open("c")
 			to := &openwire.Destination{Type: kind.destination, PhysicalName: "news"}
 			subscribe := func(number int64) *openwire.ConsumerId {
 				id := &openwire.ConsumerId{ConnectionID: "c", SessionID: 1, Value: number}
-				c.send(&openwire.ConsumerInfo{ConsumerID: id, Destination: to, PrefetchSize: 8,
+				c.Send(&openwire.ConsumerInfo{ConsumerID: id, Destination: to, PrefetchSize: 8,
 					SubscriptionName: kind.durable})
 				return id
 			}
@@ -58,7 +59,7 @@ func TestARunOfAcksInOneReadConsumesExactlyItsMessages(t *testing.T) {
 			for n := range int64(15) {
 				m := bytesMessage("c", "", n+1, nil)
 				m.Destination, m.Persistent = to, false
-				c.send(m)
+				c.Send(m)
 			}
 			expect(1, 2, 3, 4, 5, 6, 7, 8)
 			var acks []openwire.DataStructure
@@ -68,9 +69,9 @@ func TestARunOfAcksInOneReadConsumesExactlyItsMessages(t *testing.T) {
 					ConsumerID: consumer, Destination: to, AckType: openwire.AckStandard,
 					FirstMessageID: id, LastMessageID: id, MessageCount: 1})
 			}
-			c.send(acks...)
+			c.Send(acks...)
 			expect(9, 10, 11, 12, 13, 14)
-			c.send(&openwire.RemoveInfo{ObjectID: consumer})
+			c.Send(&openwire.RemoveInfo{ObjectID: consumer})
 			subscribe(2)
 			expect(kind.again...)
 		})

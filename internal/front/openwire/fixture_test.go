@@ -1,14 +1,12 @@
 package openwire
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
 	"log/slog"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
@@ -23,6 +21,8 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/openwire"
+	"hopwire/test/must"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -36,25 +36,7 @@ type testBroker struct {
 	group    *rungroup.Group
 	hub      *session.Hub
 	listener *front.Listener
-	log      lines
-}
-
-// lines is a log that tests read.
-type lines struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
+	log      wait.Output
 }
 
 // newTestBroker starts a broker. options are the query of its connector's URI.
@@ -113,41 +95,17 @@ func (h *testBroker) ask(f func()) {
 // until polls on the loop until the condition holds.
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(wait.Timeout); ; {
+	wait.For(h.t, wait.Timeout, "so that "+what, func() (string, bool) {
 		ok := false
 		h.ask(func() { ok = holds() })
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			h.t.Fatalf("it never came that %s; the log: %s", what, h.log.String())
-		}
-	}
+		return h.log.String(), ok
+	})
 }
 
 // client uses OpenWire through the bare codec.
 type client struct {
-	t      testing.TB
-	c      net.Conn
-	r      *openwire.FrameReader
-	d      *openwire.Decoder
-	e      *openwire.Encoder
-	format openwire.Format
-	queue  [][]byte
-	server openwire.HelloOptions
-}
-
-func clientHello(t testing.TB, change func(*openwire.HelloOptions)) *openwire.WireFormatInfo {
-	t.Helper()
-	o := openwire.DefaultHelloOptions()
-	if change != nil {
-		change(&o)
-	}
-	hello, err := openwire.NewHello(openwire.MaxVersion, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return hello
+	t testing.TB
+	*openwireraw.Conn
 }
 
 // dial connects and exchanges hellos.
@@ -164,87 +122,18 @@ func (h *testBroker) dial(hello *openwire.WireFormatInfo) *client {
 func greet(t testing.TB, conn net.Conn, hello *openwire.WireFormatInfo) *client {
 	t.Helper()
 	_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
-	c := &client{t: t, c: conn, r: openwire.NewFrameReader(conn)}
-	frame, err := hello.AppendFrame(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.write(frame)
-	first, err := c.r.ReadBatch()
-	if err != nil {
-		t.Fatal(err)
-	}
-	theirs, err := openwire.DecodeHello(first[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c.server, err = theirs.Options(); err != nil {
-		t.Fatal(err)
-	}
-	if c.format, err = openwire.Negotiate(hello, theirs); err != nil {
-		t.Fatal(err)
-	}
-	c.r.SetLimit(0)
-	c.d, c.e = openwire.NewDecoder(c.format), openwire.NewEncoder(c.format)
-	return c
-}
-
-func (c *client) write(b []byte) {
-	c.t.Helper()
-	if _, err := c.c.Write(b); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c *client) send(xs ...openwire.DataStructure) {
-	c.t.Helper()
-	var b []byte
-	var err error
-	for _, x := range xs {
-		if b, err = c.e.Append(b, x); err != nil {
-			c.t.Fatal(err)
-		}
-	}
-	c.write(b)
+	return &client{t, openwireraw.Greet(t, conn, hello)}
 }
 
 // next returns the next structure other than a keep-alive, or nil at the end of the connection.
 func (c *client) next() openwire.DataStructure {
 	c.t.Helper()
-	for {
-		for len(c.queue) == 0 {
-			fs, err := c.r.ReadBatch()
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
-			if err != nil {
-				c.t.Fatal(err)
-			}
-			c.queue = append(c.queue, fs...)
-		}
-		x, err := c.d.Decode(c.queue[0])
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		c.queue = c.queue[1:]
-		if _, alive := x.(*openwire.KeepAliveInfo); !alive {
-			return x
-		}
+	x, err := c.Next()
+	if errors.Is(err, io.EOF) {
+		return nil
 	}
-}
-
-// await reads until a structure of type T comes.
-func await[T openwire.DataStructure](c *client) T {
-	c.t.Helper()
-	for {
-		x := c.next()
-		if x == nil {
-			c.t.Fatalf("the connection ended before a %T", *new(T))
-		}
-		if x, ok := x.(T); ok {
-			return x
-		}
-	}
+	must.OK(c.t, err)
+	return x
 }
 
 func base(id int32, answer bool) openwire.BaseCommand {
@@ -254,15 +143,15 @@ func base(id int32, answer bool) openwire.BaseCommand {
 // open logs in as connection id, and opens session 1 and producer 1.
 func (c *client) open(id string) {
 	c.t.Helper()
-	await[*openwire.BrokerInfo](c)
-	c.send(&openwire.ConnectionInfo{
+	openwireraw.Await[*openwire.BrokerInfo](c.Conn)
+	c.Send(&openwire.ConnectionInfo{
 		BaseCommand:  base(1, true),
 		ConnectionID: &openwire.ConnectionId{Value: id}, ClientID: id,
 	})
 	if x, ok := c.next().(*openwire.Response); !ok || x.CorrelationID != 1 {
 		c.t.Fatalf("the login was answered by %+v", x)
 	}
-	c.send(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: id, Value: 1}},
+	c.Send(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: id, Value: 1}},
 		&openwire.ProducerInfo{ProducerID: producer(id)})
 }
 

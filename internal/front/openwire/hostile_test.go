@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/security"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
 
@@ -90,7 +91,7 @@ func TestAConnectionThatSendsNothingIsNotLogged(t *testing.T) {
 		}
 		c.Close()
 	}
-	h.dial(clientHello(t, nil)).c.Close()
+	h.dial(openwireraw.Hello()).Socket.Close()
 	h.until("all have left", func() bool { return h.listener.Open() == 0 })
 	if got := h.log.String(); got != "" {
 		t.Errorf("the log: %s", got)
@@ -157,32 +158,32 @@ func TestAThousandIdleClientsCostLittle(t *testing.T) {
 	before := heap()
 	clients := make([]*client, n)
 	for i := range clients {
-		c := h.dial(clientHello(t, nil))
-		await[*openwire.BrokerInfo](c)
+		c := h.dial(openwireraw.Hello())
+		openwireraw.Await[*openwire.BrokerInfo](c.Conn)
 		clients[i] = c
 	}
 	// Both ends are in this process.
 	if each := (heap() - before) / n; each > most {
 		t.Errorf("each costs %d bytes, the limit is %d", each, most)
 	}
-	clients[n-1].send(&openwire.ConnectionInfo{
+	clients[n-1].Send(&openwire.ConnectionInfo{
 		BaseCommand:  base(1, true),
 		ConnectionID: &openwire.ConnectionId{Value: "last"}, ClientID: "last",
 	})
-	await[*openwire.Response](clients[n-1])
+	openwireraw.Await[*openwire.Response](clients[n-1].Conn)
 }
 
 func TestMaximumConnectionsIsEnforced(t *testing.T) {
 	h := newTestBroker(t, "?maximumConnections=2", nil)
-	a := h.dial(clientHello(t, nil))
-	h.dial(clientHello(t, nil))
+	a := h.dial(openwireraw.Hello())
+	h.dial(openwireraw.Hello())
 	h.knock(nil) // the third is closed
 	if !strings.Contains(h.log.String(), "maximumConnections") {
 		t.Errorf("the log: %s", h.log.String())
 	}
-	a.c.Close()
+	a.Socket.Close()
 	h.until("the first has left", func() bool { return h.listener.Open() == 1 })
-	await[*openwire.BrokerInfo](h.dial(clientHello(t, nil)))
+	openwireraw.Await[*openwire.BrokerInfo](h.dial(openwireraw.Hello()).Conn)
 }
 
 func TestAWrongPasswordIsAnsweredInActiveMQsWords(t *testing.T) {
@@ -194,9 +195,9 @@ func TestAWrongPasswordIsAnsweredInActiveMQsWords(t *testing.T) {
 	}
 	h := newTestBroker(t, "", func(o *broker.Options) { o.Authenticator = auth })
 	login := func(password string) openwire.DataStructure {
-		c := h.dial(clientHello(t, nil))
-		await[*openwire.BrokerInfo](c)
-		c.send(&openwire.ConnectionInfo{
+		c := h.dial(openwireraw.Hello())
+		openwireraw.Await[*openwire.BrokerInfo](c.Conn)
+		c.Send(&openwire.ConnectionInfo{
 			BaseCommand: base(1, true), ClientID: password,
 			ConnectionID: &openwire.ConnectionId{Value: password}, UserName: "system",
 			Password: password,
@@ -215,22 +216,22 @@ func TestAWrongPasswordIsAnsweredInActiveMQsWords(t *testing.T) {
 
 func TestANotificationForSlavesIsRefused(t *testing.T) {
 	h := newTestBroker(t, "", nil)
-	c := h.dial(clientHello(t, nil))
+	c := h.dial(openwireraw.Hello())
 	c.open("c")
-	c.send(&openwire.MessageDispatchNotification{BaseCommand: base(7, true)},
+	c.Send(&openwire.MessageDispatchNotification{BaseCommand: base(7, true)},
 		&openwire.FlushCommand{BaseCommand: base(8, true)})
-	if x := await[*openwire.ExceptionResponse](c); x.CorrelationID != 7 {
+	if x := openwireraw.Await[*openwire.ExceptionResponse](c.Conn); x.CorrelationID != 7 {
 		t.Errorf("%+v", x)
 	}
-	if x := await[*openwire.Response](c); x.CorrelationID != 8 {
+	if x := openwireraw.Await[*openwire.Response](c.Conn); x.CorrelationID != 8 {
 		t.Errorf("%+v", x)
 	}
 }
 
 func TestHelloThenSilentIsClosedWithALine(t *testing.T) {
 	h := newTestBroker(t, "?connectionTimeout=300", nil)
-	c := h.dial(clientHello(t, func(o *openwire.HelloOptions) { o.MaxInactivityDuration = 0 }))
-	await[*openwire.BrokerInfo](c)
+	c := h.dial(openwireraw.Hello(func(o *openwire.HelloOptions) { o.MaxInactivityDuration = 0 }))
+	openwireraw.Await[*openwire.BrokerInfo](c.Conn)
 	if x := c.next(); x != nil {
 		t.Errorf("came %+v, want the end", x)
 	}
@@ -248,15 +249,13 @@ func TestHelloThenAFloodThatNeverReadsIsClosedWithALine(t *testing.T) {
 			SessionID:   &openwire.SessionId{ConnectionID: "c", Value: 1},
 		},
 	} {
-		c := h.dial(clientHello(t, nil))
-		one, err := c.e.Append(nil, x)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := h.dial(openwireraw.Hello())
+		one := c.Encode(x)
 		flood := bytes.Repeat(one, 1000)
 		before := heap()
+		var err error
 		for err == nil { // until the broker closes; far more than any buffer of the system
-			_, err = c.c.Write(flood)
+			_, err = c.Socket.Write(flood)
 		}
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("%T: the connection stays open", x)

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 // slowAuthenticator blocks the login of user "slow" until the test sends its result.
@@ -31,11 +32,11 @@ func startSlowLogin(t *testing.T, options string) (*testBroker, *client, chan<- 
 	auth := &slowAuthenticator{make(chan struct{}, 1), make(chan error)}
 	h := newTestBroker(t, options, func(o *broker.Options) { o.Authenticator = auth })
 	t.Cleanup(func() { close(auth.result) })
-	c := h.dial(clientHello(t, nil))
-	await[*openwire.BrokerInfo](c)
+	c := h.dial(openwireraw.Hello())
+	openwireraw.Await[*openwire.BrokerInfo](c.Conn)
 	m := bytesMessage("slow", "Q", 1, []byte("early"))
 	m.BaseCommand = base(2, true)
-	c.send(&openwire.ConnectionInfo{BaseCommand: base(1, true), ClientID: "slow", UserName: "slow",
+	c.Send(&openwire.ConnectionInfo{BaseCommand: base(1, true), ClientID: "slow", UserName: "slow",
 		ConnectionID: &openwire.ConnectionId{Value: "slow"}},
 		&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: "slow", Value: 1}},
 		&openwire.ProducerInfo{ProducerID: producer("slow")}, m)
@@ -65,13 +66,13 @@ func TestSlowAuthenticatorDelaysOnlyItsOwnConnection(t *testing.T) {
 	// This frame is above the limit before login, so it must stay unread until then.
 	large := bytesMessage("slow", "Q", 2, make([]byte, 100<<10))
 	large.BaseCommand = base(3, true)
-	slow.send(large)
+	slow.Send(large)
 
-	other := h.dial(clientHello(t, nil))
+	other := h.dial(openwireraw.Hello())
 	other.open("other")
 	m := bytesMessage("other", "Q", 1, nil)
 	m.BaseCommand = base(2, true)
-	other.send(m)
+	other.Send(m)
 	other.wantResponse(2)
 	h.wantQueueSize("Q", 1)
 
@@ -86,7 +87,7 @@ func TestCommandsBehindARefusedLoginAreNotExecuted(t *testing.T) {
 	h, slow, result := startSlowLogin(t, "")
 	result <- message.Errorf(message.Denied, "no")
 	for id := range int32(2) {
-		if x := await[*openwire.ExceptionResponse](slow); x.CorrelationID != id+1 {
+		if x := openwireraw.Await[*openwire.ExceptionResponse](slow.Conn); x.CorrelationID != id+1 {
 			t.Fatalf("got %+v, want the refusal of command %d", x, id+1)
 		}
 	}
@@ -101,6 +102,6 @@ func TestLoginTimeoutAlsoEndsAConnectionThatIsBeingAuthenticated(t *testing.T) {
 	h.until("the broker knows", func() bool { return strings.Contains(h.log.String(), "no login") })
 	result <- nil
 	// The late result must not leave the client id in use.
-	h.dial(clientHello(t, nil)).open("slow")
+	h.dial(openwireraw.Hello()).open("slow")
 	h.wantQueueSize("Q", 0)
 }

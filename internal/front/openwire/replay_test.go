@@ -107,8 +107,8 @@ func replay(t *testing.T, all []captured) {
 	}
 	said := map[string]*openwire.Decoder{"C2S": openwire.NewDecoder(f), "S2C": openwire.NewDecoder(f)}
 	c := h.dial(hellos["C2S"])
-	if c.format.Version != f.Version || c.format.Tight || c.format.Cache {
-		t.Fatalf("negotiated %+v; the recorded version is %d", c.format, f.Version)
+	if c.Format.Version != f.Version || c.Format.Tight || c.Format.Cache {
+		t.Fatalf("negotiated %+v; the recorded version is %d", c.Format, f.Version)
 	}
 	var want, got []string
 	catchUp := func() {
@@ -134,7 +134,7 @@ func replay(t *testing.T, all []captured) {
 			want = append(want, gist(x))
 		default:
 			catchUp()
-			c.send(x)
+			c.Send(x)
 		}
 	}
 	catchUp()

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 const limit = "?wireFormat.maxFrameSize=20000"
@@ -18,22 +19,22 @@ func send(id int32, answer bool, m *openwire.Message) *openwire.Message {
 
 func TestASendAboveTheLimitIsAnsweredWithBothSizesAndTheClientGoesOn(t *testing.T) {
 	h := newTestBroker(t, limit, nil)
-	c := h.dial(clientHello(t, nil))
+	c := h.dial(openwireraw.Hello())
 	c.open("c")
 	big := send(7, true, bytesMessage("c", "q", 1, make([]byte, 500_000)))
 	frame, err := openwire.NewEncoder(openwire.Format{Version: 12}).Append(nil, big)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.write(frame) // past the client's own check
-	c.send(send(8, true, bytesMessage("c", "q", 2, make([]byte, 10_000))))
-	x := await[*openwire.ExceptionResponse](c)
+	c.Write(frame) // past the client's own check
+	c.Send(send(8, true, bytesMessage("c", "q", 2, make([]byte, 10_000))))
+	x := openwireraw.Await[*openwire.ExceptionResponse](c.Conn)
 	if x.CorrelationID != 7 || !strings.Contains(x.Exception.Message, "20000") ||
 		!strings.Contains(x.Exception.Message, fmt.Sprint(size(frame))) ||
 		x.Exception.Class != "javax.jms.ResourceAllocationException" {
 		t.Errorf("%+v %+v, the frame has %d", x, x.Exception, size(frame))
 	}
-	if x := await[*openwire.Response](c); x.CorrelationID != 8 {
+	if x := openwireraw.Await[*openwire.Response](c.Conn); x.CorrelationID != 8 {
 		t.Errorf("the next send: %+v", x)
 	}
 	h.ask(func() {
@@ -45,7 +46,7 @@ func TestASendAboveTheLimitIsAnsweredWithBothSizesAndTheClientGoesOn(t *testing.
 
 func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
 	h := newTestBroker(t, limit, nil)
-	c := h.dial(clientHello(t, nil))
+	c := h.dial(openwireraw.Hello())
 	c.open("c")
 	tx := &openwire.LocalTransactionId{Value: 1, ConnectionID: &openwire.ConnectionId{Value: "c"}}
 	do := func(id int32, what byte, answer bool) *openwire.TransactionInfo {
@@ -57,17 +58,18 @@ func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
 	small := bytesMessage("c", "q", 1, []byte("x"))
 	big := bytesMessage("c", "q", 2, make([]byte, 500_000))
 	small.TransactionID, big.TransactionID = tx, tx
-	c.send(do(5, openwire.TransactionBegin, false), send(6, false, small))
+	c.Send(do(5, openwire.TransactionBegin, false), send(6, false, small))
 	frame, err := openwire.NewEncoder(openwire.Format{Version: 12}).Append(nil, send(7, false, big))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.write(frame)
-	c.send(do(8, openwire.TransactionCommitOnePhase, true))
-	if x := await[*openwire.ConnectionError](c); !strings.Contains(x.Exception.Message, "20000") {
-		t.Errorf("%+v", x.Exception)
+	c.Write(frame)
+	c.Send(do(8, openwire.TransactionCommitOnePhase, true))
+	refusal := openwireraw.Await[*openwire.ConnectionError](c.Conn)
+	if !strings.Contains(refusal.Exception.Message, "20000") {
+		t.Errorf("%+v", refusal.Exception)
 	}
-	x := await[*openwire.ExceptionResponse](c)
+	x := openwireraw.Await[*openwire.ExceptionResponse](c.Conn)
 	if x.CorrelationID != 8 || x.Exception.Class != "javax.jms.TransactionRolledBackException" {
 		t.Errorf("%+v %+v", x, x.Exception)
 	}
@@ -81,12 +83,12 @@ func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
 func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
 	h := newTestBroker(t, limit+"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true",
 		nil)
-	c := h.dial(clientHello(t, nil))
-	if !c.format.Tight || !c.format.Cache {
-		t.Fatalf("negotiated %+v", c.format)
+	c := h.dial(openwireraw.Hello())
+	if !c.Format.Tight || !c.Format.Cache {
+		t.Fatalf("negotiated %+v", c.Format)
 	}
 	c.open("c")
-	f := c.format
+	f := c.Format
 	f.MaxFrameSize = 0
 	// A fresh encoder: what it puts in its cache overwrites what was there.
 	frame, err := openwire.NewEncoder(f).Append(nil,
@@ -94,8 +96,8 @@ func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.write(frame)
-	if x := await[*openwire.ExceptionResponse](c); x.CorrelationID != 7 {
+	c.Write(frame)
+	if x := openwireraw.Await[*openwire.ExceptionResponse](c.Conn); x.CorrelationID != 7 {
 		t.Errorf("%+v", x)
 	}
 	if x := c.next(); x != nil {
@@ -105,19 +107,20 @@ func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
 
 func TestADeliveryAboveTheClientsLimitIsDeadLetteredAndTheRestGoesOn(t *testing.T) {
 	h := newTestBroker(t, "", func(o *broker.Options) { o.Advisories = false })
-	p := h.dial(clientHello(t, nil))
+	p := h.dial(openwireraw.Hello())
 	p.open("p")
-	p.send(send(3, true, bytesMessage("p", "q", 1, make([]byte, 50_000))),
+	p.Send(send(3, true, bytesMessage("p", "q", 1, make([]byte, 50_000))),
 		send(4, true, bytesMessage("p", "q", 2, []byte("small"))))
-	await[*openwire.Response](p)
-	c := h.dial(clientHello(t, func(o *openwire.HelloOptions) { o.MaxFrameSize = 20_000 }))
+	openwireraw.Await[*openwire.Response](p.Conn)
+	c := h.dial(openwireraw.Hello(func(o *openwire.HelloOptions) { o.MaxFrameSize = 20_000 }))
 	c.open("c")
-	c.send(&openwire.ConsumerInfo{
+	c.Send(&openwire.ConsumerInfo{
 		BaseCommand: base(5, true), PrefetchSize: 10,
 		ConsumerID:  &openwire.ConsumerId{ConnectionID: "c", SessionID: 1, Value: 1},
 		Destination: &openwire.Destination{Type: openwire.TypeQueue, PhysicalName: "q"},
 	})
-	if d := await[*openwire.MessageDispatch](c); string(d.Message.Content) != "small" {
+	d := openwireraw.Await[*openwire.MessageDispatch](c.Conn)
+	if string(d.Message.Content) != "small" {
 		t.Errorf("delivered: %d bytes", len(d.Message.Content))
 	}
 	h.until("the big one is given up for it", func() bool {

@@ -3,8 +3,6 @@ package stomp_test
 import (
 	"bufio"
 	"cmp"
-	"context"
-	"log/slog"
 	"net"
 	"regexp"
 	"strconv"
@@ -13,32 +11,18 @@ import (
 	"time"
 
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/wait"
 )
 
 // start runs a broker with an OpenWire and a STOMP connector until the test ends.
 func start(t *testing.T, options, elements string) *server.Broker {
 	t.Helper()
-	s, err := server.Parse("a.xml", `<broker xmlns="http://activemq.apache.org/schema/core"
+	return inproc.Start(t, `<broker xmlns="http://activemq.apache.org/schema/core"
 		dataDirectory="`+t.TempDir()+`" schedulerSupport="true">`+elements+`<transportConnectors>
 		<transportConnector name="stomp" uri="stomp://127.0.0.1:0`+options+`"/>
 		<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
-		</transportConnectors></broker>`,
-		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := s.Start(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
-	return b
+		</transportConnectors></broker>`, server.Options{})
 }
 
 // peer is a client that writes and reads raw frames. In the notation of these tests, | ends a line

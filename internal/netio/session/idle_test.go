@@ -16,13 +16,7 @@ import (
 
 // write sends one command, and waits until the session has handled it.
 func (f *far) write(x openwire.DataStructure) {
-	frame, err := f.e.Append(nil, x)
-	if err == nil {
-		_, err = f.b.far.Write(frame)
-	}
-	if err != nil {
-		f.b.t.Fatal(err)
-	}
+	f.Send(x)
 	synctest.Wait()
 }
 

@@ -50,7 +50,7 @@ func TestALoginStopsTheClock(t *testing.T) {
 func TestHelloThenNeverReadsCostsLittle(t *testing.T) {
 	inBubble(t, false, guarded, func(b *fixture) {
 		f := b.hello(nil)
-		ask := f.frame(&openwire.KeepAliveInfo{
+		ask := f.Encode(&openwire.KeepAliveInfo{
 			BaseCommand: openwire.BaseCommand{CommandID: 1, ResponseRequired: true},
 		})
 		most := int64(0)

@@ -66,7 +66,7 @@ func TestOneLargeSubscriberListIsKeptUntilTheLogin(t *testing.T) {
 			taken.Store(c.others)
 			f.send(&openwire.BrokerInfo{NetworkProperties: c.says})
 			for _, cmd := range c.sends {
-				_, _ = b.far.Write(f.frame(cmd)) // it fails when the session ends
+				_, _ = b.far.Write(f.Encode(cmd)) // it fails when the session ends
 			}
 			synctest.Wait()
 			if len(b.got) != 1 {

@@ -21,6 +21,7 @@ import (
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
+	"hopwire/test/openwireraw"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -123,44 +124,16 @@ func (b *fixture) on(f func()) { b.loop.Call(context.Background(), f) }
 // hello completes the handshake and returns the peer.
 func (b *fixture) hello(change func(*openwire.HelloOptions)) *far {
 	b.t.Helper()
-	o := openwire.DefaultHelloOptions()
-	if change != nil {
-		change(&o)
-	}
-	ours, err := openwire.NewHello(openwire.MaxVersion, o)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	frame, _ := ours.AppendFrame(nil)
-	r := openwire.NewFrameReader(b.far)
-	first, err := r.ReadBatch()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	theirs, err := openwire.DecodeHello(first[0])
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	f, err := openwire.Negotiate(ours, theirs)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	if _, err := b.far.Write(frame); err != nil {
-		b.t.Fatal(err)
-	}
-	r.SetLimit(0)
+	c := openwireraw.Greet(b.t, b.far, openwireraw.Hello(change))
 	synctest.Wait()
-	return &far{b: b, r: r, e: openwire.NewEncoder(f), d: openwire.NewDecoder(f)}
+	return &far{Conn: c, b: b}
 }
 
 // far is the peer after the handshake.
 type far struct {
+	*openwireraw.Conn
 	b     *fixture
-	r     *openwire.FrameReader
-	e     *openwire.Encoder
-	d     *openwire.Decoder
 	heard []openwire.DataStructure
-	reads int
 	err   error
 }
 
@@ -168,34 +141,18 @@ type far struct {
 func (f *far) listen() {
 	go func() {
 		for {
-			frames, err := f.r.ReadBatch()
+			x, err := f.Read()
 			if err != nil {
 				f.err = err
 				return
 			}
-			f.reads++
-			for _, x := range frames {
-				c, err := f.d.Decode(x)
-				if err != nil {
-					f.err = err
-					return
-				}
-				f.heard = append(f.heard, c)
-			}
+			f.heard = append(f.heard, x)
 		}
 	}()
 }
 
-func (f *far) frame(x openwire.DataStructure) []byte {
-	b, err := f.e.Append(nil, x)
-	if err != nil {
-		f.b.t.Fatal(err)
-	}
-	return b
-}
-
 func (f *far) send(x openwire.DataStructure) {
-	if _, err := f.b.far.Write(f.frame(x)); err != nil {
+	if _, err := f.b.far.Write(f.Encode(x)); err != nil {
 		f.b.t.Errorf("the peer could not send: %v", err)
 	}
 }
@@ -340,7 +297,7 @@ func TestAnEndInsideACommandIsAnUnexpectedEOF(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
-		whole := f.frame(&openwire.ControlCommand{Command: "a text of some length"})
+		whole := f.Encode(&openwire.ControlCommand{Command: "a text of some length"})
 		if _, err := b.far.Write(whole[:len(whole)-3]); err != nil {
 			t.Fatal(err)
 		}
@@ -356,7 +313,7 @@ func TestAFrameInPiecesIsOneCommand(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
-		for _, x := range f.frame(&openwire.ControlCommand{Command: "slow"}) {
+		for _, x := range f.Encode(&openwire.ControlCommand{Command: "slow"}) {
 			if _, err := b.far.Write([]byte{x}); err != nil {
 				t.Fatal(err)
 			}
@@ -373,8 +330,10 @@ func TestTheOutputOfOneIterationIsOneWrite(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
+		before := 0
 		for range 2 { // the first time, the peer's buffer is too small for one read
-			f.heard, f.reads = nil, 0
+			f.heard = nil
+			before = f.Batches()
 			b.on(func() {
 				for i := range 100 {
 					b.s.Respond(int32(i))
@@ -382,8 +341,8 @@ func TestTheOutputOfOneIterationIsOneWrite(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		if len(f.heard) != 100 || f.reads != 1 {
-			t.Errorf("%d answers in %d writes", len(f.heard), f.reads)
+		if len(f.heard) != 100 || f.Batches()-before != 1 {
+			t.Errorf("%d answers in %d writes", len(f.heard), f.Batches()-before)
 		}
 	})
 }
@@ -427,7 +386,7 @@ func TestTheReaderIsAheadOfTheLoopByAFewBatchesOnly(t *testing.T) {
 		sent := 0
 		go func() {
 			for {
-				if _, err := b.far.Write(f.frame(&openwire.ControlCommand{Command: "x"})); err != nil {
+				if _, err := b.far.Write(f.Encode(&openwire.ControlCommand{Command: "x"})); err != nil {
 					return
 				}
 				sent++
@@ -476,7 +435,7 @@ func TestOnlySmallFramesAreAllowedBeforeTheLogin(t *testing.T) {
 	inBubble(t, false, guard, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
-		_, _ = b.far.Write(f.frame(big)) // it fails when the session ends
+		_, _ = b.far.Write(f.Encode(big)) // it fails when the session ends
 		b.ended("exceeds the limit of 65536 for unauthenticated connections")
 	})
 	inBubble(t, false, guard, func(b *fixture) {
@@ -526,7 +485,7 @@ func TestAHeldPeerIsReadNoFurther(t *testing.T) {
 		inBubble(t, false, set, func(b *fixture) {
 			f := b.hello(nil)
 			f.listen()
-			frame := f.frame(&openwire.Message{Type: openwire.TypeBytesMessage,
+			frame := f.Encode(&openwire.Message{Type: openwire.TypeBytesMessage,
 				Content: make([]byte, size)})
 			go func() {
 				for range 10 {
@@ -550,7 +509,7 @@ func TestTheReaderIsAheadOfTheLoopByOneLargeFrameOnly(t *testing.T) {
 	inBubble(t, true, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
-		frame := f.frame(&openwire.Message{Type: openwire.TypeBytesMessage,
+		frame := f.Encode(&openwire.Message{Type: openwire.TypeBytesMessage,
 			Content: make([]byte, 2*mib)})
 		sent := 0
 		go func() {
@@ -580,7 +539,7 @@ func TestAFrameThatWaitsForMemoryIsNotInactivity(t *testing.T) {
 		if other.Take(mib, mib) != nil || over.Take(mib, mib) != nil {
 			t.Fatal("no room for the first")
 		}
-		frame := f.frame(&openwire.Message{Type: openwire.TypeBytesMessage,
+		frame := f.Encode(&openwire.Message{Type: openwire.TypeBytesMessage,
 			Content: make([]byte, 2*mib)})
 		go func() { _, _ = b.far.Write(frame) }()
 		for range 20 { // the others arrive all the while
@@ -616,7 +575,7 @@ func TestAFrameThatWasTooSlowArrivesOverAFasterNetwork(t *testing.T) {
 	send := func(b *fixture, bytesPerSecond int) {
 		f := b.hello(nil)
 		f.listen()
-		frame := f.frame(&openwire.Message{Type: openwire.TypeBytesMessage,
+		frame := f.Encode(&openwire.Message{Type: openwire.TypeBytesMessage,
 			Content: make([]byte, 4*mib)})
 		_, _ = b.far.Write(frame[:2*mib+1])
 		other, release := b.s.Hub().OtherFrame()

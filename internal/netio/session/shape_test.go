@@ -22,7 +22,7 @@ func (b *fixture) sendCompressed(size int, afterHello func()) {
 			{Key: "HopwireCompress", Value: true}}
 	})
 	b.on(afterHello)
-	frame := f.frame(&openwire.KeepAliveInfo{})
+	frame := f.Encode(&openwire.KeepAliveInfo{})
 	w, _ := flate.NewWriter(b.far, flate.BestSpeed)
 	_, _ = w.Write(bytes.Repeat(frame, size/len(frame))) // fails if the session ends
 	_ = w.Flush()

@@ -1,9 +1,7 @@
 package registry_test
 
 import (
-	"context"
 	"crypto/tls"
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -11,6 +9,7 @@ import (
 
 	"hopwire/internal/server"
 	"hopwire/test/certs"
+	"hopwire/test/inproc"
 	"hopwire/test/wait"
 )
 
@@ -34,20 +33,8 @@ func start(t *testing.T, connectors ...string) *broker {
 		uri := strings.TrimSuffix(scheme+"://127.0.0.1:0?"+options, "?")
 		xml += `<transportConnector name="` + scheme + `" uri="` + uri + `"/>`
 	}
-	s, err := server.Parse("a.xml", xml+`</transportConnectors></broker>`,
-		server.Options{Log: slog.New(slog.NewTextHandler(b.log, nil)), NoControl: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if b.Broker, err = s.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		b.Stop()
-		if err := b.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
+	b.Broker = inproc.Start(t, xml+`</transportConnectors></broker>`,
+		server.Options{Log: inproc.Log(b.log)})
 	return b
 }
 

@@ -1,13 +1,13 @@
 package registry_test
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/wait"
 )
 
@@ -26,11 +26,8 @@ func TestABadKeyStoreStopsTheBrokerOnlyIfAnSSLConnectorNeedsIt(t *testing.T) {
 				xml += `<transportConnector uri="` + scheme + `://127.0.0.1:0"/>`
 			}
 			log := &wait.Output{}
-			s, err := server.Parse("a.xml", xml+`</transportConnectors></broker>`,
-				server.Options{Log: slog.New(slog.NewTextHandler(log, nil)), NoControl: true})
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := inproc.Parse(t, xml+`</transportConnectors></broker>`,
+				server.Options{Log: inproc.Log(log)})
 			b, err := s.Start(t.Context())
 			if (err == nil) != starts {
 				t.Errorf("%s with %s: the start gave %v", schemes, file, err)
@@ -41,10 +38,7 @@ func TestABadKeyStoreStopsTheBrokerOnlyIfAnSSLConnectorNeedsIt(t *testing.T) {
 			if len(b.Connectors()) != 1 || !strings.Contains(log.String(), file) {
 				t.Errorf("%s with %s: open are %v, and the log is\n%s", schemes, file, b.Connectors(), log)
 			}
-			b.Stop()
-			if err := b.Wait(); err != nil {
-				t.Error(err)
-			}
+			inproc.Stop(t, b)
 		}
 	}
 }

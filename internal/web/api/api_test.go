@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/golden"
-	"hopwire/test/wait"
+	"hopwire/test/inproc"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
@@ -23,13 +22,9 @@ var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
 // start returns a running broker and the URL of its API.
 func start(t *testing.T) (*server.Broker, string) {
 	t.Helper()
-	b, err := server.Embed(t.Context(), "b", server.Options{
-		Log:  slog.New(slog.NewTextHandler(new(wait.Output), nil)),
+	b := inproc.Start(t, `<broker brokerName="b" persistent="false"/>`, server.Options{
+		Log:  inproc.Log(io.Discard),
 		HTTP: server.HTTPOptions{Address: "127.0.0.1:0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Wait() }) // the test's context stops it
 	return b, b.HTTPURLs()[0] + "api/v1/"
 }
 

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/test/child"
 	"hopwire/test/wait"
 )
 
@@ -44,17 +44,10 @@ type Broker struct {
 	kind Kind
 	o    Options
 	dir  string
-	run  *running
+	run  *child.Process
 	dump string // where its JVM writes the class archive on exit
 
 	command func() *exec.Cmd // replaces the usual command of its kind; may be nil
-}
-
-// running is one process of a broker.
-type running struct {
-	process *os.Process
-	ended   chan struct{}
-	err     error // how it ended; read after ended is closed
 }
 
 // Start writes a broker's configuration, starts it and waits until it accepts connections.
@@ -143,20 +136,12 @@ func (b *Broker) PID() int {
 	if b.run == nil {
 		return 0
 	}
-	return b.run.process.Pid
+	return b.run.PID()
 }
 
 // Running reports whether the broker has a process that has not exited.
 func (b *Broker) Running() bool {
-	if b.run == nil {
-		return false
-	}
-	select {
-	case <-b.run.ended:
-		return false
-	default:
-		return true
-	}
+	return b.run != nil && b.run.Running()
 }
 
 // Stop sends SIGTERM and waits until the broker has exited.
@@ -165,13 +150,8 @@ func (b *Broker) Stop() {
 	if b.run == nil {
 		return
 	}
-	_ = b.run.process.Signal(syscall.SIGTERM) // it may have exited already
-	select {
-	case <-b.run.ended:
-		b.run = nil
-	case <-time.After(wait.Timeout):
-		b.t.Fatalf("%s %s did not stop within %v", b.kind, b.o.Name, wait.Timeout)
-	}
+	b.run.Stop(b.t)
+	b.run = nil
 }
 
 // Kill9 kills the process, to simulate a crash.
@@ -179,8 +159,7 @@ func (b *Broker) Kill9() {
 	if b.run == nil {
 		return
 	}
-	_ = b.run.process.Kill() // it may have exited already
-	<-b.run.ended
+	b.run.Kill()
 	b.run = nil
 }
 
@@ -203,7 +182,7 @@ func (b *Broker) signal(s syscall.Signal) {
 	if b.run == nil {
 		b.t.Fatalf("%s %s does not run", b.kind, b.o.Name)
 	}
-	if err := b.run.process.Signal(s); err != nil {
+	if err := b.run.Signal(s); err != nil {
 		b.t.Fatalf("%s %s: %v", b.kind, b.o.Name, err)
 	}
 }
@@ -242,38 +221,14 @@ func (b *Broker) Launch() time.Time {
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = out, out
 	began := time.Now()
-	if b.run, err = launch(cmd); err != nil {
-		b.t.Fatalf("%s %s: %v", b.kind, b.o.Name, err)
-	}
+	b.run = child.Start(b.t, cmd)
 	return began
-}
-
-// launch starts a command that dies with this process. The kernel ties that to the starting thread,
-// so that thread stays alive until the command exits.
-func launch(cmd *exec.Cmd) (*running, error) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	r := &running{ended: make(chan struct{})}
-	started := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		r.process = cmd.Process
-		started <- err
-		if err == nil {
-			r.err = cmd.Wait()
-			close(r.ended)
-		}
-	}()
-	return r, <-started
 }
 
 // greets reports whether the broker accepts a connection and sends the start of a WireFormatInfo.
 func (b *Broker) greets() (string, bool) {
-	select {
-	case <-b.run.ended:
-		b.t.Fatalf("%s %s ended: %v\n%s", b.kind, b.o.Name, b.run.err, b.Log(4<<10))
-	default:
+	if !b.run.Running() {
+		b.t.Fatalf("%s %s ended: %v\n%s", b.kind, b.o.Name, b.run.Err(), b.Log(4<<10))
 	}
 	conn, err := net.DialTimeout("tcp", b.Addr(), time.Second)
 	if err != nil {
