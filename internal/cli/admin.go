@@ -256,7 +256,7 @@ func (f brokerFlag) brokersWith(ctx context.Context, what string, all func(*mana
 	switch {
 	case len(have) == 0:
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
-			what, names(brokers), command.DidYouMean(what, near), otherUsersHint(control.Others()))
+			what, names(brokers), command.DidYouMean(what, near), otherUsersHint(control.Others(ctx)))
 	case len(have) > 1 && (!f.named() || !distinctNames(have)):
 		return nil, "", command.UsageError(fmt.Sprintf("%s exists on brokers %s; select one with"+
 			" --broker NAME%s",

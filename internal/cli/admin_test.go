@@ -13,12 +13,11 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true})
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + a.URL()
@@ -70,7 +69,7 @@ func sendTo(t *testing.T, url, queue string) {
 }
 
 func TestWithoutATerminalNothingIsDroppedUnlessForced(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, exitDone, `sent 3`, "producer", at, "--messageCount", "3", "Q")
@@ -88,6 +87,7 @@ func TestWithoutATerminalNothingIsDroppedUnlessForced(t *testing.T) {
 }
 
 func TestANameHasNoOptions(t *testing.T) {
+	t.Parallel()
 	for _, verb := range []string{"purge", "delete", "explain"} {
 		for name, want := range map[string]string{
 			"q?consumer.x=1":   `q\?consumer\.x=1: consumer options are not part of a name; write q\n`,
@@ -102,7 +102,7 @@ func TestANameHasNoOptions(t *testing.T) {
 }
 
 func TestADestinationOnSeveralBrokersNeedsABrokerName(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	for name, n := range map[string]string{"a": "3", "b": "1"} {
 		x := broker.Start(t, broker.Hopwire, broker.Options{Name: name})
 		at := "--brokerUrl=" + x.URL()
@@ -126,7 +126,7 @@ func TestADestinationOnSeveralBrokersNeedsABrokerName(t *testing.T) {
 }
 
 func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, exitDone, `received 0`, "consumer", at, "topic://T", "--durable", "--clientId", "me",
@@ -142,6 +142,7 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 }
 
 func TestAPurgeReportsTheMessagesThatItKept(t *testing.T) {
+	t.Parallel()
 	got := describePurge("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3,
 		InDoubt: 4,
 		Parked:  1})
@@ -153,6 +154,7 @@ func TestAPurgeReportsTheMessagesThatItKept(t *testing.T) {
 }
 
 func TestATerminalUserIsAskedToConfirm(t *testing.T) {
+	t.Parallel()
 	for answer, yes := range map[string]bool{"y\n": true, "YES\n": true, "n\n": false, "\n": false,
 		"": false} {
 		var out strings.Builder
@@ -190,7 +192,7 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 }
 
 func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
 		Connectors: []broker.Connector{{Name: "old", URI: broker.Static(b)}}})
@@ -198,7 +200,7 @@ func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 		t.Helper()
 		wait.For(t, wait.Timeout, text, func() (string, bool) {
 			var out strings.Builder
-			Main([]string{"status"}, nil, &out, &out)
+			runMain(t, []string{"status"}, nil, &out, &out)
 			return out.String(), strings.Contains(out.String(), text)
 		})
 	}

@@ -22,6 +22,7 @@ func contains(t *testing.T, out string, maxLines int, wanted ...string) {
 }
 
 func TestTheMapOfAHubListsTheSpokesThatDiffer(t *testing.T) {
+	t.Parallel()
 	m := operate.Map{Brokers: []operate.MapBroker{{Name: "hub", Local: true}}}
 	for i := range 1000 {
 		name := fmt.Sprint("shop-", i)
@@ -44,6 +45,7 @@ func TestTheMapOfAHubListsTheSpokesThatDiffer(t *testing.T) {
 }
 
 func TestExplainListsTheBridgesAndBrokersThatDiffer(t *testing.T) {
+	t.Parallel()
 	var x manage.Explanation
 	var silent []operate.Unanswered
 	for i := range 1000 {
@@ -65,6 +67,7 @@ func TestExplainListsTheBridgesAndBrokersThatDiffer(t *testing.T) {
 }
 
 func TestStatusCountsTheBridgesThatAreDownAndLeftOut(t *testing.T) {
+	t.Parallel()
 	st := &manage.Status{Broker: "hub", Bridges: make([]manage.Bridge, 100)}
 	for i := range st.Bridges {
 		st.Bridges[i].State = []string{"RUNNING", "AWAY"}[i%2]

@@ -28,7 +28,6 @@ func removeStore(t *testing.T, b *broker.Broker) {
 }
 
 func TestARunningBrokerIsBackedUpAndRestored(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	config, file := filepath.Join(b.Dir(), "activemq.xml"), filepath.Join(t.TempDir(), "b.backup")
 	at := "--brokerUrl=" + b.URL()
@@ -60,7 +59,8 @@ func TestARunningBrokerIsBackedUpAndRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out wait.Output
-	code := Main([]string{"restore", "-", config}, bytes.NewReader(data[:len(data)-1]), &out, &out)
+	code := runMain(t, []string{"restore", "-", config}, bytes.NewReader(data[:len(data)-1]), &out,
+		&out)
 	if code != exitFailed || !strings.Contains(out.String(), "the backup is incomplete") {
 		t.Errorf("a truncated backup: exit code %d, and %s", code, out.String())
 	}
@@ -84,7 +84,6 @@ func TestARunningBrokerIsBackedUpAndRestored(t *testing.T) {
 
 // A copy's id is made of the broker's id and its sequence, which an old backup would take back.
 func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
 		Connectors: []broker.Connector{{Name: "toPeer", URI: broker.Static(peer)}}})
@@ -92,7 +91,7 @@ func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing
 	expect(t, exitDone, `sent 1`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "1", "SOURCE")
 	a.Stop()
 	var saved, report wait.Output
-	if code := Main([]string{"backup", "-", config}, nil, &saved, &report); code != exitDone {
+	if code := runMain(t, []string{"backup", "-", config}, nil, &saved, &report); code != exitDone {
 		t.Fatal(report.String())
 	}
 	for range 2 {
@@ -104,7 +103,7 @@ func TestAPeerDoesNotTakeTheNewMessagesOfARestoredBrokerForDuplicates(t *testing
 			"--wait", wait.Timeout.String(), "OUT")
 		a.Stop()
 		removeStore(t, a)
-		code := Main([]string{"restore", "-", config}, strings.NewReader(saved.String()), &report,
+		code := runMain(t, []string{"restore", "-", config}, strings.NewReader(saved.String()), &report,
 			&report)
 		if code != exitDone {
 			t.Fatal(report.String())
@@ -122,7 +121,6 @@ func TestABrokerMovesToMySQLAndBack(t *testing.T) {
 }
 
 func moveAndReturn(t *testing.T, database *broker.Database) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	file := filepath.Join(t.TempDir(), "move.backup")
 	embedded := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	expect(t, exitDone, `sent 30`, "producer", "--brokerUrl="+embedded.URL(), "--messageCount", "30")

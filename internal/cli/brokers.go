@@ -102,7 +102,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 			}
 			missing = errors.Join(missing, message.Errorf(message.Unavailable, "no broker named %s is"+
 				" running%s for this user; hopwire status lists the running brokers%s%s", name,
-				f.process(), otherUserHint(name, control.Others()), command.DidYouMean(name, near)))
+				f.process(), otherUserHint(name, control.Others(ctx)), command.DidYouMean(name, near)))
 		}
 	}
 	switch {
@@ -115,7 +115,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 		return nil, nil, message.Errorf(message.Unavailable,
 			"no broker is running for this user (looked in %s%s)%s; start one with hopwire start, or"+
 				" find one by its directory with --data-dir DIR",
-			control.RegistryDir(), registryHint(), otherUsersHint(control.Others()))
+			control.RegistryDir(), registryHint(), otherUsersHint(control.Others(ctx)))
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		a.presence, a.err = a.Ping(ctx)

@@ -13,11 +13,10 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 )
 
 func TestABrokerThatHangsIsNamedAndTheOthersAreAsked(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	hub := broker.Start(t, broker.Hopwire, broker.Options{Name: "hub"})
 	shop := broker.Start(t, broker.Hopwire, broker.Options{Name: "shop"})
 	expect(t, exitDone, `sent 2 messages`, "producer", "--brokerUrl", shop.URL(), "--messageCount",
@@ -33,7 +32,7 @@ func TestABrokerThatHangsIsNamedAndTheOthersAreAsked(t *testing.T) {
 }
 
 func TestSeveralBrokersCanBeNamed(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	var url string
 	for _, name := range []string{"c", "b", "a"} {
 		url = broker.Start(t, broker.Hopwire, broker.Options{Name: name}).URL()
@@ -50,7 +49,7 @@ func TestSeveralBrokersCanBeNamed(t *testing.T) {
 }
 
 func TestBrokersWithOneNameAreDistinguishedByProcess(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	one := broker.Start(t, broker.Hopwire, broker.Options{Name: "twin", Persistent: true})
 	two := broker.Start(t, broker.Hopwire, broker.Options{Name: "twin"})
 	expect(t, exitDone, `sent 1 message`, "producer", "--brokerUrl", one.URL(), "--messageCount",
@@ -89,6 +88,7 @@ func TestNoBrokerFoundNamesTheRegistry(t *testing.T) {
 }
 
 func TestAnotherUsersBrokerWithTheNameIsReported(t *testing.T) {
+	t.Parallel()
 	others := []control.Other{{UID: 7, Name: "shop", PID: 70}, {UID: 8},
 		{UID: 9, Name: "hub", PID: 90}}
 	for name, want := range map[string]string{
@@ -126,7 +126,7 @@ func TestAnotherUsersBrokerWithTheNameIsReported(t *testing.T) {
 }
 
 func TestStopTakesNames(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	for _, name := range []string{"a", "b", "c", "shop1"} {
 		broker.Start(t, broker.Hopwire, broker.Options{Name: name})
 	}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -20,6 +19,7 @@ func brokers(t *testing.T, o broker.Options, f func(t *testing.T, b *broker.Brok
 }
 
 func TestBrowseDistinguishesAMissingQueueFromAnEmptyOne(t *testing.T) {
+	t.Parallel()
 	brokers(t, broker.Options{}, func(t *testing.T, b *broker.Broker) {
 		at := "--brokerUrl=" + b.URL()
 		expect(t, 0, `received 0`, "consumer", at, "--wait", "10ms", "EMPTY.A")
@@ -38,6 +38,7 @@ func TestBrowseDistinguishesAMissingQueueFromAnEmptyOne(t *testing.T) {
 }
 
 func TestWithoutAdvisoriesEveryQueueIsBrowsed(t *testing.T) {
+	t.Parallel()
 	o := broker.Options{Attributes: `advisorySupport="false"`}
 	brokers(t, o, func(t *testing.T, b *broker.Broker) {
 		expect(t, 0, `(?m)^queue://NONE: 0 messages$`, "browse", "--amqurl", b.URL(), "NONE")
@@ -45,6 +46,7 @@ func TestWithoutAdvisoriesEveryQueueIsBrowsed(t *testing.T) {
 }
 
 func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one"})
 	url, amq := "--brokerUrl="+b.URL(), "--amqurl="+b.URL()
 	expect(t, 0, `sent 1 message to queue://Q in`, "producer", amq, "Q", "--messageCount", "1",
@@ -55,6 +57,7 @@ func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
 }
 
 func TestClientCommandsRejectABrokerNameAndAskForAURL(t *testing.T) {
+	t.Parallel()
 	for _, verb := range []string{"producer", "consumer", "browse"} {
 		for _, flag := range []string{"-b", "--broker", "--broker=shop", "--pid"} {
 			expect(t, exitUsage, `^hopwire: `+verb+` connects as a client, so give the broker's URL with`+
@@ -65,6 +68,7 @@ func TestClientCommandsRejectABrokerNameAndAskForAURL(t *testing.T) {
 }
 
 func TestBrowseCounts(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one",
 		Policy: `<policyEntry queue="FEW" maxBrowsePageSize="3"/>` +
 			`<policyEntry queue="LONG" maxBrowsePageSize="3"/>`})
@@ -108,6 +112,7 @@ func TestBrowseCounts(t *testing.T) {
 }
 
 func TestAConsumerThatGetsFewerThanAskedFails(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, 0, `sent 2 messages`, "producer", at, "Q", "--messageCount", "2")
@@ -118,7 +123,7 @@ func TestAConsumerThatGetsFewerThanAskedFails(t *testing.T) {
 }
 
 func TestADurableConsumerGetsWhatCameWhileItWasAway(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one", Persistent: true})
 	at := "--brokerUrl=" + b.URL()
 	consume := []string{"consumer", at, "--durable", "--clientId", "me", "--wait", "100ms",
@@ -133,6 +138,7 @@ func TestADurableConsumerGetsWhatCameWhileItWasAway(t *testing.T) {
 }
 
 func TestADeadLetterShowsWhereItWasSent(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one", Persistent: true})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, 0, `sent 1 message to`, "producer", at, "--messageCount", "1", "--msgTTL", "1", "POOR")

@@ -25,6 +25,7 @@ func star(t *testing.T, attributes string) []string {
 }
 
 func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
+	t.Parallel()
 	const xmpp = `<transportConnectors><transportConnector uri="xmpp://127.0.0.1:61222"/>`
 	const plugin = `<plugins><bean xmlns="http://www.springframework.org/schema/beans"` +
 		` class="com.example.Guard"/></plugins>`
@@ -60,6 +61,7 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 }
 
 func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
+	t.Parallel()
 	file := simFile(t, "m.xml", `<beans><broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="${no.such.name}"
 		passiveSlave="true">
@@ -72,6 +74,7 @@ func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
 }
 
 func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
+	t.Parallel()
 	file := simFile(t, "m.xml", `<broker persistent="false">`+loopbackListener+`<shutdownHooks>
 		<bean xmlns="http://www.springframework.org/schema/beans"
 		class="org.apache.activemq.hooks.SpringContextHook"/></shutdownHooks></broker>`)
@@ -82,6 +85,7 @@ func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
 }
 
 func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
+	t.Parallel()
 	type result struct {
 		Verdict        string
 		Notes          []string
@@ -130,6 +134,7 @@ func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 }
 
 func TestCheckPathPrintsTheRouteOrWhyThereIsNone(t *testing.T) {
+	t.Parallel()
 	check := func(args string) []string {
 		return append(strings.Fields("check "+args), star(t, "")...)
 	}
@@ -146,6 +151,7 @@ func TestCheckPathPrintsTheRouteOrWhyThereIsNone(t *testing.T) {
 }
 
 func TestOneHopTurnsRoutingOffAtStart(t *testing.T) {
+	t.Parallel()
 	file := star(t, "")[1]
 	expect(t, exitDone, `^  routing   up: `, "start", "--check", file)
 	if out, _ := play(t, "start", "--check", "--one-hop", file); strings.Contains(out, "routing") {
@@ -163,6 +169,7 @@ func TestStartCheckFailsOnAStoreDirectoryThatCannotBeCreated(t *testing.T) {
 }
 
 func TestPasswordsInAURIAreNotPrinted(t *testing.T) {
+	t.Parallel()
 	const uri = "broker:(tcp://127.0.0.1:1,network:static:tcp://u:secret@b:1)?persistent=false"
 	for _, args := range [][]string{{"check", uri}, {"check", "--json", uri}, {"start", "--check",
 		uri},
@@ -174,6 +181,7 @@ func TestPasswordsInAURIAreNotPrinted(t *testing.T) {
 }
 
 func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
+	t.Parallel()
 	file := simFile(t, "m.xml", `<beans xmlns:amq="http://activemq.apache.org/schema/core">
 		<amq:jaasAuthenticationPlugin id="login" configuration="activemq"/>
 		<amq:broker persistent="false"><amq:plugins>#login</amq:plugins></amq:broker></beans>`)
@@ -182,6 +190,7 @@ func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
 }
 
 func TestActiveMQsStockFileIsServed(t *testing.T) {
+	t.Parallel()
 	conf := t.TempDir()
 	files := map[string]string{"jetty-realm.properties": "admin: admin, admin\n",
 		"credentials.properties": ""}

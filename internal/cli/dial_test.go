@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"net"
+	"fmt"
 	"regexp"
 	"strings"
 	"sync"
@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/server"
 	"hopwire/test/inproc"
+	"hopwire/test/interop/broker"
 	"hopwire/test/wait"
 )
 
@@ -25,12 +26,8 @@ func (s *shared) until(t *testing.T, pattern string) {
 
 // A command reports that it is waiting for a broker and why, and again when it has connected.
 func TestWaitingForABrokerIsReported(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := free.Addr().String()
-	free.Close()
+	t.Parallel()
+	at := fmt.Sprint("127.0.0.1:", broker.FreePort(t))
 	start := func() *server.Broker {
 		text := `<broker xmlns="http://activemq.apache.org/schema/core" persistent="false">
 			<transportConnectors><transportConnector name="a" uri="tcp://` + at + `"/>
@@ -50,7 +47,7 @@ func TestWaitingForABrokerIsReported(t *testing.T) {
 		{"consumer", "--brokerUrl", url, "--messageCount", "1", "--wait", "0s", "Q"},
 	} {
 		all.Go(func() {
-			if code := Main(args, strings.NewReader(""), &out, errs[i]); code != exitDone {
+			if code := runMain(t, args, strings.NewReader(""), &out, errs[i]); code != exitDone {
 				t.Errorf("%s exits with %d: %s", args[0], code, errs[i])
 			}
 		})

@@ -8,7 +8,8 @@ import (
 func TestEncryptTakesItsSecretsWithoutTheCommandLine(t *testing.T) {
 	t.Setenv("ACTIVEMQ_ENCRYPTION_PASSWORD", "key")
 	var out, errOut strings.Builder
-	if code := Main([]string{"encrypt"}, strings.NewReader("pässword\r\n"), &out, &errOut); code != 0 {
+	if code := runMain(t, []string{"encrypt"}, strings.NewReader("pässword\r\n"), &out,
+		&errOut); code != 0 {
 		t.Fatal(code, errOut.String())
 	}
 	text := strings.TrimSpace(strings.TrimPrefix(out.String(), "Encrypted text: "))

@@ -254,7 +254,7 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
-		names(brokers), command.DidYouMean(name.String(), near), otherUsersHint(control.Others()))
+		names(brokers), command.DidYouMean(name.String(), near), otherUsersHint(control.Others(ctx)))
 }
 
 // haveOf returns "broker a has" or "brokers a, b have".

@@ -8,7 +8,6 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -41,7 +40,7 @@ func subscribe(t *testing.T, url string, d *client.Destination, selector string,
 }
 
 func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	c := broker.Start(t, broker.Hopwire, broker.Options{Name: "c"})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Connectors: []broker.Connector{
@@ -89,7 +88,7 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 }
 
 func TestActiveMQIsShownAsItsNeighbourSeesItAndIsNeverAsked(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	amq := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "amq"})
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Connectors: []broker.Connector{
 		{Name: "to-amq", URI: broker.Static(amq), Attributes: `duplex="true"`}}})

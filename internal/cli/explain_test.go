@@ -17,7 +17,7 @@ import (
 )
 
 func TestATopicsSubscriptionsAreExplained(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, exitDone, `received 0`, "consumer", at, "topic://T", "--durable", "--clientId", "me",
@@ -31,6 +31,7 @@ func TestATopicsSubscriptionsAreExplained(t *testing.T) {
 }
 
 func TestRefusalsArePrintedBelowWaitingMessages(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	new(explainCommand).print(&out, &manage.Explanation{Broker: "b",
 		Destination: manage.Destination{Name: "queue://Q", Size: 30},
@@ -56,6 +57,7 @@ func TestRefusalsArePrintedBelowWaitingMessages(t *testing.T) {
 }
 
 func TestABridgeThatIsDownIsExplainedWithItsLastAndNextTry(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	new(explainCommand).print(&out, &manage.Explanation{Ways: []manage.ExplanationOfWay{
 		{Bridge: "up", Reason: "BRIDGE_DOWN", State: "BACKOFF", Error: "tcp://b:1: refused", Attempt: 3,
@@ -73,6 +75,7 @@ func TestABridgeThatIsDownIsExplainedWithItsLastAndNextTry(t *testing.T) {
 }
 
 func TestATopicWhoseMessagesTookAnotherRouteNeedsNoFix(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	new(explainCommand).print(&out, &manage.Explanation{
 		Destination: manage.Destination{Name: "topic://T", Enqueued: 3},
@@ -83,7 +86,7 @@ func TestATopicWhoseMessagesTookAnotherRouteNeedsNoFix(t *testing.T) {
 }
 
 func TestPatternsAndMisspeltNamesAreExplained(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	for _, q := range []string{"shop.a", "shop.b", "shop.c.d"} {
@@ -134,7 +137,7 @@ func TestPatternsAndMisspeltNamesAreExplained(t *testing.T) {
 }
 
 func TestTheDenialOfAWildcardHidesNoSpelling(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Config: `<broker brokerName="b"
 		xmlns="http://activemq.apache.org/schema/core" persistent="false"><plugins>
 		<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users/></simpleAuthenticationPlugin>
@@ -152,6 +155,7 @@ func TestTheDenialOfAWildcardHidesNoSpelling(t *testing.T) {
 }
 
 func TestTheAgeOfTheOldestMessageIsPrinted(t *testing.T) {
+	t.Parallel()
 	rows := []manage.ExplanationRow{
 		{Count: 2, Reason: "A", Releases: "r", Example: "ID:1", SinceMs: 9000},
 		{Count: 2, Reason: "B", Releases: "r", Example: "ID:2", SinceMs: 9000, Unknown: true},
@@ -186,6 +190,7 @@ func TestTheAgeOfTheOldestMessageIsPrinted(t *testing.T) {
 }
 
 func TestManySubscriptionsInOneStateAreSummedUp(t *testing.T) {
+	t.Parallel()
 	x := &manage.Explanation{Destination: manage.Destination{Name: "topic://T", Size: 6000}}
 	for n := range 1500 {
 		r := manage.ExplanationRow{Reason: "NO_CONSUMER", Who: fmt.Sprintf("durable subscription s%d", n),
@@ -262,7 +267,7 @@ func TestUnresponsiveBrokersAreReportedWithTheOthersAnswers(t *testing.T) {
 }
 
 func TestARowNamesTheMachineAndTheSelectorOfItsConsumer(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	ctx, disconnect := context.WithCancel(t.Context())
@@ -288,6 +293,7 @@ func TestARowNamesTheMachineAndTheSelectorOfItsConsumer(t *testing.T) {
 }
 
 func TestTheBrokerWithMostMessagesComesFirst(t *testing.T) {
+	t.Parallel()
 	of := func(broker string, size int64, parked int) *manage.Explanation {
 		return &manage.Explanation{Broker: broker,
 			Destination: manage.Destination{Size: size, Parked: parked}}

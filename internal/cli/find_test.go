@@ -10,12 +10,11 @@ import (
 
 	"hopwire/internal/cli/deadletters"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 func TestMessagesAreFoundExportedAndSentAgain(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	dir := t.TempDir()
 	log, file := filepath.Join(dir, "data", "activemq.log"), filepath.Join(dir, "found.jsonl")
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,

@@ -28,6 +28,7 @@ func TestTheDefaultBrokerIsPersistentAndListensOnLoopback(t *testing.T) {
 }
 
 func TestInitWritesAServedConfigurationAndNeverOverwrites(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new")
 	file := filepath.Join(dir, "conf", "activemq.xml")
 	credentials := filepath.Join(dir, "conf", "credentials.properties")
@@ -64,6 +65,7 @@ func TestCommandsFindABrokerByItsDataDirectory(t *testing.T) {
 }
 
 func TestNoHintNamesACommandThatDeletesMessages(t *testing.T) {
+	t.Parallel()
 	deletes := regexp.MustCompile(`hopwire (consumer|purge|delete|remove-durable)`)
 	for _, hints := range []map[string]string{activeMQCommands, guessedCommands} {
 		for word := range hints {
@@ -75,6 +77,7 @@ func TestNoHintNamesACommandThatDeletesMessages(t *testing.T) {
 }
 
 func TestProducerWarnsThatItIgnoresPipedInput(t *testing.T) {
+	t.Parallel()
 	pipe, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -93,7 +96,7 @@ func TestProducerWarnsThatItIgnoresPipedInput(t *testing.T) {
 		warns bool
 	}{{pipe, "--sleep=0", true}, {pipe, "--message=m", false}, {null, "--sleep=0", false}} {
 		var out, errOut wait.Output
-		code := Main([]string{"producer", "--brokerUrl", b.URL(), "--messageCount=1", c.flag}, c.in,
+		code := runMain(t, []string{"producer", "--brokerUrl", b.URL(), "--messageCount=1", c.flag}, c.in,
 			&out, &errOut)
 		if code != exitDone || strings.Contains(errOut.String(), "ignores standard input") != c.warns {
 			t.Errorf("%s with %s: exit %d, %q", c.flag, c.in.Name(), code, errOut.String())
@@ -102,6 +105,7 @@ func TestProducerWarnsThatItIgnoresPipedInput(t *testing.T) {
 }
 
 func TestTheVersionNamesTheCommit(t *testing.T) {
+	t.Parallel()
 	commit := debug.BuildSetting{Key: "vcs.revision", Value: "0123456789abcdef"}
 	for want, settings := range map[string][]debug.BuildSetting{
 		"":                                nil,
@@ -115,6 +119,7 @@ func TestTheVersionNamesTheCommit(t *testing.T) {
 }
 
 func TestBashCompletesCommandsFlagsAndValues(t *testing.T) {
+	t.Parallel()
 	script, _ := play(t, "completion", "bash")
 	for words, want := range map[string]string{
 		"sta": "start status", "status --da": "--data-dir", "status --sort n": "name",

@@ -14,12 +14,11 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	master := broker.Start(t, broker.Hopwire, broker.Options{Name: "m", Persistent: true})
 	file, err := os.ReadFile(filepath.Join(master.Dir(), "activemq.xml"))
 	if err != nil {
@@ -36,6 +35,7 @@ func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
 }
 
 func TestABrokerThatCannotReachItsDatabaseIsNoSlave(t *testing.T) {
+	t.Parallel()
 	master := &manage.Status{Database: "db"}
 	type state struct{ kind, text string }
 	for waits, want := range map[state]bool{
@@ -54,6 +54,7 @@ func TestABrokerThatCannotReachItsDatabaseIsNoSlave(t *testing.T) {
 }
 
 func TestOnePathOnTwoMachinesDoesNotMakeAPair(t *testing.T) {
+	t.Parallel()
 	master := &manage.Status{Broker: "m", DataFolder: "/data", LockedAt: "one"}
 	for _, c := range []struct {
 		slave manage.Status
@@ -73,7 +74,7 @@ func TestOnePathOnTwoMachinesDoesNotMakeAPair(t *testing.T) {
 }
 
 func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +98,7 @@ func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
 }
 
 func TestACauseSaysBecauseOnce(t *testing.T) {
+	t.Parallel()
 	for _, reason := range []message.Reason{message.MemoryFull, message.NoConsumer} {
 		var out strings.Builder
 		explanation.PrintCause(&out, &operate.Cause{Broker: "a", Count: 2, Text: reason.Words()})

@@ -9,6 +9,7 @@ import (
 )
 
 func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
+	t.Parallel()
 	expect(t, exitDone, `^hopwire \d+\.\d+\.\d+ `, "--version")
 	expect(t, exitDone, `^hopwire \d+\.\d+\.\d+ `, "version")
 	expect(t, exitDone, `^Usage: hopwire <command>`)
@@ -22,6 +23,7 @@ func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
 }
 
 func TestACommandIsParsedWithoutBuildingTheOthers(t *testing.T) {
+	t.Parallel()
 	whole, err := newParser(&grammar{})
 	if err != nil {
 		t.Fatal(err)
@@ -42,6 +44,7 @@ func TestACommandIsParsedWithoutBuildingTheOthers(t *testing.T) {
 }
 
 func TestEveryCommandCanBeRun(t *testing.T) {
+	t.Parallel()
 	parser, err := newParser(&grammar{})
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +68,7 @@ func BenchmarkACommandLine(b *testing.B) {
 var ourWords = regexp.MustCompile(`\b(INT|STRING|UINT|DURATION|FLOAT)\d*\b`)
 
 func TestHelpNamesWhatValuesAre(t *testing.T) {
+	t.Parallel()
 	for _, verb := range []string{
 		"start", "init", "demo", "status", "explain", "stop", "transactions", "producer", "consumer",
 		"browse",
@@ -96,6 +100,7 @@ func TestHelpNamesWhatValuesAre(t *testing.T) {
 
 // An unset shell variable gives an empty name.
 func TestAnEmptyNameIsNoDestination(t *testing.T) {
+	t.Parallel()
 	for _, verb := range []string{"producer", "consumer", "browse", "explain", "purge"} {
 		expect(t, exitUsage, `^hopwire: the destination name is empty\n`, verb, "")
 		if verb != "explain" && verb != "purge" {

@@ -5,19 +5,18 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 func TestTheHistoryOutlivesAKillAndItsQueue(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true})
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	expect(t, exitDone, `sent 7`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "7", "ORDERS")
 	// A sample is stored before the next one is taken.
 	wait.For(t, wait.Timeout, "two samples", func() (string, bool) {
 		var out strings.Builder
-		Main([]string{"history", "ORDERS", "--json"}, nil, &out, &out)
+		runMain(t, []string{"history", "ORDERS", "--json"}, nil, &out, &out)
 		return out.String(), strings.Count(out.String(), `"messages": 7`) >= 2
 	})
 	a.Kill9()

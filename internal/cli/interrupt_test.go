@@ -64,7 +64,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 	} {
 		var out wait.Output
 		done := make(chan int)
-		go func() { done <- Main(c.args, strings.NewReader(""), &out, &out) }()
+		go func() { done <- runMain(t, c.args, strings.NewReader(""), &out, &out) }()
 		wait.For(t, wait.Timeout, "begun", func() (string, bool) { return out.String(), c.begun() })
 		if err := syscall.Kill(os.Getpid(), syscall.SIGINT); err != nil {
 			t.Fatal(err)
@@ -103,7 +103,7 @@ func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 		p := proxy.Start(t, b.Addr())
 		done := make(chan int)
 		go func() {
-			done <- Main(append([]string{"producer", "--brokerUrl=" + p.URL(), c.queue}, c.args...),
+			done <- runMain(t, append([]string{"producer", "--brokerUrl=" + p.URL(), c.queue}, c.args...),
 				strings.NewReader(""), &out, &out)
 		}()
 		wait.For(t, wait.Timeout, "begun", func() (string, bool) {
@@ -128,6 +128,7 @@ func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 
 // The loss of a broker is reported once.
 func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		begun func(broker.Stats) bool
 		args  []string
@@ -140,7 +141,7 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 		var out wait.Output
 		done := make(chan int)
 		go func() {
-			done <- Main(append(c.args, "--brokerUrl="+b.URL()), strings.NewReader(""), &out, &out)
+			done <- runMain(t, append(c.args, "--brokerUrl="+b.URL()), strings.NewReader(""), &out, &out)
 		}()
 		wait.For(t, wait.Timeout, "begun", func() (string, bool) {
 			return out.String(), c.begun(b.Queue("Q"))

@@ -26,7 +26,7 @@ func TestReadingAnEndlessFileCanBeInterruptedAndTimesOut(t *testing.T) {
 		var out wait.Output
 		file := pipe(t)
 		done := make(chan int)
-		go func() { done <- Main(append(c.args, file), strings.NewReader(""), &out, &out) }()
+		go func() { done <- runMain(t, append(c.args, file), strings.NewReader(""), &out, &out) }()
 		wait.For(t, wait.Timeout, "a reader", func() (string, bool) {
 			return out.String(), opened(t, file) == 2
 		})

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAJSONLogHasTheValuesOfTheTextLog(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	(&logging.Flags{LogFormat: "json"}).Logger(&out).Info("m", "took", time.Second, "n", 1,
 		"destination", message.Destination{Kind: message.Queue, Name: "a\n\u009b"})
@@ -26,6 +27,7 @@ func TestAJSONLogHasTheValuesOfTheTextLog(t *testing.T) {
 }
 
 func TestTheLogFileIsRotatedAndOnlyItsOwnCopiesAreDeleted(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	flags := logging.Flags{LogFile: filepath.Join(dir, "activemq.log"), LogSize: 1, LogKeep: 2}
 	if err := os.WriteFile(flags.LogFile+".1", []byte("ActiveMQ's"), 0o600); err != nil {

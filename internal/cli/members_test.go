@@ -172,6 +172,7 @@ func loseMajority(t *testing.T, group []groupMember) {
 }
 
 func TestMembersRefusesArgumentsThatDoNotFit(t *testing.T) {
+	t.Parallel()
 	for args, want := range map[string]string{
 		"add":                  "needs the member's HOST:PORT",
 		"add http://a:1":       "do not use this scheme",
@@ -185,8 +186,8 @@ func TestMembersRefusesArgumentsThatDoNotFit(t *testing.T) {
 }
 
 func TestTheReplicatedDemoLosesNoMessage(t *testing.T) {
+	t.Parallel()
 	need.Slow(t)
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	out, err := broker.Command(t, "demo", "--replicated").CombinedOutput()
 	want := `(?s)has taken over.*unreachable.*confirmed +\d{4,}\n.*lost +0\n +duplicated +0\n`
 	if err != nil || !regexp.MustCompile(want).Match(out) {

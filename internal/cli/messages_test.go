@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -8,15 +10,30 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
+	"hopwire/test/rundir"
 	"hopwire/test/wait"
 )
+
+// runMain is Main, in the test's own registry.
+//
+// A test is not parallel if it changes the environment, signals this process, relies on a port that
+// it has closed, or opens a store in this process. A child that another test has forked would hold
+// the lock of that store until its exec.
+func runMain(t *testing.T, args []string, in io.Reader, out, errOut io.Writer) int {
+	ctx := context.Background()
+	if dir := rundir.Of(t); dir != "" {
+		ctx = control.WithRegistry(ctx, dir)
+	}
+	return mainUntil(ctx, args, in, out, errOut)
+}
 
 // play runs a command line and returns its output and exit code.
 func play(t *testing.T, args ...string) (string, int) {
 	t.Helper()
 	var out wait.Output
-	code := Main(args, strings.NewReader(""), &out, &out)
+	code := runMain(t, args, strings.NewReader(""), &out, &out)
 	return out.String(), code
 }
 
@@ -30,6 +47,7 @@ func expect(t *testing.T, code int, pattern string, args ...string) {
 }
 
 func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "real"})
 	at := "--brokerUrl=" + b.URL()
 	amq := "--amqurl=" + b.URL()

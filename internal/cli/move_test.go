@@ -10,11 +10,10 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 )
 
 func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true})
 	at := "--brokerUrl=" + a.URL()
 	expect(t, exitDone, `sent 30`, "producer", at, "--messageCount", "30", "Q")
@@ -44,7 +43,7 @@ func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
 }
 
 func TestClientsAreListedAndDisconnected(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	ctx := t.Context()
 	conn, err := client.Dial(ctx, a.URL(), client.WithClientID("shop\x1b[2J"))
@@ -84,7 +83,7 @@ func TestClientsAreListedAndDisconnected(t *testing.T) {
 }
 
 func TestHealthFailsWhileABridgeIsDown(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	b.Kill9()
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "a",
@@ -97,7 +96,7 @@ func TestHealthFailsWhileABridgeIsDown(t *testing.T) {
 }
 
 func TestHealthFailsWhileNobodyCanLogIn(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a",
 		Plugins: `<jaasAuthenticationPlugin configuration="r"/>`})
 	expect(t, exitFailed, `login: \S+login.config: cannot read the file`, "health")
@@ -110,17 +109,19 @@ func TestHealthFailsWhileNobodyCanLogIn(t *testing.T) {
 }
 
 func TestHelpExplainsAReasonCode(t *testing.T) {
+	t.Parallel()
 	expect(t, exitDone, `^NO_CONSUMER: .*\n(.*\n)?To fix: connect`, "help", "no_consumer")
 	expect(t, exitDone, `^EXPIRED: `, "help", "EXPIRED")
 	expect(t, exitUsage, `unknown command NO_SUCH`, "help", "NO_SUCH")
 }
 
 func TestLinesAndPropertiesAreSentAndBrowsedAsJSON(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	at := "--brokerUrl=" + a.URL()
 	var out strings.Builder
-	if code := Main([]string{"producer", at, "Q", "--stdin", "-p", "n:int=7", "-p", "s=a=b,c", "-p",
+	if code := runMain(t, []string{"producer", at, "Q", "--stdin", "-p", "n:int=7", "-p", "s=a=b,c",
+		"-p",
 		"JMSCorrelationID=c1"}, strings.NewReader("one\r\n\nthree"), &out, &out); code != exitDone {
 		t.Fatal(out.String())
 	}
@@ -135,7 +136,7 @@ func TestLinesAndPropertiesAreSentAndBrowsedAsJSON(t *testing.T) {
 }
 
 func TestScheduledMessagesAreListed(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
 		Attributes: `schedulerSupport="true"`})
 	for queue, count := range map[string]string{"A": "300", "B": "1"} {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 )
 
 // full is a writer that always fails.
@@ -31,7 +30,7 @@ func TestHelpAndChecksThatCannotBePrintedFail(t *testing.T) {
 		{"start", "--check", file},
 	} {
 		var said strings.Builder
-		code := Main(args, strings.NewReader(""), full(t), &said)
+		code := runMain(t, args, strings.NewReader(""), full(t), &said)
 		if want := "hopwire: cannot write the output: "; code != exitFailed ||
 			!strings.HasPrefix(said.String(), want) || strings.Count(said.String(), "\n") != 1 {
 			t.Errorf("%q exits with %d and says\n%swant %d, %s", args, code, said.String(), exitFailed,
@@ -41,7 +40,7 @@ func TestHelpAndChecksThatCannotBePrintedFail(t *testing.T) {
 }
 
 func TestAMessageThatCannotBePrintedIsNotAcknowledged(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	for mode := range strings.FieldsSeq("AUTO_ACKNOWLEDGE DUPS_OK_ACKNOWLEDGE" +
@@ -55,7 +54,7 @@ func TestAMessageThatCannotBePrintedIsNotAcknowledged(t *testing.T) {
 			{"version"},
 		} {
 			var said strings.Builder
-			code := Main(args, strings.NewReader(""), full(t), &said)
+			code := runMain(t, args, strings.NewReader(""), full(t), &said)
 			if want := "hopwire: cannot write the output: "; code != exitFailed ||
 				!strings.HasPrefix(said.String(), want) || strings.Count(said.String(), "\n") != 1 {
 				t.Errorf("%q exits with %d and says\n%swant %d, %s", args, code, said.String(),

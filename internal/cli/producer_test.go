@@ -21,6 +21,7 @@ const rights = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users
 
 // A consumer that was refused has made no queue.
 func TestARefusedConsumerReportsOnlyTheRefusal(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Plugins: rights})
 	out, code := play(t, "consumer", "LOCAL.X", "--brokerUrl", b.URL(), "--wait", "100ms")
 	if code != exitFailed || !strings.Contains(out, "is not authorized") ||
@@ -33,6 +34,7 @@ func TestARefusedConsumerReportsOnlyTheRefusal(t *testing.T) {
 
 // The refusal of a send is reported, and not the error of the commit that follows.
 func TestARefusedTransactionReportsWhy(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b",
 		Attributes: `maxUncommittedCount="50"`})
 	out, code := play(t, "producer", "Q", "--brokerUrl", b.URL(), "--messageCount", "120",
@@ -50,6 +52,7 @@ func TestARefusedTransactionReportsWhy(t *testing.T) {
 
 // The largest --messageSize fits into a default frame, with its headers.
 func TestTheLargestMessageIsTaken(t *testing.T) {
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	queue := strings.Repeat("Q", 1000)
 	for _, size := range []string{"--messageSize", "--textMessageSize"} {

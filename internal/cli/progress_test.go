@@ -8,6 +8,7 @@ import (
 )
 
 func TestTheProgressBarRedrawsOneLineAndOnlyOnATerminal(t *testing.T) {
+	t.Parallel()
 	for onTerminal, want := range map[bool]string{false: "",
 		true: "\r\x1b[K\x1b[?7l[##########                    ] 100 of 300 examined, 7 done\x1b[?7h" +
 			"\r\x1b[K\x1b[?7l[##############################] 300 of 300 examined, 9 done\x1b[?7h" +

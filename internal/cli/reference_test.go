@@ -64,6 +64,7 @@ func writeCommand(page *strings.Builder, command *kong.Node) {
 }
 
 func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
+	t.Parallel()
 	parser, err := newParser(&grammar{})
 	if err != nil {
 		t.Fatal(err)

@@ -83,7 +83,6 @@ func TestCommandsManageABrokerByItsURL(t *testing.T) {
 }
 
 func TestAWrongURLIsExplainedWithoutItsPassword(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	b, url, _ := remoteBroker(t, hopwire.HTTPOptions{})
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("<html>"))

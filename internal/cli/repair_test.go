@@ -11,12 +11,10 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/repair"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 )
 
 // The store of a broker that was stopped is repaired by its file, if it is damaged.
 func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	file := filepath.Join(b.Dir(), "activemq.xml")
 	at := "--brokerUrl=" + b.URL()
@@ -75,6 +73,7 @@ func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
 
 // An unknown number is not reported as zero.
 func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
+	t.Parallel()
 	of := func(copied, lost int64, made bool) repair.Destination {
 		return repair.Destination{Header: store.Header{}, Copied: copied, Lost: lost, Made: made}
 	}
@@ -102,6 +101,7 @@ func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
 
 // The line that removes the old store can be given to a shell as it is.
 func TestTheOldStoreIsNamedForAShell(t *testing.T) {
+	t.Parallel()
 	for _, path := range []string{"data/shop/db.damaged-20261130-161248", "/a b/$HOME/it's", "-r",
 		"~/x", "a\\b", "*", "x;y", "é"} {
 		var out strings.Builder

@@ -12,7 +12,7 @@ import (
 func simulate(t *testing.T, args string, code int, says ...string) string {
 	t.Helper()
 	var out, errOut strings.Builder
-	got := Main(strings.Fields("sim "+args), nil, &out, &errOut)
+	got := runMain(t, strings.Fields("sim "+args), nil, &out, &errOut)
 	all := out.String() + errOut.String()
 	lacks := func(s string) bool { return !strings.Contains(all, s) }
 	if got != code || slices.ContainsFunc(says, lacks) {
@@ -44,6 +44,7 @@ func simPair(t *testing.T, host string) string {
 }
 
 func TestSimPrintsAndReplaysAScriptThatStrandsMessages(t *testing.T) {
+	t.Parallel()
 	files := simPair(t, "hub.example.org")
 	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
 		"queue any: every broker can", "queue local.any: no route from hub to shop; from shop to hub")
@@ -57,12 +58,14 @@ func TestSimPrintsAndReplaysAScriptThatStrandsMessages(t *testing.T) {
 }
 
 func TestSimFindsNothingInTheExamples(t *testing.T) {
+	t.Parallel()
 	simulate(t, "--seeds 10 --topology ../../examples/pair/a.xml ../../examples/pair/b.xml", exitDone,
 		"61626 is b", "10 runs", "all guarantees held")
 	simulate(t, "--seeds 3 --topology ../../examples/rights/hub.xml", exitDone, "every broker can")
 }
 
 func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
+	t.Parallel()
 	files := strings.Join(star(t, ""), " ")
 	simulate(t, "--seeds 1 --allow-stranded --topology "+files, exitDone, "any: every broker can")
 	simulate(t, "--seeds 1 --allow-stranded --one-hop --topology "+files, exitDone,
@@ -70,6 +73,7 @@ func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
 }
 
 func TestSimAsksForTheBrokerOfAnUnclearAddress(t *testing.T) {
+	t.Parallel()
 	files := simPair(t, "10.0.0.7")
 	simulate(t, "--topology "+files, exitUsage, "none of these brokers", "--host")
 	simulate(t, "--host 10.0.0.7=hut --topology "+files, exitUsage, "no file has a broker named hut")
@@ -77,6 +81,7 @@ func TestSimAsksForTheBrokerOfAnUnclearAddress(t *testing.T) {
 }
 
 func TestSimReportsAConnectorThatItLeavesOut(t *testing.T) {
+	t.Parallel()
 	file := simFile(t, "a.xml", `<broker><networkConnectors>
 		<networkConnector name="all" uri="multicast://default"/></networkConnectors></broker>`)
 	simulate(t, "--seeds 1 --topology "+file, exitDone, "connector all is left out")
@@ -85,6 +90,7 @@ func TestSimReportsAConnectorThatItLeavesOut(t *testing.T) {
 }
 
 func TestSimAsksForOneFileOfAGroup(t *testing.T) {
+	t.Parallel()
 	member := func(port string) string {
 		return simFile(t, port+".xml", `<broker brokerName="g"><persistenceAdapter><replicatedStore
 			bind="127.0.0.1:`+port+`" members="127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"/>
@@ -94,11 +100,13 @@ func TestSimAsksForOneFileOfAGroup(t *testing.T) {
 }
 
 func TestSimPrintsASeedAsAScript(t *testing.T) {
+	t.Parallel()
 	story := simFile(t, "7.txt", simulate(t, "--from 7 --story", exitDone, "world seed=7"))
 	simulate(t, "--trace "+story, exitDone, "a: starts", "the guarantees hold")
 }
 
 func TestSimNamesWhatIsWrongInAScript(t *testing.T) {
+	t.Parallel()
 	for line, says := range map[string]string{
 		"jump a":                   "line 2: jump: unknown command",
 		"broker b replya":          "replya is not an option of this command",

@@ -29,6 +29,7 @@ func TestTheFlagsChooseTheHTTPPorts(t *testing.T) {
 }
 
 func TestCheckSaysWhatIsServedForJettyXML(t *testing.T) {
+	t.Parallel()
 	file := simFile(t, "m.xml", `<beans><broker persistent="false">`+loopbackListener+
 		`</broker><import resource="jetty.xml"/></beans>`)
 	if err := os.CopyFS(filepath.Dir(file), os.DirFS("../config/jettyxml/testdata")); err != nil {

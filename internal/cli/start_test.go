@@ -137,6 +137,7 @@ func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 
 // start --check opens nothing: it succeeds although its port is taken, and creates no directory.
 func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -164,6 +165,7 @@ func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
 
 // A check prints the same description and warnings as a start.
 func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "m.xml")
 	store := filepath.Join(dir, "data", "m", "KahaDB")
@@ -243,6 +245,7 @@ func TestAFileIsNamedAsForActiveMQ(t *testing.T) {
 }
 
 func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
+	t.Parallel()
 	for word, want := range map[string]string{
 		"bstat": "hopwire status", "dstat": "hopwire status", "query": "hopwire status",
 		"restart": "hopwire stop", "console": "hopwire start",
@@ -260,6 +263,7 @@ func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 
 // Two listeners on one port are detected before any broker starts.
 func TestTwoListenersOfOnePortAreFound(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := func(name string, uris ...string) string {
 		path := filepath.Join(dir, name+".xml")
@@ -301,6 +305,7 @@ func TestTwoListenersOfOnePortAreFound(t *testing.T) {
 }
 
 func TestAConnectorWithoutANameIsItsAddress(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]string{"c": "c  ", "tcp://a:1": "", "tcp://a:1?x=y": "",
 		"tcp://a:12": "tcp://a:12  "} {
 		if got := connectorLabel(name, "tcp://a:1"); got != want {
@@ -311,6 +316,7 @@ func TestAConnectorWithoutANameIsItsAddress(t *testing.T) {
 
 // An error with a stack trace is still one line in the log.
 func TestAnErrorInTheLogIsOneLine(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	new(logging.Flags).Logger(&out).Warn("w", "error", longError{}, "n", 1)
 	if got := out.String(); !strings.HasSuffix(got, "msg=w error=short n=1\n") {
@@ -346,12 +352,14 @@ func TestADirectoryThatCannotBeCreatedIsUnavailable(t *testing.T) {
 }
 
 func TestADurableConsumerOfAQueueIsAWrongCommandLine(t *testing.T) {
+	t.Parallel()
 	expect(t, exitUsage, `--durable needs a topic, not queue://q; write topic://q`, "consumer",
 		"--brokerUrl", "tcp://127.0.0.1:1", "--durable", "--clientId", "me", "queue://q")
 }
 
 // A definition counts as used if any of the files uses it.
 func TestAnUnusedDefinitionIsReported(t *testing.T) {
+	t.Parallel()
 	var files []string
 	for _, name := range []string{"here", "there"} {
 		file := filepath.Join(t.TempDir(), name+".xml")
@@ -371,6 +379,7 @@ func TestAnUnusedDefinitionIsReported(t *testing.T) {
 
 // Limits are printed in bytes, and percentages with their base.
 func TestLimitsArePrinted(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		limits hopwire.Limits
 		want   string

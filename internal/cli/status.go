@@ -76,7 +76,7 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 		}
 		printStatus(s.Out, status, c.statusView)
 	}
-	if same := sameNames(all, control.Others()); len(same) > 0 {
+	if same := sameNames(all, control.Others(ctx)); len(same) > 0 {
 		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -22,6 +21,7 @@ func printed(st *manage.Status) string {
 }
 
 func TestStatusShowsWhyMessagesWait(t *testing.T) {
+	t.Parallel()
 	out := printed(&manage.Status{Broker: "a", Destinations: []manage.Destination{
 		{Name: "queue://A", Size: 30, Waits: []string{"NO_CONSUMER", "NO_DEMAND"}},
 		{Name: "queue://B", Size: 8, InFlight: 7, Waits: []string{"WINDOW_FULL", "COMMITTING"}},
@@ -46,6 +46,7 @@ func TestStatusShowsWhyMessagesWait(t *testing.T) {
 }
 
 func TestStatusShowsThatMemoryHasNoLimit(t *testing.T) {
+	t.Parallel()
 	for limit, want := range map[int64]string{0: "memory 1.0 KiB, no limit  store",
 		2048: "memory 1.0 KiB of 2.0 KiB  store"} {
 		out := printed(&manage.Status{Broker: "a", MemoryBytes: 1024, MemoryLimitBytes: limit})
@@ -56,6 +57,7 @@ func TestStatusShowsThatMemoryHasNoLimit(t *testing.T) {
 }
 
 func TestStatusShowsTheStoresLimit(t *testing.T) {
+	t.Parallel()
 	for limit, want := range map[int64]string{0: "store 1.0 KiB, no limit\n",
 		2048: "store 1.0 KiB of 2.0 KiB FULL\n"} {
 		out := printed(&manage.Status{Broker: "a", Persistent: true, StoreBytes: 1024,
@@ -79,6 +81,7 @@ func TestStatusShowsTheStoresLimit(t *testing.T) {
 }
 
 func TestStatusShowsWhyABridgeForwardsNothing(t *testing.T) {
+	t.Parallel()
 	out := printed(&manage.Status{Broker: "a", Bridges: []manage.Bridge{{Name: "n",
 		Demands: []manage.Demand{{Destination: "queue://Q", State: "refused", Reason: "DENIED",
 			Error: "user u may not read"}}}}})
@@ -90,6 +93,7 @@ func TestStatusShowsWhyABridgeForwardsNothing(t *testing.T) {
 }
 
 func TestStatusShowsLargeFramesBeingRead(t *testing.T) {
+	t.Parallel()
 	st := &manage.Status{Broker: "a", FrameLimitBytes: 10 << 20}
 	if out := printed(st); strings.Contains(out, "frames") {
 		t.Errorf("without any: %s", out)
@@ -101,6 +105,7 @@ func TestStatusShowsLargeFramesBeingRead(t *testing.T) {
 }
 
 func TestStatusShowsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
+	t.Parallel()
 	two := manage.Bridge{Name: "hub", URI: "tcp://b:2", Addresses: 2, State: "BACKOFF", Attempt: 3,
 		NextTryMs: 12_000,
 		Error:     "tcp://b:1: connection refused"}
@@ -127,6 +132,7 @@ func TestStatusShowsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
 }
 
 func TestStatusShowsBridgeReasonsAndInboundBridges(t *testing.T) {
+	t.Parallel()
 	out := printed(&manage.Status{Bridges: []manage.Bridge{{Name: "n", URI: "tcp://b:1",
 		State: "RUNNING", Reasons: []manage.ReasonCount{{Reason: "BRIDGE_DOWN", Count: 3},
 			{Reason: "REMOTE_DENIED", Count: 2}}}},
@@ -142,6 +148,7 @@ func TestStatusShowsBridgeReasonsAndInboundBridges(t *testing.T) {
 }
 
 func TestStatusHasNoTrailingBlanksAndCountsAgree(t *testing.T) {
+	t.Parallel()
 	out := printed(&manage.Status{Broker: "a", Connections: 1,
 		Connectors: []manage.Connector{{Name: "x", Address: "tcp://0.0.0.0:1"}},
 		Bridges:    []manage.Bridge{{Name: "n", URI: "tcp://b:1", State: "RUNNING"}},
@@ -156,6 +163,7 @@ func TestStatusHasNoTrailingBlanksAndCountsAgree(t *testing.T) {
 }
 
 func TestBrokersOfAProcessAreInTheOrderOfTheirFiles(t *testing.T) {
+	t.Parallel()
 	all := []*manage.Status{
 		{Broker: "a", PID: 9, Position: 1}, {Broker: "b", PID: 7}, {Broker: "c", PID: 9},
 		{Broker: "d", PID: 5, Position: 1}, {Broker: "e", PID: 5},
@@ -171,6 +179,7 @@ func TestBrokersOfAProcessAreInTheOrderOfTheirFiles(t *testing.T) {
 }
 
 func TestBrokersThatOpenTogetherArePrintedInFileOrder(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	o := newOpenings(3)
 	o.waiting = 0
@@ -206,7 +215,7 @@ func TestProgramsReadAllOfAStatus(t *testing.T) {
 }
 
 func TestARunningBrokerSaysWhyItsMessagesWait(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "hub"})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "shop", Connectors: []broker.Connector{
 		{Name: "up", URI: broker.Static(b)}}})
@@ -221,6 +230,7 @@ func TestARunningBrokerSaysWhyItsMessagesWait(t *testing.T) {
 }
 
 func TestLongListsOfStatusAreCut(t *testing.T) {
+	t.Parallel()
 	st := &manage.Status{Broker: "a"}
 	for i := range 9000 {
 		n := fmt.Sprint(i)
@@ -256,6 +266,7 @@ func TestLongListsOfStatusAreCut(t *testing.T) {
 }
 
 func TestStatusPutsWhatIsStuckFirst(t *testing.T) {
+	t.Parallel()
 	st := &manage.Status{Destinations: []manage.Destination{
 		{Name: "queue://A", Consumers: 1}, {Name: "queue://B", Size: 9, InFlight: 9},
 		{Name: "queue://C", Size: 5}, {Name: "queue://D", Size: 7},
@@ -277,6 +288,7 @@ func TestStatusPutsWhatIsStuckFirst(t *testing.T) {
 }
 
 func TestStatusAllShowsWhatABridgeIgnored(t *testing.T) {
+	t.Parallel()
 	st := &manage.Status{Bridges: []manage.Bridge{{Name: "up", State: "RUNNING", Peer: "b",
 		Passed: []manage.ReasonCount{{Reason: "TTL_CONSUMER", Count: 7}}}}}
 	for all, want := range map[bool]bool{true: true, false: false} {
@@ -289,6 +301,7 @@ func TestStatusAllShowsWhatABridgeIgnored(t *testing.T) {
 }
 
 func TestQueuesThatWaitForTheSameReasonsShareALine(t *testing.T) {
+	t.Parallel()
 	var list []manage.Destination
 	for i := range 5 {
 		list = append(list, manage.Destination{Name: fmt.Sprint("queue://Q", i), Size: 3,
@@ -311,6 +324,7 @@ func TestQueuesThatWaitForTheSameReasonsShareALine(t *testing.T) {
 }
 
 func TestABridgeThatIsAwaySaysSinceWhenAndWhereItWas(t *testing.T) {
+	t.Parallel()
 	var out strings.Builder
 	printStatus(&out, &manage.Status{Broker: "hub", Bridges: []manage.Bridge{{Name: "up",
 		State: "AWAY", Peer: "shop1", URI: "tcp://10.0.0.7:41200", Duplex: true, Accepted: true,

@@ -39,7 +39,7 @@ func (c *stopCommand) Run(ctx context.Context, s *command.Streams) error {
 		}
 		return a.among(brokers), a.AwaitEnd(ctx)
 	})
-	others := control.Others()
+	others := control.Others(ctx)
 	for _, name := range stopped {
 		terminal.Fprintf(s.Out, "broker %s stopped\n", name)
 		for _, line := range stillRunning(name, others) {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestOptionsForTLSAreCheckedBeforeConnecting(t *testing.T) {
+	t.Parallel()
 	for want, args := range map[string]string{
 		`need a URL with ssl`:    "producer --brokerUrl tcp://127.0.0.1:1 --ca /no/ca",
 		`trust store /no/ca: no`: "consumer --brokerUrl failover:(ssl://127.0.0.1:1) --ca /no/ca",
@@ -28,6 +29,7 @@ func TestAMissingKeyStoreFailsTheChecksAsItFailsTheStart(t *testing.T) {
 }
 
 func TestStatusPrintsWarningsAboutCertificates(t *testing.T) {
+	t.Parallel()
 	got := printed(&manage.Status{Broker: "b", Warnings: []string{"certificate expires"}})
 	if !strings.Contains(got, "\n  warning: certificate expires\n") {
 		t.Error(got)

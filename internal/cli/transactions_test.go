@@ -6,10 +6,10 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
 )
 
 func TestStatusShowsPreparedTransactions(t *testing.T) {
+	t.Parallel()
 	out := printed(&manage.Status{Broker: "a", Transactions: []manage.Transaction{
 		{ID: "XID:[77,globalId=01,branchId=02]", SinceMs: 90_000, Sends: 2, Acks: 1}}})
 	out += printed(&manage.Status{Broker: "a", Transactions: []manage.Transaction{
@@ -25,6 +25,7 @@ func TestStatusShowsPreparedTransactions(t *testing.T) {
 }
 
 func TestATransactionIsCommittedOrRolledBack(t *testing.T) {
+	t.Parallel()
 	expect(t, exitUsage, `--commit and --rollback can't be used together`, "transactions",
 		"--commit", "XID:1", "--rollback", "XID:1")
 	for _, option := range []string{"--commit", "--rollback"} {
@@ -33,7 +34,7 @@ func TestATransactionIsCommittedOrRolledBack(t *testing.T) {
 }
 
 func TestAnXIDInTheJavaClientsFormGetsAHint(t *testing.T) {
-	t.Setenv("TMPDIR", need.ShortDir(t))
+	t.Parallel()
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	for xid, want := range map[string]string{
 		"XID:[77,globalId=6f0,branchId=1]":   `see hopwire transactions; Hopwire writes each byte .*\n$`,

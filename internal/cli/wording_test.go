@@ -45,6 +45,7 @@ func TestErrorsIncludeHelpfulHints(t *testing.T) {
 }
 
 func TestLongNamesInStatusAreShortened(t *testing.T) {
+	t.Parallel()
 	s := manage.Subscription{Name: "n", ClientID: strings.Repeat("ü", 30_000),
 		Destination: "topic://T"}
 	got := subscription(&s)

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/must"
+	"hopwire/test/rundir"
 )
 
 // file writes a configuration with a broker of these attributes and content.
@@ -75,6 +76,9 @@ func run(t *testing.T, attributes, content string, o Options) *Broker {
 // startUntilCleanup is inproc.Run, which imports this package.
 func startUntilCleanup(t *testing.T, s *Setup) *Broker {
 	t.Helper()
+	if !s.options.NoControl {
+		rundir.Use(t)
+	}
 	b := must.Get(s.Start(context.Background()))(t)
 	t.Cleanup(func() { end(t, b) })
 	return b

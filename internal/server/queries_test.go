@@ -18,7 +18,8 @@ import (
 func operated(t *testing.T, attributes, content string) controlSubject {
 	t.Helper()
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	return controlSubject{run(t, `persistent="false" `+attributes, content, Options{Log: log})}
+	return controlSubject{run(t, `persistent="false" `+attributes, content,
+		Options{Log: log, NoControl: true})}
 }
 
 func send(t *testing.T, b controlSubject, r operate.SendRequest) string {

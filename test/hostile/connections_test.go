@@ -18,6 +18,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/inproc"
 	"hopwire/test/must"
+	"hopwire/test/rundir"
 	"hopwire/test/wait"
 )
 
@@ -66,7 +67,7 @@ func inside(t testing.TB, s setup, log *logged) *hopwire.Broker {
 	t.Helper()
 	s.unborn = true
 	p := newProcess(t, s)
-	t.Setenv("TMPDIR", p.dir)
+	rundir.Use(t)
 	o := hopwire.Options{NoWait: true, Log: inproc.Log(log)}
 	return inproc.Run(t, must.Get(hopwire.Load(p.file(), o))(t))
 }

@@ -232,7 +232,7 @@ func (m *migration) service(b *broker.Broker) (start, env []string, dir string) 
 func (m *migration) hopwire(b *broker.Broker, args ...string) *exec.Cmd {
 	cmd := broker.Command(m.t, args...)
 	_, env, dir := m.service(b)
-	cmd.Env, cmd.Dir = append(os.Environ(), env...), dir
+	cmd.Env, cmd.Dir = append(cmd.Environ(), env...), dir
 	return cmd
 }
 

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -21,7 +22,10 @@ type Other struct {
 
 // Others returns the brokers in other users' registries. It does not contact them, and trusts an
 // entry only as far as checking that its process exists.
-func Others() []Other {
+func Others(ctx context.Context) []Other {
+	if ctx.Value(registryKey{}) != nil {
+		return nil
+	}
 	out := others(os.TempDir(), os.Getuid())
 	owner, ok := accessible(serviceRegistry)
 	if !ok && owner != anyUser && seesService() && !slices.Contains(out, Other{UID: owner}) {

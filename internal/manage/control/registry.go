@@ -93,10 +93,23 @@ func entryName(name string) string {
 	return url.PathEscape(name) + "." + strconv.Itoa(os.Getpid())
 }
 
+type registryKey struct{}
+
+// WithRegistry limits Running and Others to the registry in dir, whatever the environment says.
+// Commands that run side by side in one process, as in tests, can then have separate brokers.
+func WithRegistry(ctx context.Context, dir string) context.Context {
+	return context.WithValue(ctx, registryKey{}, dir)
+}
+
 // Running returns this user's brokers, sorted by name, including those that hang. Root and the
 // service user also get the packaged service. The entries and sockets that killed brokers have
 // left in this user's registry are removed.
 func Running(ctx context.Context) ([]*Client, error) {
+	if dir, limited := ctx.Value(registryKey{}).(string); limited {
+		found, err := registered(ctx, dir)
+		sortByName(found)
+		return found, err
+	}
 	registries := []string{RegistryDir()}
 	if _, ok := accessible(registries[0]); !ok || os.Getenv(RegistryVariable) == "" {
 		if _, err := ensureRegistry(); err != nil {

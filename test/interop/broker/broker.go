@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"hopwire/test/child"
+	"hopwire/test/rundir"
 	"hopwire/test/wait"
 )
 
@@ -72,6 +73,7 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 		}
 	}
 	o.tlsPort = o.ports[len(o.Protocols)]
+	rundir.Of(t) // now, so that it is removed after the broker has ended
 	b := &Broker{t: t, kind: k, o: o, dir: t.TempDir()}
 	b.write("activemq.xml", o.render(o.Port, filepath.Join(b.dir, "data")))
 	t.Cleanup(func() {

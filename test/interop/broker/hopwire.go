@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"hopwire/test/rundir"
 )
 
 // binary returns the path of a Hopwire broker's executable.
@@ -35,20 +37,24 @@ func (b *Broker) hopwire() *exec.Cmd {
 	}
 	cmd := exec.Command(binary, append(args, filepath.Join(b.dir, "activemq.xml"))...)
 	cmd.Dir = b.dir
+	cmd.Env = rundir.Environ(b.t)
 	return cmd
 }
 
 // Binary returns the path of the hopwire binary without assertions.
 func Binary() (string, error) { return buildPlain() }
 
-// Command returns a command that runs the hopwire binary under test. The caller starts it.
+// Command returns a command that runs the hopwire binary under test, in the test's registry. The
+// caller starts it.
 func Command(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	binary, err := buildTested()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return exec.Command(binary, args...)
+	cmd := exec.Command(binary, args...)
+	cmd.Env = rundir.Environ(t)
+	return cmd
 }
 
 // Each variant of the hopwire binary is built at most once per process: one with expensive
