@@ -3,6 +3,7 @@ package hopwire
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"runtime"
@@ -13,6 +14,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/must"
+	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func embed(ctx context.Context, t *testing.T, name string) *Broker {
@@ -76,15 +79,16 @@ func TestAnEmbeddedBrokerStartsAndEndsAtOnceAndLeavesNothing(t *testing.T) {
 	}
 	took := time.Since(begin) / rounds
 	t.Logf("start, one message, stop: %v", took)
-	if took > 500*time.Millisecond {
-		t.Errorf("start, one message and stop took %v", took)
-	}
-	for runtime.NumGoroutine() > before && time.Since(begin) < time.Minute {
-		runtime.Gosched()
-	}
-	if n := runtime.NumGoroutine(); n > before {
-		t.Errorf("%d goroutines are left of %d", n, before)
-	}
+	t.Run("in time", func(t *testing.T) {
+		need.Idle(t)
+		if took > 500*time.Millisecond {
+			t.Errorf("start, one message and stop took %v", took)
+		}
+	})
+	wait.For(t, wait.Timeout, fmt.Sprint("at ", before, " goroutines"), func() (string, bool) {
+		n := runtime.NumGoroutine()
+		return fmt.Sprint(n, " are left"), n <= before
+	})
 }
 
 func TestEmbeddedBrokersShareNothing(t *testing.T) {

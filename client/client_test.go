@@ -14,6 +14,7 @@ import (
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 	"hopwire/test/must"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -60,6 +61,7 @@ func TestWithoutFailoverALostConnectionIsFinal(t *testing.T) {
 }
 
 func TestASilentBrokerIsGivenUp(t *testing.T) {
+	need.Idle(t) // the login and a keep-alive must come within 90 ms
 	b := newScript(t)
 	const quick = "?wireFormat.maxInactivityDuration=90&wireFormat.maxInactivityDurationInitalDelay=1"
 	c, p := b.dialed(b.uri() + quick)

@@ -118,7 +118,12 @@ func transactions(t *testing.T, uri string, interrupt func()) {
 	k := consumer(t, s, Queue("FROM"), WithPrefetchSize(10))
 	to := producer(t, s, Queue("TO"))
 	out := consumer(t, direct, Queue("TO"))
-	for batch := 0; ; batch++ {
+	var moved []string
+	limit := bound(t)
+	for batch := 0; len(moved) < count; batch++ {
+		if limit.Err() != nil {
+			t.Fatalf("only %v were moved", moved)
+		}
 		n := 0
 		for ; n < 3; n++ {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -138,16 +143,31 @@ func transactions(t *testing.T, uri string, interrupt func()) {
 			t.Fatal(err)
 		}
 		if err == nil && n == 0 {
-			break
+			moved = append(moved, arrived(t, out)...)
 		}
 	}
 	seen := map[string]int{}
-	for _, text := range texts(t, out, count) {
+	for _, text := range moved {
 		if seen[text]++; seen[text] > 1 {
 			t.Errorf("message %s was moved %d times", text, seen[text])
 		}
 	}
 	none(t, out, 100*time.Millisecond)
+}
+
+// arrived returns the texts that have come so far.
+func arrived(t *testing.T, k *Consumer) (all []string) {
+	t.Helper()
+	for {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		m, err := k.Receive(ctx)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			return all
+		}
+		must.OK(t, err)
+		all = append(all, must.Get(m.Text())(t))
+	}
 }
 
 func requestsAfterBreak(t *testing.T, uri string, interrupt func()) {

@@ -46,7 +46,7 @@ func TestARunningBrokerIsBackedUpAndRestored(t *testing.T) {
 	expect(t, exitUsage, `name the broker's activemq.xml`, "restore", file)
 	expect(t, exitUnavailable, `is in use; to back up a running broker`, "backup", file, config)
 	expect(t, exitUnavailable, `in use by pid`, "restore", file, config)
-	expect(t, exitDone, `received 10 `, "consumer", at, "--messageCount", "10", "ORDERS")
+	expect(t, exitDone, `received 10 `, "consumer", at, patiently, "--messageCount", "10", "ORDERS")
 	b.Stop()
 	expect(t, exitFailed, `^hopwire: store \S+: it already has data; [^\n]+\n$`, "restore", file,
 		config)
@@ -72,11 +72,11 @@ func TestARunningBrokerIsBackedUpAndRestored(t *testing.T) {
 	b.Restart()
 	expect(t, exitDone, `sent 1`, "producer", at, "--messageCount", "1", "--message", "new", "ORDERS")
 	expect(t, exitDone, `message: 0\n.*message: 29\n.*new\n.*received 31 `, "consumer", at,
-		"--messageCount", "31", "ORDERS")
+		patiently, "--messageCount", "31", "ORDERS")
 	expect(t, exitDone, `sent 1`, "producer", at, "--messageCount", "1", "--message", "new",
 		"topic://T")
 	expect(t, exitDone, `message: 0\n.*message: 4\n.*new\n.*received 6 `,
-		append(durable, "--messageCount", "6")...)
+		append(durable, patiently, "--messageCount", "6")...)
 	if left, _ := filepath.Glob(file + ".*.tmp"); len(left) > 0 {
 		t.Errorf("temporary files are left: %q", left)
 	}
@@ -134,7 +134,7 @@ func moveAndReturn(t *testing.T, database *broker.Database) {
 	expect(t, exitDone, `restored 30 messages`, "restore", file, config)
 	shared.Restart()
 	expect(t, exitDone, `message: 0\n.*received 10 `, "consumer", "--brokerUrl="+shared.URL(),
-		"--messageCount", "10", "--ackMode", "SESSION_TRANSACTED")
+		patiently, "--messageCount", "10", "--ackMode", "SESSION_TRANSACTED")
 	expect(t, exitDone, `backed up 20 `, "backup", file)
 	shared.Stop()
 
@@ -142,7 +142,7 @@ func moveAndReturn(t *testing.T, database *broker.Database) {
 	expect(t, exitDone, `restored 20 `, "restore", file, filepath.Join(embedded.Dir(), "activemq.xml"))
 	embedded.Restart()
 	expect(t, exitDone, `message: 10\n.*message: 29\n.*received 20 `, "consumer",
-		"--brokerUrl="+embedded.URL(), "--messageCount", "20")
+		"--brokerUrl="+embedded.URL(), patiently, "--messageCount", "20")
 }
 
 func TestARestoreDoesNotHideActiveMQsMessagesFromTheImport(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -52,7 +53,8 @@ func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
 	expect(t, 0, `sent 1 message to queue://Q in`, "producer", amq, "Q", "--messageCount", "1",
 		"--sleep", "1ms", "--msgTTL", "10m")
 	expect(t, 0, `queue://Q: 1 message$`, "browse", url, "--destination", "queue://Q")
-	expect(t, 0, `received 1 message from queue://Q`, "consumer", amq, "--messageCount", "1", "Q")
+	expect(t, 0, `received 1 message from queue://Q`, "consumer", amq, patiently, "--messageCount",
+		"1", "Q")
 	expect(t, 0, `received 0 messages from topic://T`, "consumer", amq, "--wait", "1ms", "topic://T")
 }
 
@@ -112,7 +114,7 @@ func TestBrowseCounts(t *testing.T) {
 }
 
 func TestAConsumerThatGetsFewerThanAskedFails(t *testing.T) {
-	t.Parallel()
+	need.Idle(t) // two messages must come within --wait
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, 0, `sent 2 messages`, "producer", at, "Q", "--messageCount", "2")
@@ -134,7 +136,7 @@ func TestADurableConsumerGetsWhatCameWhileItWasAway(t *testing.T) {
 		"one")
 	expect(t, 0, `2  NO_CONSUMER  .durable subscription consumer-1 of client me.`, "explain", "-b",
 		"one", "topic://T")
-	expect(t, 0, `received 2 messages from topic://T`, consume...)
+	consumeAll(t, 2, consume...)
 }
 
 func TestADeadLetterShowsWhereItWasSent(t *testing.T) {

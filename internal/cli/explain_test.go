@@ -92,7 +92,7 @@ func TestPatternsAndMisspeltNamesAreExplained(t *testing.T) {
 	for _, q := range []string{"shop.a", "shop.b", "shop.c.d"} {
 		expect(t, exitDone, `sent 2`, "producer", at, "--messageCount", "2", q)
 	}
-	expect(t, exitDone, `received 2`, "consumer", at, "--messageCount", "2", "shop.b")
+	expect(t, exitDone, `received 2`, "consumer", at, patiently, "--messageCount", "2", "shop.b")
 	expect(t, exitDone, `received 0`, "consumer", at, "topic://shop.t", "--durable", "--clientId",
 		"till", "--wait", "10ms")
 	expect(t, exitDone, `sent 4`, "producer", at, "--messageCount", "4", "topic://shop.t")

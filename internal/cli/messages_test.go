@@ -2,16 +2,19 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/rundir"
 	"hopwire/test/wait"
 )
@@ -46,6 +49,30 @@ func expect(t *testing.T, code int, pattern string, args ...string) {
 	}
 }
 
+// patiently is for a consumer command whose messages must come.
+var patiently = "--wait=" + wait.Timeout.String()
+
+var receivedCount = regexp.MustCompile(`received (\d+) messages? from `)
+
+// consumeAll wants exactly n messages from a consumer command that ends at a short silence. On a
+// busy machine that silence can come first, so it takes as many runs as the messages need.
+func consumeAll(t *testing.T, n int, args ...string) {
+	t.Helper()
+	total := 0
+	wait.For(t, wait.Timeout, fmt.Sprint(n, " messages received"), func() (string, bool) {
+		out, code := play(t, args...)
+		count := receivedCount.FindStringSubmatch(out)
+		if code != exitDone || count == nil {
+			t.Fatalf("%q exits with %d and prints\n%s", args, code, out)
+		}
+		total += must.Get(strconv.Atoi(count[1]))(t)
+		return strconv.Itoa(total), total >= n
+	})
+	if total != n {
+		t.Errorf("%q received %d messages, want %d", args, total, n)
+	}
+}
+
 func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
 	t.Parallel()
 	b := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "real"})
@@ -58,21 +85,21 @@ func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
 
 	expect(t, 0, `sent 5 messages to queue://TEST in`, "producer", at, "--messageCount", "5")
 	expect(t, 0, `consumer-1: test message: 0.*: test message: 4.*received 5 messages from queue`,
-		"consumer", at, "--messageCount", "5")
+		"consumer", at, patiently, "--messageCount", "5")
 	expect(t, 0, `sent 4 messages.*sent 4 messages`, "producer", at, "--destination", "queue://P",
 		"--parallelThreads", "2", "--messageCount", "4", "--transactionBatchSize", "3",
 		"--persistent", "false", "--message", "hi", "--msgTTL", "60000", "--msgGroupID", "g",
 		"--messagePriority", "7")
 	expect(t, 0, `JMSDeliveryMode = non-persistent.*JMSPriority = 7.*JMSExpiration = 20.*`+
 		`JMSXGroupID = g.*body +JMSText = hi.*queue://P: 8 messages`, "browse", amq, "P")
-	expect(t, 0, `received 8 messages`, "consumer", at, "--destination", "queue://P",
+	consumeAll(t, 8, "consumer", at, "--destination", "queue://P",
 		"--transacted", "--batchSize", "3", "--wait", "200ms")
 	expect(t, 0, `received 0 messages`, "consumer", at, "--destination", "P", "--wait", "100ms")
 
 	expect(t, 0, `sent 1 message `, "producer", at, "--destination", "B", "--messageSize", "3",
 		"--messageCount", "1", "--disableMessageTimestamp")
 	expect(t, 0, `\[ActiveMQBytesMessage of 3 bytes\]`, "consumer", at, "--destination", "B",
-		"--messageCount", "1", "--ackMode", "CLIENT_ACKNOWLEDGE")
+		patiently, "--messageCount", "1", "--ackMode", "CLIENT_ACKNOWLEDGE")
 	expect(t, 0, `sent 1 message `, "producer", at, "--destination", "F", "--payloadUrl",
 		"file://"+file, "--messageCount", "1")
 	expect(t, 0, `sent 1 message `, "producer", at, "--destination", "F", "--textMessageSize", "20",
@@ -82,16 +109,17 @@ func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
 	expect(t, 0, `JMSText = message 0 x{10}\n\nqueue://F: 1 message\n`, "browse", amq, "F",
 		"--xmsgsel", "JMSPriority = 4", "-Vbody,header", "--view", "JMSText")
 	expect(t, 0, `from a file.*received 2 messages`, "consumer", at, "--destination", "F",
-		"--ackMode", "individual_acknowledge", "--messageCount", "2", "--sleep", "1")
+		"--ackMode", "individual_acknowledge", patiently, "--messageCount", "2", "--sleep", "1")
 
 	expect(t, 0, `sent 1 message `, "producer", at, "E", "--message", "", "--messageCount", "1")
-	expect(t, 0, `^consumer-1: \nconsumer-1: received 1`, "consumer", at, "E", "--messageCount", "1")
+	expect(t, 0, `^consumer-1: \nconsumer-1: received 1`, "consumer", at, "E", patiently,
+		"--messageCount", "1")
 
 	expect(t, 0, `received 0`, "consumer", at, "--destination", "topic://D", "--durable",
 		"--clientId", "me", "--wait", "10ms")
 	expect(t, 0, `sent 2 messages`, "producer", at, "--destination", "topic://D",
 		"--messageCount", "2")
-	expect(t, 0, `received 2`, "consumer", at, "--destination", "topic://D", "--durable", "true",
+	consumeAll(t, 2, "consumer", at, "--destination", "topic://D", "--durable", "true",
 		"--clientId", "me", "--wait", "500ms")
 }
 

@@ -47,7 +47,7 @@ func TestAMessageThatCannotBePrintedIsNotAcknowledged(t *testing.T) {
 		" CLIENT_ACKNOWLEDGE INDIVIDUAL_ACKNOWLEDGE SESSION_TRANSACTED") {
 		expect(t, exitDone, `sent 3 messages`, "producer", at, "--messageCount", "3", mode)
 		for _, args := range [][]string{
-			{"consumer", at, "--ackMode", mode, "--wait", "1s", mode},
+			{"consumer", at, "--ackMode", mode, patiently, mode},
 			{"status"},
 			{"explain", mode},
 			{"browse", "--amqurl", b.URL(), mode},
@@ -61,7 +61,7 @@ func TestAMessageThatCannotBePrintedIsNotAcknowledged(t *testing.T) {
 					exitFailed, want)
 			}
 		}
-		expect(t, exitDone, `received 3 messages`, "consumer", at, "--ackMode", mode, "--wait", "1s",
+		consumeAll(t, 3, "consumer", at, "--ackMode", mode, "--wait", "1s",
 			mode)
 		expect(t, exitDone, `received 0 messages`, "consumer", at, "--wait", "100ms", mode)
 	}

@@ -47,7 +47,7 @@ func TestARefusedTransactionReportsWhy(t *testing.T) {
 	expect(t, exitDone, `sent 120 messages`, "producer", "Q", "--brokerUrl", b.URL(),
 		"--messageCount", "120", "--transactionBatchSize", "50")
 	expect(t, exitDone, `received 120 messages`, "consumer", "Q", "--brokerUrl", b.URL(),
-		"--messageCount", "120")
+		patiently, "--messageCount", "120")
 }
 
 // The largest --messageSize fits into a default frame, with its headers.

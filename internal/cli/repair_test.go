@@ -67,7 +67,7 @@ func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
 		` longer need it: rm -r \S+\n$`, "repair", file)
 	expect(t, exitDone, `: nothing to repair\n$`, "repair", file)
 	b.Restart()
-	expect(t, exitDone, `received 10 `, "consumer", at, "--messageCount", "10", "OTHER")
+	expect(t, exitDone, `received 10 `, "consumer", at, patiently, "--messageCount", "10", "OTHER")
 	expect(t, exitUsage, `no/such.xml`, "repair", "no/such.xml")
 }
 

@@ -110,18 +110,13 @@ func (h *testBroker) ask(f func()) {
 
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(wait.Timeout); ; {
+	wait.For(h.t, wait.Timeout, "so that "+what, func() (string, bool) {
 		ok := false
 		h.ask(func() { ok = holds() })
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			h.t.Fatalf("%s: it never came that %s; %q", h.name, what, h.events)
-		}
-	}
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return fmt.Sprintf("%s has %q", h.name, h.events), ok
+	})
 }
 
 // connect starts a network connector to uri.

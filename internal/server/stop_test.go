@@ -16,6 +16,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage/control"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // restartable returns a function that starts a persistent broker, always at the same address.
@@ -47,7 +48,7 @@ func TestACleanStopCausesNoDuplicates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	conn, err := client.Dial(ctx, "failover:("+url+")?maxReconnectDelay=50")
 	if err != nil {
@@ -179,7 +180,7 @@ func TestAllRefusedLoginsAreLoggedWhenTheBrokerStops(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	b, err := s.Start(ctx)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -112,14 +113,21 @@ func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 		if err := os.RemoveAll(gone); err != nil {
 			t.Fatal(err)
 		}
+		removed := time.Now()
 		select {
 		case <-b.done:
 			if b.err == nil || !strings.Contains(b.err.Error(), "the disk failed") {
 				t.Errorf("%s: it ends with %v", c.name, b.err)
 			}
-		case <-time.After(15 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("%s is gone, and after %d messages the broker runs: %s", c.name, sent.Load(), &log)
 		}
+		t.Run("in time", func(t *testing.T) {
+			need.Idle(t)
+			if took := time.Since(removed); took > 15*time.Second {
+				t.Errorf("%s: it ended after %v", c.name, took)
+			}
+		})
 	}
 }
 

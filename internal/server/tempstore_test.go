@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"hopwire/client"
 	"hopwire/internal/domain/message"
@@ -28,11 +28,7 @@ const narrow = `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="1 mb"
 // arrived or, unless all is set, once a send is blocked.
 func floods(t *testing.T, b *Broker, all bool) *manage.Status {
 	t.Helper()
-	timeout := 2 * time.Second
-	if all {
-		timeout = 30 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	conn, err := client.Dial(ctx, "tcp://"+b.config.Name, client.WithDialer(b.Dial))
 	if err != nil {
@@ -47,16 +43,24 @@ func floods(t *testing.T, b *Broker, all bool) *manage.Status {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 400 {
-		if err := p.Send(ctx, client.NewText(strings.Repeat("x", 10_000))); err != nil {
-			break
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	defer cancel() // ends a send that is blocked
+	sender.Go(func() {
+		for range 400 {
+			if p.Send(ctx, client.NewText(strings.Repeat("x", 10_000))) != nil {
+				return
+			}
 		}
-	}
+	})
 	var st *manage.Status
 	wait.For(t, wait.Timeout, "what became of them", func() (string, bool) {
 		var err error
 		if st, err = b.Status(context.Background()); err != nil {
 			t.Fatal(err)
+		}
+		if len(st.Destinations) == 0 {
+			return "no queue", false
 		}
 		d := st.Destinations[0]
 		return fmt.Sprintf("%+v", d), all && d.Size == 400 || !all && d.Parked > 0

@@ -122,15 +122,13 @@ var toldScenarios = []scenario{
 			o := jms.SendOptions{Dest: dest, Body: "m{}", CorrelationID: "corr", Type: "type",
 				ReplyTo: "queue://reply", Priority: 7, Props: map[string]string{"n": "int:7"}}
 			p.conn.Put(o)
-			p.pause(soon / 4)
-			p.entire("persistent", c.Received())
+			p.entire("persistent", p.collect(c))
 			o.NonPersistent = true
 			p.conn.Put(o)
 			p.entire("not persistent", c.Wait(1, wait.Timeout))
 			in := p.pull(p.session(jms.Auto), dest)
 			p.conn.Put(o)
-			p.pause(soon / 4)
-			p.entire("with a consumer", c.Received())
+			p.entire("with a consumer", p.collect(c))
 			must.OK(p.t, in.Close())
 		}
 	}},
@@ -148,6 +146,9 @@ var toldScenarios = []scenario{
 		p.got("taken", in.Receive(2, wait.Timeout))
 		must.OK(p.t, in.Ack())
 		p.pause(soon / 4)
+		if p.nextResult() == "true" {
+			c.Wait(2, wait.Timeout)
+		}
 		p.say("full again: %t", c.Count() > 1)
 	}},
 	{"policies tell of a topic's slow consumers", func(p *program) {
@@ -192,7 +193,7 @@ var toldScenarios = []scenario{
 		must.OK(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.about("discarded", on[0], 2, "")
-		p.say("expired: %d", len(p.calm(on[1])))
+		p.say("expired: %d", len(p.collect(on[1])))
 	}},
 	{"policies tell of what a topic's consumer has no room for", func(p *program) {
 		dest := "topic://few." + p.name
@@ -213,7 +214,7 @@ var toldScenarios = []scenario{
 			other := p.on("NoConsumer." + strings.TrimPrefix(family, "Temp") + name)
 			p.conn.Put(jms.SendOptions{Dest: temp, Body: "m", NonPersistent: true})
 			p.about("delivered", on[0], 1, "")
-			p.say("nobody: %d", len(p.calm(other)))
+			p.say("nobody: %d", len(p.collect(other)))
 			if !topic {
 				p.got("taken", p.conn.Consumer(temp).Wait(1, wait.Timeout))
 				p.about("consumed", on[1], 1, "")

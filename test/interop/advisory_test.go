@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -15,19 +16,25 @@ func (p *program) on(topic string) *jms.Consumer {
 	return p.conn.Consumer("topic://ActiveMQ.Advisory." + topic)
 }
 
+// advisories waits for n advisories whose subject contains word, and returns all that have come. It
+// does not look if n is 0.
+func (p *program) advisories(c *jms.Consumer, n int, word string) (told []jms.Msg) {
+	p.t.Helper()
+	for end := time.Now().Add(wait.Timeout); len(told) < n && time.Now().Before(end); {
+		p.pause(20 * time.Millisecond)
+		told = slices.DeleteFunc(c.Received(),
+			func(m jms.Msg) bool { return !strings.Contains(m.About, word) })
+	}
+	return told
+}
+
 // about waits for n advisories whose subject contains word ("" matches all), and records them.
 func (p *program) about(label string, c *jms.Consumer, n int, word string) {
 	p.t.Helper()
-	var told []jms.Msg
-	for end := time.Now().Add(wait.Timeout); len(told) < n && time.Now().Before(end); {
-		p.pause(20 * time.Millisecond)
-		told = nil
-		for _, m := range c.Received() {
-			if strings.Contains(m.About, word) {
-				told = append(told, m)
-			}
-		}
+	if n > 0 {
+		n = max(n, p.due())
 	}
+	told := p.advisories(c, n, word)
 	p.say("%s: %d", label, len(told))
 	for _, m := range told {
 		p.say("  %s %s", m.Data, unnamed.ReplaceAllString(m.About, "ID"))

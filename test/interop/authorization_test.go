@@ -55,6 +55,7 @@ func TestAJMSProgramIsRefusedAsByActiveMQ(t *testing.T) {
 }
 
 func playGuarded(p *program, s scenario) {
+	p.load("authorization", s)
 	p.conn = p.user("alice", "")
 	s.play(p)
 	p.compare("authorization", s,
@@ -148,9 +149,10 @@ var refusedScenarios = []scenario{
 		}
 		p.made(p.of("READ", ".mix"), p.of("SECRET", ".mix"))
 		c := p.conn.Consumer("queue://*." + p.name + ".mix")
-		p.got("what was there", p.calm(c))
+		p.got("what was there", p.collect(c))
 		p.made(p.of("SECRET", ".mix"), p.of("READ", ".mix"), p.of("WRITE", ".mix"))
-		p.got("and came", p.calm(c)[1:])
+		c.Wait(1+p.due(), wait.Timeout)
+		p.got("and came", p.collect(c)[1:])
 		boss := p.user("boss", "")
 		p.got("left", boss.Browse(p.of("SECRET", ".mix"), ""))
 	}},

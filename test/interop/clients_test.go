@@ -73,6 +73,8 @@ type program struct {
 	name string
 	said strings.Builder
 
+	want, wantFile string // the transcript and its path; "" with -update
+
 	model broker.Kind // the broker that produces the reference transcripts
 }
 
@@ -149,6 +151,7 @@ func runName(v jms.Version, name string) string {
 }
 
 func play(p *program, s scenario) {
+	p.load("clients", s)
 	p.conn = p.d.Connect(p.b.URL())
 	s.play(p)
 	p.compare("clients", s, strings.ReplaceAll(p.said.String(), p.name, "NAME"))
@@ -170,15 +173,31 @@ func exists(file string) bool {
 	return err == nil
 }
 
+// follows reports whether the broker follows ActiveMQ 6 where that differs from the reference.
+func (p *program) follows() bool { return p.b.Newer() && p.model != broker.ActiveMQ6 }
+
+// load reads the transcript that the scenario must produce.
+func (p *program) load(folder string, s scenario) {
+	p.t.Helper()
+	if *update {
+		return
+	}
+	file, newer := p.transcript(folder, s)
+	if p.follows() && exists(newer) {
+		file = newer
+	}
+	p.wantFile = file
+	p.want = string(must.Get(os.ReadFile(file))(p.t))
+}
+
 // compare checks got against the scenario's transcript. With -update it compares nothing, and
 // instead writes the transcripts of the reference broker and of each broker that differs from it.
 func (p *program) compare(folder string, s scenario, got string) {
 	p.t.Helper()
 	file, newer := p.transcript(folder, s)
-	follows := p.b.Newer() && p.model != broker.ActiveMQ6
 	if *update {
 		switch {
-		case follows:
+		case p.follows():
 			if p.b.Kind() == broker.ActiveMQ6 {
 				p.differs(file, newer, got)
 			}
@@ -187,13 +206,8 @@ func (p *program) compare(folder string, s scenario, got string) {
 		}
 		return
 	}
-	if follows && exists(newer) {
-		file = newer
-	}
-	want, err := os.ReadFile(file)
-	must.OK(p.t, err)
-	if p.certain(got) != p.certain(string(want)) {
-		p.t.Errorf("it says\n%sbut %s has\n%s", got, file, want)
+	if p.certain(got) != p.certain(p.want) {
+		p.t.Errorf("it says\n%sbut %s has\n%s", got, p.wantFile, p.want)
 	}
 }
 
@@ -296,5 +310,5 @@ func (p *program) one(c *jms.Consumer) jms.Msg {
 
 // none records the result of a short receive that is expected to return nothing.
 func (p *program) none(label string, c *jms.Consumer) {
-	p.got(label, c.Receive(1, 300*time.Millisecond))
+	p.got(label, p.take(c, 1, 300*time.Millisecond))
 }

@@ -59,7 +59,7 @@ var destinationScenarios = []scenario{
 		p.send(p.topic(""), 2)
 		p.failed("while none is active", p.conn.Destroy(p.topic("")))
 		c = conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))
-		p.got("what is left", p.calm(c))
+		p.got("what is left", p.collect(c))
 		p.send(p.topic(""), 1)
 		p.got("then", c.Wait(3, wait.Timeout)[2:])
 	}},

@@ -57,8 +57,7 @@ var sentScenarios = []scenario{
 		p.got("again", in.Receive(1, wait.Timeout))
 		p.failed("commit", s.Commit())
 		p.about("dispatched", on, 1, "")
-		p.pause(soon / 4)
-		p.say("in all: %d", on.Count())
+		p.say("in all: %d", len(p.collect(on)))
 	}},
 	{"policies tell of what goes to a topic's consumers", func(p *program) {
 		dest, on := "topic://sent."+p.name, p.on("MessageDispatched.Topic.sent."+p.name)

@@ -36,18 +36,6 @@ func (p *program) told(what string, err error) {
 	p.say("%s: %s %s", what, class(err), strings.ReplaceAll(text, p.name, "NAME"))
 }
 
-// calm waits until a consumer has been idle for a while, and returns the messages it received.
-func (p *program) calm(c *jms.Consumer) []jms.Msg {
-	last, since := 0, time.Now()
-	wait.For(p.t, wait.Timeout, "a while without messages", func() (string, bool) {
-		if n := c.Count(); n != last {
-			last, since = n, time.Now()
-		}
-		return "", time.Since(since) > 400*time.Millisecond
-	})
-	return c.Received()
-}
-
 // durableScenarios are about durable subscriptions.
 var durableScenarios = []scenario{
 	{"a durable subscription keeps what is sent while it is away", func(p *program) {
@@ -74,7 +62,7 @@ var durableScenarios = []scenario{
 		s := conn.Session(jms.Auto)
 		try := func(what string, o jms.ConsumerOptions) {
 			c := s.Consumer(o)
-			p.got(what, p.calm(c))
+			p.got(what, p.collect(c))
 			must.OK(p.t, c.Close())
 			p.session(jms.Auto).Send(jms.SendOptions{Dest: p.topic(""), N: 2, Body: "m{}",
 				Props: map[string]string{"n": "int:{}"}})
@@ -222,6 +210,6 @@ var durableScenarios = []scenario{
 			return "", time.Now().After(over)
 		})
 		conn = p.as("r")
-		p.got("left", p.calm(conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))))
+		p.got("left", p.collect(conn.Session(jms.Auto).Consumer(p.durable(p.topic("")))))
 	}},
 }

@@ -35,12 +35,12 @@ var endScenarios = []scenario{
 				conn := p.with(atOnce)
 				c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Does: does})
 				c.Wait(1, wait.Timeout)
-				p.say("%s, %s: %d", does, mode, len(p.calm(c)))
+				p.say("%s, %s: %d", does, mode, len(p.collect(c)))
 				for _, f := range c.Faults() {
 					p.say("  in the listener: %s", class(f))
 				}
 				must.OK(p.t, conn.Close())
-				p.got("left", p.pull(p.session(jms.Auto), dest).Receive(3, soon/4))
+				p.got("left", p.take(p.pull(p.session(jms.Auto), dest), 3, soon/4))
 			}
 		}
 	}},
@@ -52,7 +52,7 @@ var endScenarios = []scenario{
 		p.got("taken", c.Receive(1, wait.Timeout))
 		p.failed("close the consumer", c.Close())
 		p.failed("ack", c.Ack())
-		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, soon))
+		p.got("left", p.take(p.pull(p.session(jms.Auto), p.queue("")), 2, soon))
 		p.failed("commit", s.Commit())
 		p.failed("rollback", s.Rollback())
 		p.failed("recover", conn.Session(jms.Transacted).Recover())
@@ -113,7 +113,7 @@ var endScenarios = []scenario{
 		p.got("then", c.Receive(1, wait.Timeout))
 		s.Send(jms.SendOptions{Dest: p.queue(""), Body: "m2"})
 		p.failed("rollback", s.Rollback())
-		p.got("again", c.Receive(3, soon))
+		p.got("again", p.take(c, 3, soon))
 		p.failed("commit", s.Commit())
 		p.got("left", p.conn.Browse(p.queue(""), ""))
 	}},
@@ -139,7 +139,7 @@ var endScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: p.under("drop", ""), Body: "timely"})
 		p.pause(300 * time.Millisecond)
 		p.failed("commit", s.Commit())
-		p.got("taken", p.pull(p.session(jms.Auto), p.under("drop", "")).Receive(2, soon))
+		p.got("taken", p.take(p.pull(p.session(jms.Auto), p.under("drop", "")), 2, soon))
 	}},
 	{"a stopped connection's consumer is asked", func(p *program) {
 		p.send(p.queue(""), 2)

@@ -108,9 +108,12 @@ func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 type taking struct {
 	committed map[string]int // number of commits, by message number
 	doubted   map[string]bool
+	complete  atomic.Bool // the end marker has come
 	stop      chan struct{}
 	ended     chan struct{}
 }
+
+const endMarker = "end"
 
 // takeOn starts consuming on a new connection's session, and keeps the counts so far.
 func (x *taking) takeOn(s *jms.Session, o jms.ConsumerOptions) {
@@ -124,6 +127,9 @@ func (x *taking) takeOn(s *jms.Session, o jms.ConsumerOptions) {
 				err = s.Commit()
 			}
 			for _, m := range got {
+				if m.Body == endMarker {
+					x.complete.Store(true)
+				}
 				if err == nil {
 					x.committed[m.Body]++
 				} else {
@@ -193,8 +199,12 @@ func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 			}
 			for i, x := range sent {
 				n, o := x.end(t), wants[i]
-				time.AfterFunc(time.Second, takes[i].end)
-				<-takes[i].ended
+				// The marker is behind every message and every copy that was sent again.
+				d.Connect(b.URL()).Send(o.Dest, 1, endMarker)
+				wait.For(t, wait.Timeout, "at the end of "+o.Dest, func() (string, bool) {
+					return "no marker", takes[i].complete.Load()
+				})
+				takes[i].end()
 				takes[i].check(t, o.Dest, n)
 			}
 		})

@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -151,7 +152,7 @@ var refusalScenarios = []scenario{
 		_, err := s.TrySend(big(dest, 1, false))
 		p.failed("another", err)
 		c := p.pull(p.session(jms.Auto), dest)
-		p.say("taken: %t", len(c.Receive(20, soon/4)) > 1)
+		p.say("taken: %t", len(p.takeBetween(c, 2, 20, soon/4)) > 1)
 		_, err = s.TrySend(big(dest, 1, false))
 		p.failed("with room", err)
 		p.numbers("then", c.Receive(1, wait.Timeout))
@@ -200,6 +201,9 @@ func TestAJMSProgramIsRefusedRoomAsByActiveMQ(t *testing.T) {
 // faults records the errors reported to a connection's exception listener.
 func (p *program) faults(conn *jms.Conn) {
 	p.t.Helper()
+	wait.For(p.t, wait.Timeout, "heard", func() (string, bool) {
+		return fmt.Sprint(conn.Faults()), len(conn.Faults()) >= p.dueLines("heard: ")
+	})
 	p.pause(soon / 2)
 	for _, f := range conn.Faults() {
 		p.failed("heard", f)
@@ -210,5 +214,8 @@ func (p *program) faults(conn *jms.Conn) {
 func (p *program) stalls(done <-chan error) {
 	p.t.Helper()
 	p.pause(soon / 4)
+	if p.nextResult() == "false" {
+		wait.For(p.t, wait.Timeout, "sent", func() (string, bool) { return "", len(done) > 0 })
+	}
 	p.say("held: %t", len(done) == 0)
 }

@@ -2,6 +2,7 @@ package interop
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,8 @@ func (p *program) reach(to string, consumers ...string) {
 	}
 	_, err := p.session(jms.Auto).TrySend(jms.SendOptions{Dest: to, Body: "m"})
 	p.failed("send to "+to, err)
+	listening := slices.DeleteFunc(slices.Clone(open), func(c *jms.Consumer) bool { return c == nil })
+	jms.WaitTotal(p.t, p.dueLines(" gets it as "), wait.Timeout, listening...)
 	if len(open) == 1 && open[0] != nil && err == nil {
 		waitFor(open[0])
 	} else {
@@ -133,9 +136,9 @@ var nameScenarios = []scenario{
 	{"a consumer of several destinations that overlap", func(p *program) {
 		c := p.pull(p.session(jms.Auto), p.topic(".a")+","+p.topic(".*")+","+p.topic(".b"))
 		p.send(p.topic(".a"), 1)
-		p.got("of a", c.Receive(3, soon))
+		p.got("of a", p.take(c, 3, soon))
 		p.send(p.topic(".c"), 1)
-		p.got("of c", c.Receive(3, soon))
+		p.got("of c", p.take(c, 3, soon))
 	}},
 	{"a message to several destinations says which", func(p *program) {
 		a, t := p.conn.Consumer(p.queue(".a")), p.conn.Consumer(p.topic(".t"))

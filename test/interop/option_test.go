@@ -114,7 +114,7 @@ var optionScenarios = []scenario{
 			Dest: p.queue("") + "?consumer.selector=n>1"})
 		p.conn.Put(jms.SendOptions{Dest: p.queue(""), N: 5, Body: "m{}",
 			Props: map[string]string{"n": "int:{}"}})
-		p.got("taken", c.Receive(5, soon))
+		p.got("taken", p.take(c, 5, soon))
 	}},
 	{"wrong options of names have their exceptions", func(p *program) {
 		for _, option := range []string{"consumer.nonsense=1", "consumer.prefetchSize=many",
@@ -150,7 +150,7 @@ var optionScenarios = []scenario{
 		c := p.pull(p.session(jms.Client),
 			p.topic("")+"?consumer.maximumPendingMessageLimit=2&consumer.prefetchSize=2")
 		p.send(p.topic(""), 8)
-		p.got("taken", c.Receive(8, soon))
+		p.got("taken", p.take(c, 8, soon))
 	}},
 	{"an exclusive consumer takes over by its priority", func(p *program) {
 		at := func(priority string) *jms.Consumer {

@@ -43,7 +43,7 @@ var otherScenarios = []scenario{
 			"n > 3 AND n <> 5", "s LIKE 'x_' AND n BETWEEN 1 AND 2", "s IN ('x0') OR nothing IS NULL",
 		} {
 			c := s.Consumer(jms.ConsumerOptions{Dest: p.queue(""), Selector: selector, Pull: true})
-			p.got(selector, c.Receive(6, 500*time.Millisecond))
+			p.got(selector, p.take(c, 6, 500*time.Millisecond))
 			must.OK(p.t, c.Close())
 		}
 	}},

@@ -37,15 +37,15 @@ func (p *program) slow(dest string) (c *jms.Consumer, s *jms.Session) {
 
 // rest records the bodies of all messages that a consumer can receive now.
 func (p *program) rest(label string, c *jms.Consumer) {
-	p.bodies(label, c.Receive(50, 700*time.Millisecond))
+	p.bodies(label, p.take(c, 50, 700*time.Millisecond))
 }
 
 // buried records the contents of a topic's dead letter queue.
 func (p *program) buried(dest string) {
 	p.t.Helper()
 	name := strings.TrimPrefix(dest, "topic://")
-	got := p.pull(p.session(jms.Auto), "queue://ActiveMQ.DLQ.Topic."+name).Receive(50,
-		700*time.Millisecond)
+	c := p.pull(p.session(jms.Auto), "queue://ActiveMQ.DLQ.Topic."+name)
+	got := p.takeBetween(c, p.dueLines("java.lang.Throwable"), 50, 700*time.Millisecond)
 	for _, m := range got {
 		cause, _, _ := strings.Cut(m.Prop("dlqDeliveryFailureCause"), "ID:")
 		p.say("buried: %s %q", m.Body, cause)
@@ -142,10 +142,10 @@ var pendingScenarios = []scenario{
 		one, s := p.slow(dest)
 		two, _ := p.slow(dest)
 		s.Send(jms.SendOptions{Dest: dest, N: 2, Body: "m{}"})
-		s.Send(jms.SendOptions{Dest: dest, Body: "over", TTL: time.Second})
-		s.Send(jms.SendOptions{Dest: dest, Body: "not stored", TTL: time.Second, NonPersistent: true})
+		s.Send(jms.SendOptions{Dest: dest, Body: "over", TTL: outlastsTheSend})
+		s.Send(jms.SendOptions{Dest: dest, Body: "not stored", TTL: outlastsTheSend, NonPersistent: true})
 		s.Send(jms.SendOptions{Dest: dest, Body: "lasts"})
-		p.pause(1100 * time.Millisecond)
+		p.pause(outlastsTheSend + 100*time.Millisecond)
 		p.bodies("one", one.Receive(3, wait.Timeout))
 		p.bodies("two", two.Receive(3, wait.Timeout))
 		p.buried(dest)
@@ -155,6 +155,6 @@ var pendingScenarios = []scenario{
 		conn := p.as("r")
 		c := conn.Session(jms.Auto).Consumer(p.durable(dest + "?consumer.prefetchSize=2"))
 		p.with().Session(jms.Auto).Send(jms.SendOptions{Dest: dest, N: 12, Body: "m{}"})
-		p.bodies("durable", p.calm(c))
+		p.bodies("durable", p.collect(c))
 	}},
 }

@@ -142,7 +142,11 @@ func (p *program) deadLetter(body string) {
 	s := p.session(jms.Auto)
 	c := s.Consumer(jms.ConsumerOptions{Dest: dest, Pull: true,
 		Selector: "JMSDestination = '" + p.queue("") + "'"})
-	got := c.Receive(1, 2*time.Second)
+	due := 1
+	if *update || p.dueLines("selected by no destination") > 0 {
+		due = 0
+	}
+	got := p.takeBetween(c, due, 1, soon)
 	if len(got) == 0 { // on some brokers JMSDestination in a selector is the dead letter queue
 		p.say("the dead letters are selected by no destination")
 		must.OK(p.t, c.Close())

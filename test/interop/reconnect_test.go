@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
@@ -57,13 +56,15 @@ func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
 		const queue = "Q.BACK"
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
-			Name: "ab", URI: broker.Static(b) + "?initialReconnectDelay=1000&maxReconnectDelay=1000",
+			// Without the inactivity monitor, only the closed socket can end the bridge.
+			Name: "ab", URI: "static:(" + b.URL() + "?wireFormat.maxInactivityDuration=0)" +
+				"?initialReconnectDelay=1000&maxReconnectDelay=1000",
 		}}})
 		d := jms.Start(t, jms.V5)
 		d.Connect(b.URL()).Consumer("queue://" + queue)
 		a.WaitConsumers(queue, 1, wait.Timeout)
 		b.Kill9()
-		a.WaitConsumers(queue, 0, 10*time.Second)
+		a.WaitConsumers(queue, 0, wait.Timeout)
 		b.Restart()
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
 		a.WaitConsumers(queue, 1, wait.Timeout)

@@ -60,8 +60,8 @@ func (p *program) rolled(s *jms.Session, c *jms.Consumer, n int) {
 // late records whether a message arrived at least the given time after since, and not much later.
 func (p *program) late(what string, least time.Duration, since time.Time, m jms.Msg) time.Time {
 	took := m.At.Sub(since)
-	p.say("%s: after %v %t", what, least, took > least-30*time.Millisecond &&
-		took < least+20*time.Second)
+	onTime := took > least-30*time.Millisecond && took < least+20*time.Second
+	p.say("%s: after %v %t", what, least, onTime)
 	return m.At
 }
 
@@ -86,10 +86,10 @@ var redeliveryScenarios = []scenario{
 			p.got("first", c.Receive(2, wait.Timeout))
 			for range 2 {
 				p.failed("recover", s.Recover())
-				p.got("again", c.Receive(2, soon))
+				p.got("again", p.take(c, 2, soon))
 			}
 			must.OK(p.t, s.Close())
-			p.got("another", p.pull(p.session(jms.Auto), dest).Receive(2, soon))
+			p.got("another", p.take(p.pull(p.session(jms.Auto), dest), 2, soon))
 		}
 	}},
 	{"redeliveries wait longer and longer", func(p *program) {
@@ -180,16 +180,16 @@ var redeliveryScenarios = []scenario{
 			dest := p.queue("." + string(mode))
 			c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Fail: 2})
 			p.send(dest, 2)
-			p.got(string(mode), p.calm(c))
+			p.got(string(mode), p.collect(c))
 			must.OK(p.t, conn.Close())
-			p.got("left", p.pull(p.session(jms.Auto), dest).Receive(2, 300*time.Millisecond))
+			p.got("left", p.take(p.pull(p.session(jms.Auto), dest), 2, 300*time.Millisecond))
 		}
 	}},
 	{"a listener of a transaction fails", func(p *program) {
 		conn := p.with(atOnce)
 		c := conn.Session(jms.Transacted).Consumer(jms.ConsumerOptions{Dest: p.queue(""), Fail: 1})
 		p.send(p.queue(""), 2)
-		p.got("heard", p.calm(c))
+		p.got("heard", p.collect(c))
 		must.OK(p.t, conn.Close())
 		p.got("left", p.pull(p.session(jms.Auto), p.queue("")).Receive(2, wait.Timeout))
 	}},
@@ -203,7 +203,7 @@ var redeliveryScenarios = []scenario{
 			dest := p.queue("." + does)
 			c := conn.Session(mode).Consumer(jms.ConsumerOptions{Dest: dest, Does: does})
 			p.send(dest, 3)
-			p.got(does, p.calm(c))
+			p.got(does, p.collect(c))
 			must.OK(p.t, conn.Close())
 		}
 	}},

@@ -45,10 +45,10 @@ func (p *program) kept(policy, suffix string) string {
 	return "topic://" + policy + "." + p.name + suffix
 }
 
-// heard waits until a consumer is idle, and records its messages and which of them were retained.
+// heard records the messages of a listener, and which of them were retained.
 func (p *program) heard(label string, c *jms.Consumer) {
 	p.t.Helper()
-	messages := p.calm(c)
+	messages := p.collect(c)
 	p.say("%s: %d", label, len(messages))
 	for _, m := range messages {
 		line := "  " + strings.TrimRight(m.Body, "x")
@@ -150,7 +150,7 @@ var retroactiveScenarios = []scenario{
 		for _, d := range []string{p.kept("count", ".a.>"), p.kept("count", ".b") + ",topic://count." +
 			p.name + ".a"} {
 			c := p.conn.Consumer(d + retroactive)
-			p.say("several: %s", strings.Join(sorted(p.calm(c)), " "))
+			p.say("several: %s", strings.Join(sorted(p.collect(c)), " "))
 		}
 	}},
 	{"what is recovered fits the selector and is not local", func(p *program) {
@@ -240,7 +240,7 @@ var retroactiveScenarios = []scenario{
 		try := func(what string, f func()) {
 			conn := p.as("r")
 			c := conn.Session(jms.Auto).Consumer(p.durable(dest))
-			p.say("%s: %s", what, strings.Join(sorted(p.calm(c)), " "))
+			p.say("%s: %s", what, strings.Join(sorted(p.collect(c)), " "))
 			f()
 			must.OK(p.t, conn.Close())
 		}
@@ -265,7 +265,7 @@ var retroactiveScenarios = []scenario{
 			p.say("%s type=%s priority=%d persistent=%t %v", m.Dest, m.Type, m.Priority,
 				m.Persistent, props)
 		}
-		wild := p.calm(p.conn.Consumer("topic://ActiveMQ.Advisory.*"))
+		wild := p.collect(p.conn.Consumer("topic://ActiveMQ.Advisory.*"))
 		p.say("pattern: %t", slices.ContainsFunc(wild, func(m jms.Msg) bool {
 			return m.Dest == "topic://ActiveMQ.Advisory.MasterBroker"
 		}))

@@ -39,6 +39,25 @@ const slowPolicies = `
 // aborted is long enough for a strategy to detect and abort a slow consumer.
 const aborted = 5 * time.Second
 
+// outlast gives a strategy the time to abort a consumer of dest. If the transcript's next line has
+// an exception, it also waits until only the given number of other consumers is left.
+func (p *program) outlast(dest string, others int) {
+	p.t.Helper()
+	p.pause(aborted)
+	if !strings.HasSuffix(p.nextResult(), "Exception") {
+		return
+	}
+	kind, name, _ := strings.Cut(dest, "://")
+	stats := p.b.Queue
+	if kind == "topic" {
+		stats = p.b.Topic
+	}
+	wait.For(p.t, wait.Timeout, "aborted", func() (string, bool) {
+		n := stats(name).Consumers
+		return fmt.Sprint(n, " consumers"), n <= others
+	})
+}
+
 // over records the outcome of a receive, once the strategy has had time to abort the consumer.
 func (p *program) over(label string, c *jms.Consumer) {
 	p.t.Helper()
@@ -62,7 +81,7 @@ var slowScenarios = []scenario{
 		dest := p.under("ack", "")
 		in := p.pull(p.session(jms.Auto), dest)
 		p.send(dest, 3)
-		p.pause(aborted)
+		p.outlast(dest, 0)
 		p.over("it receives", in)
 		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(3, wait.Timeout))
 	}},
@@ -72,9 +91,9 @@ var slowScenarios = []scenario{
 		in := p.pull(s, dest)
 		p.send(dest, 3)
 		p.got("taken", in.Receive(2, wait.Timeout))
-		p.pause(aborted)
+		p.outlast(dest, 0)
 		p.failed("it commits", s.Commit())
-		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(3, time.Second))
+		p.got("another", p.take(p.pull(p.session(jms.Auto), dest), 3, time.Second))
 	}},
 	{"a consumer that acknowledges stays", func(p *program) {
 		dest := p.under("ack", "")
@@ -94,14 +113,14 @@ var slowScenarios = []scenario{
 	}},
 	{"a consumer without messages does not stay everywhere", func(p *program) {
 		in := p.pull(p.session(jms.Auto), p.under("idle", ""))
-		p.pause(aborted)
+		p.outlast(p.under("idle", ""), 0)
 		p.over("it receives", in)
 	}},
 	{"a topic's consumer that acknowledges nothing is aborted", func(p *program) {
 		dest := "topic://ack." + p.name
 		in := p.pull(p.session(jms.Client), dest)
 		p.send(dest, 3)
-		p.pause(aborted)
+		p.outlast(dest, 0)
 		p.over("it receives", in)
 		p.say("consumers: %d", p.b.Topic("ack."+p.name).Consumers)
 	}},
@@ -118,16 +137,16 @@ var slowScenarios = []scenario{
 		dest := p.under("slow", "")
 		in := p.pull(p.session(jms.Client), dest+"?consumer.prefetchSize=2")
 		p.send(dest, 4)
-		p.pause(aborted)
+		p.outlast(dest, 0)
 		p.over("it receives", in)
-		p.got("another", p.pull(p.session(jms.Auto), dest).Receive(4, time.Second))
+		p.got("another", p.take(p.pull(p.session(jms.Auto), dest), 4, time.Second))
 	}},
 	{"a slow consumer of a topic is aborted", func(p *program) {
 		dest := "topic://slow." + p.name
 		in := p.pull(p.session(jms.Client), dest+"?consumer.prefetchSize=2")
 		other := p.pull(p.session(jms.Auto), dest)
 		p.send(dest, 8)
-		p.pause(aborted)
+		p.outlast(dest, 1)
 		p.over("it receives", in)
 		p.say("consumers: %d", p.b.Topic("slow."+p.name).Consumers)
 		p.got("another", other.Receive(8, wait.Timeout))
@@ -136,7 +155,7 @@ var slowScenarios = []scenario{
 		dest := "topic://often." + p.name
 		in := p.pull(p.session(jms.Client), dest+"?consumer.prefetchSize=2")
 		p.send(dest, 8)
-		p.pause(aborted)
+		p.outlast(dest, 0)
 		p.over("it receives", in)
 	}},
 }

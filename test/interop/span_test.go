@@ -106,9 +106,13 @@ func (p *program) pause(d time.Duration) {
 func (s span) feed(c *jms.Consumer, bodies ...string) []jms.Msg {
 	s.p.t.Helper()
 	var got []jms.Msg
-	within := soon
+	due, within := s.p.due(), soon
 	for i, body := range bodies {
 		s.put(body)
+		if i < due {
+			got = append(got, s.p.one(c))
+			continue
+		}
 		got = append(got, c.Receive(1, within)...)
 		if len(got) <= i {
 			within = soon / 20 // the remaining messages will not arrive either
@@ -163,7 +167,7 @@ func (s span) rest() {
 func (s span) left() []jms.Msg {
 	s.p.t.Helper()
 	conn := s.p.d.Connect(s.p.b.URL())
-	got := s.pull(conn.Session(jms.Auto)).Receive(100, 300*time.Millisecond)
+	got := s.p.take(s.pull(conn.Session(jms.Auto)), 100, 300*time.Millisecond)
 	must.OK(s.p.t, conn.Close())
 	return got
 }
@@ -173,7 +177,7 @@ func (s span) dead() {
 	s.p.t.Helper()
 	c := s.p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: "queue://ActiveMQ.DLQ",
 		Selector: "by = '" + s.p.name + "'", Pull: true})
-	s.set("dead", c.Receive(100, 300*time.Millisecond))
+	s.set("dead", s.p.take(c, 100, 300*time.Millisecond))
 	must.OK(s.p.t, c.Close())
 }
 
@@ -185,7 +189,7 @@ var spanScenarios = []scenario{
 				c := s.pull(conn.Session(mode))
 				s.feed(c, "a0", "b0", "b1", "a1")
 				s.put("a2", "b2")
-				s.set(string(mode), c.Receive(2, soon))
+				s.set(string(mode), p.take(c, 2, soon))
 				must.OK(p.t, c.Close())
 			}
 			must.OK(p.t, conn.Close())
@@ -200,7 +204,7 @@ var spanScenarios = []scenario{
 			s.failed("ack of the one in the middle", c.AckID(got[1].ID))
 			s.feed(c, "b1", "a2", "b2")
 			s.failed("recover", session.Recover())
-			s.got("again", c.Receive(3, soon))
+			s.got("again", p.take(c, 3, soon))
 			s.failed("ack", c.Ack())
 			s.feed(c, "b3", "a3")
 			s.put("a4", "b4")
@@ -243,11 +247,11 @@ var spanScenarios = []scenario{
 			c := s.pull(session)
 			s.feed(c, "a0", "b0", "a1", "b1")
 			s.failed("rollback", session.Rollback())
-			s.got("again", c.Receive(2, soon))
+			s.got("again", p.take(c, 2, soon))
 			s.failed("rollback", session.Rollback())
-			s.got("again", c.Receive(3, soon))
+			s.got("again", p.take(c, 3, soon))
 			s.failed("commit", session.Commit())
-			s.got("last", c.Receive(1, soon))
+			s.got("last", p.take(c, 1, soon))
 			s.feed(c, "b2", "a2")
 			s.failed("commit", session.Commit())
 			s.feed(c, "b3", "a3")
@@ -275,16 +279,16 @@ var spanScenarios = []scenario{
 		p.spans(func(s span, conn *jms.Conn) {
 			session := conn.Session(jms.Client)
 			c := s.pull(session)
-			s.got("empty", c.Receive(1, 200*time.Millisecond))
+			s.got("empty", p.take(c, 1, 200*time.Millisecond))
 			s.got("empty at once", c.Receive(1, 0))
 			s.put("a0", "b0", "a1")
-			s.set("pulled", append(c.Receive(1, 0), c.Receive(2, soon)...))
+			s.set("pulled", append(c.Receive(1, 0), c.Receive(2, wait.Timeout)...))
 			s.got("empty", c.Receive(1, 0))
 			other := s.pull(p.with(prefetch(0)).Session(jms.Auto))
 			s.got("other", other.Receive(1, 0))
 			s.failed("ack", c.Ack())
 			s.put("b1")
-			s.got("other", other.Receive(1, soon))
+			s.got("other", p.take(other, 1, soon))
 			s.feed(c, "a2")
 			s.failed("close", session.Close())
 			s.rest()
@@ -304,7 +308,7 @@ var spanScenarios = []scenario{
 				s.put(fmt.Sprint("a", n+2), fmt.Sprint("b", n+2))
 			}
 			p.pause(300 * time.Millisecond)
-			s.set("timely", c.Receive(4, soon))
+			s.set("timely", p.take(c, 4, soon))
 			s.feed(c, "a4", "b4", "a5", "b5")
 			s.settle(session, c, c.Received())
 			p.say("exceptions: %d", len(conn.Faults()))
@@ -321,9 +325,9 @@ var spanScenarios = []scenario{
 			c := s.pull(session)
 			s.feed(c, "a0", "b0", "a1")
 			s.failed("rollback", session.Rollback())
-			s.got("again", c.Receive(2, soon))
+			s.got("again", p.take(c, 2, soon))
 			s.failed("rollback", session.Rollback())
-			s.got("then", c.Receive(1, soon))
+			s.got("then", p.take(c, 1, soon))
 			s.feed(c, "b1")
 			s.failed("commit", session.Commit())
 			p.say("exceptions: %d", len(conn.Faults()))

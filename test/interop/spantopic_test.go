@@ -33,7 +33,7 @@ func (s span) durable(mode jms.Mode, options string) {
 	s.put("T5")
 	conn = dial()
 	session = conn.Session(jms.Auto)
-	s.set("back", session.Consumer(o).Receive(9, 300*time.Millisecond))
+	s.set("back", s.p.take(session.Consumer(o), 9, 300*time.Millisecond))
 	must.OK(s.p.t, conn.Close())
 }
 
@@ -114,10 +114,10 @@ func (p *program) mixed(letters string, mode jms.Mode, n int) {
 	switch mode {
 	case jms.Client:
 		must.OK(p.t, session.Recover())
-		s.got("again", c.Receive(3, soon))
+		s.got("again", p.take(c, 3, soon))
 	case jms.Transacted:
 		must.OK(p.t, session.Rollback())
-		s.got("again", c.Receive(3, soon))
+		s.got("again", p.take(c, 3, soon))
 	}
 	s.settle(session, c, got)
 	s.feed(c, "a3", "a4", "T3", "T4", "a5", "T5", "a6")

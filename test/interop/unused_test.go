@@ -41,12 +41,12 @@ var unusedScenarios = []scenario{
 	}},
 	{"a queue comes and goes", func(p *program) {
 		dest, c := p.under("brief", ""), p.on("Queue")
-		for range 2 {
+		for round := range 2 {
 			p.leaves(dest)
 			in := p.pull(p.session(jms.Auto), dest)
 			p.got("taken", in.Receive(1, wait.Timeout))
 			must.OK(p.t, in.Close())
-			p.pause(unused)
+			p.advisories(c, 2*(round+1), p.name)
 		}
 		p.about("made and gone, twice", c, 4, p.name)
 	}},

@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/must"
+	"hopwire/test/wait"
 )
 
 // decisions is a transaction manager's durable log: the branches that must be committed.
@@ -26,8 +28,9 @@ func (d *decisions) has(name string) bool {
 }
 
 // move moves messages from one queue to another, each in its own branch, until none are left or the
-// broker is gone. It returns the number of committed branches.
-func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string) (n int) {
+// broker is gone. It returns the number of committed branches. Silence ends it only if mayEnd.
+func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string, mayEnd *atomic.Bool,
+) (n int) {
 	for ; ; n++ {
 		name := fmt.Sprint(prefix, "-", n)
 		step := func(op jms.XAOp) (string, bool) {
@@ -38,6 +41,9 @@ func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string) (n int
 			return n
 		}
 		got, err := in.TryReceive(1, 300*time.Millisecond)
+		for err == nil && len(got) == 0 && !mayEnd.Load() {
+			got, err = in.TryReceive(1, 300*time.Millisecond)
+		}
 		if err != nil {
 			return n
 		}
@@ -97,12 +103,16 @@ func TestMessagesMoveOnceByXAHoweverOftenTheBrokerIsKilled(t *testing.T) {
 	var committed, rolledBack int
 	for round := range rounds + 1 {
 		var group sync.WaitGroup
+		var mayEnd atomic.Bool
+		mayEnd.Store(round < rounds) // only the last round must move everything
 		for i := range movers {
 			s := dial()
 			in := s.Consumer(jms.ConsumerOptions{Dest: "queue://A", Pull: true})
-			group.Go(func() { log.move(s, in, fmt.Sprint(round, "-", i)) })
+			group.Go(func() { log.move(s, in, fmt.Sprint(round, "-", i), &mayEnd) })
 		}
 		if round == rounds {
+			b.WaitQueue("A", wait.Timeout, "empty", empty)
+			mayEnd.Store(true)
 			group.Wait()
 			break
 		}

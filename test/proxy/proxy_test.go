@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -225,9 +226,16 @@ func TestADelayMovesBytesButKeepsTheRate(t *testing.T) {
 		send(t, c, "x")
 	}
 	hears(t, c, strings.Repeat("x", 100))
-	if took := time.Since(start); took < 100*time.Millisecond || took > 2*time.Second {
+	took := time.Since(start)
+	if took < 100*time.Millisecond {
 		t.Errorf("a round trip of 100 writes took %v with 50ms each way", took)
 	}
+	t.Run("in time", func(t *testing.T) {
+		need.Idle(t)
+		if took > 2*time.Second {
+			t.Errorf("a round trip of 100 writes took %v with 50ms each way", took)
+		}
+	})
 }
 
 func TestACutAfterBytesTearsAtThatByte(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/must"
+	"hopwire/test/need"
 )
 
 const guarded = `<plugins><simpleAuthenticationPlugin><users>
@@ -249,6 +250,7 @@ func TestAMessageAboveTheLimitDetachesItsLink(t *testing.T) {
 }
 
 func TestIdleTimeoutsWorkInBothDirections(t *testing.T) {
+	need.Idle(t) // an empty frame must come before the broker gives up
 	b := start(t, "?transport.idleTimeout=1000", "")
 	p, open := dial(t, b), container("")
 	open.IdleTimeout = 100

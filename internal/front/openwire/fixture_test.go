@@ -42,6 +42,10 @@ type testBroker struct {
 // newTestBroker starts a broker. options are the query of its connector's URI.
 func newTestBroker(t testing.TB, options string, change func(*broker.Options)) *testBroker {
 	t.Helper()
+	if options == "" {
+		// No timeout may close a connection that a test expects to be closed for another reason.
+		options = "?connectionTimeout=3600000&wireFormat.maxInactivityDuration=0"
+	}
 	h := &testBroker{t: t, loop: loop.New(), group: rungroup.New(context.Background())}
 	committer := store.NewCommitter(mem.New(), h.loop.Post)
 	o := broker.Options{Name: "home", Persistent: true, Advisories: true}

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/security"
 	"hopwire/openwire"
+	"hopwire/test/need"
 	"hopwire/test/openwireraw"
 	"hopwire/test/wait"
 )
@@ -229,6 +230,7 @@ func TestANotificationForSlavesIsRefused(t *testing.T) {
 }
 
 func TestHelloThenSilentIsClosedWithALine(t *testing.T) {
+	need.Idle(t) // the handshake must end within the timeout
 	h := newTestBroker(t, "?connectionTimeout=300", nil)
 	c := h.dial(openwireraw.Hello(func(o *openwire.HelloOptions) { o.MaxInactivityDuration = 0 }))
 	openwireraw.Await[*openwire.BrokerInfo](c.Conn)

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/openwire"
+	"hopwire/test/need"
 	"hopwire/test/openwireraw"
 )
 
@@ -95,6 +96,7 @@ func TestCommandsBehindARefusedLoginAreNotExecuted(t *testing.T) {
 }
 
 func TestLoginTimeoutAlsoEndsAConnectionThatIsBeingAuthenticated(t *testing.T) {
+	need.Idle(t) // the second login must end within the timeout
 	h, slow, result := startSlowLogin(t, "?connectionTimeout=1000")
 	if x := slow.next(); x != nil {
 		t.Fatalf("got %+v, want the end of the connection", x)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"hopwire/test/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -230,7 +232,7 @@ func TestConnectionsLeaveFilesToOthers(t *testing.T) {
 func (l *Listener) isRefused(t *testing.T, c net.Conn, served chan *Conn, were int64,
 ) (is bool, now int64) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(wait.Timeout)
 	for time.Now().Before(deadline) {
 		select {
 		case k := <-served:

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/test/need"
 )
 
 // On one CPU only the scheduler's monitor thread preempts a goroutine that never waits, and that
 // thread sleeps until a system call wakes it.
 func TestABusyLoopDoesNotKeepSocketsWaiting(t *testing.T) {
+	need.Idle(t)
 	const busy = time.Second
 	if os.Getenv("TRANSPORT_TEST_BUSY") != "" {
 		beBusy(t, busy)

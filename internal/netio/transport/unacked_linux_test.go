@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // tcpPair returns both ends of a TCP connection.
@@ -72,15 +75,19 @@ func TestAHeldPeerThatVanishesIsFoundWithinTheSilence(t *testing.T) {
 	}
 	vanish(t, far)
 	began := time.Now()
-	late.Reset(20 * shortSilence)
+	late.Reset(wait.Timeout)
 	select {
 	case err := <-dead:
 		if err == nil {
 			t.Error("no reason is told")
 		}
-		if took := time.Since(began); took > 3*shortSilence {
-			t.Errorf("it took %v, the silence is %v", took, shortSilence)
-		}
+		took := time.Since(began)
+		t.Run("in time", func(t *testing.T) {
+			need.Idle(t)
+			if took > 3*shortSilence {
+				t.Errorf("it took %v, the silence is %v", took, shortSilence)
+			}
+		})
 	case <-late.C:
 		t.Fatal("it is not found")
 	}

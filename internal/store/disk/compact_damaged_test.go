@@ -281,7 +281,7 @@ func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
 	need.NoRace(t)
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
-	disk.HoldCompactions(f.s)
+	disk.HoldCompactions(f.t, f.s)
 	const tables = 4 // over each other, enough for a compaction
 	for first := store.Seq(1); first <= tables; first++ {
 		remove(f, first, count, tables)

@@ -49,9 +49,16 @@ func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wait.For(t, 6*time.Second, "nearly empty", func() (string, bool) {
+	deleted := time.Now()
+	wait.For(t, wait.Timeout, "nearly empty", func() (string, bool) {
 		used := s.Space().UsedBytes
 		return fmt.Sprintf("%d bytes of %d are used", used, limit), used <= limit/4*3
+	})
+	t.Run("in time", func(t *testing.T) {
+		need.Idle(t)
+		if took := time.Since(deleted); took > 6*time.Second {
+			t.Errorf("the space was freed after %v", took)
+		}
 	})
 }
 

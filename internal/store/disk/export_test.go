@@ -5,12 +5,15 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/disk/keys"
+	"hopwire/test/wait"
 )
 
 // SetRaw writes a record directly to pebble.
@@ -34,8 +37,23 @@ func CompactAll(s *Store) error {
 	return errors.Join(s.db.Flush(), s.db.Compact(context.Background(), []byte{0}, []byte{255}, false))
 }
 
-// HoldCompactions keeps new compactions from starting.
-func HoldCompactions(s *Store) { s.scheduler.Hold(true) }
+// AwaitBackground waits until no flush or compaction runs, and their obsolete files are deleted.
+func AwaitBackground(t testing.TB, s *Store) {
+	t.Helper()
+	wait.For(t, wait.Timeout, "at rest", func() (string, bool) {
+		m := s.db.Metrics()
+		busy := m.Flush.NumInProgress + m.Compact.NumInProgress
+		return fmt.Sprint(busy, " flushes and compactions run"), busy == 0
+	})
+	s.db.TestOnlyWaitForCleaning()
+}
+
+// HoldCompactions keeps new compactions from starting, and waits for those that run.
+func HoldCompactions(t testing.TB, s *Store) {
+	t.Helper()
+	s.scheduler.Hold(true)
+	AwaitBackground(t, s)
+}
 
 // CompactionHealth returns the number of failed compactions and the read amplification.
 func CompactionHealth(s *Store) (fails int64, amp int) {

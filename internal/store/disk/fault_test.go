@@ -3,7 +3,6 @@ package disk_test
 import (
 	"context"
 	"errors"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/wait"
 )
 
 // faultyDisk fails the operations for which its fault function returns an error.
@@ -64,11 +64,7 @@ func (d *faultyDisk) open(t *testing.T) *disk.Store {
 // eventually waits for something that another goroutine does within milliseconds.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatal("did not happen:", what)
-		}
-	}
+	wait.For(t, wait.Timeout, "so that "+what, func() (string, bool) { return "", ok() })
 }
 
 func writes(op errorfs.Op) bool { return op.Kind.ReadOrWrite() == errorfs.OpIsWrite }

@@ -108,7 +108,7 @@ func (f *testStore) settleAndHold() {
 	if err := disk.CompactAll(f.s); err != nil {
 		f.t.Fatal(err)
 	}
-	disk.HoldCompactions(f.s)
+	disk.HoldCompactions(f.t, f.s)
 }
 
 // damage closes the store, corrupts its largest table at the given positions (in thousandths of its

@@ -10,7 +10,6 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/test/need"
-	"hopwire/test/wait"
 )
 
 // backlogs fills queues in turn, with bodies that cannot be compressed.
@@ -57,11 +56,7 @@ func (l *backlogs) commit(b *store.Batch) {
 	if err := l.Apply([]*store.Batch{b}); err != nil {
 		l.t.Fatal(err)
 	}
-	wait.For(l.t, wait.Timeout, "at rest", func() (string, bool) {
-		m := l.db.Metrics()
-		busy := m.Flush.NumInProgress + m.Compact.NumInProgress
-		return fmt.Sprint(busy, " flushes and compactions run"), busy == 0
-	})
+	AwaitBackground(l.t, l.Store)
 }
 
 func TestABacklogIsNotWrittenAgainAndAgain(t *testing.T) {

@@ -347,10 +347,11 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	again := make(chan struct{})
-	var hangs atomic.Bool
+	var hangs, hung atomic.Bool
 	s := disk.NewTempStore(disk.Options{Dir: "spool",
 		FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if hangs.Load() && op.Kind == errorfs.OpCreate {
+				hung.Store(true)
 				<-again
 			}
 			return nil
@@ -370,6 +371,7 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 			at.Store(int64(i))
 		}
 	}()
+	eventually(t, "a write hangs", hung.Load)
 	last := int64(0)
 	for now := int64(1); now != last; last, now = now, at.Load() {
 		select {
@@ -380,7 +382,14 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	}
 	begun := time.Now()
 	err := s.Close()
-	if took := time.Since(begun); took > 10*time.Second || message.KindOf(err) != message.Unavailable {
+	took := time.Since(begun)
+	t.Run("in time", func(t *testing.T) {
+		need.Idle(t)
+		if took > 10*time.Second {
+			t.Errorf("it closed after %s", took)
+		}
+	})
+	if message.KindOf(err) != message.Unavailable {
 		t.Errorf("after %s: %v", took, err)
 	}
 	close(again)

@@ -77,7 +77,7 @@ func TestAnOlderManifestIsDetected(t *testing.T) {
 func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]store.DestID) {
 	t.Helper()
 	f := newTestStore(t)
-	disk.HoldCompactions(f.s)
+	disk.HoldCompactions(f.t, f.s)
 	for id := store.DestID(1); id < 40; id++ {
 		h := header(id, message.Queue, 1001, 100)
 		h.Header.Destination.Name = string(rune('A' + id))

@@ -37,7 +37,7 @@ func (b *Broker) ask(conn *jms.Conn, scheme, name string) Stats {
 	question := jms.SendOptions{
 		Dest: scheme + "ActiveMQ.Statistics.Destination." + name, Kind: "none",
 	}
-	for _, m := range conn.Ask(question, 20*time.Second) {
+	for _, m := range conn.Ask(question, wait.Timeout) {
 		if m.Entry("destinationName") != scheme+name {
 			continue
 		}
