@@ -9,6 +9,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -32,7 +33,8 @@ func TestHeadersAndBodiesArriveAsTheyWereSent(t *testing.T) {
 
 func TestAFrameThatCannotBeReadGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testing.T) {
 	b := start(t, "?wireFormat.maxFrameSize=100000", "")
-	const send, tooLarge = "SEND|receipt:r|destination:/queue/never|", "have 100000 bytes (maxFrameSize)"
+	const send, tooLarge = "SEND|receipt:r|destination:/queue/never|",
+		"have 100000 bytes (maxFrameSize)"
 	for frame, want := range map[string]string{
 		send + "content-length:3||abcdef@":    "longer than its content-length",
 		send + "content-length:-1||@":         "header content-length",
@@ -456,11 +458,19 @@ func TestMessagesThatAnAutoAckClientWasNeverSentStayInTheQueue(t *testing.T) {
 	b := start(t, "", "")
 	const n = 400 // far more than the sockets' buffers hold
 	p, body := connect(t, b, "1.2"), strings.Repeat("x", 100_000)
-	for range n {
-		p.send("SEND|destination:q||" + body + "@")
+	for i := range n {
+		text := body
+		if i == 1 {
+			text = strings.Repeat(body, 400) // its write cannot end before the client closes
+		}
+		p.send("SEND|destination:q||" + text + "@")
 	}
 	p.do("SUBSCRIBE|id:1|destination:q||@")
 	p.messages(body)
+	wait.For(t, wait.Timeout, "writing the large message", func() (string, bool) {
+		d := must.Get(b.Destination(t.Context(), "q"))(t)
+		return fmt.Sprint(d.Dispatched, " dispatched"), d.Dispatched > 1
+	})
 	p.conn.Close()
 	awaitConsumers(t, b, 0)
 	d, err := b.Destination(t.Context(), "q")
