@@ -17,6 +17,12 @@ import (
 
 // storm is two persistent brokers, bridged through a proxy, for injecting faults while messages
 // cross the bridge.
+//
+// It must never end a bridge of ActiveMQ while that bridge starts. The bridge logs in to its own
+// broker on another thread, and ActiveMQ accepts that login even after it has cleaned up the
+// connection. The client id then stays in use until a restart, and every later bridge is refused.
+// A cut in the handshake ends a starting bridge. So does a new link that comes while the last
+// bridge still has its client ids.
 type storm struct {
 	t    *testing.T
 	a, b *broker.Broker
@@ -24,6 +30,8 @@ type storm struct {
 	rand *rand.Rand
 
 	data, answers proxy.Direction // directions of messages and responses on the link
+
+	fragile bool // one of the brokers is ActiveMQ
 
 	faulted []int64 // bytes forwarded at each kill or stop during the current batch
 }
@@ -39,10 +47,8 @@ const (
 // TestN065FaultsNeitherLoseNorDouble sends 10,000 persistent messages over a bridge and breaks
 // first the link, then the sender, then the receiver. Consumers start receiving only afterwards, so
 // only the receiving broker can have removed duplicates.
-//
-// It is not parallel: on a starved machine ActiveMQ's bridge starts so slowly that a cut hits its
-// start-up, after which it may never answer again.
 func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
+	t.Parallel()
 	for _, p := range pairs {
 		if p.a.Real() && p.b.Real() {
 			continue // Hopwire makes no guarantee about two ActiveMQ brokers
@@ -76,13 +82,13 @@ func TestN066ACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
 	s.cross("Q.RECEIVER", 2000, 0, func() { s.midst(); s.b.Restart() })
 }
 
-// startStorm starts with the link cut. An ActiveMQ bridge that is cut during its start-up may be
-// locked out permanently, because its own client id stays in use.
+// startStorm starts with the link cut.
 func startStorm(t *testing.T, p pair, w way) *storm {
 	t.Helper()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	s := &storm{t: t, rand: rand.New(rand.NewPCG(seed, 0)), data: proxy.Up, answers: proxy.Down}
+	s.fragile = p.a.Real() || p.b.Real()
 	if w == duplexB {
 		s.data, s.answers = proxy.Down, proxy.Up
 		s.a = broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true})
@@ -135,6 +141,11 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	s.faulted = nil
 	s.heal()
 	fault()
+	// Each part has its own timeout: on a busy disk ActiveMQ stores under 100 messages a second.
+	for left := n - part; left > 0; left -= part {
+		s.a.WaitQueue(queue, wait.Timeout, fmt.Sprint("down to ", left),
+			func(q broker.Stats) bool { return q.Size <= left })
+	}
 	s.a.WaitQueue(queue, wait.Timeout, "empty", empty)
 	done()
 	passed := s.link.Passed(s.data)
@@ -161,26 +172,63 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	}
 }
 
-// cuts cuts the link several times, at random points in the messages or the responses.
+// cuts cuts the link several times, at random points in the messages, in their responses and in the
+// handshake.
 func (s *storm) cuts() {
-	for i := range 6 {
-		way, bytes := s.data, 50_000+s.rand.Int64N(100_000)
-		if i%2 == 1 {
-			way, bytes = s.answers, 100+s.rand.Int64N(1_000)
+	for range 3 {
+		s.cutAfter(s.data, 50_000+s.rand.Int64N(100_000))
+		if !s.fragile {
+			s.cutAfter(s.answers, 100+s.rand.Int64N(1_000))
 		}
-		goal := s.link.Passed(way) + bytes
-		s.link.CutAfterBytes(way, bytes)
-		wait.For(s.t, wait.Timeout, "cut", func() (string, bool) {
-			passed := s.link.Passed(way)
-			return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
-		})
-		s.heal()
+		s.awaitBytes(s.data, s.link.Passed(s.data)+beyondHandshake, "forwarding")
+		s.cutAfter(s.answers, 100+s.rand.Int64N(1_000))
 	}
 }
 
+// beyondHandshake is more bytes than a bridge sends before its first message.
+const beyondHandshake = 30_000
+
+func (s *storm) cutAfter(d proxy.Direction, bytes int64) {
+	s.link.CutAfterBytes(d, bytes)
+	wait.For(s.t, wait.Timeout, "cut", func() (string, bool) {
+		return fmt.Sprint(s.link.Passed(d), " bytes have passed"), s.link.IsCut()
+	})
+	s.heal()
+}
+
+func (s *storm) awaitBytes(d proxy.Direction, goal int64, what string) {
+	wait.For(s.t, wait.Timeout, what, func() (string, bool) {
+		passed := s.link.Passed(d)
+		return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
+	})
+}
+
 func (s *storm) heal() {
+	if s.fragile {
+		s.awaitClientIDs()
+	}
 	s.link.Heal()
 	s.link.Delay(latency)
+}
+
+// awaitClientIDs waits until ActiveMQ has released the client ids of its last bridge.
+func (s *storm) awaitClientIDs() {
+	on, peer := s.a, s.b
+	if !on.Kind().Real() {
+		on, peer = peer, on
+	}
+	d := jms.Start(s.t, jms.V5)
+	for _, role := range []string{"outbound", "inbound_" + on.Name(), "inbound_duplex_" + on.Name()} {
+		id := "ab_" + peer.Name() + "_" + role
+		wait.For(s.t, wait.Timeout, "free: the client id "+id, func() (string, bool) {
+			conn, err := d.Dial(jms.ConnectOptions{URL: on.URL(), ClientID: id})
+			if err != nil {
+				return err.Error(), false
+			}
+			must.OK(s.t, conn.Close())
+			return "", true
+		})
+	}
 }
 
 // kill kills and restarts a broker while messages are crossing. Hopwire restarts quickly, so it is
@@ -195,15 +243,16 @@ func (s *storm) kill(b *broker.Broker) {
 func (s *storm) killOnce(b *broker.Broker) {
 	s.midst()
 	b.Kill9()
+	if s.fragile && !b.Kind().Real() {
+		s.link.Cut() // Hopwire may be back before ActiveMQ has stopped its bridge
+		defer s.heal()
+	}
 	b.Restart()
 }
 
 // midst waits until some more messages have crossed, but not all.
 func (s *storm) midst() {
 	goal := s.link.Passed(s.data) + 100_000 + s.rand.Int64N(200_000)
-	wait.For(s.t, wait.Timeout, "in the midst", func() (string, bool) {
-		passed := s.link.Passed(s.data)
-		return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
-	})
+	s.awaitBytes(s.data, goal, "in the midst")
 	s.faulted = append(s.faulted, s.link.Passed(s.data))
 }

@@ -94,6 +94,13 @@ func (p *Proxy) CutAfterBytes(d Direction, n int64) {
 	p.set(func(f *faults) { f.budget[d.pump()] = n })
 }
 
+// IsCut reports whether new connections are refused, after Cut or CutAfterBytes.
+func (p *Proxy) IsCut() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.faults.refuse
+}
+
 // Stall stops forwarding in a direction and, once its buffers are full, stops reading, like a hung
 // receiver. Heal releases the buffered data.
 func (p *Proxy) Stall(d Direction) { p.set(func(f *faults) { f.stall |= d }) }
