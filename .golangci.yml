@@ -275,6 +275,11 @@ linters:
           list-mode: lax
           files: ["!$test", "${config-path}/internal/{cli,sim}/**", "${config-path}/test/**"]
           deny: [{pkg: hopwire/cmd}]
+        test-kit: # small tests use these, and must not link the server through them
+          <<: *layer
+          files: ["!$test",
+            "${config-path}/test/{child,golden,must,need,openwireraw,proxy,rundir,wait}/**"]
+          allow: [hopwire/openwire, hopwire/test/must, hopwire/test/need, hopwire/test/wait]
         main:
           <<: *layer
           files: ["!$test", "${config-path}/cmd/**"]
