@@ -16,3 +16,10 @@ func TestAStoreThatWasImportedBesideKahaDBOpensWhole(t *testing.T) {
 	}
 	b.expect(client.Topic("prices"), bodies, client.WithDurable("NC-DS_hub_prices"))
 }
+
+func TestAStoreThatTheReleaseImportedOpensWhole(t *testing.T) {
+	t.Parallel()
+	b := start(t, unpack(t, "format9-0.3.0"), "a", "", "app")
+	b.expectQueue("Q", "q1", "q2", "yes")
+	b.expect(client.Topic("T"), []any{"t1", "t2"}, client.WithDurable("all"))
+}

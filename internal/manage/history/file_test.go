@@ -80,14 +80,17 @@ func TestAClockThatWentBackDuringARestartLosesNothing(t *testing.T) {
 	}
 }
 
-// The sample was written by version 0.3.0, and must never be rewritten.
+// The samples must never be rewritten. The first is from the commit that added the format. Release
+// 0.3.0 wrote the second, which also has the record of a stop.
 func TestAFileOfFormat1IsRead(t *testing.T) {
-	r := newRig(t, "testdata/format-1", noon.Add(time.Minute))
-	text, err := json.MarshalIndent(r.everything(), "", " ")
-	must.OK(t, err)
-	golden.Page(t, "testdata/format-1.json", string(text)+"\n", *update)
-	if r.log.Len() > 0 {
-		t.Error(&r.log)
+	for _, sample := range []string{"testdata/format-1", "testdata/format-1-0.3.0"} {
+		r := newRig(t, sample, noon.Add(time.Minute))
+		text, err := json.MarshalIndent(r.everything(), "", " ")
+		must.OK(t, err)
+		golden.Page(t, sample+".json", string(text)+"\n", *update)
+		if r.log.Len() > 0 {
+			t.Error(&r.log)
+		}
 	}
 }
 

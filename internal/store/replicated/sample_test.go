@@ -32,12 +32,21 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 	if _, err := os.Stat(sample); err != nil && *update {
 		writeSample(t)
 	}
-	alone, err := disk.Open(t.Context(), disk.Options{Dir: "b", FS: readSample(t), Replica: true})
+	checkSample(t, sample)
+}
+
+func TestTheSampleOfAGroupThatTheReleaseWroteOpensWhole(t *testing.T) {
+	t.Parallel()
+	checkSample(t, "testdata/format10-group-0.3.0.zip")
+}
+
+func checkSample(t *testing.T, file string) {
+	alone, err := disk.Open(t.Context(), disk.Options{Dir: "b", FS: readSample(t, file), Replica: true})
 	must.OK(t, err)
 	wantMessages(t, alone, 5)
 	must.OK(t, alone.Close())
 
-	g := newGroup(t, readSample(t))
+	g := newGroup(t, readSample(t, file))
 	g.start(addresses...)
 	master := g.master()
 	for _, address := range addresses {
@@ -53,9 +62,9 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 	}
 }
 
-func readSample(t *testing.T) vfs.FS {
+func readSample(t *testing.T, file string) vfs.FS {
 	t.Helper()
-	archive, err := zip.OpenReader(sample)
+	archive, err := zip.OpenReader(file)
 	must.OK(t, err)
 	defer archive.Close()
 	mem := roomyFS()

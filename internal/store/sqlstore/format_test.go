@@ -83,11 +83,20 @@ func describe(b *broker) string {
 	return text.String()
 }
 
-// Each file was written by the release that introduced its format, and must never change.
+// Each file was written by the commit that introduced its format, and must never change.
 func TestTablesOfFormat1OpenWhole(t *testing.T) {
 	t.Parallel()
+	checkSample(t, "format1.sql")
+}
+
+func TestTablesThatTheReleaseWroteOpenWhole(t *testing.T) {
+	t.Parallel()
+	checkSample(t, "format1-0.3.0.sql")
+}
+
+func checkSample(t *testing.T, file string) {
 	onEach(t, func(t *testing.T, db *database) {
-		sql, err := os.ReadFile(db.either("testdata/format1.sql", "testdata/mysql-format1.sql"))
+		sql, err := os.ReadFile(db.either("testdata/"+file, "testdata/mysql-"+file))
 		if err != nil {
 			t.Fatal(err)
 		}
