@@ -2,7 +2,7 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Keycloak, Helm, promtool,
+# database, benchstat, strace, ip, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Keycloak, Helm, promtool,
 # Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
@@ -43,6 +43,7 @@ packages() {
   command -v javac >/dev/null || need+=(default-jdk-headless)
   command -v mvn >/dev/null || need+=(maven)
   command -v strace >/dev/null || need+=(strace)
+  command -v ip >/dev/null || need+=(iproute2)
   command -v rpm >/dev/null || need+=(rpm)
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
@@ -133,6 +134,10 @@ kubernetes() {
   local to=$cache/kubernetes packages=(kubernetes-server=1.34.3 etcd=3.4.16)
   current "$to" "${packages[*]}" && return
   if ! command -v micromamba >/dev/null; then
+    if [ "${CI:-}" = true ]; then
+      say "CI needs kube-apiserver, which comes from conda-forge; install micromamba" >&2
+      exit 1
+    fi
     say "kube-apiserver is left out, because micromamba is not installed"
     return
   fi

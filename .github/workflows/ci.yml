@@ -16,5 +16,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # test/upgrade builds the releases from their commits
       - uses: ./.github/actions/setup
       - run: bash .ci/run
