@@ -1,0 +1,81 @@
+package module
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"hopwire/test/need"
+)
+
+// host is the git server in the README. Git is told to read a directory in its place.
+const host = "git.example.com"
+
+// recipe matches the README's commands that fetch the module.
+var recipe = regexp.MustCompile(`(?m)^    export GOPRIVATE=.*\n(    .*\n)+`)
+
+func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
+	root := need.Commit(t, "HEAD")
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil || !recipe.Match(readme) {
+		t.Fatalf("the README has no commands that match %s: %v", recipe, err)
+	}
+	serve(t, root)
+
+	// The fetched copy stays out of the user's module cache, which supplies the libraries instead.
+	downloads := filepath.Join(run(t, root, "go", "env", "GOMODCACHE"), "cache", "download")
+	t.Setenv("GOPROXY", "file://"+downloads+","+run(t, root, "go", "env", "GOPROXY"))
+	t.Setenv("GOMODCACHE", t.TempDir())
+	t.Setenv("GONOPROXY", host)
+	t.Setenv("GOSUMDB", "off")
+	t.Setenv("GOWORK", "off")
+	// As in `make build`, so that the libraries are not compiled again.
+	t.Setenv("CGO_ENABLED", "0")
+	t.Setenv("GOFLAGS", "-trimpath -modcacherw")
+
+	program := t.TempDir()
+	if err := os.CopyFS(program, os.DirFS("testdata")); err != nil {
+		t.Fatal(err)
+	}
+	run(t, program, "go", "mod", "init", "shop")
+	run(t, program, "sh", "-ec", string(recipe.Find(readme)))
+	const unoptimised = "-gcflags=hopwire/...=-N -l" // compiles faster
+	if got := run(t, program, "go", "run", unoptimised, "."); got != "two cups" {
+		t.Errorf("the program prints %q", got)
+	}
+}
+
+// serve commits the working tree to a new repository, and makes git use that for host.
+func serve(t *testing.T, root string) {
+	server := t.TempDir()
+	t.Setenv("GIT_CONFIG_GLOBAL", filepath.Join(server, "config"))
+	for name, value := range map[string]string{
+		"url.file://" + server + ".insteadOf": "https://" + host,
+		"protocol.allow":                      "never",
+		"protocol.file.allow":                 "always",
+		"user.name":                           "test",
+		"user.email":                          "test@localhost",
+	} {
+		run(t, server, "git", "config", "--global", name, value)
+	}
+	repository := filepath.Join(server, "hopwire.git")
+	run(t, server, "git", "init", "--bare", "--initial-branch=main", repository)
+	run(t, root, "git", "--git-dir", repository, "--work-tree=.", "add", "--all")
+	run(t, root, "git", "--git-dir", repository, "--work-tree=.", "commit", "--message=test")
+}
+
+// run returns the standard output of a program.
+func run(t *testing.T, dir, program string, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir = dir
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v", cmd, err)
+	}
+	return strings.TrimSpace(string(out))
+}
