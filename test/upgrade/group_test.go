@@ -1,0 +1,211 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/manage"
+	"hopwire/internal/server"
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
+	"hopwire/test/must"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// group is three members of a replicated store.
+type group struct {
+	t        *testing.T
+	members  []*broker.Broker
+	versions map[string]string // that the members must report, by their addresses
+}
+
+func startGroup(t *testing.T, r release) *group {
+	g := &group{t: t, versions: map[string]string{}}
+	var addresses []string
+	for range 3 {
+		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
+	}
+	for _, address := range addresses {
+		b := broker.New(t, broker.Hopwire, broker.Options{
+			Member: &broker.Member{Bind: address, Advertise: address, Members: addresses,
+				Token: "the-token-of-the-group"},
+			Policy: `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`,
+		})
+		r.install(t, b)
+		b.Launch()
+		g.members = append(g.members, b)
+		g.versions[b.Member()] = r.version
+	}
+	return g
+}
+
+func (g *group) url() string {
+	var urls []string
+	for _, b := range g.members {
+		urls = append(urls, b.URL())
+	}
+	return "failover:(" + strings.Join(urls, ",") + ")?maxReconnectDelay=200"
+}
+
+// master waits until the group is whole and has the expected versions, and returns its master.
+func (g *group) master() (master *broker.Broker) {
+	g.t.Helper()
+	wait.For(g.t, wait.Timeout, "a whole group", func() (string, bool) {
+		for _, b := range g.members {
+			if saw, whole := membership.SeesWhole(g.t.Context(), b, len(g.members)); !whole {
+				return saw, false
+			}
+		}
+		for _, master = range g.members {
+			view, err := membership.View(g.t.Context(), master)
+			if err == nil && view.Master == master.Member() {
+				otherVersion := func(m manage.Member) bool { return m.Version != g.versions[m.Address] }
+				return fmt.Sprintf("%+v", view), !slices.ContainsFunc(view.Members, otherVersion)
+			}
+		}
+		return "no member is the master", false
+	})
+	return master
+}
+
+// promote makes a member the master.
+func (g *group) promote(b *broker.Broker) {
+	g.t.Helper()
+	wait.For(g.t, wait.Timeout, "led by "+b.Member(), func() (string, bool) {
+		master := g.master()
+		if master == b {
+			return "", true
+		}
+		out, err := master.Members("transfer", b.Member())
+		return fmt.Sprint(out, err), false
+	})
+}
+
+func (g *group) upgrade(b *broker.Broker) {
+	g.t.Helper()
+	installThisTree(b)
+	b.Launch()
+	g.versions[b.Member()] = server.Version
+	g.master()
+}
+
+// load sends messages to a queue until stop is called.
+func (l *ledger) load(t *testing.T, url string) (stop func()) {
+	session, _ := connect(t, url)
+	producer, err := session.Producer(deadline(t), client.Queue(l.name))
+	must.OK(t, err)
+	var stopping, stopped atomic.Bool
+	go func() {
+		defer stopped.Store(true)
+		pace := time.Tick(10 * time.Millisecond) // leaves the CPU to other tests
+		for n := 0; !stopping.Load() && t.Context().Err() == nil; n++ {
+			l.confirm(producer.Send(t.Context(), client.NewText(strconv.Itoa(n))))
+			<-pace
+		}
+	}()
+	return func() {
+		stopping.Store(true)
+		wait.For(t, wait.Timeout, "done with the last send", func() (string, bool) {
+			return l.name, stopped.Load()
+		})
+	}
+}
+
+// advance waits until another batch is confirmed.
+func (l *ledger) advance(t *testing.T) {
+	t.Helper()
+	before, _ := l.snapshot(t)
+	wait.For(t, wait.Timeout, "confirming "+l.name, func() (string, bool) {
+		confirmed, _ := l.snapshot(t)
+		return fmt.Sprint(confirmed), confirmed >= before+batch
+	})
+}
+
+func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.replication {
+			need.NotApplicable(t, "the release has no replicated store")
+		}
+		g := startGroup(t, r)
+		g.promote(g.members[2])
+		kept := &ledger{name: "kept"} // is read only at the end
+		stopKept := kept.load(t, g.url())
+		consumed := &ledger{name: "consumed"}
+		stopConsumed := consumed.load(t, g.url())
+		consumed.receive(t, g.url(), client.Queue(consumed.name))
+
+		for _, step := range []func(){
+			func() { g.upgrade(g.members[0]) },
+			// A master can change at any time, so old members must be able to follow a new one,
+			// and to take over what it has written.
+			func() { g.promote(g.members[0]) },
+			func() { g.promote(g.members[2]) },
+			func() { g.upgrade(g.members[1]) },
+			func() { g.upgrade(g.members[2]) },
+		} {
+			kept.advance(t)
+			consumed.advance(t)
+			step()
+		}
+		kept.advance(t)
+		stopKept()
+		stopConsumed()
+
+		// A message whose acknowledgement was under way at a hand-over may come again.
+		if lost, _ := consumed.audit(t); len(lost) > 0 {
+			t.Errorf("the consumer never got %v", lost)
+		}
+		g.browse(kept)
+		kept.expectEachOnce(t)
+	})
+}
+
+// browse enters the content of a queue into its ledger. Unlike consuming, that can start again if
+// a busy machine makes the group elect another master.
+func (g *group) browse(l *ledger) {
+	g.t.Helper()
+	wait.For(g.t, wait.Timeout, "through "+l.name, func() (string, bool) {
+		bodies, err := browse(deadline(g.t), g.master().URL(), l.name)
+		for _, body := range bodies {
+			l.arrive(body)
+		}
+		return fmt.Sprint(err), err == nil
+	})
+}
+
+func browse(ctx context.Context, url, queue string) (bodies []string, err error) {
+	conn, err := client.Dial(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(ctx)
+	session, err := conn.Session(ctx, client.AutoAck)
+	if err != nil {
+		return nil, err
+	}
+	browser, err := session.Browser(ctx, client.Queue(queue))
+	if err != nil {
+		return nil, err
+	}
+	for {
+		m, err := browser.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return bodies, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		body, _ := m.Text() // the ledger refuses an empty text
+		bodies = append(bodies, body)
+	}
+}

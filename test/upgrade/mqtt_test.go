@@ -1,0 +1,245 @@
+package upgrade
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hopwire/internal/manage"
+	"hopwire/test/interop/broker"
+	"hopwire/test/mqttraw"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+func mqttAddress(b *broker.Broker) string { return fmt.Sprint("127.0.0.1:", b.PortOf("mqtt")) }
+
+// subscribe begins a persistent session with a subscription of QoS 1.
+func subscribe(t *testing.T, b *broker.Broker, clientID, filter string) *mqttraw.Client {
+	t.Helper()
+	c := mqttraw.Open(t, mqttAddress(b), mqttraw.Login{ID: clientID, Resume: true}, false)
+	c.Subscribe(filter, 1)
+	return c
+}
+
+// resume connects to a persistent session. It leaves Session Present unchecked, because a broker
+// waits only 2 s for its peer. After that the subscriptions follow all the same.
+func resume(t *testing.T, b *broker.Broker, clientID string) *mqttraw.Client {
+	t.Helper()
+	c := mqttraw.Dial(t, mqttAddress(b))
+	c.Send(c.Connect(mqttraw.Login{ID: clientID, Resume: true}))
+	if answer := c.ExpectStart(mqttraw.ConnAck, ""); answer[1] != 0 {
+		t.Fatalf("%s refuses %s with code %d", b.Name(), clientID, answer[1])
+	}
+	return c
+}
+
+// publish sends the next batch to the topic of the ledger's name, with QoS 1.
+func (l *ledger) publish(t *testing.T, b *broker.Broker) {
+	t.Helper()
+	c := mqttraw.Open(t, mqttAddress(b), mqttraw.Login{}, false)
+	first, _ := l.snapshot(t)
+	for n := range batch {
+		c.Publish(mqttraw.QoS1, l.name, strconv.Itoa(first+n))
+		l.confirm(nil)
+	}
+	c.Leave()
+}
+
+// listen acknowledges and records a client's messages. It returns a channel that is closed when the
+// connection has ended.
+func (l *ledger) listen(c *mqttraw.Client) <-chan struct{} {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for {
+			first, body, err := c.TryNext()
+			if err != nil {
+				return
+			}
+			rest, onTopic := strings.CutPrefix(body, mqttraw.Text(l.name))
+			if first&^mqttraw.Dup != mqttraw.QoS1 || !onTopic {
+				l.arrive(mqttraw.Packet(first, body)) // the ledger reports it
+				return
+			}
+			const idBytes = 2
+			_, _ = c.Write([]byte(mqttraw.Packet(mqttraw.PubAck, rest[:idBytes]))) // or the read fails
+			l.arrive(rest[idBytes:])
+		}
+	}()
+	return ended
+}
+
+// awaitAll waits until every confirmed message has arrived, in any order. QoS 1 allows duplicates.
+func (l *ledger) awaitAll(t *testing.T) {
+	t.Helper()
+	wait.For(t, wait.Timeout, "complete: "+l.name, func() (string, bool) {
+		lost, _ := l.audit(t)
+		return fmt.Sprint("it lacks ", lost), len(lost) == 0
+	})
+}
+
+// collect receives until the ledger is complete, and then disconnects the client.
+func (l *ledger) collect(t *testing.T, c *mqttraw.Client) {
+	t.Helper()
+	ended := l.listen(c)
+	l.awaitAll(t)
+	c.Send(mqttraw.Packet(mqttraw.Disconnect))
+	<-ended // the connection has a deadline
+}
+
+// withDevices runs a test on the pairs whose brokers share the state of MQTT.
+func withDevices(t *testing.T, test func(*testing.T, *pair)) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.devices {
+			need.NotApplicable(t, "the release shares no state of MQTT with its peers")
+		}
+		inBothRoles(t, r, test)
+	})
+}
+
+func TestAnOfflineSessionGetsWhatWasPublishedOnTheOtherVersion(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.mqtt {
+			need.NotApplicable(t, "the release has no MQTT")
+		}
+		inBothRoles(t, r, func(t *testing.T, p *pair) {
+			for _, home := range p.both() {
+				peer := p.peerOf(home)
+				l := &ledger{name: "to-" + home.Name()}
+				subscribe(t, home, l.name, l.name).Leave()
+				p.awaitSubscription(peer, l.name)
+				l.publish(t, peer)
+				p.cut()
+				l.publish(t, peer)
+				home.Restart()
+				p.heal()
+				l.collect(t, resume(t, home, l.name))
+				l.expectEachOnce(t)
+			}
+		})
+	})
+}
+
+func TestASessionFollowsItsDeviceBetweenVersions(t *testing.T) {
+	withDevices(t, func(t *testing.T, p *pair) {
+		var ledgers []*ledger
+		for _, home := range p.both() {
+			peer := p.peerOf(home)
+			l := &ledger{name: "from-" + home.Name()}
+			ledgers = append(ledgers, l)
+
+			t.Log("a device leaves an open connection behind on the", home.Name())
+			stale := subscribe(t, home, l.name, l.name)
+			p.awaitSubscription(peer, l.name)
+			moved := resume(t, peer, l.name)
+			stale.ExpectClose()
+			l.publish(t, home)
+			l.collect(t, moved)
+
+			t.Log("it moves back, and its backlog follows")
+			l.publish(t, peer)
+			l.collect(t, resume(t, home, l.name))
+
+			t.Log("it moves while the link is cut")
+			p.cut()
+			l.publish(t, home)
+			moved = resume(t, peer, l.name)
+			p.heal()
+			l.collect(t, moved)
+			l.publish(t, peer)
+		}
+
+		t.Log("both move back after the upgrade")
+		p.cut()
+		p.upgrade()
+		p.heal()
+		for i, home := range p.both() {
+			ledgers[i].collect(t, resume(t, home, ledgers[i].name))
+		}
+	})
+}
+
+// retain publishes a retained message. An empty payload clears the topic's.
+func retain(t *testing.T, b *broker.Broker, topic, payload string) {
+	t.Helper()
+	c := mqttraw.Open(t, mqttAddress(b), mqttraw.Login{}, false)
+	c.Publish(mqttraw.QoS1|mqttraw.Retain, topic, payload)
+	c.Leave()
+}
+
+// awaitRetained waits until a new subscriber gets this retained message, or none for "".
+func awaitRetained(t *testing.T, b *broker.Broker, topic, want string) {
+	t.Helper()
+	wait.For(t, wait.Timeout, fmt.Sprintf("%q on %s", want, b.Name()), func() (string, bool) {
+		c := mqttraw.Open(t, mqttAddress(b), mqttraw.Login{}, false)
+		defer c.Close()
+		c.Subscribe(topic, 0)
+		// The retained message comes before a live one.
+		c.Send(c.Message(mqttraw.QoS0, 0, topic, "live"))
+		first, body := c.Next()
+		if first&mqttraw.Retain == 0 {
+			return "none", want == ""
+		}
+		return body, body == mqttraw.Text(topic)+want
+	})
+}
+
+func TestBothVersionsHaveTheSameRetainedMessages(t *testing.T) {
+	withDevices(t, func(t *testing.T, p *pair) {
+		for _, from := range p.both() {
+			to := p.peerOf(from)
+			topic := "state/" + from.Name()
+			// Any bridge brings a retained message to the first subscriber, so that must be another.
+			mqttraw.Open(t, mqttAddress(to), mqttraw.Login{}, false).Subscribe(topic, 0)
+			retain(t, from, topic, "first")
+			awaitRetained(t, to, topic, "first")
+
+			p.cut()
+			retain(t, from, topic, "during the cut")
+			from.Restart()
+			p.heal()
+			awaitRetained(t, to, topic, "during the cut")
+
+			retain(t, to, topic, "")
+			awaitRetained(t, from, topic, "")
+		}
+	})
+}
+
+func TestASharedSubscriptionIsOneGroupAcrossVersions(t *testing.T) {
+	withDevices(t, func(t *testing.T, p *pair) {
+		for _, from := range p.both() {
+			to := p.peerOf(from)
+			l := &ledger{name: "jobs-" + from.Name()}
+			filter := "$share/workers/" + l.name
+			subscribe(t, from, l.name+"-near", filter).Leave()
+			subscribe(t, to, l.name+"-far", filter).Leave()
+
+			t.Log("the member on the", to.Name(), "works off the other broker's backlog")
+			p.cut()
+			l.publish(t, from)
+			from.Restart()
+			p.heal()
+			l.listen(resume(t, to, l.name+"-far"))
+			l.awaitAll(t)
+			// A separate group would keep its copy for the member that is away.
+			p.await(from, "without a backlog", func(s *manage.Status) bool {
+				return !slices.ContainsFunc(s.Subscriptions, func(sub manage.Subscription) bool {
+					return sub.Size > 0
+				})
+			})
+
+			t.Log("each broker has a member and a publisher")
+			l.listen(resume(t, from, l.name+"-near"))
+			l.publish(t, from)
+			l.publish(t, to)
+			l.awaitAll(t)
+			if _, doubled := l.audit(t); len(doubled) > 0 {
+				t.Errorf("the group got %v more than once", doubled)
+			}
+		}
+	})
+}
