@@ -41,7 +41,8 @@ func TestTheSampleOfAGroupThatTheReleaseWroteOpensWhole(t *testing.T) {
 }
 
 func checkSample(t *testing.T, file string) {
-	alone, err := disk.Open(t.Context(), disk.Options{Dir: "b", FS: readSample(t, file), Replica: true})
+	alone, err := disk.Open(t.Context(),
+		disk.Options{Dir: "b", FS: readSample(t, file), Replica: true})
 	must.OK(t, err)
 	wantMessages(t, alone, 5)
 	must.OK(t, alone.Close())
