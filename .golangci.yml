@@ -131,6 +131,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop, hopwire/internal/bridge,
+            hopwire/internal/broker/nameindex,
             hopwire/internal/domain/message, hopwire/internal/domain/network,
             hopwire/internal/domain/policy, hopwire/internal/domain/selector,
             hopwire/internal/java/properties]

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 )
 
 // The timeouts and limits that the tests expect of a session.
@@ -293,6 +294,13 @@ func (h *fakeLocal) NetworkDurables() []network.NetworkDurable { return h.durabl
 func (h *fakeLocal) NetworkDurablesWith(match network.DurableMatcher) []network.NetworkDurable {
 	return slices.DeleteFunc(slices.Clone(h.durables), func(p network.NetworkDurable) bool {
 		return !match(&p.DurableKey, &p.Terms)
+	})
+}
+
+func (h *fakeLocal) NetworkDurablesOn(topic message.Destination,
+	match network.DurableMatcher) []network.NetworkDurable {
+	return slices.DeleteFunc(h.NetworkDurablesWith(match), func(p network.NetworkDurable) bool {
+		return !policy.Overlap(p.Topic, topic)
 	})
 }
 

@@ -51,7 +51,7 @@ type Demand struct {
 	Alone   bool             // it is not a conduit: no other consumer may join
 	Durable bool
 	Renewed bool   // it replaces a demand that was subscribed
-	Number  uint64 // counts the demands of a table in order of creation
+	number  uint64 // see Number
 	index   int    // in Table.all
 
 	// Overlaps marks a topic demand that has topic names in common with another.
@@ -69,6 +69,9 @@ type Demand struct {
 }
 
 func (d *Demand) base() *Demand { return d }
+
+// Number counts the demands of a table in order of creation.
+func (d *Demand) Number() uint64 { return d.number }
 
 // Far reports whether the demand is a route to a broker beyond the peer.
 func (d *Demand) Far() bool { return d.Origin != "" }

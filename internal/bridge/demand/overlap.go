@@ -16,15 +16,27 @@ func (t *Table[E]) Overlapping(topic message.Destination) iter.Seq[E] {
 // EachOverlapping calls yield for the demands of Overlapping, and reports whether it reached the
 // end without yield returning false.
 func (t *Table[E]) EachOverlapping(topic message.Destination, yield func(E) bool) bool {
-	candidates := t.all
-	if !topic.IsPattern() {
-		for _, e := range t.byDestination[topic] {
-			if !yield(e) {
-				return false
-			}
-		}
-		candidates = t.patterns
+	if topic.IsPattern() {
+		return eachOverlapping(t.topics.Overlapping(topic), topic, yield)
 	}
+	for _, e := range t.byDestination[topic] {
+		if !yield(e) {
+			return false
+		}
+	}
+	if topic.IsComposite() {
+		return eachOverlapping(t.patterns.Overlapping(topic.Split()...), topic, yield)
+	}
+	var buffer [8]E // this is the path of a message
+	for _, e := range t.patterns.Into(buffer[:], topic) {
+		if policy.Matches(e.base().Dest, topic) && !yield(e) {
+			return false
+		}
+	}
+	return true
+}
+
+func eachOverlapping[E Entry](candidates []E, topic message.Destination, yield func(E) bool) bool {
 	for _, e := range candidates {
 		if dest := e.base().Dest; (dest == topic || policy.Overlap(dest, topic)) && !yield(e) {
 			return false
@@ -51,7 +63,10 @@ func (t *Table[E]) markOverlaps(e E) {
 		return
 	}
 	if d.Dest.IsPattern() {
-		t.patterns = append(t.patterns, e)
+		t.patterns.Add(d.Dest, e)
+	}
+	for _, name := range d.Dest.Split() {
+		t.topics.Add(name, e)
 	}
 	for x := range t.Overlapping(d.Dest) {
 		if x != e {
@@ -61,11 +76,15 @@ func (t *Table[E]) markOverlaps(e E) {
 }
 
 // unmarkOverlaps updates the marks after a demand was dropped. A pattern stays marked, because
-// proving that it is alone would take a scan of all demands.
+// a wide one would otherwise list all its overlaps whenever one of them ends.
 func (t *Table[E]) unmarkOverlaps(e E) {
 	d := e.base()
-	if d.Dest.IsPattern() {
-		t.patterns = without(t.patterns, e)
+	if !d.Dest.IsTopic() {
+		return
+	}
+	t.patterns.Remove(d.Dest, e)
+	for _, name := range d.Dest.Split() {
+		t.topics.Remove(name, e)
 	}
 	if !d.Overlaps {
 		return

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/bridge/selectorset"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -17,6 +18,7 @@ const MaxDistance = 64
 // each demand in that struct.
 type Entry interface {
 	comparable
+	Number() uint64
 	base() *Demand
 }
 
@@ -35,7 +37,7 @@ type Config struct {
 }
 
 // Table holds the remote consumers of one link and groups them into demands. A change examines only
-// the demands of its destination and the topic patterns; only a change of a pattern examines all.
+// the demands that overlap its destination.
 type Table[E Entry] struct {
 	Config
 	Rules options.Rules
@@ -45,7 +47,8 @@ type Table[E Entry] struct {
 	all           []E    // unordered
 	created       uint64 // the last Demand.Number
 	changed       []E
-	patterns      []E // the demands for topic patterns
+	patterns      nameindex.Index[E] // the demands for topic patterns
+	topics        nameindex.Index[E] // all demands for topics
 	byConsumer    map[message.ConsumerID][]E
 	byDestination map[message.Destination][]E        // oldest first
 	subscribers   map[consumerKey]message.ConsumerID // the member of each durable subscription
@@ -66,7 +69,7 @@ func (t *Table[E]) All() []E { return t.all }
 // Ordered returns a new slice of all demands, oldest first.
 func (t *Table[E]) Ordered() []E {
 	return slices.SortedFunc(slices.Values(t.all), func(a, b E) int {
-		return cmp.Compare(a.base().Number, b.base().Number)
+		return cmp.Compare(a.Number(), b.Number())
 	})
 }
 
@@ -413,7 +416,8 @@ func without[E Entry](list []E, e E) []E {
 // Insert adds a demand with the given initial fields, and returns its entry.
 func (t *Table[E]) Insert(d Demand) E {
 	t.created++
-	d.index, d.Number = len(t.all), t.created
+	d.index = len(t.all)
+	d.number = t.created
 	e := t.newEntry()
 	*e.base() = d
 	t.all = append(t.all, e)

@@ -29,7 +29,7 @@ func keyOf(c *message.ConsumerInfo) consumerKey {
 type tooFar struct {
 	destinations map[consumerKey][]message.Destination
 	hops         map[message.Destination]map[consumerKey]distance
-	patterns     []message.Destination // the keys of hops that are patterns
+	patterns     map[message.Destination]bool // the keys of hops that are patterns
 }
 
 type distance struct {
@@ -39,7 +39,8 @@ type distance struct {
 
 func newTooFar() tooFar {
 	return tooFar{destinations: map[consumerKey][]message.Destination{},
-		hops: map[message.Destination]map[consumerKey]distance{}}
+		hops:     map[message.Destination]map[consumerKey]distance{},
+		patterns: map[message.Destination]bool{}}
 }
 
 func (f *tooFar) add(c *message.ConsumerInfo, dests []message.Destination) {
@@ -53,7 +54,7 @@ func (f *tooFar) add(c *message.ConsumerInfo, dests []message.Destination) {
 		if f.hops[d] == nil {
 			f.hops[d] = map[consumerKey]distance{}
 			if d.IsPattern() {
-				f.patterns = append(f.patterns, d)
+				f.patterns[d] = true
 			}
 		}
 		f.hops[d][k] = distance{len(c.BrokerPath) + 1, c.BrokerPath[0]}
@@ -65,7 +66,7 @@ func (f *tooFar) remove(k consumerKey) {
 		delete(f.hops[d], k)
 		if len(f.hops[d]) == 0 {
 			delete(f.hops, d)
-			f.patterns = slices.DeleteFunc(f.patterns, func(x message.Destination) bool { return x == d })
+			delete(f.patterns, d)
 		}
 	}
 	delete(f.destinations, k)
@@ -80,7 +81,7 @@ func (f *tooFar) nearest(d message.Destination, served []message.BrokerID) (hops
 		}
 	}
 	check(d)
-	for _, p := range f.patterns {
+	for p := range f.patterns { // the order has no effect
 		if p != d && policy.Covers(p, d) {
 			check(p)
 		}

@@ -143,7 +143,7 @@ func (d *demandSub) addPlaceholder(path []message.BrokerID) {
 	if d.stored.hasPlaceholder() {
 		return
 	}
-	id := message.ConsumerID{Connection: s.localConn, Session: -1, Value: int64(d.Number)}
+	id := message.ConsumerID{Connection: s.localConn, Session: -1, Value: int64(d.Number())}
 	d.stored.placeholder, d.path = id, path
 	s.table.AddSynthetic(d, id, path)
 }
@@ -162,7 +162,7 @@ func (d *demandSub) removePlaceholder() (empty []*demandSub) {
 	return empty
 }
 
-// attachDurable makes sub the consumer of d's network durable. the consumer of d's network durable.
+// attachDurable makes sub the consumer of d's network durable.
 func (d *demandSub) attachDurable(sub *network.Subscription) {
 	d.ensureDurable()
 	sub.Info.ClientID, sub.Info.SubscriptionName = d.stored.key.ClientID, d.stored.key.Name
@@ -315,13 +315,11 @@ func (d *demandSub) keepUntilEmpty() bool {
 // overlapping topic. Only one of the two stores each message, whichever of them the subscriber is
 // behind.
 func (x *sessionDurables) hasSibling(p network.NetworkDurable) bool {
-	others := x.group.local.NetworkDurablesWith(
+	others := x.group.local.NetworkDurablesOn(p.Topic,
 		func(k *network.DurableKey, t *network.DurableMetadata) bool {
 			return t.Peer == p.Peer && k.ClientID != p.ClientID
 		})
-	return slices.ContainsFunc(others, func(other network.NetworkDurable) bool {
-		return policy.Overlap(other.Topic, p.Topic)
-	})
+	return len(others) > 0
 }
 
 // removeEmpty removes the closed network durables that have no messages left.

@@ -104,7 +104,7 @@ func (x *sessionDurables) offeredRoutes(
 
 // routeUpdates holds the topics whose durable routes must be recomputed.
 type routeUpdates struct {
-	soon  map[message.Destination][]network.NetworkDurable
+	soon  map[message.Destination]bool
 	later map[message.Destination]bool // unsettled topics, which time or an operator may change
 	timer loop.Timer
 }
@@ -112,10 +112,10 @@ type routeUpdates struct {
 // updateRoutesSoon schedules the recomputation of a topic's durable routes.
 func (g *Group) updateRoutesSoon(topic message.Destination) {
 	if g.routeUpdates.soon == nil {
-		g.routeUpdates.soon = map[message.Destination][]network.NetworkDurable{}
+		g.routeUpdates.soon = map[message.Destination]bool{}
 		g.env.Soon(g.updateRoutes)
 	}
-	g.routeUpdates.soon[topic] = nil
+	g.routeUpdates.soon[topic] = true
 }
 
 // routeChanged schedules a recomputation when d becomes or ceases to be a route.
@@ -130,16 +130,12 @@ func (g *Group) updateRoutes() {
 	updates := &g.routeUpdates
 	topics := updates.soon
 	updates.soon = nil
-	g.dropNearTopics(topics)
-	if len(topics) > 0 {
-		for _, p := range g.local.NetworkDurables() {
-			if list, ok := topics[p.Topic]; ok && p.Routed {
-				topics[p.Topic] = append(list, p)
-			}
-		}
-	}
+	routed := func(_ *network.DurableKey, t *network.DurableMetadata) bool { return t.Routed }
 	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
-		c := g.planFor(topic, topics[topic])
+		if g.isNear(topic) {
+			continue
+		}
+		c := g.planFor(topic, g.durablesFor(topic, routed))
 		c.followRoutes()
 		c.apply()
 		if c.unsettled {
@@ -157,23 +153,27 @@ func (g *Group) updateRoutes() {
 	}
 }
 
-// dropNearTopics removes the topics whose subscribers are all on neighbours, and always were. They
-// have no durable routes, and a plan would cost a hub work for every spoke whenever one connects.
-func (g *Group) dropNearTopics(topics map[message.Destination][]network.NetworkDurable) {
-	far := map[message.Destination]bool{}
-	for _, p := range g.local.NetworkDurablesWith(
-		func(_ *network.DurableKey, t *network.DurableMetadata) bool {
-			return t.Relays || len(t.Ways) > 0 || !t.Direct()
-		}) {
-		far[p.Topic] = true
+// durablesFor returns the matching network durables of exactly this topic or wildcard.
+func (g *Group) durablesFor(topic message.Destination,
+	match network.DurableMatcher) []network.NetworkDurable {
+	return slices.DeleteFunc(g.local.NetworkDurablesOn(topic, match),
+		func(p network.NetworkDurable) bool { return p.Topic != topic })
+}
+
+// isNear reports whether a topic's subscribers are all on neighbours, and always were. It then has
+// no durable routes, and a plan would cost a hub work for every spoke whenever one connects.
+func (g *Group) isNear(topic message.Destination) bool {
+	for _, s := range g.byDemand[topic] {
+		for _, d := range s.table.OfDestination(topic) {
+			if d.Far() || (d.stored != nil && d.stored.relays) {
+				return false
+			}
+		}
 	}
-	maps.DeleteFunc(topics, func(topic message.Destination, _ []network.NetworkDurable) bool {
-		return !far[topic] && !slices.ContainsFunc(g.byDemand[topic], func(s *Session) bool {
-			return slices.ContainsFunc(s.table.OfDestination(topic), func(d *demandSub) bool {
-				return d.Far() || d.stored != nil && d.stored.relays
-			})
-		})
+	far := g.durablesFor(topic, func(_ *network.DurableKey, t *network.DurableMetadata) bool {
+		return t.Relays || len(t.Ways) > 0 || !t.Direct()
 	})
+	return len(far) == 0
 }
 
 // routePlan is the working state while one topic's durable routes are recomputed.
@@ -380,7 +380,7 @@ func (s *Session) setDurableRoutes(topic message.Destination, routes []network.D
 		return
 	}
 	d := s.table.DurableFor(topic)
-	id := message.ConsumerID{Connection: s.localConn + "<far", Value: int64(d.Number)}
+	id := message.ConsumerID{Connection: s.localConn + "<far", Value: int64(d.Number())}
 	if m := d.Member(id); m == nil && path == nil || m != nil && slices.Equal(m.Path, path) &&
 		slices.EqualFunc(d.stored.routes, routes, network.DurableRoute.Equal) {
 		return

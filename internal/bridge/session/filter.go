@@ -226,7 +226,7 @@ func (d *demandSub) unwantedReason(c network.Candidate, m *message.Message,
 // a message that one of them keeps is offered to no other subscription.
 func (d *demandSub) carriesForOverlapping(dest message.Destination, arrived time.Duration) bool {
 	for x := range d.session.table.Overlapping(dest) {
-		older := !x.Durable && x.Number < d.Number
+		older := !x.Durable && x.Number() < d.Number()
 		if older && x.State == demand.Active && x.since < arrived && policy.Matches(x.Dest, dest) {
 			return false
 		}

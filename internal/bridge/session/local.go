@@ -85,6 +85,9 @@ type Durables interface {
 	// NetworkDurablesWith and HasNetworkDurables save copying all of them.
 	NetworkDurablesWith(match network.DurableMatcher) []network.NetworkDurable
 	HasNetworkDurables() bool
+	// NetworkDurablesOn is NetworkDurablesWith among those that overlap a topic or a wildcard. The
+	// others cost it nothing.
+	NetworkDurablesOn(topic message.Destination, match network.DurableMatcher) []network.NetworkDurable
 	// SetDurableMetadata stores the metadata of a network durable. A changed path is advertised to
 	// Hopwire peers.
 	SetDurableMetadata(k network.DurableKey, t network.DurableMetadata)

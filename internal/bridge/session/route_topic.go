@@ -88,7 +88,7 @@ func (d *demandSub) leads(topic message.Destination, arrived time.Duration) bool
 			continue
 		}
 		if cmp.Or(cmp.Compare(x.since, d.since), cmp.Compare(x.session.localConn, d.session.localConn),
-			cmp.Compare(x.Number, d.Number)) < 0 {
+			cmp.Compare(x.Number(), d.Number())) < 0 {
 			return false
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/domain/selector"
 	"hopwire/internal/store"
 )
@@ -58,6 +59,13 @@ func (r *Registry) Durables() []*Durable { return r.durables.list }
 
 // NetworkDurables returns those of Durables that are named like a bridge's.
 func (r *Registry) NetworkDurables() []*Durable { return r.durables.ofBridges }
+
+// NetworkDurablesOn returns those of NetworkDurables that overlap a topic or a wildcard.
+func (r *Registry) NetworkDurablesOn(topic message.Destination) []*Durable {
+	return r.durables.bridgesByName.OverlappingExcept(func(s *Durable) bool {
+		return s.Dest.Name != topic && !policy.Overlap(s.Dest.Name, topic)
+	}, topic.Split()...)
+}
 
 // FindDurable returns a durable subscription, or nil.
 func (r *Registry) FindDurable(clientID, name string) *Durable {

@@ -27,15 +27,16 @@ func (h *Binding) Number() uint64 { return h.number }
 // durables indexes the durable subscriptions, so that a new topic need not examine all of them. Its
 // lists are in creation order.
 type durables struct {
-	list         []*Durable
-	ofBridges    []*Durable
-	byKey        map[network.DurableKey]*Durable
-	byTopic      map[message.Destination][]*Durable
-	byPattern    nameindex.Index[*Durable]
-	patternCount int
-	links        uint64 // the latest Binding.number
-	logged       int64  // the latest sequence in any topic log
-	owned        bool   // the broker has an authorizer, so subscriptions get owners
+	list          []*Durable
+	ofBridges     []*Durable
+	bridgesByName nameindex.Index[*Durable] // ofBridges
+	byKey         map[network.DurableKey]*Durable
+	byTopic       map[message.Destination][]*Durable
+	byPattern     nameindex.Index[*Durable]
+	patternCount  int
+	links         uint64 // the latest Binding.number
+	logged        int64  // the latest sequence in any topic log
+	owned         bool   // the broker has an authorizer, so subscriptions get owners
 }
 
 func newDurables() durables {
@@ -48,6 +49,9 @@ func (x *durables) add(s *Durable) {
 	x.list = append(x.list, s)
 	if s.Key.IsProxy() {
 		x.ofBridges = append(x.ofBridges, s)
+		for _, name := range s.members {
+			x.bridgesByName.Add(name, s)
+		}
 	}
 	for name := range s.topicNames() {
 		x.byTopic[name] = append(x.byTopic[name], s)
@@ -61,7 +65,11 @@ func (x *durables) add(s *Durable) {
 func (x *durables) remove(s *Durable) {
 	delete(x.byKey, s.Key)
 	lists.Delete(&x.list, s)
-	lists.Delete(&x.ofBridges, s)
+	if lists.Delete(&x.ofBridges, s) {
+		for _, name := range s.members {
+			x.bridgesByName.Remove(name, s)
+		}
+	}
 	for name := range s.topicNames() {
 		list := x.byTopic[name]
 		lists.Delete(&list, s)

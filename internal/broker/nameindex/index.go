@@ -82,6 +82,12 @@ func (x *Index[T]) OverlappingExcept(skip func(T) bool, names ...message.Destina
 	return sorted(found)
 }
 
+// Into is Overlapping for one name. It allocates nothing if the result fits into buffer, so it suits
+// the path of a message.
+func (x *Index[T]) Into(buffer []T, name message.Destination) []T {
+	return sorted(x.roots[name.Kind].collect(buffer[:0], path{rest: name.Name}, math.MaxInt))
+}
+
 // Few is Overlapping for one name. It gives up early, and reports false, if there are more values
 // than limit.
 func (x *Index[T]) Few(name message.Destination, limit int) (found []T, ok bool) {
@@ -93,6 +99,9 @@ func (x *Index[T]) Few(name message.Destination, limit int) (found []T, ok bool)
 }
 
 func sorted[T lists.Numbered](found []T) []T {
+	if len(found) < 2 {
+		return found
+	}
 	slices.SortFunc(found, func(a, b T) int { return cmp.Compare(a.Number(), b.Number()) })
 	return slices.CompactFunc(found, func(a, b T) bool { return a.Number() == b.Number() })
 }

@@ -37,8 +37,18 @@ func (p *Peering) NetworkDurables() []network.NetworkDurable {
 }
 
 // NetworkDurablesWith implements bridge.Durables.
-func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []network.NetworkDurable) {
-	for _, s := range p.dests.NetworkDurables() {
+func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) []network.NetworkDurable {
+	return snapshots(p.dests.NetworkDurables(), match)
+}
+
+// NetworkDurablesOn implements bridge.Durables.
+func (p *Peering) NetworkDurablesOn(topic message.Destination,
+	match network.DurableMatcher) []network.NetworkDurable {
+	return snapshots(p.dests.NetworkDurablesOn(topic), match)
+}
+
+func snapshots(list []*dest.Durable, match network.DurableMatcher) (all []network.NetworkDurable) {
+	for _, s := range list {
 		if match(&s.Key, &s.Metadata) {
 			all = append(all, snapshot(s))
 		}

@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
-	"hopwire/internal/domain/policy"
 )
 
 // diversion reads a network durable subscription whose link is down. It moves each message that has
@@ -32,10 +31,8 @@ func (p *Peering) routesChanged(topic message.Destination) {
 		return
 	}
 	if topic.IsPattern() {
-		for _, s := range p.dests.NetworkDurables() {
-			if policy.Overlap(topic, s.Dest.Name) {
-				p.divert(s)
-			}
+		for _, s := range p.dests.NetworkDurablesOn(topic) {
+			p.divert(s)
 		}
 	} else if d := p.dests.Find(topic); d != nil {
 		for _, h := range d.PeerBindings {
