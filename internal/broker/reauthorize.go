@@ -15,6 +15,10 @@ import (
 // closed. So are the bridges of peers, whose subscriptions belong to no connection.
 func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 	b.access.Replace(a)
+	b.dests.UpdateScopes()
+	for _, c := range b.conns.All() { // before any is closed, which may publish a will
+		b.consumers.UpdateScopes(c)
+	}
 	for _, c := range slices.Clone(b.conns.All()) {
 		if lost := c.Rights.Refresh(); narrowed && (lost || c.IsBridge) {
 			b.revoke(c, "rights to read were withdrawn")

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"unicode"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 )
 
@@ -43,4 +44,17 @@ func (e *Entry) destinationsFor(p *message.Principal) (all []message.Destination
 		}
 	}
 	return all
+}
+
+// Confines implements access.Confiner: the user has a right to read by the placeholder.
+func (m *Map) Confines(p *message.Principal) bool {
+	perUser := false
+	for i := range m.Entries {
+		e := &m.Entries[i]
+		if e.Literal { // it ignores case, so Readable does not name all that it grants
+			return false
+		}
+		perUser = perUser || (e.isPerUser() && e.grant(p, access.Read))
+	}
+	return perUser
 }

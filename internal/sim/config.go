@@ -82,11 +82,11 @@ func (n *Node) user(o *bridge.Options) *message.Principal {
 const trustedUser = "\x00trusted"
 
 // trusting gives trustedUser all rights.
-type trusting struct{ broker.Authorizer }
+type trusting struct{ *security.Map }
 
 // May implements broker.Authorizer.
 func (t trusting) May(p *message.Principal, right access.Right, d message.Destination) bool {
-	return p.User == trustedUser || t.Authorizer.May(p, right, d)
+	return p.User == trustedUser || t.Map.May(p, right, d)
 }
 
 // Readable implements broker.Authorizer.
@@ -94,7 +94,7 @@ func (t trusting) Readable(p *message.Principal) []message.Destination {
 	if p.User == trustedUser {
 		return allTopics
 	}
-	return t.Authorizer.Readable(p)
+	return t.Map.Readable(p)
 }
 
 // hostOf returns the name of the broker that matches an address better than all others, or "".

@@ -36,6 +36,7 @@ type Consumer struct {
 	info     *message.ConsumerInfo
 	selector *selector.Selector
 	members  []message.Destination // of info.Destination
+	scope    []message.Destination // its keys in Manager.wildcards; see access.Confiner
 	mixed    bool                  // members has queues and topics
 	closed   bool
 	resumes  bool // its durable subscription is older than it
@@ -168,7 +169,7 @@ func (c *Consumer) start() {
 }
 
 func (c *Consumer) attachMembers() {
-	m, hasWildcard := c.m, false
+	m := c.m
 	for _, name := range c.members {
 		if c.stamp == 0 {
 			c.stamp = m.dests.Seniority(c.info, name, 0)
@@ -176,23 +177,39 @@ func (c *Consumer) attachMembers() {
 		switch {
 		case name.IsAdvisory():
 			m.Events.AdvisorySubscribed.Notify(Subscribed{c, name})
-		case name.IsPattern():
-			hasWildcard = true
-			m.wildcards.Add(name, c)
+		case name.IsPattern(): // see below
 		case !c.conn.Rights.MayAutoCreate(name):
 			m.waiting[name] = append(m.waiting[name], c)
 		default:
 			c.attach(m.dests.Get(name))
 		}
 	}
-	if !hasWildcard {
-		return
-	}
-	for _, d := range m.dests.Candidates(c.members...) {
+	c.fileWildcards()
+	for _, d := range m.dests.Candidates(c.scope...) {
 		if c.wildcardMatches(d.Name) {
 			c.attach(d)
 		}
 	}
+}
+
+// fileWildcards lets new destinations find the consumer, by the rights that its user has now.
+func (c *Consumer) fileWildcards() {
+	c.unfileWildcards()
+	for _, name := range c.members {
+		if name.IsPattern() && !name.IsAdvisory() {
+			c.scope = append(c.scope, c.conn.Rights.Scope(name)...)
+		}
+	}
+	for _, name := range c.scope {
+		c.m.wildcards.Add(name, c)
+	}
+}
+
+func (c *Consumer) unfileWildcards() {
+	for _, name := range c.scope {
+		c.m.wildcards.Remove(name, c)
+	}
+	c.scope = nil
 }
 
 // wildcardMatches reports whether one of the consumer's wildcards matches a destination that its
@@ -443,8 +460,8 @@ func (c *Consumer) close(lastDelivered int64) {
 	if c.pull != nil {
 		c.pull.cancel()
 	}
+	c.unfileWildcards()
 	for _, name := range c.members {
-		m.wildcards.Remove(name, c)
 		if left := lists.Without(m.waiting[name], c); len(left) > 0 {
 			m.waiting[name] = left
 		} else {

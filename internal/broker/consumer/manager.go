@@ -120,6 +120,15 @@ func (m *Manager) Has(c *conn.Conn, id message.ConsumerID) bool {
 	return set != nil && set.byID[id] != nil
 }
 
+// UpdateScopes must be called when the rights of a connection have changed.
+func (m *Manager) UpdateScopes(of *conn.Conn) {
+	for _, c := range m.Of(of) {
+		if !c.info.Browser && !c.closed {
+			c.fileWildcards()
+		}
+	}
+}
+
 func (m *Manager) destinationCreated(d *dest.Destination) {
 	for _, c := range m.waiting[d.Name] {
 		c.attach(d)

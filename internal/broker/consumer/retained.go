@@ -11,7 +11,7 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 	if c == nil || c.browser != nil {
 		return
 	}
-	s.m.dests.EachRetained(cmd.Topic, func(t dest.Target) {
+	s.m.dests.EachRetained(cmd.Topic, s.conn.Rights, func(t dest.Target) {
 		switch {
 		case !s.conn.Rights.MayReceive(t.Dest.Name):
 		case c.info.Destination.IsTopic():

@@ -47,6 +47,7 @@ type Durable struct {
 
 	members  []message.Destination
 	patterns []message.Destination // the wildcards among members
+	scope    []message.Destination // the part of patterns that it is bound to; see durable_scope.go
 	selector *selector.Selector
 	bindings []*Binding
 	others   []Consumer    // of a shared subscription, beside Consumer
@@ -234,9 +235,19 @@ func (s *Durable) EndDiversion() {
 func (r *Registry) CreateDurable(name message.Destination, rec store.Subscription) *Durable {
 	s := r.addDurable(name, rec, nil, r.journal.NewID())
 	r.journal.Touch(&s.Dest.State)
+	s.updateScope()
 	return s
 }
 
+// CreateDurableFor is CreateDurable with a user as the owner.
+func (r *Registry) CreateDurableFor(user *access.Rights, name message.Destination,
+	rec store.Subscription) {
+	s := r.addDurable(name, rec, nil, r.journal.NewID())
+	r.journal.Touch(&s.Dest.State)
+	s.SetRights(user)
+}
+
+// addDurable leaves the wildcards unbound until updateScope, when the owner is known.
 func (r *Registry) addDurable(name message.Destination, rec store.Subscription,
 	sel *selector.Selector, id store.DestID) *Durable {
 	s := &Durable{Key: network.DurableKey{ClientID: rec.ClientID, Name: rec.Name},
@@ -251,7 +262,7 @@ func (r *Registry) addDurable(name message.Destination, rec store.Subscription,
 	s.Dest.createQueue(1)
 	r.order = append(r.order, s.Dest)
 	r.durables.add(s)
-	s.joinTopics()
+	s.joinNamedTopics()
 	return s
 }
 

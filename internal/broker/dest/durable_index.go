@@ -56,9 +56,6 @@ func (x *durables) add(s *Durable) {
 	for name := range s.topicNames() {
 		x.byTopic[name] = append(x.byTopic[name], s)
 	}
-	for _, pattern := range s.patterns {
-		x.byPattern.Add(pattern, s)
-	}
 	x.patternCount += len(s.patterns)
 }
 
@@ -79,7 +76,7 @@ func (x *durables) remove(s *Durable) {
 			delete(x.byTopic, name)
 		}
 	}
-	for _, pattern := range s.patterns {
+	for _, pattern := range s.scope {
 		x.byPattern.Remove(pattern, s)
 	}
 	x.patternCount -= len(s.patterns)
@@ -97,16 +94,11 @@ func (x *durables) join(topic *Destination) {
 	}
 }
 
-// joinTopics links a new subscription to the topics that it matches.
-func (s *Durable) joinTopics() {
+// joinNamedTopics links a new subscription to the topics that it names.
+func (s *Durable) joinNamedTopics() {
 	r := s.Dest.r
 	for name := range s.topicNames() {
 		if d := r.Find(name); d != nil {
-			s.join(d)
-		}
-	}
-	for _, d := range r.Candidates(s.patterns...) {
-		if d.Name.Kind == message.Topic && s.matchesOnlyByPattern(d.Name) {
 			s.join(d)
 		}
 	}
@@ -142,7 +134,7 @@ func (s *Durable) matchesOnlyByPattern(topic message.Destination) bool {
 		!slices.Contains(s.members, topic)
 }
 
-func (s *Durable) join(topic *Destination) {
+func (s *Durable) join(topic *Destination) *Binding {
 	x := &topic.r.durables
 	x.links++
 	h := &Binding{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State),
@@ -156,6 +148,7 @@ func (s *Durable) join(topic *Destination) {
 		topic.Shared = append(topic.Shared, h)
 	}
 	topic.bySelector.addBinding(h)
+	return h
 }
 
 func (h *Binding) leaveTopic() {
@@ -165,10 +158,14 @@ func (h *Binding) leaveTopic() {
 	h.Topic.bySelector.removeBinding(h)
 }
 
-// BindingOf returns the subscription's link to a topic, or nil. topic may be nil.
+// BindingOf returns the subscription's link to a topic, or nil if it does not cover the topic.
+// It makes a link that is missing because the topic is out of scope. topic may be nil.
 func (s *Durable) BindingOf(topic *Destination) *Binding {
+	if topic == nil || topic.Name.Kind != message.Topic {
+		return nil
+	}
 	shorter := s.bindings
-	if topic != nil && len(topic.Bindings) < len(shorter) {
+	if len(topic.Bindings) < len(shorter) {
 		shorter = topic.Bindings
 	}
 	for _, h := range shorter {
@@ -176,5 +173,8 @@ func (s *Durable) BindingOf(topic *Destination) *Binding {
 			return h
 		}
 	}
-	return nil
+	if s.Dest.Gone || topic.Gone || !s.matchesOnlyByPattern(topic.Name) {
+		return nil
+	}
+	return s.join(topic)
 }

@@ -56,12 +56,12 @@ func (r *Registry) RestoreOwners(records []store.Record, control *access.Control
 
 // SetRights makes a user the owner. MayResume must have allowed that.
 func (s *Durable) SetRights(r *access.Rights) {
-	if !s.Dest.r.durables.owned || s.IsShared() {
-		return
+	if s.Dest.r.durables.owned && !s.IsShared() {
+		owner := r.NewOwner(s.Dest.Name)
+		owner.Provisional = !s.hasOwner() && !s.mayReadPending(r)
+		s.setOwner(owner)
 	}
-	owner := r.NewOwner(s.Dest.Name)
-	owner.Provisional = !s.hasOwner() && !s.mayReadPending(r)
-	s.setOwner(owner)
+	s.updateScope()
 }
 
 // confirmOwner ends the provisional state of an owner who may read all that is left.

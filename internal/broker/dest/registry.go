@@ -170,6 +170,8 @@ func (r *Registry) dropSuperseded(headers []store.Header) []store.Header {
 
 // Start creates the predeclared destinations and starts the periodic tasks.
 func (r *Registry) Start(predeclared []message.Destination) {
+	r.UpdateScopes()
+	r.holdLogsOutOfScope()
 	r.createSubscribedTopics()
 	for _, name := range predeclared {
 		r.Get(name)
@@ -323,12 +325,9 @@ func (r *Registry) Named() iter.Seq[*Destination] {
 	}
 }
 
-// Candidates returns, by id, the destinations that the wildcards among some names may match. The
-// caller must check each.
-func (r *Registry) Candidates(names ...message.Destination) []*Destination {
-	patterns := slices.DeleteFunc(slices.Clone(names), func(name message.Destination) bool {
-		return !name.IsPattern()
-	})
+// Candidates returns, by id, the destinations that some wildcards or names may match. The caller
+// must check each.
+func (r *Registry) Candidates(patterns ...message.Destination) []*Destination {
 	if len(patterns) == 0 {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package dest
 
 import (
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -50,10 +51,12 @@ func (d *Destination) RetainedOnlyFor(info *message.ConsumerInfo) bool {
 }
 
 // EachRetained calls f with each topic that a name or wildcard matches and that has a retained
-// message, and with that message.
-func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {
-	topics := r.Candidates(pattern)
-	if d := r.Find(pattern); d != nil && !pattern.IsPattern() {
+// message, and with that message. It may leave out topics that the user may not read.
+func (r *Registry) EachRetained(pattern message.Destination, user *access.Rights, f func(Target)) {
+	var topics []*Destination
+	if pattern.IsPattern() {
+		topics = r.Candidates(user.Scope(pattern)...)
+	} else if d := r.Find(pattern); d != nil {
 		topics = append(topics, d)
 	}
 	for _, d := range topics {

@@ -24,6 +24,7 @@ type topicLog struct {
 	head      uint64    // as last handed over
 	floor     uint64    // during Flush: the lowest sequence that is being put, or 0
 	listed    bool      // in Journal.logs
+	held      bool      // see HoldLog
 	retainers []*LogRef // the references that retain messages
 	blocker   int       // index in retainers at which blocksHead starts
 }
@@ -119,6 +120,18 @@ func (j *Journal) RetainRestored(d *State) {
 			r.Retain(last)
 		}
 	}
+}
+
+// HoldLog keeps the head of a topic's log from advancing, for subscriptions that have no LogRef.
+func (d *State) HoldLog(on bool) { d.log.held = on }
+
+// LogNeeded reports whether a subscription may still need a message of the topic's log.
+func (d *State) LogNeeded() bool { return d.log.held || len(d.log.retainers) > 0 }
+
+// Head returns a broker sequence below which a subscription has no message.
+func (j *Journal) Head(sub *State) uint64 {
+	head, _ := j.retry.queueHead(sub)
+	return uint64(head)
 }
 
 // releaseBelow releases the logs of which a subscription needs nothing at or above head, or all
@@ -255,6 +268,9 @@ func (d *State) maxHead() uint64 {
 	head := min(d.log.last+1, d.reserved)
 	if d.log.floor > 0 {
 		head = min(head, d.log.floor)
+	}
+	if d.log.held {
+		head = min(head, d.log.head)
 	}
 	return head
 }

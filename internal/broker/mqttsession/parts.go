@@ -75,8 +75,8 @@ func (s *Session) createDurable(sub *Subscription, isPart bool) string {
 	for n := 1; isPart && n == 1 || s.durable(name) != nil; n++ {
 		name = partPrefix + strconv.Itoa(n) + ":" + sub.Filter
 	}
-	s.t.dests.CreateDurable(sub.topic(), store.Subscription{ClientID: s.header.ClientID, Name: name}).
-		SetRights(s.rights)
+	s.t.dests.CreateDurableFor(s.rights, sub.topic(),
+		store.Subscription{ClientID: s.header.ClientID, Name: name})
 	return name
 }
 

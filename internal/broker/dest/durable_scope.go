@@ -1,0 +1,105 @@
+package dest
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/domain/message"
+)
+
+// A durable subscription's wildcards are bound to the topics in its scope, which is the part of
+// them that its owner keeps (see access.Confiner). The scope only grows while the broker runs,
+// because a binding also retains the topic's log for the messages that the subscription has.
+
+// UpdateScopes must be called when the rights of users have changed.
+func (r *Registry) UpdateScopes() {
+	for _, s := range r.durables.list {
+		s.updateScope()
+	}
+}
+
+// updateScope binds the subscription to the topics that have come into its scope.
+func (s *Durable) updateScope() {
+	r := s.Dest.r
+	known := len(s.scope)
+	for _, part := range s.owner.Scope(s.patterns) {
+		if !slices.Contains(s.scope, part) {
+			s.scope = append(s.scope, part)
+			r.durables.byPattern.Add(part, s)
+		}
+	}
+	for _, d := range r.Candidates(s.scope[known:]...) {
+		switch {
+		case known > 0:
+			s.BindingOf(d) // it may be bound already
+		case d.Name.Kind == message.Topic && s.matchesOnlyByPattern(d.Name):
+			s.join(d)
+		}
+	}
+}
+
+// logHoldCheck is how often a logHold looks whether it is still needed.
+const logHoldCheck = time.Minute
+
+// logHold keeps the heads of topic logs where they were at the start. A restored subscription may
+// have messages from a time when its owner had more rights, and only reading them all would tell.
+// One hold stands in for a binding between each such subscription and each topic out of its scope.
+type logHold struct {
+	r        *Registry
+	sequence int64      // no restored message is newer
+	subs     []*Durable // those that may still have a restored message
+	topics   []*Destination
+}
+
+func (r *Registry) holdLogsOutOfScope() {
+	h := &logHold{r: r, sequence: r.rt.Sequence()}
+	var patterns []message.Destination
+	for _, s := range r.durables.list {
+		for _, pattern := range s.patterns {
+			if s.Dest.StoredCount() > 0 && !slices.Contains(s.scope, pattern) {
+				h.subs = append(h.subs, s)
+				patterns = append(patterns, pattern)
+			}
+		}
+	}
+	if len(h.subs) == 0 {
+		return
+	}
+	slices.SortFunc(patterns, message.Destination.Compare)
+	h.topics = r.Candidates(slices.Compact(patterns)...)
+	for _, d := range h.topics {
+		d.HoldLog(true)
+	}
+	r.rt.After(logHoldCheck, h.check)
+}
+
+func (h *logHold) check() {
+	r := h.r
+	if r.rt.Stopping() {
+		return
+	}
+	h.subs = slices.DeleteFunc(h.subs, func(s *Durable) bool { return !s.mayHaveUpTo(h.sequence) })
+	if len(h.subs) > 0 {
+		r.rt.After(logHoldCheck, h.check)
+		return
+	}
+	r.journal.WhenAllDurable(func() { // a crash must not bring a reference back
+		for _, d := range h.topics {
+			d.HoldLog(false)
+			r.journal.TouchLog(&d.State)
+		}
+	})
+}
+
+// mayHaveUpTo reports whether the subscription may have a message whose broker sequence is at most
+// the given one.
+func (s *Durable) mayHaveUpTo(sequence int64) bool {
+	d := s.Dest
+	switch {
+	case d.Gone:
+		return false
+	case d.Queue.Withheld() > 0, d.r.journal.HoldsMessagesOf(&d.State):
+		return true
+	}
+	return s.Size() > 0 && d.r.journal.Head(&d.State) <= uint64(sequence)
+}
