@@ -94,8 +94,9 @@ func TestDestinationInUseIsNotSwept(t *testing.T) {
 		{"a consumer", func(_ *testBroker, g *testClient) { g.consume("g", queueQ) }, nil,
 			[2]bool{true, false}},
 		{"a wildcard consumer", func(_ *testBroker, g *testClient) {
+			g.consume("g", queueNamed(">"))
 			g.consume("g", topicNamed(">"))
-		}, nil, [2]bool{false, true}},
+		}, nil, [2]bool{true, false}},
 		{"a producer", func(_ *testBroker, g *testClient) {
 			g.do(&message.ProducerInfo{ID: message.ProducerID{Connection: "g", Session: 1, Value: 9},
 				Destination: topicNamed("q")})

@@ -119,6 +119,33 @@ func (d *Destination) Source(m *message.Message) message.Destination {
 // MarkUsed records that a client or a bridge has come or gone, for gcInactiveDestinations.
 func (d *Destination) MarkUsed() { d.uses++ }
 
+func (d *Destination) markUsedBy(subscriber *message.ConsumerInfo) {
+	if d.KeptBy(subscriber.Destination) {
+		d.MarkUsed()
+	}
+}
+
+// KeptBy reports whether an attached subscriber of some destination counts as a user of d. A
+// wildcard does not keep a topic, because it finds the topic again when a message creates it.
+func (d *Destination) KeptBy(subscribed message.Destination) bool {
+	return d.Name.Kind != message.Topic || subscribed == d.Name ||
+		(subscribed.IsComposite() && slices.Contains(subscribed.Split(), d.Name))
+}
+
+// OwesSubscribers reports whether a subscriber needs a topic for a message that waits in a backlog
+// or in the topic's log. A durable subscription has the messages that are not stored to itself.
+func (d *Destination) OwesSubscribers() bool {
+	if d.Name.Kind != message.Topic {
+		return false
+	}
+	if d.Usage.Used() > 0 || d.LogNeeded() {
+		return true
+	}
+	spilled := func(s Subscriber) bool { return s.Backlog().SpilledOf(d.Name) > 0 }
+	unsettled := func(h *Binding) bool { return h.Sub.hasUnsettled() }
+	return slices.ContainsFunc(d.Subscribers(), spilled) || slices.ContainsFunc(d.Bindings, unsettled)
+}
+
 // Uses returns how often MarkUsed has been called.
 func (d *Destination) Uses() uint64 { return d.uses }
 
@@ -148,14 +175,14 @@ func (d *Destination) AddBridge(b Bridge) bool {
 	if slices.Contains(d.Bridges, b) {
 		return false
 	}
-	d.MarkUsed()
+	d.markUsedBy(b.Subscription().Info)
 	d.Bridges = append(d.Bridges, b)
 	return true
 }
 
 // RemoveBridge undoes AddBridge.
 func (d *Destination) RemoveBridge(b Bridge) {
-	d.MarkUsed()
+	d.markUsedBy(b.Subscription().Info)
 	lists.Remove(&d.Bridges, b)
 }
 
@@ -164,7 +191,7 @@ func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
 	if !lists.Insert(&d.Consumers, c) {
 		return false
 	}
-	d.MarkUsed()
+	d.markUsedBy(c.Info())
 	if durable {
 		d.durableConsumers++
 	} else {
@@ -175,7 +202,7 @@ func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
 
 // RemoveConsumer undoes AddConsumer.
 func (d *Destination) RemoveConsumer(c Consumer, durable bool) {
-	d.MarkUsed()
+	d.markUsedBy(c.Info())
 	switch removed := lists.Delete(&d.Consumers, c); {
 	case !removed:
 	case durable:

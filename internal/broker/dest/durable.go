@@ -376,9 +376,7 @@ func (d *Destination) removeDurables() error {
 		if h.Sub.Dest.Name == d.Name {
 			h.Sub.Remove(message.Unsubscribed, "was removed with its topic")
 		} else {
-			h.log.Unlink()
-			h.countSkipped()
-			lists.Delete(&h.Sub.bindings, h)
+			h.unbind()
 		}
 	}
 	return nil

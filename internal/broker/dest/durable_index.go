@@ -151,6 +151,13 @@ func (s *Durable) join(topic *Destination) *Binding {
 	return h
 }
 
+// unbind ends the link to a topic that is being removed.
+func (h *Binding) unbind() {
+	h.log.Unlink()
+	h.leaveTopic()
+	lists.Delete(&h.Sub.bindings, h)
+}
+
 func (h *Binding) leaveTopic() {
 	lists.Delete(&h.Topic.Bindings, h)
 	lists.Delete(&h.Topic.PeerBindings, h)

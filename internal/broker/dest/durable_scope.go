@@ -91,15 +91,18 @@ func (h *logHold) check() {
 	})
 }
 
-// mayHaveUpTo reports whether the subscription may have a message whose broker sequence is at most
-// the given one.
+// mayHaveUpTo reports whether the subscription may have a stored message whose broker sequence is
+// at most the given one.
 func (s *Durable) mayHaveUpTo(sequence int64) bool {
 	d := s.Dest
-	switch {
-	case d.Gone:
+	if d.Gone {
 		return false
-	case d.Queue.Withheld() > 0, d.r.journal.HoldsMessagesOf(&d.State):
-		return true
 	}
-	return s.Size() > 0 && d.r.journal.Head(&d.State) <= uint64(sequence)
+	return s.hasUnsettled() || (d.StoredCount() > 0 && d.r.journal.Head(&d.State) <= uint64(sequence))
+}
+
+// hasUnsettled reports whether a prepared transaction or a full store holds back a change to the
+// subscription's messages.
+func (s *Durable) hasUnsettled() bool {
+	return s.Dest.Queue.Withheld() > 0 || s.Dest.r.journal.HoldsMessagesOf(&s.Dest.State)
 }

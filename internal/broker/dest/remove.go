@@ -27,15 +27,21 @@ func (d *Destination) RemoveFor(force bool, reason message.Reason, why string) e
 	return err
 }
 
-// RemoveAll force-removes many destinations with a single pass over the registry's lists. It calls
-// removed for each one that could be removed.
-func (r *Registry) RemoveAll(list []*Destination, reason message.Reason,
-	removed func(*Destination)) {
+// RemoveInactive removes many destinations with a single pass over the registry's lists. None may
+// owe its subscribers a message, or be kept by a durable subscription. It calls removed for each
+// one that could be removed.
+func (r *Registry) RemoveInactive(list []*Destination, removed func(*Destination)) {
 	if len(list) == 0 {
 		return
 	}
 	for _, d := range list {
-		if d.remove(true, reason, "") == nil {
+		if d.CheckUnheld() != nil {
+			continue
+		}
+		for len(d.Bindings) > 0 {
+			d.Bindings[0].unbind()
+		}
+		if d.remove(true, message.Inactive, "") == nil {
 			removed(d)
 		}
 	}

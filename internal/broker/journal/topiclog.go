@@ -128,7 +128,7 @@ func (d *State) HoldLog(on bool) { d.log.held = on }
 // LogNeeded reports whether a subscription may still need a message of the topic's log.
 func (d *State) LogNeeded() bool { return d.log.held || len(d.log.retainers) > 0 }
 
-// Head returns a broker sequence below which a subscription has no message.
+// Head returns a broker sequence below which a subscription has no stored message.
 func (j *Journal) Head(sub *State) uint64 {
 	head, _ := j.retry.queueHead(sub)
 	return uint64(head)

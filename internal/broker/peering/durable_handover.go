@@ -194,7 +194,7 @@ func (*localHandover) DecideEntry(*queue.Entry, time.Duration) message.Decision 
 func (h *localHandover) Take(e *queue.Entry) bool {
 	j, m := h.p.journal, e.Message
 	defer j.End(j.Begin())
-	to := h.to.BindingOf(h.p.dests.Find(m.Destination))
+	to := h.to.BindingOf(h.p.dests.Get(m.Destination))
 	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
 		waiter, _ := e.Arrival.(journal.Waiter)
 		to.Put(m, waiter)

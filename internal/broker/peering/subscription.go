@@ -181,7 +181,7 @@ func (n *subscription) attach(d *dest.Destination) {
 	}
 	p, s := n.p, n.sub
 	if d.Queue == nil {
-		n.topics = append(n.topics, d)
+		lists.Insert(&n.topics, d)
 		n.recover(d)
 		if d.Temp.AwaitsSubscriber {
 			p.rt.Soon(func() { p.ingress.TempReady(d.Name) }) // after Subscribe has returned
@@ -314,7 +314,10 @@ func (n *subscription) Detach(d *dest.Destination) {
 		n.cursors = slices.Delete(n.cursors, i, i+1)
 		n.p.rt.Soon(n.resume)
 	}
-	lists.Remove(&n.topics, d)
+	lists.Delete(&n.topics, d)
+	if n.topicInFlight[d.Name] == 0 {
+		delete(n.topicInFlight, d.Name)
+	}
 }
 
 // CloseSlow applies a policy's slowConsumerStrategy to bridges' subscriptions. It calls report

@@ -68,6 +68,8 @@ func (l *Log) Broker(e event.Event) {
 	switch e.Kind {
 	case event.XARecovered, event.XAForced:
 		key.bridge = " " + e.Text // each transaction has its own key
+	case event.DestinationInactive: // no name comes twice, so all share one limit
+		key.dest = message.Destination{}
 	case event.BridgeConnected: // limited like the state of an outbound bridge
 		x.upState, x.state = bridge.Running.String(), w.text
 	case event.BridgeDisconnected:

@@ -1,5 +1,6 @@
 // Package inactive implements gcInactiveDestinations: it periodically removes destinations that
-// nobody has used for a while.
+// nobody has used for a while. A wildcard subscription keeps a topic only while it has messages
+// from it, or one subscriber of a fleet would keep every topic that a device has ever made up.
 //
 // Duplicate-detection records are deleted with their destination. A destination is therefore kept
 // while a peer that has forwarded to it may still ask whether a message arrived: while that peer
@@ -137,7 +138,10 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 	}
 	messages := d.Counts.Enqueued + d.Counts.Duplicates + d.Counts.Expired
 	if !st.idle || st.uses != d.Uses() || st.messages != messages {
-		st.idle, st.since, st.uses, st.messages = true, h.Mono(), d.Uses(), messages
+		st.idle = true
+		st.since = h.Mono()
+		st.uses = d.Uses()
+		st.messages = messages
 		return false
 	}
 	timeout := d.Policy.GC.After
@@ -147,7 +151,8 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 		timeout = max(timeout, LinkSettleTime)
 	}
 	busy := func() bool {
-		return h.Ingress.HasBlocked(d) || h.Ingress.Loading(d) || d.Pinned() || d.CheckUnheld() != nil
+		return h.Ingress.HasBlocked(d) || h.Ingress.Loading(d) || d.Pinned() ||
+			d.CheckUnheld() != nil || d.OwesSubscribers()
 	}
 	return h.Mono()-st.since >= timeout && (s.maxPerSweep <= 0 || s.removed < s.maxPerSweep) && !busy()
 }
@@ -155,16 +160,18 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 // inUse reports whether a destination has users or anything that would be lost with it.
 func (p *Plugin) inUse(d *dest.Destination) bool {
 	if d.Gone || d.Durable != nil || d.Name.IsTemp() && !d.Temp.CreatedBySend ||
-		d.ProducerCount+d.BrowserCount+len(d.Bindings) > 0 || p.host.Consumers.HasPulls(d) ||
+		d.ProducerCount+d.BrowserCount > 0 || p.host.Consumers.HasPulls(d) ||
 		d.StoredCount() > 0 || d.RecoveryBytes() > 0 ||
 		d.Queue != nil && d.Queue.Len()+d.Queue.Withheld() > 0 {
 		return true
 	}
-	if !d.Policy.GC.WithNetworkConsumers {
-		return len(d.Consumers)+len(d.Bridges) > 0
-	}
-	return slices.ContainsFunc(d.Consumers, func(c dest.Consumer) bool {
-		return !c.Info().NetworkSubscription
+	networkCounts := !d.Policy.GC.WithNetworkConsumers
+	return slices.ContainsFunc(d.Bindings, func(h *dest.Binding) bool {
+		return d.KeptBy(h.Sub.Dest.Name)
+	}) || slices.ContainsFunc(d.Consumers, func(c dest.Consumer) bool {
+		return (networkCounts || !c.Info().NetworkSubscription) && d.KeptBy(c.Info().Destination)
+	}) || slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
+		return networkCounts && d.KeptBy(b.Subscription().Info.Destination)
 	})
 }
 
@@ -241,7 +248,7 @@ func (p *Plugin) peersWithoutLink(age time.Duration) (list []message.BrokerID) {
 
 func (p *Plugin) remove(list []*dest.Destination) {
 	h := p.host
-	h.Dests.RemoveAll(list, message.Inactive, func(d *dest.Destination) {
+	h.Dests.RemoveInactive(list, func(d *dest.Destination) {
 		h.Report(event.Event{Kind: event.DestinationInactive, Reason: message.Inactive, Dest: d.Name,
 			Count: 1, Text: "unused for " + (h.Mono() - p.state.Get(d).since).Round(time.Second).String() +
 				" (gcInactiveDestinations)"})
