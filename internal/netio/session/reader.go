@@ -71,6 +71,7 @@ func (s *Session) handshake() error {
 		return errLoopGone
 	}
 	s.conn.Watch(a.Inactivity, a.InitialDelay, s.requestKeepAlive, s.fail)
+	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {
 		s.free <- struct{}{}
@@ -91,7 +92,11 @@ func (s *Session) read() error {
 		}
 		b := newBatch(s)
 		guarded := !s.trusted.Load()
+		// The peer can only be silent while the reader listens. At all other times the reader runs
+		// the loop or waits for it, and the peer's keep-alives lie unread in the socket.
+		s.conn.Hold(false)
 		err := s.reader.ReadBatch(b)
+		s.conn.Hold(true)
 		b.frame = s.stream.frames.detach()
 		b.lockstep = guarded || b.frame != nil && b.frame.held >= lockstepBytes
 		idle := b.idle

@@ -205,7 +205,9 @@ func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.ended {
-		c.watch = time.AfterFunc(max(min(delay, every), time.Millisecond), w.check)
+		first := max(min(delay, every), time.Millisecond)
+		w.due = time.Now().Add(first)
+		c.watch = time.AfterFunc(first, w.check)
 	}
 }
 
@@ -216,10 +218,16 @@ type watcher struct {
 	silent          func(error)
 	reads, writes   uint64
 	lastRead, grace time.Time
+	due             time.Time // of the next check
 }
 
 func (w *watcher) check() {
 	now := time.Now()
+	if late := now.Sub(w.due); late > w.every {
+		// The whole process has stood still, and the reader may not have had its turn yet.
+		w.lastRead = w.lastRead.Add(late)
+	}
+	w.due = now.Add(w.every)
 	switch n := w.c.reads.Load(); {
 	case n != w.reads:
 		w.reads, w.lastRead = n, now
