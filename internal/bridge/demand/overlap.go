@@ -2,6 +2,7 @@ package demand
 
 import (
 	"iter"
+	"slices"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -27,13 +28,15 @@ func (t *Table[E]) EachOverlapping(topic message.Destination, yield func(E) bool
 	if topic.IsComposite() {
 		return eachOverlapping(t.patterns.Overlapping(topic.Split()...), topic, yield)
 	}
-	var buffer [8]E // this is the path of a message
-	for _, e := range t.patterns.Into(buffer[:], topic) {
-		if policy.Matches(e.base().Dest, topic) && !yield(e) {
-			return false
-		}
-	}
-	return true
+	// This is the path of a message. yield may look up a topic too, and so must not find the buffer.
+	candidates := t.patterns.Into(t.buffer, topic)
+	t.buffer = nil
+	stopped := slices.ContainsFunc(candidates, func(e E) bool {
+		return policy.Matches(e.base().Dest, topic) && !yield(e)
+	})
+	clear(candidates)
+	t.buffer = candidates
+	return !stopped
 }
 
 func eachOverlapping[E Entry](candidates []E, topic message.Destination, yield func(E) bool) bool {

@@ -49,6 +49,7 @@ type Table[E Entry] struct {
 	changed       []E
 	patterns      nameindex.Index[E] // the demands for topic patterns
 	topics        nameindex.Index[E] // all demands for topics
+	buffer        []E                // for lookups in patterns
 	byConsumer    map[message.ConsumerID][]E
 	byDestination map[message.Destination][]E        // oldest first
 	subscribers   map[consumerKey]message.ConsumerID // the member of each durable subscription
