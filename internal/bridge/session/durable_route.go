@@ -104,18 +104,38 @@ func (x *sessionDurables) offeredRoutes(
 
 // routeUpdates holds the topics whose durable routes must be recomputed.
 type routeUpdates struct {
-	soon  map[message.Destination]bool
-	later map[message.Destination]bool // unsettled topics, which time or an operator may change
-	timer loop.Timer
+	// queue has the requests in order, and queued counts them by topic. Only a topic's last request
+	// is executed, so that the end of one subscription never overtakes the start of another.
+	queue  []message.Destination
+	queued map[message.Destination]int
+	later  map[message.Destination]bool // unsettled topics, which time or an operator may change
+	timer  loop.Timer
 }
 
 // updateRoutesSoon schedules the recomputation of a topic's durable routes.
 func (g *Group) updateRoutesSoon(topic message.Destination) {
-	if g.routeUpdates.soon == nil {
-		g.routeUpdates.soon = map[message.Destination]bool{}
+	updates := &g.routeUpdates
+	if len(updates.queue) == 0 {
+		updates.queued = map[message.Destination]int{}
 		g.env.Soon(g.updateRoutes)
 	}
-	g.routeUpdates.soon[topic] = true
+	updates.queue = append(updates.queue, topic)
+	updates.queued[topic]++
+}
+
+// take removes up to n topics from the queue, and returns them sorted.
+func (u *routeUpdates) take(n int) (topics []message.Destination) {
+	for len(u.queue) > 0 && len(topics) < n {
+		topic := u.queue[0]
+		u.queue = u.queue[1:]
+		u.queued[topic]--
+		if u.queued[topic] == 0 {
+			delete(u.queued, topic)
+			topics = append(topics, topic)
+		}
+	}
+	slices.SortFunc(topics, message.Destination.Compare)
+	return topics
 }
 
 // routeChanged schedules a recomputation when d becomes or ceases to be a route.
@@ -128,10 +148,12 @@ func (d *demandSub) routeChanged() {
 
 func (g *Group) updateRoutes() {
 	updates := &g.routeUpdates
-	topics := updates.soon
-	updates.soon = nil
+	topics := updates.take(sliceSize)
+	if len(updates.queue) > 0 {
+		g.env.Soon(g.updateRoutes)
+	}
 	routed := func(_ *network.DurableKey, t *network.DurableMetadata) bool { return t.Routed }
-	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
+	for _, topic := range topics {
 		if g.isNear(topic) {
 			continue
 		}
@@ -144,7 +166,7 @@ func (g *Group) updateRoutes() {
 	}
 	if len(updates.later) > 0 && updates.timer == nil {
 		updates.timer = g.env.After(tick, func() {
-			for topic := range updates.later {
+			for _, topic := range slices.SortedFunc(maps.Keys(updates.later), message.Destination.Compare) {
 				g.updateRoutesSoon(topic)
 			}
 			clear(updates.later)

@@ -34,7 +34,7 @@ func (d *demandSub) Gate(now time.Duration) message.Decision {
 	case d.State != demand.Active && (!d.State.Closing() || !d.Dest.IsTopic() || d.Durable):
 		// Only the backlog of a non-durable topic subscription drains while it closes.
 		return message.RefusedUntilReady(message.NoDemand)
-	case d.session.stopping:
+	case d.session.stopping, d.session.phase == Ended:
 		return message.RefusedUntilReady(message.BridgeDown)
 	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
 		d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:

@@ -48,6 +48,7 @@ type Group struct {
 	routes       map[routeKey]*route
 	routeUpdates routeUpdates
 	toReconsider []message.Destination // see reconsider
+	toClose      []*demandSub          // of ended sessions; see closeSubscriptions
 	compressor   message.Compressor
 }
 

@@ -164,8 +164,14 @@ func (s *Session) Start() {
 // setDeadline fails the session unless the deadline is cleared or replaced within d.
 func (s *Session) setDeadline(d time.Duration, what string) {
 	loop.Stop(&s.deadline)
-	s.deadline = s.group.env.After(d, func() {
+	env := s.group.env
+	due := env.Mono() + d
+	s.deadline = env.After(d, func() {
 		s.deadline = nil
+		if env.Mono()-due > tick { // this broker was held up, and the answer may be among its events
+			s.setDeadline(d, what)
+			return
+		}
 		s.Fail(message.Unavailable, "%s within %v; it may be overloaded, or not a broker", what, d)
 	})
 }
@@ -343,6 +349,7 @@ func (s *Session) assignConnectionIDs(remote int) {
 // setUp opens a connection, session, producer and advisory consumer on the peer without waiting for
 // responses, and then begins to resolve the messages in doubt.
 func (s *Session) setUp() {
+	s.finishClosing()
 	s.chooseClientID()
 	s.clock.sampleUnbounded(s, s.hello.Clock)
 	s.sendLogin()
@@ -524,12 +531,7 @@ func (s *Session) End(err error) {
 	}
 	inDoubt := s.abandon()
 	s.flush()
-	for _, d := range s.table.Ordered() {
-		if d.State.Subscribed() && d != s.closedLocally {
-			s.unsubscribe(d)
-		}
-		d.withdraw()
-	}
+	s.closeSubscriptions()
 	s.durables.handovers.closeAll()
 	s.abandonRequests()
 	if inDoubt || s.resolution.begun {

@@ -126,16 +126,6 @@ func (s *Session) onMembersRemoved(empty []*demandSub) {
 	s.describeChanges()
 }
 
-// openWaiting opens all waiting subscriptions, oldest first.
-func (s *Session) openWaiting() {
-	if s.phase != Running || s.stopping {
-		return
-	}
-	for _, d := range s.table.Ordered() {
-		s.open(d)
-	}
-}
-
 // open subscribes on the local broker if d is not subscribed and may be.
 func (s *Session) open(d *demandSub) {
 	if s.phase != Running || s.stopping || d.Durable && d.dormant() {
