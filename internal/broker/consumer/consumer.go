@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/domain/selector"
 )
 
@@ -303,7 +304,15 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 }
 
 func (c *Consumer) mayRead(e *queue.Entry) bool {
-	return c.conn.Rights.Has(access.Read, e.Message.Destination)
+	topic := e.Message.Destination
+	return !c.isOutOfScope(topic) && c.conn.Rights.Has(access.Read, topic)
+}
+
+// isOutOfScope is true for most of what a fleet's shared subscription offers to one device. Asking
+// for the right instead would fill each device's cache with the topics of all others.
+func (c *Consumer) isOutOfScope(topic message.Destination) bool {
+	narrowed := len(c.scope) == 1 && len(c.members) == 1 && c.scope[0] != c.members[0]
+	return narrowed && !policy.Matches(c.scope[0], topic) && !topic.IsPattern()
 }
 
 // Decide implements dest.Consumer.

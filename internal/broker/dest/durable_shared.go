@@ -36,11 +36,9 @@ func (s *Durable) ConnectedMayRead(topic message.Destination) bool {
 
 // MembersMayRead reports whether a member on this broker, connected or not, may read a topic.
 func (s *Durable) MembersMayRead(topic message.Destination) bool {
-	if s.ConnectedMayRead(topic) {
-		return true
-	}
+	// The sessions answer from an index, while the connected members are asked one by one.
 	reads, exists := s.Dest.r.hooks.Groups.GroupReads(s.Key.Name, topic)
-	return reads || !exists && s.Consumer == nil
+	return reads || s.ConnectedMayRead(topic) || (!exists && s.Consumer == nil)
 }
 
 // SetLending records whether members on other brokers read from the subscription, which is then not

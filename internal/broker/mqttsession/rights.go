@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
@@ -92,19 +94,42 @@ func (s *Session) applyRights(r *access.Rights) {
 // group is the sessions that have one shared subscription.
 type group struct {
 	members int
-	// reads counts the members by the names and patterns that they receive.
-	reads map[string]int
+	// reads has the names and patterns that the members receive. With a right by {user}, each member
+	// has its own.
+	reads   map[string]*groupRead
+	index   nameindex.Index[*groupRead]
+	found   []*groupRead // the buffer for lookups in index
+	created uint64       // the last groupRead.number
 }
+
+// groupRead is a name or pattern that some members of a group receive.
+type groupRead struct {
+	topics  message.Destination
+	members int
+	number  uint64
+}
+
+// Number implements lists.Numbered.
+func (r *groupRead) Number() uint64 { return r.number }
 
 func (t *Table) joinGroup(sub *Subscription) {
 	g := t.groups[sub.Durable]
 	if g == nil {
-		g = &group{reads: map[string]int{}}
+		g = &group{reads: map[string]*groupRead{}}
 		t.groups[sub.Durable] = g
 	}
 	g.members++
 	for _, name := range sub.reads() {
-		g.reads[name]++
+		r := g.reads[name]
+		if r == nil {
+			g.created++
+			r = &groupRead{topics: message.Destination{Kind: message.Topic, Name: name}, number: g.created}
+			g.reads[name] = r
+			for _, topic := range r.topics.Split() {
+				g.index.Add(topic, r)
+			}
+		}
+		r.members++
 	}
 	t.GroupChanged.Notify(sub.Durable)
 }
@@ -117,7 +142,12 @@ func (t *Table) leaveGroup(sub *Subscription) {
 		return
 	}
 	for _, name := range sub.reads() {
-		if g.reads[name]--; g.reads[name] == 0 {
+		r := g.reads[name]
+		r.members--
+		if r.members == 0 {
+			for _, topic := range r.topics.Split() {
+				g.index.Remove(topic, r)
+			}
 			delete(g.reads, name)
 			narrowed = true
 		}
@@ -144,8 +174,9 @@ func (t *Table) GroupReads(name string, topic message.Destination) (reads, exist
 	if g == nil {
 		return false, false
 	}
-	for pattern := range g.reads {
-		if access.AnyMatches([]string{pattern}, topic) {
+	g.found = g.index.Into(g.found, topic)
+	for _, r := range g.found {
+		if policy.Matches(r.topics, topic) {
 			return true, true
 		}
 	}

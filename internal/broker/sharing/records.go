@@ -113,7 +113,7 @@ func (t *Table) Restore(records []store.Record) {
 	for _, s := range t.Dests.Durables() {
 		if network.IsGroup(s.Key) {
 			g := t.group(s.Key.Name)
-			g.sub = s
+			g.setSubscription(s)
 			byID[strings.TrimPrefix(g.key(), recordPrefix)] = g
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -35,7 +36,8 @@ type Table struct {
 	advertises bool
 
 	byName  map[string]*group
-	groups  []*group // in creation order
+	groups  []*group                // in creation order
+	byTopic nameindex.Index[*group] // those that have a subscription
 	created uint64
 
 	links  map[*channels.Link]*link
@@ -121,8 +123,8 @@ func (t *Table) subscriptionRemoved(s *dest.Durable) {
 		return
 	}
 	// A peer for which nothing is kept any more is not expected back with its members.
-	for _, g := range t.groups {
-		if g.sub != nil && policy.Overlap(g.topic(), s.Dest.Name) && g.dropOffers(func(o *offer) bool {
+	for _, g := range t.byTopic.Overlapping(s.Dest.Name.Split()...) {
+		if policy.Overlap(g.topic(), s.Dest.Name) && g.dropOffers(func(o *offer) bool {
 			return o.link == nil && o.PeerName == s.Metadata.PeerName
 		}) {
 			g.updateSoon()
@@ -153,8 +155,23 @@ func (g *group) Number() uint64 { return g.number }
 
 func (g *group) topic() message.Destination { return g.sub.Dest.Name }
 
-func (g *group) adopt(s *dest.Durable) {
+// setSubscription sets sub, which may be nil, and keeps Table.byTopic up to date.
+func (g *group) setSubscription(s *dest.Durable) {
+	if g.sub != nil {
+		for _, name := range g.topic().Split() {
+			g.t.byTopic.Remove(name, g)
+		}
+	}
 	g.sub = s
+	if s != nil {
+		for _, name := range g.topic().Split() {
+			g.t.byTopic.Add(name, g)
+		}
+	}
+}
+
+func (g *group) adopt(s *dest.Durable) {
+	g.setSubscription(s)
 	if !g.t.Channels.NeedsAllGroups() {
 		g.askAgain()
 	}
@@ -221,7 +238,8 @@ func (g *group) release() {
 	g.routes = nil
 	g.updateLenders()
 	g.setRemote(false)
-	g.sub, g.members = nil, members{}
+	g.setSubscription(nil)
+	g.members = members{}
 	if !g.t.Channels.NeedsAllGroups() {
 		g.t.sendToFeeders(kindForget, g.name)
 	}
