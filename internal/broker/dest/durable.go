@@ -275,6 +275,11 @@ func (r *Registry) restoreDurable(h *store.Header) *Durable {
 				" subscription keeps every message: " + err.Error()})
 	}
 	s.Metadata = r.cfg.NetworkDurables[h.ID]
+	if s.Key.IsProxy() {
+		// The order of a topic's PeerBindings decides which one stores a message, and must be that of
+		// the last run. The others wait for their owners, until Start.
+		s.updateScope()
+	}
 	return s
 }
 

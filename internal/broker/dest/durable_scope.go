@@ -28,10 +28,11 @@ func (s *Durable) updateScope() {
 			r.durables.byPattern.Add(part, s)
 		}
 	}
+	bound := len(s.bindings) > 0
 	for _, d := range r.Candidates(s.scope[known:]...) {
 		switch {
-		case known > 0:
-			s.BindingOf(d) // it may be bound already
+		case bound:
+			s.BindingOf(d) // binds it unless it is bound already
 		case d.Name.Kind == message.Topic && s.matchesOnlyByPattern(d.Name):
 			s.join(d)
 		}
