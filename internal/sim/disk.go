@@ -105,8 +105,10 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 		s.onRefused(err, done)
 		return
 	}
-	if err := s.disk.store.Check(); err != nil {
-		s.env.w.note("%s: %v", s.env.node.cfg.Name, err)
+	if !s.env.w.opt.UncheckedStores {
+		if err := s.disk.store.Check(); err != nil {
+			s.env.w.note("%s: %v", s.env.node.cfg.Name, err)
+		}
 	}
 	s.later(sync, func() {
 		s.disk.store.Sync(1)
