@@ -45,7 +45,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-core test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale shops fleet sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -219,9 +219,15 @@ devices:
 		-devices $(or $(DEVICES),1000) -kills $(or $(KILLS),6) $(FLAGS)
 
 # FLAGS are those of test/scale, such as -stay.
-scale:
+scale: shops fleet
+
+shops:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureShops$$' \
 		-spokes $(or $(SPOKES),1000) $(FLAGS)
+
+fleet:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureFleet$$' \
+		-devices $(or $(DEVICES),15000) $(FLAGS)
 
 sizing:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'

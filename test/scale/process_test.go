@@ -29,11 +29,7 @@ type usage struct {
 func usageOf(t *testing.T, pid int) usage {
 	t.Helper()
 	u, dir := usage{at: time.Now()}, fmt.Sprint("/proc/", pid)
-	threads, err := filepath.Glob(dir + "/task/*/schedstat")
-	ok(t, err)
-	for _, file := range threads { // the runtime keeps its threads
-		u.cpu += time.Duration(numberIn(t, file, 0))
-	}
+	u.cpu = cpuOf(t, pid)
 	u.rssBytes = numberIn(t, dir+"/statm", 1) * int64(os.Getpagesize())
 	files, err := os.ReadDir(dir + "/fd")
 	ok(t, err)
