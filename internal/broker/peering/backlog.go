@@ -94,7 +94,7 @@ func (b *BacklogCount) Add(d *dest.Destination) (examined int) {
 // Result adds the messages of topics, and returns the backlog of each bridge.
 func (b *BacklogCount) Result() []Backlog {
 	for _, n := range b.p.subs.byID {
-		if len(n.topics) == 0 {
+		if len(n.topics) == 0 || (n.inFlight == 0 && n.backlog.Len() == 0) {
 			continue
 		}
 		if i, ok := b.byClientID[n.sub.Info.ClientID]; ok {
