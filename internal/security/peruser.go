@@ -46,6 +46,8 @@ func (e *Entry) destinationsFor(p *message.Principal) (all []message.Destination
 	return all
 }
 
+var _ access.Confiner = (*Map)(nil)
+
 // Confines implements access.Confiner: the user has a right to read by the placeholder.
 func (m *Map) Confines(p *message.Principal) bool {
 	perUser := false

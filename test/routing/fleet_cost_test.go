@@ -155,3 +155,44 @@ func TestMadeUpTopicsDoNotPileUpBehindWildcards(t *testing.T) {
 		t.Error(note)
 	}
 }
+
+func TestALinksStartAndEndLeaveRoomForOtherEvents(t *testing.T) {
+	const filters = 600
+	s := newStar(sim.Options{UncheckedStores: true, EventsPerIteration: 1})
+	fleet := s.device("fleet", s.home)
+	for i := range filters {
+		fleet.Subscribe(fmt.Sprint("c/", i, "/#"), 1, nil)
+	}
+	s.Run(10 * time.Second)
+	linked := func() (n int) {
+		for _, p := range s.hub.Core().NetworkDurables() {
+			if p.Linked {
+				n++
+			}
+		}
+		return n
+	}
+	// The next iteration of the hub that opens or closes subscriptions must leave some for later.
+	wantSlice := func(from int) {
+		t.Helper()
+		now, iterations := from, s.hub.Iterations()
+		for end := s.Now() + 10*time.Second; now == from && s.Now() < end; {
+			s.Run(5 * time.Microsecond)
+			if s.hub.Iterations() > iterations {
+				iterations = s.hub.Iterations()
+				now = linked()
+			}
+		}
+		if now == 0 || now == filters {
+			t.Errorf("the open subscriptions go from %d to %d", from, now)
+		}
+		s.Run(10 * time.Second)
+		if now = linked(); now != filters-from {
+			t.Errorf("%d subscriptions are open in the end", now)
+		}
+	}
+	s.Cut("home", "hub", time.Millisecond)
+	wantSlice(filters)
+	s.Heal("home", "hub")
+	wantSlice(0)
+}
