@@ -10,7 +10,7 @@ import (
 // those in slices, between which the loop serves the clients. For a topic in a later slice, it is
 // as if the link had started, or its failure had been noticed, a moment later.
 
-// sliceSize is how many subscriptions or durable routes one event handles.
+// sliceSize is how many subscriptions one event handles.
 const sliceSize = 256
 
 // firstSlice divides subscriptions into those to handle at once and those that can wait. Only

@@ -104,38 +104,18 @@ func (x *sessionDurables) offeredRoutes(
 
 // routeUpdates holds the topics whose durable routes must be recomputed.
 type routeUpdates struct {
-	// queue has the requests in order, and queued counts them by topic. Only a topic's last request
-	// is executed, so that the end of one subscription never overtakes the start of another.
-	queue  []message.Destination
-	queued map[message.Destination]int
-	later  map[message.Destination]bool // unsettled topics, which time or an operator may change
-	timer  loop.Timer
+	soon  map[message.Destination]bool
+	later map[message.Destination]bool // unsettled topics, which time or an operator may change
+	timer loop.Timer
 }
 
 // updateRoutesSoon schedules the recomputation of a topic's durable routes.
 func (g *Group) updateRoutesSoon(topic message.Destination) {
-	updates := &g.routeUpdates
-	if len(updates.queue) == 0 {
-		updates.queued = map[message.Destination]int{}
+	if g.routeUpdates.soon == nil {
+		g.routeUpdates.soon = map[message.Destination]bool{}
 		g.env.Soon(g.updateRoutes)
 	}
-	updates.queue = append(updates.queue, topic)
-	updates.queued[topic]++
-}
-
-// take removes up to n topics from the queue, and returns them sorted.
-func (u *routeUpdates) take(n int) (topics []message.Destination) {
-	for len(u.queue) > 0 && len(topics) < n {
-		topic := u.queue[0]
-		u.queue = u.queue[1:]
-		u.queued[topic]--
-		if u.queued[topic] == 0 {
-			delete(u.queued, topic)
-			topics = append(topics, topic)
-		}
-	}
-	slices.SortFunc(topics, message.Destination.Compare)
-	return topics
+	g.routeUpdates.soon[topic] = true
 }
 
 // routeChanged schedules a recomputation when d becomes or ceases to be a route.
@@ -146,14 +126,14 @@ func (d *demandSub) routeChanged() {
 	}
 }
 
+// updateRoutes handles all scheduled topics at once. It must not work in slices: with parallel
+// links, an update that comes milliseconds late can lose a durable route.
 func (g *Group) updateRoutes() {
 	updates := &g.routeUpdates
-	topics := updates.take(sliceSize)
-	if len(updates.queue) > 0 {
-		g.env.Soon(g.updateRoutes)
-	}
+	topics := updates.soon
+	updates.soon = nil
 	routed := func(_ *network.DurableKey, t *network.DurableMetadata) bool { return t.Routed }
-	for _, topic := range topics {
+	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
 		if g.isNear(topic) {
 			continue
 		}
@@ -166,7 +146,7 @@ func (g *Group) updateRoutes() {
 	}
 	if len(updates.later) > 0 && updates.timer == nil {
 		updates.timer = g.env.After(tick, func() {
-			for _, topic := range slices.SortedFunc(maps.Keys(updates.later), message.Destination.Compare) {
+			for topic := range updates.later {
 				g.updateRoutesSoon(topic)
 			}
 			clear(updates.later)
