@@ -106,10 +106,11 @@ func (p *program) pause(d time.Duration) {
 func (s span) feed(c *jms.Consumer, bodies ...string) []jms.Msg {
 	s.p.t.Helper()
 	var got []jms.Msg
-	due, within := s.p.due(), soon
+	due := strings.Fields(s.p.nextResult())
+	within := soon
 	for i, body := range bodies {
 		s.put(body)
-		if i < due {
+		if len(got) < len(due) && due[len(got)] == body {
 			got = append(got, s.p.one(c))
 			continue
 		}
