@@ -3,7 +3,6 @@ package released
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -13,6 +12,9 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/openwire/primitive"
+	"hopwire/test/inproc"
+	"hopwire/test/must"
+	"hopwire/test/wait"
 )
 
 func TestABrokerDeliversEverythingInAReleasedStore(t *testing.T) {
@@ -103,7 +105,7 @@ func start(t *testing.T, data, name, peer, clientID string) *testBroker {
 // startWith is start with further attributes of <broker>.
 func startWith(t *testing.T, attributes, data, name, peer, clientID string) *testBroker {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	t.Cleanup(cancel)
 	if peer != "" {
 		peer = `<networkConnectors><networkConnector name="next" uri="static:(` + peer +
@@ -114,26 +116,21 @@ func startWith(t *testing.T, attributes, data, name, peer, clientID string) *tes
 		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
 		</broker>`, name, attributes, peer, filepath.Join(data, name))
 	setup, err := hopwire.Parse(filepath.Join(data, name+".xml"), config,
-		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
-	check(t, err)
-	b, err := setup.Start(ctx)
-	check(t, err)
-	t.Cleanup(func() {
-		b.Stop()
-		check(t, b.Wait())
-	})
+		hopwire.Options{NoControl: true, Log: inproc.Log(t.Output())})
+	must.OK(t, err)
+	b := inproc.Run(t, setup)
 	conn, err := client.Dial(ctx, b.URL(), client.WithClientID(clientID))
-	check(t, err)
-	t.Cleanup(func() { check(t, conn.Close(ctx)) })
+	must.OK(t, err)
+	t.Cleanup(func() { must.OK(t, conn.Close(ctx)) })
 	session, err := conn.Session(ctx, client.AutoAck)
-	check(t, err)
+	must.OK(t, err)
 	return &testBroker{Broker: b, t: t, ctx: ctx, session: session}
 }
 
 func (b *testBroker) consumer(d *client.Destination, o ...client.ConsumerOption) *client.Consumer {
 	b.t.Helper()
 	k, err := b.session.Consumer(b.ctx, d, o...)
-	check(b.t, err)
+	must.OK(b.t, err)
 	return k
 }
 
@@ -142,9 +139,9 @@ func (b *testBroker) receive(k *client.Consumer, bodies ...any) (got []*client.M
 	b.t.Helper()
 	for i, want := range bodies {
 		m, err := k.Receive(b.ctx)
-		check(b.t, err)
+		must.OK(b.t, err)
 		body, err := m.Body()
-		check(b.t, err)
+		must.OK(b.t, err)
 		if !reflect.DeepEqual(body, want) {
 			b.t.Fatalf("message %d of %v is %.40q, want %.40q", i, k.Destination(), body, want)
 		}
@@ -163,13 +160,13 @@ func (b *testBroker) expect(d *client.Destination, bodies []any,
 	to, last := d, client.NewText("last")
 	if d.PhysicalName == "prices.>" {
 		to = client.Topic("prices.last")
-		check(b.t, last.SetProperty("price", int32(99)))
+		must.OK(b.t, last.SetProperty("price", int32(99)))
 	}
 	p, err := b.session.Producer(b.ctx, to)
-	check(b.t, err)
-	check(b.t, p.Send(b.ctx, last))
+	must.OK(b.t, err)
+	must.OK(b.t, p.Send(b.ctx, last))
 	b.receive(k, "last")
-	check(b.t, k.Close())
+	must.OK(b.t, k.Close())
 	return got
 }
 
@@ -182,10 +179,10 @@ func (b *testBroker) expectQueue(name string, bodies ...any) []*client.Message {
 func (b *testBroker) commit(sends int64, acks int) {
 	b.t.Helper()
 	status, err := b.Status(b.ctx)
-	check(b.t, err)
+	must.OK(b.t, err)
 	for _, tx := range status.Transactions {
 		if tx.Sends == sends && tx.Acks == acks {
-			check(b.t, b.Decide(b.ctx, tx.ID, true))
+			must.OK(b.t, b.Decide(b.ctx, tx.ID, true))
 			return
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/must"
 )
 
 // The flag is not called -update: a listing that today's code wrote would prove nothing.
@@ -41,10 +42,10 @@ func TestReleasedStoresHaveTheContentThatTheReleaseRead(t *testing.T) {
 			}
 			golden := filepath.Join("testdata", name+".txt")
 			if *record {
-				check(t, os.WriteFile(golden, []byte(got.String()), 0o600))
+				must.OK(t, os.WriteFile(golden, []byte(got.String()), 0o600))
 			}
 			want, err := os.ReadFile(golden)
-			check(t, err)
+			must.OK(t, err)
 			if got.String() != string(want) {
 				t.Errorf("the content differs from %s:\n%s", golden, got)
 			}
@@ -64,31 +65,31 @@ func (l *listing) line(format string, args ...any) { fmt.Fprintf(l, format+"\n",
 func (l *listing) store(dir string) {
 	s, err := disk.Open(l.t.Context(), disk.Options{Dir: dir, NoWait: true, ReserveBytes: -1,
 		OnWarning: func(line string) { l.t.Error(line) }})
-	check(l.t, err)
+	must.OK(l.t, err)
 	defer s.Close()
 	// Read after Open, to show that opening does not raise the format.
 	format, err := os.ReadFile(filepath.Join(dir, "format"))
-	check(l.t, err)
+	must.OK(l.t, err)
 	l.line("== %s: %s", filepath.Base(dir), strings.TrimSpace(string(format)))
 	headers, err := s.Headers()
-	check(l.t, err)
+	must.OK(l.t, err)
 	for _, h := range headers {
 		l.header(&h)
 		page, err := s.Page(store.PageRequest{Dest: h.ID, To: math.MaxUint64})
-		check(l.t, err)
+		must.OK(l.t, err)
 		for _, stored := range page {
-			check(l.t, stored.Damage)
+			must.OK(l.t, stored.Damage)
 			l.line("  message %d, redelivered %d", stored.Seq, stored.Redelivery)
 			l.message(stored.Message)
 		}
 		l.dedup(s, h.ID)
 	}
 	expiring, err := s.Expired(nil, math.MaxInt64, 100)
-	check(l.t, err)
+	must.OK(l.t, err)
 	for _, e := range expiring {
 		l.line("expiration of message %d in %d: %d", e.Seq, e.Dest, e.Expiration)
 	}
-	check(l.t, s.Close())
+	must.OK(l.t, s.Close())
 	l.keys(dir)
 }
 
@@ -123,7 +124,7 @@ func (l *listing) message(m *message.Message) {
 
 func (l *listing) dedup(s *disk.Store, id store.DestID) {
 	state, err := s.Dedup(id)
-	check(l.t, errors.Join(err, state.Damage))
+	must.OK(l.t, errors.Join(err, state.Damage))
 	for _, p := range state.Peers {
 		sum := sha256.New()
 		for _, r := range p.List {
@@ -133,7 +134,7 @@ func (l *listing) dedup(s *disk.Store, id store.DestID) {
 			sum.Sum(nil))
 	}
 	for _, p := range state.Producers {
-		check(l.t, p.Damage)
+		must.OK(l.t, p.Damage)
 		l.line("  window of %v: %x", p.Producer, p.Window.Append(nil))
 	}
 }
@@ -142,9 +143,9 @@ func (l *listing) dedup(s *disk.Store, id store.DestID) {
 // The counts show which kinds of record the test data covers.
 func (l *listing) keys(dir string) {
 	db, err := pebble.Open(filepath.Join(dir, "db"), &pebble.Options{ReadOnly: true})
-	check(l.t, err)
+	must.OK(l.t, err)
 	it, err := db.NewIter(nil)
-	check(l.t, err)
+	must.OK(l.t, err)
 	counts := map[string]int{}
 	var names []string
 	for ok := it.First(); ok; ok = it.Next() {
@@ -153,14 +154,14 @@ func (l *listing) keys(dir string) {
 			names = append(names, name)
 		}
 	}
-	check(l.t, errors.Join(it.Close(), db.Close()))
+	must.OK(l.t, errors.Join(it.Close(), db.Close()))
 
 	s, err := disk.Open(l.t.Context(), disk.Options{Dir: dir, NoWait: true, ReserveBytes: -1})
-	check(l.t, err)
+	must.OK(l.t, err)
 	defer s.Close()
 	for _, name := range names {
 		value, err := s.Meta(name)
-		check(l.t, err)
+		must.OK(l.t, err)
 		l.line("metadata %s: %#q", name, value)
 	}
 	l.line("keys by kind: %v", counts)
@@ -170,28 +171,21 @@ func (l *listing) keys(dir string) {
 func unpack(t *testing.T, name string) (data string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", name+".tar.gz"))
-	check(t, err)
+	must.OK(t, err)
 	defer f.Close()
 	zip, err := gzip.NewReader(f)
-	check(t, err)
+	must.OK(t, err)
 	data = t.TempDir()
 	for r := tar.NewReader(zip); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return data
 		}
-		check(t, err)
+		must.OK(t, err)
 		content, err := io.ReadAll(r)
-		check(t, err)
+		must.OK(t, err)
 		path := filepath.Join(data, h.Name)
-		check(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		check(t, os.WriteFile(path, content, 0o600))
-	}
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+		must.OK(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must.OK(t, os.WriteFile(path, content, 0o600))
 	}
 }

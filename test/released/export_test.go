@@ -9,19 +9,20 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage/export"
 	"hopwire/openwire/primitive"
+	"hopwire/test/must"
 )
 
 func TestAnExportOfVersion1IsSentWhole(t *testing.T) {
 	t.Parallel()
 	file, err := os.ReadFile("testdata/export1.jsonl")
-	check(t, err)
+	must.OK(t, err)
 	messages, err := export.Parse("export1.jsonl", file)
-	check(t, err)
+	must.OK(t, err)
 	b := start(t, t.TempDir(), "a", "", "reader")
 	producer, err := b.session.Producer(b.ctx, client.Queue("orders"))
-	check(t, err)
+	must.OK(t, err)
 	for _, m := range messages {
-		check(t, producer.Send(b.ctx, m.Message, m.Options...))
+		must.OK(t, producer.Send(b.ctx, m.Message, m.Options...))
 	}
 	got := b.expectQueue("orders", "café", []byte{0, 1}, []byte{0xac, 0xed},
 		primitive.Map{{Key: "k", Value: int32(1)}}, primitive.List{true}, nil)

@@ -11,27 +11,28 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/must"
 )
 
 // The sample has a job of each kind. All are overdue, except for the one of queue "far".
 func TestAStoreWithJobsOpensWholeAndDeliversThem(t *testing.T) {
 	data := unpack(t, "format7-jobs")
 	s, err := disk.Open(t.Context(), disk.Options{Dir: filepath.Join(data, "jobs")})
-	check(t, err)
+	must.OK(t, err)
 	totals, err := s.JobTotals()
-	check(t, err)
+	must.OK(t, err)
 	var got strings.Builder
 	for _, total := range totals {
 		page, err := s.Jobs(store.JobRequest{Destination: total.Destination, Until: math.MaxInt64})
-		check(t, err)
+		must.OK(t, err)
 		fmt.Fprintln(&got, total.Destination, total.Count, total.Bytes)
 		for _, j := range page.Jobs {
 			text, err := message.View{Message: j.Message}.Text(100)
-			check(t, err)
+			must.OK(t, err)
 			fmt.Fprintln(&got, " ", j.ID, j.Due, j.Kind, j.Fired, j.Subscription, text)
 		}
 	}
-	check(t, s.Close())
+	must.OK(t, s.Close())
 	const want = `queue://delayed 1 557
   1 1700000000000 0 0 0 delayed
 queue://far 1 553

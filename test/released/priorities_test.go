@@ -8,6 +8,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/store/disk"
+	"hopwire/test/must"
 )
 
 // The sample is that of a crash. A client held the message of priority 0 of "orders", and a peer
@@ -15,10 +16,10 @@ import (
 func TestAStoreWithPriorityBandsOpensWholeAndKeepsItsOrder(t *testing.T) {
 	data := unpack(t, "format7-priorities")
 	s, err := disk.Open(t.Context(), disk.Options{Dir: filepath.Join(data, "a")})
-	check(t, err)
+	must.OK(t, err)
 	headers, err := s.Headers()
-	check(t, err)
-	check(t, s.Close())
+	must.OK(t, err)
+	must.OK(t, s.Close())
 	var got strings.Builder
 	for _, h := range headers {
 		for _, b := range h.Bands {
