@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -72,6 +73,30 @@ func TestACommonWildcardCostsOnlyWhatItsUserMayRead(t *testing.T) {
 		}
 		rights.calls = 0
 		h = startBroker(t, h.disk.CrashClone(0), rights.apply)
+	}
+}
+
+func TestASharedWildcardAsksOnlyTheReaderOfAMessageForItsRight(t *testing.T) {
+	const meters = 100
+	rights := &perUser{}
+	h := startBroker(t, nil, rights.apply)
+	var all []*testClient
+	for i := range meters {
+		user := fmt.Sprint(i)
+		c := h.connect(user, user, user, nil)
+		c.do(message.SharedConsumerInfo{ConsumerInfo: &message.ConsumerInfo{
+			ID:          message.ConsumerID{Connection: c.conn.ID, Session: 1, Value: 1},
+			Destination: topicNamed("m.*.cmd"), PrefetchSize: 100, SubscriptionName: "g"}})
+		all = append(all, c)
+	}
+	for i, c := range slices.Backward(all) {
+		h.publish(fmt.Sprint("m.", i, ".cmd"), int64(meters-i), int64(meters-i))
+		if len(c.delivered) != 1 {
+			t.Fatalf("meter %d has %d messages", i, len(c.delivered))
+		}
+	}
+	if rights.calls > 20*meters {
+		t.Errorf("%d checks for %d meters", rights.calls, meters)
 	}
 }
 

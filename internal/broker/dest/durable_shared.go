@@ -31,6 +31,14 @@ func (s *Durable) Leave(c Consumer) {
 // ConnectedMayRead reports whether a connected member may read a topic.
 func (s *Durable) ConnectedMayRead(topic message.Destination) bool {
 	mayRead := func(c Consumer) bool { return c.Conn().Rights.Has(access.Read, topic) }
+	// In a fleet with a right by {user}, the few consumers of the topic lead to its reader at once.
+	if d := s.Dest.r.Find(topic); d != nil && len(d.Consumers) < len(s.others) {
+		for _, c := range d.Consumers {
+			if c.Info().SubscriptionName == s.Key.Name && slices.Contains(s.others, c) && mayRead(c) {
+				return true
+			}
+		}
+	}
 	return s.Consumer != nil && (mayRead(s.Consumer) || slices.ContainsFunc(s.others, mayRead))
 }
 

@@ -82,8 +82,8 @@ func (x *Index[T]) OverlappingExcept(skip func(T) bool, names ...message.Destina
 	return sorted(found)
 }
 
-// Into is Overlapping for one name. It allocates nothing if the result fits into buffer, so it suits
-// the path of a message.
+// Into is Overlapping for one name. It allocates nothing if the result fits into buffer, so it
+// suits the path of a message.
 func (x *Index[T]) Into(buffer []T, name message.Destination) []T {
 	return sorted(x.roots[name.Kind].collect(buffer[:0], path{rest: name.Name}, math.MaxInt))
 }
