@@ -39,6 +39,7 @@ func TestMeasureFleet(t *testing.T) {
 	exact := run("exact", *devices, "c/{user}/x")
 	own := run("own", *devices, "c/{user}/#")
 	run("common", *devices, "c/+/x")
+	run("shared", max(1, *devices/10), "$share/g/c/+/x")
 	if t.Failed() || tenth == nil || exact == nil {
 		return
 	}
@@ -99,7 +100,8 @@ func newFleet(t *testing.T, n int) *fleet {
 	}
 	f.hub = start("hub", 0)
 	f.links = proxy.Start(t, f.hub.Addr())
-	toHub := broker.Connector{Name: "hub", URI: "static:(" + f.links.URL() + ")?maxReconnectDelay=1000",
+	toHub := broker.Connector{Name: "hub",
+		URI:        "static:(" + f.links.URL() + ")?maxReconnectDelay=1000",
 		Attributes: `duplex="true" userName="staff" password="secret"`}
 	f.home = start("home", n, toHub)
 	f.office = start("office", 0, toHub)
