@@ -51,8 +51,8 @@ connect b as D
 run 15m
 `
 
-// released is what released brokers send in that script. Add to it, but do not change it. A # stands
-// for a time or a random number, and … for any text.
+// released is what released brokers send in that script. Add to it, but do not change it. A #
+// stands for a time or a random number, and … for any text.
 var released = []string{
 	`hopwire/4 terms {"Connector":"NC",…}`,
 	`hopwire/4 role spoke`,
