@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 )
@@ -17,9 +16,6 @@ import (
 // MaxSessions is the session limit of a broker. All sessions count towards it, but only new
 // sessions that would outlive their connections are refused.
 const MaxSessions = 1_000_000
-
-// willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
-const willDivisor = 4
 
 // Deps are the parts of the core that a Table uses.
 type Deps struct {
@@ -57,7 +53,7 @@ type Table struct {
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
 	byClientID map[string]*Session
 	groups     map[string]*group // by the name of the shared subscription
-	willBytes  int64             // total size of the wills whose delay is running
+	wills      wills
 }
 
 // New creates an empty table.
@@ -92,21 +88,6 @@ type Request struct {
 	Added func(*Subscription)
 }
 
-// Will is the message that is published when a connection ends without a DISCONNECT.
-type Will struct {
-	// Message must already have an id. Its Timestamp and Expiration are shifted to the time at which
-	// the will is published.
-	Message *message.Message
-	Delay   time.Duration
-}
-
-type pendingWill struct {
-	*Will
-	send  func(*message.Message)
-	timer loop.Timer
-	bytes int64 // the amount added to Table.willBytes
-}
-
 // Open attaches a connection to the session of its client id. present reports whether an existing
 // session was resumed. send publishes the will with the connection's rights. The error is of kind
 // Denied if the session keeps messages that the connection's user may not read.
@@ -132,10 +113,7 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	}
 	if present = s != nil; present {
 		stopTimer(&s.expiry)
-		if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Rights.User()) {
-			s.publishWill() // before anything that the new connection publishes
-		}
-		s.DropWill()
+		s.settleWill(c)
 	} else {
 		if r.Expiry > 0 && len(t.byClientID) >= MaxSessions {
 			return nil, false, message.Errorf(message.Limit, "broker %s has %d MQTT sessions: set"+
@@ -148,9 +126,7 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	delete(t.claims, c.ClientID)
 	present = s.takeOver(claim, present)
 	s.SetExpiry(r.Expiry)
-	if r.Will != nil {
-		s.will = &pendingWill{Will: r.Will, send: send}
-	}
+	s.setWill(r.Will, send)
 	s.save()
 	return s, present, nil
 }
@@ -159,35 +135,6 @@ func (t *Table) create(clientID string) *Session {
 	s := &Session{t: t, header: header{ClientID: clientID}}
 	t.byClientID[clientID] = s
 	return s
-}
-
-// DropWill discards the will, as a DISCONNECT does.
-func (s *Session) DropWill() {
-	if s.will != nil {
-		stopTimer(&s.will.timer)
-		s.t.willBytes -= s.will.bytes
-		s.will = nil
-	}
-}
-
-func (s *Session) publishWill() {
-	w, rt := s.will, s.t.rt
-	s.DropWill()
-	if w == nil || rt.Stopping() {
-		return
-	}
-	m := w.Message
-	if m.Expiration != 0 {
-		m.Expiration += rt.Wall() - m.Timestamp
-	}
-	m.Timestamp = rt.Wall()
-	if s.t.network.Joined() && s.roams() {
-		roaming.Mark(m, s.claim(), true)
-		if recovery.Marked(m) { // so that it loses against what a successor has retained since
-			m.Arrival = (s.heard - rt.Mono()).Microseconds()
-		}
-	}
-	w.send(m)
 }
 
 func stopTimer(t *loop.Timer) {
@@ -211,26 +158,10 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
 		s.rights = nil
 	}
-	if w := s.will; w != nil {
-		t.limitDelay(w)
-		w.timer = t.rt.After(w.Delay, s.publishWill)
-	}
+	s.startWillDelay()
 	s.header.OfflineSince = t.rt.Wall()
 	s.save()
 	t.scheduleExpiry(s)
-}
-
-// limitDelay adds a delayed will to willBytes. A will that would exceed the limit loses its delay,
-// because a client could otherwise fill the memory by connecting with many different client ids.
-func (t *Table) limitDelay(w *pendingWill) {
-	size, limit := w.Message.Size(), t.dests.Memory.Limit()
-	if limit > 0 && t.willBytes+size > limit/willDivisor {
-		w.Delay = 0
-	}
-	if w.Delay > 0 {
-		w.bytes = size
-		t.willBytes += size
-	}
 }
 
 func (t *Table) scheduleExpiry(s *Session) {

@@ -162,6 +162,7 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 		return
 	}
 	w.remember(c)
+	w.answerWillQuestion(x)
 	w.sessions.Claimed(c, x.route(), confirm)
 }
 

@@ -89,3 +89,25 @@ func (w *Network) IsStaleWill(m *message.Message) bool {
 	return m.ID.Producer.Session == willSession && latest.stamp > stamp &&
 		(latest.will == 0 || latest.will == WillTopic(m))
 }
+
+// answerWillQuestion answers AskForSuccessor with the later connection that this broker has heard
+// of. No session may be left of it, and its broker may be beyond the question's TTL.
+func (w *Network) answerWillQuestion(x *command) {
+	c := x.Claim
+	if c.State != Left || !x.Echo {
+		return
+	}
+	if latest, _ := w.latest.get(hashOf(c.ClientID, c.Login)); latest.stamp > c.Stamp {
+		w.Answer(x.route(), Claim{ClientID: c.ClientID, Login: c.Login, State: Left,
+			Stamp: latest.stamp, Will: latest.will})
+	}
+}
+
+// AskForSuccessor asks the other brokers for a later connection than that of a claim, and calls
+// done when IsStaleWill knows their answers. The question moves and ends no session.
+func (w *Network) AskForSuccessor(c Claim, done func()) {
+	c.State = Left
+	if !w.Flood(c, done) {
+		done()
+	}
+}
