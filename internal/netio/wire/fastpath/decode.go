@@ -92,7 +92,11 @@ func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	}
 	m.ReceivedByDFBridge = d.flag()
 	m.Droppable = d.flag()
-	d.require(!d.flag()) // cluster
+	if d.flag() {
+		extra := m.Extras() // m.Extra may be shared
+		extra.Cluster = d.cluster()
+		m.SetExtra(extra)
+	}
 	m.BrokerInTime = d.int64()
 	m.BrokerOutTime = d.int64()
 	m.GroupFirst = d.flag()
@@ -379,6 +383,25 @@ func (d *Decoder) originalTransaction(id message.TransactionID) *message.Extra {
 		d.extra = &message.Extra{OriginalTransaction: id}
 	}
 	return d.extra
+}
+
+// maxCluster is the most entries of the cluster field that the fast path handles.
+const maxCluster = 16
+
+// cluster reads the targets and markers of a message between Hopwire brokers.
+func (d *Decoder) cluster() []message.BrokerID {
+	n := d.uint16()
+	d.require(n > 0 && n <= maxCluster)
+	if d.declined {
+		return nil
+	}
+	entries := make([]message.BrokerID, n)
+	for i := range entries {
+		d.require(d.flag())
+		d.require(d.uint16() == int(openwire.TypeBrokerId)<<8|present)
+		entries[i] = message.BrokerID(d.text(d.raw()))
+	}
+	return entries
 }
 
 // brokerPath returns a shared path. It has no spare capacity, so appending to it copies it.

@@ -58,8 +58,10 @@ func (e *Encoder) end(dst, b []byte) ([]byte, bool) {
 // supports reports whether m has only fields that this encoder writes. Strings are checked as they
 // are written.
 func (e *Encoder) supports(m *message.Message) bool {
-	if r := m.Extra; r != nil && (r.Cluster != nil || r.TargetConsumer != message.ConsumerID{}) {
-		return false
+	if r := m.Extra; r != nil {
+		if len(r.Cluster) > maxCluster || r.TargetConsumer != (message.ConsumerID{}) {
+			return false
+		}
 	}
 	return m.Body >= message.PlainBody && m.Body < message.BlobBody && m.Empty == 0 &&
 		m.Data == nil && m.ID.Text == "" && len(m.BrokerPath) <= keptPath &&
@@ -84,16 +86,26 @@ func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
 	b = int64To(e.destination(b, m.ReplyTo), m.Timestamp)
 	b = bytesTo(bytesTo(e.optional(b, m.Type), m.Content), m.Properties)
 	b = append(b, null, null, flag(m.Compressed)) // no dataStructure, no targetConsumerId
-	b = append(int32To(b, m.RedeliveryCounter), flag(m.BrokerPath != nil))
-	if m.BrokerPath != nil {
-		b = binary.BigEndian.AppendUint16(b, uint16(len(m.BrokerPath)))
-		for _, id := range m.BrokerPath {
-			b = e.named(b, openwire.TypeBrokerId, string(id))
-		}
-	}
+	b = e.brokers(int32To(b, m.RedeliveryCounter), m.BrokerPath)
 	b = e.optional(int64To(b, m.Arrival), m.UserID)
-	b = append(b, flag(m.ReceivedByDFBridge), flag(m.Droppable), null) // no cluster
+	b = append(b, flag(m.ReceivedByDFBridge), flag(m.Droppable))
+	if m.Extra == nil {
+		b = append(b, null)
+	} else {
+		b = e.brokers(b, m.Extra.Cluster)
+	}
 	return append(int64To(int64To(b, m.BrokerInTime), outTime), flag(m.GroupFirst))
+}
+
+func (e *Encoder) brokers(b []byte, ids []message.BrokerID) []byte {
+	if ids == nil {
+		return append(b, null)
+	}
+	b = binary.BigEndian.AppendUint16(append(b, present), uint16(len(ids)))
+	for _, id := range ids {
+		b = e.named(b, openwire.TypeBrokerId, string(id))
+	}
+	return b
 }
 
 func (e *Encoder) sender(b []byte, m *message.Message) []byte {
