@@ -302,8 +302,9 @@ func (d *demandSub) keepUntilEmpty() bool {
 	s.durables.close(d)
 	d.storeMetadata()
 	p, _ := s.group.local.NetworkDurable(d.stored.key)
-	if p.Size == 0 || len(d.path) == 0 && !d.stored.relays && !s.table.IsOverlapped(d) &&
-		!s.durables.hasSibling(p) {
+	// The peer knows subscribers beyond it, which may be late targets of the messages.
+	mayGoFurther := len(d.path) > 0 || d.stored.relays || len(s.durables.offeredRoutes(d.Dest)) > 0
+	if p.Size == 0 || !(mayGoFurther || s.table.IsOverlapped(d) || s.durables.hasSibling(p)) {
 		return false
 	}
 	d.addPlaceholder(d.path)

@@ -16,8 +16,9 @@ import (
 // durable route can: for each topic and each distant broker with durable subscribers, one network
 // durable stores a path to that broker in its metadata. Three rules apply.
 //
-// A durable route is created only along a live route whose next broker advertises a durable route
-// of its own. So no broker searches for another path once the subscribers are gone.
+// A durable route is created only if the next broker advertises a durable route of its own, and
+// either a live route leads there or that advisory is new. So a broker learns of subscribers whose
+// broker is away, but none searches the older advisories for a path once the subscribers are gone.
 //
 // It moves to another live route only if that does not lengthen it. So durable routes always form a
 // tree, and brokers cannot keep each other's alive.
@@ -36,6 +37,19 @@ const bypassWait = time.Minute
 type advertisedRoutes struct {
 	by     map[message.Destination]map[network.DurableKey][]network.DurableRoute
 	topics map[network.DurableKey][]message.Destination
+	// further is set once the peer has advertised a route that does not lead through this broker.
+	further bool
+}
+
+// leadsNoFurther reports whether the peer has listed its durable routes, and all lead back here.
+func (x *sessionDurables) leadsNoFurther() bool {
+	return len(x.replayed) > 0 && !x.advertised.further
+}
+
+// newOffer is a durable route that a peer has just begun to advertise.
+type newOffer struct {
+	from   *sessionDurables
+	origin message.BrokerID
 }
 
 // onRoutes records the durable routes in the advisory of a peer's network durable, and
@@ -52,6 +66,11 @@ func (x *sessionDurables) onRoutes(c *message.ConsumerInfo,
 		routes = []network.DurableRoute{{Path: c.BrokerPath}}
 	}
 	k, h := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}, &x.advertised
+	var added []newOffer
+	if routed {
+		added = x.newOffers(k, routes)
+	}
+	h.further = h.further || len(added) > 0
 	x.forgetRoutes(k)
 	if h.by == nil {
 		h.by = map[message.Destination]map[network.DurableKey][]network.DurableRoute{}
@@ -64,8 +83,28 @@ func (x *sessionDurables) onRoutes(c *message.ConsumerInfo,
 		}
 		h.by[topic][k] = routes
 		x.group.updateRoutesSoon(topic)
+		if updates := &x.group.routeUpdates; len(added) > 0 {
+			updates.soon[topic] = append(updates.soon[topic], added...)
+		}
 	}
 	return routed
+}
+
+// newOffers returns the usable routes of a peer's network durable that its last advisory lacked.
+func (x *sessionDurables) newOffers(k network.DurableKey,
+	routes []network.DurableRoute) (added []newOffer) {
+	had := map[message.BrokerID]bool{}
+	if topics := x.advertised.topics[k]; len(topics) > 0 {
+		for _, w := range x.advertised.by[topics[0]][k] {
+			had[w.Origin()] = x.table.CheckRoute(w.Path) == ""
+		}
+	}
+	for _, w := range routes {
+		if !had[w.Origin()] && x.table.CheckRoute(w.Path) == "" {
+			added = append(added, newOffer{from: x, origin: w.Origin()})
+		}
+	}
+	return added
 }
 
 // forgetRoutes removes the routes advertised by one network durable of the peer.
@@ -104,7 +143,7 @@ func (x *sessionDurables) offeredRoutes(
 
 // routeUpdates holds the topics whose durable routes must be recomputed.
 type routeUpdates struct {
-	soon  map[message.Destination]bool
+	soon  map[message.Destination][]newOffer
 	later map[message.Destination]bool // unsettled topics, which time or an operator may change
 	timer loop.Timer
 }
@@ -112,10 +151,12 @@ type routeUpdates struct {
 // updateRoutesSoon schedules the recomputation of a topic's durable routes.
 func (g *Group) updateRoutesSoon(topic message.Destination) {
 	if g.routeUpdates.soon == nil {
-		g.routeUpdates.soon = map[message.Destination]bool{}
+		g.routeUpdates.soon = map[message.Destination][]newOffer{}
 		g.env.Soon(g.updateRoutes)
 	}
-	g.routeUpdates.soon[topic] = true
+	if _, scheduled := g.routeUpdates.soon[topic]; !scheduled {
+		g.routeUpdates.soon[topic] = nil
+	}
 }
 
 // routeChanged schedules a recomputation when d becomes or ceases to be a route.
@@ -134,11 +175,12 @@ func (g *Group) updateRoutes() {
 	updates.soon = nil
 	routed := func(_ *network.DurableKey, t *network.DurableMetadata) bool { return t.Routed }
 	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
-		if g.isNear(topic) {
+		if len(topics[topic]) == 0 && g.isNear(topic) {
 			continue
 		}
 		c := g.planFor(topic, g.durablesFor(topic, routed))
 		c.followRoutes()
+		c.acceptOffers(topics[topic])
 		c.apply()
 		if c.unsettled {
 			updates.later[topic] = true
@@ -230,6 +272,7 @@ func (g *Group) planFor(topic message.Destination, durables []network.NetworkDur
 		}
 		for _, w := range p.Ways {
 			if now, ok := x.offered[w.Origin()]; ok {
+				now.Moved = w.Moved
 				w = now
 			} else if x.session != nil && x.session.durables.knowsAllSubscribers(topic) {
 				c.replace(w, x)
@@ -304,9 +347,32 @@ func (c *routePlan) followRoutes() {
 			}
 		case old.routed:
 		case offered && (!known || len(w.Path) <= len(old.Path)):
+			w.Moved = known
 			c.far[d.Origin] = plannedRoute{DurableRoute: w, via: x, routed: true}
 		case known:
 			x.detour, c.unsettled = d.path, true
+		}
+	}
+}
+
+// acceptOffers creates the durable routes to brokers that have none and no live route either.
+func (c *routePlan) acceptOffers(offers []newOffer) {
+	if len(offers) == 0 {
+		return
+	}
+	hops := map[*sessionDurables]*nextHop{}
+	for _, x := range c.nextHops {
+		if x.session != nil && !x.session.stopping {
+			hops[&x.session.durables] = x
+		}
+	}
+	for _, o := range offers {
+		x := hops[o.from]
+		if _, known := c.far[o.origin]; known || x == nil {
+			continue
+		}
+		if w, offered := x.offered[o.origin]; offered {
+			c.keep(w, x)
 		}
 	}
 }

@@ -37,6 +37,9 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	if d.mayFilter() && !d.isSelected(m) {
 		return d.holdBack(x.Ref, m)
 	}
+	if x.Publication != (network.Publication{}) {
+		s.addPublication(m, x)
+	}
 	// Advisories are recognised by destination, because any client can set JMSType to "Advisory".
 	ask := !m.Destination.IsAdvisory() && (m.Persistent || s.opts.AlwaysSyncSend ||
 		!s.loginConfirmed || !d.accepted && !d.Dest.IsPattern())
@@ -56,6 +59,19 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	d.inFlight++
 	s.suspended.sent(m.Destination)
 	return d.inFlight < d.window && s.link.Room()
+}
+
+// addPublication adds a delivery's publication to the outgoing message, if the link carries one.
+func (s *Session) addPublication(m *message.Message, x network.Delivery) {
+	// Under a TTL, each broker passes a message to all its network durables anyway, as ActiveMQ does.
+	if !s.table.Routed || s.hello.HopwireLevel < network.AgeLevel {
+		return
+	}
+	// A hub's set of brokers is long, and of no use to a peer that passes nothing on.
+	if x.ToSpoke && s.durables.leadsNoFurther() {
+		x.Publication.Known = ""
+	}
+	x.Publication.Send(m)
 }
 
 // resumeAll resumes the subscriptions, for example when the link has capacity again.

@@ -135,6 +135,14 @@ func (p *Publisher) onRole(l *channels.Link, role string) (valid bool) {
 	return true
 }
 
+// IsSpoke reports whether a peer has said on each of its links that it has no other peer.
+func (p *Publisher) IsSpoke(peer message.BrokerID) bool {
+	s := p.hub.spokes[peer]
+	return s != nil && !slices.ContainsFunc(s.links, func(l spokeLink) bool {
+		return l.role != roleSpoke && l.role != roleGuarded
+	})
+}
+
 // becomeHub starts to filter once there are many peers. Virtual consumers are derived from single
 // consumers, and rule it out.
 func (p *Publisher) becomeHub() {

@@ -51,6 +51,7 @@ type Durable struct {
 	selector *selector.Selector
 	bindings []*Binding
 	others   []Consumer    // of a shared subscription, beside Consumer
+	began    instant       // see durable_start.go
 	lending  bool          // see SetLending
 	owner    *access.Owner // may be nil; see durable_owner.go
 }
@@ -177,6 +178,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 			Name: info.SubscriptionName, Selector: info.Selector, NoLocal: info.NoLocal}, sel,
 			r.journal.NewID())
 		r.journal.Touch(&s.Dest.State)
+		s.begin(info)
 	}
 	s.EndDiversion()
 	if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
@@ -279,6 +281,8 @@ func (r *Registry) restoreDurable(h *store.Header) *Durable {
 		// The order of a topic's PeerBindings decides which one stores a message, and must be that of
 		// the last run. The others wait for their owners, until Start.
 		s.updateScope()
+	} else {
+		r.durables.restored = true
 	}
 	return s
 }

@@ -36,6 +36,8 @@ type durables struct {
 	patternCount  int
 	links         uint64 // the latest Binding.number
 	logged        int64  // the latest sequence in any topic log
+	earlierRuns   uint64 // the highest sequence that an earlier run can have put in a topic log
+	restored      bool   // the store had a client's subscription when the broker started
 	owned         bool   // the broker has an authorizer, so subscriptions get owners
 }
 

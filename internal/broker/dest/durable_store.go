@@ -1,6 +1,8 @@
 package dest
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -11,6 +13,9 @@ import (
 type Deposit struct {
 	Message *message.Message
 	Waiter  journal.Waiter // may be nil
+
+	// published is when a peer's stored message was published at the latest. It is zero if unknown.
+	published instant
 
 	staged *Staged // set in a commit
 	seq    uint64  // 0 before the first Add
@@ -26,6 +31,14 @@ func (k *Deposit) With(m *message.Message) Deposit {
 func (d *Destination) storeForDurables(m *message.Message, k Deposit) {
 	groups := d.FeedGroups(m)
 	k.Message = d.dateRetained(m)
+	if len(d.Bindings) == 0 {
+		return
+	}
+	k.published = d.r.publishedAt(k)
+	// The peers are first, because the record that all subscriptions share has a field for them.
+	if slices.ContainsFunc(d.PeerBindings, func(h *Binding) bool { return h.Sub.Metadata.Claimed() }) {
+		k = d.r.hooks.Router.StoreForPeers(d, k)
+	}
 	for _, h := range groups {
 		k.Add(h)
 	}
@@ -34,16 +47,10 @@ func (d *Destination) storeForDurables(m *message.Message, k Deposit) {
 			k.offer(h)
 		}
 	}
-	forPeers := false
 	for _, h := range d.PeerBindings {
-		if h.Sub.Metadata.Peer != "" {
-			forPeers = true
-		} else {
+		if !h.Sub.Metadata.Claimed() {
 			k.offer(h)
 		}
-	}
-	if forPeers {
-		d.r.hooks.Router.StoreForPeers(d, k)
 	}
 }
 
@@ -52,6 +59,8 @@ func (k *Deposit) offer(h *Binding) {
 	case h.Sub.Frozen:
 	case why != "":
 		h.Sub.Dest.Reasons[why]++
+	case h.Sub.beganAfter(k.published):
+		h.Sub.Dest.Reasons[message.BeforeSubscription]++
 	case h.Sub.Successor.WasHanded(k.Message):
 		h.Sub.Dest.Reasons[message.DuplicateMessage]++
 	case h.Topic.Repeats == nil || h.Sub.Consumer == nil ||

@@ -64,8 +64,9 @@ type FlowControl interface {
 
 // Router is implemented by package peering.
 type Router interface {
-	// StoreForPeers gives a topic message to the topic's network durable subscriptions.
-	StoreForPeers(topic *Destination, k Deposit)
+	// StoreForPeers gives a topic message to the topic's network durable subscriptions. It returns
+	// the deposit that the other subscriptions must use.
+	StoreForPeers(topic *Destination, k Deposit) Deposit
 	// PublishToPeers offers a topic message to the bridges whose peers do not get it from a network
 	// durable subscription.
 	PublishToPeers(topic *Destination, m *message.Message)

@@ -140,6 +140,7 @@ func (r *Registry) Restore(headers []store.Header,
 			r.journal.Restore(&r.register(h.Destination, h.ID).State, h, expired)
 		}
 	}
+	r.durables.earlierRuns = uint64(r.rt.Sequence())
 	return headers
 }
 

@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
@@ -18,6 +19,8 @@ type Send struct {
 	Message *message.Message
 	// Name is the destination as sent, before composites and virtual destinations are resolved.
 	Name message.Destination
+	// Age is how long ago at least a peer's stored topic message was published, or 0.
+	Age time.Duration
 
 	in       *Ingress
 	sender   *Sender // nil if Conn is nil
@@ -208,6 +211,8 @@ func (in *Ingress) Stamp(m *message.Message, fromPeer bool) {
 	m.Transaction = message.TransactionID{}
 	if network.StoredTargets(m) != nil { // only this broker may store targets with a message
 		network.SetTargets(m, nil)
+	} else if network.HasPublication(m) {
+		network.SetTargets(m, network.Targets(m)) // which leaves the publication out
 	}
 	if fromPeer {
 		in.expectReply(m.ReplyTo)
@@ -297,6 +302,9 @@ func (s *Send) Await(e *queue.Entry) {
 	s.unsafe++
 	e.Arrival, e.DeliverWhenDurable = s, s.Peer != nil && s.Name.IsTopic()
 }
+
+// MessageAge implements dest.Aged.
+func (s *Send) MessageAge() time.Duration { return s.Age }
 
 // Safe implements journal.Waiter.
 func (s *Send) Safe(e *queue.Entry) {

@@ -174,7 +174,8 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	topic.CountDispatched()
 	n.sub.Filter.Took(topic.Name, network.Replay{}, p.rt.Mono())
 	n.forward(network.Delivery{Topic: true, Message: m, Redelivery: e.RedeliveryCount(),
-		Ref: message.EntryRef{Destination: topic.Name, Seq: e.Seq}})
+		Ref:         message.EntryRef{Destination: topic.Name, Seq: e.Seq},
+		Publication: p.publicationToSend(e), ToSpoke: p.advisories.IsSpoke(n.sub.Peer)})
 	topic.NotifyDispatched(m, n.sub.Info.ID)
 }
 

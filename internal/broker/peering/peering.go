@@ -157,7 +157,7 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 		d.CountReason(message.Followed, 1)
 		s.Answer(nil)
 	case m.Extra != nil && p.receiveShortcut(d, s):
-	case d.Name.IsTopic() && d.Name == s.Name && len(network.Targets(m)) > 0 && p.relay(d, s):
+	case d.Name.IsTopic() && d.Name == s.Name && p.relay(d, s):
 		if d.Stores(m) {
 			p.journal.WhenDurableOf([]store.DestID{d.ID}, func() { s.Answer(nil) })
 		} else {

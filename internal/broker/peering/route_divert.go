@@ -103,7 +103,7 @@ func (v *diversion) Take(e *queue.Entry) bool {
 	m.BrokerSequence = 0 // the topic log assigns a new sequence
 	network.SetTargets(m, nil)
 	waiter, _ := e.Arrival.(journal.Waiter)
-	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter})
+	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter}, v.p.pastOf(e))
 	d.Reasons[message.OtherRoute]++
 	d.Consume(e)
 	return v.moved(m)

@@ -22,6 +22,9 @@ type plan struct {
 	byPeer   map[message.BrokerID]int // index in legs
 	goals    []goal
 	byBroker map[message.BrokerID]int // index in goals
+
+	known  knownBrokers               // see route_late.go
+	barred []*network.DurableMetadata // the routed subscriptions that may not have the message
 }
 
 // leg is the copy for one peer.
@@ -29,6 +32,7 @@ type leg struct {
 	binding   *dest.Binding      // the one subscription that stores it
 	forPeer   bool               // the peer itself is a target
 	beyond    []message.BrokerID // the other targets
+	toHub     bool               // the peer has a summary route, and has not had the message
 	augmented bool               // addNonDurable has handled it
 }
 
@@ -50,17 +54,25 @@ type addressed struct {
 	// subscriptions that follow a TTL.
 	published bool
 	groups    []string // the shared subscriptions that have had it; set by planFor
+	// past is the message's publication, in the form for a network durable.
+	past network.Publication
+	// findsLate says that the brokers which past does not know are targets too.
+	findsLate bool
 }
 
 func published(m *message.Message) addressed {
 	return addressed{m: m, to: network.Targets(m), all: len(m.BrokerPath) == 0, published: true}
 }
 
-// includes reports whether a broker is a target. No summary stands for one that has its own virtual
-// destinations for the topic.
-func (a *addressed) includes(id message.BrokerID, ownVirtual bool) bool {
-	return a.all || (a.summary && !ownVirtual || slices.Contains(a.to, id)) &&
-		!message.Visited(a.m.BrokerPath, id)
+// includes reports whether a message is addressed to a broker.
+func (pl *plan) includes(a *addressed, id message.BrokerID, ownVirtual bool) bool {
+	if a.all {
+		return true
+	}
+	// No summary stands for a broker with its own virtual destinations for the topic, or for one that
+	// has another copy.
+	summarized := a.summary && !ownVirtual && !pl.known.contains(id)
+	return (summarized || slices.Contains(a.to, id)) && !message.Visited(a.m.BrokerPath, id)
 }
 
 func newPlan() plan {
@@ -80,7 +92,8 @@ func (l *leg) targets() []message.BrokerID {
 func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl := &p.plan
 	a.summary = network.HasBeyond(a.to)
-	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
+	pl.legs, pl.goals, pl.barred = pl.legs[:0], pl.goals[:0], pl.barred[:0]
+	pl.known.reset(a.past.Known)
 	clear(pl.byPeer)
 	clear(pl.byBroker)
 	if len(topic.Shared) > 0 {
@@ -148,23 +161,32 @@ func (pl *plan) addGoal(g goal) {
 func (pl *plan) addRouted(h *dest.Binding, a *addressed) {
 	s, t := h.Sub, &h.Sub.Metadata
 	if s.Excludes(a.m) != "" || s.Denies(a.m) != "" {
+		pl.barred = append(pl.barred, t)
 		return
 	}
+	leadsBack := message.Visited(a.m.BrokerPath, t.Peer)
+	peerIsTarget := pl.includes(a, t.Peer, t.Ruled) || pl.isLate(a, t.Peer)
 	i := pl.legFor(h)
 	switch l := &pl.legs[i]; {
 	case slices.Contains(a.to, network.AllBrokers):
-		if !message.Visited(a.m.BrokerPath, t.Peer) {
+		if !leadsBack {
 			l.forPeer, l.beyond = true, everybody
 		}
 		return
-	case !t.Direct() || !a.includes(t.Peer, t.Ruled) || network.ServesOnly(t, a.groups):
+	case !t.Direct() || !peerIsTarget || network.ServesOnly(t, a.groups):
 	case t.Bypassed:
 		pl.addGoal(goal{broker: t.Peer, topic: s.Dest.Name, leg: i})
 	default:
 		l.forPeer = true
 	}
 	for _, w := range t.Ways {
-		if a.includes(w.Origin(), w.Ruled) {
+		// A message goes back for a late target only if this broker knew that one by another way
+		// first. In a tree, every branch would send a copy back.
+		mayBeLate := !leadsBack || (w.Moved && !network.IsBeyond(w.Origin()))
+		if network.IsBeyond(w.Origin()) && !leadsBack {
+			pl.legs[i].toHub = true
+		}
+		if pl.includes(a, w.Origin(), w.Ruled) || (mayBeLate && pl.isLate(a, w.Origin())) {
 			pl.addGoal(goal{broker: w.Origin(), topic: s.Dest.Name, leg: i})
 		}
 	}
@@ -222,8 +244,13 @@ func (pl *plan) addNonDurable(topic *dest.Destination, m *message.Message, now t
 }
 
 // store adds the copies to their subscriptions. A copy with targets beyond the peer needs its own
-// record; the others share that of k.
-func (pl *plan) store(k dest.Deposit) {
+// record; the others share that of the deposit that store returns. past may be zero.
+func (pl *plan) store(k dest.Deposit, past network.Publication) dest.Deposit {
+	hasPast := past != network.Publication{}
+	if hasPast {
+		k.Message = k.Message.Clone()
+		past.Store(k.Message)
+	}
 	for i := range pl.legs {
 		if l := &pl.legs[i]; l.forPeer && len(l.beyond) == 0 {
 			k.Add(l.binding)
@@ -233,15 +260,20 @@ func (pl *plan) store(k dest.Deposit) {
 		if l := &pl.legs[i]; len(l.beyond) > 0 {
 			own := k.With(k.Message.Clone())
 			network.SetStoredTargets(own.Message, l.targets())
+			if hasPast {
+				past.Store(own.Message)
+			}
 			own.Add(l.binding)
 		}
 	}
+	return k
 }
 
 // StoreForPeers implements dest.Router.
-func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) {
+func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Deposit {
 	m := k.Message
-	pl := h.p.planFor(topic, published(m))
+	a := published(m)
+	pl := h.p.planFor(topic, a)
 	pl.addNonDurable(topic, m, h.p.rt.Mono())
 	for _, h := range topic.PeerBindings {
 		s := h.Sub
@@ -256,7 +288,11 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) {
 			s.Dest.Reasons[cmp.Or(s.Refuses(m), why)]++
 		}
 	}
-	pl.store(k)
+	// A peer's message has been relayed before, and its copies for routes were stored then.
+	if a.all {
+		a.past.Time = h.p.publishedAgo(0)
+	}
+	return pl.store(k, pl.publication(&a))
 }
 
 // StoresFor implements ingress.Peering.

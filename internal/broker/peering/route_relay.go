@@ -21,10 +21,26 @@ var (
 // apply, and it has its own duplicate-detection record, because two copies for different brokers
 // may both pass this one.
 func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool) {
-	a := addressed{m: s.Message.Clone(), to: network.Targets(s.Message)}
+	if s.Message.Extra == nil {
+		return false
+	}
+	past, hasPast := network.SentPublication(s.Message)
+	s.Age = past.Time
+	a := addressed{to: network.Targets(s.Message), findsLate: past.Known != ""}
+	mayFindLate := a.findsLate && len(topic.PeerBindings) > 0
+	if len(a.to) == 0 && !mayFindLate {
+		return false
+	}
+	a.m = s.Message.Clone()
+	if hasPast {
+		a.past = network.Publication{Time: p.publishedAgo(s.Age), Known: past.Known}
+	}
 	// This broker is among those beyond another hub.
 	passing = slices.Contains(a.to, network.TransitOnly) &&
 		(!network.HasBeyond(a.to) || slices.Contains(a.to, p.beyond))
+	if passing && p.isLateHere(topic, &a) {
+		passing = false
+	}
 	network.SetTargets(s.Message, relayed)
 	p.ingress.Stamp(a.m, true)
 	if a.m.Expired(p.rt.Wall()) {
@@ -42,16 +58,14 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	}
 	pl := p.planFor(topic, a)
 	pl.addNonDurable(topic, a.m, p.rt.Mono())
-	if passing {
-		pl.addUnrouted(topic, a)
-	}
+	pl.addUnrouted(topic, a, passing)
 	if len(groups) > 0 || slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
 		if s.RecordRelay(topic, a.m, a.to) {
 			k := dest.Deposit{Message: dest.WithoutRetainFlag(a.m)}
 			for _, h := range groups {
 				k.Add(h)
 			}
-			pl.store(k)
+			pl.store(k, pl.publication(&a))
 		} else if passing {
 			s.CountDuplicate(topic)
 		}
@@ -64,11 +78,14 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 // published here.
 func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m), relayed) }
 
-// addUnrouted gives the targets that have no route to the subscriptions that follow a TTL, because
-// a connector may have been given a TTL while the message waited. If there are none, the targets'
-// subscribers are gone.
-func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
-	handled := map[message.BrokerID]bool{network.TransitOnly: true}
+// addUnrouted finds a way for the targets that have no route. If there is none, their subscribers
+// are gone.
+func (pl *plan) addUnrouted(topic *dest.Destination, a addressed, passing bool) {
+	toHub := slices.IndexFunc(pl.legs, func(l leg) bool { return l.toHub })
+	if !passing && toHub < 0 {
+		return // publishing gives the message to the subscriptions that follow a TTL
+	}
+	handled := map[message.BrokerID]bool{network.TransitOnly: true, network.AllBrokers: true}
 	for _, b := range topic.Bridges {
 		handled[dest.RouteOrigin(b.Subscription())] = true
 	}
@@ -81,6 +98,15 @@ func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
 	if len(unrouted) == 0 {
 		return
 	}
+	if toHub >= 0 {
+		// This broker took itself for a spoke, perhaps just after its start, and has got a summary in
+		// place of the routes that the sender knew.
+		l := &pl.legs[toHub]
+		l.forPeer = l.forPeer || slices.Contains(unrouted, l.binding.Sub.Metadata.Peer)
+		l.addTargets(unrouted)
+		return
+	}
+	// A connector may have been given a TTL while the message waited.
 	taken := false
 	for _, h := range topic.PeerBindings {
 		t := &h.Sub.Metadata

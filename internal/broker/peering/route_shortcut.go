@@ -62,7 +62,7 @@ func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHop
 	for i := range pl.legs {
 		pl.legs[i].makeShortcut(fewest)
 	}
-	pl.store(dest.Deposit{Message: m})
+	pl.store(dest.Deposit{Message: m}, network.Publication{})
 }
 
 // makeShortcut turns a leg into a shortcut if the earlier copy, after earlierHops hops, was

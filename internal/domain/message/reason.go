@@ -24,6 +24,7 @@ const (
 	LocalConsumerPresent Reason = "LOCAL_CONSUMER_PRESENT"
 	SelectorNoMatch      Reason = "SELECTOR_NO_MATCH"
 	NoLocal              Reason = "NO_LOCAL"
+	BeforeSubscription   Reason = "BEFORE_SUBSCRIPTION"
 	NotTarget            Reason = "NOT_TARGET"
 	RateLimit            Reason = "RATE_LIMIT"
 	Paused               Reason = "PAUSED"

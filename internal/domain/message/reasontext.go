@@ -58,6 +58,9 @@ var consumerReasons = []ReasonText{
 			" [virtual destination](../messaging/virtual-destinations.md), the message was not passed on."},
 	{NoLocal, "the consumer excludes its own connection's messages (noLocal)",
 		"connect a consumer on another connection", ""},
+	{BeforeSubscription, "published before the subscription began", "",
+		"A peer has kept the message for another durable subscriber. It is counted at a newer" +
+			" subscription, which would not have had it on one broker either."},
 	{NotTarget, "addressed to another consumer",
 		"connect the consumer that the message is addressed to",
 		"On a bridge it counts messages that the peer sent over a link that is not duplex, which" +

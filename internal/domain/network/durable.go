@@ -141,6 +141,8 @@ type DurableRoute struct {
 	Path []message.BrokerID `json:"path"`
 	// Ruled is RemoteDemand.OwnVirtual for that broker.
 	Ruled bool `json:"ruled,omitempty"`
+	// Moved means that the route has led through another peer before. It is not advertised.
+	Moved bool `json:"moved,omitempty"`
 }
 
 // Origin returns the subscribers' broker.
@@ -148,7 +150,7 @@ func (r DurableRoute) Origin() message.BrokerID { return r.Path[0] }
 
 // Equal reports whether two routes are the same.
 func (r DurableRoute) Equal(o DurableRoute) bool {
-	return r.Ruled == o.Ruled && slices.Equal(r.Path, o.Path)
+	return r.Ruled == o.Ruled && r.Moved == o.Moved && slices.Equal(r.Path, o.Path)
 }
 
 // AllWays returns the durable routes of a routed network durable, both to its peer and beyond.
@@ -158,10 +160,10 @@ func (m *DurableMetadata) AllWays() (all []DurableRoute) {
 		return nil
 	}
 	if m.Direct() {
-		all = append(all, DurableRoute{[]message.BrokerID{m.Peer}, m.Ruled})
+		all = append(all, DurableRoute{Path: []message.BrokerID{m.Peer}, Ruled: m.Ruled})
 	}
 	for _, r := range m.Ways {
-		all = append(all, DurableRoute{message.AppendPath(r.Path, m.Peer), r.Ruled})
+		all = append(all, DurableRoute{Path: message.AppendPath(r.Path, m.Peer), Ruled: r.Ruled})
 	}
 	return all
 }

@@ -89,6 +89,11 @@ type Delivery struct {
 	Message    *message.Message // shared: Clone before changing
 	Redelivery int32
 	Topic      bool
+	// Publication is that of a message in a network durable, in the form for a link. It is zero if the
+	// message has none.
+	Publication Publication
+	// ToSpoke is set with Publication if the peer has said that it has no other peer.
+	ToSpoke bool
 }
 
 // Filter decides whether a message may cross now. Gate and Decide only read the message and the

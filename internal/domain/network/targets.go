@@ -151,12 +151,19 @@ const (
 	fedBytes  = 64 << 10
 )
 
-// cluster splits the message's cluster field into targets and fed queues.
+// cluster splits the message's cluster field into targets and fed queues, and leaves out its
+// Publication.
 func cluster(m *message.Message) (targets, fed []message.BrokerID) {
 	if m.Extra == nil {
 		return nil, nil
 	}
 	all := m.Extra.Cluster
+	if HasPublication(m) {
+		all = all[:len(all)-1]
+	}
+	if len(all) == 0 {
+		return nil, nil
+	}
 	switch i := slices.IndexFunc(all, func(id message.BrokerID) bool {
 		return strings.HasPrefix(string(id), fedPrefix)
 	}); i {

@@ -1,0 +1,86 @@
+package dest
+
+import (
+	"time"
+
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+)
+
+// A peer's stored message can arrive long after it was published. A subscription that has begun
+// meanwhile does not get it, just as on one broker. Any doubt is resolved by delivering.
+//
+// The message brings its age, which only monotonic clocks have measured, so a wrong wall clock does
+// not make it older. The start of a subscription is in memory only: after a restart, no clock says
+// reliably how long ago that was.
+
+// instant is a time on both clocks. The zero value is an unknown time.
+type instant struct {
+	mono time.Duration
+	wall int64
+}
+
+// Aged is an optional interface of the journal.Waiter of a topic message.
+type Aged interface {
+	// MessageAge returns how long ago at least the message was published on another broker, or 0.
+	MessageAge() time.Duration
+}
+
+// publishedAt returns the latest time at which a deposit's message can have been published.
+func (r *Registry) publishedAt(k Deposit) instant {
+	aged, ok := k.Waiter.(Aged)
+	if !ok || aged.MessageAge() <= 0 {
+		return instant{}
+	}
+	age := aged.MessageAge()
+	mono := r.rt.Look() - age // Mono may be stale, which would make the message older
+	if mono < r.rt.Started && !r.durables.restored {
+		// This broker may have lost its subscriptions, or replace one that had them. Their clients have
+		// subscribed again, and the peer has kept the message for them.
+		return instant{}
+	}
+	// The monotonic clock stops while the machine is suspended, so a wall clock has to agree. Of this
+	// broker's and the peer's, the one that makes the message younger counts.
+	wall := max(r.rt.Wall(), k.Message.BrokerOutTime) - age.Milliseconds()
+	return instant{mono: mono, wall: wall}
+}
+
+// IsOfEarlierRun reports whether a durable subscription's entry was stored before the broker
+// started.
+func (r *Registry) IsOfEarlierRun(e *queue.Entry) bool {
+	return message.Position(e.Seq) <= r.durables.earlierRuns
+}
+
+// begin records the start of a new subscription, unless that asks for earlier messages.
+func (s *Durable) begin(info *message.ConsumerInfo) {
+	r := s.Dest.r
+	retroactive := (info.Retroactive && !info.RetainedOnly) || s.Dest.Policy.AlwaysRetroactive
+	mayContinueAnother := r.cfg.FollowDurable != 0
+	if !retroactive && !mayContinueAnother && !s.Key.IsProxy() {
+		s.began = instant{mono: r.rt.Mono(), wall: r.rt.Wall()}
+	}
+}
+
+// beganAfter reports whether the subscription has certainly begun after a time.
+func (s *Durable) beganAfter(t instant) bool {
+	known := t != instant{} && s.began != instant{}
+	return known && t.mono < s.began.mono && t.wall < s.began.wall
+}
+
+// Age returns how long ago at most the subscription began. It is negative if that is unknown.
+func (s *Durable) Age() time.Duration {
+	if s.began == (instant{}) {
+		return -1
+	}
+	rt := s.Dest.r.rt
+	return max(rt.Look()-s.began.mono, time.Duration(rt.Wall()-s.began.wall)*time.Millisecond)
+}
+
+// Backdate makes the subscription continue one that began age ago, perhaps on another broker. With
+// a negative age, it takes messages of any age.
+func (s *Durable) Backdate(age time.Duration) {
+	s.began = instant{}
+	if rt := s.Dest.r.rt; age >= 0 {
+		s.began = instant{mono: rt.Mono() - age, wall: rt.Wall() - age.Milliseconds()}
+	}
+}
