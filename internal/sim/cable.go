@@ -19,6 +19,7 @@ type cable struct {
 	a, b    string
 	sockets []*socket
 	cut     bool
+	healed  time.Duration // when it was last healed
 	delay   time.Duration // added to the world's latency
 	clogged [2]bool       // in the direction from a, and from b
 	held    [2][]*packet
@@ -26,9 +27,10 @@ type cable struct {
 
 // socket is one connection over a cable.
 type socket struct {
-	cable *cable
-	stall time.Duration // nothing arrives before this time
-	ends  [2]*end       // the dialling side, then the accepting side
+	cable  *cable
+	opened time.Duration
+	stall  time.Duration // nothing arrives before this time
+	ends   [2]*end       // the dialling side, then the accepting side
 }
 
 // end is one side of a socket.
@@ -111,7 +113,7 @@ func (w *World) cable(a, b string) *cable {
 
 // connect creates a socket. The caller must set the callbacks of both ends.
 func (c *cable) connect(caller, called string) *socket {
-	s := &socket{cable: c}
+	s := &socket{cable: c, opened: c.w.now}
 	s.ends[0] = &end{socket: s, side: 0, name: caller}
 	s.ends[1] = &end{socket: s, side: 1, name: called}
 	c.sockets = append(c.sockets, s)
@@ -334,6 +336,7 @@ func (w *World) Heal(a, b string) {
 	c := w.cable(a, b)
 	w.trace("heal %s-%s", a, b)
 	c.cut, c.clogged = false, [2]bool{}
+	c.healed = w.now
 	for dir := range c.held {
 		held := c.held[dir]
 		c.held[dir] = nil

@@ -138,6 +138,7 @@ func (c *Client) send(cmd message.Command) int32 {
 	if isMessage(cmd) {
 		cmd = duplicate(cmd) // the original may be resent
 	}
+	c.watchSubscription(c.commands, cmd)
 	c.end.sendOwned(cmd)
 	return c.commands
 }

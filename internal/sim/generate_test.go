@@ -2,8 +2,10 @@ package sim_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,9 +68,18 @@ func TestGuaranteesHoldWhereHubsSummarizeRoutes(t *testing.T) {
 	search(t, s)
 }
 
+func TestGuaranteesHoldThroughLongOutages(t *testing.T) {
+	s := generate.Search{Outages: true}
+	s.First, s.Seeds = share(t, 20)
+	search(t, s)
+}
+
 func search(t *testing.T, s generate.Search) {
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
+	for _, name := range slices.Sorted(maps.Keys(r.Allowed)) {
+		t.Logf("allowed %d times: %s", r.Allowed[name], name)
+	}
 	for _, f := range r.Findings {
 		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, len(f.Seeds), f.Seed,
 			f.Script, f.Printed)

@@ -8,11 +8,13 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // History records everything that happened to one message in one destination.
 type History struct {
 	ID          message.MessageID
+	Message     *message.Message // as it was sent
 	Dest        message.Destination
 	Persistent  bool
 	Priority    uint8
@@ -27,7 +29,8 @@ type History struct {
 	Resent      bool // its producer sent it again
 	Released    bool // released from being in doubt without the peer's answer
 	Expires     bool
-	Visited     []*Node // the brokers that it, or a copy, reached
+	InTransit   time.Duration // the time that its copies spent between two brokers, in all
+	Visited     []*Node       // the brokers that it, or a copy, reached
 	// Origin is the history of the message as it was sent. That is this one, unless a broker copied
 	// the message to another destination. A copy has only ID, Dest, Deliveries and Finals.
 	Origin *History
@@ -69,6 +72,10 @@ type Ledger struct {
 	underway  map[*message.MessageDispatch]time.Duration // when each dispatch left its broker
 	Order     []*History
 	reached   int
+
+	subscriptions []*Subscription
+	nonDurable    policy.List // the topics that other consumers have subscribed to
+
 	onCross   []func(Crossing)
 	onDeliver []func(*Delivery)
 	onFinal   []func(*Delivery)
@@ -98,6 +105,8 @@ func (l *Ledger) crossed(from, to *Node, m *message.Message) {
 		history.Visited = append(history.Visited, to)
 		history.Expires = history.Expires || to.expires()
 	}
+	history.InTransit += time.Duration(l.w.Wall()+from.skew.Milliseconds()-m.BrokerOutTime) *
+		time.Millisecond
 	for _, f := range l.onCross {
 		f(Crossing{from, to, m, history})
 	}
@@ -113,9 +122,9 @@ func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver
 func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
-	h := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
-		Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n},
-		Delay: delayOf(m)}
+	h := &History{ID: m.ID, Message: m, Dest: m.Destination, Persistent: m.Persistent, At: n,
+		Sent: l.w.now, Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(),
+		Visited: []*Node{n}, Delay: delayOf(m)}
 	h.Origin, l.sends[m.ID] = h, h
 	l.histories[historyKey{m.ID, m.Destination}] = h
 	l.Order = append(l.Order, h)

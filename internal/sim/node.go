@@ -56,7 +56,10 @@ type Node struct {
 	process    *process // nil while it is down
 	starts     int
 	iterations int           // summed over all processes
+	started    time.Duration // when the last process started
 	ended      time.Duration // when the last process ended
+	disturbed  time.Duration // when a fault of its disk last began or ended
+	limited    bool          // its disk has a capacity
 	stopping   bool
 	locked     bool                   // it refuses the login of bridges
 	options    broker.Options         // the options that are the same at every start
@@ -133,6 +136,7 @@ func (n *Node) Skew(d time.Duration) {
 // Slow adds d to each operation of the broker's disks.
 func (n *Node) Slow(d time.Duration) {
 	n.w.trace("%s: disk slower by %v", n.cfg.Name, d)
+	n.disturbed = n.w.now + n.disk.slow // the write that is under way stays slow
 	for _, x := range n.disks() {
 		x.slow = d
 	}
@@ -160,6 +164,7 @@ func (n *Node) FailReads(percent int) {
 // Capacity limits the size of the store's disk; 0 means no limit.
 func (n *Node) Capacity(capacityBytes, reserveBytes int64) {
 	n.w.trace("%s: disk limited to %d bytes", n.cfg.Name, capacityBytes)
+	n.limited = capacityBytes > 0
 	n.disk.store.SetCapacity(capacityBytes, reserveBytes)
 	for _, m := range n.machines() {
 		m.SetCapacity(capacityBytes, reserveBytes)
@@ -212,6 +217,7 @@ func (n *Node) Start() {
 // startCore starts a process. master is nil unless the store is replicated.
 func (n *Node) startCore(master *group.Master) {
 	n.starts++
+	n.started = n.w.now
 	n.stopping = false
 	p := &process{node: n, number: n.starts, env: newEnv(n)}
 	n.process, p.env.master = p, master
@@ -435,8 +441,22 @@ func (n *Node) EndedSince(t time.Duration) bool {
 	return n.starts > 1 && n.ended >= t || n.process == nil || n.stopping
 }
 
+// StartedSince reports whether the broker has started at or after t.
+func (n *Node) StartedSince(t time.Duration) bool { return n.started >= t }
+
 // IsActiveMQ reports whether the broker imitates ActiveMQ.
 func (n *Node) IsActiveMQ() bool { return n.cfg.ActiveMQ }
+
+// IsPlain reports whether the broker is a current Hopwire with a store, in which no setting keeps a
+// message from a durable subscription or gives it an older one.
+func (n *Node) IsPlain() bool {
+	o := &n.options
+	return !n.cfg.ActiveMQ && !n.cfg.Older && o.Persistent && o.Authorizer == nil &&
+		o.FollowDurable == 0
+}
+
+// HasWrongClock reports whether the broker's clock has ever been set.
+func (n *Node) HasWrongClock() bool { return n.jumps > 0 }
 
 // Stores reports whether the broker is persistent.
 func (n *Node) Stores() bool { return n.options.Persistent }
@@ -456,6 +476,7 @@ func (n *Node) Policy(d message.Destination) *policy.Entry {
 // of 8,000 bytes.
 func (n *Node) LimitFreeSpace(freeBytes int64) {
 	n.w.trace("%s: %d bytes are left on its disks", n.cfg.Name, freeBytes)
+	n.limited = true
 	for _, x := range n.disks() {
 		x.store.SetCapacity(x.store.Space().UsedBytes+freeBytes, 8000)
 	}

@@ -262,6 +262,7 @@ func (w *World) EndFaults() {
 			n.group.EndFaults()
 		}
 		n.locked = false
+		n.limited = false
 		n.Start()
 	}
 }

@@ -31,6 +31,7 @@ const (
 	Circling  Kind = "circling"     // a message returned to a broker too often
 	Disorder  Kind = "out of order" // a message overtook an earlier one of its producer
 	Early     Kind = "early"        // a scheduled message arrived before its time
+	Older     Kind = "too old"      // a subscription got a message from before it began
 	Misbehave Kind = "misbehaving"  // a broker broke the protocol, a store rule or an assertion
 )
 
@@ -85,17 +86,19 @@ type Monitor struct {
 	w         *sim.World
 	checkers  []checker
 	found     []Violation
+	allowed   Allowances
 	settling  bool
 	consumers map[place]*sim.Client
 }
 
 // Watch starts checking a world's guarantees.
 func Watch(w *sim.World, extras Extras) *Monitor {
-	m := &Monitor{w: w, consumers: map[place]*sim.Client{}}
+	m := &Monitor{w: w, consumers: map[place]*sim.Client{}, allowed: Allowances{}}
 	x := baseChecker{m}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, delayChecker{x},
-		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept)}
+		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
+		newDurableChecker(x)}
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})

@@ -13,11 +13,22 @@ import (
 // mustArrive reports whether a message is guaranteed to arrive: it is persistent and confirmed, it
 // visited no non-persistent broker that has since ended, and ActiveMQ did not forfeit it. A queue
 // message that expires may arrive in a dead letter queue instead.
-func mustArrive(h *sim.History) bool {
-	return h.Confirmed && h.Persistent && !h.Forfeit &&
-		!slices.ContainsFunc(h.Visited, func(n *sim.Node) bool {
-			return n.EndedSince(h.Sent) && !n.Stores() || h.Expires && !keepsExpired(n, h.Dest)
-		})
+func mustArrive(h *sim.History) bool { return h.Confirmed && h.Persistent && mayBeLost(h) == "" }
+
+// mayBeLost returns why a confirmed persistent message may be lost, or "".
+func mayBeLost(h *sim.History) Allowance {
+	if h.Forfeit {
+		return LostByActiveMQ
+	}
+	for _, n := range h.Visited {
+		switch {
+		case n.EndedSince(h.Sent) && !n.Stores():
+			return NoPersistence
+		case h.Expires && !keepsExpired(n, h.Dest):
+			return ExpiredWithoutDLQ
+		}
+	}
+	return ""
 }
 
 // keepsExpired reports whether a broker moves a destination's expired messages to a dead letter
@@ -43,20 +54,29 @@ func handled(h *sim.History) iter.Seq[*sim.Delivery] {
 }
 
 // missing reports whether a queue message must arrive and nobody has consumed it.
-func missing(h *sim.History) bool {
+func missing(h *sim.History) bool { return unconsumed(h) && mustArrive(h) }
+
+// unconsumed reports whether nobody has consumed a confirmed persistent queue message.
+func unconsumed(h *sim.History) bool {
 	for range handled(h) {
 		return false
 	}
-	return h.Dest.Kind == message.Queue && mustArrive(h)
+	return h.Dest.Kind == message.Queue && h.Confirmed && h.Persistent
 }
 
 // lossChecker verifies that every message sent to a queue was consumed.
 type lossChecker struct{ baseChecker }
 
 func (c lossChecker) end() {
-	sent := c.w.Ledger().Order
-	if i := slices.IndexFunc(sent, missing); i >= 0 {
-		c.violate(Lost, "%s", sent[i])
+	for _, h := range c.w.Ledger().Order {
+		if !unconsumed(h) {
+			continue
+		}
+		if why := mayBeLost(h); why != "" {
+			c.allowed[why]++
+		} else {
+			c.violate(Lost, "%s", h)
+		}
 	}
 }
 
@@ -129,10 +149,15 @@ func (c subscriptionChecker) detoured(h *sim.History, path []message.BrokerID) b
 func (c subscriptionChecker) end() {
 	for _, h := range c.w.Ledger().Order[c.from:] {
 		for _, d := range c.proofs[place{h.At, h.Dest}] {
-			if s := sinkOf(d); mustArrive(h) && !h.Expires && !reached(h, s) && !c.detoured(h, d.Path) {
+			s := sinkOf(d)
+			if !mustArrive(h) || h.Expires || reached(h, s) {
+				continue
+			}
+			if !c.detoured(h, d.Path) {
 				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), h)
 				return
 			}
+			c.allowed[LostByActiveMQ]++
 		}
 	}
 }

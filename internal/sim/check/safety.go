@@ -54,16 +54,29 @@ type duplicateChecker struct{ baseChecker }
 
 func (c duplicateChecker) delivered(d *sim.Delivery) {
 	if !d.Stale {
-		c.consumed(d)
+		c.check(d)
 	}
 }
 
 func (c duplicateChecker) consumed(d *sim.Delivery) {
-	if slices.ContainsFunc(d.History.Deliveries, func(o *sim.Delivery) bool {
-		return o.Final && sameSink(o, d) && (exactlyOnce(d) || sameBrokerAndPath(o, d))
-	}) {
-		c.violate(Twice, "%s", d.History)
+	if why := c.check(d); why != "" {
+		c.allowed[why]++
 	}
+}
+
+// check reports a delivery of a message that has been consumed, or returns why that may happen.
+func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
+	for _, earlier := range d.History.Deliveries {
+		if !earlier.Final || !sameSink(earlier, d) {
+			continue
+		}
+		excuse = mayRepeat(d)
+		if excuse == "" || sameBrokerAndPath(earlier, d) {
+			c.violate(Twice, "%s", d.History)
+			return ""
+		}
+	}
+	return excuse
 }
 
 // sameSink reports whether two deliveries of a message come from the same queue or subscription.
@@ -75,14 +88,28 @@ func sameSink(a, b *sim.Delivery) bool {
 // exactlyOnce reports whether a message is guaranteed to arrive only once: it visited only Hopwire
 // brokers, none released it while it was in doubt, and none ended while knowing of it only in
 // memory.
-func exactlyOnce(d *sim.Delivery) bool {
+func exactlyOnce(d *sim.Delivery) bool { return mayRepeat(d) == "" }
+
+// mayRepeat returns why a message may arrive twice, or "".
+func mayRepeat(d *sim.Delivery) Allowance {
 	h := d.History.Origin
-	if h.Expires && d.History != h {
-		return false // each copy that expires is dead-lettered
+	switch {
+	case h.Expires && d.History != h:
+		return CopiesExpired
+	case h.Released:
+		return ReleasedInDoubt
 	}
-	return !h.Released && !slices.ContainsFunc(h.Visited, func(n *sim.Node) bool {
-		return n.IsActiveMQ() || forgot(n, d) || n.EndedSince(h.Sent) && anyBridge(n, forwardsAhead)
-	})
+	for _, n := range h.Visited {
+		switch {
+		case n.IsActiveMQ():
+			return ResentByActiveMQ
+		case forgot(n, d):
+			return KnownInMemory
+		case n.EndedSince(h.Sent) && anyBridge(n, forwardsAhead):
+			return ForwardedAhead
+		}
+	}
+	return ""
 }
 
 // forgot reports whether a broker ended while it knew of a message only in memory.

@@ -52,7 +52,9 @@ func (p Plan) Script() Script {
 	g.applications()
 	g.faults()
 	g.memberFaults()
-	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && p.Consumers == 1 && g.tree()
+	g.outages()
+	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && !p.Outages &&
+		p.Consumers == 1 && g.tree()
 	g.add("guarantees%s%s", when(ordered, "ordered"),
 		when(len(g.kept) > 0, "kept=(%s)", strings.Join(g.kept, ",")))
 	slices.SortStableFunc(g.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })

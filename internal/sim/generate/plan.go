@@ -106,6 +106,9 @@ type Plan struct {
 	// Hubs makes every broker with two peers filter and summarize the routes for its spokes. Draw
 	// never sets it; see withHubs.
 	Hubs bool
+	// Outages adds outages of up to days, during which durable subscribers come, change and leave.
+	// Draw never sets it; see withOutages.
+	Outages bool
 	// Replicated gives some brokers a replicated store, and adds faults of its members. Draw never
 	// sets it, because such a run costs several others.
 	Replicated bool

@@ -16,6 +16,7 @@ import (
 // Outcome is the result of playing a script.
 type Outcome struct {
 	Violations []check.Violation
+	Allowed    check.Allowances
 	Printed    string
 	Mistake    error // the error of the first invalid command
 	Messages   int
@@ -32,6 +33,7 @@ func Play(lines Script, o script.Options) (out Outcome) {
 	defer func() {
 		w := s.World()
 		out.Violations, out.Messages, out.Time = s.Violations(), len(w.Ledger().Order), w.Now()
+		out.Allowed = s.Allowed()
 		if r := recover(); r != nil {
 			v := check.Violation{Kind: check.Misbehave, Reason: "panic", At: w.Now(), Text: fmt.Sprint(r)}
 			out.Violations, out.Printed = append(out.Violations, v), out.Printed+v.String()+"\n"

@@ -17,6 +17,7 @@ type Search struct {
 	First, Seeds uint64
 	Given        *Topology // nil means generated networks
 	Hubs         bool      // see Plan
+	Outages      bool      // see Plan
 	Replicated   bool      // see Plan
 	Options      script.Options
 }
@@ -26,8 +27,9 @@ type Report struct {
 	Played, Messages int
 	Spilled          int64
 	Time             time.Duration // total simulated time
-	Findings         []Finding     // one per kind and reason, shortest first
-	Mistake          error         // set if a generated script had an invalid command
+	Allowed          check.Allowances
+	Findings         []Finding // one per kind and reason, shortest first
+	Mistake          error     // set if a generated script had an invalid command
 }
 
 // Finding is one kind of violation, with a minimal script that shows it.
@@ -46,12 +48,16 @@ func (s Search) Script(seed uint64) Script {
 	if s.Hubs {
 		p.withHubs()
 	}
+	if s.Outages {
+		p.withOutages()
+	}
 	return p.Script()
 }
 
 // Run plays the seeds, or as many as it can before ctx ends.
 func (s Search) Run(ctx context.Context) (r Report) {
 	var mu sync.Mutex
+	r.Allowed = check.Allowances{}
 	Sweep(ctx, s.First, s.Seeds, func(seed uint64) {
 		lines := s.Script(seed)
 		out := Play(lines, s.Options)
@@ -78,6 +84,7 @@ func (r *Report) add(seed uint64, lines Script, out Outcome) {
 	r.Messages += out.Messages
 	r.Spilled += out.Spilled
 	r.Time += out.Time
+	r.Allowed.Add(out.Allowed)
 	if out.Mistake != nil {
 		r.Mistake = fmt.Errorf("seed %d: %w", seed, out.Mistake)
 	}

@@ -79,6 +79,14 @@ func (s *Script) Violations() []check.Violation {
 	return s.monitor.Found()
 }
 
+// Allowed returns the allowances that the checkers have used so far.
+func (s *Script) Allowed() check.Allowances {
+	if s.monitor == nil {
+		return nil
+	}
+	return s.monitor.Allowed()
+}
+
 // retryAfter is the reconnect delay of an application with "stays".
 const retryAfter = 700 * time.Millisecond
 

@@ -1,0 +1,34 @@
+package check
+
+// Allowance names a way in which a network may differ from one broker with the same clients.
+type Allowance string
+
+// The allowances. Each is unavoidable, ActiveMQ's, or the user's own setting.
+const (
+	UnknownSubscriber Allowance = "missed: no broker on its way had heard of the subscription"
+	NoPersistence     Allowance = "lost: a broker without a store ended"
+	ExpiredWithoutDLQ Allowance = "lost: it expired, and no dead letter queue keeps it"
+	LostByActiveMQ    Allowance = "lost: ActiveMQ deleted it or let it run out of hops"
+
+	ReleasedInDoubt  Allowance = "twice: inDoubtTimeout released it"
+	ForwardedAhead   Allowance = "twice: a broker with forwardAhead ended"
+	KnownInMemory    Allowance = "twice: a broker ended that knew of it only in memory"
+	ResentByActiveMQ Allowance = "twice: it passed ActiveMQ"
+	CopiesExpired    Allowance = "twice: each of its copies expired into the dead letter queue"
+	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
+	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"
+	AgeLostInTransit Allowance = "older than the subscription: it was held up on a link or a disk"
+)
+
+// Allowances counts how often each allowance was used.
+type Allowances map[Allowance]int
+
+// Add adds the counts of other.
+func (a Allowances) Add(other Allowances) {
+	for name, n := range other {
+		a[name] += n
+	}
+}
+
+// Allowed returns the allowances that the checkers have used so far.
+func (m *Monitor) Allowed() Allowances { return m.allowed }
