@@ -170,6 +170,9 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 	terminal.Fprintf(out, "%s from seed %d: %s, %v of simulated time, in %v\n",
 		plural.Of(r.Played, "run"), c.From, plural.Of(r.Messages, "message"),
 		r.Time.Round(time.Second), time.Since(began).Round(time.Second/10))
+	for _, line := range r.Allowed.Lines() {
+		terminal.Fprintln(out, line)
+	}
 	for _, f := range r.Findings {
 		printFinding(out, f)
 	}

@@ -2,10 +2,8 @@ package sim_test
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,8 +75,8 @@ func TestGuaranteesHoldThroughLongOutages(t *testing.T) {
 func search(t *testing.T, s generate.Search) {
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
-	for _, name := range slices.Sorted(maps.Keys(r.Allowed)) {
-		t.Logf("allowed %d times: %s", r.Allowed[name], name)
+	for _, line := range r.Allowed.Lines() {
+		t.Log(line)
 	}
 	for _, f := range r.Findings {
 		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, len(f.Seeds), f.Seed,

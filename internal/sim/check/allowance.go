@@ -1,5 +1,12 @@
 package check
 
+import (
+	"maps"
+	"slices"
+
+	"hopwire/internal/base/plural"
+)
+
 // Allowance names a way in which a network may differ from one broker with the same clients.
 type Allowance string
 
@@ -28,6 +35,14 @@ func (a Allowances) Add(other Allowances) {
 	for name, n := range other {
 		a[name] += n
 	}
+}
+
+// Lines returns one line for each allowance that was used.
+func (a Allowances) Lines() (lines []string) {
+	for _, name := range slices.Sorted(maps.Keys(a)) {
+		lines = append(lines, "allowed "+plural.Of(a[name], "time")+", "+string(name))
+	}
+	return lines
 }
 
 // Allowed returns the allowances that the checkers have used so far.
