@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -115,5 +116,22 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 		if c.got != c.want {
 			t.Errorf("got %s, want %s", c.got, c.want)
 		}
+	}
+}
+
+func TestLevel5KeepsItsBytes(t *testing.T) {
+	b, c := HashOf("ID:b"), HashOf("ID:c")
+	want := Publication{Time: 1500 * time.Millisecond, Known: BrokerSet(b[:]) + BrokerSet(c[:])}
+	sent, stored := withCluster("ID:b"), withCluster("ID:b")
+	want.Send(sent)
+	want.Store(stored)
+	got := fmt.Sprintf("%q %q", sent.Extra.Cluster, stored.Extra.Cluster)
+	if got != `["ID:b" "<age 1500 3e_0lzb43fNalzb7"] ["ID:b" "<published 1500 3e_0lzb43fNalzb7"]` {
+		t.Errorf("encoded as %s", got)
+	}
+	fromLink, _ := SentPublication(sent)
+	fromStore, _ := StoredPublication(stored)
+	if fromLink != want || fromStore != want {
+		t.Errorf("read as %+v and %+v", fromLink, fromStore)
 	}
 }
