@@ -21,6 +21,8 @@ type Device struct {
 	OnConnAck func(sessionPresent bool)
 	// OnDown, if set, is called when a broker ends or refuses the current connection.
 	OnDown func()
+	// OnMessage, if set, is called with each message that is added to Heard.
+	OnMessage func(Publication)
 
 	w        *World
 	name     string
@@ -284,6 +286,9 @@ func (d *Device) onPublish(c *DeviceConnection, first byte, body []byte) {
 	if isNew {
 		d.w.trace("%s: hears %s %s at %s", d.name, p.Topic, p.Payload, c.Node.cfg.Name)
 		d.Heard = append(d.Heard, p)
+		if d.OnMessage != nil {
+			d.OnMessage(p)
+		}
 	}
 	if p.QoS == 0 {
 		return
