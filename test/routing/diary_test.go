@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ type allowances map[allowance]int
 
 const (
 	never = time.Duration(1<<63 - 1)
-	// ackTime is the longest that an acknowledgement needs to reach its broker's disk.
+	// ackTime is the longest that a packet of the device needs to reach its broker's disk.
 	ackTime = 100 * time.Millisecond
 )
 
@@ -230,7 +231,7 @@ func (d *diary) explainSilence(l *letter) {
 }
 
 func (d *diary) explainDelivery(l *letter, at time.Duration) {
-	s := d.subscriptionFor(l, at)
+	s := cmp.Or(d.subscriptionFor(l, at), d.subscriptionFor(l, at-ackTime))
 	switch {
 	case s != nil && s.has(l.sent):
 	case s != nil && d.inOneOutage(l.sent, s.from):

@@ -43,9 +43,34 @@ func (s *Digest) Add(id *message.MessageID, topic string, atLeast int) {
 	s.young[key] |= bit
 }
 
+// An encoded run has RunBytes, of which the first RunKeyBytes identify it.
+const (
+	RunBytes    = 16
+	RunKeyBytes = 8
+)
+
+// Keep is Add without a limit. It returns the message's run, encoded as Merge reads it.
+func (s *Digest) Keep(id *message.MessageID, topic string) []byte {
+	if s.young == nil {
+		s.young = map[uint64]uint64{}
+	}
+	key, bit := digestKey(id, topic)
+	s.young[key] |= bit
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, key), s.young[key])
+}
+
+// Rotate forgets the older generation, and begins a new one.
+func (s *Digest) Rotate() { s.young, s.old = nil, s.young }
+
+// Runs returns the size of the set.
+func (s *Digest) Runs() int { return len(s.young) + len(s.old) }
+
 // Has reports whether a message is in the set.
-func (s *Digest) Has(m *message.Message) bool {
-	key, bit := digestKey(&m.ID, m.Destination.Name)
+func (s *Digest) Has(m *message.Message) bool { return s.HasID(&m.ID, m.Destination.Name) }
+
+// HasID is Has for the message of a topic with an id.
+func (s *Digest) HasID(id *message.MessageID, topic string) bool {
+	key, bit := digestKey(id, topic)
 	return (s.young[key]|s.old[key])&bit != 0
 }
 

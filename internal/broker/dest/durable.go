@@ -41,6 +41,7 @@ type Durable struct {
 	// Roams is set once an MQTT session moves the subscription, which followDurable then leaves alone.
 	// While Frozen is set too, it gets nothing that is published.
 	Roams, Frozen bool
+	Copying       bool // see CopyBacklog
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
 	// advertised as demand.
 	Remote bool

@@ -17,6 +17,10 @@ type inheritance struct {
 	seen     map[inherited]bool
 	sources  []inheritSource
 	next     uint64 // the sequence at which reading of sources[0] continues
+
+	// These are for CopyBacklog.
+	after  uint64
+	wanted func(*message.Message) bool
 }
 
 // inheritSource is one band of another subscription. Its messages from sequence end on are
@@ -99,6 +103,9 @@ func (i *inheritance) isNew(e *queue.Entry) bool {
 	if !m.Persistent || i.seen[key] || i.bindings[m.Destination] == nil {
 		return false
 	}
+	if i.wanted != nil && (message.Position(e.Seq) <= i.after || !i.wanted(m)) {
+		return false
+	}
 	i.seen[key] = true
 	return true
 }
@@ -115,6 +122,8 @@ func (i *inheritance) step() {
 	if i.next >= source.end {
 		if i.sources = i.sources[1:]; len(i.sources) > 0 {
 			i.beginSource()
+		} else {
+			i.s.Copying = false
 		}
 		return
 	}
@@ -146,6 +155,6 @@ func (i *inheritance) add(entries []*queue.Entry) {
 			s.Dest.Reasons[why]++
 			continue
 		}
-		i.bindings[m.Destination].Put(m, nil)
+		i.bindings[m.Destination].Put(withoutTargets(m), nil)
 	}
 }

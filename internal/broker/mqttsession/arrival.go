@@ -18,6 +18,8 @@ const (
 	overlap = 3 * time.Second
 	// sourceTimeout is how long a source may make no progress before later messages overtake it.
 	sourceTimeout = 3 * time.Second
+	// copyPoll is how often a live part looks whether copyBacklog has finished.
+	copyPoll = 100 * time.Millisecond
 )
 
 // arrival is the state of a session that takes messages from its earlier brokers.
@@ -40,6 +42,7 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	h := &s.header
 	before := h.lineage
 	offers := s.usableOffers(x)
+	s.mergeEnded(offers...)
 	own := &offer{Stamp: h.Stamp, Taken: h.Taken}
 	if resumed && (len(offers) > 0 || h.left()) {
 		s.describe(own)
@@ -47,8 +50,17 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	}
 	h.lineage = lineage{Login: x.Login, Stamp: x.Stamp, Born: x.Born, Native: x.Native,
 		Pinned: x.pinned, ApartUntil: max(h.ApartUntil, s.t.twins[x.ClientID]), Merged: h.Merged,
-		Sources: h.Sources}
+		Sources: h.Sources, Unsettled: h.Unsettled, Generation: h.Generation, Created: h.Created}
+	if !resumed && s.t.network.Joined() {
+		h.Created = s.t.rt.Wall()
+	}
 	s.since, s.heard = s.t.rt.Mono(), s.t.rt.Mono()
+	s.probe = nil
+	s.unfinished = nil
+	stopTimer(&s.asking)
+	if before.left() {
+		s.announceAll()
+	}
 	defer s.scatterPacketIDs()
 	if len(offers) == 0 {
 		s.resumeArrival(nil)
@@ -67,7 +79,10 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	s.inherit(offers, own, &before)
 	s.arrive()
 	s.resumeArrival(offers)
-	return !latest.Taken || !s.hasQoS2() // the client must forget packet ids that are not known here
+	// If the latest offer is taken, its successor cannot be reached. The client must then forget the
+	// packet ids that are not known here, and repeat the subscriptions that it has made there.
+	incomplete := latest.Taken && (s.hasQoS2() || s.lacksListedTopic())
+	return !incomplete
 }
 
 func (s *Session) hasQoS2() bool {
@@ -85,10 +100,10 @@ func (s *Session) scatterPacketIDs() {
 
 // usableOffers returns the offers of sessions that still exist, and ends the others.
 func (s *Session) usableOffers(x *claim) (usable []*offer) {
-	s.fight = fight{}
+	s.streak = takeoverStreak{}
 	for _, o := range x.offers {
 		if o.Rounds > 0 {
-			s.fight = fight{o.from.Broker(), o.Rounds}
+			s.streak = takeoverStreak{o.from.Broker(), o.Rounds}
 		}
 		if o.Expiry > 0 && o.Stamp >= x.Born && s.accepts(o) {
 			usable = append(usable, o)
@@ -172,7 +187,10 @@ func (s *Session) adopt(offered *Subscription) *Subscription {
 	} else if sub.ownsDurable() {
 		sub.Durable = s.createDurable(sub, false)
 	}
-	s.Subscribe(sub)
+	if old != nil {
+		sub.Stamp = max(sub.Stamp, old.Stamp)
+	}
+	s.set(sub)
 	return s.subscriptions[sub.Filter]
 }
 
@@ -198,15 +216,10 @@ func (s *Session) merge(o *offer) (added []*Subscription) {
 			s.Release(reserved)
 		}
 	}
-	for filter, encoded := range o.Consumed {
-		digest := s.digestOf(filter)
-		if digest == nil {
-			continue
-		}
-		digest.Merge(encoded, 2*consumedRuns)
-		if d := s.durable(s.subscriptions[filter].Durable); d != nil && d.Successor != nil {
-			d.Successor.Consumed(encoded)
-		}
+	s.mergeHistories(o.Consumed)
+	s.header.Generation = max(s.header.Generation, o.Generation)
+	if !o.Asks { // a released broker ends its session without a word
+		s.continueFrom(o.topics())
 	}
 	return added
 }
@@ -214,18 +227,27 @@ func (s *Session) merge(o *offer) (added []*Subscription) {
 // acceptLate handles an offer that comes after the connect. New subscriptions need the rights of
 // the client, so such an offer is left for the next connect if it is offline.
 func (s *Session) acceptLate(o *offer) {
-	switch h := &s.header; {
-	case o.Expiry == 0 || o.Stamp >= h.Stamp || !s.accepts(o):
-	case o.Stamp < h.Born:
+	h := &s.header
+	if o.Expiry == 0 || o.Stamp >= h.Stamp || !s.accepts(o) {
+		return
+	}
+	if o.Stamp < h.Born {
 		s.t.network.Answer(o.from, s.claim())
-	case s.conn != nil || len(s.missing(o)) == 0:
-		added := s.merge(o)
+		return
+	}
+	s.mergeEnded(o)
+	if s.conn == nil && len(s.missing(o)) > 0 {
+		s.unsettle()
 		s.save()
-		s.resumeArrival([]*offer{o})
-		for _, sub := range added {
-			if s.added != nil {
-				s.added(sub)
-			}
+		return
+	}
+	added := s.merge(o)
+	s.unsettle()
+	s.save()
+	s.resumeArrival([]*offer{o})
+	for _, sub := range added {
+		if s.conn != nil {
+			s.front.Added(sub)
 		}
 	}
 }
@@ -285,7 +307,7 @@ func (s *Session) successors() map[string]successor {
 		}
 		if d.Successor == nil || d.Successor.Key == 0 {
 			d.BeginSuccession(int64(s.t.rt.Rand()>>1 | 1))
-			d.Successor.Consumed(s.digestOf(sub.Filter).Encode())
+			d.Successor.Consumed(s.historyOf(sub.Filter).Encode())
 		}
 		d.Roams, all[sub.Filter] = true, successor{d.Dest.ID, d.Successor.Key}
 	}
@@ -310,6 +332,7 @@ func (s *Session) endArrival() {
 
 func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp, p.To = s.header.Stamp, s.successors()
+	p.Ended = s.ended
 	s.send(from, note{Pull: p})
 }
 
@@ -394,10 +417,13 @@ func (s *Session) drain(stamp roaming.Stamp) {
 		stopTimer(&a.timer)
 		a.timer = s.t.rt.After(after, func() { s.drain(stamp) })
 	}
+	copying := false
 	for _, sub := range s.durableSubscriptions() {
 		name := sub.part(stamp)
 		switch from, to := s.durable(name), s.durable(sub.Durable); {
 		case name == "":
+		case to != nil && to.Copying:
+			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)
 		default:
@@ -410,9 +436,12 @@ func (s *Session) drain(stamp roaming.Stamp) {
 			})
 		}
 	}
-	if len(a.draining) == 0 {
-		s.nextSource()
-	} else {
+	switch {
+	case copying:
+		again(copyPoll)
+	case len(a.draining) > 0:
 		again(time.Second)
+	default:
+		s.nextSource()
 	}
 }

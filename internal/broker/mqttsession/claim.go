@@ -3,7 +3,6 @@ package mqttsession
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
@@ -11,20 +10,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-const (
-	// maxAttempts limits how often a connect repeats its claim because another clock is ahead.
-	maxAttempts = 3
-	// Two devices have the same client id if two brokers take it from each other's open connection
-	// maxRounds times in a row, each within roundTime. They also do if the older connection sends a
-	// packet more than twinMargin after the newer has opened.
-	maxRounds  = 6
-	roundTime  = time.Minute
-	twinMargin = 5 * time.Second
-	// apartTime is how long the session of such a client id then stays where it is.
-	apartTime = 24 * time.Hour
-	// maxTwins limits Table.twins.
-	maxTwins = 100_000
-)
+// maxAttempts limits how often a connect repeats its claim because another clock is ahead.
+const maxAttempts = 3
 
 // lineage is the part of a header that relates a session to those of its client on other brokers.
 type lineage struct {
@@ -46,17 +33,18 @@ type lineage struct {
 	Follows roaming.Stamp `json:"follows,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
+
+	// Unsettled means that another broker may have an older copy of the session; see history.go.
+	Unsettled bool `json:"unsettled,omitempty"`
+	// Generation is the stamp of the connection with which the younger half of the history began.
+	Generation roaming.Stamp `json:"generation,omitempty"`
+	// Created is when the session began on this broker, in ms since the epoch; 0 if that is unknown.
+	Created int64 `json:"created,omitempty"`
 }
 
 func (l *lineage) left() bool            { return l.Follows != 0 }
 func (l *lineage) latest() roaming.Stamp { return max(l.Stamp, l.Follows) }
 func (l *lineage) native() bool          { return !l.left() && (l.Native || l.Stamp == 0) }
-
-// fight counts the takeovers in a row between this broker and one rival.
-type fight struct {
-	rival  message.BrokerID
-	rounds int
-}
 
 // claim is a connect between Table.Claim and Table.Open.
 type claim struct {
@@ -66,6 +54,7 @@ type claim struct {
 	offers []*offer
 	beaten roaming.Stamp // the highest stamp of an earlier connection
 	lost   bool          // a later connect is under way on another broker
+	doubt  bool          // as in roaming.Network.Flood
 }
 
 func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
@@ -98,11 +87,12 @@ func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 	}
 	t.claims[c.ClientID] = x
 	attempts, deadline := 1, t.rt.Mono()+roaming.EchoTimeout
-	var echoed func()
-	echoed = func() {
+	var echoed func(doubt bool)
+	echoed = func(doubt bool) {
 		if t.claims[c.ClientID] != x {
 			return
 		}
+		x.doubt = x.doubt || doubt
 		if x.beaten >= x.Stamp && !x.lost {
 			x.Stamp = t.network.NextStamp(x.beaten)
 			if r.CleanStart {
@@ -209,15 +199,21 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 		answered()
 		return
 	}
+	if c.Ending != nil && c.Stamp >= s.header.Born {
+		s.continueFrom(c.Ending.Topics)
+	}
 	switch h := &s.header; {
 	case c.State == roaming.Ended:
 		if s.conn == nil && h.latest() <= c.Stamp {
 			s.DropWill()
 			t.end(s)
 		}
-	case s.isTwin(c, from):
+	case c.Native && h.native():
 		t.setApart(c.ClientID)
 		s.send(from, note{Apart: true})
+	case s.suspectsTwin(c, from):
+		s.probeForTwin(c, from, answered)
+		return
 	case c.State != roaming.Left && c.Stamp > h.Stamp && c.Stamp >= h.Follows:
 		s.leave(c, from, answered)
 		return
@@ -226,54 +222,6 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 		t.network.Answer(from, s.claim())
 	}
 	answered()
-}
-
-// isTwin reports whether a claim is shown to be that of another device.
-func (s *Session) isTwin(c *roaming.Claim, from roaming.Route) bool {
-	switch {
-	case c.Native && s.header.native():
-		return true
-	case s.conn == nil || c.Stamp <= s.header.Stamp:
-		return false
-	case c.State == roaming.Connected:
-		return s.t.rt.Mono()-s.heard+twinMargin < c.Age
-	}
-	return c.State == roaming.Connecting && s.nextRound(from) >= maxRounds
-}
-
-// nextRound returns the number that a takeover by another broker would have in a fight, or 0.
-func (s *Session) nextRound(by roaming.Route) int {
-	switch {
-	case s.conn == nil || s.t.rt.Mono()-s.since > roundTime:
-		return 0
-	case s.fight.rival == by.Broker():
-		return s.fight.rounds + 1
-	}
-	return 1
-}
-
-func (t *Table) isApart(clientID string) bool {
-	until := t.twins[clientID]
-	if s := t.byClientID[clientID]; s != nil {
-		until = max(until, s.header.ApartUntil)
-	}
-	return until != 0 && t.rt.Wall() < until
-}
-
-// setApart leaves the sessions of a client id where they are, for apartTime.
-func (t *Table) setApart(clientID string) {
-	if len(t.twins) >= maxTwins {
-		clear(t.twins)
-	}
-	t.twins[clientID] = t.rt.Wall() + apartTime.Milliseconds()
-	if s := t.byClientID[clientID]; s != nil {
-		s.header.ApartUntil = t.twins[clientID]
-		s.put("", &s.header)
-	}
-	t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.LinkStolen, Of: clientID,
-		Text: "MQTT client id " + clientID + " seems to belong to different devices on this broker and" +
-			" on another, so for a day its session follows neither; give each device its own id, or set" +
-			` followDevices="false" on the network connector`})
 }
 
 // closeForSuccessor closes the connection, without its will.

@@ -14,6 +14,9 @@ import (
 
 const (
 	defaultFollowTimeout = 10 * time.Minute
+	// A session ends after two echoes without doubt, endGap apart. A message that was between two
+	// brokers during the first has arrived by the second, or is a backlog.
+	endGap = time.Minute
 	// A session that has left and is not being forwarded looks for its successor at growing intervals.
 	firstSearch, lastSearch = 5 * time.Second, 5 * time.Minute
 	// progressInterval is the least time between two progress notes that are not Done.
@@ -40,6 +43,10 @@ type departure struct {
 	reported time.Duration           // the time of the last progress note
 	search   time.Duration           // the next interval
 	timer    loop.Timer              // for the next search, or for the end
+
+	answered   bool // the successor has claimed the session since the latest question about the end
+	withheld   bool // the offer has left out the histories
+	wasCurrent bool // a successor has had all its messages, and no handover has failed since
 }
 
 // leave gives the session up to a later connection on another broker.
@@ -54,15 +61,24 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		return
 	}
 	if c.Stamp > h.Follows {
+		hadLeft := h.left()
+		wasCurrent := !hadLeft || s.departure.wasCurrent
 		s.endMove()
 		h.Follows, h.OfflineSince = c.Stamp, t.rt.Wall()
 		s.save()
 		s.depart()
+		s.departure.wasCurrent = wasCurrent && s.isEmpty()
+		if !hadLeft {
+			s.announceAll()
+		}
 	}
+	d := s.departure
+	d.answered = true
 	s.describe(o)
 	send := func() {
 		if !s.send(to, note{Offer: o}) {
 			o.Consumed = nil
+			d.withheld = true
 			s.send(to, note{Offer: o})
 		}
 		answered()
@@ -76,6 +92,7 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 
 func (s *Session) depart() {
 	s.departure = &departure{search: firstSearch}
+	stopTimer(&s.asking)
 	s.stopForwarding()
 	for _, sub := range s.durableSubscriptions() {
 		if d := s.durable(sub.Durable); d != nil {
@@ -88,9 +105,12 @@ func (s *Session) depart() {
 func (s *Session) describe(o *offer) {
 	o.Expiry, o.Flights = s.header.Expiry, s.Flights()[max(0, len(s.flights)-maxFlights):]
 	o.Received, o.Consumed = slices.Sorted(maps.Keys(s.received)), map[string][2][]byte{}
-	for filter, digest := range s.consumed {
-		o.Consumed[filter] = digest.Encode()
+	for filter, h := range s.histories {
+		o.Consumed[filter] = h.Encode()
 	}
+	o.Ended = maps.Clone(s.ended)
+	o.Generation = s.header.Generation
+	o.Asks = true
 	for _, sub := range s.Subscriptions() {
 		sub = new(*sub)
 		sub.Parts, sub.Reads, sub.KeepQueue = nil, nil, false
@@ -111,6 +131,7 @@ func (s *Session) stopForwarding() {
 	s.freeze()
 	s.t.scheduleExpiry(s)
 	d.pull = nil
+	d.wasCurrent = false
 	s.searchLater()
 }
 
@@ -145,13 +166,20 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	}
 	continued := d.pull != nil && d.pull.All
 	d.pull, d.to, d.due = p, from, map[*dest.Durable]int64{}
-	h.Taken, h.OfflineSince, s.consumed = true, s.t.rt.Wall(), nil
+	if d.withheld {
+		s.sendHistories(from)
+		d.withheld = false
+	}
+	h.Taken = true
+	h.OfflineSince = s.t.rt.Wall()
+	s.settle() // the successor has stored the history
+	s.histories = nil
 	s.forgetPacketIDs()
 	s.save()
 	stopTimer(&s.expiry)
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]
-		if !wanted {
+		if !wanted || sub.Stamp < p.Ended[sub.Filter] {
 			s.remove(sub)
 		} else if sub.ownsDurable() && to.ID != 0 && !s.handOver(sub, to) {
 			s.handoverFailed()
@@ -163,8 +191,20 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 		s.searchLater()
 		s.reportProgress()
 	} else if !continued {
-		s.endAfter(s.t.cfg.FollowTimeout)
+		s.endAfter(s.t.cfg.FollowTimeout-s.t.endGap(), false)
 	}
+	d.wasCurrent = d.wasCurrent || s.isEmpty()
+}
+
+// isEmpty reports whether the session's durable subscriptions have no messages.
+func (s *Session) isEmpty() bool {
+	for _, sub := range s.durableSubscriptions() {
+		all, _ := s.durablesOf(sub)
+		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return d.Size() > 0 }) {
+			return false
+		}
+	}
+	return true
 }
 
 // handOver starts the handovers of one subscription, and reports whether it could.
@@ -225,31 +265,55 @@ func (s *Session) reportProgress() {
 	}
 }
 
-// endAfter ends the session once every broker has had time to learn of its successor, and its last
-// messages have followed. A session with a queue stays, because a virtual topic feeds only the
-// queues that exist.
-func (s *Session) endAfter(wait time.Duration) {
+func (t *Table) endGap() time.Duration { return min(endGap, t.cfg.FollowTimeout/2) }
+
+// endAfter asks after a time whether any broker still has messages on their way here, and ends the
+// session if none has. isSecond says that the last echo had no doubt either. A session with a queue
+// stays, because a virtual topic feeds only the queues that exist.
+func (s *Session) endAfter(wait time.Duration, isSecond bool) {
 	d := s.departure
 	stopTimer(&d.timer)
+	if slices.ContainsFunc(s.Subscriptions(), func(x *Subscription) bool { return x.Queue != "" }) {
+		return
+	}
 	d.timer = s.t.rt.After(wait, func() {
-		needed := s.t.rt.Stopping()
-		for _, sub := range s.Subscriptions() {
-			needed = needed || sub.Queue != ""
-		}
-		for _, sub := range s.durableSubscriptions() {
-			all, _ := s.durablesOf(sub)
-			for _, durable := range all {
-				durable.Frozen = true
-				needed = needed || durable.Size() > 0
+		asked := d.timer
+		echoed := func(doubt bool) {
+			switch {
+			case d.timer != asked || s.t.rt.Stopping():
+			case !d.answered: // the successor cannot be reached, or has moved on
+				s.handoverFailed()
+			case doubt || s.t.directory.lostRelayWithin(s.ending().Age):
+				s.endAfter(s.t.cfg.FollowTimeout, false)
+			case !isSecond:
+				s.endAfter(s.t.endGap(), true)
+			default:
+				s.endWhenEmpty()
 			}
 		}
-		if needed {
-			s.endAfter(min(time.Minute, s.t.cfg.FollowTimeout))
-			return
+		d.answered = false
+		c := s.claim()
+		c.Ending = s.ending()
+		if !s.t.network.Flood(c, echoed) {
+			echoed(true)
 		}
-		s.t.rt.Count(message.Followed)
-		s.t.end(s)
 	})
+}
+
+// endWhenEmpty stops collecting messages, and ends the session once the last have followed.
+func (s *Session) endWhenEmpty() {
+	for _, sub := range s.durableSubscriptions() {
+		all, _ := s.durablesOf(sub)
+		for _, durable := range all {
+			durable.Frozen = true
+		}
+	}
+	if s.t.rt.Stopping() || !s.isEmpty() {
+		s.departure.timer = s.t.rt.After(s.t.endGap(), s.endWhenEmpty)
+		return
+	}
+	s.t.rt.Count(message.Followed)
+	s.t.end(s)
 }
 
 // endMove stops the session's timers and handovers in both directions.
@@ -262,11 +326,15 @@ func (s *Session) endMove() {
 		s.stopSource()
 		stopTimer(&a.end)
 	}
+	stopTimer(&s.telling)
 	s.arrival, s.departure = nil, nil
 }
 
 // restoreMove continues a move after a restart.
 func (s *Session) restoreMove() {
+	if s.header.Unsettled {
+		s.askLater()
+	}
 	if s.header.left() {
 		s.depart()
 	} else if len(s.header.Sources) > 0 {

@@ -1,6 +1,7 @@
 package mqttsession
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ const (
 	maxFilterBytes = 4096
 )
 
-// note is what two brokers say to each other about a session. It has one of the last four fields.
+// note is what two brokers say to each other about a session. It has one field of the second group.
 type note struct {
 	ClientID string `json:"clientId"`
 	Login    string `json:"login,omitempty"`
@@ -31,6 +32,16 @@ type note struct {
 	Pull     *pull     `json:"pull,omitempty"`
 	Progress *progress `json:"progress,omitempty"`
 	Apart    bool      `json:"apart,omitempty"` // the client id belongs to different devices
+	// Consumed is a piece of offer.Consumed, if that was too large. It follows the pull.
+	Consumed map[string][2][]byte `json:"consumed,omitempty"`
+	// Holds and List are for the directory of a neighbour.
+	Holds *holds    `json:"holds,omitempty"`
+	List  *listMark `json:"list,omitempty"`
+}
+
+func (n note) encode() []byte {
+	text, _ := json.Marshal(n) // these structs have only strings and numbers
+	return text
 }
 
 // offer is the answer of a session that has left to its successor's claim.
@@ -38,7 +49,7 @@ type offer struct {
 	Stamp  roaming.Stamp `json:"stamp"`
 	Born   roaming.Stamp `json:"born,omitempty"`
 	Taken  bool          `json:"taken,omitempty"`
-	Rounds int           `json:"rounds,omitempty"` // of a fight
+	Rounds int           `json:"rounds,omitempty"` // of a takeoverStreak
 	// Expiry is 0 if the session has ended with its connection. The rest is then empty.
 	Expiry        uint32               `json:"expiry,omitempty"`
 	Subscriptions []*Subscription      `json:"subscriptions,omitempty"`
@@ -46,8 +57,20 @@ type offer struct {
 	Flights       []*Flight            `json:"flights,omitempty"`
 	Received      []uint16             `json:"received,omitempty"`
 	Consumed      map[string][2][]byte `json:"consumed,omitempty"` // an audit.Digest by filter
+	// Ended has the stamps of the connections that have unsubscribed filters.
+	Ended      map[string]roaming.Stamp `json:"ended,omitempty"`
+	Generation roaming.Stamp            `json:"generation,omitempty"` // as in lineage
+	// Asks means that the sender floods a claim with a roaming.Ending before it ends the session.
+	Asks bool `json:"asks,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
+}
+
+func (o *offer) topics() (all []string) {
+	for _, sub := range o.Subscriptions {
+		all = append(all, sub.Topic)
+	}
+	return all
 }
 
 // source names one durable subscription for each of a session's filters.
@@ -67,6 +90,8 @@ type pull struct {
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
+	// Ended is as in offer. A filter that is in To as well was subscribed anew.
+	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.
@@ -85,7 +110,7 @@ type progress struct {
 // send sends a note, and reports whether it is small enough.
 func (s *Session) send(to roaming.Route, n note) bool {
 	n.ClientID, n.Login = s.header.ClientID, s.claim().Login
-	text, _ := json.Marshal(n) // these structs have only strings and numbers
+	text := n.encode()
 	if len(text) <= roaming.MaxNoteBytes {
 		s.t.network.Send(to, text)
 	}
@@ -98,6 +123,9 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 	if json.Unmarshal(text, &n) != nil || n.Offer != nil && !n.Offer.valid(n.ClientID) {
 		return false
 	}
+	if n.Holds != nil || n.List != nil {
+		return t.directory.noted(&n, from)
+	}
 	s, x := t.sessionFor(n.ClientID, n.Login, from), t.claims[n.ClientID]
 	if x != nil && x.Login != n.Login {
 		x = nil
@@ -108,6 +136,9 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		t.setApart(n.ClientID)
 	case o != nil:
 		o.from = from
+		for _, sub := range o.Subscriptions {
+			sub.Stamp = cmp.Or(sub.Stamp, o.Stamp) // a released broker sends none
+		}
 		if x != nil && len(x.offers) < maxOffers {
 			x.offers = append(x.offers, o)
 			if s != nil || t.byClientID[n.ClientID] == nil {
@@ -121,13 +152,22 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		s.onPull(n.Pull, from)
 	case n.Progress != nil:
 		s.onProgress(n.Progress)
+	case n.Consumed != nil:
+		s.mergeHistories(n.Consumed)
+		s.saveHistories()
 	}
 	return true
 }
 
 func (o *offer) valid(clientID string) bool {
-	return o.Stamp.Valid() && o.Born <= o.Stamp && len(o.Sources) <= maxSources &&
-		len(o.Flights) <= maxFlights && (o.Expiry == 0 || len(o.Sources) > 0) &&
+	for filter, stamp := range o.Ended {
+		if len(filter) > maxFilterBytes || !stamp.Valid() {
+			return false
+		}
+	}
+	return o.Stamp.Valid() && o.Generation.Valid() && o.Born <= o.Stamp &&
+		len(o.Sources) <= maxSources && len(o.Flights) <= maxFlights &&
+		(o.Expiry == 0 || len(o.Sources) > 0) &&
 		!slices.ContainsFunc(o.Subscriptions, func(s *Subscription) bool {
 			return s == nil || !s.valid(clientID)
 		}) &&

@@ -4,19 +4,14 @@ import (
 	"slices"
 	"strconv"
 
-	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 
-const (
-	// partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
-	partPrefix = "MOVED:"
-	// consumedRuns is the size of the digest of one subscription, in the terms of audit.Digest.Add.
-	consumedRuns = 512
-)
+// partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
+const partPrefix = "MOVED:"
 
 // part is a durable subscription whose messages belong behind those of Subscription.Durable.
 type part struct {
@@ -129,27 +124,4 @@ func (s *Session) deleteParts(sub *Subscription) {
 			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
 		}
 	}
-}
-
-// Consumed records that the client has acknowledged a subscription's message. A copy that another
-// broker has kept for the client is then not delivered again.
-func (s *Session) Consumed(filter string, id *message.MessageID, topic message.Destination) {
-	if s.t.network.Joined() {
-		if digest := s.digestOf(filter); digest != nil {
-			digest.Add(id, topic.Name, consumedRuns)
-		}
-	}
-}
-
-// digestOf returns the consumed messages of a filter, or nil if it has no durable subscription.
-func (s *Session) digestOf(filter string) *audit.Digest {
-	digest := s.consumed[filter]
-	if sub := s.subscriptions[filter]; digest == nil && sub != nil && sub.ownsDurable() {
-		if s.consumed == nil {
-			s.consumed = map[string]*audit.Digest{}
-		}
-		digest = &audit.Digest{}
-		s.consumed[filter] = digest
-	}
-	return digest
 }

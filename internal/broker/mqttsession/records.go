@@ -1,15 +1,18 @@
 package mqttsession
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -21,6 +24,8 @@ const (
 	subscriptionKey = "/s/"
 	receivedKey     = "/i/"
 	flightKey       = "/o/"
+	historyKey      = "/c/"
+	endedKey        = "/u/"
 )
 
 func idKey(kind string, id uint16) string { return kind + strconv.Itoa(int(id)) }
@@ -47,6 +52,9 @@ func (s *Session) save() {
 		for _, sub := range s.Subscriptions() {
 			s.put(subscriptionKey+sub.Filter, sub)
 		}
+		for _, filter := range slices.Sorted(maps.Keys(s.ended)) {
+			s.put(endedKey+filter, s.ended[filter])
+		}
 	}
 	s.put("", &s.header)
 }
@@ -57,6 +65,7 @@ func (s *Session) erase() {
 		return
 	}
 	s.forgetPacketIDs()
+	s.settle()
 	s.delete("")
 	s.key = ""
 }
@@ -73,6 +82,7 @@ func (s *Session) forgetPacketIDs() {
 // Restore recreates the sessions from a store's records, which must be sorted by key. The
 // destinations must have been restored first.
 func (t *Table) Restore(records []store.Record) {
+	t.directory.restore(records)
 	var all []*Session
 	for _, r := range records {
 		if !strings.HasPrefix(r.Key, keyPrefix) {
@@ -107,6 +117,7 @@ func (t *Table) Restore(records []store.Record) {
 		}
 		t.scheduleExpiry(s)
 		s.restoreMove()
+		t.directory.active = true
 	}
 }
 
@@ -119,7 +130,26 @@ func (s *Session) restore(key string, value []byte) error {
 		if json.Unmarshal(value, sub) != nil || sub.QoS > 2 {
 			return errMalformed
 		}
+		sub.Stamp = cmp.Or(sub.Stamp, s.header.Stamp) // a released broker has stored none
 		s.add(sub)
+	case strings.HasPrefix(key, historyKey):
+		number, filter, _ := strings.Cut(key[len(historyKey):], "/")
+		n, err := strconv.ParseUint(number, 10, 24)
+		if err != nil {
+			return errMalformed
+		}
+		h := s.ensureHistory(filter)
+		h.Merge([2][]byte{nil, value}, math.MaxInt)
+		h.records = max(h.records, int(n)+1)
+	case strings.HasPrefix(key, endedKey):
+		var stamp roaming.Stamp
+		if json.Unmarshal(value, &stamp) != nil {
+			return errMalformed
+		}
+		if s.ended == nil {
+			s.ended = map[string]roaming.Stamp{}
+		}
+		s.ended[key[len(endedKey):]] = stamp
 	case strings.HasPrefix(key, flightKey):
 		f := &Flight{}
 		if json.Unmarshal(value, f) != nil || f.ID == 0 {
@@ -165,7 +195,7 @@ func (t *Table) adopt() (created []*Session) {
 			created = append(created, s)
 		}
 		if s.subscriptions[sub.Filter] == nil {
-			s.Subscribe(&sub)
+			s.set(&sub)
 		}
 	}
 	return created

@@ -85,7 +85,7 @@ func (s *Session) applyRights(r *access.Rights) {
 		if r != nil && !s.hasUser() && !s.mayTake(r, old, false) {
 			provisional = true
 		} else if sub := old.withRights(r); sub != old {
-			s.Subscribe(sub)
+			s.set(sub)
 		}
 	}
 	s.rights, s.header.Provisional = r, provisional

@@ -9,8 +9,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 )
 
@@ -24,11 +24,11 @@ type Session struct {
 	header header
 	key    string // key of the header record; "" while the session is not stored
 
-	conn     *conn.Conn     // nil while the client is offline
-	detached func()         // Request.Detached
-	rights   *access.Rights // of the latest connection since the start, or nil
-	will     *pendingWill
-	expiry   loop.Timer
+	conn   *conn.Conn     // nil while the client is offline
+	front  Front          // of conn
+	rights *access.Rights // of the latest connection since the start, or nil
+	will   *pendingWill
+	expiry loop.Timer
 
 	subscriptions map[string]*Subscription // by filter
 	received      map[uint16]string        // the sender's user, as in header.User
@@ -36,10 +36,17 @@ type Session struct {
 	lastID        uint16
 	lastOrder     uint64
 
-	added        func(*Subscription)      // Request.Added
-	since, heard time.Duration            // of the connect and the last packet; monotonic
-	consumed     map[string]*audit.Digest // by filter; see Consumed
-	fight        fight
+	since, heard time.Duration // of the connect and the last packet; monotonic
+	streak       takeoverStreak
+	probe        *probe // of the current connection, or nil
+
+	// See history.go.
+	histories  map[string]*history      // by filter
+	ended      map[string]roaming.Stamp // by filter; see recordEnd
+	unfinished map[unfinished]bool
+	asking     loop.Timer // see askLater
+	telling    loop.Timer // see tellEarlierBrokers
+
 	// At most one of these is set.
 	arrival   *arrival
 	departure *departure
@@ -81,6 +88,8 @@ type Subscription struct {
 	Reads []string `json:"reads,omitempty"`
 	// Parts are further durable subscriptions with messages for Durable, while the session moves.
 	Parts []part `json:"parts,omitempty"`
+	// Stamp is that of the latest connection that has subscribed to Filter.
+	Stamp roaming.Stamp `json:"stamp,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client
@@ -139,13 +148,27 @@ func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
 // Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
 // has the same Durable and Queue or has neither.
 func (s *Session) Subscribe(sub *Subscription) {
+	old := s.subscriptions[sub.Filter]
+	sub.Stamp = s.header.Stamp
+	s.set(sub)
+	if sub.ownsDurable() && (old == nil || !old.ownsDurable()) {
+		s.subscribedAnew(sub)
+	}
+}
+
+// set is Subscribe for a subscription that the client has not just asked for.
+func (s *Session) set(sub *Subscription) {
 	if s.conn != nil {
 		sub = sub.withRights(s.conn.Rights)
 	}
-	if old := s.subscriptions[sub.Filter]; old != nil {
+	old := s.subscriptions[sub.Filter]
+	if old != nil {
 		sub.Parts = old.Parts
 	}
 	s.store(sub)
+	if old == nil || !old.ownsDurable() {
+		s.announce(sub)
+	}
 }
 
 func (s *Session) store(sub *Subscription) {
@@ -167,17 +190,29 @@ func (s *Session) add(sub *Subscription) {
 }
 
 // Unsubscribe removes a subscription, whose consumer must be closed, and deletes its messages.
-// Unlike the other methods, it must not be called while the broker is calling the front.
+// The filter need not have one here, because another broker may. Unlike the other methods,
+// Unsubscribe must not be called while the broker is calling the front.
 func (s *Session) Unsubscribe(filter string) {
 	sub := s.subscriptions[filter]
 	if sub != nil && (!s.header.Provisional || s.mayTake(s.rights, sub, true)) {
 		s.remove(sub)
 	}
+	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
+	if !inNetwork || !s.Stored() || !s.roams() || s.header.Provisional || len(filter) > maxFilterBytes {
+		return
+	}
+	s.recordEnd(filter, s.header.Stamp)
+	if !s.header.Unsettled {
+		s.unsettle()
+		s.save()
+	}
+	s.tellEarlierBrokers()
 }
 
 func (s *Session) remove(sub *Subscription) {
 	delete(s.subscriptions, sub.Filter)
-	delete(s.consumed, sub.Filter)
+	s.forgetHistory(sub.Filter)
+	s.announce(sub)
 	s.delete(subscriptionKey + sub.Filter)
 	s.deleteMessages(sub)
 	s.deleteParts(sub)

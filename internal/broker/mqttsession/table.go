@@ -31,8 +31,8 @@ type Deps struct {
 type Config struct {
 	// OfflineTimeout, if positive, is the longest that a session outlives its connection.
 	OfflineTimeout time.Duration
-	// FollowTimeout is how long a session that has moved away is forwarded to its successor before it
-	// is deleted. Default 10 minutes.
+	// FollowTimeout is the least time for which a session that has moved away is forwarded to its
+	// successor. Default 10 minutes.
 	FollowTimeout time.Duration
 }
 
@@ -52,6 +52,7 @@ type Table struct {
 	claims     map[string]*claim // by client id
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
 	byClientID map[string]*Session
+	directory  directory
 	groups     map[string]*group // by the name of the shared subscription
 	wills      wills
 }
@@ -62,6 +63,7 @@ func New(d Deps, cfg Config) *Table {
 	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
 		handovers: d.Handovers, cfg: cfg, claims: map[string]*claim{}, twins: map[string]int64{},
 		byClientID: map[string]*Session{}, groups: map[string]*group{}}
+	t.directory = newDirectory(t)
 	d.Network.SetSessions(t)
 	d.Conns.Closed.Add(t.connectionClosed)
 	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
@@ -82,10 +84,19 @@ type Request struct {
 	CleanStart bool
 	Expiry     uint32 // seconds, or Never
 	Will       *Will  // may be nil
+	Front
+}
+
+// Front is how a Session calls its connection.
+type Front struct {
 	// Detached is called when the connection has closed. The Session must not be used afterwards.
 	Detached func()
 	// Added is called with each subscription that arrives from another broker after Open.
 	Added func(*Subscription)
+	// Removed closes the consumer of a filter that the client has unsubscribed on another broker.
+	Removed func(filter string)
+	// Probe sends a PUBREL. The answer belongs to Session.Completed.
+	Probe func(id uint16)
 }
 
 // Open attaches a connection to the session of its client id. present reports whether an existing
@@ -121,13 +132,16 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 		}
 		s = t.create(c.ClientID)
 	}
-	s.conn, s.detached, s.added, s.rights = c, r.Detached, r.Added, c.Rights
+	s.conn = c
+	s.front = r.Front
+	s.rights = c.Rights
 	s.header.OfflineSince, s.header.User = 0, c.Rights.User()
 	delete(t.claims, c.ClientID)
 	present = s.takeOver(claim, present)
 	s.SetExpiry(r.Expiry)
 	s.setWill(r.Will, send)
 	s.save()
+	s.reviewConnect(claim)
 	return s, present, nil
 }
 
@@ -153,8 +167,10 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 	if s == nil || s.conn != c {
 		return
 	}
-	s.detached()
-	s.conn, s.detached, s.added = nil, nil, nil
+	s.front.Detached()
+	s.conn = nil
+	s.front = Front{}
+	s.unfinished = nil
 	if s.header.Provisional { // the expiry is not this user's doing, so it deletes everything
 		s.rights = nil
 	}
@@ -184,6 +200,7 @@ func (t *Table) scheduleExpiry(s *Session) {
 // end deletes a session that has no connection, and publishes its will.
 func (t *Table) end(s *Session) {
 	stopTimer(&s.expiry)
+	stopTimer(&s.asking)
 	s.endMove()
 	delete(t.byClientID, s.header.ClientID)
 	for _, sub := range s.Subscriptions() {
@@ -231,6 +248,8 @@ func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
 		return
 	}
 	delete(s.subscriptions, sub.Filter)
+	s.forgetHistory(sub.Filter)
+	s.announce(sub)
 	s.delete(subscriptionKey + sub.Filter)
 	t.rt.Soon(func() { s.deleteParts(sub) })
 	for _, other := range s.subscriptions {

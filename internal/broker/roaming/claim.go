@@ -31,6 +31,11 @@ func (w *Network) NextStamp(after Stamp) Stamp {
 // Valid reports whether a peer's stamp leaves room for later ones.
 func (s Stamp) Valid() bool { return s >= 0 && s < maxStamp }
 
+// Since returns the time from an earlier connect to that of s.
+func (s Stamp) Since(earlier Stamp) time.Duration {
+	return time.Duration(s>>brokerBits-earlier>>brokerBits) * time.Millisecond
+}
+
 // State is the state of a claimed session.
 type State string
 
@@ -57,6 +62,14 @@ type Claim struct {
 	Native bool `json:"native,omitempty"`
 	// Will is the WillTopic of the connection, or 0.
 	Will uint64 `json:"will,omitempty"`
+	// Ending is set if the state is Left, and the broker wants to delete the session.
+	Ending *Ending `json:"ending,omitempty"`
+}
+
+// Ending asks whether messages are still on their way to a session's durable subscriptions.
+type Ending struct {
+	Topics []string      `json:"topics,omitempty"`
+	Age    time.Duration `json:"age,omitempty"` // of the session on that broker
 }
 
 func (c *Claim) valid() bool {
@@ -76,12 +89,14 @@ func hashOf(parts ...string) uint64 {
 type echo struct {
 	waiting []message.BrokerID // one for each link
 	timer   loop.Timer
-	done    func()
+	doubt   bool
+	done    func(doubt bool)
 }
 
 // Flood sends a claim to the brokers that may hold its client id. It returns false if there is
 // none. Otherwise it calls done, unless that is nil, when all have answered or EchoTimeout is over.
-func (w *Network) Flood(c Claim, done func()) (sent bool) {
+// doubt says that a broker has a doubt (Sessions.Doubts), or has not answered.
+func (w *Network) Flood(c Claim, done func(doubt bool)) (sent bool) {
 	if !w.joined {
 		return false
 	}
@@ -110,38 +125,41 @@ func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 	return to
 }
 
-func (w *Network) await(x *command, peers []message.BrokerID, done func()) (sent bool) {
+func (w *Network) await(x *command, peers []message.BrokerID, done func(doubt bool)) (sent bool) {
 	if x.Echo && len(peers) > 0 {
 		w.echoes[x.ID] = &echo{waiting: peers, done: done, timer: w.rt.After(EchoTimeout, func() {
 			delete(w.echoes, x.ID)
-			done()
+			done(true)
 		})}
 	}
 	return len(peers) > 0
 }
 
-func (w *Network) echoed(id uint64, peer message.BrokerID) {
+func (w *Network) echoed(id uint64, peer message.BrokerID, doubt bool) {
 	e := w.echoes[id]
 	if e == nil {
 		return
 	}
 	if i := slices.Index(e.waiting, peer); i >= 0 {
 		e.waiting = slices.Delete(e.waiting, i, i+1)
+		e.doubt = e.doubt || doubt
 	}
 	if len(e.waiting) == 0 {
 		delete(w.echoes, id)
 		e.timer.Stop()
-		w.rt.Soon(e.done)
+		w.rt.Soon(func() { e.done(e.doubt) })
 	}
 }
 
 // onFlood handles a flooded claim. It passes a second copy on only if that can go further.
 func (w *Network) onFlood(from *neighbour, x *command) {
 	c, unanswered := x.Claim, 2
-	confirm := func() {
+	doubt := false
+	confirm := func(more bool) {
 		unanswered--
+		doubt = doubt || more
 		if n := w.linkTo(from.Peer); n != nil && unanswered == 0 && x.Echo {
-			n.send(&command{Echoed: x.ID})
+			n.send(&command{Echoed: x.ID, Doubt: doubt})
 		}
 	}
 	if c.State != Ended {
@@ -155,15 +173,16 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 		peers = w.pass(x, w.audience(c.ClientID, from))
 	}
 	if !w.await(x, peers, confirm) {
-		confirm()
+		confirm(false)
 	}
 	if seen {
-		confirm()
+		confirm(false)
 		return
 	}
 	w.remember(c)
 	w.answerWillQuestion(x)
-	w.sessions.Claimed(c, x.route(), confirm)
+	ownDoubt := x.Echo && w.sessions.Doubts(c, x.route())
+	w.sessions.Claimed(c, x.route(), func() { confirm(ownDoubt) })
 }
 
 // generations is a map that keeps at least its latest generationSize entries.

@@ -2,6 +2,7 @@ package roaming
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -33,6 +34,8 @@ type command struct {
 	Echoed  uint64          `json:"echoed,omitempty"`  // the ID of a claim
 	Claim   *Claim          `json:"claim,omitempty"`
 	Note    json.RawMessage `json:"note,omitempty"`
+
+	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 
 	// The rest is for claims and notes. A claim with an ID is flooded; the others go along To.
 	ID   uint64             `json:"id,omitempty"`
@@ -109,6 +112,28 @@ func (w *Network) Send(to Route, note []byte) {
 	w.sendAlong(&command{Note: note, Hops: maxHops}, to.Path)
 }
 
+// Tell sends a note to a neighbour, if the link's user may read the topics that it is about.
+func (w *Network) Tell(peer message.BrokerID, note []byte, topics ...string) {
+	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
+		n.send(&command{Note: note, Hops: maxHops})
+	}
+}
+
+// TellAll is Tell for each neighbour.
+func (w *Network) TellAll(note []byte, topics ...string) {
+	for _, n := range w.links {
+		if n == w.linkTo(n.Peer) {
+			w.Tell(n.Peer, note, topics...)
+		}
+	}
+}
+
+// Peers returns the peers for which IsNeighbour is true, sorted.
+func (w *Network) Peers() []message.BrokerID { return slices.Sorted(maps.Keys(w.byPeer)) }
+
+// Neighbours returns the number of Peers.
+func (w *Network) Neighbours() int { return len(w.byPeer) }
+
 // Answer sends a claim to one broker only.
 func (w *Network) Answer(to Route, c Claim) {
 	w.sendAlong(&command{Claim: &c, Hops: maxHops}, to.Path)
@@ -157,7 +182,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	case x.Resync != 0:
 		w.onResync(from, &command{Resync: x.Resync})
 	case x.Echoed != 0:
-		w.echoed(x.Echoed, from.Peer)
+		w.echoed(x.Echoed, from.Peer, x.Doubt)
 	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil:
 		return w.arrive(from, x)
 	default:

@@ -33,6 +33,11 @@ type Sessions interface {
 	Claimed(c *Claim, from Route, answered func())
 	// Noted handles the argument of another broker's Send, and reports whether it is valid.
 	Noted(note []byte, from Route) (valid bool)
+	// Doubts reports whether this broker knows a reason why the sender of an echoed claim must not
+	// forget anything about the session yet. It is called before Claimed.
+	Doubts(c *Claim, from Route) bool
+	// LinksChanged is called when a link to a peer has opened or closed.
+	LinksChanged(peer message.BrokerID)
 }
 
 // role is what a broker asks of a neighbour.
@@ -115,6 +120,7 @@ func (w *Network) opened(l *channels.Link) {
 	}
 	w.links, w.flooded = append(w.links, n), append(w.flooded, n)
 	w.byLink[l], w.byPeer[l.Peer] = n, append(w.byPeer[l.Peer], n)
+	defer w.sessions.LinksChanged(l.Peer)
 	if w.isHub {
 		w.setRole(n, hub)
 		return
@@ -166,8 +172,9 @@ func (w *Network) closed(l *channels.Link) {
 		w.chooseRoles()
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
-		w.echoed(id, l.Peer)
+		w.echoed(id, l.Peer, true)
 	}
+	w.sessions.LinksChanged(l.Peer)
 }
 
 func without(all []*neighbour, n *neighbour) []*neighbour {

@@ -107,7 +107,7 @@ func (w *Network) answerWillQuestion(x *command) {
 // done when IsStaleWill knows their answers. The question moves and ends no session.
 func (w *Network) AskForSuccessor(c Claim, done func()) {
 	c.State = Left
-	if !w.Flood(c, done) {
+	if !w.Flood(c, func(bool) { done() }) {
 		done()
 	}
 }

@@ -186,6 +186,16 @@ func (c *connection) openSession(p *connectPacket) {
 			c.restore(sub)
 		}
 	}
+	p.session.Removed = func(filter string) {
+		if s := c.subscriptions[filter]; s != nil {
+			c.close(s)
+		}
+	}
+	p.session.Probe = func(id uint16) {
+		if !c.closing {
+			c.send(&reply{kind: pubRel, id: id})
+		}
+	}
 	state, present, err := c.client.Core.OpenMQTTSession(p.session)
 	if err != nil {
 		c.client.Refuse(err)

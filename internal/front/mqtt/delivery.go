@@ -165,12 +165,17 @@ func (c *connection) drop(f *delivery) bool {
 		ack.PoisonCause = &message.Throwable{Class: "java.io.IOException", Message: fmt.Sprintf(
 			"it exceeds the maximum packet size of MQTT client %s, %d bytes", c.clientID,
 			c.peer.packetLimit)}
+	case f.options.Durable != "" && !isRetained(m) && c.state.Repeats(f.options.Filter, &m.ID, f.From):
+		ack = new(f.Receipt()).Ack(message.IndividualAck)
 	default:
 		return false
 	}
 	c.client.Execute(ack, nil)
 	return true
 }
+
+// isRetained reports whether a delivery is of a retained message, which each SUBSCRIBE gets again.
+func isRetained(m *message.Message) bool { return !isPlain(m) && isSet(m, retainedProperty) }
 
 // mayExceedLimit is a cheap check that returns false if a message certainly fits the client's
 // maximum packet size. The loop then need not convert the message to measure it.
@@ -227,6 +232,8 @@ func (c *connection) acknowledged(p *ackPacket) {
 	if f == nil {
 		if p.kind == pubRec && p.code < unspecified && !c.state.InFlight(p.id) {
 			c.send(&reply{kind: pubRel, id: p.id, code: idNotFound})
+		} else if p.kind == pubComp {
+			c.state.Completed(p.id)
 		}
 		return
 	}

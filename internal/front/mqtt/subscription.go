@@ -230,8 +230,9 @@ func (c *connection) close(s *subscription) {
 }
 
 func (c *connection) unsubscribe(filter string) code {
+	result := success
 	if c.state.Subscription(filter) == nil {
-		return noSubscription
+		result = noSubscription // but a broker that cannot be reached may have one
 	}
 	if s := c.subscriptions[filter]; s != nil {
 		c.close(s)
@@ -241,5 +242,5 @@ func (c *connection) unsubscribe(filter string) code {
 			c.state.Unsubscribe(filter)
 		}
 	})
-	return success
+	return result
 }

@@ -1,0 +1,352 @@
+package mqttsession
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+const (
+	directoryPrefix = "mqtt-peer/"
+	recordVersion   = 1
+	// maxListings limits the directory. Devices beyond it get their backlog when their broker returns.
+	maxListings = 4 * MaxSessions
+	// A broker lists its sessions in slices, so that its links and its loop stay responsive.
+	listSlice = 500
+	listPause = 20 * time.Millisecond
+)
+
+// directory is the durable subscriptions of the neighbours' sessions. It is needed when a neighbour
+// cannot be asked: it says whose messages this broker keeps for that neighbour.
+type directory struct {
+	t          *Table
+	peers      map[message.BrokerID]*peerEntry
+	byClientID map[string]map[listingKey]*listing
+	count      int
+	lists      map[message.BrokerID]int // counts the lists that this broker has begun to send
+	// active is set once this broker or a neighbour has had a persistent session. Until then the
+	// directory costs a network nothing.
+	active bool
+	relays bool // this broker has had two neighbours at the same time
+}
+
+func newDirectory(t *Table) directory {
+	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
+		byClientID: map[string]map[listingKey]*listing{}, lists: map[message.BrokerID]int{}}
+}
+
+// peerEntry is the record of a neighbour.
+type peerEntry struct {
+	Relays bool `json:"relays,omitempty"` // as in directory
+	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
+	Lost int64 `json:"lost,omitempty"`
+
+	listings map[*listing]bool // false for those that the current list has not repeated yet
+}
+
+// listing is the record of one subscription on a neighbour.
+type listing struct {
+	ClientID string `json:"clientId"`
+	Login    string `json:"login,omitempty"`
+	holds
+	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
+	After int64 `json:"after"`
+
+	peer message.BrokerID
+}
+
+type listingKey struct {
+	peer  message.BrokerID
+	topic string
+}
+
+// directoryRecord has Entry or Listing.
+type directoryRecord struct {
+	Version int              `json:"version"`
+	Peer    message.BrokerID `json:"peer"`
+	Entry   *peerEntry       `json:"entry,omitempty"`
+	Listing *listing         `json:"listing,omitempty"`
+}
+
+// holds tells a neighbour of one durable subscription of a session.
+type holds struct {
+	Topic string        `json:"topic"`
+	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the session
+	Left  bool          `json:"left,omitempty"`
+	Gone  bool          `json:"gone,omitempty"`
+}
+
+// listMark is a note about all sessions of its sender.
+type listMark struct {
+	// Begins and Ends enclose the holds of all its subscriptions.
+	Begins bool `json:"begins,omitempty"`
+	Ends   bool `json:"ends,omitempty"`
+	Relays bool `json:"relays,omitempty"`
+}
+
+// announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
+func (s *Session) announce(sub *Subscription) {
+	if !sub.ownsDurable() || s.header.Pinned {
+		return
+	}
+	if d := &s.t.directory; !d.active {
+		d.activate()
+	} else if s.t.network.Joined() {
+		s.t.network.TellAll(s.holdsNote(sub), sub.Topic)
+	}
+}
+
+func (d *directory) activate() {
+	d.active = true
+	for _, peer := range d.t.network.Peers() {
+		d.t.LinksChanged(peer)
+	}
+}
+
+func (s *Session) announceAll() {
+	for _, sub := range s.Subscriptions() {
+		s.announce(sub)
+	}
+}
+
+func (s *Session) holdsNote(sub *Subscription) []byte {
+	h := &s.header
+	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: &holds{Topic: sub.Topic,
+		Stamp: h.Stamp, Left: h.left(), Gone: s.subscriptions[sub.Filter] == nil}}.encode()
+}
+
+// LinksChanged implements roaming.Sessions.
+func (t *Table) LinksChanged(peer message.BrokerID) {
+	d := &t.directory
+	if t.rt.Stopping() || !d.active {
+		return
+	}
+	if !t.network.IsNeighbour(peer) {
+		if p := d.peers[peer]; p != nil {
+			p.Lost = t.rt.Wall()
+			d.putPeer(peer)
+		}
+		return
+	}
+	if !d.relays && t.network.Neighbours() > 1 {
+		d.relays = true
+		t.network.TellAll(note{List: &listMark{Relays: true}}.encode())
+	}
+	// A link that ends may lose notes, so the list is repeated on a parallel one too.
+	t.network.Tell(peer, note{List: &listMark{Begins: true, Relays: d.relays}}.encode())
+	d.lists[peer]++
+	d.list(peer, d.lists[peer], t.ClientIDs())
+}
+
+func (d *directory) list(peer message.BrokerID, number int, clientIDs []string) {
+	t := d.t
+	if d.lists[peer] != number || !t.network.IsNeighbour(peer) {
+		return
+	}
+	n := min(len(clientIDs), listSlice)
+	for _, id := range clientIDs[:n] {
+		if s := t.byClientID[id]; s != nil && !s.header.Pinned {
+			for _, sub := range s.durableSubscriptions() {
+				t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+			}
+		}
+	}
+	if n < len(clientIDs) {
+		t.rt.After(listPause, func() { d.list(peer, number, clientIDs[n:]) })
+	} else {
+		t.network.Tell(peer, note{List: &listMark{Ends: true}}.encode())
+	}
+}
+
+func (d *directory) peer(id message.BrokerID) *peerEntry {
+	if d.peers[id] == nil {
+		d.peers[id] = &peerEntry{listings: map[*listing]bool{}}
+	}
+	return d.peers[id]
+}
+
+// noted handles a note with Holds or List, and reports whether it is valid.
+func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
+	switch {
+	case len(from.Path) != 1:
+		return false
+	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
+	case n.List != nil:
+		d.onMark(from.Broker(), n.List)
+	case dest.CheckName(message.Destination{Kind: message.Topic, Name: n.Holds.Topic}) != nil:
+		return false
+	default:
+		d.onHolds(from.Broker(), n)
+	}
+	return true
+}
+
+func (d *directory) onMark(peer message.BrokerID, m *listMark) {
+	if !d.active {
+		d.activate()
+	}
+	p := d.peer(peer)
+	if !m.Ends {
+		p.Relays = p.Relays || m.Relays
+		p.Lost = 0
+		d.putPeer(peer)
+	}
+	var outdated []*listing
+	for l, repeated := range p.listings {
+		if m.Begins {
+			p.listings[l] = false
+		} else if m.Ends && !repeated {
+			outdated = append(outdated, l)
+		}
+	}
+	slices.SortFunc(outdated, func(a, b *listing) int {
+		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic))
+	})
+	for _, l := range outdated {
+		d.remove(l)
+	}
+}
+
+func (d *directory) onHolds(peer message.BrokerID, n *note) {
+	l := d.byClientID[n.ClientID][listingKey{peer, n.Holds.Topic}]
+	if l != nil && (n.Holds.Gone || l.Login != n.Login) {
+		d.remove(l)
+		l = nil
+	}
+	if l == nil {
+		if n.Holds.Gone || d.count >= maxListings {
+			return
+		}
+		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: holds{Topic: n.Holds.Topic},
+			After: d.t.rt.Sequence(), peer: peer}
+		d.add(l)
+	}
+	d.peer(peer).listings[l] = true
+	if l.holds != *n.Holds {
+		l.holds = *n.Holds
+		d.put(l.recordKey(), directoryRecord{Peer: peer, Listing: l})
+	}
+}
+
+func (d *directory) add(l *listing) {
+	if d.byClientID[l.ClientID] == nil {
+		d.byClientID[l.ClientID] = map[listingKey]*listing{}
+	}
+	d.byClientID[l.ClientID][listingKey{l.peer, l.Topic}] = l
+	d.peer(l.peer).listings[l] = true
+	d.count++
+}
+
+func (d *directory) remove(l *listing) {
+	delete(d.byClientID[l.ClientID], listingKey{l.peer, l.Topic})
+	if len(d.byClientID[l.ClientID]) == 0 {
+		delete(d.byClientID, l.ClientID)
+	}
+	delete(d.peers[l.peer].listings, l)
+	d.count--
+	if d.t.rt.Persistent {
+		d.t.journal.DeleteRecord(l.recordKey())
+	}
+}
+
+// knows reports whether a neighbour has ever listed its sessions.
+func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != nil }
+
+// keptFor returns the network durable subscriptions that have the messages of a listing.
+func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
+	for _, s := range d.t.networkDurablesOn(l.Topic) {
+		if s.Metadata.Peer == l.peer {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// absentHolds reports whether a neighbour without a link has a session. One for which nothing is
+// kept any more does not count: the operator has given it up.
+func (d *directory) absentHolds(clientID, login string) bool {
+	for _, l := range d.byClientID[clientID] {
+		if l.Login == login && !d.t.network.IsNeighbour(l.peer) && len(d.keptFor(l)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// lostRelayWithin reports whether a neighbour that passes messages on has become absent within a
+// time.
+func (d *directory) lostRelayWithin(age time.Duration) bool {
+	since := d.t.rt.Wall() - age.Milliseconds()
+	for _, p := range d.peers {
+		if p.Relays && p.Lost != 0 && p.Lost >= since {
+			return true
+		}
+	}
+	return false
+}
+
+// latest returns the listing of a session's latest subscription to a topic, or nil.
+func (d *directory) latest(clientID, login, topic string) (found *listing) {
+	for peer := range d.peers {
+		l := d.byClientID[clientID][listingKey{peer, topic}]
+		if l != nil && l.Login == login && (found == nil || l.Stamp > found.Stamp) {
+			found = l
+		}
+	}
+	return found
+}
+
+func directoryKey(parts ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return fmt.Sprintf("%s%x", directoryPrefix, sum[:16])
+}
+
+func (l *listing) recordKey() string { return directoryKey(string(l.peer), l.ClientID, l.Topic) }
+
+func (d *directory) putPeer(id message.BrokerID) {
+	d.put(directoryKey(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})
+}
+
+func (d *directory) put(key string, r directoryRecord) {
+	if d.t.rt.Persistent {
+		r.Version = recordVersion
+		text, _ := json.Marshal(r) // these structs have only strings and numbers
+		d.t.journal.PutRecord(key, text, nil)
+	}
+}
+
+// restore reads the directory from a store's records. It drops what it cannot read, because the
+// neighbours list their sessions again.
+func (d *directory) restore(records []store.Record) {
+	for _, stored := range records {
+		if !strings.HasPrefix(stored.Key, directoryPrefix) {
+			continue
+		}
+		var r directoryRecord
+		switch {
+		case json.Unmarshal(stored.Value, &r) != nil || r.Version != recordVersion:
+			d.t.journal.DeleteRecord(stored.Key)
+		case r.Entry != nil:
+			p := d.peer(r.Peer)
+			p.Relays = r.Entry.Relays
+			p.Lost = cmp.Or(r.Entry.Lost, d.t.rt.Wall())
+		case r.Listing != nil:
+			r.Listing.peer = r.Peer
+			d.add(r.Listing)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(d.peers)) {
+		d.putPeer(id)
+		d.active = true
+	}
+}

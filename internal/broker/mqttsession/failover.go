@@ -1,0 +1,72 @@
+package mqttsession
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
+)
+
+// When a device's broker dies, its neighbours keep the device's messages in their network durable
+// subscriptions. If the device connects to one of them and subscribes again, it gets copies. The
+// originals go to the old broker when that returns, and the session's history drops them afterwards.
+
+// lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
+func (s *Session) lacksListedTopic() bool {
+	has := map[string]bool{}
+	for _, sub := range s.subscriptions {
+		has[sub.Topic] = true
+	}
+	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
+		if l.Login == s.header.Login && !l.Left && !has[l.Topic] {
+			return true
+		}
+	}
+	return false
+}
+
+// subscribedAnew is called for a durable subscription that the client itself has just made.
+func (s *Session) subscribedAnew(sub *Subscription) {
+	h := &s.header
+	if !s.roams() {
+		return
+	}
+	l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
+	// A session that had left may have had those messages on a third broker.
+	continues := l != nil && !l.Left && l.Stamp >= max(h.Born, s.ended[sub.Filter])
+	if !h.Unsettled && (continues || s.t.isCutOff(sub)) {
+		s.unsettle()
+		s.save()
+	}
+	if continues {
+		s.copyBacklog(sub, l)
+	}
+}
+
+// copyBacklog gives a subscription the messages that wait here for the neighbour of a listing.
+func (s *Session) copyBacklog(sub *Subscription, l *listing) {
+	kept := slices.DeleteFunc(s.t.directory.keptFor(l), func(d *dest.Durable) bool {
+		return d.Size() == 0
+	})
+	to, filter := s.durable(sub.Durable), sub.Filter
+	if len(kept) == 0 || to == nil {
+		return
+	}
+	isCurrent := func(m *message.Message) bool { return !s.t.network.IsStaleWill(m) }
+	if !to.CopyBacklog(kept, l.After, isCurrent) {
+		return
+	}
+	// The messages are on disk. New ones wait behind them in a live part, as in any other move.
+	sub = new(*s.subscriptions[filter])
+	sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.createDurable(sub, true)})
+	s.store(sub)
+	if h := &s.header; len(h.Sources) == 0 {
+		h.Sources = []source{{Broker: s.t.rt.ID}}
+		s.save()
+	}
+	s.freeze()
+	if s.arrival == nil {
+		s.arrive()
+	}
+	s.resumeArrival(nil)
+}
