@@ -132,6 +132,7 @@ fuzz:
 # SEEDS is a number or a range: 20000, 20001-40000.
 sim:
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
+	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing -run AMovingDevice
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings

@@ -44,7 +44,8 @@ type departure struct {
 	search   time.Duration           // the next interval
 	timer    loop.Timer              // for the next search, or for the end
 
-	answered   bool // the successor has claimed the session since the latest question about the end
+	asked      bool // no pull has come since the latest question about the end
+	answered   bool // the successor has claimed the session since that question
 	withheld   bool // the offer has left out the histories
 	wasCurrent bool // a successor has had all its messages, and no handover has failed since
 }
@@ -161,6 +162,12 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	if d == nil || p.Stamp != h.Follows {
 		return
 	}
+	if d.asked && d.pull != nil && p.All {
+		// The question about the end has caused this pull, which may have come by another path. The
+		// handovers go on, and so does the wait.
+		from = d.to
+	}
+	d.asked = false
 	if d.pull != nil && (!slices.Equal(d.to.Path, from.Path) || !maps.Equal(d.pull.To, p.To)) {
 		s.stopForwarding()
 	}
@@ -277,10 +284,10 @@ func (s *Session) endAfter(wait time.Duration, isSecond bool) {
 		return
 	}
 	d.timer = s.t.rt.After(wait, func() {
-		asked := d.timer
+		timer := d.timer
 		echoed := func(doubt bool) {
 			switch {
-			case d.timer != asked || s.t.rt.Stopping():
+			case d.timer != timer || s.t.rt.Stopping():
 			case !d.answered: // the successor cannot be reached, or has moved on
 				s.handoverFailed()
 			case doubt || s.t.directory.lostRelayWithin(s.ending().Age):
@@ -291,6 +298,7 @@ func (s *Session) endAfter(wait time.Duration, isSecond bool) {
 				s.endWhenEmpty()
 			}
 		}
+		d.asked = true
 		d.answered = false
 		c := s.claim()
 		c.Ending = s.ending()

@@ -28,7 +28,19 @@
 // publishers' brokers have never ceased to know it. It is read until they know the successor too.
 //
 // All sources overlap. A successor drops what it has had, and what the client has acknowledged on
-// any broker ([Session.Consumed]). Both sets are in memory only.
+// any broker (history.go).
+//
+// # Outages
+//
+// Timers start questions and retries, and may cost the order. These rules need no timer:
+//
+//   - Two connections are different devices only if the older one answers a probe (twins.go).
+//   - While another broker may have an older copy of a session, the session stores all that its
+//     client acknowledges and unsubscribes (history.go).
+//   - A session that has left ends only if its successor answers, and no broker has messages on
+//     their way to it (doubt.go).
+//   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
+//     device whose broker has died therefore gets what waits for it on the next (failover.go).
 //
 // # Records
 //
@@ -40,6 +52,9 @@
 //	mqtt/N/s/FILTER  a Subscription
 //	mqtt/N/i/ID      the user, as plain text, of a PUBLISH of QoS 2 whose PUBREL has not arrived
 //	mqtt/N/o/ID      a Flight of QoS 2
+//	mqtt/N/c/I/FILTER  the I-th piece of the acknowledged messages, as runs of an audit.Digest
+//	mqtt/N/u/FILTER  the stamp of the connection that has unsubscribed
+//	mqtt-peer/HASH  a directoryRecord, which belongs to no session of this broker
 //
 // Packet ids of QoS 1 and wills are kept only in memory.
 package mqttsession

@@ -25,3 +25,24 @@ func TestNotesKeepTheirBytes(t *testing.T) {
 		"progress":{"number":13, "done":true},
 		"apart":true}`)
 }
+
+func TestNotesAboutOutagesKeepTheirBytes(t *testing.T) {
+	golden.JSON[note](t, `{"clientId":"D",
+		"offer":{"stamp":2, "subscriptions":[{"filter":"a", "qos":1, "topic":"a", "stamp":1}],
+			"ended":{"b":2}, "generation":1, "asks":true},
+		"pull":{"stamp":3, "to":{}, "ended":{"a":3}},
+		"consumed":{"a":[null, "5ox4Y5e6JBQAAAAAAAAAAg=="]},
+		"holds":{"topic":"a.*", "stamp":4, "left":true, "gone":true},
+		"list":{"begins":true, "ends":true, "relays":true}}`)
+}
+
+func TestTheRecordsAboutOutagesKeepTheirBytes(t *testing.T) {
+	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "unsettled":true, "generation":1,
+		"created":2}`)
+	golden.JSON[directoryRecord](t, `{"version":1, "peer":"ID:b", "entry":{"relays":true, "lost":3},
+		"listing":{"clientId":"D", "login":"u", "topic":"a.*", "stamp":4, "left":true, "after":5}}`)
+	keys := [...]string{historyRecordKey("a/+", 7), endedKey, directoryKey("ID:b", "D", "a.*")}
+	if keys != [...]string{"/c/7/a/+", "/u/", "mqtt-peer/2fcf58dd796d1b41012ef3a0977246cc"} {
+		t.Errorf("the keys are %q", keys)
+	}
+}

@@ -14,6 +14,8 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		"claim":{"clientId":"D", "login":"u", "state":"left", "stamp":3, "born":4, "age":5,
 			"native":true, "will":6},
 		"note":{}, "id":7, "echo":true, "to":["b"], "path":["a"], "hops":64, "reads":[["t.*"]]}`)
+	golden.JSON[command](t, `{"echoed":2, "claim":{"clientId":"D", "state":"left",
+		"ending":{"topics":["t.*"], "age":5}}, "doubt":true}`)
 	if got := [...]role{listed, relay, hub, none}; got != [...]role{"listed", "relay", "hub", "none"} {
 		t.Errorf("the roles are %q", got)
 	}
