@@ -297,6 +297,9 @@ func (d *directory) lostRelayWithin(age time.Duration) bool {
 
 // latest returns the listing of a session's latest subscription to a topic, or nil.
 func (d *directory) latest(clientID, login, topic string) (found *listing) {
+	if d.byClientID[clientID] == nil {
+		return nil
+	}
 	for peer := range d.peers {
 		l := d.byClientID[clientID][listingKey{peer, topic}]
 		if l != nil && l.Login == login && (found == nil || l.Stamp > found.Stamp) {

@@ -143,7 +143,7 @@ func (s *Session) askLater() {
 
 // tellEarlierBrokers makes them repeat their offers, so that they hear of the current filters.
 func (s *Session) tellEarlierBrokers() {
-	if s.header.Merged == 0 || s.telling != nil {
+	if s.arrival == nil || s.telling != nil {
 		return
 	}
 	s.telling = s.t.rt.After(tellDelay, func() {
@@ -156,8 +156,10 @@ func (s *Session) tellEarlierBrokers() {
 func (s *Session) ending() *roaming.Ending {
 	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
 	e := &roaming.Ending{Age: max(0, age)}
-	for _, sub := range s.durableSubscriptions() {
-		e.Topics = append(e.Topics, sub.Topic)
+	for _, sub := range s.Subscriptions() {
+		if sub.Durable != "" {
+			e.Topics = append(e.Topics, sub.Topic)
+		}
 	}
 	return e
 }
@@ -172,7 +174,7 @@ func (s *Session) continueFrom(topics []string) {
 	}
 	for _, sub := range s.durableSubscriptions() {
 		if d := s.durable(sub.Durable); d != nil && continued[sub.Topic] {
-			_ = d // BACKDATE
+			d.Backdate(-1)
 		}
 	}
 }
