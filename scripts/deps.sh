@@ -224,6 +224,7 @@ from_debian_and_maven() {
   jars jdbc "the JDBC drivers"
   jars joram "the JMS conformance tests"
   jars qpid "Qpid JMS"
+  jars spring "Spring JMS"
   jars jolokia "Jolokia's agent and client"
   keycloak
 }

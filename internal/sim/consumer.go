@@ -34,6 +34,9 @@ type ConsumerSpec struct {
 	Durable     string // name of its durable subscription
 	// Handle, if not nil, is called for each message that the application receives.
 	Handle func(*message.Message)
+	// Once, if not nil, makes the consumer close when it has acknowledged or committed one message.
+	// It is called afterwards.
+	Once func()
 }
 
 // Consumer is an application's consumer.
@@ -70,6 +73,8 @@ func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 	s := &Consumer{c: c, spec: spec, last: message.LastDeliveredUnset, id: id}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
+	c.w.consumers = append(slices.DeleteFunc(c.w.consumers, (*Consumer).Closed), s)
+	c.w.ledger.requests++
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: spec.From, Selector: spec.Selector,
 		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,
 		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true})
@@ -100,7 +105,7 @@ func (s *Consumer) onDispatch(d *message.MessageDispatch) {
 
 // work handles the prefetched messages one at a time.
 func (s *Consumer) work() {
-	for !s.busy && !s.closed && len(s.buffer) > 0 {
+	for !s.busy && !s.closed && !s.isDone() && len(s.buffer) > 0 {
 		d := s.buffer[0]
 		s.buffer = s.buffer[1:]
 		if s.spec.Work == 0 {
@@ -145,9 +150,47 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 			s.Ack(len(s.open))
 		}
 	}
-	if s.spec.Prefetch < 0 && !s.closed {
+	if s.spec.Mode != Transacted {
+		s.closeIfDone()
+	}
+	if s.spec.Prefetch < 0 && !s.closed && !s.isDone() {
 		s.pull()
 	}
+}
+
+// isDone reports whether a consumer for one message has had it.
+func (s *Consumer) isDone() bool { return s.spec.Once != nil && s.Got > 0 }
+
+func (s *Consumer) closeIfDone() {
+	if s.isDone() && !s.closed {
+		s.Close()
+		s.spec.Once()
+	}
+}
+
+// Client returns the consumer's application.
+func (s *Consumer) Client() *Client { return s.c }
+
+// Free reports whether the consumer has no message and waits for one.
+func (s *Consumer) Free() bool {
+	return !s.closed && !s.busy && !s.isDone() && len(s.buffer)+len(s.open) == 0
+}
+
+// Reserved returns the number of messages that the consumer has and will handle. A consumer for one
+// message will not handle the rest of its prefetch.
+func (s *Consumer) Reserved() (n int) {
+	if s.busy {
+		n++
+	}
+	if s.spec.Once == nil {
+		n += len(s.buffer)
+	}
+	return n
+}
+
+// Consumers returns the open consumers of all applications, oldest first.
+func (w *World) Consumers() []*Consumer {
+	return slices.DeleteFunc(slices.Clone(w.consumers), (*Consumer).Closed)
 }
 
 func (s *Consumer) holds(h *History) bool {
@@ -191,7 +234,7 @@ func (s *Consumer) ackInTransaction(x *Delivery) {
 	s.open = nil
 	c.send(a)
 	if len(c.tx.acks) >= s.spec.Batch {
-		c.Commit(func(error) {})
+		c.Commit(func(error) { s.closeIfDone() })
 	}
 }
 

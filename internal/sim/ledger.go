@@ -18,6 +18,7 @@ type History struct {
 	Dest        message.Destination
 	Persistent  bool
 	Priority    uint8
+	Group       string
 	Delay       time.Duration // AMQ_SCHEDULED_DELAY
 	At          *Node         // the broker that it was sent to
 	Sent        time.Duration
@@ -39,6 +40,7 @@ type History struct {
 	// resent to another, whose late acknowledgement deleted it. Neither peer can know of the other.
 	Forfeit  bool
 	forwards []string // the forwards by brokers with AckLag
+	requests int      // those of the ledger when it was sent
 }
 
 // Delivery is one receipt of a message by an application.
@@ -72,6 +74,7 @@ type Ledger struct {
 	underway  map[*message.MessageDispatch]time.Duration // when each dispatch left its broker
 	Order     []*History
 	reached   int
+	requests  int // see RequestsSince
 
 	subscriptions []*Subscription
 	nonDurable    policy.List // the topics that other consumers have subscribed to
@@ -115,6 +118,10 @@ func (l *Ledger) crossed(from, to *Node, m *message.Message) {
 // Reached returns how many messages and copies have reached an application.
 func (l *Ledger) Reached() int { return l.reached }
 
+// RequestsSince returns how often a consumer has been opened, or has handled a message and so
+// become free for another, since a message was sent.
+func (l *Ledger) RequestsSince(h *History) int { return l.requests - h.requests }
+
 // OnDeliver registers f for each delivery, before the application acknowledges it.
 func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver, f) }
 
@@ -124,7 +131,7 @@ func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
 	h := &History{ID: m.ID, Message: m, Dest: m.Destination, Persistent: m.Persistent, At: n,
 		Sent: l.w.now, Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(),
-		Visited: []*Node{n}, Delay: delayOf(m)}
+		Visited: []*Node{n}, Delay: delayOf(m), Group: m.GroupID, requests: l.requests}
 	h.Origin, l.sends[m.ID] = h, h
 	l.histories[historyKey{m.ID, m.Destination}] = h
 	l.Order = append(l.Order, h)
@@ -160,6 +167,7 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
 		Durable: s.spec.Durable, Dispatched: l.underway[d]}
 	delete(l.underway, d)
+	l.requests++
 	h.Deliveries = append(h.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,

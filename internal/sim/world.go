@@ -33,6 +33,8 @@ type Options struct {
 
 // World holds brokers, clients and their connections under one clock. It runs on one goroutine.
 type World struct {
+	consumers []*Consumer // some may have closed
+
 	opt   Options
 	seed  uint64
 	rnd   *rand.Rand

@@ -176,6 +176,12 @@ func Qpid(t testing.TB) string {
 	return require(t, "Qpid JMS", jars("qpid"))
 }
 
+// Spring requires Java and Spring JMS, and returns the directory of its jars.
+func Spring(t testing.TB) string {
+	t.Helper()
+	return require(t, "Spring JMS", jars("spring"))
+}
+
 // Jolokia requires Java and Jolokia's agent and client, and returns the directory of their jars.
 func Jolokia(t testing.TB) string {
 	t.Helper()

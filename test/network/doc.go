@@ -104,6 +104,10 @@
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection.
+//	receive a,b q.orders as R [n=5] [work=10ms] [pause=5ms] [timeout=1s] [ack=auto] [prefetch=1]
+//	    [selector=(color='red')]
+//	    Opens a consumer for each message, as Spring does: receives one, works, commits, closes and
+//	    pauses. It uses the brokers in turn, and ends after n messages or with close.
 //	ack CB1 [n=5] · close CB1 · kill CB1 [noticed=5s]
 //	sub b q.orders as CB1 credit [refill] · credit CB1 [n=5] [drain] · release CB1 [failed]
 //	    Opens a consumer with link credit, as AMQP has it; replaces its credit; gives back its
@@ -182,6 +186,9 @@
 //	    requires each producer's order, or with prioritizedMessages that of priorities. kept
 //	    requires that a durable subscription, or a queue behind a virtual destination, which has
 //	    received a message from a broker misses no later one from there.
+//	guarantees thrifty=2
+//	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
+//	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.
 //	settle [at=b] [all] [connected]
 //	    Ends the faults, closes the consumers, consumes all messages and prints the result. With
 //	    at, the only consumers are at first on b. all requires that no message is stranded away

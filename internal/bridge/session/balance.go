@@ -20,6 +20,9 @@ func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) { d.session.sendT
 // Shares implements network.Balancer.
 func (d *demandSub) Shares() bool { return d.session.hello.HopwireLevel >= network.DeviceLevel }
 
+// Linked implements network.Balancer.
+func (d *demandSub) Linked() bool { return d.session.phase != Ended }
+
 // OpenWindow implements network.Balancer.
 func (d *demandSub) OpenWindow() { d.widenWindow(int(d.session.opts.PrefetchSize)) }
 

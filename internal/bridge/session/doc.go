@@ -83,7 +83,7 @@
 //
 // A queue message has one target. Other routes refuse it while one leads there, so its distance
 // falls with each hop. When routes change it may have to go back. That is a replay, with a new
-// generation and a delay that doubles with each return.
+// generation.
 //
 // A topic message has all origins as targets, and each broker divides them among its links
 // (route_topic.go). Each target is in exactly one copy, even while brokers disagree about routes.

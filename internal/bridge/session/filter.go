@@ -158,6 +158,10 @@ func (d *demandSub) replay(c network.Candidate, visits int) message.Decision {
 	} else if c.LocalConsumer(p.SelectorAware) {
 		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
+	outOfReach := visits > 1 && d.outOfReach(c.Message())
+	if p.Awaited && !outOfReach {
+		visits = 1 // the growing delay only slows down messages that nobody takes
+	}
 	now, at := c.Now(), c.Arrived()+replayDelay(p.Delay, visits)
 	if d.session.hello.HopwireLevel == 0 {
 		at = max(at, d.session.safeReturnTime(c.Arrived(), now))
@@ -165,7 +169,7 @@ func (d *demandSub) replay(c network.Candidate, visits int) message.Decision {
 	switch {
 	case now >= at:
 		return message.Decision{}
-	case visits > 1 && d.outOfReach(c.Message()):
+	case outOfReach:
 		return message.RefusedUntil(message.TTLMessage, at)
 	}
 	return message.RefusedUntil(message.ReplayDelay, at)
@@ -266,8 +270,8 @@ const maxReachSteps = 32
 
 // outOfReach reports whether a message replayed to the peer would reach none of the subscription's
 // consumers, assuming that all connectors on their paths have this connector's messageTTL. The
-// result only chooses the reason code of a wait, because those connectors may have other TTLs and
-// the peer may know other paths.
+// result only delays a message and never refuses it, because those connectors may have other TTLs
+// and the peer may know other paths.
 func (d *demandSub) outOfReach(m *message.Message) bool {
 	s := d.session
 	if s.opts.MessageTTL < 0 || d.described.Routed || len(m.BrokerPath) > message.PathFold {

@@ -65,6 +65,7 @@ type Consumer struct {
 
 	slow              slowState
 	speed             speed
+	trial             trial
 	finished          traffic.Meter // the messages that have left its window for good
 	dispatched, acked int64
 	discarded         int
@@ -158,6 +159,7 @@ func (c *Consumer) start() {
 		c.resumes = !isNew
 	}
 	c.attachMembers()
+	c.beginTrial()
 	if c.durable != nil {
 		if info.Retroactive {
 			c.durable.Recover(info.RetainedOnly || isNew && c.durable.Inherit(), false)
@@ -261,7 +263,7 @@ func (c *Consumer) cursorIndex(d *dest.Destination) int {
 
 // Gate implements queue.Subscriber.
 func (c *Consumer) Gate(time.Duration) message.Decision {
-	if c.window.Capacity() == 0 {
+	if c.window.Capacity() == 0 || c.awaitsAllowance() {
 		return message.RefusedUntilReady(c.CapacityReason())
 	}
 	if c.isolated() {
@@ -296,8 +298,9 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 	if e.Message.GroupID == "" || v.Outcome != message.Deliver {
 		return v
 	}
-	if d := c.queueOf(e); d.LeasesGroups() && !d.IsExclusive(c.info) &&
-		!c.m.groups.OwnsGroup(d, e, now) {
+	d := c.queueOf(e)
+	leased := d.LeasesGroups() && !d.IsExclusive(c.info)
+	if c.m.groups.HoldsGroup(d, e.Message) || (leased && !c.m.groups.OwnsGroup(d, e, now)) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
@@ -348,6 +351,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	}
 	c.speed.start(c.m.rt.Mono())
 	c.dispatched++
+	c.countTrialMessage()
 	d.CountDispatched()
 	if m.GroupID != "" && d.LeasesGroups() {
 		c.takeGroup(m.GroupID)
@@ -363,7 +367,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		}
 	}
 	c.notifyDispatched(d, m) // may deliver an advisory to this same consumer
-	return more && !c.isolated() && c.socketHasRoom()
+	return more && !c.awaitsAllowance() && !c.isolated() && c.socketHasRoom()
 }
 
 func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
@@ -438,9 +442,7 @@ func (c *Consumer) resume() {
 		if len(c.cursors) > 0 {
 			c.slow.active = false
 		}
-		for _, x := range c.cursors {
-			x.Ready()
-		}
+		c.wakeQueues()
 	}
 	c.drainBacklog()
 }
@@ -480,6 +482,9 @@ func (c *Consumer) close(lastDelivered int64) {
 	c.returnAll(lastDelivered)
 	m.journal.Hurry() // no further acknowledgements will join the batch
 	for _, x := range c.cursors {
+		if c.durable == nil {
+			c.teach(x.dest)
+		}
 		x.dest.RemoveConsumer(c, c.durable != nil)
 		x.dest.Queue.Detach(x.Cursor)
 	}

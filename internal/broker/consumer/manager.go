@@ -59,6 +59,8 @@ type Discarded struct {
 type GroupOwners interface {
 	// OwnsGroup reports whether this broker is known to own the message group of an entry.
 	OwnsGroup(d *dest.Destination, e *queue.Entry, now time.Duration) bool
+	// HoldsGroup reports whether a message must wait for earlier ones that went to another broker.
+	HoldsGroup(d *dest.Destination, m *message.Message) bool
 }
 
 // Manager holds the consumers of one broker.
@@ -89,6 +91,7 @@ type queueState struct {
 	pulls         []*pull       // wait for the end of a dispatch pass
 	nextSlowCheck time.Duration // monotonic
 	slowCheckDue  bool          // a timer is set for it
+	habit         habit
 }
 
 // New creates the manager. rejectDurable is the broker's rejectDurableConsumers.

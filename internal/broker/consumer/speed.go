@@ -60,17 +60,26 @@ func (s *speed) perHour(now time.Duration) int64 {
 
 // measure updates the consumer's speed after an acknowledgement or a request for messages.
 func (c *Consumer) measure(finished int) {
+	c.countFinished(finished)
 	c.speed.advance(c.m.rt.Mono(), finished, c.window.Len() == 0 && c.window.Capacity() > 0)
 }
 
 // Capacity implements dest.Consumer.
 func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
-	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(c.m.rt.Mono())}
+	now := c.m.rt.Mono()
+	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now), Trial: c.OnTrial()}
+	k.Room = k.Free + 1
+	if k.Trial {
+		// The second spare message makes up for the one that a new bridge has not sent.
+		k.Room = int(min(int64(k.Room+1), max(0, c.trial.allowance(now)-c.dispatched)))
+		k.Free = min(k.Free, k.Room)
+		k.PerHour = 0
+	}
 	if i := c.cursorIndex(d); i >= 0 {
 		found, pagedOut := c.cursors[i].HasPending(capacityScan)
 		k.Dry = !found && !pagedOut
 	}
 	// A consumer that pulls without waiting has no capacity between two pulls.
-	k.Starved = k.Dry && (k.Free > 0 || c.window.Len() == 0)
+	k.Starved = k.Dry && k.Room > 0 && (k.Free > 0 || c.window.Len() == 0)
 	return k
 }

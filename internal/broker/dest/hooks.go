@@ -124,6 +124,8 @@ type Consumer interface {
 // Capacity is what a consumer can work off.
 type Capacity struct {
 	Free    int   // unused prefetch or link credit
+	Room    int   // that, and a spare message so that it need not wait for a bridge
+	Trial   bool  // it may live for one message, and Free and Room allow for that
 	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
 	Dry     bool  // it takes none of the pending messages
 	Starved bool  // it is Dry, and would take a message

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -17,6 +19,10 @@ import (
 // bridge therefore needs credit for each message. The initial credit is the prefetch that the
 // remote consumers advertise. After that, it is the free capacity in their broker's last report,
 // plus the messages that they will finish before the next report takes effect.
+//
+// Consumers that may live for one message need credit even without a competitor. Their broker
+// reports that they are on trial (see package consumer). A pool that begins beside a backlog
+// assumes so until its first report, and has one credit for each consumer.
 //
 // Credit only decides on which broker a message waits. A report replaces the credit instead of
 // adding to it, so errors do not accumulate. The sender repeats its query until the credit is
@@ -34,6 +40,11 @@ const (
 	creditSlack = 40 * time.Millisecond
 	// maxCreditTime limits the time for which credit must last, on a congested link.
 	maxCreditTime = 5 * time.Second
+	// trialCheck is how long after a change of its consumers a pool asks whether they are on trial,
+	// even if it has nothing to forward. By then an idle one that stays has ended its trial.
+	trialCheck = 700 * time.Millisecond
+	// formerTime is how long the path of a pool is kept after its end. It outlasts a groupHold.
+	formerTime = 3 * consumer.Gap
 )
 
 // creditPool is the credit for the consumers of one queue on one remote broker. All bridge
@@ -52,12 +63,25 @@ type creditPool struct {
 	credit    int
 	granted   int // the credit after the last report
 
-	querying bool // a query is scheduled or unanswered
-	taken    int  // messages sent or reserved that the last query does not account for
+	trial      bool        // all its consumers are on trial
+	consumers  int         // the number that the subscriptions advertise
+	checking   bool        // see checkTrialLater
+	changed    bool        // its consumers have changed again since
+	groups     []sentGroup // oldest first
+	manyGroups bool        // see maxSteadyGroups
+
+	querying bool       // a query is scheduled or unanswered
+	timer    loop.Timer // set while it is scheduled
+	taken    int        // messages sent or reserved that the last query does not account for
 	pause    time.Duration
 	trip     time.Duration // the last round-trip time
 
 	sharing *sharing // nil unless forwarded messages wait for an offer
+
+	// On a hub; see share_summary.go.
+	swept   bool // the query of a sweep is unanswered
+	idle    int  // consumers that were idle at the last sweep, and have got nothing since
+	charged int  // all messages so far
 }
 
 // poolMember is a subscription's cursor in the queue of a pool.
@@ -89,7 +113,16 @@ func (p *Peering) poolOf(d *dest.Destination, broker message.BrokerID) *creditPo
 		if st.pools == nil {
 			st.pools = map[message.BrokerID]*creditPool{}
 		}
-		st.pools[broker] = &creditPool{p: p, dest: d, broker: broker, since: p.rt.Mono(), credit: 1}
+		s := &creditPool{p: p, dest: d, broker: broker, since: p.rt.Mono()}
+		st.churns = st.churns || st.former[broker] != nil
+		// The consumers that a spoke's new queue hears of are not new. A summary leads to a hub, which
+		// deals with the trials of its spokes.
+		isNew := !d.Queue.AwaitsRoutes() && !network.IsBeyond(broker)
+		s.trial = isNew && (d.Queue.Len() > 0 || st.churns || p.consumers.TakesOneAtATime(d))
+		if !s.trial {
+			s.credit = 1 // a spare message
+		}
+		st.pools[broker] = s
 	}
 	return st.pools[broker]
 }
@@ -101,22 +134,67 @@ func (n *subscription) leavePool(c cursor) {
 	}
 	s.subs = slices.DeleteFunc(s.subs, func(x poolMember) bool { return x.subscription == n })
 	s.updatePrefetch()
+	s.holdGroups()
 	if len(s.subs) == 0 {
-		delete(n.p.state.Get(s.dest).pools, s.broker)
+		n.p.endPool(s)
 	}
 	c.SetPacer(nil)
 }
 
+// endPool removes a pool. Its path is kept for a while, to recognize a successor and to ask about
+// the messages that its consumers have left.
+func (p *Peering) endPool(s *creditPool) {
+	st := p.state.Get(s.dest)
+	delete(st.pools, s.broker)
+	if !s.via.Sink.(network.Balancer).Linked() {
+		return
+	}
+	st.churns = st.churns || s.trial
+	if st.former == nil {
+		st.former = map[message.BrokerID]*network.Subscription{}
+	}
+	st.former[s.broker] = s.via
+	p.rt.After(formerTime, func() {
+		if st.former[s.broker] == s.via {
+			delete(st.former, s.broker)
+		}
+	})
+}
+
+// wayTo returns a subscription whose link leads to a broker, or nil.
+func (st *destState) wayTo(broker message.BrokerID) *network.Subscription {
+	if s := st.pools[broker]; s != nil {
+		return s.via
+	}
+	return st.former[broker]
+}
+
 // updatePrefetch adjusts the credit and the path for consumers that have come or gone.
 func (s *creditPool) updatePrefetch() {
-	sum := 0
+	prefetch, consumers := 0, 0
 	for i, x := range s.subs {
-		sum += x.sub.Prefetch
+		prefetch += x.sub.Prefetch
+		consumers += 1 + x.sub.Others
 		if i == 0 || len(x.sub.Info.BrokerPath) < len(s.via.Info.BrokerPath) {
 			s.via = x.sub
 		}
 	}
-	s.credit, s.prefetch = s.credit+sum-s.prefetch, sum
+	if s.trial {
+		s.credit += consumers - s.consumers
+	} else {
+		s.credit += prefetch - s.prefetch
+	}
+	if s.trial || s.consumers > 0 {
+		s.checkTrialLater()
+	}
+	s.prefetch = prefetch
+	s.consumers = consumers
+	if s.trial && s.timer != nil { // a new consumer must not wait for the end of a long pause
+		s.timer.Stop()
+		s.timer = nil
+		s.querying = false
+		s.pause = 0
+	}
 }
 
 // Admit implements queue.Pacer.
@@ -124,7 +202,7 @@ func (s *creditPool) Admit() message.Decision {
 	switch {
 	case s.sharing != nil && s.sharing.spent:
 		return message.RefusedUntilReady(message.RemoteBusy)
-	case !s.isContested(), s.hasOffer():
+	case !s.isPaced(), s.hasOffer():
 		return message.Decision{}
 	}
 	s.queryIfLow()
@@ -146,6 +224,8 @@ func (s *creditPool) Charge(e *queue.Entry) (more bool) {
 // charge counts an entry against the offer if that has room for it, and otherwise against the
 // credit.
 func (s *creditPool) charge(e *queue.Entry) {
+	s.charged++
+	s.idle = max(0, s.idle-1)
 	if h := s.sharing; h != nil {
 		h.sent++
 	}
@@ -161,11 +241,60 @@ func (s *creditPool) isContested() bool {
 	return s.contested
 }
 
+func (s *creditPool) isOnTrial() bool {
+	st := s.p.state.Get(s.dest)
+	st.update(s.p, s.dest)
+	return s.trial && st.balanced
+}
+
+// isPaced reports whether messages need credit.
+func (s *creditPool) isPaced() bool { return s.isContested() || s.isOnTrial() }
+
+// checkTrialLater finds out about new consumers before a burst comes. Those that stay must get
+// their full share of it. Those that live for one message must not, although they can overlap and
+// so keep a pool alive.
+func (s *creditPool) checkTrialLater() {
+	if s.checking || network.IsBeyond(s.broker) {
+		s.changed = true
+		return
+	}
+	s.checking = true
+	s.changed = false
+	s.p.rt.After(trialCheck, func() {
+		s.checking = false
+		if len(s.subs) == 0 || s.dest.Gone {
+			return
+		}
+		s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
+			if answered && r.Trial != s.trial {
+				s.queryLater()
+			}
+		})
+		if s.changed {
+			s.checkTrialLater()
+		}
+	})
+}
+
+// setTrial applies what the consumers' broker has reported.
+func (s *creditPool) setTrial(on bool) {
+	if s.trial == on {
+		return
+	}
+	st := s.p.state.Get(s.dest)
+	s.trial = on
+	st.churns = on
+	s.wake()
+	if len(st.holds) > 0 {
+		s.dest.ConsumersChanged()
+	}
+}
+
 // update applies the changes of the queue's subscribers since the last call.
 func (st *destState) update(p *Peering, d *dest.Destination) {
 	if st.rivalsAt != d.Queue.Changes() {
 		st.rivalsAt, st.changedAt = d.Queue.Changes(), p.rt.Mono()
-		st.findRivals(d)
+		st.findRivals(d, p.consumers.Expected(d))
 	}
 }
 
@@ -173,17 +302,20 @@ func (st *destState) update(p *Peering, d *dest.Destination) {
 // another broker's consumers compete for their messages. Consumers with different selectors are
 // assumed not to compete. No pool is contested if the queue has an exclusive consumer, or a bridge
 // that cannot be balanced, because that bridge would get every message that the others refuse.
-func (st *destState) findRivals(d *dest.Destination) {
+// expected, which may be nil, competes for its successor.
+func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer) {
 	st.exclusive = false
 	var all brokers
 	bySelectors, balanced := map[network.Selectors]brokers{}, true
+	if expected != nil {
+		all = all.with("")
+		bySelectors[selectorsOf(expected)] = all
+	}
 	for _, c := range d.Queue.Cursors() {
 		at, selectors := message.BrokerID(""), network.Selectors("")
 		switch x := c.Sub.(type) {
 		case dest.Consumer:
-			if text := x.Info().Selector; text != "" {
-				selectors = network.JoinSelectors([]string{text})
-			}
+			selectors = selectorsOf(x)
 		case *subscription:
 			at, selectors = x.sub.Info.BrokerPath[0], x.sub.Selectors
 		}
@@ -197,6 +329,7 @@ func (st *destState) findRivals(d *dest.Destination) {
 			s.way = network.WayUnknown
 		}
 	}
+	st.balanced = balanced
 	for _, s := range st.pools {
 		s.contested = balanced && slices.ContainsFunc(s.subs, func(x poolMember) bool {
 			return x.sub.Selectors == "" && all.besides(s.broker) ||
@@ -208,6 +341,13 @@ func (st *destState) findRivals(d *dest.Destination) {
 			c.Sub.(*subscription).sub.Sink.(network.Balancer).OpenWindow()
 		}
 	}
+}
+
+func selectorsOf(c dest.Consumer) network.Selectors {
+	if text := c.Info().Selector; text != "" {
+		return network.JoinSelectors([]string{text})
+	}
+	return ""
 }
 
 // hasDetours reports whether the pool's broker is reached through several peers over links with a
@@ -225,7 +365,12 @@ func (s *creditPool) hasDetours() bool {
 // is never forwarded this way, because the later messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).pools[n.origin()]
-	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
+	if s == nil || e.Message.GroupID != "" {
+		return false
+	}
+	// Consumers that live for one message are always new, and must ask by an offer.
+	alwaysNew := n.p.state.Get(d).churns && n.shares()
+	return !alwaysNew && e.Arrived < s.since && s.isContested()
 }
 
 // brokers records the first broker id that is added, and whether any other follows. "" stands for
@@ -248,11 +393,22 @@ func (b brokers) besides(id message.BrokerID) bool { return b.others || b.any &&
 
 // queryIfLow schedules a query once half of the credit is used. An idle queue causes no queries.
 func (s *creditPool) queryIfLow() {
-	if s.querying || s.credit > max(s.prefetch, s.granted)/2 {
+	full := s.granted
+	if !s.trial {
+		full = max(full, s.prefetch)
+	}
+	if s.credit <= full/2 {
+		s.queryLater()
+	}
+}
+
+func (s *creditPool) queryLater() {
+	if s.querying {
 		return
 	}
 	s.querying = true
-	s.p.rt.After(s.pause, func() {
+	s.timer = s.p.rt.After(s.pause, func() {
+		s.timer = nil
 		s.p.waitFor(func() bool { return s.p.settled(s.dest, s.broker) }, settleSteps, s.query)
 	})
 }
@@ -268,6 +424,13 @@ func (s *creditPool) query() {
 	}
 	s.taken = s.claims()
 	s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
+		if len(s.subs) == 0 {
+			return
+		}
+		if s.trial && !r.Trial && r.PerHour == 0 {
+			r.Room++ // a consumer's speed shows only when it gets two messages in a row
+		}
+		s.setTrial(r.Trial)
 		if answered {
 			s.onReport(r, s.p.rt.Mono()-asked)
 		} else {
@@ -305,7 +468,7 @@ func (s *creditPool) onReport(r network.CapacityReport, trip time.Duration) {
 func (s *creditPool) setCredit(n int) {
 	s.credit, s.granted, s.querying = n, n, false
 	s.wake()
-	if s.isContested() {
+	if s.isPaced() {
 		s.queryIfLow()
 	}
 }

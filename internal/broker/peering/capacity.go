@@ -45,10 +45,22 @@ type sentQuery struct {
 // ask completes a query and sends it to the pool's broker. It calls done exactly once.
 func (s *creditPool) ask(q network.CapacityQuery,
 	done func(r network.CapacityReport, answered bool)) {
-	p, via := s.p, s.via
+	q.Broker = s.broker
+	q.Queue = s.dest.Name.Name
+	s.p.ask(s.via, q, done)
+}
+
+// ask sends a query over a subscription's link. It calls done exactly once.
+func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
+	done func(r network.CapacityReport, answered bool)) {
+	link := via.Sink.(network.Balancer)
 	p.queries.lastID++
-	q.ID, q.Broker, q.Queue = p.queries.lastID, s.broker, s.dest.Name.Name
-	if !q.Fits() || q.Offer && !via.Sink.(network.Balancer).Shares() {
+	q.ID = p.queries.lastID
+	if q.Message != "" && !link.Linked() {
+		done(network.CapacityReport{}, false)
+		return
+	}
+	if !q.Fits() || (q.Offer && !link.Shares()) {
 		done(refusedReport(q), true)
 		return
 	}
@@ -57,7 +69,7 @@ func (s *creditPool) ask(q network.CapacityQuery,
 			delete(p.queries.sent, q.ID)
 			done(network.CapacityReport{}, false)
 		})}
-	via.Sink.(network.Balancer).SendCapacityQuery(q)
+	link.SendCapacityQuery(q)
 }
 
 // refusedReport answers a query that must not reach the consumers.
@@ -132,13 +144,21 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	case q.Broker == p.rt.ID && q.Offer:
 		report(p.localOffer(d))
 	case q.Broker == p.rt.ID:
-		report(p.localCapacity(d))
+		r := p.localCapacity(d)
+		r.Has = q.Message != "" && p.willPassOn(d, q.Message)
+		report(r)
 	case q.Broker == p.beyond && q.Offer:
-		report(p.summaryOffer(d))
+		p.offerSummary(d, report)
 	case q.Broker == p.beyond:
 		report(p.summaryCapacity(d))
+	case q.Message != "" && p.state.Get(d).wayTo(q.Broker) != nil:
+		q.Hops++
+		p.ask(p.state.Get(d).wayTo(q.Broker), q, func(r network.CapacityReport, _ bool) {
+			r.Has = r.Has || p.willPassOn(d, q.Message) // it may be on its way
+			report(r)
+		})
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
-		report(network.CapacityReport{Room: 1})
+		report(network.CapacityReport{Trial: true})
 	default:
 		s := p.state.Get(d).pools[q.Broker]
 		waiting := s.waiting()
@@ -152,9 +172,8 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	}
 }
 
-// localCapacity returns the free capacity and the rate of a queue's local consumers. Each consumer
-// gets room for one message beyond its prefetch, so that it need not wait for the bridge when it
-// becomes ready.
+// localCapacity returns the room and the rate of a queue's local consumers. Between two consumers
+// there is none, and the next will be on trial.
 //
 // Pending messages normally reduce the room. But a consumer may be starved, because its selector or
 // the message groups exclude all of them, and they must not block the messages that it could take.
@@ -162,9 +181,13 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 // consumer has work.
 func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) {
 	starved := false
+	r.Trial = true
 	for _, c := range d.Consumers {
 		k := c.Capacity(d)
-		r.Room, r.PerHour, starved = r.Room+k.Free+1, r.PerHour+k.PerHour, starved || k.Starved
+		r.Room += k.Room
+		r.PerHour += k.PerHour
+		r.Trial = r.Trial && k.Trial
+		starved = starved || k.Starved
 	}
 	if pending := p.pendingPerBroker(d); starved {
 		r.Room += pending
@@ -178,7 +201,7 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 // that wait for it.
 func (p *Peering) summaryCapacity(d *dest.Destination) (r network.CapacityReport) {
 	for _, s := range p.state.Get(d).pools {
-		if !s.isContested() {
+		if !s.isPaced() {
 			return network.CapacityReport{Room: blindRoom}
 		}
 		r.Room += max(0, s.credit)
@@ -205,7 +228,7 @@ func (s *creditPool) waiting() int {
 func (p *Peering) pendingPerBroker(d *dest.Destination) int {
 	parts := min(1, len(d.Consumers))
 	for _, s := range p.state.Get(d).pools {
-		if !s.subs[0].sub.Routed && s.isContested() && s.credit <= 0 {
+		if !s.subs[0].sub.Routed && s.isPaced() && s.credit <= 0 {
 			parts++
 		}
 	}

@@ -119,7 +119,13 @@ type destState struct {
 	rivalsAt   uint64        // the queue's Changes at the last call of findRivals
 	changedAt  time.Duration // the time of that call
 	exclusive  bool          // it found an exclusive consumer
-	probes     uint32        // see probeForIdle
+	balanced   bool          // it found that all bridges can be limited
+	sweep      *sweep        // the last one
+
+	// former has the paths of the pools that have just ended; see endPool.
+	former map[message.BrokerID]*network.Subscription
+	churns bool                  // the remote consumers come and go, so new pools begin on trial
+	holds  map[string]*groupHold // by group
 }
 
 // New creates the network state. Pass Hooks to the packages below.
@@ -133,6 +139,8 @@ func New(d Deps, c Config) *Peering {
 		state:   dest.NewAttachment[destState](d.Dests)}
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
+	d.Dests.Events.Enqueued.Add(p.noteReturned)
+	d.Dests.Events.Consumed.Add(p.noteConsumed)
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
 	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
 	return p

@@ -16,7 +16,7 @@ import (
 // consumer wants it, or to relieve those consumers.
 func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
-	to, k := network.Targets(e.Message), n.p.candidateOf(d, e, now)
+	to, k := network.Targets(e.Message), n.forwardedCandidate(d, e, now)
 	k.underway, k.onlyStandbys = n.isUnderway(e.Message), n.overridesStandbys(d, e.Message)
 	v := n.sub.Filter.Decide(k)
 	switch {

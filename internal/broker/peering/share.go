@@ -3,6 +3,7 @@ package peering
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker/dest"
@@ -21,13 +22,16 @@ import (
 // was requested while the message waited, and that expires with the next. The offer also says
 // whether all brokers on the way let messages go back.
 //
+// An offer is all that a message needs, however often it has been passed on. The delay that grows
+// with each return (package session) is for messages that no consumer is known to wait for.
+//
 // A broker asks only while it has refused such a message, so consumers that come and go on an empty
 // queue cause no traffic.
 
 const (
-	// maxShareVisits is how often a message is passed to the same broker while the consumers stay the
-	// same. It ends the journey of one that a consumer refuses although its advisory asks for it.
-	maxShareVisits = 4
+	// refusedPause is how long a message that the local consumers refuse waits before an offer can
+	// send it back once more. Its next consumer may refuse it too, although its advisory asks for it.
+	refusedPause = time.Second
 	// deepBacklog is the number of pending messages above which a used-up offer closes the gate.
 	// Otherwise the subscription would refuse the whole backlog after each offer.
 	deepBacklog = 64
@@ -73,9 +77,9 @@ func newOfferFilter(text network.Selectors) offerFilter {
 	return f
 }
 
-func (f *offerFilter) matches(m *message.Message) bool {
+func (f *offerFilter) matches(e *queue.Entry) bool {
 	return f.text == "" || slices.ContainsFunc(f.list, func(s *selector.Selector) bool {
-		return s.Matches(message.View{Message: m})
+		return s.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()})
 	})
 }
 
@@ -91,7 +95,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	if s == nil || !n.shares() || back && (d.Policy.Bridge.ForbidsReplay() || n.p.isSideCopy(d, m)) {
 		return refusal
 	}
-	k := n.p.candidateOf(d, e, now)
+	k := n.forwardedCandidate(d, e, now)
 	local := k.LocalConsumer(true)
 	wanted := local || refusal.Reason == message.OtherRoute
 	k.shared, k.underway = true, n.sub.Routed && n.isUnderway(m)
@@ -111,25 +115,62 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 		return stays
 	case n.sub.Peer != s.via.Peer:
 		return message.RefusedUntilConsumersChange(message.OtherRoute)
-	case s.visits(m) >= maxShareVisits && e.Arrived >= st.changedAt:
-		return message.RefusedUntilConsumersChange(message.AlreadyVisited)
 	case v.Outcome != message.Deliver, e.Held(): // a claimed entry has had its offer
 		return v
 	case s.way == network.WayUnknown:
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
-	case (wanted || n.bounces(st, m)) && (!s.hasOffer() || !s.sharing.only.matches(m)):
+	case (wanted || n.bounces(st, m)) && (!s.hasOffer() || !s.sharing.only.matches(e)):
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
 	}
 	return v
 }
 
-// visits returns how often a message has been on the pool's broker. For a summary route, that is
-// the hub.
-func (s *creditPool) visits(m *message.Message) int {
-	if network.IsBeyond(s.broker) {
-		return message.Visits(m.BrokerPath, s.via.Peer)
+// forwardedCandidate is candidateOf for a message that has come from a peer.
+func (n *subscription) forwardedCandidate(d *dest.Destination, e *queue.Entry,
+	now time.Duration) *candidate {
+	awaited := n.isAwaited(d, e, now)
+	k := n.p.candidateOf(d, e, now)
+	k.awaited = awaited
+	k.bridgesGaps = n.shares() // an idle consumer behind any other bridge could not ask for it
+	return k
+}
+
+// isAwaited reports whether there is a new reason to send a message back.
+func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
+	st, m := n.p.state.Get(d), e.Message
+	st.update(n.p, d)
+	routedOn := n.sub.Routed && len(network.Targets(m)) > 0
+	if routedOn || e.Held() || e.Arrived < st.changedAt { // a claimed entry has had its reason
+		return true
 	}
-	return message.Visits(m.BrokerPath, s.broker)
+	s := n.pool(d)
+	if s == nil || !s.hasOffer() || !s.sharing.only.matches(e) {
+		return false
+	}
+	refused := len(d.Consumers) > 0 && !n.p.candidateOf(d, e, now).LocalConsumer(true)
+	return !refused || now >= e.Arrived+refusedPause
+}
+
+// untilAwaited adds the triggers of isAwaited to a refusal for the growing delay.
+func (n *subscription) untilAwaited(d *dest.Destination, e *queue.Entry, now time.Duration,
+	v message.Decision) message.Decision {
+	ownDelay := v.At <= e.Arrived+ReplayPolicy(d.Policy).Delay
+	if v.Reason != message.ReplayDelay || ownDelay {
+		return v
+	}
+	v.Wake = message.WakeConsumers
+	if at := e.Arrived + refusedPause; now < at {
+		v.At = min(v.At, at)
+	}
+	return v
+}
+
+// pool returns the pool of the subscription's consumers in a queue, or nil.
+func (n *subscription) pool(d *dest.Destination) *creditPool {
+	if n.sub.Prefetch == 0 {
+		return nil
+	}
+	return n.p.state.Get(d).pools[n.sub.Info.BrokerPath[0]]
 }
 
 // shares reports whether the subscription is in a pool and its peer makes offers.
@@ -163,16 +204,21 @@ func (p *Peering) isSideCopy(d *dest.Destination, m *message.Message) bool {
 
 // Refused implements queue.Pacer. It asks for an offer if the entry waits for one.
 func (s *creditPool) Refused(e *queue.Entry, why message.Reason) {
-	if why != message.RemoteBusy && why != message.RemoteSilent {
+	delayed := why == message.ReplayDelay && s.subs[0].shares()
+	if !delayed && why != message.RemoteBusy && why != message.RemoteSilent {
 		return
 	}
 	if s.sharing == nil {
 		s.sharing = &sharing{began: s.p.rt.Mono(), lastSent: s.p.rt.Mono()}
-		s.pollLater()
+		if s.trial { // its consumer may not wait for long
+			s.pollAfter(0)
+		} else {
+			s.pollLater()
+		}
 	}
 	h := s.sharing
 	lowest := &h.missed
-	if why == message.RemoteBusy && !h.only.matches(e.Message) {
+	if why != message.RemoteSilent && !h.only.matches(e) {
 		lowest = &h.filtered
 	}
 	*lowest = lowestOf(*lowest, e.Seq)
@@ -198,7 +244,11 @@ func (s *creditPool) pollLater() {
 	if network.IsBeyond(s.broker) { // the hub hears from all its spokes
 		pause = max(pause, (now-h.lastSent)/2)
 	}
-	s.p.rt.After(min(pause, maxQueryPause), func() {
+	s.pollAfter(min(pause, maxQueryPause))
+}
+
+func (s *creditPool) pollAfter(pause time.Duration) {
+	s.p.rt.After(pause, func() {
 		s.p.waitFor(func() bool { return s.p.settled(s.dest, s.broker) }, settleSteps, s.poll)
 	})
 }
@@ -282,10 +332,11 @@ func (s *creditPool) sizeOffer(r network.CapacityReport, lasts time.Duration) (i
 	surplus := s.p.surplus(s.dest, lasts)
 	forAll := min(surplus, r.Room+int(float64(r.PerHour)*lasts.Hours()))
 	forDry := max(o.Idle, min(surplus, o.Room))
-	if forAll > forDry {
+	allDry := r.Room == o.Room
+	if forAll > forDry && !allDry {
 		return forAll, ""
 	}
-	return forDry, o.Selectors
+	return max(forAll, forDry), o.Selectors
 }
 
 // surplus returns how many of a queue's pending messages the local consumers will not need within
@@ -318,58 +369,29 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 	for _, c := range d.Consumers {
 		k := c.Capacity(d)
 		free := min(k.Free, 1)
-		r.Room, r.PerHour = r.Room+free+1, r.PerHour+k.PerHour
+		room := min(k.Room, free+1)
+		r.Room += room
+		r.PerHour += k.PerHour
 		if k.Dry {
-			o.Idle, o.Room, selectors = o.Idle+free, o.Room+free+1, append(selectors, c.Info().Selector)
+			o.Idle += free
+			o.Room += room
+			selectors = append(selectors, c.Info().Selector)
 		}
 	}
 	pending := p.pendingPerBroker(d)
 	r.Room -= pending
-	if pending > 0 && !slices.Contains(selectors, "") {
+	// A bridge lets all messages cross for a selector on the delivery count, or on another header
+	// that the crossing may change. Two idle consumers could then pass one to and fro.
+	unfiltered := slices.ContainsFunc(selectors, func(s string) bool {
+		return strings.Contains(s, "JMS")
+	})
+	if (pending > 0 || unfiltered) && !slices.Contains(selectors, "") {
 		o.Selectors = network.JoinSelectors(selectors)
 	}
 	if len(o.Selectors) > maxOfferSelectors {
 		o.Selectors = ""
 	}
 	return r
-}
-
-// summaryOffer returns the offer of a summary route. The hub answers without asking its spokes: a
-// route counts as idle if its credit is more than its consumers' prefetch.
-func (p *Peering) summaryOffer(d *dest.Destination) (r network.CapacityReport) {
-	o := &r.Offer
-	for _, s := range p.state.Get(d).pools {
-		r.Room += min(max(0, s.credit), network.MaxRoom-r.Room)
-		if s.credit > s.prefetch {
-			o.Idle++
-		}
-	}
-	pending := int(min(d.Queue.Pending(), network.MaxRoom))
-	r.Room, o.Idle, o.Way = r.Room-pending, o.Idle-pending, wayThrough(d)
-	if o.Idle == 0 && pending == 0 {
-		p.probeForIdle(d)
-	}
-	return r
-}
-
-// probeForIdle asks the next route in turn whether it has become idle. A pool that has any credit
-// would not ask by itself.
-func (p *Peering) probeForIdle(d *dest.Destination) {
-	cursors := d.Queue.Cursors()
-	if len(cursors) == 0 || len(p.queries.sent) >= maxOpenQueries {
-		return
-	}
-	st := p.state.Get(d)
-	st.probes++
-	s, ok := cursors[st.probes%uint32(len(cursors))].Pacer().(*creditPool)
-	if !ok {
-		return
-	}
-	s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
-		if r.Offer.Idle > 0 && !s.querying {
-			s.setCredit(s.prefetch + 1)
-		}
-	})
 }
 
 // wayThrough returns which forwarded messages a queue accepts. One with a mirror or a composite

@@ -100,30 +100,46 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 			return v
 		}
 	}
-	var v message.Decision
-	if n.sub.Routed && len(m.BrokerPath) > 0 {
+	if m.GroupID != "" && p.isHeld(d, m, n.pool(d)) {
+		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
+	}
+	if len(m.BrokerPath) > 0 {
+		return n.decideForwarded(d, e, now)
+	}
+	return n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+}
+
+// decideForwarded is the dispatch decision for a message that has come from a peer.
+func (n *subscription) decideForwarded(d *dest.Destination, e *queue.Entry,
+	now time.Duration) (v message.Decision) {
+	if n.sub.Routed {
 		v = n.decideRouted(d, e, now)
 	} else {
-		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+		v = n.decide(n.forwardedCandidate(d, e, now))
 	}
 	if v.Reason == message.ReplayOff || v.Reason == message.LocalConsumerPresent {
-		return n.decideShared(d, e, now, v)
+		v = n.decideShared(d, e, now, v)
 	}
-	return v
+	return n.untilAwaited(d, e, now, v)
 }
 
 // Decide implements dest.Bridge. d is nil for an advisory.
 func (n *subscription) Decide(d *dest.Destination, m *message.Message, redelivery int32,
 	arrived, now time.Duration) message.Decision {
-	p := n.p
+	n.p.candidate = candidate{p: n.p, dest: d, m: m, redelivery: redelivery, arrived: arrived,
+		now: now}
+	return n.decide(&n.p.candidate)
+}
+
+func (n *subscription) decide(k *candidate) message.Decision {
+	p, d := n.p, k.dest
 	if !n.sub.Hopwire && d != nil && d.IsPlainQueue() {
 		// The replay delay to ActiveMQ counts from the latest of the arrival, ActiveMQ's last resend and
 		// this broker's start. Earlier times are unreliable, because the clock may have jumped.
-		arrived = max(arrived, p.ingress.LastResend(d), p.rt.Started)
+		k.arrived = max(k.arrived, p.ingress.LastResend(d), p.rt.Started)
 	}
-	p.candidate = candidate{p: p, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now,
-		onlyStandbys: n.overridesStandbys(d, m)}
-	return n.sub.Filter.Decide(&p.candidate)
+	k.onlyStandbys = n.overridesStandbys(d, k.m)
+	return n.sub.Filter.Decide(k)
 }
 
 // consumersMovedHere reports whether all the remote consumers have failed over to this broker,
@@ -158,6 +174,9 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
 	m := e.Message
+	if m.GroupID != "" && n.pool(d) != nil {
+		n.pool(d).noteGroup(m)
+	}
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)
 	}
@@ -256,6 +275,8 @@ type candidate struct {
 	underway     bool
 	shared       bool // it may go back, whatever the local consumers want; see decideShared
 	onlyStandbys bool // the local consumers are standbys of a remote exclusive consumer
+	awaited      bool // see isAwaited
+	bridgesGaps  bool // a consumer that the queue expects counts as a local one
 }
 
 // candidateOf returns a queue entry as a candidate, which is valid until the next one is made.
@@ -281,6 +302,7 @@ func (k *candidate) Underway() bool { return k.underway }
 func (k *candidate) Replay() network.Replay {
 	r := ReplayPolicy(k.dest.Policy)
 	r.WhenNoConsumers = r.WhenNoConsumers || k.shared
+	r.Awaited = k.awaited
 	return r
 }
 
@@ -288,6 +310,9 @@ func (k *candidate) Replay() network.Replay {
 func (k *candidate) LocalConsumer(matching bool) bool {
 	if k.onlyStandbys || k.shared {
 		return false
+	}
+	if k.bridgesGaps && k.p.consumers.Expects(k.dest, k.m, k.redelivery) {
+		return true
 	}
 	return slices.ContainsFunc(k.dest.Consumers, func(c dest.Consumer) bool {
 		return !matching || c.Decide(k.m, k.redelivery).Outcome == message.Deliver

@@ -105,6 +105,16 @@ func (c *Cursor) Ready() {
 // SetWeight sets how many consecutive entries the subscription receives in its turn.
 func (c *Cursor) SetWeight(entries int) { c.weight = entries }
 
+// TakeNextTurn puts the subscription before the others of its priority, until it takes an entry.
+func (c *Cursor) TakeNextTurn() {
+	if c.queue == nil {
+		return
+	}
+	c.queue.removeReady(c)
+	c.turn = 0
+	c.Ready()
+}
+
 // Rescan offers every pending entry to the subscription again. Call it when the subscription's
 // rules have changed.
 func (c *Cursor) Rescan() {

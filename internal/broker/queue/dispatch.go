@@ -74,6 +74,9 @@ func (q *Queue) AwaitRoutes(on bool) {
 	q.Suspend(q.suspended)
 }
 
+// AwaitsRoutes reports whether AwaitRoutes has stopped the deliveries.
+func (q *Queue) AwaitsRoutes() bool { return q.awaitsRoutes }
+
 // Suspended reports whether an operator has paused the queue.
 func (q *Queue) Suspended() bool { return q.suspended }
 

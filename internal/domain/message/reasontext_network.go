@@ -23,17 +23,19 @@ var forwardingReasons = []ReasonText{
 	{AlreadyVisited, "the messages have already passed through that peer",
 		"connect a consumer here, or on a broker that the messages have not passed through",
 		"The message's broker path contains the peer, or a broker on the route to the consumers." +
-			" A queue message may go back four times, and again when a consumer comes or goes."},
+			" It applies to topic messages, which never go back."},
 	{ReplayOff, "the messages have already passed through that route, and replay is off",
 		"set replayWhenNoConsumers, or connect a consumer here",
 		"The message's broker path contains the peer, or a broker on the route to the consumers." +
 			" A policy on the way forbids [replay](../networks/bridges.md#messages-that-must-come-back)," +
 			" or a link needs a policy that allows it."},
 	{ReplayDelay, "the replay delay has not passed", "wait for replayDelay to pass",
-		"A timer replays the message; no other activity is needed."},
+		"A timer replays the message; no other activity is needed. The delay grows for a message" +
+			" that keeps returning while no consumer waits for it."},
 	{LocalConsumerPresent, "a local consumer is connected",
 		"wait for the local consumers; if they hang or select other messages, close them",
 		"The message may be replayed, or continue on its route, only when no local consumer is left." +
+			" One that has closed after a single message counts for another second." +
 			" Most messages can also go to [a free worker](../networks/tuning.md#workers-that-start-late)."},
 	{RateLimit, "the rate limit is reached", "wait, or raise rateLimit (per rateDuration)",
 		"The limit is set in the destination's policy."},
@@ -46,10 +48,12 @@ var forwardingReasons = []ReasonText{
 	{Rerouting, "a route is about to open, after another has closed or for a spoke's new queue",
 		"wait 250 ms, or longer on slow links", ""},
 	{GroupElsewhere, "the message group may belong to another broker",
-		"free capacity on the route to that broker, close the group's consumer, or wait for" +
-			" networkGroupLease to pass",
+		"free capacity on the route to that broker, close the group's consumer, or wait for the" +
+			" group's earlier messages or for networkGroupLease to pass",
 		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind this" +
-			" consumer or bridge, or this broker has just started and does not know the owner yet."},
+			" consumer or bridge, or this broker has just started and does not know the owner yet." +
+			" Without it, earlier messages of the group" +
+			" are still on a broker whose consumer has closed."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
 		"This is detected with `monitorConnectionSplits`."},
@@ -63,6 +67,7 @@ var forwardingReasons = []ReasonText{
 		"add consumers on any broker, or wait for those that are busy",
 		"While consumers on several brokers compete for a queue, a bridge takes only what those behind" +
 			" it can work off. The other messages stay here for whichever consumer is ready first." +
+			" A new consumer, which may close after one message, gets a few at a time at first." +
 			" `balanceQueues=\"false\"` on the network connector turns this off."},
 	{RemoteDenied, "the peer denies access to the bridge's user",
 		"grant the bridge's user permission on the peer; the bridge retries by itself",

@@ -24,6 +24,10 @@ const (
 	// The endings of a query for an Offer, and of its report.
 	offerQuery  = " offer"
 	offerFormat = " offer %d %d %d %q"
+	// Further endings, which a broker that does not know them ignores.
+	messageQuery = " has %q"
+	trialEnding  = " trial"
+	hasEnding    = " has"
 )
 
 // CapacityQuery asks how many more messages the consumers of a queue on one broker can take. It
@@ -37,6 +41,8 @@ type CapacityQuery struct {
 	Broker message.BrokerID
 	Queue  string
 	Offer  bool // it asks for an Offer, which needs DeviceLevel
+	// Message, if not empty, is the id of a forwarded message of a group; see CapacityReport.Has.
+	Message string
 }
 
 // CapacityReport answers the CapacityQuery with the same ID.
@@ -50,6 +56,11 @@ type CapacityReport struct {
 	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
 	Offer   Offer
+	// Trial means that the consumers may all live for one message, so Room applies even if they have
+	// no competitor.
+	Trial bool
+	// Has means that CapacityQuery.Message is still there, and will be consumed or sent back.
+	Has bool
 }
 
 // Offer is the part of a CapacityReport that lets a broker pass on the messages that it has got
@@ -60,7 +71,7 @@ type Offer struct {
 	Way       Way
 	Idle      int       // how many of them can take a message now
 	Room      int       // that, and a spare message for each
-	Selectors Selectors // theirs, if messages are pending for others
+	Selectors Selectors // theirs, if they may refuse a message
 }
 
 // Way says which forwarded messages may travel to the broker that made an Offer. Each broker on the
@@ -80,6 +91,8 @@ func (q CapacityQuery) Encode() string {
 	text := fmt.Sprintf(queryFormat, q.ID, q.Hops, q.Broker, q.Queue)
 	if q.Offer {
 		text += offerQuery
+	} else if q.Message != "" {
+		text += fmt.Sprintf(messageQuery, q.Message)
 	}
 	return text
 }
@@ -93,18 +106,28 @@ func (r CapacityReport) Encode() string {
 	if o := r.Offer; o.Way != WayUnknown {
 		text += fmt.Sprintf(offerFormat, o.Way, o.Idle, o.Room, o.Selectors)
 	}
+	if r.Trial {
+		text += trialEnding
+	}
+	if r.Has {
+		text += hasEnding
+	}
 	return text
 }
 
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
-	_, err := fmt.Sscanf(text, queryFormat, &q.ID, &q.Hops, &q.Broker, &q.Queue)
-	q.Offer = strings.HasSuffix(text, offerQuery)
-	return q, err == nil && q.Hops >= 0
+	n, _ := fmt.Sscanf(text, queryFormat+messageQuery, &q.ID, &q.Hops, &q.Broker, &q.Queue, &q.Message)
+	if q.Offer = strings.HasSuffix(text, offerQuery); q.Offer {
+		q.Message = ""
+	}
+	return q, n >= 4 && q.Hops >= 0
 }
 
 // ParseCapacityReport decodes a report, and reports whether text is a valid one.
 func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
+	text, r.Has = strings.CutSuffix(text, hasEnding)
+	text, r.Trial = strings.CutSuffix(text, trialEnding)
 	o := &r.Offer
 	n, err := fmt.Sscanf(text, reportFormat+offerFormat, &r.ID, &r.Room, &r.PerHour, &o.Way, &o.Idle,
 		&o.Room, &o.Selectors)
@@ -125,4 +148,6 @@ type Balancer interface {
 	OpenWindow()
 	// Shares reports whether the peer answers a query for an Offer.
 	Shares() bool
+	// Linked reports whether the link still carries queries. It can outlive the subscription.
+	Linked() bool
 }

@@ -61,6 +61,14 @@ func TestLevel3KeepsItsBytes(t *testing.T) {
 			ParseCapacityReport)
 	}
 
+	pinned(t, `hopwire/3 capacity? 7 1 "c" "orders" has "ID:p:1:1:5"`,
+		CapacityQuery{ID: 7, Hops: 1, Broker: "c", Queue: "orders", Message: "ID:p:1:1:5"},
+		ParseCapacityQuery)
+	pinned(t, "hopwire/3 capacity 7 1 0 trial", CapacityReport{ID: 7, Room: 1, Trial: true},
+		ParseCapacityReport)
+	pinned(t, "hopwire/3 capacity 7 0 0 trial has", CapacityReport{ID: 7, Trial: true, Has: true},
+		ParseCapacityReport)
+
 	pinned(t, "hopwire/3 skip? 7\n\"a\"\n\"b\"", SkipQuery{7, []string{"a", "b"}}, ParseSkipQuery)
 	pinned(t, "hopwire/3 skip 7 yes", SkipAnswer{7, SkipYes}, ParseSkipAnswer)
 	pinned(t, "hopwire/3 skip 7 later", SkipAnswer{7, SkipLater}, ParseSkipAnswer)

@@ -179,4 +179,7 @@ type Replay struct {
 	Delay           time.Duration // replayDelay; 0 is none
 	RateLimit       int           // rateLimit: deliveries per RateDuration; 0 is no limit
 	RateDuration    time.Duration // rateDuration
+	// Awaited is no option. It says that a consumer waits for this Candidate, so its return is not
+	// slowed down like that of a message which nobody takes.
+	Awaited bool
 }

@@ -56,6 +56,9 @@ type Extras struct {
 	// subscription or queue that received a message from a broker before Watch must receive all that
 	// are sent there later.
 	Kept []message.Destination
+	// Thrifty, if not 0, is the number of links that a message may need to cross. It starts the checks
+	// of waste, which assume that nothing fails.
+	Thrifty int
 }
 
 // checker verifies one guarantee.
@@ -102,6 +105,9 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})
+	}
+	if extras.Thrifty > 0 {
+		m.checkers = append(m.checkers, newWasteChecker(x, extras.Thrifty))
 	}
 	for _, c := range m.checkers {
 		w.Ledger().OnCross(c.crossed)

@@ -163,7 +163,8 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 }
 
 // loopChecker verifies that a message returns to a broker only by replay or a changed route, and at
-// growing intervals. Without a policy, only Hopwire brokers replay, and only among themselves.
+// growing intervals unless a consumer has come or become free. Without a policy, only Hopwire
+// brokers replay, and only among themselves.
 type loopChecker struct{ baseChecker }
 
 // replayStep is the first delay between returns. It doubles up to a minute.
@@ -175,7 +176,8 @@ func (c loopChecker) crossed(x sim.Crossing) {
 		return
 	}
 	age := c.w.Now() - x.History.Sent
-	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute)
+	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute) +
+		c.w.Ledger().RequestsSince(x.History)
 	queue := x.Message.Destination
 	here, there := x.From.Policy(queue).Bridge, x.To.Policy(queue).Bridge
 	replays := here.ReplayWhenNoConsumers ||

@@ -3,6 +3,7 @@ package generate
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -98,6 +99,9 @@ func (g *generator) requests() {
 
 func (g *generator) consumer(name, from string) {
 	g.visits(name, func() string {
+		if g.OneMessage && g.has(Hop) && !strings.HasPrefix(from, "topic:") && g.some(60) {
+			return g.receiver(name, from)
+		}
 		return fmt.Sprintf("sub %s %s as %s stays", g.anyBroker(), from, name) + g.consumerOptions() +
 			when(g.has(Selectors) && g.some(50), "selector=(color='red')")
 	})

@@ -103,6 +103,8 @@ type Plan struct {
 	Priorities bool
 	// Scheduled gives many messages a delay, and most brokers schedulerSupport.
 	Scheduled bool
+	// OneMessage lets consumers that move (Hop) live for one message.
+	OneMessage bool
 	// Hubs makes every broker with two peers filter and summarize the routes for its spokes. Draw
 	// never sets it; see withHubs.
 	Hubs bool
@@ -147,6 +149,7 @@ func Draw(seed uint64) Plan {
 	}
 	p.Priorities = r.some(25)
 	p.Scheduled = r.some(20)
+	p.OneMessage = r.some(30)
 	return p
 }
 

@@ -19,6 +19,7 @@ type Search struct {
 	Hubs         bool      // see Plan
 	Outages      bool      // see Plan
 	Replicated   bool      // see Plan
+	Workers      bool      // runs without faults, which check for waste
 	Options      script.Options
 }
 
@@ -43,6 +44,9 @@ type Finding struct {
 
 // Script returns the script of a seed.
 func (s Search) Script(seed uint64) Script {
+	if s.Workers {
+		return workersScript(seed)
+	}
 	p := Draw(seed)
 	p.Given, p.Replicated = s.Given, s.Replicated
 	if s.Hubs {

@@ -30,7 +30,7 @@ func (s *Script) guarantees(l line) error {
 	if s.monitor != nil {
 		return errors.New("the guarantees are already being checked")
 	}
-	extras := check.Extras{Ordered: l.has("ordered")}
+	extras := check.Extras{Ordered: l.has("ordered"), Thrifty: l.amount("thrifty", 0, maxMessages)}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
 		extras.Kept = append(extras.Kept, destination(name))
 	}

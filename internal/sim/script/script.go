@@ -70,6 +70,7 @@ var verbs = map[string]func(*Script, line) error{
 	"ordered":         (*Script).ordered,
 	"pause":           (*Script).pause,
 	"rate":            (*Script).rate,
+	"receive":         (*Script).receive,
 	"reconfigure":     (*Script).reconfigure,
 	"redelivered":     (*Script).redelivered,
 	"release":         (*Script).release,

@@ -1,0 +1,209 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A queue gives a message group to another consumer when its owner closes, and the messages that
+// the owner has not handled come first. If the owner was behind a bridge, those messages are on
+// another broker. With consumers that live for one message, this happens all the time.
+//
+// So when a subscription ends, each of its groups is held until the consumers' broker no longer
+// has the group's last message. Messages that come back meanwhile are at the end of the
+// queue, and the hold lets only them pass.
+//
+// A hold keeps order and must not strand a message. It therefore ends when the other broker cannot
+// be asked, or when nobody takes the messages that it waits for.
+
+const (
+	// maxSentGroups limits the groups that a pool remembers. Consumers on trial get few messages at a
+	// time, so they have long finished those of the older half.
+	maxSentGroups = 1024
+	// maxSteadyGroups is the number above which a pool that is not on trial remembers none. Its
+	// consumers stay, and should not pay for each message. With fewer, one may just be slow.
+	maxSteadyGroups = 16
+	// maxHoldPause limits the pause between two checks of a hold.
+	maxHoldPause = 250 * time.Millisecond
+)
+
+// sentGroup is the last message of a group that has gone to a pool.
+type sentGroup struct {
+	group    string
+	last     message.MessageID
+	wentBack bool // it went back, so no hold over there keeps it waiting
+}
+
+// groupHold keeps the messages of one group waiting for earlier ones.
+type groupHold struct {
+	p    *Peering
+	dest *dest.Destination
+	sentGroup
+	broker message.BrokerID
+	asking bool                       // the other broker may still have the last message
+	back   map[message.MessageID]bool // have come back, and are not consumed yet
+
+	pause   time.Duration
+	ignored time.Duration // for how long the subscribers have not taken those messages
+}
+
+// noteGroup records that a message of a group is being forwarded.
+func (s *creditPool) noteGroup(m *message.Message) {
+	s.manyGroups = !s.trial && (s.manyGroups || len(s.groups) > maxSteadyGroups)
+	if s.manyGroups || s.dest.LeasesGroups() {
+		s.groups = nil
+		return
+	}
+	s.groups = slices.DeleteFunc(s.groups, func(g sentGroup) bool { return g.group == m.GroupID })
+	if len(s.groups) == maxSentGroups {
+		s.groups = slices.Delete(s.groups, 0, maxSentGroups/2)
+	}
+	s.groups = append(s.groups, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
+}
+
+// holdGroups is called when one of the pool's subscriptions ends.
+func (s *creditPool) holdGroups() {
+	st := s.p.state.Get(s.dest)
+	for _, g := range s.groups {
+		old := st.holds[g.group]
+		if old != nil && old.asking { // it waits for a later message than this one, which had come back
+			continue
+		}
+		if st.holds == nil {
+			st.holds = map[string]*groupHold{}
+		}
+		h := &groupHold{p: s.p, dest: s.dest, sentGroup: g, broker: s.broker, asking: true,
+			back: map[message.MessageID]bool{}}
+		if old != nil {
+			h.back = old.back
+		}
+		st.holds[g.group] = h
+		s.p.rt.Soon(h.ask)
+	}
+	s.groups = nil
+}
+
+// ask asks the other broker until the last message has left it.
+func (h *groupHold) ask() {
+	p := h.p
+	via := p.state.Get(h.dest).wayTo(h.broker)
+	if via == nil || h.dest.Gone {
+		h.awaitReturned()
+		return
+	}
+	q := network.CapacityQuery{Broker: h.broker, Queue: h.dest.Name.Name, Message: h.last.String()}
+	p.ask(via, q, func(r network.CapacityReport, answered bool) {
+		if s := p.state.Get(h.dest).pools[h.broker]; s != nil && answered && !r.Trial {
+			s.setTrial(false)
+		}
+		if r.Has {
+			h.later(h.ask)
+		} else {
+			h.awaitReturned()
+		}
+	})
+}
+
+func (h *groupHold) later(f func()) {
+	h.pause = min(max(2*h.pause, minQueryPause), maxHoldPause)
+	h.p.rt.After(h.pause, f)
+}
+
+// awaitReturned ends the hold when the messages that have come back are consumed.
+func (h *groupHold) awaitReturned() {
+	d := h.dest
+	h.asking = false
+	if h.p.state.Get(d).holds[h.group] != h { // another has replaced it
+		return
+	}
+	if len(h.back) == 0 || h.ignored >= consumer.Gap || d.Gone {
+		delete(h.p.state.Get(d).holds, h.group)
+		d.ConsumersChanged()
+		return
+	}
+	inWork := false
+	d.Queue.EachHeld(func(e *queue.Entry) {
+		c, local := e.Owner.(*consumer.Consumer)
+		inWork = inWork || (local && c.OnTrial() && h.back[e.Message.ID])
+	})
+	if inWork || len(d.Queue.Cursors()) == 0 {
+		h.ignored = 0
+	} else {
+		h.ignored += h.pause
+	}
+	h.later(h.awaitReturned)
+}
+
+// holdOf returns the hold of a message's group, or nil.
+func (p *Peering) holdOf(d *dest.Destination, m *message.Message) *groupHold {
+	if m.GroupID == "" {
+		return nil
+	}
+	if st := p.state.Peek(d); st != nil {
+		return st.holds[m.GroupID]
+	}
+	return nil
+}
+
+// isHeld reports whether a message must wait for earlier ones of its group. to is the pool that
+// would take it, or nil. Consumers that stay on the other broker will get those first anyway.
+func (p *Peering) isHeld(d *dest.Destination, m *message.Message, to *creditPool) bool {
+	h := p.holdOf(d, m)
+	if h == nil || message.Visited(m.BrokerPath, p.rt.ID) {
+		return false
+	}
+	follows := to != nil && to.broker == h.broker && !to.trial
+	return !follows || len(h.back) > 0
+}
+
+// HoldsGroup implements consumer.GroupOwners.
+func (h Hooks) HoldsGroup(d *dest.Destination, m *message.Message) bool {
+	return h.p.isHeld(d, m, nil)
+}
+
+func (p *Peering) noteReturned(e dest.Enqueued) {
+	if h := p.holdOf(e.Dest, e.Message); h != nil && message.Visited(e.Message.BrokerPath, p.rt.ID) {
+		h.back[e.Message.ID] = true
+		h.ignored = 0
+	}
+}
+
+func (p *Peering) noteConsumed(t dest.Target) {
+	h := p.holdOf(t.Dest, t.Message)
+	if h == nil || !h.back[t.Message.ID] {
+		return
+	}
+	delete(h.back, t.Message.ID)
+	h.ignored = 0
+	if len(h.back) == 0 {
+		t.Dest.ConsumersChanged()
+	}
+}
+
+// willPassOn reports whether a queue has a message in memory that will soon be consumed or sent
+// back. One that waits for a hold does not count if two brokers could wait for each other.
+func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
+	is := func(e *queue.Entry) bool {
+		m := e.Message
+		return m.GroupID != "" && len(m.BrokerPath) > 0 && m.ID.String() == id
+	}
+	d.Queue.EachHeld(func(e *queue.Entry) { will = will || (!e.InDoubt() && is(e)) })
+	d.Queue.EachPending(func(e *queue.Entry) bool {
+		if will || !is(e) {
+			return !will
+		}
+		if !p.isHeld(d, e.Message, nil) || p.holdOf(d, e.Message).wentBack {
+			// It can go back when the gap has ended, and gets as long again for that.
+			will = p.consumers.ClosedWithin(d, 2*consumer.Gap) ||
+				p.candidateOf(d, e, p.rt.Mono()).LocalConsumer(true)
+		}
+		return !will
+	})
+	return will
+}

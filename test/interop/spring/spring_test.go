@@ -1,0 +1,100 @@
+package spring
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// backlog is the number of messages in each queue.
+const backlog = 200
+
+// handled is what the workers of one queue have done.
+type handled struct {
+	numbers     []int // of the messages, in the order of handling
+	byBroker    [2]int
+	longestWait time.Duration
+}
+
+// work runs java/Workers.java on a pair of brokers with default settings.
+func work(t *testing.T, queues ...string) (a, b *broker.Broker, byQueue map[string]*handled) {
+	t.Helper()
+	classpath := filepath.Join(need.Spring(t), "*") + string(filepath.ListSeparator) +
+		filepath.Join(need.JMS6(t), "*")
+	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
+	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
+		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b),
+			Attributes: `duplex="true"`}}})
+
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	defer cancel()
+	args := []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classpath,
+		filepath.Join("java", "Workers.java"), a.URL(), b.URL(), strconv.Itoa(backlog)}
+	var trouble bytes.Buffer
+	cmd := exec.CommandContext(ctx, "java", append(args, queues...)...)
+	cmd.Stderr = &trouble
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v, after %d messages\n%s", err, bytes.Count(out, []byte("\n")), &trouble)
+	}
+
+	byQueue = map[string]*handled{}
+	for _, queue := range queues {
+		byQueue[queue] = &handled{}
+	}
+	for line := range strings.Lines(string(out)) {
+		var queue string
+		var number, at, millis int
+		if _, err := fmt.Sscan(line, &queue, &number, &at, &millis); err != nil {
+			t.Fatalf("%q: %v", line, err)
+		}
+		h := byQueue[queue]
+		h.numbers = append(h.numbers, number)
+		h.byBroker[at]++
+		h.longestWait = max(h.longestWait, time.Duration(millis)*time.Millisecond)
+	}
+	return a, b, byQueue
+}
+
+var queues = []string{"listener", "listener.group", "template", "template.group"}
+
+func TestAConsumerForEachMessageDrawsNoBacklogAndKeepsGroupsInOrder(t *testing.T) {
+	a, b, byQueue := work(t, queues...)
+	for _, queue := range queues {
+		h := byQueue[queue]
+		crossings := a.Queue(queue).Enqueued + b.Queue(queue).Enqueued - backlog
+		t.Logf("%s: %d crossings, handled on a and b: %v, longest wait %v", queue, crossings,
+			h.byBroker, h.longestWait)
+		different := slices.Compact(slices.Sorted(slices.Values(h.numbers)))
+		if len(different) != backlog || len(h.numbers) != backlog {
+			t.Errorf("%s: the workers handled %v", queue, h.numbers)
+		}
+		if crossings > backlog*12/10 {
+			t.Errorf("%s: %d messages crossed %d times", queue, backlog, crossings)
+		}
+		if strings.HasSuffix(queue, "group") && !slices.IsSorted(h.numbers) {
+			t.Errorf("%s: the order was %v", queue, h.numbers)
+		}
+	}
+}
+
+func TestNoReceiveWaitsLongBesideABacklog(t *testing.T) {
+	need.Idle(t)
+	_, _, byQueue := work(t, "listener", "template")
+	for queue, h := range byQueue {
+		if h.longestWait > 2*time.Second || slices.Contains(h.byBroker[:], 0) {
+			t.Errorf("%s: a worker waited %v; handled on a and b: %v", queue, h.longestWait, h.byBroker)
+		}
+	}
+}
