@@ -273,6 +273,25 @@ func failOver(t *testing.T, sensors int) {
 	d.expect("last")
 }
 
+func TestASessionThatIsLargerThanOneCommandFollowsItsDevice(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	d := &traveller{t: t, id: "device"}
+	d.connect(a)
+	long := map[string]byte{}
+	for i := range 600 { // each takes 8 kB of the offer
+		long[fmt.Sprint(i, strings.Repeat("/"+strings.Repeat("x", 199), 20))] = 0
+	}
+	d.await(d.conn.SubscribeMultiple(long, nil))
+	d.subscribe("cmd", 1)
+	d.awaitRoute(b, "cmd")
+	d.conn.Disconnect(1000)
+	awaitNoBacklog(t, b)
+	publish(t, a, "cmd", "waiting")
+	d.connect(b)
+	d.expect("waiting")
+}
+
 func TestADeviceThatMovesGetsTheBacklogOfASpokeThatWasCutOff(t *testing.T) {
 	t.Parallel()
 	t.Run("short timeout", func(t *testing.T) {

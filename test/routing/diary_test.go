@@ -23,10 +23,11 @@ const (
 	unknownProgress     allowance = "repeated, because the device changed brokers during an outage"
 	unknownSession      allowance = "no session, because the device connected during an outage"
 	lostAck             allowance = "repeated, because the connection ended as it was acknowledged"
+	unknownGroup        allowance = "late, because a spoke does not know its peer's shared subscriptions"
 )
 
 var allAllowances = []allowance{unknownSubscription, unknownUnsubscribe, unknownStart,
-	unknownProgress, unknownSession, lostAck}
+	unknownProgress, unknownSession, lostAck, unknownGroup}
 
 type allowances map[allowance]int
 
@@ -67,6 +68,8 @@ type subscribed struct {
 	confirmed time.Duration
 	at        *sim.Node
 }
+
+func (s *subscribed) topics() string { return strings.TrimPrefix(s.filter, sharedPrefix) }
 
 // letter is a published message.
 type letter struct {
@@ -187,7 +190,7 @@ func (d *diary) subscriptionFor(l *letter, t time.Duration) *subscribed {
 		return message.Destination{Kind: message.Topic, Name: mqttsession.DestinationName(topic)}
 	}
 	for _, s := range d.subscriptions {
-		if s.has(t) && policy.Matches(named(s.filter), named(l.Topic)) {
+		if s.has(t) && policy.Matches(named(s.topics()), named(l.Topic)) {
 			return s
 		}
 	}
@@ -195,10 +198,14 @@ func (d *diary) subscriptionFor(l *letter, t time.Duration) *subscribed {
 }
 
 // expectNow requires that the device has had those of some messages that it subscribes to.
-func (d *diary) expectNow(payloads []string) {
+func (d *diary) expectNow(payloads []string, onSpoke bool) {
 	for _, payload := range payloads {
 		l := d.byPayload[payload]
-		if l.confirmed && len(l.heard) == 0 && d.subscriptionFor(l, l.sent) != nil {
+		switch s := d.subscriptionFor(l, l.sent); {
+		case !l.confirmed || len(l.heard) > 0 || s == nil:
+		case onSpoke && strings.HasPrefix(s.filter, sharedPrefix):
+			d.allowed[unknownGroup]++
+		default:
 			d.fault("withheld", "%v", l)
 		}
 	}
@@ -248,7 +255,7 @@ func (d *diary) explainDelivery(l *letter, at time.Duration) {
 func (d *diary) returnedAfterUnsubscribe(l *letter, at time.Duration) bool {
 	level, _, _ := strings.Cut(l.Topic, "/")
 	return slices.ContainsFunc(d.subscriptions, func(s *subscribed) bool {
-		return strings.HasPrefix(s.filter, level) && d.inOneOutage(s.to, at) &&
+		return strings.HasPrefix(s.topics(), level) && d.inOneOutage(s.to, at) &&
 			d.movedInOutage(period{s.to, at})
 	})
 }

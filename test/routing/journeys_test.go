@@ -20,7 +20,9 @@ import (
 // calmTime is how long a network needs after its faults to agree on subscriptions and routes.
 const calmTime = 80 * time.Second
 
-var journeyFilters = []string{"cmd/dev", "data/#", "news/+"}
+const sharedPrefix = "$share/g/"
+
+var journeyFilters = []string{"cmd/dev", "data/#", "news/+", sharedPrefix + "jobs"}
 
 type journey struct {
 	*mesh
@@ -70,8 +72,10 @@ func newJourney(t *testing.T, seed uint64, allowed allowances) *journey {
 	}
 	j.addBystander()
 	j.moveTo(pick(m, m.Nodes()))
-	for _, filter := range journeyFilters[:2] {
-		j.subscribe(filter)
+	for i, filter := range journeyFilters {
+		if i == 0 || m.Rand().IntN(2) == 0 {
+			j.subscribe(filter)
+		}
 	}
 	j.calm()
 	return j
@@ -90,6 +94,13 @@ func (j *journey) running() []*sim.Node {
 	return slices.DeleteFunc(slices.Clone(j.Nodes()), func(n *sim.Node) bool { return !n.Up() })
 }
 
+func (j *journey) isSpoke(n *sim.Node) bool {
+	others := slices.DeleteFunc(slices.Clone(j.edges), func(e [2]*sim.Node) bool {
+		return e[0] == n || e[1] == n
+	})
+	return len(j.edges)-len(others) == 1
+}
+
 func (j *journey) subscribe(filter string) {
 	j.device.Subscribe(filter, j.qos, j.subscribes(filter))
 }
@@ -103,19 +114,29 @@ func (j *journey) moveTo(n *sim.Node) {
 }
 
 func (j *journey) moveSilently(n *sim.Node) {
+	j.connectTo(n)
+	j.Run(3 * time.Second)
+}
+
+func (j *journey) connectTo(n *sim.Node) {
 	j.moves(n)
 	j.at = n
 	j.device.Connect(n, sim.DeviceSpec{Expiry: math.MaxUint32, KeepAlive: time.Minute,
 		Window: pick(j.mesh, []uint16{5, 100})})
-	j.Run(3 * time.Second)
 }
 
 // publish lets each of some sensors connect to a broker, publish once and leave.
 func (j *journey) publish(n *sim.Node, sensors int) (payloads []string) {
+	payloads = j.startSensors(n, sensors)
+	j.Run(time.Second)
+	return payloads
+}
+
+func (j *journey) startSensors(n *sim.Node, sensors int) (payloads []string) {
 	j.tell("%d sensors publish on %s", sensors, n.Name())
 	for range sensors {
 		j.published++
-		topic := pick(j.mesh, []string{"cmd/dev", "data/1", "data/2", "news/1"})
+		topic := pick(j.mesh, []string{"cmd/dev", "data/1", "data/2", "news/1", "jobs"})
 		p := sim.Publication{Topic: topic, Payload: fmt.Sprint(j.published), QoS: 2}
 		payloads = append(payloads, p.Payload)
 		sensor, confirmed := j.Device("sensor"+p.Payload), j.publishes(p, n)
@@ -126,7 +147,6 @@ func (j *journey) publish(n *sim.Node, sensors int) (payloads []string) {
 		})
 		j.Run(5 * time.Millisecond)
 	}
-	j.Run(time.Second)
 	return payloads
 }
 
@@ -212,6 +232,27 @@ func (j *journey) wander() {
 	}
 }
 
+// hurry moves the device while messages are under way, and before a move is complete.
+func (j *journey) hurry() {
+	for range 6 {
+		for _, n := range j.Nodes() {
+			j.startSensors(n, 3)
+		}
+		j.connectTo(pick(j.mesh, j.Nodes()))
+		j.Run(pick(j.mesh, []time.Duration{100, 300, 2000}) * time.Millisecond)
+	}
+}
+
+// congest holds one direction of a link back, for less than its brokers take to give it up.
+func (j *journey) congest() {
+	e, from := pick(j.mesh, j.edges), j.Rand().IntN(2)
+	j.outageBegins()
+	j.tell("%s->%s is congested", e[from].Name(), e[1-from].Name())
+	j.Clog(e[from].Name(), e[1-from].Name())
+	j.act()
+	j.act()
+}
+
 // flap is a device on a bad network behind a load balancer.
 func (j *journey) flap() {
 	e := pick(j.mesh, j.edges)
@@ -261,7 +302,7 @@ func (j *journey) failOver() {
 	}
 	j.moveTo(next)
 	j.Run(5 * time.Second)
-	j.expectNow(waiting)
+	j.expectNow(waiting, j.isSpoke(next))
 	j.publishEverywhere()
 	if j.Rand().IntN(12) == 0 {
 		j.publish(next, 2500) // more than a session remembers when nothing is in doubt
@@ -275,9 +316,13 @@ func (j *journey) failOver() {
 }
 
 func (j *journey) play() {
-	episodes := []func(){j.wander, j.flap, j.cut, j.cut, j.crash, j.rollingRestart, j.failOver}
+	episodes := []func(){j.wander, j.hurry, j.flap, j.congest, j.cut, j.cut, j.crash,
+		j.rollingRestart, j.failOver}
 	for range 3 {
 		pick(j.mesh, episodes)()
+		if len(j.running()) == len(j.Nodes()) && j.Rand().IntN(5) == 0 { // one fault during another
+			pick(j.mesh, []func(){j.cut, j.crash})()
+		}
 		j.calm()
 	}
 	j.moveTo(pick(j.mesh, j.Nodes()))
@@ -302,7 +347,8 @@ func (j *journey) findLeftovers() {
 	}
 }
 
-// journeySeeds returns the seeds of HOPWIRE_SEEDS, which is a count or a range, or else of the flags.
+// journeySeeds returns the seeds of the flags or, because a journey is long, a tenth of those of
+// HOPWIRE_SEEDS, which is a count or a range.
 func journeySeeds(t *testing.T) (from, to uint64) {
 	text := os.Getenv("HOPWIRE_SEEDS")
 	if text == "" {
@@ -314,7 +360,7 @@ func journeySeeds(t *testing.T) (from, to uint64) {
 	if _, err := fmt.Sscanf(text, "%d-%d", &from, &to); err != nil {
 		t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
 	}
-	return from, to
+	return from / 10, to / 10
 }
 
 func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {

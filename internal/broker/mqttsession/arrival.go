@@ -332,7 +332,12 @@ func (s *Session) endArrival() {
 
 func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp, p.To = s.header.Stamp, s.successors()
-	p.Ended = s.ended
+	p.Ended = map[string]roaming.Stamp{}
+	for filter := range p.To {
+		if stamp := s.ended[filter]; stamp != 0 {
+			p.Ended[filter] = stamp
+		}
+	}
 	s.send(from, note{Pull: p})
 }
 

@@ -46,7 +46,6 @@ type departure struct {
 
 	asked      bool // no pull has come since the latest question about the end
 	answered   bool // the successor has claimed the session since that question
-	withheld   bool // the offer has left out the histories
 	wasCurrent bool // a successor has had all its messages, and no handover has failed since
 }
 
@@ -77,9 +76,10 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 	d.answered = true
 	s.describe(o)
 	send := func() {
-		if !s.send(to, note{Offer: o}) {
+		if !s.send(to, note{Offer: o}) && (len(o.Consumed) > 0 || len(o.Ended) > 0) {
+			// A released broker ignores fragments, but can do with less.
 			o.Consumed = nil
-			d.withheld = true
+			o.Ended = nil
 			s.send(to, note{Offer: o})
 		}
 		answered()
@@ -173,10 +173,6 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	}
 	continued := d.pull != nil && d.pull.All
 	d.pull, d.to, d.due = p, from, map[*dest.Durable]int64{}
-	if d.withheld {
-		s.sendHistories(from)
-		d.withheld = false
-	}
 	h.Taken = true
 	h.OfflineSince = s.t.rt.Wall()
 	s.settle() // the successor has stored the history

@@ -23,8 +23,6 @@ const (
 	// A record to which acknowledgements are added is written again each time, so it is small.
 	openRecordBytes = 32 * audit.RunBytes
 	fullRecordBytes = 2048 * audit.RunBytes
-	// historyNoteBytes is the size of the pieces of a history that does not fit into an offer.
-	historyNoteBytes = 1 << 20
 	// maxEnded is the front's limit of subscriptions.
 	maxEnded = 100_000
 )
@@ -155,6 +153,10 @@ func (s *Session) forgetHistory(filter string) {
 		s.eraseHistory(filter, h)
 		delete(s.histories, filter)
 	}
+}
+
+// forgetUnfinished is for a filter whose consumer has closed. Its messages may be sent again.
+func (s *Session) forgetUnfinished(filter string) {
 	maps.DeleteFunc(s.unfinished, func(u unfinished, _ bool) bool { return u.filter == filter })
 }
 
@@ -169,16 +171,6 @@ func (s *Session) mergeHistories(consumed map[string][2][]byte) {
 		h.unsaved = true
 		if d := s.durable(s.subscriptions[filter].Durable); d != nil && d.Successor != nil {
 			d.Successor.Consumed(runs)
-		}
-	}
-}
-
-// sendHistories sends the histories that did not fit into an offer.
-func (s *Session) sendHistories(to roaming.Route) {
-	for _, filter := range slices.Sorted(maps.Keys(s.histories)) {
-		runs := s.histories[filter].Encode()
-		for piece := range slices.Chunk(slices.Concat(runs[:]...), historyNoteBytes) {
-			s.send(to, note{Consumed: map[string][2][]byte{filter: {nil, piece}}})
 		}
 	}
 }
@@ -219,6 +211,7 @@ func (s *Session) hasEnded(sub *Subscription) bool { return sub.Stamp < s.ended[
 func (s *Session) revoke(sub *Subscription) {
 	if s.conn != nil {
 		s.front.Removed(sub.Filter)
+		s.forgetUnfinished(sub.Filter)
 	}
 	s.remove(sub)
 }

@@ -32,8 +32,7 @@ type note struct {
 	Pull     *pull     `json:"pull,omitempty"`
 	Progress *progress `json:"progress,omitempty"`
 	Apart    bool      `json:"apart,omitempty"` // the client id belongs to different devices
-	// Consumed is a piece of offer.Consumed, if that was too large. It follows the pull.
-	Consumed map[string][2][]byte `json:"consumed,omitempty"`
+	Fragment *fragment `json:"fragment,omitempty"`
 	// Holds and List are for the directory of a neighbour.
 	Holds *holds    `json:"holds,omitempty"`
 	List  *listMark `json:"list,omitempty"`
@@ -90,7 +89,7 @@ type pull struct {
 	Only   *source `json:"only,omitempty"`
 	Number uint64  `json:"number,omitempty"`
 	All    bool    `json:"all,omitempty"`
-	// Ended is as in offer. A filter that is in To as well was subscribed anew.
+	// Ended is as in offer, for the filters in To. They were subscribed anew.
 	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
 }
 
@@ -107,14 +106,16 @@ type progress struct {
 	Done   bool   `json:"done,omitempty"`
 }
 
-// send sends a note, and reports whether it is small enough.
-func (s *Session) send(to roaming.Route, n note) bool {
+// send sends a note, and reports whether it is small enough for a released broker.
+func (s *Session) send(to roaming.Route, n note) (whole bool) {
 	n.ClientID, n.Login = s.header.ClientID, s.claim().Login
 	text := n.encode()
-	if len(text) <= roaming.MaxNoteBytes {
-		s.t.network.Send(to, text)
+	if len(text) > roaming.MaxNoteBytes {
+		s.t.sendFragments(to, text)
+		return false
 	}
-	return len(text) <= roaming.MaxNoteBytes
+	s.t.network.Send(to, text)
+	return true
 }
 
 // Noted implements roaming.Sessions.
@@ -122,6 +123,10 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 	var n note
 	if json.Unmarshal(text, &n) != nil || n.Offer != nil && !n.Offer.valid(n.ClientID) {
 		return false
+	}
+	if n.Fragment != nil {
+		whole := t.onFragment(n.Fragment, from.Broker())
+		return whole == nil || t.Noted(whole, from)
 	}
 	if n.Holds != nil || n.List != nil {
 		return t.directory.noted(&n, from)
@@ -152,9 +157,6 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		s.onPull(n.Pull, from)
 	case n.Progress != nil:
 		s.onProgress(n.Progress)
-	case n.Consumed != nil:
-		s.mergeHistories(n.Consumed)
-		s.saveHistories()
 	}
 	return true
 }

@@ -31,7 +31,7 @@ func TestNotesAboutOutagesKeepTheirBytes(t *testing.T) {
 		"offer":{"stamp":2, "subscriptions":[{"filter":"a", "qos":1, "topic":"a", "stamp":1}],
 			"ended":{"b":2}, "generation":1, "asks":true},
 		"pull":{"stamp":3, "to":{}, "ended":{"a":3}},
-		"consumed":{"a":[null, "5ox4Y5e6JBQAAAAAAAAAAg=="]},
+		"fragment":{"offset":3, "text":"e30=", "last":true},
 		"holds":{"topic":"a.*", "stamp":4, "left":true, "gone":true},
 		"list":{"begins":true, "ends":true, "relays":true}}`)
 }

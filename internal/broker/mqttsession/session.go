@@ -193,12 +193,14 @@ func (s *Session) add(sub *Subscription) {
 // The filter need not have one here, because another broker may. Unlike the other methods,
 // Unsubscribe must not be called while the broker is calling the front.
 func (s *Session) Unsubscribe(filter string) {
+	s.forgetUnfinished(filter)
 	sub := s.subscriptions[filter]
 	if sub != nil && (!s.header.Provisional || s.mayTake(s.rights, sub, true)) {
 		s.remove(sub)
 	}
 	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
-	if !inNetwork || !s.Stored() || !s.roams() || s.header.Provisional || len(filter) > maxFilterBytes {
+	mayBeElsewhere := inNetwork && s.Stored() && s.roams() && len(filter) <= maxFilterBytes
+	if !mayBeElsewhere || s.header.Provisional {
 		return
 	}
 	s.recordEnd(filter, s.header.Stamp)

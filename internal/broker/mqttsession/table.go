@@ -53,6 +53,7 @@ type Table struct {
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
 	byClientID map[string]*Session
 	directory  directory
+	fragments  fragments
 	groups     map[string]*group // by the name of the shared subscription
 	wills      wills
 }
@@ -63,6 +64,7 @@ func New(d Deps, cfg Config) *Table {
 	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
 		handovers: d.Handovers, cfg: cfg, claims: map[string]*claim{}, twins: map[string]int64{},
 		byClientID: map[string]*Session{}, groups: map[string]*group{}}
+	t.fragments = fragments{}
 	t.directory = newDirectory(t)
 	d.Network.SetSessions(t)
 	d.Conns.Closed.Add(t.connectionClosed)
