@@ -23,7 +23,7 @@ const (
 	unknownProgress     allowance = "repeated, because the device changed brokers during an outage"
 	unknownSession      allowance = "no session, because the device connected during an outage"
 	lostAck             allowance = "repeated, because the connection ended as it was acknowledged"
-	unknownGroup        allowance = "late, because a spoke does not know its peer's shared subscriptions"
+	unknownGroup        allowance = "late, because a spoke does not know its peer's groups"
 )
 
 var allAllowances = []allowance{unknownSubscription, unknownUnsubscribe, unknownStart,

@@ -6,8 +6,8 @@ import (
 )
 
 // CopyBacklog gives a new subscription the messages that some network durable subscriptions have
-// got after a broker sequence, as far as wanted accepts them. It reports whether it continues in the
-// background, as Inherit does. Copying is set until then.
+// got after a broker sequence, as far as wanted accepts them. It reports whether it continues in
+// the background, as Inherit does. Copying is set until then.
 func (s *Durable) CopyBacklog(from []*Durable, after int64,
 	wanted func(*message.Message) bool) (background bool) {
 	i := &inheritance{s: s, bindings: map[message.Destination]*Binding{}, seen: map[inherited]bool{},

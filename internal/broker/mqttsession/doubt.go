@@ -90,7 +90,7 @@ func (t *Table) isCutOff(sub *Subscription) bool {
 	})
 }
 
-// hasOwnDoubt reports whether this broker itself knows of a reason why another may have the session.
+// hasOwnDoubt reports whether this broker itself suspects that another has the session.
 func (s *Session) hasOwnDoubt() bool {
 	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
 		return true

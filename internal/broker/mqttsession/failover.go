@@ -9,7 +9,7 @@ import (
 
 // When a device's broker dies, its neighbours keep the device's messages in their network durable
 // subscriptions. If the device connects to one of them and subscribes again, it gets copies. The
-// originals go to the old broker when that returns, and the session's history drops them afterwards.
+// originals go to the old broker when that returns, and the session's history then drops them.
 
 // lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
 func (s *Session) lacksListedTopic() bool {
