@@ -68,6 +68,7 @@ type listing struct {
 type listingKey struct {
 	peer  message.BrokerID
 	topic string
+	group string
 }
 
 // directoryRecord has Entry or Listing.
@@ -81,6 +82,7 @@ type directoryRecord struct {
 // holds tells a neighbour of one durable subscription of a session.
 type holds struct {
 	Topic string        `json:"topic"`
+	Group string        `json:"group,omitempty"` // the name of a shared subscription
 	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the session
 	Left  bool          `json:"left,omitempty"`
 	Gone  bool          `json:"gone,omitempty"`
@@ -96,7 +98,7 @@ type listMark struct {
 
 // announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
 func (s *Session) announce(sub *Subscription) {
-	if !sub.ownsDurable() || s.header.Pinned {
+	if sub.Durable == "" || s.header.Pinned {
 		return
 	}
 	if d := &s.t.directory; !d.active {
@@ -122,7 +124,16 @@ func (s *Session) announceAll() {
 func (s *Session) holdsNote(sub *Subscription) []byte {
 	h := &s.header
 	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: &holds{Topic: sub.Topic,
-		Stamp: h.Stamp, Left: h.left(), Gone: s.subscriptions[sub.Filter] == nil}}.encode()
+		Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
+		Gone: s.subscriptions[sub.Filter] == nil}}.encode()
+}
+
+// group returns the name of a shared subscription, and "" for any other.
+func (s *Subscription) group() string {
+	if s.Shared {
+		return s.Durable
+	}
+	return ""
 }
 
 // LinksChanged implements roaming.Sessions.
@@ -156,8 +167,10 @@ func (d *directory) list(peer message.BrokerID, number int, clientIDs []string) 
 	n := min(len(clientIDs), listSlice)
 	for _, id := range clientIDs[:n] {
 		if s := t.byClientID[id]; s != nil && !s.header.Pinned {
-			for _, sub := range s.durableSubscriptions() {
-				t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+			for _, sub := range s.Subscriptions() {
+				if sub.Durable != "" {
+					t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+				}
 			}
 		}
 	}
@@ -210,7 +223,8 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 		}
 	}
 	slices.SortFunc(outdated, func(a, b *listing) int {
-		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic))
+		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic),
+			cmp.Compare(a.Group, b.Group))
 	})
 	for _, l := range outdated {
 		d.remove(l)
@@ -218,7 +232,7 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 }
 
 func (d *directory) onHolds(peer message.BrokerID, n *note) {
-	l := d.byClientID[n.ClientID][listingKey{peer, n.Holds.Topic}]
+	l := d.byClientID[n.ClientID][listingKey{peer, n.Holds.Topic, n.Holds.Group}]
 	if l != nil && (n.Holds.Gone || l.Login != n.Login) {
 		d.remove(l)
 		l = nil
@@ -227,9 +241,10 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 		if n.Holds.Gone || d.count >= maxListings {
 			return
 		}
-		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: holds{Topic: n.Holds.Topic},
-			After: d.t.rt.Sequence(), peer: peer}
+		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
+			peer: peer}
 		d.add(l)
+		d.put(l.recordKey(), directoryRecord{Peer: peer, Listing: l})
 	}
 	d.peer(peer).listings[l] = true
 	if l.holds != *n.Holds {
@@ -242,13 +257,13 @@ func (d *directory) add(l *listing) {
 	if d.byClientID[l.ClientID] == nil {
 		d.byClientID[l.ClientID] = map[listingKey]*listing{}
 	}
-	d.byClientID[l.ClientID][listingKey{l.peer, l.Topic}] = l
+	d.byClientID[l.ClientID][l.key()] = l
 	d.peer(l.peer).listings[l] = true
 	d.count++
 }
 
 func (d *directory) remove(l *listing) {
-	delete(d.byClientID[l.ClientID], listingKey{l.peer, l.Topic})
+	delete(d.byClientID[l.ClientID], l.key())
 	if len(d.byClientID[l.ClientID]) == 0 {
 		delete(d.byClientID, l.ClientID)
 	}
@@ -301,7 +316,7 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 		return nil
 	}
 	for peer := range d.peers {
-		l := d.byClientID[clientID][listingKey{peer, topic}]
+		l := d.byClientID[clientID][listingKey{peer, topic, ""}]
 		if l != nil && l.Login == login && (found == nil || l.Stamp > found.Stamp) {
 			found = l
 		}
@@ -314,7 +329,11 @@ func directoryKey(parts ...string) string {
 	return fmt.Sprintf("%s%x", directoryPrefix, sum[:16])
 }
 
-func (l *listing) recordKey() string { return directoryKey(string(l.peer), l.ClientID, l.Topic) }
+func (l *listing) key() listingKey { return listingKey{l.peer, l.Topic, l.Group} }
+
+func (l *listing) recordKey() string {
+	return directoryKey(string(l.peer), l.ClientID, l.Topic, l.Group)
+}
 
 func (d *directory) putPeer(id message.BrokerID) {
 	d.put(directoryKey(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})

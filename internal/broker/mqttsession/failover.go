@@ -13,12 +13,13 @@ import (
 
 // lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
 func (s *Session) lacksListedTopic() bool {
-	has := map[string]bool{}
+	has := map[listingKey]bool{}
 	for _, sub := range s.subscriptions {
-		has[sub.Topic] = true
+		has[listingKey{topic: sub.Topic, group: sub.group()}] = true
 	}
 	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
-		if l.Login == s.header.Login && !l.Left && !has[l.Topic] {
+		lacks := !has[listingKey{topic: l.Topic, group: l.Group}]
+		if lacks && !l.Left && l.Login == s.header.Login {
 			return true
 		}
 	}

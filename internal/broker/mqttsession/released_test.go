@@ -32,7 +32,7 @@ func TestNotesAboutOutagesKeepTheirBytes(t *testing.T) {
 			"ended":{"b":2}, "generation":1, "asks":true},
 		"pull":{"stamp":3, "to":{}, "ended":{"a":3}},
 		"fragment":{"offset":3, "text":"e30=", "last":true},
-		"holds":{"topic":"a.*", "stamp":4, "left":true, "gone":true},
+		"holds":{"topic":"a.*", "group":"$share/g/a/+", "stamp":4, "left":true, "gone":true},
 		"list":{"begins":true, "ends":true, "relays":true}}`)
 }
 

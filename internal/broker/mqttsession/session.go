@@ -166,7 +166,7 @@ func (s *Session) set(sub *Subscription) {
 		sub.Parts = old.Parts
 	}
 	s.store(sub)
-	if old == nil || !old.ownsDurable() {
+	if old == nil || old.Durable == "" {
 		s.announce(sub)
 	}
 }

@@ -85,8 +85,8 @@ func (s *Session) publishWill() {
 	w.send(m)
 }
 
-// limitDelay adds a delayed will to their total. A will that would exceed the limit loses its delay,
-// because a client could otherwise fill the memory by connecting with many different client ids.
+// limitDelay adds a delayed will to their total. A will that would exceed the limit loses its
+// delay, because a client could otherwise fill the memory by connecting with many client ids.
 func (t *Table) limitDelay(w *pendingWill) {
 	size, limit := w.Message.Size(), t.dests.Memory.Limit()
 	if limit > 0 && t.wills.delayedBytes+size > limit/willDivisor {
