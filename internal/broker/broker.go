@@ -73,7 +73,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,
-			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups},
+			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups, isOutdated: o.IsOutdated},
 		dispatched: o.Dispatched, separator: o.MessagePlugins.PathSeparator,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
@@ -86,8 +86,11 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.journal.RestoreFailures(o.Stored.Records, b.stateOf)
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
+	b.channels.Restore(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
+	b.mqtt.RestoreWills(o.Stored.Records,
+		mqttsession.WillDeps{Channels: b.channels, Sender: b.willSender})
 	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
@@ -117,7 +120,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.journal.RestoreJobs(o.Stored.Jobs)
 	b.conns = conn.NewTable()
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
-	b.channels = channels.New(b.peers,
+	b.channels = channels.New(rt, b.journal, b.peers,
 		channels.Config{PeerGroups: o.PeerGroups != nil, HubLinks: o.HubLinks})
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,

@@ -84,6 +84,20 @@ func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Sessio
 	return c.b.mqtt.Open(c.conn, r, c.sender.SendWill)
 }
 
+// willSender implements mqttsession.WillDeps.Sender.
+func (b *Broker) willSender(clientID string, as message.Principal) mqttsession.WillSender {
+	c := conn.New(nil, Remote{Protocol: "MQTT", Address: "its address before the restart"}, nil)
+	c.Closed = true
+	c.ClientID = clientID
+	c.Info = &message.ConnectionInfo{ClientID: clientID, UserName: as.User}
+	c.Principal = as
+	c.Rights = b.access.For(as, "the will of client "+clientID)
+	if isOutdated := b.logins.isOutdated; isOutdated != nil {
+		c.Principal.Outdated = func() bool { return isOutdated(as) }
+	}
+	return b.ingress.NewSender(c, b.transactions.NewSet(c), func() bool { return false }).SendWill
+}
+
 // AwaitRetained fetches the retained messages for a subscription that is about to be made; see
 // retained.Table.Await.
 func (c *Connection) AwaitRetained(filters []message.Destination, done func()) (waits bool) {

@@ -20,9 +20,10 @@ const (
 
 type logins struct {
 	authenticator Authenticator
-	background    func(work, done func()) // Options.Background
-	byCertificate bool                    // Options.CertificateLogin
-	peerGroups    []string                // Options.PeerGroups
+	background    func(work, done func())      // Options.Background
+	byCertificate bool                         // Options.CertificateLogin
+	peerGroups    []string                     // Options.PeerGroups
+	isOutdated    func(message.Principal) bool // Options.IsOutdated
 	pending       int
 	arrived       uint64 // logins since the start
 }

@@ -82,6 +82,8 @@ type Options struct {
 	PopulateUserID bool // populateJMSXUserID
 	// CertificateLogin says that the Authenticator identifies a TLS client by its certificate.
 	CertificateLogin bool
+	// IsOutdated is message.Principal.Outdated for a login of an earlier run. It may be nil.
+	IsOutdated func(message.Principal) bool
 	// Background runs work outside the loop and then done on the loop. With it, a slow Authenticator
 	// delays only its own connection. Without it, the Authenticator runs on the loop.
 	Background func(work, done func())

@@ -122,6 +122,17 @@ func (s *Simple) watched(name string, p message.Principal) message.Principal {
 	return p
 }
 
+// IsOutdated reports whether a user who has logged in earlier has been removed or has left a group.
+func (s *Simple) IsOutdated(p message.Principal) bool {
+	name := p.User
+	if _, known := s.current.Load().users[name]; !known {
+		if anonymous := s.current.Load().anonymous; anonymous != nil && anonymous.User == name {
+			name = ""
+		}
+	}
+	return s.watched(name, p).Outdated()
+}
+
 // LostGroup reports whether one of a user's earlier groups is not among the current ones. The
 // group "*" only stands in for having none.
 func LostGroup(earlier, current []string) bool {

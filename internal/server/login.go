@@ -47,6 +47,7 @@ func (b *Broker) setUpLogins(o *broker.Options) (err error) {
 			return err
 		}
 		o.Authenticator = throttle.New(ctx, ids.simple)
+		o.IsOutdated = ids.simple.IsOutdated
 	}
 	if a := b.config.Authorization; a != nil {
 		ids.rights = settings.Authorizer(a)

@@ -7,9 +7,10 @@ import "hopwire/internal/domain/message"
 // their keys need not be known to read them.
 //
 // The first element of a key, up to "/", says what the record is: "retained" is a topic's retained
-// message, "clock" dates those in a network, "mqtt" is part of an MQTT session, "owner" is the user
-// of a durable subscription, "xa" is the user of a prepared branch, and "failures" counts the
-// failed deliveries of a message.
+// message, "clock" dates those in a network, "neighbour" is a peer that has been linked, "mqtt" is
+// part of an MQTT session, "will" is an MQTT client's will, "owner" is the user of a durable
+// subscription, "xa" is the user of a prepared branch, and "failures" counts the failed deliveries
+// of a message.
 type Record struct {
 	Key     string
 	Value   []byte           // empty is the same as nil

@@ -13,6 +13,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -58,10 +59,12 @@ type Config struct {
 }
 
 // New creates a table without links.
-func New(directory *peers.Directory, c Config) *Table {
+func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Config) *Table {
 	return &Table{
 		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
-			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{}},
+			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{},
+			known: known{rt: rt, journal: j, names: map[message.BrokerID]string{},
+				lastByName: map[string]message.BrokerID{}}},
 		peerGroups: c.PeerGroups,
 		byChannel:  map[*network.Channel]*Link{},
 		handlers:   map[string]Handler{},
@@ -79,6 +82,7 @@ func (t *Table) All() []*Link { return slices.Clip(t.all) }
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	t.countChannel(c, 1)
+	t.remember(c.Peer, c.PeerName)
 	all := []string{">"}
 	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.peerGroups ||
 		rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)}

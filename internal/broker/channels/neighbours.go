@@ -18,6 +18,7 @@ import (
 type Neighbours struct {
 	directory *peers.Directory
 	hubLinks  int
+	known     known
 
 	bridges linkCounts // of any level, ActiveMQ's too, in either direction
 	level4  linkCounts

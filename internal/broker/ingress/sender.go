@@ -185,15 +185,23 @@ func (sd *Sender) remove(p *Producer) {
 func (sd *Sender) Send(m *message.Message) { sd.SendIf(m, nil) }
 
 // SendWill sends a message on behalf of a client whose connection has closed. The client's rights
-// apply, unless its user has been removed since; then the message is dropped.
-func (sd *Sender) SendWill(m *message.Message) {
+// apply, unless its user has been removed since; then the message is dropped. settled is called in
+// the write group of the message, or when it is refused.
+func (sd *Sender) SendWill(m *message.Message, settled func()) {
 	in, c := sd.in, sd.conn
 	if c.Principal.IsOutdated() {
 		in.rt.Count(message.AccessDenied)
+		settled()
 		return
 	}
 	s := in.newSend(m)
 	s.Conn, s.sender = c, sd
+	s.done = func(error) { settled() }
+	s.accept = func() bool {
+		s.done = nil
+		settled()
+		return true
+	}
 	if in.cfg.PopulateUserID {
 		m.UserID = c.Principal.User
 	}

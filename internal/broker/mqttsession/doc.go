@@ -56,5 +56,6 @@
 //	mqtt/N/u/FILTER  the stamp of the connection that has unsubscribed
 //	mqtt-peer/HASH  a directoryRecord, which belongs to no session of this broker
 //
-// Packet ids of QoS 1 and wills are kept only in memory.
+// Packet ids of QoS 1 are kept only in memory. The wills of all sessions have records of their own
+// (will_stored.go).
 package mqttsession

@@ -104,7 +104,7 @@ type Front struct {
 // Open attaches a connection to the session of its client id. present reports whether an existing
 // session was resumed. send publishes the will with the connection's rights. The error is of kind
 // Denied if the session keeps messages that the connection's user may not read.
-func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
+func (t *Table) Open(c *conn.Conn, r Request, send WillSender) (
 	s *Session, present bool, err error) {
 	claim := t.claims[c.ClientID]
 	if claim == nil {
