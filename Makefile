@@ -133,6 +133,8 @@ fuzz:
 sim:
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing -run AMovingDevice
+	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing \
+	  -run NetworkRetainsWhatOneBrokerWould
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings

@@ -15,7 +15,7 @@ import (
 type Rights map[string][]Grant
 
 // Grant gives rights to the destinations that match To. Letters is a subset of "rwa", for read,
-// write and admin.
+// write and admin. With "f" too, the user may subscribe to wider filters, as {user} allows.
 type Grant struct {
 	Letters string
 	To      message.Destination
@@ -27,6 +27,10 @@ func (r Rights) May(p *message.Principal, right access.Right, d message.Destinat
 	letter := "rwa"[right]
 	for _, g := range grants {
 		if strings.IndexByte(g.Letters, letter) >= 0 && policy.Covers(g.To, d) {
+			return true
+		}
+		wider := right == access.Read && d.IsPattern() && strings.Contains(g.Letters, "f")
+		if _, overlaps := policy.Intersect(g.To, d); wider && overlaps {
 			return true
 		}
 	}

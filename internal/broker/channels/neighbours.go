@@ -2,7 +2,6 @@ package channels
 
 import (
 	"slices"
-	"time"
 
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
@@ -26,8 +25,6 @@ type Neighbours struct {
 
 	onlyName     string // of the peer in bridges, while there is only one
 	hadOtherName bool   // there has been a second name beside it
-
-	storesAllUntil time.Duration // monotonic
 
 	firstGroupPeer message.BrokerID
 	needsAllGroups bool
@@ -72,16 +69,12 @@ func (n *Neighbours) HasDynamic(peer message.BrokerID) bool { return n.dynamic[p
 // name count only while both are linked: they are a peer and its replacement.
 func (n *Neighbours) RelaysRoutes() bool { return len(n.bridges) > 1 || n.hadOtherName }
 
-// retainedLinger is how long StoresAllRetained outlasts the second peer.
-const retainedLinger = time.Hour
-
 // StoresAllRetained reports whether the broker gets and stores every retained message, because it
-// has several peers or had them at a recent call. closing, if not nil, is a link that has just
-// closed and still counts. now is monotonic.
-func (n *Neighbours) StoresAllRetained(now time.Duration, closing *Link) bool {
-	if closing != nil {
-		n.level4.add(closing.Peer, 1)
-		defer n.level4.add(closing.Peer, -1)
+// has several peers. Once it has had two with different names, that stays so, also after a restart:
+// the other peers are then away, and its spokes must not take it for the other half of a pair.
+func (n *Neighbours) StoresAllRetained() bool {
+	if n.known.hadSeveral {
+		return true
 	}
 	// ActiveMQ and older brokers count too, because they are served from this broker's topics.
 	isOlder := func(l peers.Link) bool { return !n.Has(l.Peer.ID) }
@@ -89,10 +82,11 @@ func (n *Neighbours) StoresAllRetained(now time.Duration, closing *Link) bool {
 	if len(n.level4) == 1 {
 		several = slices.ContainsFunc(n.directory.Links(), isOlder)
 	}
-	if several {
-		n.storesAllUntil = now + retainedLinger
+	if several && (n.hadOtherName || len(n.known.lastByName) > 1) {
+		n.known.hadSeveral = true
+		n.known.put(severalKey, "true")
 	}
-	return now < n.storesAllUntil
+	return several
 }
 
 // NoteGroupPeer records a peer that is linked, or whose shared subscriptions are in the store. It

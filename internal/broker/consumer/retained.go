@@ -12,29 +12,44 @@ func (s *Set) SendRetained(cmd *message.SendRetained) {
 		return
 	}
 	s.m.dests.EachRetained(cmd.Topic, s.conn.Rights, func(t dest.Target) {
-		switch {
-		case !s.conn.Rights.MayReceive(t.Dest.Name):
-		case c.info.Destination.IsTopic():
+		if s.conn.Rights.MayReceive(t.Dest.Name) {
 			c.GiveRetained(t)
-		default:
-			if q := s.m.dests.Find(c.info.Destination); q != nil {
-				m := t.Message.Clone()
-				m.Destination, m.OriginalDestination = q.Name, t.Dest.Name
-				m.BrokerSequence = s.m.rt.NextSequence()
-				m.ID = s.m.rt.NewMessageID() // the queue may still have the original
-				q.Put(m, nil)
-			}
 		}
 	})
+	s.m.Events.RetainedSent.Notify(RetainedSent{Consumer: c, Filter: cmd.Topic})
 }
 
-// GiveRetained offers a topic's retained message to this one consumer of the topic.
+// RetainedSent is a consumer that has been sent the retained messages of a filter.
+type RetainedSent struct {
+	Consumer *Consumer
+	Filter   message.Destination
+}
+
+// GiveRetained offers a topic's retained message to this one consumer of the topic, or puts it into
+// the queue through which the consumer reads a virtual topic.
 func (c *Consumer) GiveRetained(t dest.Target) {
-	if c.durable != nil {
+	switch {
+	case !c.info.Destination.IsTopic():
+		c.queueRetained(t)
+	case c.durable != nil:
 		c.durable.PutRetained(t)
-	} else {
+	default:
 		c.Publish(t.Dest, t.Message)
 	}
+}
+
+func (c *Consumer) queueRetained(t dest.Target) {
+	owner := c.set.m
+	q := owner.dests.Find(c.info.Destination)
+	if q == nil || !c.conn.Rights.MayReceive(t.Dest.Name) {
+		return
+	}
+	m := t.Message.Clone()
+	m.Destination = q.Name
+	m.OriginalDestination = t.Dest.Name
+	m.BrokerSequence = owner.rt.NextSequence()
+	m.ID = owner.rt.NewMessageID() // the queue may still have the original
+	q.Put(m, nil)
 }
 
 // Topics returns the topics that the consumer is attached to. The list must not be modified.

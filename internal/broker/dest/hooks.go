@@ -27,6 +27,10 @@ type Hooks struct {
 type Retainer interface {
 	// RetainedTime returns the Arrival for a message that is to be retained, or 0.
 	RetainedTime(topic message.Destination, ageMicros int64) int64
+	// EvictCopy removes a topic's retained message if it is a copy of another broker's.
+	// EvictOldestCopy removes any such copy, and reports whether there was one.
+	EvictCopy(topic message.Destination)
+	EvictOldestCopy() bool
 }
 
 // Sharing is implemented by package sharing.

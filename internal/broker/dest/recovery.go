@@ -82,14 +82,22 @@ func (d *Destination) chargeRecovery(before int64) {
 }
 
 // limitRecovery enforces recoveryPercent: for the topic's limit on d, and for the broker's limit on
-// the topics that keep most.
+// the topics that keep most. Copies of other brokers' retained messages go first, because they can
+// be fetched again.
 func (d *Destination) limitRecovery() {
 	r := d.r
-	if limit := d.Usage.Limit(); limit > 0 {
-		d.shedRecovery(d.recovery.Bytes() - limit/100*recoveryPercent)
+	if limit := d.Usage.Limit() / 100 * recoveryPercent; limit > 0 && d.recovery.Bytes() > limit {
+		r.hooks.Retainer.EvictCopy(d.Name)
+		d.shedRecovery(d.recovery.Bytes() - limit)
 	}
 	limit := r.Memory.Limit() / 100 * recoveryPercent
-	if limit == 0 || r.recoveryBytes <= limit {
+	if limit == 0 {
+		return
+	}
+	for hasCopies := true; hasCopies && r.recoveryBytes > limit; {
+		hasCopies = r.hooks.Retainer.EvictOldestCopy()
+	}
+	if r.recoveryBytes <= limit {
 		return
 	}
 	// Shed some more, so that the topics are not compared for every message.

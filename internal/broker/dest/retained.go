@@ -29,6 +29,16 @@ func (d *Destination) SetRetained(m *message.Message) {
 	d.limitRecovery()
 }
 
+// ClearRetained is SetRetained(nil) for a caller that is itself making room.
+func (d *Destination) ClearRetained() {
+	if d.Retained() != nil {
+		before := d.recovery.Bytes()
+		d.recovery.Retain(nil)
+		d.retaining = false
+		d.chargeRecovery(before)
+	}
+}
+
 // dateRetained gives a message with the retain flag its Arrival, and returns WithoutRetainFlag. A
 // negative Arrival backdates it.
 func (d *Destination) dateRetained(m *message.Message) *message.Message {

@@ -45,12 +45,8 @@ func (t *Table) share(e *entry, why cause) {
 			wanting = append(wanting, w.link)
 		}
 	}
-	holding, e.holders = e.holders, nil
-	if !t.hub {
-		holding = t.links
-	}
-	holding = slices.DeleteFunc(slices.Clone(holding),
-		func(l *link) bool { return l.peerIsHub || !lacks(l) })
+	holding = slices.DeleteFunc(e.holders, func(l *link) bool { return l.peerIsHub || !lacks(l) })
+	e.holders = nil
 	if len(wanting)+len(holding) == 0 {
 		return
 	}
@@ -82,12 +78,23 @@ func (l *link) queue(e *entry, why cause) {
 	if why == changed && l.t.Runtime.Mono()-l.opened < demandDelay {
 		why = missed
 	}
-	earlier, queued := l.queued[e]
+	c, queued := l.queued[e]
 	if !queued {
 		l.changes = append(l.changes, e)
 	}
-	l.queued[e] = max(why, earlier)
+	c.why = max(why, c.why)
+	l.queued[e] = c
 	l.wake()
+}
+
+// queueMessage answers a needFrame.
+func (l *link) queueMessage(e *entry) {
+	l.queue(e, missed)
+	if c, queued := l.queued[e]; queued {
+		c.needed = e.message
+		c.neededVersion = e.version
+		l.queued[e] = c
+	}
 }
 
 // encodeNext takes the next change and the next step of a scan, so that neither holds up the other.
@@ -111,9 +118,9 @@ func (l *link) encodeNext() (more bool) {
 		e := s.left[0]
 		s.left = s.left[1:]
 		if s.notices {
-			l.encodeEntry(e, noticeOnly)
+			l.encodeEntry(e, change{why: noticeOnly})
 		} else if policy.Matches(s.filter, e.name) {
-			l.encodeEntry(e, asked)
+			l.encodeEntry(e, change{why: asked})
 		}
 	case s.notices:
 		l.scans = nil
@@ -125,19 +132,30 @@ func (l *link) encodeNext() (more bool) {
 	return true
 }
 
+// carries reports whether an entry may cross the link, and returns the stamp that it then has.
+func (l *link) carries(e *entry) (s stamp, crosses bool) {
+	s, crosses = e.over(&l.Terms, e.name, l.t.Runtime.ID)
+	return s, crosses && l.Forwards && !e.cached && l.Terms.Permits(e.name) &&
+		l.Rights.Has(access.Read, e.name)
+}
+
 // encodeEntry adds an entry to the stream, if it may cross the link. The payload is the cause, the
 // topic with a length prefix, and a record.AppendKeyed of the stamp and the message. A noticeFrame
 // leaves the message out. In an entryFrame, no message or an empty one is a tombstone.
-func (l *link) encodeEntry(e *entry, why cause) {
-	t := l.t
-	s, crosses := e.over(&l.Terms, e.name, t.Runtime.ID)
-	if !crosses || e.cached || !t.has(e) || !l.Terms.Permits(e.name) ||
-		!l.Rights.Has(access.Read, e.name) {
+func (l *link) encodeEntry(e *entry, c change) {
+	t, why := l.t, c.why
+	s, crosses := l.carries(e)
+	if !crosses || !t.has(e) {
 		return
 	}
 	s.live = t.liveCopies(e)
 	kind, m := entryFrame, e.published()
+	if e.isEvicted() && c.neededVersion == e.version {
+		m = c.needed
+	}
 	switch {
+	case m == nil && e.isEvicted(): // the peer asks for the message if it needs it
+		kind = noticeFrame
 	case m != nil && m.Expired(t.Runtime.Wall()):
 		m = nil
 	case why == noticeOnly && e.message != nil:
@@ -164,6 +182,8 @@ type arrival struct {
 }
 
 func (a *arrival) hasMessage() bool { return a.message != nil && len(a.message.Content) > 0 }
+
+func (a *arrival) isTombstone() bool { return !a.notice && !a.hasMessage() }
 
 func decodeEntry(kind frameKind, payload []byte) (a arrival, ok bool) {
 	if len(payload) == 0 {
@@ -201,17 +221,17 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 		}
 		order = a.compare(e.version)
 	}
+	if a.notice {
+		l.quiet = false
+	}
 	switch {
-	case order < 0 && l.peerIsHub: // it gets this version as a change, or from the scan
 	case order < 0:
-		t.whenSafe(e, func() { l.queue(e, noticeOnly) })
-	case order == 0 && (e.message != nil || !a.notice && !a.hasMessage()):
-		if e.widen(a.stamp) {
-			t.store(e)
-			t.share(e, missed)
-		}
-		l.hold(e)
-	case !t.hub && !t.interestedIn(a.topic):
+		l.receiveOlder(e, &a)
+	case order == 0 && e.isEvicted():
+		l.receiveEvicted(e, &a)
+	case order == 0 && (e.message != nil || a.isTombstone()):
+		l.receiveKnown(e, &a)
+	case !t.storesAll() && !t.interestedIn(a.topic):
 		if order > 0 && e != nil {
 			t.forget(e)
 		}
@@ -223,6 +243,39 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	return true
 }
 
+// receiveOlder handles a version that has been replaced here.
+func (l *link) receiveOlder(e *entry, a *arrival) {
+	if !a.isTombstone() && !e.cached {
+		l.t.noteOutdated(e, l.Peer)
+	}
+	if !l.peerIsHub { // a hub gets the newer version as a change, or from the scan
+		l.t.whenSafe(e, func() { l.queue(e, noticeOnly) })
+	}
+}
+
+// receiveKnown handles the version that this broker has, which may have come by a better path.
+func (l *link) receiveKnown(e *entry, a *arrival) {
+	if e.widen(a.stamp) {
+		l.t.store(e)
+		l.t.share(e, missed)
+	}
+	l.hold(e)
+}
+
+// receiveEvicted handles the version of an evicted copy.
+func (l *link) receiveEvicted(e *entry, a *arrival) {
+	if a.isTombstone() && l.Peer == e.source() { // it has expired, or its own broker has dropped it
+		l.t.setMessage(e, nil)
+		l.t.store(e)
+		l.t.share(e, missed)
+		return
+	}
+	l.receiveKnown(e, a)
+	if a.hasMessage() && e.fetch != nil {
+		l.t.refill(e, a)
+	}
+}
+
 // request asks for the message of a notice. A peer that sends notices and reads nothing is ignored.
 func (l *link) request(topic message.Destination) {
 	if len(l.out) < l.limit(maxFrameBytes) {
@@ -232,8 +285,8 @@ func (l *link) request(topic message.Destination) {
 
 // hold records that the peer stores an entry's version, if this hub has to tell it of the next.
 func (l *link) hold(e *entry) {
-	if l.t.hub && !l.peerIsHub && l.Forwards && !slices.Contains(e.holders, l) {
-		e.holders = append(slices.DeleteFunc(e.holders, func(x *link) bool { return x.Closed }), l)
+	if l.t.storesAll() && !l.peerIsHub && l.Forwards && !slices.Contains(e.holders, l) {
+		e.holders = append(withoutClosed(e.holders), l)
 	}
 }
 
@@ -258,28 +311,30 @@ func (l *link) adopt(a *arrival) {
 // learn replaces an entry with a peer's.
 func (t *Table) learn(a *arrival) *entry {
 	e := t.entry(a.topic)
-	had, isNew := e.message != nil, e.version != a.version
+	had := !e.isTombstone()
+	isNew := e.version != a.version
 	d := t.Dests.Find(a.topic)
+	var retained *message.Message
 	if a.hasMessage() {
 		d = t.Dests.Get(a.topic)
+		retained = a.message
 	}
-	e.stamp, e.cached, e.since = a.stamp, !t.hub, t.Runtime.Mono()
-	e.message, e.clearing = nil, nil
-	if a.hasMessage() {
-		e.message = a.message
-	} else if a.message != nil {
+	e.cached = false // so that replace sees which links could carry it
+	t.replace(e, a.stamp, retained)
+	e.cached = !t.storesAll()
+	if retained == nil && a.message != nil {
 		e.clearing = clearingOf(a.message)
 	}
 	if m := e.published(); m != nil {
 		t.Ingress.Stamp(m, false)
 	}
 	t.store(e)
-	if d != nil && (had || e.message != nil) {
-		d.SetRetained(e.message) // may drop it again, for lack of memory
-		t.catchUp(d, e, a.why)
-	}
-	if isNew || e.message != nil {
+	if isNew || retained != nil {
 		t.share(e, min(a.why, missed))
+	}
+	if d != nil && (had || retained != nil) {
+		t.catchUp(d, e, a.why)
+		d.SetRetained(retained) // last, because it may evict the message
 	}
 	return e
 }

@@ -6,10 +6,8 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
-	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 const (
@@ -24,8 +22,9 @@ type interest struct {
 	filter      message.Destination
 	number      uint64
 	subscribers int
-	used        bool // since the last sweep
-	unanswered  int  // links
+	onQueues    []*subscriber // those whose consumer reads a queue of a virtual topic
+	used        bool          // since the last sweep
+	unanswered  int           // links
 	waits       []*wait
 }
 
@@ -37,6 +36,22 @@ func isFilter(d message.Destination) bool {
 	return d.Kind == message.Topic && !d.IsComposite() && !d.IsAdvisory() && dest.CheckName(d) == nil
 }
 
+// readableParts returns filters that match what a user may read of a filter's retained messages.
+func readableParts(filter message.Destination, user *access.Rights) (parts []message.Destination) {
+	if !isFilter(filter) {
+		return nil
+	}
+	if user == nil {
+		return []message.Destination{filter}
+	}
+	for _, name := range user.Readable(filter) {
+		if part := topicNamed(name); isFilter(part) {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
 // interest returns the interest in a filter. A spoke asks its peer for a new one.
 func (t *Table) interest(filter message.Destination) *interest {
 	i := t.interests[filter.Name]
@@ -46,7 +61,7 @@ func (t *Table) interest(filter message.Destination) *interest {
 		if filter.IsPattern() {
 			t.interestIndex.Add(filter, i)
 		}
-		if !t.hub {
+		if !t.storesAll() {
 			for _, l := range t.links {
 				l.ask(i)
 				l.flush() // ahead of the consumer's advisory, so that the answer precedes live messages
@@ -68,7 +83,7 @@ func (t *Table) sweepInterests() bool {
 		}
 		delete(t.interests, i.filter.Name)
 		t.interestIndex.Remove(i.filter, i)
-		if !t.hub {
+		if !t.storesAll() {
 			for _, l := range t.links {
 				l.withdraw(i)
 			}
@@ -76,29 +91,6 @@ func (t *Table) sweepInterests() bool {
 		return true
 	})
 	return len(t.interests) < before
-}
-
-// LinkChanged must be called when a link of one of this broker's bridges starts or stops.
-func (t *Table) LinkChanged(network.Event) { t.updateRole(nil) }
-
-// updateRole decides whether this broker is a hub, and informs the peers of a change. closing is a
-// link that has just closed, or nil.
-func (t *Table) updateRole(closing *channels.Link) {
-	hub := t.Channels.StoresAllRetained(t.Runtime.Mono(), closing)
-	if hub == t.hub {
-		return
-	}
-	t.hub = hub
-	t.scheduleSweep()
-	for _, e := range t.order {
-		if e.cached && t.has(e) {
-			e.cached = false
-			t.store(e)
-		}
-	}
-	for _, l := range t.links {
-		l.introduce()
-	}
 }
 
 // wait is a call of Await that has not ended.
@@ -114,18 +106,17 @@ type wait struct {
 // arrived or the peer is too slow.
 func (t *Table) Await(filters []message.Destination, user *access.Rights,
 	done func()) (waits bool) {
-	if t.hub || len(t.links) == 0 {
+	if t.storesAll() || len(t.links) == 0 {
 		return false
 	}
 	w := &wait{until: t.Runtime.Mono() + maxWait, done: done}
 	silenceLeft := t.silenceLeft()
 	for _, filter := range filters {
-		if !isFilter(filter) || !user.Has(access.Read, filter) {
-			continue
-		}
-		if i := t.interest(filter); i.unanswered > 0 && silenceLeft > 0 {
-			i.waits = append(i.waits, w)
-			w.left++
+		for _, part := range readableParts(filter, user) {
+			if i := t.interest(part); i.unanswered > 0 && silenceLeft > 0 {
+				i.waits = append(i.waits, w)
+				w.left++
+			}
 		}
 	}
 	if w.left > 0 {

@@ -18,6 +18,9 @@ const (
 	// earlier wants of its sender.
 	hubFrame   frameKind = 'H'
 	spokeFrame frameKind = 'S'
+	// pairFrame precedes the hubFrame of a broker whose role is paired. Older releases ignore it, and
+	// send such a broker everything.
+	pairFrame frameKind = 'P'
 	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
 	// doneFrame follows the former.
 	wantFrame   frameKind = 'W'
@@ -45,14 +48,30 @@ type link struct {
 	opened time.Duration // monotonic, like heard
 	heard  time.Duration // the peer's last command, or the question that it has to answer
 
-	peerKnown, peerIsHub bool
-	unanswered           map[string]*interest // by filter
-	wants                map[string]*want     // the peer's, by filter
-	wantBytes            int
+	peerKnown  bool
+	peerIsHub  bool                 // it stores all retained messages
+	pairNext   bool                 // a pairFrame has arrived, and its hubFrame has not
+	unanswered map[string]*interest // by filter
+	wants      map[string]*want     // the peer's, by filter
+	wantBytes  int
 
 	changes []*entry
-	queued  map[*entry]cause // those in changes
+	queued  map[*entry]change // those in changes
 	scans   []*scan
+
+	// The brokers are in step once they have compared their entries. That has no last frame, so it
+	// counts as finished after a sweep period without a notice.
+	inStep bool
+	quiet  bool // no notice has arrived since the last sweep
+}
+
+// change is an entry that waits for the window.
+type change struct {
+	why cause
+	// needed is the message of neededVersion, for which the peer has asked. It is sent even if it is
+	// evicted meanwhile, or a slow link would never get it.
+	needed        *message.Message
+	neededVersion version
 }
 
 // want is a filter that a spoke has asked this broker for.
@@ -75,32 +94,34 @@ type scan struct {
 
 func (t *Table) linkOpened(c *channels.Link) {
 	l := &link{Link: c, t: t, opened: t.Runtime.Mono(), unanswered: map[string]*interest{},
-		wants: map[string]*want{}, queued: map[*entry]cause{}}
+		wants: map[string]*want{}, queued: map[*entry]change{}}
 	t.links, t.byChannel[c] = append(t.links, l), l
 	t.joinNetwork()
-	wasHub := t.hub
-	t.updateRole(nil)
-	if t.hub == wasHub {
+	if !t.updateRole() {
 		l.introduce()
 	}
 }
 
 func (t *Table) linkClosed(c *channels.Link) {
 	l := t.byChannel[c]
-	t.updateRole(c) // while it counts, so that a hub lingers from now on
+	t.leftAt[c.Peer] = t.numbers
 	delete(t.byChannel, c)
 	lists.Remove(&t.links, l)
 	lists.Remove(&t.hubLinks, l)
 	l.dropWants()
 	l.dropQuestions()
 	*l = link{Link: c, t: t} // entries may still list it as a holder
+	t.repeatFetches()
 }
 
 // introduce sends this broker's role and, as a spoke, its interests.
 func (l *link) introduce() {
 	defer l.flush() // ahead of the advisories; see Table.interest
 	l.dropQuestions()
-	if l.t.hub {
+	if l.t.role == paired {
+		l.sendFrame(pairFrame, "")
+	}
+	if l.t.storesAll() {
 		l.sendFrame(hubFrame, "")
 		return
 	}
@@ -150,6 +171,8 @@ func (l *link) receiveFrame(kind frameKind, payload []byte) (valid bool) {
 	switch kind {
 	case hubFrame, spokeFrame:
 		l.setPeerRole(kind == hubFrame)
+	case pairFrame:
+		l.pairNext = true
 	case entryFrame, noticeFrame:
 		return l.Receives && l.receiveEntry(kind, payload)
 	case wantFrame:
@@ -165,26 +188,43 @@ func (l *link) receiveFrame(kind frameKind, payload []byte) (valid bool) {
 		}
 	case needFrame:
 		if e := l.t.entries[string(payload)]; e != nil {
-			l.queue(e, missed)
+			l.answerNeed(e)
 		}
 	}
 	return true
 }
 
-func (l *link) setPeerRole(hub bool) {
-	l.dropWants()
-	lists.Remove(&l.t.hubLinks, l)
-	l.peerKnown, l.peerIsHub = true, hub
-	if hub && l.Forwards {
-		l.t.hubLinks = append(l.t.hubLinks, l)
+func (l *link) answerNeed(e *entry) {
+	if _, crosses := l.carries(e); !crosses {
+		return
 	}
-	if l.announces() {
-		l.announceAll()
+	if e.isEvicted() {
+		l.t.fetchFor(e, l)
+	} else {
+		l.queueMessage(e)
 	}
 }
 
+func (l *link) setPeerRole(storesAll bool) {
+	t := l.t
+	l.dropWants()
+	lists.Remove(&t.hubLinks, l)
+	l.peerKnown = true
+	l.peerIsHub = storesAll
+	if storesAll && l.Forwards {
+		t.hubLinks = append(t.hubLinks, l)
+	}
+	t.mayPair = !storesAll || l.pairNext
+	l.pairNext = false
+	t.updateRole()
+	if l.announces() {
+		l.announceAll()
+	}
+	t.repeatFetches()
+}
+
 // announces reports whether the peer must hear of every stored entry.
-func (l *link) announces() bool { return l.Forwards && l.peerKnown && (l.peerIsHub || !l.t.hub) }
+func (l *link) announces() bool { return l.Forwards && l.peerKnown && l.peerIsHub }
 
 // announceAll replaces any earlier scan of notices.
 func (l *link) announceAll() {

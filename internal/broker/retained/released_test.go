@@ -35,3 +35,9 @@ func TestAnEntryKeepsItsBytes(t *testing.T) {
 		t.Errorf("written as %s", got)
 	}
 }
+
+func TestTheRoleOfAPairKeepsItsBytes(t *testing.T) {
+	if got := appendFrame(appendFrame(nil, pairFrame), hubFrame); string(got) != "P\x00H\x00" {
+		t.Errorf("written as %q", got)
+	}
+}

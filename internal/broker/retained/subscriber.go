@@ -1,12 +1,14 @@
 package retained
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // liveDelay is how long a retained message waits for its live copy before it takes its place.
@@ -16,7 +18,11 @@ const liveDelay = time.Second
 type subscriber struct {
 	*consumer.Consumer
 	interests []*interest
-	sequence  uint64        // Table.numbers when it was opened
+	sequence  uint64 // Table.numbers when it subscribed last
+	// wantsAll means that it was due every retained message at that moment. fromStart means that it
+	// also was when its subscription began.
+	wantsAll  bool
+	fromStart bool
 	newUntil  time.Duration // until then, other brokers may not know of it; monotonic
 	owed      []owed
 }
@@ -25,7 +31,10 @@ type subscriber struct {
 type owed struct {
 	entry   *entry
 	version version
+	message *message.Message // the entry may evict it meanwhile
 	since   time.Duration
+	// precaution means that the live copies are probably just slow.
+	precaution bool
 }
 
 // lastLive describes what was published to a topic while it had subscribers. The numbers are
@@ -39,27 +48,95 @@ type lastLive struct {
 func (t *Table) consumerOpened(c *consumer.Consumer) {
 	var s *subscriber
 	for _, filter := range c.Members() {
-		if filter.Kind != message.Topic || !c.Info().Retroactive &&
-			(c.Durable() != nil || !t.Dests.Policies().Find(filter).AlwaysRetroactive) {
+		if !t.getsRetained(c, filter) {
 			continue
 		}
 		if s == nil {
 			s = t.addSubscriber(c)
 		}
-		if isFilter(filter) {
-			i := t.interest(filter)
-			i.subscribers++
-			s.interests = append(s.interests, i)
-		}
+		t.addInterests(s, filter)
 	}
-	if s == nil || !t.linked || c.Resumes() {
+	if s == nil || c.Resumes() {
 		return
+	}
+	s.wantsAll = true
+	s.fromStart = true
+	if !t.linked {
+		return
+	}
+	for _, i := range s.interests {
+		t.fetchEvicted(i.filter)
 	}
 	for _, d := range c.Topics() {
 		if e := t.entries[d.Name.Name]; e != nil && e.message != nil && t.expectsLive(d, e) {
-			t.noteGiven(d, e, s, true)
+			t.givenOf(d, e).noteOpened(s, e.time)
 		}
 	}
+}
+
+// getsRetained reports whether a consumer gets the retained messages of one of its destinations.
+func (t *Table) getsRetained(c *consumer.Consumer, filter message.Destination) bool {
+	if filter.Kind != message.Topic {
+		return false
+	}
+	return c.Info().Retroactive ||
+		(c.Durable() == nil && t.Dests.Policies().Find(filter).AlwaysRetroactive)
+}
+
+// retainedSent handles an MQTT SUBSCRIBE that has opened no retroactive consumer: one of a resumed
+// session, a repeated one, or one with a queue. It has got the messages that are here, and is owed
+// those that are not. Its consumer has only this filter.
+func (t *Table) retainedSent(x consumer.RetainedSent) {
+	s := t.subscribers[x.Consumer.Number()]
+	if s == nil {
+		s = t.addSubscriber(x.Consumer)
+		t.addInterests(s, x.Filter)
+	}
+	s.wantsAll = true
+	s.sequence = t.numbers
+	s.newUntil = t.Runtime.Mono() + demandDelay
+	s.owed = nil
+	for _, i := range s.interests {
+		t.fetchEvicted(i.filter)
+	}
+}
+
+func (t *Table) addInterests(s *subscriber, filter message.Destination) {
+	for _, part := range readableParts(filter, s.Conn().Rights) {
+		i := t.interest(part)
+		i.subscribers++
+		s.interests = append(s.interests, i)
+		if s.readsQueue() {
+			i.onQueues = append(i.onQueues, s)
+			t.queueSubscribers++
+		}
+	}
+}
+
+func (s *subscriber) readsQueue() bool { return s.Info().Destination.IsQueue() }
+
+// subscribersOf returns the subscribers that get a topic's retained message.
+func (t *Table) subscribersOf(d *dest.Destination) (all []*subscriber) {
+	for _, c := range d.Consumers {
+		if s := t.subscribers[c.Number()]; s != nil {
+			all = append(all, s)
+		}
+	}
+	if t.queueSubscribers == 0 {
+		return all
+	}
+	var onQueues []*subscriber
+	if i := t.interests[d.Name.Name]; i != nil {
+		onQueues = slices.Clone(i.onQueues)
+	}
+	for _, i := range t.interestIndex.Overlapping(d.Name) {
+		if policy.Matches(i.filter, d.Name) {
+			onQueues = append(onQueues, i.onQueues...)
+		}
+	}
+	// A user's rights may overlap.
+	slices.SortFunc(onQueues, func(a, b *subscriber) int { return cmp.Compare(a.Number(), b.Number()) })
+	return append(all, slices.Compact(onQueues)...)
 }
 
 func (t *Table) addSubscriber(c *consumer.Consumer) *subscriber {
@@ -79,6 +156,10 @@ func (t *Table) consumerClosed(c *consumer.Consumer) {
 		for _, i := range s.interests {
 			i.subscribers--
 			i.used = true
+			if s.readsQueue() {
+				i.onQueues = slices.DeleteFunc(i.onQueues, func(x *subscriber) bool { return x == s })
+				t.queueSubscribers--
+			}
 		}
 	}
 }
@@ -86,7 +167,7 @@ func (t *Table) consumerClosed(c *consumer.Consumer) {
 // publishedLive handles dest.Events.Enqueued.
 func (t *Table) publishedLive(x dest.Enqueued) {
 	d := x.Dest
-	if d.Name.Kind != message.Topic || len(d.Consumers) == 0 {
+	if d.Name.Kind != message.Topic || len(d.Consumers)+t.queueSubscribers == 0 {
 		return
 	}
 	if last, time := t.lastLive.Get(d), x.Message.Arrival; time == 0 {
@@ -96,7 +177,8 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 	}
 }
 
-// liveCopies is e.live, except that copies which are not stored do not take for ever.
+// liveCopies is e.live, except that copies which are not stored are no longer worth waiting for
+// after a while. If one arrives nevertheless, given recognizes it.
 func (t *Table) liveCopies(e *entry) liveCopies {
 	if e.live == sentCopies && t.Runtime.Mono()-e.since >= sweepPeriod {
 		return noCopies
@@ -107,7 +189,7 @@ func (t *Table) liveCopies(e *entry) liveCopies {
 // expectsLive reports whether the live copy of an entry may still arrive.
 func (t *Table) expectsLive(d *dest.Destination, e *entry) bool {
 	last := t.lastLive.Peek(d)
-	return len(e.path) > 0 && t.liveCopies(e) != noCopies && (last == nil || last.newest != e.time)
+	return e.isCopy() && e.live != noCopies && (last == nil || last.newest != e.time)
 }
 
 // catchUp gives a version that a peer has sent to the subscribers that may get no live copy.
@@ -115,23 +197,55 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 	now := t.Runtime.Mono()
 	// Stored copies make up for a missing link, together with the messages before them.
 	missedByAll := why != changed && (e.live != storedCopies || len(d.Bindings) == 0)
-	for _, c := range slices.Clone(d.Consumers) {
-		s := t.subscribers[c.Number()]
-		switch o := (owed{e, e.version, now}); {
-		case s == nil || !t.lacks(s, o):
+	o := owed{entry: e, version: e.version, message: e.published(), since: now}
+	for _, s := range t.subscribersOf(d) {
+		switch {
+		case !t.lacks(s, o):
+		case s.readsQueue():
+			// A queue cannot tell a live copy that it has had, so it gets only what answers its filter.
+			if why == asked && e.message != nil {
+				t.give(s, o, true)
+			}
 		case why == asked && now < s.newUntil:
 			s.newUntil = now + demandDelay // a long answer does not make it old
-			t.give(s, e, !s.Resumes())
+			t.give(s, o, !s.Resumes())
 		case e.live == noCopies:
-			t.give(s, e, false)
+			t.give(s, o, false)
 		case missedByAll || now < s.newUntil:
-			if s.owed = append(s.owed, o); len(s.owed) == 1 {
-				t.Runtime.After(liveDelay, func() { t.settle(s) })
-			}
+			t.owe(s, o)
+		case s.Durable() == nil && !t.hasHadLive(s, d):
+			// The publisher's broker may still not know of it, and nothing keeps the live copy then.
+			precaution := o
+			precaution.precaution = true
+			t.owe(s, precaution)
 		}
 	}
 	if e.live == noCopies && e.message != nil {
 		t.republish(d, e.message)
+	}
+}
+
+func (t *Table) owe(s *subscriber, o owed) {
+	s.owed = append(s.owed, o)
+	if len(s.owed) == 1 {
+		t.Runtime.After(liveDelay, func() { t.settle(s) })
+	}
+}
+
+// hasHadLive reports whether a live copy has reached a topic since a subscriber subscribed.
+func (t *Table) hasHadLive(s *subscriber, d *dest.Destination) bool {
+	last := t.lastLive.Peek(d)
+	return last != nil && last.newestAt > s.sequence
+}
+
+// giveRefilled gives a message that has been fetched again to those who have subscribed since it
+// was evicted.
+func (t *Table) giveRefilled(d *dest.Destination, e *entry, evictedAt uint64) {
+	o := owed{entry: e, version: e.version, message: e.message}
+	for _, s := range t.subscribersOf(d) {
+		if s.wantsAll && s.sequence >= evictedAt && t.lacks(s, o) {
+			t.give(s, o, !s.Resumes())
+		}
 	}
 }
 
@@ -150,7 +264,7 @@ func (t *Table) republish(d *dest.Destination, m *message.Message) {
 // copy nor a message that may be newer.
 func (t *Table) lacks(s *subscriber, o owed) bool {
 	e, d := o.entry, t.Dests.Find(o.entry.name)
-	if d == nil || !t.has(e) || e.version != o.version || e.published() == nil {
+	if d == nil || !t.has(e) || e.version != o.version || o.message == nil {
 		return false
 	}
 	last := t.lastLive.Peek(d)
@@ -165,10 +279,12 @@ func (t *Table) settle(s *subscriber) {
 		return
 	}
 	before, now := len(s.owed), t.Runtime.Mono()
-	s.owed = slices.DeleteFunc(s.owed, func(o owed) bool { return !t.lacks(s, o) })
+	s.owed = slices.DeleteFunc(s.owed, func(o owed) bool {
+		return !t.lacks(s, o) || (o.precaution && t.hasHadLive(s, t.Dests.Find(o.entry.name)))
+	})
 	for quiet := len(s.owed) == before; quiet && len(s.owed) > 0 &&
 		now-s.owed[0].since >= liveDelay; s.owed = s.owed[1:] {
-		t.give(s, s.owed[0].entry, false)
+		t.give(s, s.owed[0], false)
 	}
 	if len(s.owed) == 0 {
 		s.owed = nil
@@ -177,77 +293,14 @@ func (t *Table) settle(s *subscriber) {
 	t.Runtime.After(liveDelay, func() { t.settle(s) })
 }
 
-// give delivers an entry to one subscriber. first says that it precedes all live messages.
-func (t *Table) give(s *subscriber, e *entry, first bool) {
-	d, m := t.Dests.Find(e.name), e.published()
-	if m.Expired(t.Runtime.Wall()) {
+// give delivers a version to one subscriber. first says that it precedes all live messages.
+func (t *Table) give(s *subscriber, o owed, first bool) {
+	if o.message.Expired(t.Runtime.Wall()) {
 		return
 	}
-	if e.live != noCopies || e.given != nil {
-		t.noteGiven(d, e, s, first)
+	e, d := o.entry, t.Dests.Find(o.entry.name)
+	if !s.readsQueue() {
+		t.givenOf(d, e).noteGift(s, o, first)
 	}
-	s.GiveRetained(dest.Target{Dest: d, Message: m})
-}
-
-// given has the subscribers of a topic that have got a retained message ahead of its live copy, by
-// Consumer.Number.
-type given map[uint64]gift
-
-// gift has the times of the versions that a subscriber has got.
-type gift struct {
-	first int64   // came with the subscription, so it and all older ones were published before that
-	later []int64 // ascending
-}
-
-// maxLater limits gift.later.
-const maxLater = 16
-
-func (t *Table) noteGiven(d *dest.Destination, e *entry, s *subscriber, first bool) {
-	if e.given == nil {
-		e.given = given{}
-	}
-	x := e.given[s.Number()]
-	if first {
-		x.first = e.time
-	} else {
-		x.later = append(x.later[max(0, len(x.later)+1-maxLater):], e.time)
-	}
-	e.given[s.Number()], e.givenAt, d.Repeats = x, t.Runtime.Mono(), e.given.repeats
-}
-
-// repeats implements dest.Destination.Repeats.
-func (g given) repeats(c dest.Consumer, m *message.Message) bool {
-	x, ok := g[c.Number()]
-	if !ok || m.Arrival == 0 {
-		return false
-	}
-	i, had := slices.BinarySearch(x.later, m.Arrival)
-	if had || m.Arrival <= x.first {
-		return true
-	}
-	overtaken := i < len(x.later)
-	if _, durable := c.TopicSelector(); overtaken && durable {
-		// It must not miss this message, so the newer ones have to follow again.
-		g[c.Number()] = gift{x.first, x.later[:i]}
-		return false
-	}
-	return overtaken
-}
-
-func (t *Table) sweepGiven(e *entry) {
-	if e.given != nil && t.Runtime.Mono()-e.givenAt >= sweepPeriod {
-		t.forgetGiven(e)
-	}
-	for number := range e.given { // the order has no effect
-		if t.subscribers[number] == nil {
-			delete(e.given, number)
-		}
-	}
-}
-
-func (t *Table) forgetGiven(e *entry) {
-	e.given = nil
-	if d := t.Dests.Find(e.name); d != nil {
-		d.Repeats = nil
-	}
+	s.GiveRetained(dest.Target{Dest: d, Message: o.message})
 }

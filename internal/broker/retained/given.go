@@ -1,0 +1,144 @@
+package retained
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
+)
+
+// given has the subscribers of a topic that have got a retained message ahead of its live copy. It
+// lasts as long as they do, because a live copy can be late by any time.
+type given struct {
+	t      *Table
+	opened []opening       // ascending
+	gifts  map[uint64]gift // by Consumer.Number
+}
+
+// opening is a version that came with all subscriptions in a range of Consumer.Number. So a
+// thousand subscribers of a topic cost as much as one.
+type opening struct {
+	time     int64
+	from, to uint64
+}
+
+// gift has the times of the versions that a subscriber has got after it was opened.
+type gift struct {
+	first int64   // counts as part of the subscription, so all older versions were published before that
+	later []int64 // ascending
+	// lastIsFinal means that no live copy of the last of later is on its way.
+	lastIsFinal bool
+	// keepsOlder means that the subscriber must get the live copies which these have overtaken.
+	keepsOlder bool
+}
+
+func (t *Table) givenOf(d *dest.Destination, e *entry) *given {
+	if e.given == nil {
+		e.given = &given{t: t}
+	}
+	if d.Repeats == nil {
+		d.Repeats = e.given.repeats
+	}
+	return e.given
+}
+
+func (g *given) noteOpened(s *subscriber, time int64) {
+	if n := len(g.opened); n > 0 && g.opened[n-1].time == time {
+		g.opened[n-1].to = s.Number()
+		return
+	}
+	g.opened = append(g.opened, opening{time: time, from: s.Number(), to: s.Number()})
+}
+
+func (g *given) noteGift(s *subscriber, o owed, first bool) {
+	e, x := o.entry, g.gifts[s.Number()]
+	x.keepsOlder = o.precaution || s.Durable() != nil
+	switch {
+	case first:
+		x.first = e.time
+	case !x.keepsOlder: // it skips all that the latest has overtaken
+		x.later = append(x.later[:0], e.time)
+	default:
+		if x.lastIsFinal {
+			x.later = x.later[:len(x.later)-1]
+		}
+		x.later = append(x.later, e.time)
+		x.lastIsFinal = e.live == noCopies
+	}
+	if g.gifts == nil {
+		g.gifts = map[uint64]gift{}
+	}
+	g.gifts[s.Number()] = x
+}
+
+// openingOf returns the index of the opening that includes a consumer.
+func (g *given) openingOf(number uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(g.opened, number, func(o opening, number uint64) int {
+		switch {
+		case o.to < number:
+			return -1
+		case o.from > number:
+			return 1
+		}
+		return 0
+	})
+}
+
+// repeats implements dest.Destination.Repeats.
+func (g *given) repeats(c dest.Consumer, m *message.Message) bool {
+	if m.Arrival == 0 {
+		return false
+	}
+	s := g.t.subscribers[c.Number()]
+	if s == nil {
+		return false
+	}
+	if i, found := g.openingOf(c.Number()); found && s.fromStart && m.Arrival <= g.opened[i].time {
+		return true
+	}
+	x := g.gifts[c.Number()]
+	i, had := slices.BinarySearch(x.later, m.Arrival)
+	if had || m.Arrival <= x.first {
+		return true
+	}
+	overtaken := i < len(x.later)
+	if overtaken && x.keepsOlder { // so the newer ones have to follow again
+		g.gifts[c.Number()] = gift{first: x.first, later: x.later[:i], keepsOlder: true}
+		return false
+	}
+	return overtaken
+}
+
+// sweepGiven forgets the subscribers that have left.
+func (t *Table) sweepGiven(e *entry) {
+	g, d := e.given, t.Dests.Find(e.name)
+	if g == nil {
+		return
+	}
+	if d == nil || len(d.Consumers) == 0 {
+		t.forgetGiven(e)
+		return
+	}
+	for number := range g.gifts { // the order has no effect
+		if t.subscribers[number] == nil {
+			delete(g.gifts, number)
+		}
+	}
+	if len(g.opened) < 2 {
+		return
+	}
+	used := map[opening]bool{}
+	for _, c := range d.Consumers {
+		if i, found := g.openingOf(c.Number()); found {
+			used[g.opened[i]] = true
+		}
+	}
+	g.opened = slices.DeleteFunc(g.opened, func(o opening) bool { return !used[o] })
+}
+
+func (t *Table) forgetGiven(e *entry) {
+	e.given = nil
+	if d := t.Dests.Find(e.name); d != nil {
+		d.Repeats = nil
+	}
+}

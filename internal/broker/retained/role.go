@@ -1,0 +1,68 @@
+package retained
+
+import (
+	"slices"
+
+	"hopwire/internal/domain/network"
+)
+
+// role says which retained messages a broker gets from its peers.
+type role uint8
+
+const (
+	spoke  role = iota // those of its subscribers; its only peer is a hub, or has not spoken yet
+	paired             // all, because its only peer has no other either
+	hub                // all, because it has or had several peers
+)
+
+func (t *Table) storesAll() bool { return t.role != spoke }
+
+// LinkChanged must be called when a link of one of this broker's bridges starts or stops.
+func (t *Table) LinkChanged(network.Event) { t.updateRole() }
+
+// updateRole decides this broker's role. It informs the peers of a change, and reports whether
+// there was one.
+//
+// A broker that becomes a spoke keeps the copies that it has stored. It announces them like its own
+// messages, so its hub tells it when they are replaced.
+func (t *Table) updateRole() (changed bool) {
+	now := spoke
+	if t.Channels.StoresAllRetained() {
+		now = hub
+	} else if t.mayPair {
+		now = paired
+	}
+	if now == t.role {
+		return false
+	}
+	t.role = now
+	for _, e := range t.order {
+		if e.cached && t.has(e) {
+			e.cached = false
+			t.store(e)
+		}
+	}
+	for _, l := range t.links {
+		l.introduce()
+	}
+	return true
+}
+
+// OneHopPeers returns the sorted names of the peers whose links join a spoke to a hub, and take MQTT
+// devices and retained messages no further.
+func (t *Table) OneHopPeers() (names []string) {
+	if t.role == paired {
+		return nil
+	}
+	for _, l := range t.links {
+		terms := &l.Terms
+		oneHop := !terms.Routed && (terms.ConsumerTTL == 1 || terms.MessageTTL == 1)
+		// Between two hubs, each broker may well have a link to each other.
+		toSpoke := l.peerKnown && (t.role == spoke || !l.peerIsHub)
+		if oneHop && toSpoke && terms.FollowDevices {
+			names = append(names, l.PeerName)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
