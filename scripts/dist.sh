@@ -63,6 +63,9 @@ host=$work/host-hopwire
 common=$work/common
 build "$(go env GOHOSTOS)" "$(go env GOHOSTARCH)" "$host"
 "$host" init "$common" >/dev/null
+# The service runs with --one-hop for files that come from ActiveMQ. A new network must route.
+sed -i 's|duplex="true"/>|duplex="true"\n                        routing="true"/>|' \
+  "$common/conf/activemq.xml"
 mkdir "$common/completions" "$common/systemd"
 "$host" completion bash >"$common/completions/hopwire.bash"
 "$host" completion zsh >"$common/completions/_hopwire"

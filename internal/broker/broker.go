@@ -160,7 +160,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
-		Consumers: b.consumers, Peering: b.Peering}
+		Consumers: b.consumers, Peering: b.Peering, OneHopPeers: b.retained.OneHopPeers,
+		HasMQTTSessions: b.mqtt.HasSessions}
 }
 
 // connectParts fills in the interfaces through which packages call those above them.

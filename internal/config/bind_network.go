@@ -143,7 +143,7 @@ func (b *builder) network(n *bean) *Network {
 	out.WeighConsumers = strings.EqualFold(n.text("conduitWeight"), "consumers")
 	out.Unbalanced = !n.bool("balanceQueues")
 	out.NoTTL = !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")
-	out.Routed = out.NoTTL && !b.opts.OneHop
+	b.routing(n, out)
 	n.ttl("networkTTL", &out.ConsumerTTL)
 	out.MessageTTL = out.ConsumerTTL
 	n.ttl("consumerTTL", &out.ConsumerTTL)
@@ -354,4 +354,14 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 	b.options(u, at, "client", "wireFormat.")
 	b.checkTLSOptions(u, at)
 	return []Peer{{URI: u}}
+}
+
+// routing decides whether a connector routes. Like a TTL, its attribute overrides Options.OneHop.
+func (b *builder) routing(n *bean, out *Network) {
+	out.AlwaysRouted = n.bool("routing")
+	out.Routed = out.NoTTL && (out.AlwaysRouted || !b.opts.OneHop)
+	if out.AlwaysRouted && !out.NoTTL {
+		b.Problem(n.at("routing"), `routing="true" contradicts the TTL of this network connector`).
+			Fix("remove the TTL to reach any distance, or remove routing")
+	}
 }

@@ -67,7 +67,8 @@ type Network struct {
 	ConsumerPriorityBase     int
 	ConsumerTTL, MessageTTL  int  // hops; -1 is no limit
 	NoTTL                    bool // none of the three TTLs is given
-	Routed                   bool // no TTL is given, and Options.OneHop is off
+	Routed                   bool // no TTL is given, and AlwaysRouted or not Options.OneHop
+	AlwaysRouted             bool // routing="true"
 	WeighConsumers           bool // conduitWeight="consumers"
 	Unbalanced               bool // balanceQueues="false"
 

@@ -109,3 +109,18 @@ func TestOneHopTurnsRoutingOffForConnectorsWithoutATTL(t *testing.T) {
 		}
 	}
 }
+
+func TestRoutingOverridesOneHopButNotATTL(t *testing.T) {
+	connector := func(more string) string {
+		return `<networkConnectors><networkConnector uri="static:(tcp://b:61616)" routing="true" ` +
+			more + `/></networkConnectors>`
+	}
+	c, err := parse(t, "", connector(""), Options{OneHop: true})
+	if err != nil || !c.Broker().Networks[0].Routed {
+		t.Errorf("it does not route: %v", err)
+	}
+	_, err = parse(t, "", connector(`networkTTL="2"`), Options{})
+	if err == nil || !strings.Contains(err.Error(), "contradicts the TTL") {
+		t.Errorf("with a TTL: %v", err)
+	}
+}

@@ -207,6 +207,7 @@ func testPackage(t *testing.T, out string) {
 	if len(args) != 4 || args[2] != "--one-hop" {
 		t.Fatalf("the unit runs %q", args)
 	}
+	testNewNetwork(t, args)
 	program, address := args[0], freeAddress(t)
 	edit(t, args[3], "127.0.0.1:61616", address)
 	s.expect(0, "", "mkdir", "-m", "755", "run")
@@ -245,4 +246,7 @@ func testRPM(t *testing.T, out string) {
 		`[%{FILEMODES:perms} %{FILEUSERNAME} %{FILEGROUPNAME} %{FILEFLAGS:fflags} %{FILENAMES}\n]`)
 	admin.expect(0, "", "rpm", "--root", s.home, "--install", "--nodeps", "--noscripts", rpms[0])
 	s.expect(0, demoPassed, filepath.Join(s.home, "usr/bin/hopwire"), "demo")
+	unit, err := os.ReadFile(filepath.Join(s.home, "usr/lib/systemd/system/hopwire.service"))
+	must.OK(t, err)
+	testNewNetwork(t, strings.Fields(unitValues(unit, "ExecStart", s.home)[0]))
 }

@@ -245,6 +245,12 @@ func (i *image) testMountedFile(t *testing.T) {
 	if log := c.Log.String(); strings.Contains(log, routes) || strings.Contains(log, "is not used") {
 		t.Error("the file ran without --one-hop, or the variables' definitions were reported")
 	}
-	s.Args = append(s.Args, "--routing", "--check")
+	plain := s.Args
+	s.Args = append(slices.Clone(plain), "--routing", "--check")
+	sandbox.Start(t, s).Await(routes)
+
+	routing := strings.Replace(mountedFile, ` uri="static`, ` routing="true" uri="static`, 1)
+	s.Mounts[len(s.Mounts)-1].From = sandbox.Files(t, map[string]string{"a.xml": routing}) + "/a.xml"
+	s.Args = append(plain, "--check")
 	sandbox.Start(t, s).Await(routes)
 }

@@ -195,7 +195,7 @@ func (x *explainer) answer() {
 	for _, row := range x.rows {
 		out.Rows = append(out.Rows, *row)
 	}
-	out.Hints = x.similarWithConsumers(x.named)
+	out.Hints = append(x.similarWithConsumers(x.named), x.oneHopHint(x.named)...)
 	x.explainJobs(out, x.id, x.fix)
 	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),

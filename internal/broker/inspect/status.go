@@ -39,6 +39,9 @@ type Inspector struct {
 	Consumers    *consumer.Manager
 	Transactions *txn.Manager
 	Peering      *peering.Peering
+
+	OneHopPeers     func() []string // see retained.Table.OneHopPeers
+	HasMQTTSessions func() bool
 }
 
 // Status is a snapshot of a broker.

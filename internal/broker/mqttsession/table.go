@@ -81,6 +81,9 @@ func New(d Deps, cfg Config) *Table {
 	return t
 }
 
+// HasSessions reports whether the broker has any session.
+func (t *Table) HasSessions() bool { return len(t.byClientID) > 0 }
+
 // Request holds the session parameters of a CONNECT.
 type Request struct {
 	CleanStart bool

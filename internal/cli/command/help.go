@@ -103,8 +103,8 @@ var flagHelp = map[string]string{
 		" broker:(tcp://HOST:PORT)?OPTIONS are accepted too.",
 	"startCompat": "Use the defaults of this ActiveMQ generation: 5 for versions up to 5.17, 6 for" +
 		" 5.18 and later. 0 means 5, with a warning about settings that only newer versions have.",
-	"startOneHop": "Network connectors without a TTL reach the neighbouring broker only, as in" +
-		" ActiveMQ. By default they reach any distance between Hopwire brokers.",
+	"startOneHop": "Network connectors without a TTL or routing=\"true\" reach the neighbouring" +
+		" broker only, as in ActiveMQ. By default they reach any distance between Hopwire brokers.",
 	"startDefine": "Set the value of the placeholder NAME, like a Java system property. As in" +
 		" ActiveMQ, the file needs a placeholder bean such as PropertyPlaceholderConfigurer, which" +
 		" decides whether its property files take precedence.",

@@ -82,6 +82,7 @@ const (
 	AdvisoriesOff   Rule = "advisories-off"
 	ListsContradict Rule = "lists-contradict"
 	LowTTL          Rule = "low-ttl"
+	OneHopDevices   Rule = "one-hop-devices"
 	NoReplay        Rule = "no-replay"
 	NewReach        Rule = "new-reach"
 	MembersDiffer   Rule = "members-differ"

@@ -71,6 +71,8 @@ const users = `<plugins><simpleAuthenticationPlugin><users><authenticationUser u
 	` password="secret" groups="g"/></users></simpleAuthenticationPlugin></plugins>`
 const announced = `<transportConnectors><transportConnector uri="tcp://127.0.0.9:61616"` +
 	` discoveryUri="multicast://default?group=g"/></transportConnectors>`
+const mqtt = `<transportConnectors><transportConnector uri="tcp://127.0.0.9:61616"/>` +
+	`<transportConnector uri="mqtt://127.0.0.9:1883"/></transportConnectors>`
 const virtual, noAdvisories = `useVirtualDestSubs="true" `, `advisorySupport="false"`
 
 func a(connectors ...string) testBroker { return testBroker{name: "a", connectors: connectors} }
@@ -96,6 +98,18 @@ var networkCases = []struct {
 		[]string{"new-reach 1.xml:2: on ActiveMQ: c", "new-reach 3.xml:2: on ActiveMQ: a"}},
 	{"a star with --one-hop", true, []testBroker{a(to("b", duplex)), b(), c(to("b", duplex))},
 		[]string{"low-ttl 1.xml:2: no networkTTL and --one-hop limits it", "low-ttl 3.xml:2: 2 hops"}},
+	{"a star of MQTT devices with --one-hop", true,
+		[]testBroker{a(to("b", duplex)), {name: "b", inside: mqtt}, c(to("b", duplex))},
+		[]string{"low-ttl 1.xml:2: ", "low-ttl 3.xml:2: ",
+			"one-hop-devices 1.xml:2: --one-hop limits it", "one-hop-devices 3.xml:2: serves MQTT"}},
+	{"a pair of MQTT devices with --one-hop", true,
+		[]testBroker{a(to("b", duplex)), {name: "b", inside: mqtt}}, nil},
+	{"one spoke of MQTT devices with --one-hop", true,
+		[]testBroker{{name: "a", inside: mqtt, connectors: []string{to("elsewhere", duplex)}}},
+		[]string{"one-hop-devices 1.xml:2: --one-hop limits it"}},
+	{"a star of MQTT devices that routes despite --one-hop", true, []testBroker{
+		a(to("b", duplex+`routing="true"`)), {name: "b", inside: mqtt},
+		c(to("b", duplex+`routing="true"`))}, nil},
 	{"a star whose lists keep the spokes apart", false, []testBroker{
 		a(to("b", duplex, list("dynamicallyIncluded", "a.>"))), b(),
 		c(to("b", duplex, list("dynamicallyIncluded", "c.>")))}, nil},

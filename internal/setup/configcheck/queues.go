@@ -91,6 +91,7 @@ func (r *Report) checkQueues() {
 		}
 	}
 	r.reportNewReach(facts.newReach)
+	r.checkDevices(facts.tooShort)
 }
 
 // addDistances compares the routes to one broker under the three readings of the TTLs.
@@ -144,11 +145,15 @@ func (r *Report) reportLowTTL(c *config.Network, path []*topology.Bridge) {
 		return
 	}
 	from, to := path[0].From.Name, path[len(path)-1].To.Name
+	fix := fmt.Sprintf(`if they should, set networkTTL="%d" on every connector of that path`,
+		len(path))
+	if c.NoTTL && !c.Routed {
+		fix += `, or routing="true" for any distance`
+	}
 	r.add(Risk, LowTTL, c.Pos,
 		fmt.Sprintf("%s, but %s is %d hops from %s (%s)", ttlText(c), to, len(path), from,
 			pathText(path)),
-		fmt.Sprintf("messages sent to %s do not reach consumers on %s", from, to),
-		fmt.Sprintf(`if they should, set networkTTL="%d" on every connector of that path`, len(path)))
+		fmt.Sprintf("messages sent to %s do not reach consumers on %s", from, to), fix)
 }
 
 // ttlText says how far a connector reaches.
@@ -180,7 +185,7 @@ func pathText(path []*topology.Bridge) string {
 func (r *Report) reportNewReach(reach map[*topology.Node]map[*topology.Node]bool) {
 	warned := map[*config.Network]bool{}
 	for _, u := range r.network.Unresolved {
-		if c := u.Connector; c.Routed && !c.StaticBridge && !warned[c] {
+		if c := u.Connector; c.Routed && !c.AlwaysRouted && !c.StaticBridge && !warned[c] {
 			warned[c], r.Findings = true, append(r.Findings, defaultTTL(c))
 		}
 	}
@@ -199,6 +204,9 @@ func (r *Report) reportNewReach(reach map[*topology.Node]map[*topology.Node]bool
 		if i := slices.IndexFunc(from.Out,
 			func(b *topology.Bridge) bool { return b.Connector.Routed }); i >= 0 {
 			at = from.Out[i].Connector.Pos
+			if from.Out[i].Connector.AlwaysRouted { // the file asks for it
+				continue
+			}
 		}
 		r.add(Differs, NewReach, at,
 			fmt.Sprintf("on Hopwire, broker %s reaches brokers that it does not reach on ActiveMQ: %s",

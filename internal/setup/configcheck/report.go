@@ -51,8 +51,11 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 		r.checkNetwork()
 	} else if len(members) == 1 {
 		for _, n := range Routing(members[0].Broker) {
-			r.Findings = append(r.Findings, defaultTTL(n))
+			if !n.AlwaysRouted {
+				r.Findings = append(r.Findings, defaultTTL(n))
+			}
 		}
+		r.checkDevices(nil)
 	}
 	r.noteMixedNetwork()
 	sortFindings(r.Findings, files)

@@ -41,14 +41,15 @@
 
     <!--
       Uncomment this to bridge to another Hopwire or ActiveMQ broker. A duplex bridge forwards in
-      both directions, so declare it on one side only. networkTTL is the number of hops that
-      messages and demand may travel. If either broker requires a login, add
+      both directions, so declare it on one side only. Between Hopwire brokers, messages and MQTT
+      devices reach any distance, and networkTTL="1" limits them to the neighbour. So does the
+      option one-hop of the packages' service, unless the connector has routing="true", which
+      ActiveMQ does not know. If either broker requires a login, add
       userName="bridge" password="${bridge.password}".
     -->
     <!--
     <networkConnectors>
-      <networkConnector name="to-peer" uri="static:(tcp://peer.example:61616)" duplex="true"
-                        networkTTL="1"/>
+      <networkConnector name="to-peer" uri="static:(tcp://peer.example:61616)" duplex="true"/>
     </networkConnectors>
     -->
 

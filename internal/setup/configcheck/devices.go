@@ -1,0 +1,60 @@
+package configcheck
+
+import (
+	"slices"
+	"strings"
+
+	"hopwire/internal/config"
+	"hopwire/internal/setup/topology"
+)
+
+// routingFix is the fix for a connector that has no TTL and does not route.
+const routingFix = `set routing="true" on each network connector of the network, or start the` +
+	` brokers without --one-hop`
+
+// checkDevices finds the network connectors that end after one hop, although MQTT devices may move
+// further. tooShort has the connectors that are known to cut off a path.
+func (r *Report) checkDevices(tooShort map[*config.Network][]*topology.Bridge) {
+	if !slices.ContainsFunc(r.network.Nodes, servesMQTT) {
+		return
+	}
+	// The files do not show what is behind an unknown peer.
+	leadsOn := map[*config.Network]bool{}
+	for _, u := range r.network.Unresolved {
+		leadsOn[u.Connector] = true
+	}
+	for _, n := range r.network.Nodes {
+		for _, c := range n.Networks {
+			oneHop := !c.Routed && c.ConsumerTTL == 1 && followsDevices(c)
+			if oneHop && (tooShort[c] != nil || leadsOn[c]) {
+				r.reportDevicesStay(c)
+			}
+		}
+	}
+}
+
+// followsDevices is bridge.Options.FollowsDevices.
+func followsDevices(c *config.Network) bool {
+	if !strings.EqualFold(c.FollowDevices, "auto") {
+		return strings.EqualFold(c.FollowDevices, "true")
+	}
+	return !c.StaticBridge && len(c.Dynamic)+len(c.Static)+len(c.Excluded) == 0
+}
+
+func servesMQTT(n *topology.Node) bool {
+	return slices.ContainsFunc(Opened(n.Broker), func(t *config.Transport) bool {
+		scheme := t.URI.Scheme
+		return strings.HasPrefix(scheme, "mqtt") || strings.HasPrefix(scheme, "ws") || t.URI.IsAuto()
+	})
+}
+
+func (r *Report) reportDevicesStay(c *config.Network) {
+	fix := routingFix
+	if !c.NoTTL {
+		fix = `replace the TTL with routing="true" on each network connector of the network`
+	}
+	r.add(Risk, OneHopDevices, c.Pos, ttlText(c)+", and the network serves MQTT",
+		"a device that moves between two spokes of a hub gets neither its waiting messages nor the"+
+			" retained messages of the other spoke",
+		fix+`; if devices never move, set followDevices="false"`)
+}
