@@ -11,7 +11,9 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
+	"hopwire/test/need"
 )
 
 // The runs of this file compare a network with one broker, which is a map from topics to payloads.
@@ -476,5 +478,35 @@ func TestANetworkRetainsWhatOneBrokerWould(t *testing.T) {
 	}
 	for _, why := range []string{behindTheFault, spokeAlone, noRoomForCopy} {
 		t.Logf("%d topics were allowed to differ during an outage: %s", allowed[why], why)
+	}
+}
+
+func TestAClearingOutlastsAnyNumberOfOthersWhileAPeerIsAway(t *testing.T) {
+	need.Soak(t)
+	const clearings = 250_100 // more than a broker keeps for no peer
+	m := meshIn(t, sim.Options{UncheckedStores: true}, 1, shapes[0], 2, policy.NewEntry())
+	away, home := m.Nodes()[0], m.Nodes()[1]
+	m.device(away, 0).Publish(retainedAs("old", "x"), nil)
+	m.Run(time.Second)
+	away.Crash(false, 0)
+	d := m.device(home, 0)
+	d.Publish(retainedAs("old", ""), nil)
+	m.Run(time.Second)
+	for i := range clearings {
+		d.Publish(sim.Publication{Topic: fmt.Sprint("made/up/", i), Retain: true}, nil)
+		if i%1000 == 0 {
+			m.Run(10 * time.Millisecond)
+		}
+	}
+	m.Run(3 * time.Minute)
+	away.Start()
+	m.Run(time.Minute)
+	for _, n := range m.Nodes() {
+		reader := m.device(n, 0)
+		reader.Subscribe("old", 0, nil)
+		m.Run(time.Second)
+		if !reader.Current().Accepted || len(reader.Heard) > 0 {
+			t.Errorf("a subscriber on %s heard %v", n.Name(), reader.Heard)
+		}
 	}
 }

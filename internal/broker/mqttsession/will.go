@@ -29,8 +29,8 @@ type Will struct {
 	Delay   time.Duration
 }
 
-// WillSender publishes a will with the rights of its connection. It calls settled in the write group
-// that stores the message, or when the message is refused.
+// WillSender publishes a will with the rights of its connection. It calls settled in the write
+// group that stores the message, or when the message is refused.
 type WillSender = func(m *message.Message, settled func())
 
 type pendingWill struct {

@@ -24,7 +24,7 @@ type opening struct {
 
 // gift has the times of the versions that a subscriber has got after it was opened.
 type gift struct {
-	first int64   // counts as part of the subscription, so all older versions were published before that
+	first int64   // came with the subscription, so it and all older ones were published before
 	later []int64 // ascending
 	// lastIsFinal means that no live copy of the last of later is on its way.
 	lastIsFinal bool

@@ -48,8 +48,8 @@ func (t *Table) updateRole() (changed bool) {
 	return true
 }
 
-// OneHopPeers returns the sorted names of the peers whose links join a spoke to a hub, and take MQTT
-// devices and retained messages no further.
+// OneHopPeers returns the sorted names of the peers whose links join a spoke to a hub, and take
+// MQTT devices and retained messages no further.
 func (t *Table) OneHopPeers() (names []string) {
 	if t.role == paired {
 		return nil

@@ -11,8 +11,12 @@ import (
 	"hopwire/internal/domain/policy"
 )
 
-// liveDelay is how long a retained message waits for its live copy before it takes its place.
-const liveDelay = time.Second
+// How long a retained message waits for its live copy before it takes its place: if that is known
+// to be in doubt, and as a precaution.
+const (
+	liveDelay       = time.Second
+	precautionDelay = 30 * time.Second
+)
 
 // subscriber is a consumer that gets retained messages.
 type subscriber struct {
@@ -135,7 +139,9 @@ func (t *Table) subscribersOf(d *dest.Destination) (all []*subscriber) {
 		}
 	}
 	// A user's rights may overlap.
-	slices.SortFunc(onQueues, func(a, b *subscriber) int { return cmp.Compare(a.Number(), b.Number()) })
+	slices.SortFunc(onQueues, func(a, b *subscriber) int {
+		return cmp.Compare(a.Number(), b.Number())
+	})
 	return append(all, slices.Compact(onQueues)...)
 }
 
@@ -213,8 +219,8 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 			t.give(s, o, false)
 		case missedByAll || now < s.newUntil:
 			t.owe(s, o)
-		case s.Durable() == nil && !t.hasHadLive(s, d):
-			// The publisher's broker may still not know of it, and nothing keeps the live copy then.
+		case s.Durable() == nil:
+			// Nothing keeps its live copy if the demand is late, or if a link further away breaks.
 			precaution := o
 			precaution.precaution = true
 			t.owe(s, precaution)
@@ -230,12 +236,6 @@ func (t *Table) owe(s *subscriber, o owed) {
 	if len(s.owed) == 1 {
 		t.Runtime.After(liveDelay, func() { t.settle(s) })
 	}
-}
-
-// hasHadLive reports whether a live copy has reached a topic since a subscriber subscribed.
-func (t *Table) hasHadLive(s *subscriber, d *dest.Destination) bool {
-	last := t.lastLive.Peek(d)
-	return last != nil && last.newestAt > s.sequence
 }
 
 // giveRefilled gives a message that has been fetched again to those who have subscribed since it
@@ -278,13 +278,26 @@ func (t *Table) settle(s *subscriber) {
 	if s.Closed() || t.Runtime.Stopping() {
 		return
 	}
-	before, now := len(s.owed), t.Runtime.Mono()
+	stillArriving := false
 	s.owed = slices.DeleteFunc(s.owed, func(o owed) bool {
-		return !t.lacks(s, o) || (o.precaution && t.hasHadLive(s, t.Dests.Find(o.entry.name)))
+		arrived := !t.lacks(s, o)
+		stillArriving = stillArriving || (arrived && !o.precaution)
+		return arrived
 	})
-	for quiet := len(s.owed) == before; quiet && len(s.owed) > 0 &&
-		now-s.owed[0].since >= liveDelay; s.owed = s.owed[1:] {
-		t.give(s, s.owed[0], false)
+	var due []owed
+	s.owed = slices.DeleteFunc(s.owed, func(o owed) bool {
+		waited := t.Runtime.Mono() - o.since
+		isDue := waited >= liveDelay && !stillArriving
+		if o.precaution {
+			isDue = waited >= precautionDelay
+		}
+		if isDue {
+			due = append(due, o)
+		}
+		return isDue
+	})
+	for _, o := range due {
+		t.give(s, o, false)
 	}
 	if len(s.owed) == 0 {
 		s.owed = nil
