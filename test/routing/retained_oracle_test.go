@@ -3,7 +3,6 @@ package routing
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -441,24 +440,9 @@ func (r *retainedRun) wantNoPrivateCopies(n *sim.Node) {
 	}
 }
 
-// oracleSeeds returns the range of HOPWIRE_SEEDS, as make sim sets it, or else that of the flags.
-func oracleSeeds(t *testing.T) (from, to uint64) {
-	text := os.Getenv("HOPWIRE_SEEDS")
-	if text == "" {
-		return *first, *first + *seeds - 1
-	}
-	if !strings.Contains(text, "-") {
-		text = "1-" + text
-	}
-	if _, err := fmt.Sscanf(text, "%d-%d", &from, &to); err != nil {
-		t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
-	}
-	return from, to
-}
-
 func TestANetworkRetainsWhatOneBrokerWould(t *testing.T) {
 	allowed := map[string]int{}
-	from, to := oracleSeeds(t)
+	from, to := journeySeeds(t)
 	for seed := from; seed <= to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newRetainedRun(t, seed, allowed)

@@ -61,6 +61,9 @@ func (k *Deposit) offer(h *Binding) {
 		h.Sub.Dest.Reasons[why]++
 	case h.Sub.beganAfter(k.published):
 		h.Sub.Dest.Reasons[message.BeforeSubscription]++
+		if c := h.Sub.Consumer; c != nil {
+			h.Topic.r.hooks.Retainer.Predates(c, Target{h.Topic, k.Message})
+		}
 	case h.Sub.Successor.WasHanded(k.Message):
 		h.Sub.Dest.Reasons[message.DuplicateMessage]++
 	case h.Topic.Repeats == nil || h.Sub.Consumer == nil ||

@@ -31,6 +31,9 @@ type Retainer interface {
 	// EvictOldestCopy removes any such copy, and reports whether there was one.
 	EvictCopy(topic message.Destination)
 	EvictOldestCopy() bool
+	// Predates is told that a peer's message, which is about to be published, is older than a
+	// consumer's durable subscription and skips it.
+	Predates(c Consumer, t Target)
 }
 
 // Sharing is implemented by package sharing.

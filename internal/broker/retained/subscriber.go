@@ -28,7 +28,10 @@ type subscriber struct {
 	wantsAll  bool
 	fromStart bool
 	newUntil  time.Duration // until then, other brokers may not know of it; monotonic
-	owed      []owed
+	// skippedUpTo replaces sequence for the topics whose live messages were all published before it
+	// subscribed, and arrived later.
+	skippedUpTo map[string]uint64
+	owed        []owed
 }
 
 // owed is a version that a subscriber gets unless its live copy arrives.
@@ -183,6 +186,48 @@ func (t *Table) publishedLive(x dest.Enqueued) {
 	}
 }
 
+// Predates implements dest.Retainer. The subscriber is then due the topic's retained message, like
+// one that subscribes after the live copy has arrived.
+func (t *Table) Predates(c dest.Consumer, x dest.Target) {
+	s, d := t.subscribers[c.Number()], x.Dest
+	if s == nil {
+		return
+	}
+	last := t.lastLive.Peek(d)
+	if last != nil && max(last.newestAt, last.otherAt) > s.subscribedAt(d) {
+		return // it has had a message of the topic
+	}
+	if s.skippedUpTo == nil {
+		s.skippedUpTo = map[string]uint64{}
+	}
+	s.skippedUpTo[d.Name.Name] = t.numbers + 1 // the number that publishedLive will give the message
+
+	e := t.entries[d.Name.Name]
+	if e == nil || e.time != x.Message.Arrival || !s.wantsAll {
+		return
+	}
+	// The retained message has come first, and may have been left to this copy.
+	isOwed := slices.ContainsFunc(s.owed, func(o owed) bool {
+		return o.entry == e && o.version == e.version
+	})
+	isGiven := d.Repeats != nil && d.Repeats(c, x.Message)
+	if isOwed || isGiven {
+		return
+	}
+	t.owe(s, owed{entry: e, version: e.version, message: e.message, since: t.Runtime.Mono()})
+}
+
+// hasSkipped reports whether the live copy of an entry has passed a subscriber by.
+func (t *Table) hasSkipped(s *subscriber, d *dest.Destination, e *entry) bool {
+	last := t.lastLive.Peek(d)
+	return s.skippedUpTo[d.Name.Name] != 0 && last != nil && last.newest == e.time
+}
+
+// subscribedAt returns the value of Table.numbers after which it gets a topic's live messages.
+func (s *subscriber) subscribedAt(d *dest.Destination) uint64 {
+	return max(s.sequence, s.skippedUpTo[d.Name.Name])
+}
+
 // liveCopies is e.live, except that copies which are not stored are no longer worth waiting for
 // after a while. If one arrives nevertheless, given recognizes it.
 func (t *Table) liveCopies(e *entry) liveCopies {
@@ -217,7 +262,7 @@ func (t *Table) catchUp(d *dest.Destination, e *entry, why cause) {
 			t.give(s, o, !s.Resumes())
 		case e.live == noCopies:
 			t.give(s, o, false)
-		case missedByAll || now < s.newUntil:
+		case missedByAll || now < s.newUntil || t.hasSkipped(s, d, e):
 			t.owe(s, o)
 		case s.Durable() == nil:
 			// Nothing keeps its live copy if the demand is late, or if a link further away breaks.
@@ -268,8 +313,13 @@ func (t *Table) lacks(s *subscriber, o owed) bool {
 		return false
 	}
 	last := t.lastLive.Peek(d)
-	return last == nil || last.otherAt <= s.sequence &&
-		(last.newest < e.time || last.newest == e.time && last.newestAt <= s.sequence)
+	if last == nil {
+		return true
+	}
+	subscribed := s.subscribedAt(d)
+	hadOther := last.otherAt > subscribed
+	hadLive := last.newest == e.time && last.newestAt > subscribed
+	return !hadOther && !hadLive && last.newest <= e.time
 }
 
 // settle gives a subscriber the versions whose live copies are overdue. While some still arrive,
