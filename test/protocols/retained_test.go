@@ -68,9 +68,12 @@ func (p *paho) awaitHeard(what string,
 	p.t.Helper()
 	wait.For(p.t, wait.Timeout, what, func() (string, bool) {
 		p.mu.Lock()
-		defer p.mu.Unlock()
 		heard = maps.Clone(p.heard)
-		return fmt.Sprintf("%d topics: %.500s", len(heard), fmt.Sprint(heard)), ok(heard)
+		p.mu.Unlock()
+		if len(heard) > 10 { // printing them all would starve the client
+			return fmt.Sprint(len(heard), " topics"), ok(heard)
+		}
+		return fmt.Sprint(heard), ok(heard)
 	})
 	return heard
 }

@@ -271,8 +271,12 @@ func (l *link) receiveEvicted(e *entry, a *arrival) {
 		return
 	}
 	l.receiveKnown(e, a)
-	if a.hasMessage() && e.fetch != nil {
+	switch {
+	case e.fetch == nil:
+	case a.hasMessage():
 		l.t.refill(e, a)
+	case a.notice: // a peer that has just started may not have known the topic when it was asked
+		l.request(e.name)
 	}
 }
 
