@@ -82,8 +82,9 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 		terminal.Fprintln(&t)
 	}
 	if names := setup.Routing(); len(names) > 0 {
-		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; --one-hop or"+
-			" networkTTL=\"1\" keeps ActiveMQ's one hop\n", strings.Join(names, ", "))
+		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; without"+
+			" routing=\"true\", --one-hop or networkTTL=\"1\" keeps ActiveMQ's one hop\n",
+			strings.Join(names, ", "))
 	}
 	return terminal.Text(t.String()) + remarks(setup)
 }
