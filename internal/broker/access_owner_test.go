@@ -260,7 +260,7 @@ func (n *newsroom) openSession(user, clientID string, clean bool) (*durableClien
 	*mqttsession.Session, error) {
 	c := n.login(user, clientID)
 	s, _, err := c.OpenMQTTSession(mqttsession.Request{CleanStart: clean, Expiry: mqttsession.Never,
-		Detached: func() {}})
+		Front: mqttsession.Front{Detached: func() {}}})
 	return c, s, err
 }
 
