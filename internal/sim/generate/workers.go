@@ -52,6 +52,7 @@ func (g *generator) oneMessageWorkers() {
 	early := g.some(70)
 	if early {
 		g.add("%s", send)
+		g.add("run 200ms") // the backlog is there before the first consumer; see below
 	}
 	if g.some(30) { // as with JmsTemplate.receive: the work follows the close
 		g.add("receive a,%s Q as R ack=auto pause=%v timeout=10s", g.brokers[spokes], work+pause)
