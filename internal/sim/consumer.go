@@ -73,7 +73,11 @@ func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 	s := &Consumer{c: c, spec: spec, last: message.LastDeliveredUnset, id: id}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
-	c.w.consumers = append(slices.DeleteFunc(c.w.consumers, (*Consumer).Closed), s)
+	if all := c.w.consumers; len(all) == cap(all) { // seldom, so that a consumer costs little
+		all = slices.DeleteFunc(all, (*Consumer).Closed)
+		c.w.consumers = slices.Grow(all, len(all))
+	}
+	c.w.consumers = append(c.w.consumers, s)
 	c.w.ledger.requests++
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: spec.From, Selector: spec.Selector,
 		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,

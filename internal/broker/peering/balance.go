@@ -184,7 +184,8 @@ func (s *creditPool) updatePrefetch() {
 	} else {
 		s.credit += prefetch - s.prefetch
 	}
-	if s.trial || s.consumers > 0 {
+	// A new link advertises its consumers one by one, which is no change.
+	if s.trial || s.p.rt.Mono()-s.since > trialCheck {
 		s.checkTrialLater()
 	}
 	s.prefetch = prefetch
