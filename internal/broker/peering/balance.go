@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
@@ -57,31 +56,30 @@ type creditPool struct {
 	via    *network.Subscription // the one with the shortest path
 	since  time.Duration         // when the first subscription joined
 
-	contested bool        // see destState.findRivals
-	way       network.Way // from the last offer
-	prefetch  int         // the sum that the subscriptions advertise
-	credit    int
-	granted   int // the credit after the last report
-
+	// The small fields are together, because a link has a pool for each queue.
+	way        network.Way // from the last offer
+	contested  bool        // see destState.findRivals
 	trial      bool        // all its consumers are on trial
-	consumers  int         // the number that the subscriptions advertise
 	checking   bool        // see checkTrialLater
 	changed    bool        // its consumers have changed again since
-	groups     []sentGroup // oldest first
 	manyGroups bool        // see maxSteadyGroups
+	querying   bool        // a query is scheduled or unanswered
+	scheduled  bool        // it is not sent yet
+	swept      bool        // the query of a hub's sweep is unanswered
+	consumers  int32       // the number that the subscriptions advertise
 
-	querying bool       // a query is scheduled or unanswered
-	timer    loop.Timer // set while it is scheduled
-	taken    int        // messages sent or reserved that the last query does not account for
-	pause    time.Duration
-	trip     time.Duration // the last round-trip time
+	prefetch int // the sum that the subscriptions advertise
+	credit   int
+	granted  int // the credit after the last report
 
-	sharing *sharing // nil unless forwarded messages wait for an offer
+	taken int // messages sent or reserved that the last query does not account for
+	pause time.Duration
+	trip  time.Duration // the last round-trip time
 
-	// On a hub; see share_summary.go.
-	swept   bool // the query of a sweep is unanswered
-	idle    int  // consumers that were idle at the last sweep, and have got nothing since
-	charged int  // all messages so far
+	sharing *sharing    // nil unless forwarded messages wait for an offer
+	groups  *sentGroups // nil for most
+	idle    int32       // consumers that were idle at the last sweep, and have got nothing since
+	charged int32       // counts all messages, and may wrap around
 }
 
 // poolMember is a subscription's cursor in the queue of a pool.
@@ -180,7 +178,7 @@ func (s *creditPool) updatePrefetch() {
 		}
 	}
 	if s.trial {
-		s.credit += consumers - s.consumers
+		s.credit += consumers - int(s.consumers)
 	} else {
 		s.credit += prefetch - s.prefetch
 	}
@@ -189,10 +187,9 @@ func (s *creditPool) updatePrefetch() {
 		s.checkTrialLater()
 	}
 	s.prefetch = prefetch
-	s.consumers = consumers
-	if s.trial && s.timer != nil { // a new consumer must not wait for the end of a long pause
-		s.timer.Stop()
-		s.timer = nil
+	s.consumers = int32(consumers)
+	if s.trial && s.scheduled { // a new consumer must not wait for the end of a long pause
+		s.scheduled = false
 		s.querying = false
 		s.pause = 0
 	}
@@ -408,8 +405,12 @@ func (s *creditPool) queryLater() {
 		return
 	}
 	s.querying = true
-	s.timer = s.p.rt.After(s.pause, func() {
-		s.timer = nil
+	s.scheduled = true
+	s.p.rt.After(s.pause, func() {
+		if !s.scheduled { // see updatePrefetch
+			return
+		}
+		s.scheduled = false
 		s.p.waitFor(func() bool { return s.p.settled(s.dest, s.broker) }, settleSteps, s.query)
 	})
 }

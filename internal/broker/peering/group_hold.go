@@ -40,6 +40,9 @@ type sentGroup struct {
 	wentBack bool // it went back, so no hold over there keeps it waiting
 }
 
+// sentGroups lists a pool's groups, oldest first.
+type sentGroups struct{ list []sentGroup }
+
 // groupHold keeps the messages of one group waiting for earlier ones.
 type groupHold struct {
 	p    *Peering
@@ -55,22 +58,29 @@ type groupHold struct {
 
 // noteGroup records that a message of a group is being forwarded.
 func (s *creditPool) noteGroup(m *message.Message) {
-	s.manyGroups = !s.trial && (s.manyGroups || len(s.groups) > maxSteadyGroups)
+	tooMany := s.groups != nil && len(s.groups.list) > maxSteadyGroups
+	s.manyGroups = !s.trial && (s.manyGroups || tooMany)
 	if s.manyGroups || s.dest.LeasesGroups() {
 		s.groups = nil
 		return
 	}
-	s.groups = slices.DeleteFunc(s.groups, func(g sentGroup) bool { return g.group == m.GroupID })
-	if len(s.groups) == maxSentGroups {
-		s.groups = slices.Delete(s.groups, 0, maxSentGroups/2)
+	if s.groups == nil {
+		s.groups = &sentGroups{}
 	}
-	s.groups = append(s.groups, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
+	list := slices.DeleteFunc(s.groups.list, func(g sentGroup) bool { return g.group == m.GroupID })
+	if len(list) == maxSentGroups {
+		list = slices.Delete(list, 0, maxSentGroups/2)
+	}
+	s.groups.list = append(list, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
 }
 
 // holdGroups is called when one of the pool's subscriptions ends.
 func (s *creditPool) holdGroups() {
+	if s.groups == nil {
+		return
+	}
 	st := s.p.state.Get(s.dest)
-	for _, g := range s.groups {
+	for _, g := range s.groups.list {
 		old := st.holds[g.group]
 		if old != nil && old.asking { // it waits for a later message than this one, which had come back
 			continue

@@ -120,11 +120,11 @@ type destState struct {
 	changedAt  time.Duration // the time of that call
 	exclusive  bool          // it found an exclusive consumer
 	balanced   bool          // it found that all bridges can be limited
+	churns     bool          // the remote consumers come and go, so new pools begin on trial
 	sweep      *sweep        // the last one
 
 	// former has the paths of the pools that have just ended; see endPool.
 	former map[message.BrokerID]*network.Subscription
-	churns bool                  // the remote consumers come and go, so new pools begin on trial
 	holds  map[string]*groupHold // by group
 }
 

@@ -40,7 +40,7 @@ func (p *Peering) offerSummary(d *dest.Destination, report func(network.Capacity
 			}
 			r.Room += min(max(0, s.credit), network.MaxRoom-r.Room)
 			if s.idle > 0 {
-				r.Offer.Idle += max(0, s.idle-s.waiting())
+				r.Offer.Idle += max(0, int(s.idle)-s.waiting())
 			}
 		}
 		r.Room -= int(min(d.Queue.Pending(), network.MaxRoom))
@@ -59,11 +59,11 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 		w.open++
 		w.next += sweepCost
 		s.swept = true
-		before := s.charged - s.claims()
+		before := s.charged - int32(s.claims())
 		s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
 			w.open--
 			s.swept = false
-			s.setIdle(r.Offer.Idle-(s.charged-before), r.Offer.Way)
+			s.setIdle(r.Offer.Idle-int(s.charged-before), r.Offer.Way)
 		})
 	}
 	return w
@@ -71,11 +71,11 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 
 // setIdle records how many of the pool's consumers are idle, and gives it the next turn if any is.
 func (s *creditPool) setIdle(n int, way network.Way) {
-	s.idle = max(0, n)
+	s.idle = int32(max(0, n))
 	if s.idle == 0 {
 		return
 	}
-	s.credit = max(s.credit, s.idle)
+	s.credit = max(s.credit, n)
 	// A message that has visited the spoke would otherwise go to a busy one while the hub asks.
 	opens := way == network.WayBack && s.way != way
 	if opens {
