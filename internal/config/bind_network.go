@@ -359,7 +359,11 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 // routing decides whether a connector routes. Like a TTL, its attribute overrides Options.OneHop.
 func (b *builder) routing(n *bean, out *Network) {
 	out.AlwaysRouted = n.bool("routing")
-	out.Routed = out.NoTTL && (out.AlwaysRouted || !b.opts.OneHop)
+	routes := !b.opts.OneHop
+	if n.has("routing") {
+		routes = out.AlwaysRouted
+	}
+	out.Routed = out.NoTTL && routes
 	if out.AlwaysRouted && !out.NoTTL {
 		b.Problem(n.at("routing"), `routing="true" contradicts the TTL of this network connector`).
 			Fix("remove the TTL to reach any distance, or remove routing")

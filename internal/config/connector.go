@@ -67,7 +67,7 @@ type Network struct {
 	ConsumerPriorityBase     int
 	ConsumerTTL, MessageTTL  int  // hops; -1 is no limit
 	NoTTL                    bool // none of the three TTLs is given
-	Routed                   bool // no TTL is given, and AlwaysRouted or not Options.OneHop
+	Routed                   bool // no TTL is given, and routing or else Options.OneHop allows it
 	AlwaysRouted             bool // routing="true"
 	WeighConsumers           bool // conduitWeight="consumers"
 	Unbalanced               bool // balanceQueues="false"

@@ -119,6 +119,10 @@ func TestRoutingOverridesOneHopButNotATTL(t *testing.T) {
 	if err != nil || !c.Broker().Networks[0].Routed {
 		t.Errorf("it does not route: %v", err)
 	}
+	c, err = parse(t, "", strings.Replace(connector(""), "true", "false", 1), Options{})
+	if err != nil || c.Broker().Networks[0].Routed {
+		t.Errorf(`it routes with routing="false": %v`, err)
+	}
 	_, err = parse(t, "", connector(`networkTTL="2"`), Options{})
 	if err == nil || !strings.Contains(err.Error(), "contradicts the TTL") {
 		t.Errorf("with a TTL: %v", err)

@@ -115,8 +115,9 @@ var connectorAttributes = []Attribute{
 		"a PEM file with the certificates that are trusted for tokenEndpoint").own(),
 	attr("forwardAhead", Bool, "false", Supported,
 		"forwards persistent messages before they are on this broker's disk").own(),
-	attr("routing", Bool, "false", Supported, "makes a connector without a TTL reach any distance "+
-		"between Hopwire brokers even if the broker runs with --one-hop, as the packages do").own(),
+	attr("routing", Bool, "", Supported, "whether a connector without a TTL reaches any distance "+
+		"between Hopwire brokers; by default it does unless the broker runs with --one-hop, as the "+
+		"packages do").own(),
 	attr("followDevices", Text, "auto", Supported, "lets an MQTT client's session follow it across "+
 		"the bridge; auto means if the connector has no lists").oneOf("auto", "true", "false").own(),
 	attr("adjustExpiration", Text, "later", Supported, "converts expiration times to the peer's "+
