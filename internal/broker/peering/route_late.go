@@ -80,12 +80,18 @@ func (p *Peering) isLateHere(topic *dest.Destination, a *addressed) bool {
 }
 
 // publication returns what the stored copies of a planned message must say about its past.
-func (pl *plan) publication(a *addressed) network.Publication {
+func (p *Peering) publication(pl *plan, a *addressed) network.Publication {
 	if !pl.isRouted() {
 		return network.Publication{}
 	}
 	if !a.all && a.past.Known == "" {
 		return a.past // nobody can tell which brokers have a copy
+	}
+	if len(pl.legs) > p.channels.HubLinks() && !slices.ContainsFunc(pl.legs, p.mayRelay) {
+		// A hub's set would be larger than most messages. No spoke has a way to another, except through
+		// this broker, so a spoke that gains a peer may take all brokers behind that for late targets.
+		self := network.HashOf(p.rt.ID)
+		return network.Publication{Time: a.past.Time, Known: network.BrokerSet(self[:])}
 	}
 	for i := range pl.legs {
 		l := &pl.legs[i]
@@ -103,6 +109,13 @@ func (pl *plan) publication(a *addressed) network.Publication {
 		}
 	}
 	return network.Publication{Time: a.past.Time, Known: pl.known.set()}
+}
+
+// mayRelay reports whether a leg has a copy for a peer that is known to have other peers.
+func (p *Peering) mayRelay(l leg) bool {
+	t := &l.binding.Sub.Metadata
+	hasOtherPeers := p.channels.Has(t.Peer) && !p.advisories.IsSpoke(t.Peer)
+	return l.used() && (t.Relays || hasOtherPeers)
 }
 
 // isRouted reports whether a plan stores a copy for a link that routes.

@@ -292,7 +292,7 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Depos
 	if a.all {
 		a.past.Time = h.p.publishedAgo(0)
 	}
-	return pl.store(k, pl.publication(&a))
+	return pl.store(k, h.p.publication(pl, &a))
 }
 
 // StoresFor implements ingress.Peering.

@@ -65,7 +65,7 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 			for _, h := range groups {
 				k.Add(h)
 			}
-			pl.store(k, pl.publication(&a))
+			pl.store(k, p.publication(pl, &a))
 		} else if passing {
 			s.CountDuplicate(topic)
 		}
