@@ -78,7 +78,7 @@ func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 		c.w.consumers = slices.Grow(all, len(all))
 	}
 	c.w.consumers = append(c.w.consumers, s)
-	c.w.ledger.requests++
+	c.w.ledger.request(spec.From)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: spec.From, Selector: spec.Selector,
 		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,
 		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true})

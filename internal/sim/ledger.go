@@ -74,7 +74,7 @@ type Ledger struct {
 	underway  map[*message.MessageDispatch]time.Duration // when each dispatch left its broker
 	Order     []*History
 	reached   int
-	requests  int // see RequestsSince
+	requests  map[message.Destination]int // see RequestsSince; the zero key is for all wildcards
 
 	subscriptions []*Subscription
 	nonDurable    policy.List // the topics that other consumers have subscribed to
@@ -86,7 +86,7 @@ type Ledger struct {
 
 func newLedger(w *World) *Ledger {
 	return &Ledger{w: w, histories: map[historyKey]*History{}, sends: map[message.MessageID]*History{},
-		underway: map[*message.MessageDispatch]time.Duration{}}
+		underway: map[*message.MessageDispatch]time.Duration{}, requests: map[message.Destination]int{}}
 }
 
 // Crossing is a message arriving at one broker from another.
@@ -118,9 +118,32 @@ func (l *Ledger) crossed(from, to *Node, m *message.Message) {
 // Reached returns how many messages and copies have reached an application.
 func (l *Ledger) Reached() int { return l.reached }
 
-// RequestsSince returns how often a consumer has been opened, or has handled a message and so
-// become free for another, since a message was sent.
-func (l *Ledger) RequestsSince(h *History) int { return l.requests - h.requests }
+// RequestsSince returns how often a consumer of a message's destination has been opened, or has
+// handled a message and so become free for another, since the message was sent. For a copy that a
+// broker has made in another destination, all requests for that count.
+func (l *Ledger) RequestsSince(h *History, in message.Destination) int {
+	if in != h.Dest {
+		return l.requestsFor(in)
+	}
+	return l.requestsFor(in) - h.requests
+}
+
+func (l *Ledger) requestsFor(d message.Destination) int {
+	return l.requests[d] + l.requests[message.Destination{}]
+}
+
+// request counts a request of a consumer of queues. Nobody pulls a topic's messages.
+func (l *Ledger) request(from message.Destination) {
+	for _, d := range from.Split() {
+		switch {
+		case !d.IsQueue():
+		case d.IsPattern():
+			l.requests[message.Destination{}]++
+		default:
+			l.requests[d]++
+		}
+	}
+}
 
 // OnDeliver registers f for each delivery, before the application acknowledges it.
 func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver, f) }
@@ -131,7 +154,8 @@ func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
 	h := &History{ID: m.ID, Message: m, Dest: m.Destination, Persistent: m.Persistent, At: n,
 		Sent: l.w.now, Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(),
-		Visited: []*Node{n}, Delay: delayOf(m), Group: m.GroupID, requests: l.requests}
+		Visited: []*Node{n}, Delay: delayOf(m), Group: m.GroupID,
+		requests: l.requestsFor(m.Destination)}
 	h.Origin, l.sends[m.ID] = h, h
 	l.histories[historyKey{m.ID, m.Destination}] = h
 	l.Order = append(l.Order, h)
@@ -167,7 +191,7 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
 		Durable: s.spec.Durable, Dispatched: l.underway[d]}
 	delete(l.underway, d)
-	l.requests++
+	l.request(s.spec.From)
 	h.Deliveries = append(h.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,

@@ -177,7 +177,7 @@ func (c loopChecker) crossed(x sim.Crossing) {
 	}
 	age := c.w.Now() - x.History.Sent
 	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute) +
-		c.w.Ledger().RequestsSince(x.History)
+		c.w.Ledger().RequestsSince(x.History, x.Message.Destination)
 	queue := x.Message.Destination
 	here, there := x.From.Policy(queue).Bridge, x.To.Policy(queue).Bridge
 	replays := here.ReplayWhenNoConsumers ||
