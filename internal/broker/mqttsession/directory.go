@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -299,8 +300,10 @@ func (d *directory) absentHolds(clientID, login string) bool {
 }
 
 // lostRelayWithin reports whether a neighbour that passes messages on has become absent within a
-// time.
+// time. One that has been away for peers.RetentionDays counts as retired, as it does elsewhere.
+// Otherwise the sessions that have left this broker would forward for ever.
 func (d *directory) lostRelayWithin(age time.Duration) bool {
+	age = min(age, peers.RetentionDays*24*time.Hour)
 	since := d.t.rt.Wall() - age.Milliseconds()
 	for _, p := range d.peers {
 		if p.Relays && p.Lost != 0 && p.Lost >= since {
