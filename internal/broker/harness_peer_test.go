@@ -59,7 +59,8 @@ func (h *testBroker) subscribeBridge(peer message.BrokerID, d message.Destinatio
 	id := message.ConsumerID{Connection: message.ConnectionID(peer + "/" + message.BrokerID(d.Name)),
 		Value: int64(h.Rand())}
 	if err := h.b.Subscribe(&network.Subscription{Peer: peer, Filter: e, Sink: e, Hopwire: true,
-		Info: &message.ConsumerInfo{ID: id, Destination: d, PrefetchSize: 1000}}); err != nil {
+		Info: &message.ConsumerInfo{BrokerPath: []message.BrokerID{peer},
+			ID: id, Destination: d, PrefetchSize: 1000}}); err != nil {
 		h.t.Fatal(err)
 	}
 	h.run()

@@ -272,7 +272,8 @@ func TestReplayToActiveMQIsFastAfterManyVisits(t *testing.T) {
 	h, e := startBroker(t, nil, nil), &testBridge{}
 	if err := h.b.Subscribe(&network.Subscription{Peer: "ID:amq", Filter: e, Sink: e,
 		Info: &message.ConsumerInfo{ID: message.ConsumerID{Connection: "n", Value: 1},
-			Destination: queueQ, PrefetchSize: 10}}); err != nil {
+			Destination: queueQ, PrefetchSize: 10,
+			BrokerPath: []message.BrokerID{"ID:amq"}}}); err != nil {
 		t.Fatal(err)
 	}
 	withinCPUTime(t, "the replay", 200*time.Millisecond, func() {
