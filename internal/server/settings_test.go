@@ -39,7 +39,7 @@ func bridgeOptions(t *testing.T, attributes, content string) bridge.Options {
 // other returns a valid value that is not the default.
 func other(a *schema.Attribute) string {
 	switch {
-	case a.Type == schema.Bool && a.Default == "true":
+	case a.Type == schema.Bool && a.Default == "true", a.Name == "routing":
 		return "false"
 	case a.Type == schema.Bool:
 		return "true"
