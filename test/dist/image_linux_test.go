@@ -251,6 +251,6 @@ func (i *image) testMountedFile(t *testing.T) {
 
 	routing := strings.Replace(mountedFile, ` uri="static`, ` routing="true" uri="static`, 1)
 	s.Mounts[len(s.Mounts)-1].From = sandbox.Files(t, map[string]string{"a.xml": routing}) + "/a.xml"
-	s.Args = append(plain, "--check")
+	s.Args = slices.Concat(plain, []string{"--check"})
 	sandbox.Start(t, s).Await(routes)
 }

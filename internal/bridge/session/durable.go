@@ -304,7 +304,10 @@ func (d *demandSub) keepUntilEmpty() bool {
 	p, _ := s.group.local.NetworkDurable(d.stored.key)
 	// The peer knows subscribers beyond it, which may be late targets of the messages.
 	mayGoFurther := len(d.path) > 0 || d.stored.relays || len(s.durables.offeredRoutes(d.Dest)) > 0
-	if p.Size == 0 || !(mayGoFurther || s.table.IsOverlapped(d) || s.durables.hasSibling(p)) {
+	if p.Size == 0 {
+		return false
+	}
+	if !mayGoFurther && !s.table.IsOverlapped(d) && !s.durables.hasSibling(p) {
 		return false
 	}
 	d.addPlaceholder(d.path)

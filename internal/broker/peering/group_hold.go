@@ -71,7 +71,8 @@ func (s *creditPool) noteGroup(m *message.Message) {
 	if len(list) == maxSentGroups {
 		list = slices.Delete(list, 0, maxSentGroups/2)
 	}
-	s.groups.list = append(list, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
+	list = append(list, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
+	s.groups.list = list
 }
 
 // holdGroups is called when one of the pool's subscriptions ends.
