@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"hopwire/test/need"
 )
 
 var tightCache = Format{Version: 12, Tight: true, Cache: true, CacheSize: 1024}
@@ -111,6 +113,7 @@ func subscriptions(consumers int) *BrokerSubscriptionInfo {
 }
 
 func TestMoreNewObjectsInOneCommandThanTheCacheHolds(t *testing.T) {
+	need.Slow(t)
 	for _, f := range []Format{tightCache, {Version: 12, Cache: true, CacheSize: 1024}} {
 		for _, consumers := range []int{1, 2, 1500} {
 			info := subscriptions(consumers)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/schema"
+	"hopwire/test/need"
 )
 
 // A known name in the wrong place gets a hint on where it belongs.
@@ -94,6 +95,7 @@ func TestAUserInAUriIsWarnedOf(t *testing.T) {
 
 // This holds for every attribute and element of the schema, in every element.
 func TestEveryKnownNameGetsAHintWhenMisplaced(t *testing.T) {
+	need.Slow(t)
 	for _, on := range schema.Elements() {
 		for _, e := range schema.Elements() {
 			for i := range e.Attributes {
