@@ -343,6 +343,7 @@ func (s *Session) restoreMove() {
 		s.depart()
 	} else if len(s.header.Sources) > 0 {
 		s.freeze()
+		s.repeatCopies()
 		s.arrive()
 		s.advance()
 	}

@@ -46,20 +46,13 @@ func (s *Session) subscribedAnew(sub *Subscription) {
 
 // copyBacklog gives a subscription the messages that wait here for the neighbour of a listing.
 func (s *Session) copyBacklog(sub *Subscription, l *listing) {
-	kept := slices.DeleteFunc(s.t.directory.keptFor(l), func(d *dest.Durable) bool {
-		return d.Size() == 0
-	})
-	to, filter := s.durable(sub.Durable), sub.Filter
-	if len(kept) == 0 || to == nil {
-		return
-	}
-	isCurrent := func(m *message.Message) bool { return !s.t.network.IsStaleWill(m) }
-	if !to.CopyBacklog(kept, l.After, isCurrent) {
+	if !s.beginCopy(sub, l) {
 		return
 	}
 	// The messages are on disk. New ones wait behind them in a live part, as in any other move.
-	sub = new(*s.subscriptions[filter])
-	sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.createDurable(sub, true)})
+	sub = new(*s.subscriptions[sub.Filter])
+	live := part{Name: s.createDurable(sub, true), AwaitsCopy: true}
+	sub.Parts = append(slices.Clip(sub.Parts), live)
 	s.store(sub)
 	if h := &s.header; len(h.Sources) == 0 {
 		h.Sources = []source{{Broker: s.t.rt.ID}}
@@ -70,4 +63,30 @@ func (s *Session) copyBacklog(sub *Subscription, l *listing) {
 		s.arrive()
 	}
 	s.resumeArrival(nil)
+}
+
+// beginCopy reports whether the copy continues in the background.
+func (s *Session) beginCopy(sub *Subscription, l *listing) (background bool) {
+	kept := slices.DeleteFunc(s.t.directory.keptFor(l), func(d *dest.Durable) bool {
+		return d.Size() == 0
+	})
+	to := s.durable(sub.Durable)
+	if len(kept) == 0 || to == nil {
+		return false
+	}
+	isCurrent := func(m *message.Message) bool { return !s.t.network.IsStaleWill(m) }
+	return to.CopyBacklog(kept, l.After, isCurrent)
+}
+
+// repeatCopies begins the copies again that a restart has interrupted. The session is unsettled, so
+// its history drops the messages that it gets twice.
+func (s *Session) repeatCopies() {
+	h := &s.header
+	for _, sub := range s.durableSubscriptions() {
+		interrupted := slices.ContainsFunc(sub.Parts, func(p part) bool { return p.AwaitsCopy })
+		l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
+		if interrupted && l != nil && !l.Left {
+			s.beginCopy(sub, l)
+		}
+	}
 }

@@ -19,6 +19,8 @@ type part struct {
 	// Stamp is 0 for the live part, which gets what is published in place of Durable. Any other part
 	// is frozen, and was Durable during the connection with this stamp.
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// AwaitsCopy means that Durable is still getting a neighbour's backlog; see copyBacklog.
+	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
 }
 
 func (s *Subscription) ownsDurable() bool { return s.Durable != "" && !s.Shared }
@@ -86,7 +88,7 @@ func (s *Session) makeRoom(old *Subscription, before roaming.Stamp) {
 		if sub.part(0) == "" {
 			before = 0
 		}
-		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, part{sub.Durable, before})
+		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, part{Name: sub.Durable, Stamp: before})
 		sub.Durable = s.createDurable(sub, false)
 		d.Successor = nil
 	}
