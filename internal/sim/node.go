@@ -55,6 +55,7 @@ type Node struct {
 	connectors []bridge.Options
 	process    *process // nil while it is down
 	starts     int
+	idSuffix   string        // see ReplaceDisk
 	iterations int           // summed over all processes
 	started    time.Duration // when the last process started
 	ended      time.Duration // when the last process ended
@@ -95,7 +96,17 @@ func (w *World) Broker(cfg NodeConfig) *Node {
 func (n *Node) Name() string { return n.cfg.Name }
 
 // ID returns the broker's id.
-func (n *Node) ID() message.BrokerID { return message.BrokerID("ID:" + n.cfg.Name) }
+func (n *Node) ID() message.BrokerID { return message.BrokerID("ID:" + n.cfg.Name + n.idSuffix) }
+
+// ReplaceDisk gives a broker that is down an empty store, and with it a new id.
+func (n *Node) ReplaceDisk() {
+	n.disk.store = mem.NewUnsynced()
+	n.idSuffix += "+"
+	n.options = n.cfg.options(n.ID())
+}
+
+// Records returns the records in the broker's store.
+func (n *Node) Records() ([]store.Record, error) { return n.disk.store.Records() }
 
 // Up reports whether the broker is running.
 func (n *Node) Up() bool { return n.process != nil }

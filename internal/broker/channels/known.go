@@ -51,7 +51,7 @@ func (k *known) add(peer message.BrokerID, name string) {
 // remember records a peer whose link opens.
 func (n *Neighbours) remember(peer message.BrokerID, name string) {
 	k := &n.known
-	if _, isKnown := k.names[peer]; isKnown {
+	if n.IsKnown(peer) {
 		return
 	}
 	// A broker without a store, or with a new one, returns under its name with another id.
@@ -76,6 +76,12 @@ func (k *known) put(key, value string) {
 // Known iterates, in no particular order, over the peers that have had a link of
 // network.DeviceLevel, in this run or an earlier one.
 func (n *Neighbours) Known() iter.Seq[message.BrokerID] { return maps.Keys(n.known.names) }
+
+// IsKnown reports whether a peer is among the Known.
+func (n *Neighbours) IsKnown(peer message.BrokerID) bool {
+	_, ok := n.known.names[peer]
+	return ok
+}
 
 // AllLinked reports whether each of the Known peers has a link.
 func (n *Neighbours) AllLinked() bool {

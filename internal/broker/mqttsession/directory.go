@@ -22,7 +22,8 @@ const (
 	recordVersion   = 1
 	// maxListings limits the directory. Devices beyond it get their backlog when their broker returns.
 	maxListings = 4 * MaxSessions
-	// A broker lists its sessions in slices, so that its links and its loop stay responsive.
+	// A broker lists its sessions in slices, so that its links and its loop stay responsive. All
+	// neighbours share one slice for each pause.
 	listSlice = 500
 	listPause = 20 * time.Millisecond
 )
@@ -34,7 +35,8 @@ type directory struct {
 	peers      map[message.BrokerID]*peerEntry
 	byClientID map[string]map[listingKey]*listing
 	count      int
-	lists      map[message.BrokerID]int // counts the lists that this broker has begun to send
+	lists      []unsentList
+	pausing    bool // a slice has been sent within listPause
 	// active is set once this broker or a neighbour has had a persistent session. Until then the
 	// directory costs a network nothing.
 	active bool
@@ -43,7 +45,13 @@ type directory struct {
 
 func newDirectory(t *Table) directory {
 	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
-		byClientID: map[string]map[listingKey]*listing{}, lists: map[message.BrokerID]int{}}
+		byClientID: map[string]map[listingKey]*listing{}}
+}
+
+// unsentList is the sessions that are still to be listed to a neighbour.
+type unsentList struct {
+	peer      message.BrokerID
+	clientIDs []string
 }
 
 // peerEntry is the record of a neighbour.
@@ -156,29 +164,56 @@ func (t *Table) LinksChanged(peer message.BrokerID) {
 	}
 	// A link that ends may lose notes, so the list is repeated on a parallel one too.
 	t.network.Tell(peer, note{List: &listMark{Begins: true, Relays: d.relays}}.encode())
-	d.lists[peer]++
-	d.list(peer, d.lists[peer], t.ClientIDs())
+	d.beginList(unsentList{peer, t.ClientIDs()})
 }
 
-func (d *directory) list(peer message.BrokerID, number int, clientIDs []string) {
-	t := d.t
-	if d.lists[peer] != number || !t.network.IsNeighbour(peer) {
+func (d *directory) beginList(l unsentList) {
+	i := slices.IndexFunc(d.lists, func(old unsentList) bool { return old.peer == l.peer })
+	if i >= 0 {
+		d.lists[i] = l
 		return
 	}
-	n := min(len(clientIDs), listSlice)
-	for _, id := range clientIDs[:n] {
-		if s := t.byClientID[id]; s != nil && !s.header.Pinned {
-			for _, sub := range s.Subscriptions() {
-				if sub.Durable != "" {
-					t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
-				}
-			}
+	d.lists = append(d.lists, l)
+	if !d.pausing {
+		d.sendSlice()
+	}
+}
+
+func (d *directory) sendSlice() {
+	t := d.t
+	room := listSlice
+	for room > 0 && len(d.lists) > 0 {
+		l := &d.lists[0]
+		if !t.network.IsNeighbour(l.peer) {
+			d.lists = slices.Delete(d.lists, 0, 1)
+			continue
+		}
+		n := min(len(l.clientIDs), room)
+		for _, id := range l.clientIDs[:n] {
+			d.listSession(l.peer, t.byClientID[id])
+		}
+		room -= n
+		l.clientIDs = l.clientIDs[n:]
+		if len(l.clientIDs) == 0 {
+			t.network.Tell(l.peer, note{List: &listMark{Ends: true}}.encode())
+			d.lists = slices.Delete(d.lists, 0, 1)
 		}
 	}
-	if n < len(clientIDs) {
-		t.rt.After(listPause, func() { d.list(peer, number, clientIDs[n:]) })
-	} else {
-		t.network.Tell(peer, note{List: &listMark{Ends: true}}.encode())
+	d.pausing = room < listSlice
+	if d.pausing {
+		t.rt.After(listPause, d.sendSlice)
+	}
+}
+
+// listSession does nothing for a session that has ended meanwhile, which is nil.
+func (d *directory) listSession(peer message.BrokerID, s *Session) {
+	if s == nil || s.header.Pinned {
+		return
+	}
+	for _, sub := range s.Subscriptions() {
+		if sub.Durable != "" {
+			d.t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+		}
 	}
 }
 
@@ -223,13 +258,32 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 			outdated = append(outdated, l)
 		}
 	}
+	if m.Begins {
+		outdated = d.ofReplacedPeers()
+	}
 	slices.SortFunc(outdated, func(a, b *listing) int {
 		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic),
-			cmp.Compare(a.Group, b.Group))
+			cmp.Compare(a.Group, b.Group), cmp.Compare(a.peer, b.peer))
 	})
 	for _, l := range outdated {
 		d.remove(l)
 	}
+}
+
+// ofReplacedPeers returns the listings of neighbours that have returned with a new store, as far as
+// no messages are kept for them. One without a store does so at each start.
+func (d *directory) ofReplacedPeers() (all []*listing) {
+	for id, p := range d.peers {
+		if d.t.network.IsNeighbour(id) || d.t.network.IsKnown(id) {
+			continue
+		}
+		for l := range p.listings {
+			if len(d.keptFor(l)) == 0 {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
 }
 
 func (d *directory) onHolds(peer message.BrokerID, n *note) {

@@ -25,6 +25,9 @@ const (
 	fullRecordBytes = 2048 * audit.RunBytes
 	// maxEnded is the front's limit of subscriptions.
 	maxEnded = 100_000
+	// maxUnknownEnded is the limit for filters that this broker has no subscription of. A client needs
+	// no right to unsubscribe those.
+	maxUnknownEnded = 1000
 )
 
 // history is the messages of one filter that the client has acknowledged.

@@ -200,7 +200,8 @@ func (s *Session) Unsubscribe(filter string) {
 	}
 	inNetwork := s.t.network.Joined() || len(s.t.directory.peers) > 0
 	mayBeElsewhere := inNetwork && s.Stored() && s.roams() && len(filter) <= maxFilterBytes
-	if !mayBeElsewhere || s.header.Provisional {
+	tooMany := sub == nil && len(s.ended) >= maxUnknownEnded
+	if !mayBeElsewhere || s.header.Provisional || tooMany {
 		return
 	}
 	s.recordEnd(filter, s.header.Stamp)

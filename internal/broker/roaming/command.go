@@ -219,6 +219,9 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 // IsNeighbour reports whether a link to a peer takes part.
 func (w *Network) IsNeighbour(peer message.BrokerID) bool { return w.linkTo(peer) != nil }
 
+// IsKnown is channels.Neighbours.IsKnown.
+func (w *Network) IsKnown(peer message.BrokerID) bool { return w.channels.IsKnown(peer) }
+
 // carrierTo returns the newest link that forwards messages to a peer, or nil.
 func (w *Network) carrierTo(peer message.BrokerID) *neighbour {
 	for _, n := range slices.Backward(w.byPeer[peer]) {
