@@ -240,16 +240,16 @@ func failOver(t *testing.T, sensors int) {
 	t.Log("it gets what has waited on a, and another client does not")
 	waiting := numbered("waiting", 10)
 	publish(t, a, "data/1", waiting...)
-	stranger := &traveller{t: t, id: "stranger"}
-	stranger.connect(a)
-	stranger.subscribe("data/#", 1)
+	other := &traveller{t: t, id: "other"}
+	other.connect(a)
+	other.subscribe("data/#", 1)
 	d.connect(a)
 	d.subscribe("data/#", 1)
 	d.subscribe("dropped", 1)
 	publish(t, a, "data/1", "new")
 	d.expect(append(waiting, "new")...)
-	stranger.expect("new")
-	stranger.await(stranger.conn.Unsubscribe("data/#"))
+	other.expect("new")
+	other.await(other.conn.Unsubscribe("data/#"))
 
 	values := numbered("value", sensors)
 	for _, v := range values {
@@ -303,7 +303,7 @@ func TestADeviceThatMovesGetsTheBacklogOfASpokeThatWasCutOff(t *testing.T) {
 	})
 }
 
-// moveDuringCut mends the link only when the old broker has ended the session.
+// moveDuringCut restores the link only when the old broker has ended the session.
 func moveDuringCut(t *testing.T, attributes string, sessionEnds time.Duration) {
 	hub := startBroker(t, "hub", "", "")
 	link := proxy.Start(t, hub.Addr())
