@@ -70,8 +70,10 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now), Trial: c.OnTrial()}
 	k.Room = k.Free + 1
 	if k.Trial {
+		allowed := int(c.trial.allowance(now) - c.dispatched)
+		k.Excess = max(0, -allowed)
 		// The second spare message makes up for the one that a new bridge has not sent.
-		k.Room = int(min(int64(k.Room+1), max(0, c.trial.allowance(now)-c.dispatched)))
+		k.Room = min(k.Room+1, max(0, allowed))
 		k.Free = min(k.Free, k.Room)
 		k.PerHour = 0
 	}

@@ -31,7 +31,7 @@ type Retainer interface {
 	// EvictOldestCopy removes any such copy, and reports whether there was one.
 	EvictCopy(topic message.Destination)
 	EvictOldestCopy() bool
-	// Predates is told that a peer's message, which is about to be published, is older than a
+	// Predates is called when a peer's message, which is about to be published, is older than a
 	// consumer's durable subscription and skips it.
 	Predates(c Consumer, t Target)
 }
@@ -133,6 +133,7 @@ type Capacity struct {
 	Free    int   // unused prefetch or link credit
 	Room    int   // that, and a spare message so that it need not wait for a bridge
 	Trial   bool  // it may live for one message, and Free and Room allow for that
+	Excess  int   // the messages that it has had beyond what its trial allows
 	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
 	Dry     bool  // it takes none of the pending messages
 	Starved bool  // it is Dry, and would take a message

@@ -281,6 +281,13 @@ func (s *creditPool) setTrial(on bool) {
 	}
 	st := s.p.state.Get(s.dest)
 	s.trial = on
+	if st.churns && !on { // see relieves
+		for _, c := range s.dest.Queue.Cursors() {
+			if c.Pacer() != nil {
+				c.RescanFrom(0)
+			}
+		}
+	}
 	st.churns = on
 	s.wake()
 	if len(st.holds) > 0 {

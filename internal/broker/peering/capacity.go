@@ -144,13 +144,11 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	case q.Broker == p.rt.ID && q.Offer:
 		report(p.localOffer(d))
 	case q.Broker == p.rt.ID:
-		r := p.localCapacity(d)
-		r.Has = q.Message != "" && p.willPassOn(d, q.Message)
-		report(r)
+		p.answerHold(d, q, p.localCapacity(d), report)
 	case q.Broker == p.beyond && q.Offer:
 		p.offerSummary(d, report)
 	case q.Broker == p.beyond:
-		report(p.summaryCapacity(d))
+		p.answerHold(d, q, p.summaryCapacity(d), report)
 	case q.Message != "" && p.state.Get(d).wayTo(q.Broker) != nil:
 		q.Hops++
 		p.ask(p.state.Get(d).wayTo(q.Broker), q, func(r network.CapacityReport, _ bool) {
@@ -181,14 +179,20 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 // consumer has work.
 func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) {
 	starved := false
+	spare, excess := 0, 0
 	r.Trial = true
 	for _, c := range d.Consumers {
 		k := c.Capacity(d)
 		r.Room += k.Room
+		spare += k.Room - k.Free
+		excess += k.Excess
 		r.PerHour += k.PerHour
 		r.Trial = r.Trial && k.Trial
 		starved = starved || k.Starved
 	}
+	// The spare message of a busy consumer goes into the prefetch of any other, and would be asked
+	// for again with each report.
+	r.Room -= min(spare, excess)
 	if pending := p.pendingPerBroker(d); starved {
 		r.Room += pending
 	} else {

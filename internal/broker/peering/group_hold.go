@@ -37,7 +37,8 @@ const (
 type sentGroup struct {
 	group    string
 	last     message.MessageID
-	wentBack bool // it went back, so no hold over there keeps it waiting
+	seq      uint64 // of its entry
+	wentBack bool   // it went back, so no hold over there keeps it waiting
 }
 
 // sentGroups lists a pool's groups, oldest first.
@@ -57,7 +58,8 @@ type groupHold struct {
 }
 
 // noteGroup records that a message of a group is being forwarded.
-func (s *creditPool) noteGroup(m *message.Message) {
+func (s *creditPool) noteGroup(e *queue.Entry) {
+	m := e.Message
 	tooMany := s.groups != nil && len(s.groups.list) > maxSteadyGroups
 	s.manyGroups = !s.trial && (s.manyGroups || tooMany)
 	if s.manyGroups || s.dest.LeasesGroups() {
@@ -71,7 +73,8 @@ func (s *creditPool) noteGroup(m *message.Message) {
 	if len(list) == maxSentGroups {
 		list = slices.Delete(list, 0, maxSentGroups/2)
 	}
-	list = append(list, sentGroup{m.GroupID, m.ID, message.Visited(m.BrokerPath, s.broker)})
+	list = append(list, sentGroup{group: m.GroupID, last: m.ID, seq: e.Seq,
+		wentBack: message.Visited(m.BrokerPath, s.broker)})
 	s.groups.list = list
 }
 
@@ -81,7 +84,11 @@ func (s *creditPool) holdGroups() {
 		return
 	}
 	st := s.p.state.Get(s.dest)
+	onLink := s.groupsOnSameLink()
 	for _, g := range s.groups.list {
+		if other := onLink[g.group]; other.seq > g.seq {
+			g = other
+		}
 		old := st.holds[g.group]
 		if old != nil && old.asking { // it waits for a later message than this one, which had come back
 			continue
@@ -98,6 +105,26 @@ func (s *creditPool) holdGroups() {
 		s.p.rt.Soon(h.ask)
 	}
 	s.groups = nil
+}
+
+// groupsOnSameLink returns the last message of each group that other pools have sent over the pool's
+// link. Without routing, all subscriptions of a link take the messages of its groups.
+func (s *creditPool) groupsOnSameLink() map[string]sentGroup {
+	if s.via.Routed {
+		return nil
+	}
+	last := map[string]sentGroup{}
+	for _, other := range s.p.state.Get(s.dest).pools { // the order has no effect
+		if other == s || other.groups == nil || other.via.Peer != s.via.Peer {
+			continue
+		}
+		for _, g := range other.groups.list {
+			if g.seq > last[g.group].seq {
+				last[g.group] = g
+			}
+		}
+	}
+	return last
 }
 
 // ask asks the other broker until the last message has left it.
@@ -197,6 +224,41 @@ func (p *Peering) noteConsumed(t dest.Target) {
 	}
 }
 
+// answerHold completes the report for a query, which may be that of another broker's hold.
+func (p *Peering) answerHold(d *dest.Destination, q network.CapacityQuery,
+	r network.CapacityReport, report func(network.CapacityReport)) {
+	if q.Message == "" {
+		report(r)
+		return
+	}
+	isHere := func() bool { return p.willPassOn(d, q.Message) || p.awaitsReturn(d, q.Message) }
+	r.Has = isHere()
+	next := passedOnTo(d, q.Message)
+	if r.Has || next == nil {
+		report(r)
+		return
+	}
+	q.Hops++
+	next.ask(q, func(far network.CapacityReport, _ bool) {
+		// A consumer that stays may need the group's later messages before it acknowledges this one.
+		r.Has = (far.Has && far.Trial) || (!d.Gone && isHere())
+		report(r)
+	})
+}
+
+// passedOnTo returns the pool that has got a message as the last of its group, or nil. Like
+// awaitsReturn, it leaves out a broker that the message has visited.
+func passedOnTo(d *dest.Destination, id string) *creditPool {
+	isIt := func(g sentGroup) bool { return !g.wentBack && g.last.String() == id }
+	for _, c := range d.Queue.Cursors() {
+		s, ok := c.Pacer().(*creditPool)
+		if ok && s.groups != nil && slices.ContainsFunc(s.groups.list, isIt) {
+			return s
+		}
+	}
+	return nil
+}
+
 // willPassOn reports whether a queue has a message in memory that will soon be consumed or sent
 // back. One that waits for a hold does not count if two brokers could wait for each other.
 func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
@@ -209,7 +271,7 @@ func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
 		if will || !is(e) {
 			return !will
 		}
-		if !p.isHeld(d, e.Message, nil) || p.holdOf(d, e.Message).wentBack {
+		if !p.isHeld(d, e.Message, nil) || p.holdOf(d, e.Message).endsWithout(e.Message.ID) {
 			// It can go back when the gap has ended, and gets as long again for that.
 			will = p.consumers.ClosedWithin(d, 2*consumer.Gap) ||
 				p.candidateOf(d, e, p.rt.Mono()).LocalConsumer(true)
@@ -217,4 +279,21 @@ func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
 		return !will
 	})
 	return will
+}
+
+// endsWithout reports whether the hold cannot be waiting, through other brokers, for a message.
+func (h *groupHold) endsWithout(id message.MessageID) bool {
+	forEarlier := h.last.Producer == id.Producer && h.last.Sequence < id.Sequence
+	return h.wentBack || forEarlier
+}
+
+// awaitsReturn reports whether a message has gone on to a further broker, which may still send it
+// back. A broker that it has visited does not count, because that may be the one that asks.
+func (p *Peering) awaitsReturn(d *dest.Destination, id string) bool {
+	for _, h := range p.state.Get(d).holds {
+		if h.asking && !h.wentBack && h.last.String() == id {
+			return true
+		}
+	}
+	return false
 }

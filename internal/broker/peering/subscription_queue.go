@@ -175,7 +175,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	p.ingress.Forwarded(d, e.Message, n.sub)
 	m := e.Message
 	if m.GroupID != "" && n.pool(d) != nil {
-		n.pool(d).noteGroup(m)
+		n.pool(d).noteGroup(e)
 	}
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)

@@ -40,15 +40,21 @@ func (g *generator) star(spokes int, brokerOptions, linkOptions string) {
 func (g *generator) oneMessageWorkers() {
 	g.Features = pick(g.dice, 0, Duplex, Duplex)
 	spokes := pick(g.dice, 1, 1, 1, 2)
-	g.star(spokes, when(g.some(25), "replay"),
+	summarizes := spokes > 1 && g.some(50)
+	g.star(spokes, when(g.some(25), "replay")+when(summarizes, "hubLinks=1"),
 		when(g.some(30), "ttl=%d", spokes)+when(g.some(50), "decrease=%t", g.some(50))+
 			when(g.some(20), "conduit=false"))
-	g.add("guarantees thrifty=%d", spokes)
+	hops := spokes
+	if summarizes {
+		// The hub's queue is empty, so its very first consumer can draw the backlog once; see below.
+		hops *= 2
+	}
+	g.add("guarantees thrifty=%d", hops)
 
 	work, messages := g.millis(1, 10, 10, 100, 400), pick(g.dice, 40, 100)
 	pause := g.millis(0, 0, 1, 5, 50)
 	send := "send " + g.anyBroker() + " Q n=" + strconv.Itoa(messages) +
-		when(spokes == 1 && g.some(30), "group=g") + when(g.some(20), "volatile")
+		when(g.some(30), "group=g") + when(g.some(20), "volatile")
 	early := g.some(70)
 	if early {
 		g.add("%s", send)
