@@ -12,34 +12,31 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// dialTimeout limits connecting and the exchange of WireFormatInfo.
-const dialTimeout = 40 * time.Second
-
 // Connector keeps a bridge to one peer alive: it dials, backs off and dials again until Stop.
 type Connector struct {
-	manager      *Manager
-	dialer       Dialer
-	tokens       *tokenDialer // nil unless it logs in by token
-	opts         Options
-	state        State
-	errs         []string // the last failure of each URI; cleared when a link runs
-	since        time.Duration
-	round        int // index of the current URI
-	attempt      int // failed rounds since the last success
-	failedRounds int // those that count toward MaxReconnectAttempts
-	delay        time.Duration
-	next         time.Duration
-	dialID       int // number of the current dial; callbacks of older dials are ignored
-	began        time.Duration
-	redundant    message.Reason   // why the last link was redundant, or ""
-	retired      func()           // set by Retire; called after the removal
-	lastPeer     message.BrokerID // the peer of the last link
-	restart      bool             // Start was called while stopping
-	cancel       func()
-	timer        loop.Timer
-	session      *session.Session
-	counters     *session.Counters
-	history      History
+	manager   *Manager
+	dialer    Dialer
+	tokens    *tokenDialer // nil unless it logs in by token
+	opts      Options
+	state     State
+	addresses []address // one for each URI
+	since     time.Duration
+	round     int // index of the current URI
+	attempt   int // failed rounds since the last success
+	delay     time.Duration
+	next      time.Duration
+	awaited   *dial // the dial of the current URI, during its head start
+	headStart time.Duration
+	began     time.Duration
+	redundant message.Reason   // why the last link was redundant, or ""
+	retired   func()           // set by Retire; called after the removal
+	lastPeer  message.BrokerID // the peer of the last link
+	restart   bool             // Start was called while stopping
+	overtook  bool             // the last link has ended the dial of another address
+	timer     loop.Timer
+	session   *session.Session
+	counters  *session.Counters
+	history   History
 }
 
 // Connector validates the options and adds a connector, which does nothing until Start.
@@ -53,7 +50,7 @@ func (m *Manager) Connector(o Options) (*Connector, error) {
 	}
 	o.URIs = slices.Clone(o.URIs)
 	c := &Connector{manager: m, dialer: m.dialer, opts: o, counters: session.NewCounters(),
-		errs: make([]string, len(o.URIs))}
+		addresses: make([]address, len(o.URIs))}
 	m.connectors = append(m.connectors, c)
 	return c, nil
 }
@@ -78,7 +75,7 @@ func (c *Connector) Start() {
 	if c.state != New && c.state != Stopped {
 		return
 	}
-	c.round, c.attempt, c.failedRounds, c.delay = 0, 0, 0, 0
+	c.startOver()
 	c.dial()
 }
 
@@ -95,11 +92,7 @@ func (c *Connector) Stop(done func()) {
 		s.Stop(done)
 		return
 	}
-	c.dialID++
-	if c.cancel != nil {
-		c.cancel()
-		c.cancel = nil
-	}
+	c.cancelDials(nil)
 	if c.state != Stopping {
 		c.enter(Stopped)
 	}
@@ -140,43 +133,23 @@ func (c *Connector) enterWith(s State, why string) {
 	}
 }
 
-func (c *Connector) dial() {
-	loop.Stop(&c.timer)
-	c.dialID++
-	id := c.dialID
-	c.enter(Connecting)
-	cancel := func() {}
-	c.timer = c.manager.env.After(dialTimeout, func() {
-		c.timer = nil
-		c.onDown(id, message.Errorf(message.Unavailable,
-			"bridge %s: %s: no connection and OpenWire handshake within %v",
-			c.opts.Name, c.uri(), dialTimeout))
-		cancel()
-	})
-	cancel = c.dialer.Dial(c.uri(),
-		func(l Link, hello Hello) { c.onUp(id, l, hello) },
-		func(cmd message.Command) { c.receive(id, cmd) },
-		func(err error) { c.onDown(id, err) })
-	if c.dialID == id && c.state == Connecting {
-		c.cancel = cancel
-	}
-}
-
 func (c *Connector) uri() string { return c.opts.URIs[c.round] }
 
-func (c *Connector) onUp(id int, l Link, hello Hello) {
-	if id != c.dialID || c.session != nil {
+func (c *Connector) onUp(d *dial, l Link, hello Hello) {
+	if !c.wants(d) || c.session != nil {
 		l.Close("the connection is no longer needed")
 		return
 	}
 	loop.Stop(&c.timer)
-	c.cancel = nil
+	loop.Stop(&d.timeout)
+	c.round = d.index
+	c.overtook = c.cancelDials(d)
 	c.began = c.manager.env.Mono()
 	var s *session.Session
 	s = session.New(c.manager.sessions, session.Config{Options: &c.opts, Link: l,
 		Hello: hello, URI: c.uri(), Counters: c.counters,
 		OnPhase: func() { c.onPhase(s) },
-		OnEnd:   func(err error) { c.onEnd(id, s, err) }})
+		OnEnd:   func(err error) { c.onEnd(d, s, err) }})
 	c.session = s
 	c.enter(RemoteInfo)
 	if c.tokens != nil {
@@ -185,8 +158,8 @@ func (c *Connector) onUp(id int, l Link, hello Hello) {
 	s.Start()
 }
 
-func (c *Connector) receive(id int, cmd message.Command) {
-	if id == c.dialID && c.session != nil {
+func (c *Connector) receive(d *dial, cmd message.Command) {
+	if c.wants(d) && c.session != nil {
 		c.session.Receive(cmd)
 	}
 }
@@ -199,37 +172,37 @@ func (c *Connector) onPhase(s *session.Session) {
 	case s.Phase() == session.Resolving:
 		c.enter(Resolving)
 	case s.Phase() == session.Running && s.Degraded() != "":
-		clear(c.errs)
+		c.clearErrors()
 		c.history.note(s)
 		c.enter(Degraded)
 	case s.Phase() == session.Running && !s.LoggedIn():
 	case s.Phase() == session.Running:
-		clear(c.errs)
+		c.clearErrors()
 		c.history.note(s)
 		c.enter(Running)
 	}
 }
 
 // onDown is the dialer's callback for a connection that failed or ended.
-func (c *Connector) onDown(id int, err error) {
-	if id != c.dialID || c.state == Stopped {
+func (c *Connector) onDown(d *dial, err error) {
+	if !c.wants(d) {
 		return
 	}
 	if err == nil {
 		err = message.Errorf(message.Unavailable, "bridge %s: %s: the connection closed",
-			c.opts.Name, c.uri())
+			c.opts.Name, c.opts.URIs[d.index])
 	}
 	if c.session != nil {
 		c.session.End(err)
 		return
 	}
 	c.redundant = ""
-	c.failed(err, false)
+	c.failed(d, err, false)
 }
 
 // onEnd is called once by the session when it has ended.
-func (c *Connector) onEnd(id int, s *session.Session, err error) {
-	if id != c.dialID {
+func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
+	if !c.wants(d) {
 		return
 	}
 	c.redundant = s.Redundant()
@@ -244,7 +217,7 @@ func (c *Connector) onEnd(id int, s *session.Session, err error) {
 		loop.Stop(&c.tokens.timer)
 	}
 	if c.state == Stopping {
-		c.dialID++
+		c.forget(d)
 		c.enter(Stopped)
 		if c.restart {
 			c.restart = false
@@ -253,60 +226,88 @@ func (c *Connector) onEnd(id int, s *session.Session, err error) {
 		return
 	}
 	lived := c.manager.env.Mono()-c.began >= c.opts.MinConnectTime
-	c.failed(err, lived && c.redundant == "")
+	if c.overtook {
+		// An address that answers quickly and then refuses must not keep a slower one out for ever.
+		c.headStart = min(2*c.headStart, dialTimeout)
+	}
+	c.awaited = d
+	c.failed(d, err, lived && c.redundant == "")
 }
 
 // failed schedules the next dial. The next URI is tried at once; after a full round comes a delay
 // that grows with each failure. After a link that lived for MinConnectTime, the connector starts
 // over with the first URI and the initial delay.
-func (c *Connector) failed(err error, lived bool) {
-	c.dialID++
-	c.cancel = nil
-	loop.Stop(&c.timer)
-	c.errs[c.round] = err.Error()
+func (c *Connector) failed(d *dial, err error, lived bool) {
+	awaited := d == c.awaited
+	c.forget(d)
+	c.addresses[d.index].err = err.Error()
+	c.addresses[d.index].failures++
 	if c.tokens != nil && message.KindOf(err) == message.Denied {
 		c.tokens.refused = c.opts.RemotePassword
 	}
-	if lived {
-		c.attempt, c.delay, c.round = 0, 0, 0
-	} else {
-		c.round = (c.round + 1) % len(c.opts.URIs)
-	}
 	c.counters.Add(message.BridgeDown)
-	if lived || c.redundant != "" {
-		c.failedRounds = 0
-	} else if c.round == 0 {
-		c.failedRounds++
+	if lived {
+		c.startOver()
+	} else if c.redundant != "" {
+		c.clearFailures()
+	}
+	if awaited && !lived {
+		c.round = (c.round + 1) % len(c.addresses)
 	}
 	if c.exhausted() && c.retired == nil {
+		loop.Stop(&c.timer)
+		c.cancelDials(nil)
 		c.counters.Add(message.GaveUp)
 		c.enterWith(Stopped, c.lastErrors())
 		return
 	}
-	wait := time.Duration(0)
-	if lived || c.round == 0 {
-		wait = c.backOff()
+	// After a dial that has outlasted its head start, the connector has moved on already.
+	if awaited {
+		c.scheduleDial()
 	}
-	c.next = c.manager.env.Mono() + wait
-	c.timer = c.manager.env.After(wait, c.dial)
-	c.enterWith(Backoff, err.Error())
+	if c.awaited == nil {
+		c.enterWith(Backoff, err.Error())
+	}
 	if c.retired != nil {
 		c.Remove(c.retired)
 	}
 }
 
-// exhausted reports whether the connector has reached MaxReconnectAttempts.
+// startOver makes the next dial the first of a first round.
+func (c *Connector) startOver() {
+	c.round = 0
+	c.attempt = 0
+	c.delay = 0
+	c.headStart = initialHeadStart
+	c.clearFailures()
+}
+
+func (c *Connector) clearFailures() {
+	for i := range c.addresses {
+		c.addresses[i].failures = 0
+	}
+}
+
+func (c *Connector) clearErrors() {
+	for i := range c.addresses {
+		c.addresses[i].err = ""
+	}
+}
+
+// exhausted reports whether each address has failed MaxReconnectAttempts times.
 func (c *Connector) exhausted() bool {
-	return c.opts.MaxReconnectAttempts > 0 && c.failedRounds >= c.opts.MaxReconnectAttempts
+	limit := c.opts.MaxReconnectAttempts
+	return limit > 0 &&
+		!slices.ContainsFunc(c.addresses, func(a address) bool { return a.failures < limit })
 }
 
 // lastErrors explains why no link is running. It lists the last error of every address, so that a
 // refused login is not hidden by another address that is down.
 func (c *Connector) lastErrors() string {
 	var all []string
-	for _, e := range c.errs {
-		if e != "" && !slices.Contains(all, e) {
-			all = append(all, e)
+	for _, a := range c.addresses {
+		if a.err != "" && !slices.Contains(all, a.err) {
+			all = append(all, a.err)
 		}
 	}
 	if c.exhausted() {
