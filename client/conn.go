@@ -76,9 +76,11 @@ var connCount atomic.Int64
 //
 // ActiveMQ's options may follow a '?': wireFormat.*, jms.*, and for failover initialReconnectDelay,
 // maxReconnectDelay, maxReconnectAttempts, startupMaxReconnectAttempts, randomize, timeout,
-// backOffMultiplier, useExponentialBackOff, updateURIsSupported and reconnectSupported. An unknown
-// option is an error. In a value, and in a password before an @, the characters / , ( ) ? and @
-// must be percent-encoded, as in %2F.
+// backOffMultiplier, useExponentialBackOff, updateURIsSupported, reconnectSupported, and nested.*
+// for an option of every address. An unknown option is an error. In a value, and in a password
+// before an @, the characters / , ( ) ? and @ must be percent-encoded, as in %2F.
+//
+// With failover, an address that does not answer within a second is dialled on beside the next.
 //
 // The error wraps ErrUnavailable if no broker could be reached, a *BrokerError if one refused the
 // connection, and the context's error if ctx ended first.

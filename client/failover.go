@@ -3,12 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"hopwire/internal/base/rungroup"
 	"hopwire/openwire"
 )
 
@@ -17,40 +15,29 @@ import (
 func (c *Conn) establish(ctx context.Context, reconnect bool) (*link, error) {
 	f := c.target.failover
 	if f == nil {
-		return c.connect(ctx, c.target.endpoints[0], reconnect)
+		return c.connect(ctx, c.dialSocket(ctx, c.target.endpoints[0]), reconnect)
 	}
 	limit := f.maxAttempts
 	if !reconnect && f.startupAttempts >= 0 {
 		limit = f.startupAttempts
 	}
+	s := newSearch(ctx, c, reconnect)
+	defer s.close()
 	delay := f.initialDelay
-	var last error
 	for attempt := 1; ; attempt++ {
 		for _, e := range c.connectOrder() {
-			l, err := c.connect(ctx, e, reconnect)
-			if err == nil {
-				return l, nil
+			if s.try(e) {
+				return s.link, s.err
 			}
-			if _, refused := errors.AsType[*BrokerError](err); refused && !reconnect {
-				return nil, err
-			}
-			if over := contextErr(ctx); over != nil {
-				if !errors.Is(err, over) { // the attempt failed for its own reason just as ctx ended
-					last, err = err, over
-				}
-				if last != nil {
-					err = fmt.Errorf("%w; last: %w", err, last)
-				}
-				return nil, err
-			}
-			last = err
-			c.reportRetry(err, reconnect)
 		}
 		if limit >= 0 && attempt >= max(limit, 1) {
-			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, last)
+			if s.finish() {
+				return s.link, s.err
+			}
+			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, s.last)
 		}
-		if err := rungroup.Sleep(ctx, delay); err != nil {
-			return nil, fmt.Errorf("%w; last: %w", err, last)
+		if s.pause(delay) {
+			return s.link, s.err
 		}
 		if f.exponential {
 			delay = min(time.Duration(float64(delay)*f.multiplier), f.maxDelay)

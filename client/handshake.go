@@ -13,17 +13,18 @@ import (
 	"hopwire/openwire"
 )
 
-// connect opens a link to one broker: it dials, exchanges the hellos, and sends the ConnectionInfo
-// and waits for the response. A *BrokerError means that the broker refused the connection. If ctx
-// ends, the error is the context's and says nothing about the broker.
-func (c *Conn) connect(ctx context.Context, e endpoint, reconnect bool) (*link, error) {
-	callerCtx := ctx
-	if e.connectTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, e.connectTimeout)
-		defer cancel()
-	}
-	conn, err := c.dial(ctx, e)
+// loginTimeout is the least time that a login gets with failover. There connectionTimeout is set
+// low to pass over silent addresses, while a new master may have all its clients to admit at once.
+const loginTimeout = 30 * time.Second
+
+// connect opens a link on the result of a dial: it exchanges the hellos, and sends the
+// ConnectionInfo and waits for the response. A *BrokerError means that the broker refused the
+// connection. If ctx ends, the error is the context's and says nothing about the broker.
+func (c *Conn) connect(ctx context.Context, s socket, reconnect bool) (*link, error) {
+	callerCtx, e := ctx, s.to
+	ctx, cancel := e.withTimeout(ctx)
+	defer cancel()
+	conn, err := c.secure(ctx, s)
 	if end := contextErr(callerCtx); err != nil && end != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
@@ -33,6 +34,13 @@ func (c *Conn) connect(ctx context.Context, e endpoint, reconnect bool) (*link, 
 	// Closing the socket unblocks everything below when the context ends.
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	l, err := c.exchangeHellos(conn, e)
+	hurried := c.target.failover != nil && e.connectTimeout > 0 && e.connectTimeout < loginTimeout
+	if err == nil && hurried && stop() {
+		e.connectTimeout = loginTimeout
+		ctx, cancel = e.withTimeout(callerCtx)
+		defer cancel()
+		stop = context.AfterFunc(ctx, func() { conn.Close() })
+	}
 	if err == nil {
 		l.start(e.monitor)
 		err = c.login(l, reconnect)
@@ -75,29 +83,49 @@ func contextErr(ctx context.Context) error {
 // noStallTimeout lets a write wait for as long as the broker's flow control blocks it.
 const noStallTimeout = 100 * 365 * 24 * time.Hour
 
-// dial opens the connection, with TLS if the address asks for it.
-func (c *Conn) dial(ctx context.Context, e endpoint) (net.Conn, error) {
-	conn, err := c.dialSocket(ctx, e)
-	if err != nil || !e.encrypted {
-		return conn, transport.Simplify(err, e.connectTimeout)
+// secure returns the connection of a dial, with TLS if the address asks for it.
+func (c *Conn) secure(ctx context.Context, s socket) (net.Conn, error) {
+	e := s.to
+	if s.err != nil || !e.encrypted {
+		return s.conn, transport.Simplify(s.err, e.connectTimeout)
 	}
 	o := transport.DefaultOptions()
 	o.ConnectionTimeout, o.KeepAlive = e.connectTimeout, e.keepAlive
 	o.StallTimeout = noStallTimeout
 	host, _, _ := net.SplitHostPort(e.addr) // it was joined from its parts
-	return transport.Secure(ctx, transport.Wrap(conn, o),
+	return transport.Secure(ctx, transport.Wrap(s.conn, o),
 		tlsconfig.ClientOf(c.settings.tls, e.tls, host))
 }
 
-func (c *Conn) dialSocket(ctx context.Context, e endpoint) (net.Conn, error) {
+// socket is the result of a dial.
+type socket struct {
+	to   endpoint
+	conn net.Conn
+	err  error
+}
+
+func (c *Conn) dialSocket(ctx context.Context, e endpoint) socket {
+	ctx, cancel := e.withTimeout(ctx)
+	defer cancel()
+	s := socket{to: e}
 	if c.settings.dial != nil {
-		return c.settings.dial(ctx, e.addr)
+		s.conn, s.err = c.settings.dial(ctx, e.addr)
+		return s
 	}
 	dialer := net.Dialer{KeepAlive: -1}
 	if e.keepAlive {
 		dialer.KeepAlive = 0
 	}
-	return dialer.DialContext(ctx, "tcp", e.addr)
+	s.conn, s.err = dialer.DialContext(ctx, "tcp", e.addr)
+	return s
+}
+
+// withTimeout limits a step of connecting to the address's connectionTimeout.
+func (e *endpoint) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if e.connectTimeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, e.connectTimeout)
 }
 
 // exchangeHellos negotiates the wire format.
@@ -138,6 +166,7 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 		return l, err
 	}
 	if theirs, err := peer.Options(); err == nil {
+		l.patience = transport.Patience(e.hello.MaxInactivityDuration, theirs.MaxInactivityDuration)
 		l.isHopwire = theirs.ProviderName == e.hello.ProviderName
 	}
 	limit := int64(0)

@@ -24,7 +24,8 @@ type link struct {
 	addr      string
 	conn      net.Conn
 	format    openwire.Format
-	isHopwire bool // the peer is a Hopwire broker
+	patience  time.Duration // the silence after which the broker is given up
+	isHopwire bool          // the peer is a Hopwire broker
 	frames    *openwire.FrameReader
 	dec       *openwire.Decoder
 	batch     [][]byte // frames that are read but not yet decoded
@@ -205,7 +206,7 @@ func (l *link) write() error {
 
 // watch is the inactivity monitor. It sends keep-alives, and closes the link if the peer is silent.
 func (l *link) watch() error {
-	quiet := l.format.Inactivity
+	quiet := max(l.patience, l.format.Inactivity)
 	first := time.NewTimer(l.format.InitialDelay)
 	defer first.Stop()
 	select {
@@ -213,7 +214,7 @@ func (l *link) watch() error {
 	case <-l.closed:
 		return nil
 	}
-	tick := time.NewTicker(max(quiet/3, time.Millisecond))
+	tick := time.NewTicker(max(l.format.Inactivity/3, time.Millisecond))
 	defer tick.Stop()
 	for early := true; ; early = false { // ActiveMQ's first keep-alive comes with the first tick
 		if !l.sent.Swap(false) {

@@ -125,7 +125,8 @@ func WithRedelivery(r Redelivery) Option { return func(s *settings) { s.redelive
 func WithCompression() Option { return func(s *settings) { s.compress = true } }
 
 // WithDialer replaces how TCP connections are opened, for example through a tunnel. For an ssl://
-// address, TLS runs on top of the connection that dial returns.
+// address, TLS runs on top of the connection that dial returns. With failover, dial may be called
+// for several addresses at once, and must return when its context ends.
 func WithDialer(dial DialFunc) Option { return func(s *settings) { s.dial = dial } }
 
 // WithTLS sets the configuration for ssl:// and nio+ssl:// addresses, typically its RootCAs and

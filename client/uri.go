@@ -58,7 +58,7 @@ func parseURI(uri string) (_ *target, err error) {
 	if rest, ok := strings.CutPrefix(uri, "failover:"); ok {
 		err = t.parseFailover(rest)
 	} else {
-		err = t.parseTCP(uri)
+		err = t.parseTCP(uri, "")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address.Shown(uri), err)
@@ -92,11 +92,12 @@ func (t *target) parseFailover(rest string) error {
 	options["useExponentialBackOff"] = setBool(&f.exponential)
 	options["updateURIsSupported"] = setBool(&f.updates)
 	options["reconnectSupported"] = setBool(&f.redirects)
+	query, nested := cutNested(query)
 	if err := apply(query, options); err != nil {
 		return err
 	}
 	for _, one := range list {
-		if err := t.parseTCP(one); err != nil {
+		if err := t.parseTCP(one, nested); err != nil {
 			return fmt.Errorf("%q: %w", address.Shown(one), err)
 		}
 		t.endpoints[len(t.endpoints)-1].hello.Host = ""
@@ -104,7 +105,22 @@ func (t *target) parseFailover(rest string) error {
 	return nil
 }
 
-func (t *target) parseTCP(uri string) error {
+// cutNested takes the options with the prefix "nested.", which are for every address of a list, out
+// of a query. It returns them without that prefix.
+func cutNested(query string) (rest, nested string) {
+	var own, inner []string
+	for option := range strings.SplitSeq(query, "&") {
+		if short, is := strings.CutPrefix(option, "nested."); is {
+			inner = append(inner, short)
+		} else {
+			own = append(own, option)
+		}
+	}
+	return strings.Join(own, "&"), strings.Join(inner, "&")
+}
+
+// parseTCP adds an address. Its own options override those of the query inherited.
+func (t *target) parseTCP(uri, inherited string) error {
 	u, err := address.Split(uri)
 	switch {
 	case err != nil:
@@ -142,8 +158,10 @@ func (t *target) parseTCP(uri string) error {
 	if e.encrypted = tlsconfig.Encrypted(u.Scheme); e.encrypted {
 		addTLSOptions(options, &e.tls)
 	}
-	if err := apply(u.Query, options); err != nil {
-		return err
+	for _, query := range []string{inherited, u.Query} {
+		if err := apply(query, options); err != nil {
+			return err
+		}
 	}
 	if e.version < 1 || e.version > openwire.MaxVersion {
 		return fmt.Errorf("wireFormat.version=%d; use 1 to %d", e.version, openwire.MaxVersion)

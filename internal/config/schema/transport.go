@@ -280,6 +280,9 @@ var wireFormatOptions = []Attribute{
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
 		"limit unless this is set. For no limit, set maxFrameSizeEnabled=false").from(1),
 	attr("maxFrameSizeEnabled", Bool, "true", Supported, "if false, frames have no size limit"),
+	attr("offeredInactivityDuration", Millis, "", Supported, "a lower maxInactivityDuration for "+
+		"the other side alone, which then notices sooner that this broker has gone silent").
+		intFrom(1).own(),
 	attr("compress", Bool, "false", Supported,
 		"compresses both directions of a link between Hopwire brokers").own(),
 	attr("maxBytesPerSecond", Size, "", Supported, "limits each direction of a link between "+

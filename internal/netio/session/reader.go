@@ -70,7 +70,7 @@ func (s *Session) handshake() error {
 	}) {
 		return errLoopGone
 	}
-	s.conn.Watch(a.Inactivity, a.InitialDelay, s.requestKeepAlive, s.fail)
+	s.conn.WatchPatiently(a.Inactivity, a.Patience, a.InitialDelay, s.requestKeepAlive, s.fail)
 	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {

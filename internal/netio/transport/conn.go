@@ -191,10 +191,18 @@ const checksPerSilence = 3
 // ActiveMQ starts its checks after delay and sends its first keep-alive at the second one, so no
 // peer counts as silent before the third.
 func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func(error)) {
-	if silence <= 0 || !c.opt.InactivityMonitor {
+	c.WatchPatiently(silence, silence, delay, keepAlive, silent)
+}
+
+// WatchPatiently is Watch for a connection whose keep-alives must suit a period that is shorter
+// than the silence that it tolerates itself.
+func (c *Conn) WatchPatiently(period, silence, delay time.Duration, keepAlive func(),
+	silent func(error)) {
+	if period <= 0 || !c.opt.InactivityMonitor {
 		return
 	}
-	every := max(silence/checksPerSilence, time.Millisecond)
+	silence = max(silence, period)
+	every := max(period/checksPerSilence, time.Millisecond)
 	w := &watcher{
 		c: c, silence: silence, every: every, silent: silent, lastRead: time.Now(),
 		reads: c.reads.Load(), writes: c.writes.Load(), grace: time.Now().Add(delay + 2*every),
@@ -209,6 +217,19 @@ func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func
 		w.due = time.Now().Add(first)
 		c.watch = time.AfterFunc(first, w.check)
 	}
+}
+
+// Patience returns the silence after which one side of an OpenWire connection gives the other up.
+// own is its maxInactivityDuration, and offered is the value in the peer's handshake.
+//
+// A peer that offers less than own expects ActiveMQ's monitor, which takes two to three such
+// periods. Keep-alives can be two thirds of a period apart, so a single period would leave a slow
+// link or a paused peer almost no time.
+func Patience(own, offered time.Duration) time.Duration {
+	if offered >= own {
+		return own
+	}
+	return min(own, offered*5/2)
 }
 
 type watcher struct {

@@ -52,7 +52,7 @@ func NewCodec(offer Offer) *Codec { return NewCodecs(offer).New() }
 func (cs *Codecs) greeting(run int64) ([]byte, error) {
 	cs.once.Do(func() {
 		o := cs.offer.withShape().withRun(run)
-		if cs.hello, cs.err = openwire.NewHello(o.Version, o.Options); cs.err == nil {
+		if cs.hello, cs.err = openwire.NewHello(o.Version, o.helloOptions()); cs.err == nil {
 			cs.frame, cs.err = cs.hello.AppendFrame(nil)
 		}
 	})
@@ -100,6 +100,8 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),
 			frameLimit: offer.FrameLimit, cache: peer.Format.Cache},
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
+		Patience: transport.Patience(offer.Options.MaxInactivityDuration,
+			peer.Options.MaxInactivityDuration),
 	}, nil
 }
 

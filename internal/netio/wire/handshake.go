@@ -41,6 +41,9 @@ type Offer struct {
 	// FrameLimit is the largest accepted frame, in bytes without the size prefix; 0 leaves only the
 	// protocol's limit of 2 GiB.
 	FrameLimit int64
+	// OfferedInactivity, if it is not 0, limits the inactivity timeout that the peer is told. The peer
+	// then notices this side's silence sooner, while this side keeps to Options.
+	OfferedInactivity time.Duration
 	// Shape applies if the peer is a Hopwire broker that supports it.
 	Shape transport.Shape
 }
@@ -60,6 +63,17 @@ func (o Offer) withRun(run int64) Offer {
 	o.Options.Extra = append(slices.Clip(o.Options.Extra), primitive.Entry{Key: runOption, Value: run},
 		primitive.Entry{Key: clockOption, Value: time.Now().UnixMilli()})
 	return o
+}
+
+// helloOptions returns the options as they are sent to the peer.
+func (o *Offer) helloOptions() openwire.HelloOptions {
+	h := o.Options
+	if limit := o.OfferedInactivity; limit > 0 {
+		h.MaxInactivityDuration = min(h.MaxInactivityDuration, limit)
+		// ActiveMQ's client would otherwise not watch a new connection for 10 s.
+		h.MaxInactivityDurationInitialDelay = min(h.MaxInactivityDurationInitialDelay, limit)
+	}
+	return h
 }
 
 // OfferOf returns the offer for the wireFormat.* options of a URI, given without the prefix.
@@ -112,6 +126,9 @@ func (o *Offer) set(name, value string) (allowed string) {
 	case "maxInactivityDurationInitalDelay":
 		allowed = integer(value, 0, math.MaxInt32, &n)
 		h.MaxInactivityDurationInitialDelay = time.Duration(n) * time.Millisecond
+	case "offeredInactivityDuration":
+		allowed = integer(value, 1, math.MaxInt32, &n)
+		o.OfferedInactivity = time.Duration(n) * time.Millisecond
 	case "maxFrameSize":
 		allowed = integer(value, 1, math.MaxInt64, &n)
 		h.MaxFrameSize, o.FrameLimit = n, n

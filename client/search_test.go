@@ -1,0 +1,102 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hopwire/openwire"
+	"hopwire/test/must"
+	"hopwire/test/openwireraw"
+)
+
+// pipeBroker returns a connection to a broker that confirms the login after a delay, and then says
+// nothing more. Its handshake offers an inactivity timeout.
+func pipeBroker(t *testing.T, offered, loginDelay time.Duration) net.Conn {
+	near, far := net.Pipe()
+	go func() {
+		defer far.Close()
+		p := openwireraw.Greet(t, far, openwireraw.Hello(func(o *openwire.HelloOptions) {
+			o.MaxInactivityDuration = offered
+			o.MaxInactivityDurationInitialDelay = offered
+		}))
+		for {
+			x, err := p.Read()
+			if err != nil {
+				return
+			}
+			if info, is := x.(*openwire.ConnectionInfo); is {
+				time.Sleep(loginDelay)
+				p.Send(&openwire.Response{CorrelationID: info.CommandID})
+			}
+		}
+	}()
+	return near
+}
+
+func TestASilentAddressHoldsUpNoOtherAndASlowOneIsNotGivenUp(t *testing.T) {
+	const options = "?randomize=false&useExponentialBackOff=false&initialReconnectDelay=100"
+	for name, c := range map[string]struct {
+		options       string
+		firstAnswers  time.Duration // after this time
+		secondRefuses int32         // so often
+		login, want   time.Duration
+	}{
+		"within its head start": {firstAnswers: headStart - 1, want: headStart - 1},
+		"silent":                {firstAnswers: time.Hour, want: headStart},
+		"silent for many rounds": {firstAnswers: time.Hour, secondRefuses: 10,
+			want: headStart + time.Second},
+		"slow": {options: "&maxReconnectAttempts=1", firstAnswers: 20 * time.Second, secondRefuses: 1,
+			want: 20 * time.Second},
+		"a nested timeout": {options: "&nested.connectionTimeout=300", firstAnswers: time.Hour,
+			want: 300 * time.Millisecond},
+		"a login beyond that timeout": {options: "&nested.connectionTimeout=300",
+			login: 9 * time.Second, want: 9 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var refusals atomic.Int32
+			dial := func(ctx context.Context, addr string) (net.Conn, error) {
+				if addr == "first:1" {
+					select {
+					case <-time.After(c.firstAnswers):
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+				} else if refusals.Add(1) <= c.secondRefuses {
+					return nil, errors.New("refused")
+				}
+				return pipeBroker(t, 0, c.login), nil
+			}
+			began := time.Now()
+			conn, err := Dial(t.Context(), "failover:(tcp://first:1,tcp://second:1)"+options+c.options,
+				WithDialer(dial))
+			must.OK(t, err)
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%s: connected after %v, want %v", name, took, c.want)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_ = conn.Close(ctx) // the broker does not answer
+		})
+	}
+}
+
+func TestABrokerThatOffersAShortTimeoutGetsTwoAndAHalfOfIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, err := Dial(t.Context(), "tcp://broker:1",
+			WithDialer(func(context.Context, string) (net.Conn, error) {
+				return pipeBroker(t, 2*time.Second, 0), nil
+			}))
+		must.OK(t, err)
+		began := time.Now()
+		<-conn.Done()
+		took := time.Since(began)
+		if took < 5*time.Second || took > 6*time.Second || !errors.Is(conn.Err(), errInactive) {
+			t.Errorf("after %v: %v", took, conn.Err())
+		}
+	})
+}
