@@ -75,7 +75,9 @@ func (e *BatchEncoder) bytes(b []byte) {
 // withBody appends the record in e.nested, which the body of m completes.
 func (e *BatchEncoder) withBody(m *message.Message) {
 	e.number(uint64(len(e.nested) + len(m.Properties) + len(m.Content)))
-	e.buf = append(append(append(e.buf, e.nested...), m.Properties...), m.Content...)
+	e.buf = append(e.buf, e.nested...)
+	e.buf = appendLarge(e.buf, m.Properties)
+	e.buf = appendLarge(e.buf, m.Content)
 }
 
 func fieldsOf(op *store.Op) (fields uint64) {

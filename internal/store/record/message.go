@@ -3,7 +3,6 @@ package record
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -220,7 +219,7 @@ func DecodeMessage(rec []byte,
 	m, flags, props, content := p.Message, p.flags, p.props, p.content
 	var body []byte
 	if p.Placement() == Inline {
-		body = slices.Clip(append([]byte{}, p.Rest...))
+		body = JoinLarge(p.Rest)
 	} else {
 		want := uint64(0)
 		if flags&flagPieces != 0 {
