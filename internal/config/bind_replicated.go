@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/config/schema"
@@ -34,6 +35,7 @@ type Replication struct {
 	Voters, Learners []string
 	Token            string // securityToken; "" only on loopback
 	Weight           int
+	ElectionTimeout  time.Duration
 }
 
 // String names the member, and so keeps the token out of any message.
@@ -60,6 +62,7 @@ type replicationBinder struct {
 func (b *builder) replication(broker, n *bean) *Replication {
 	x := &replicationBinder{builder: b, n: n}
 	r := &Replication{Pos: n.pos, Token: n.text("securityToken"), Weight: n.int("weight")}
+	r.ElectionTimeout = n.millis("electionTimeout")
 	r.Voters = x.list("members", nil)
 	r.Learners = x.list("learners", r.Voters)
 	bind, advertise := x.ownAddresses()

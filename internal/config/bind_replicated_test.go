@@ -82,6 +82,8 @@ func TestEachMistakeInAReplicatedStoreGetsOneLine(t *testing.T) {
 		{``, own + `learners="tcp://a:1 tcp://b:1"`, "separate several by commas"},
 		{``, own + `learners="${unset}"`, "unset"},
 		{``, own + `weight="-1"`, "from 0 to 1000"},
+		{``, own + `electionTimeout="999"`, "from 1000 to 60000"},
+		{``, own + `electionTimeout="60001"`, "from 1000 to 60000"},
 		{``, onLoopback + `bind="tcp://0.0.0.0:0"`, "could not find port 0"},
 		{``, onLoopback + `bind="127.0.0.1:1?needClientAuth=true"`, "needClientAuth has no effect"},
 		{``, own + `advertise="127.0.0.1:1?x=y"`, "has no options"},

@@ -26,6 +26,8 @@ type Member struct {
 	SilentMs  int64  `json:"silentMs,omitempty"` // since it was last heard, if it ever was
 	Version   string `json:"version,omitempty"`  // of Hopwire, if it was ever heard
 	Error     string `json:"error,omitempty"`    // why no connection to it can be made
+	// SlowWriteMs is how long a write to its disk takes, if that is slow.
+	SlowWriteMs int64 `json:"slowWriteMs,omitempty"`
 }
 
 // The values of Member.Role.

@@ -65,6 +65,8 @@ type Status struct {
 	// majority of the Group, cannot be reached.
 	Database         string `json:"database,omitempty"`
 	StoreUnavailable string `json:"storeUnavailable,omitempty"`
+	// SlowWriteMs is how long a write to the store takes, if that is slow.
+	SlowWriteMs int64 `json:"slowWriteMs,omitempty"`
 	// Spooled and SpooledBytes are the number and size of the messages in the temp store. SpooledTotal
 	// counts all that were ever written to it, and TempBytes is its disk usage.
 	Spooled        int64             `json:"spooled"`

@@ -65,6 +65,7 @@ var statusKeys = map[string]map[string]string{
 		"lockedAt": "When the lock of 'dataFolder' was taken, in RFC 3339. A master and its slaves" +
 			" report the same.",
 		"storeUnavailable": "Why that database, or a majority of the group, cannot be reached.",
+		"slowWriteMs":      "The time that a write to the store takes. Absent unless the store is slow.",
 		"spooled":          "Messages in the temp store.",
 		"spooledBytes":     "Size of those messages.",
 		"spooledTotal":     "Messages written to the temp store since the start.",
@@ -99,10 +100,11 @@ var statusKeys = map[string]map[string]string{
 			" caught up).",
 		"condition": "'ok', 'unreachable', 'copying' (it gets a copy of the store), 'full', 'damaged'" +
 			" or 'other-data' (its directory has another store).",
-		"lag":      "The committed writes that it lacks. A write has one or more messages.",
-		"silentMs": "Time since it was last heard. Absent for this member, and if it never was.",
-		"version":  "Its version of Hopwire. Absent if it was never heard.",
-		"error":    "Why no connection to it can be made.",
+		"lag":         "The committed writes that it lacks. A write has one or more messages.",
+		"silentMs":    "Time since it was last heard. Absent for this member, and if it never was.",
+		"version":     "Its version of Hopwire. Absent if it was never heard.",
+		"slowWriteMs": "The time that a write to its disk takes. Absent unless the disk is slow.",
+		"error":       "Why no connection to it can be made.",
 	},
 	"Advice": {"text": "The fault.", "fix": "What to do about it; may be empty."},
 	"Certificate": {

@@ -53,7 +53,8 @@ func memberOptions(ctx context.Context, p Params) replicated.Options {
 	log := p.Log.With("self", r.Address) // the store logs the others as member
 	return replicated.Options{
 		Member: member.Options{Address: r.Address, Voters: r.Voters, Learners: r.Learners,
-			Weight: r.Weight, Version: p.Version},
+			Weight: r.Weight, Version: p.Version,
+			Tuning: member.Tuning{ElectionTimeout: r.ElectionTimeout}},
 		Disk: diskOptions(ctx, p), Copier: backup.Replicas{}, Log: log,
 		OnLease: p.OnLease, OnFatal: p.OnFatal,
 		Listen: func(to replicated.Receiver) (replicated.Network, error) {

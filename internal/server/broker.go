@@ -38,6 +38,7 @@ type Broker struct {
 
 	loop          *loop.Loop
 	store         store.Store
+	timedStore    *timedStore // store, as the committer writes to it
 	committer     *store.Committer
 	tempStore     *tempStore // nil if there is none
 	core          *broker.Broker
@@ -166,9 +167,10 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return err
 	}
 	b.store = st
+	b.timedStore = &timedStore{Store: st, opened: time.Now()}
 	b.loop = loop.New()
 	// Not Do: running the loop on the committing goroutine cost 8 % more CPU for confirmed sends.
-	b.committer = store.NewCommitter(st, b.loop.Post)
+	b.committer = store.NewCommitter(b.timedStore, b.loop.Post)
 	b.committer.OnFatal = fatal
 	events := eventlog.New(b.log, b.loop)
 	b.events = events

@@ -35,7 +35,7 @@ func groupOf(s *member.Status) *manage.Group {
 	for _, m := range s.Members {
 		g.Members = append(g.Members, manage.Member{Address: m.Address, Role: string(m.Role),
 			Condition: string(m.Condition), Lag: int64(m.Lag), SilentMs: m.Silent.Milliseconds(),
-			Version: m.Version, Error: m.Fault})
+			Version: m.Version, Error: m.Fault, SlowWriteMs: m.SlowWrite.Milliseconds()})
 		if m.Address == s.Address && s.Problem.Kind != member.Excluded {
 			g.Role = string(m.Role)
 		}
@@ -177,6 +177,6 @@ func (b *Broker) memberOutcome(err error, asked, transferred bool) error {
 	case err != nil:
 		b.log.Warn("the hand-over was not clean", "error", err)
 	}
-	return message.Errorf(message.Unavailable, "%w: an operator has transferred the master's role",
+	return message.Errorf(message.Unavailable, "%w: the master's role has been transferred",
 		ErrLeaseLost)
 }

@@ -100,6 +100,7 @@ func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
 	s.Connectors, s.Group, s.LockedAt = b.Connectors(), b.members(), b.lockedAt
 	s.FromBroker(core, b.serverReasons(f))
 	s.LoginErrors, s.ConnectorErrors = b.loginErrors(), b.unopened
+	s.SlowWriteMs = b.timedStore.slowWrite().Milliseconds()
 	b.keys.Describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	return s

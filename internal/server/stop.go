@@ -66,6 +66,9 @@ func (b *Broker) watch(ctx context.Context) {
 	case successor = <-b.transfer:
 		why = "handing over to " + successor
 		b.log.Info("handing over", "to", successor)
+	case successor = <-b.slowDisk():
+		why = "its disk is slow, so it hands over to " + successor
+		b.log.Warn("this member's disk slows the group down; handing over", "to", successor)
 	case err = <-b.failed:
 		if b.isReplicated() && errors.Is(err, ErrLeaseLost) {
 			why = becomingSlave + ": " + err.Error()

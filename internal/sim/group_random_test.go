@@ -143,6 +143,11 @@ func playGroup(seed uint64, o group.Options) (c *cluster) {
 		c.preload(c.Machines()[r.IntN(o.Voters)])
 	}
 	oneOf(c, c.Machines()...).Weight = r.IntN(2)
+	if r.IntN(4) == 0 { // as while an operator changes it, one member at a time
+		for _, m := range c.Machines() {
+			m.ElectionTimeout = time.Duration(1+r.IntN(2)) * time.Second
+		}
+	}
 	s := &story{cluster: c}
 	s.chooseFaults()
 	c.Start()

@@ -149,7 +149,7 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 			// A master can change at any time, so old members must be able to follow a new one,
 			// and to take over what it has written.
 			func() { g.promote(g.members[0]) },
-			func() { g.promote(g.members[2]) },
+			g.passLargeMessage,
 			func() { g.upgrade(g.members[1]) },
 			func() { g.upgrade(g.members[2]) },
 		} {
@@ -167,6 +167,21 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 		}
 		g.browse(kept)
 		kept.expectEachOnce(t)
+	})
+}
+
+// passLargeMessage has the master replicate a message in several steps, and then reads it from the
+// last member.
+func (g *group) passLargeMessage() {
+	t, body := g.t, strings.Repeat("0123456", 1<<20)
+	session, _ := connect(t, g.url())
+	producer, err := session.Producer(deadline(t), client.Queue("large"))
+	must.OK(t, err)
+	must.OK(t, producer.Send(deadline(t), client.NewText(body)))
+	g.promote(g.members[2])
+	wait.For(t, wait.Timeout, "holding the large message", func() (string, bool) {
+		bodies, err := browse(deadline(t), g.master().URL(), "large")
+		return fmt.Sprint(len(bodies), err), slices.Equal(bodies, []string{body})
 	})
 }
 

@@ -626,6 +626,7 @@ export interface Member {
   lag: number;
   role: string;
   silentMs?: number;
+  slowWriteMs?: number;
   version?: string;
 }
 
@@ -899,6 +900,7 @@ export interface Status {
   readBytes?: number;
   readersWaiting?: number;
   reasons: ReasonCount[];
+  slowWriteMs?: number;
   spooled: number;
   spooledBytes: number;
   spooledTotal: number;

@@ -226,7 +226,7 @@ prints each problem and exits with 1, or with 3 if a broker does not answer. A b
 operator has stopped is not a problem, and neither is a slave whose master is selected too.
 
 A slave of a replicated store is healthy while its group has a master. Members that are missing,
-full or behind are warnings, which do not change the exit code.`,
+full or behind are warnings, which do not change the exit code. So is a slow disk or database.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
 scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
 does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
@@ -17,7 +18,7 @@ type Health struct {
 	Member   string               `json:"member,omitempty"` // its address in a replicated store
 	Healthy  bool                 `json:"healthy"`
 	Problems manage.List[Problem] `json:"problems"`
-	// Warnings are about the members of a replicated store. They leave the broker healthy.
+	// Warnings are about a slow store, and the members of a replicated one. The broker stays healthy.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -51,6 +52,9 @@ func HealthOf(s *manage.Status) Health {
 	}
 	if s.StoreUnavailable != "" && s.Group == nil {
 		add("store", "the database is unavailable: %s", s.StoreUnavailable)
+	}
+	if line := slowStoreWarning(s); line != "" {
+		h.Warnings = append(h.Warnings, line)
 	}
 	if s.TempFull {
 		add("store", "the temp store is full; %s", message.TempFull.Releases())
@@ -87,6 +91,27 @@ func HealthOf(s *manage.Status) Health {
 	}
 	h.Healthy = len(h.Problems) == 0
 	return h
+}
+
+// slowStoreWarning names what makes the broker's writes slow, or returns "".
+func slowStoreWarning(s *manage.Status) string {
+	hasSlowDisk := func(m manage.Member) bool { return m.SlowWriteMs > 0 }
+	switch took := writeTime(s.SlowWriteMs); {
+	case s.SlowWriteMs == 0, s.StoreUnavailable != "":
+		return ""
+	case s.Database != "":
+		return "the database is slow: " + took + "; check its disk, its load and the network to it"
+	case s.Group == nil:
+		return "the disk of " + s.DataFolder + " is slow: " + took
+	case slices.ContainsFunc(s.Group.Members, hasSlowDisk): // that member has a warning of its own
+		return ""
+	default:
+		return "the group is slow: " + took + "; check the members' disks and the network between them"
+	}
+}
+
+func writeTime(ms int64) string {
+	return fmt.Sprint("a write takes ", time.Duration(ms)*time.Millisecond)
 }
 
 // isConnected reports whether a bridge in either direction links the broker to a peer.

@@ -82,6 +82,9 @@ func MemberTrouble(m *manage.Member) string {
 	case manage.MemberOtherData:
 		return "has a store that is not this group's; give it an empty directory"
 	}
+	if m.SlowWriteMs > 0 {
+		return "has a slow disk: " + writeTime(m.SlowWriteMs)
+	}
 	if m.Lag > maxLag {
 		return "lags by " + plural.Of(m.Lag, "write") + "; check its disk and its network"
 	}

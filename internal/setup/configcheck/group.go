@@ -91,6 +91,10 @@ func disagreement(a, b *config.Broker) Finding {
 		return Finding{Text: "differ in brokerName or brokerId",
 			Consequence: "after a failover, peers take the master for another broker",
 			Fix:         "give all members the same"}
+	case x.ElectionTimeout != y.ElectionTimeout:
+		return Finding{Text: "differ in electionTimeout",
+			Consequence: "the time of a failover depends on which member is the master",
+			Fix:         "give all members the same"}
 	}
 	return Finding{}
 }

@@ -150,6 +150,7 @@ type logStore struct {
 // Commit implements raftlog.Store. A crash can hit a batch that is written but not synced.
 func (l *logStore) Commit(b *store.Batch, done func(error)) {
 	p, g := l.p, l.p.m.g
+	g.stats.LargestLogWrite = max(g.stats.LargestLogWrite, b.Bytes)
 	if g.opt.Fault == LogLies {
 		p.post(func() { done(nil) })
 	}

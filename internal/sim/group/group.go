@@ -57,7 +57,10 @@ type Group struct {
 }
 
 // Stats counts what has happened in a group.
-type Stats struct{ Masters, Confirmed, Copies, Rebuilds int }
+type Stats struct {
+	Masters, Confirmed, Copies, Rebuilds int
+	LargestLogWrite                      int64 // in bytes of entries
+}
 
 // New creates a group whose machines have empty disks and are switched off.
 func New(clock Scheduler, rnd *rand.Rand, o Options) *Group {

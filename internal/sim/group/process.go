@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"time"
@@ -33,8 +34,9 @@ type process struct {
 }
 
 var (
-	errStopped = errors.New("it is stopped")
-	errRebuild = errors.New("it rebuilds itself")
+	errStopped  = errors.New("it is stopped")
+	errSlowDisk = errors.New("its disk is slow")
+	errRebuild  = errors.New("it rebuilds itself")
 )
 
 // open starts a member on the machine's disk.
@@ -45,6 +47,7 @@ func (m *Machine) open() {
 	p := &process{env: env{m: m, began: m.uptime()}, arrivals: map[connection]time.Duration{}}
 	o := member.Options{Address: m.Address, Voters: m.Voters, Learners: m.Learners, Weight: m.Weight,
 		Tuning: m.g.opt.Tuning}
+	o.Tuning.ElectionTimeout = cmp.Or(m.ElectionTimeout, o.Tuning.ElectionTimeout)
 	err := p.open(o)
 	if message.KindOf(err) == message.Corrupt {
 		o.Damage = err
@@ -163,7 +166,11 @@ func (p *process) whileLocked(f func()) {
 }
 
 // Write implements member.Host.
-func (p *process) Write(payloads [][]byte, s member.State, sync bool, done func()) {
+func (p *process) Write(committed []member.Payload, s member.State, sync bool, done func()) {
+	var payloads [][]byte
+	for _, payload := range committed {
+		payloads = append(payloads, payload.Bytes())
+	}
 	p.onWorker(func() {
 		if s.Index > p.written.Index {
 			p.apply(payloads, s)
@@ -211,6 +218,9 @@ func (p *process) Status(s *member.Status) {
 		p.m.trace("term %d, index %d: %s", s.Term, p.written.Index, s.Problem.Text)
 	}
 	p.status = s
+	if s.HandOverTo != "" {
+		p.end(errSlowDisk)
+	}
 }
 
 // Master implements member.Host.

@@ -62,7 +62,7 @@ func roomyFS() *vfs.MemFS {
 func (g *group) options(address string) replicated.Options {
 	o := replicated.Options{Copier: backup.Replicas{}, Log: slog.New(slog.DiscardHandler),
 		Member: member.Options{Address: address, Voters: addresses, Tuning: member.Tuning{
-			Tick: 5 * time.Millisecond, ElectionTimeout: 3 * time.Second, StartWait: time.Nanosecond,
+			Tick: 5 * time.Millisecond, Promise: 3 * time.Second, StartWait: time.Nanosecond,
 			FragmentBytes: 4000, LogBytes: g.logBytes}},
 		Disk: disk.Options{Dir: address, ReserveBytes: 1 << 16, MemTableBytes: 1 << 20, Shrink: 4,
 			InlineBytes: 1000, PieceBytes: 3000, Poll: 5 * time.Millisecond, FS: g.fs},

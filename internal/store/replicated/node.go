@@ -40,17 +40,18 @@ type node struct {
 	damage    atomic.Pointer[error]
 	problems  problemLog // used on the loop
 
-	master  chan struct{} // closed when it has become master
-	ended   chan struct{} // closed when cause is set
-	endOnce sync.Once
-	cause   error
+	slowDisk chan string   // see Store.SlowDisk
+	master   chan struct{} // closed when it has become master
+	ended    chan struct{} // closed when cause is set
+	endOnce  sync.Once
+	cause    error
 }
 
 // start opens the port and the stores, and starts a member on them.
 func start(ctx context.Context, o Options) (n *node, err error) {
 	n = &node{epoch: time.Now(), loop: loop.New(), worker: loop.New(),
 		group:  rungroup.New(context.Background()), // close stops it
-		master: make(chan struct{}), ended: make(chan struct{})}
+		master: make(chan struct{}), ended: make(chan struct{}), slowDisk: make(chan string, 1)}
 	o.Disk.OnDamage, o.Disk.OnFatal = n.fail, n.end
 	n.opts = o
 	n.lease.Store(&member.Lease{})
@@ -227,7 +228,7 @@ func (n *node) tryWrite(write func() error) bool {
 const failed = 1<<64 - 1
 
 // Write implements member.Host.
-func (n *node) Write(payloads [][]byte, s member.State, sync bool, done func()) {
+func (n *node) Write(payloads []member.Payload, s member.State, sync bool, done func()) {
 	n.onWorker(func() error {
 		if s.Index <= n.written.Index {
 			return nil
@@ -239,10 +240,10 @@ func (n *node) Write(payloads [][]byte, s member.State, sync bool, done func()) 
 }
 
 // applyPayloads writes committed payloads atomically with the changes of the member's state.
-func applyPayloads(data *disk.Store, payloads [][]byte, state *store.Batch) (err error) {
+func applyPayloads(data *disk.Store, payloads []member.Payload, state *store.Batch) (err error) {
 	var batches []*store.Batch
 	for _, p := range payloads {
-		if batches, err = record.DecodeBatches(batches, p); err != nil {
+		if batches, err = record.DecodeBatches(batches, p.Bytes()); err != nil {
 			return message.Errorf(message.Corrupt, "an entry of the log is damaged: %w", err)
 		}
 	}
@@ -292,6 +293,12 @@ func (n *node) Status(s *member.Status) {
 	}
 	logChanges(n.opts.Log, n.status.Swap(s), s)
 	n.problems.note(n.opts.Log, s.Problem, time.Now())
+	if s.HandOverTo != "" {
+		select {
+		case n.slowDisk <- s.HandOverTo:
+		default: // the broker has been told
+		}
+	}
 	if n.opts.OnStatus != nil {
 		n.opts.OnStatus(s)
 	}

@@ -77,7 +77,7 @@ func replay(ctx context.Context, data *disk.Store, log *raftlog.Log, state *memb
 		if err = errors.Join(err, context.Cause(ctx)); err != nil {
 			return err
 		}
-		var payloads [][]byte
+		var payloads []member.Payload
 		for _, e := range entries {
 			payload, _, err := r.Next(e, false)
 			if err != nil {

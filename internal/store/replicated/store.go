@@ -215,6 +215,10 @@ func (s *Store) Prefer(address string) (successor string, err error) {
 	return successor, err
 }
 
+// SlowDisk delivers the address of a successor when the master's disk holds up the group. The
+// broker should then stop cleanly and Close the store, which works until then.
+func (s *Store) SlowDisk() <-chan string { return s.n.slowDisk }
+
 // Close implements store.Store. It hands the master's role to another member first.
 func (s *Store) Close() (err error) {
 	s.closing.Do(func() { err = s.n.close() })

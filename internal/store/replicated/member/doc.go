@@ -9,13 +9,18 @@
 // writes them to its store without a sync, together with its [State]. The store is synced once a
 // second, and the log is compacted only below that point.
 //
+// A large payload goes through raft one fragment at a time, so that no step of the loop takes
+// longer for it. The master can apply only what its own log has synced, so a master whose disk is
+// much slower than the others' hands over; see slowdisk.go.
+//
 // # One master
 //
 // Only raft's leader can commit, but a leader may not know that it has been replaced. So it holds a
 // [Lease], and the broker sends nothing to clients without one. At each tick the leader asks a
-// majority whether it still leads, and the answer extends the lease to nine tenths of the election
-// timeout after the question. In return, a member neither campaigns nor votes for one election
-// timeout after it has heard a leader, or has started and so may have heard one.
+// majority whether it still leads, and the answer extends the lease to 0.9 s after the question. In
+// return, a member neither campaigns nor votes for at least a second after it has heard a leader,
+// or has started and so may have heard one. A longer election timeout does not lengthen the lease,
+// so the members need not agree on it. A leader whose lease has run out waits for the next answer.
 //
 // A hand-over bypasses that wait. A master therefore gives up its lease for good before it hands
 // over. A Member is master at most once: its host then closes it and starts another.

@@ -1,12 +1,11 @@
 package member
 
 import (
-	"bytes"
-
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/store/record"
 )
 
 // Raft never splits an entry, and a large one would hold up everything behind it. So a payload is
@@ -16,18 +15,27 @@ const (
 	moreFollow   = 2
 )
 
-func fragments(payload []byte, size int) (entries []*pb.Entry) {
-	for {
-		n, mark := len(payload), byte(lastFragment)
-		if n > size {
-			n, mark = size, moreFollow
-		}
-		data := append(append(make([]byte, 0, 1+n), mark), payload[:n]...)
-		entries, payload = append(entries, &pb.Entry{Data: data}), payload[n:]
-		if mark == lastFragment {
-			return entries
-		}
+// cutFragment returns the next entry of a payload. rest is empty if that entry is the last.
+func cutFragment(payload []byte, size int) (e *pb.Entry, rest []byte) {
+	n, mark := len(payload), byte(lastFragment)
+	if n > size {
+		n, mark = size, moreFollow
 	}
+	data := make([]byte, 1+n)
+	data[0] = mark
+	copy(data[1:], payload)
+	return &pb.Entry{Data: data}, payload[n:]
+}
+
+// Payload is a committed payload, in its fragments.
+type Payload [][]byte
+
+// Bytes puts the payload together. That takes long for a large one, so it is left to the host.
+func (p Payload) Bytes() []byte {
+	if len(p) == 1 {
+		return p[0]
+	}
+	return record.JoinLarge(p...)
 }
 
 // Reader turns committed entries into payloads and states.
@@ -35,13 +43,13 @@ type Reader struct {
 	// State is the state after the payloads that Next has returned. It is never within a payload.
 	State State
 
-	parts [][]byte // fragments of an incomplete payload
-	term  uint64   // of parts
+	parts Payload // fragments of an incomplete payload
+	term  uint64  // of parts
 }
 
 // Next takes the entry after the previous one. It returns the payload that the entry completes, or
-// the change of the group that it is, or neither. With discard, a payload is not put together.
-func (r *Reader) Next(e *pb.Entry, discard bool) (payload []byte, c *pb.ConfChangeV2, err error) {
+// the change of the group that it is, or neither. With discard, only its last fragment is kept.
+func (r *Reader) Next(e *pb.Entry, discard bool) (payload Payload, c *pb.ConfChangeV2, err error) {
 	if e.GetTerm() != r.term { // the rest of an older term's payload was never committed
 		r.parts, r.term = nil, e.GetTerm()
 	}
@@ -58,15 +66,17 @@ func (r *Reader) Next(e *pb.Entry, discard bool) (payload []byte, c *pb.ConfChan
 		r.State.Group = group
 	case len(data) == 0: // the first entry of a term
 	case data[0] == moreFollow:
-		r.parts = append(r.parts, data[1:])
+		if !discard {
+			r.parts = append(r.parts, data[1:])
+		}
 		return nil, nil, nil
 	case data[0] != lastFragment:
 		return nil, nil, message.Errorf(message.IllegalState, "entry %d of its log is from a newer"+
 			" version: upgrade this broker", e.GetIndex())
-	case discard || len(r.parts) == 0:
-		payload, r.parts = data[1:], nil
 	default:
-		payload, r.parts = bytes.Join(append(r.parts, data[1:]), nil), nil
+		r.parts = append(r.parts, data[1:])
+		payload = r.parts
+		r.parts = nil
 	}
 	r.State.Index, r.State.Term = e.GetIndex(), e.GetTerm()
 	return payload, c, nil

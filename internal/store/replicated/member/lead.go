@@ -51,7 +51,7 @@ func (m *Member) lead() {
 // requestLease asks a majority whether the member still leads. The request carries the lease that
 // the answer grants.
 func (m *Member) requestLease() {
-	d := m.times(0.9) // the members' clocks may run at different rates
+	d := m.opts.Tuning.Promise * 9 / 10 // the members' clocks may run at different rates
 	request := binary.BigEndian.AppendUint64(nil, uint64(m.env.Mono()+d))
 	m.raft.ReadIndex(binary.BigEndian.AppendUint64(request, uint64(m.env.Wall()+d.Milliseconds())))
 }
@@ -124,7 +124,7 @@ func (m *Member) checkDisk() {
 // cannot be copied while a write waits for its commit, so each would wait for the other. The next
 // leader sends the copy before it becomes master.
 func (m *Member) checkCopies() {
-	if m.proposal == nil || m.env.Mono()-m.proposal.since < m.times(copyTimeouts) {
+	if m.proposal == nil || m.env.Mono()-m.proposal.progressed < m.times(copyTimeouts) {
 		return
 	}
 	for _, s := range m.group().Seats {

@@ -30,6 +30,7 @@ type Member struct {
 	leadership *leadership // nil unless raft leads
 	writes     writes
 	snapshots  snapshots
+	disk       diskWatch
 
 	master   bool      // Host.Master has been called
 	deposed  error     // set for good when it has given up
@@ -60,7 +61,7 @@ func New(env loop.Env, host Host, o Options) (*Member, error) {
 }
 
 func (m *Member) openLog() (err error) {
-	if m.log, err = raftlog.Open(m.opts.Log); err != nil {
+	if m.log, err = raftlog.Open(timedLog{m.opts.Log, m.env, &m.disk.meter}); err != nil {
 		return err
 	}
 	state := m.opts.State
@@ -113,7 +114,7 @@ func (m *Member) startRaft(state State) {
 const (
 	inflightPackets = 256
 	inflightBytes   = 16 << 20
-	applyBytes      = 8 << 20
+	applyBytes      = 2 << 20
 )
 
 func (m *Member) raftConfig() *raft.Config {
@@ -223,6 +224,7 @@ func (m *Member) EndIteration() {
 		}
 	})
 	m.probing = false
+	m.continueProposal()
 	m.finishLeaving()
 }
 

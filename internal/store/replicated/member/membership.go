@@ -64,7 +64,7 @@ func (m *Member) finishRequest(err error) {
 // reconcile proposes the next change of the group. Raft silently drops a change that overlaps
 // another, so there is one at a time.
 func (m *Member) reconcile() {
-	if !m.settled() {
+	if !m.settled() || m.withinPayload() {
 		return
 	}
 	var next *Group

@@ -24,12 +24,16 @@ type Options struct {
 	Damage error
 }
 
-// Tuning has the values that only tests change. All members must have the same ElectionTimeout.
+// Tuning has the times and sizes of a member. Except for ElectionTimeout, only tests change them.
 type Tuning struct {
-	Tick            time.Duration // default 100 ms
-	ElectionTimeout time.Duration // default 1 s
+	Tick time.Duration // default 100 ms
+	// ElectionTimeout is how long a leader may be silent, at least Promise. The default is 1 s.
+	ElectionTimeout time.Duration
+	// Promise is the least ElectionTimeout that any member of the group may have, and so what a lease
+	// can rely on. All members must have the same. The default is 1 s.
+	Promise time.Duration
 	// StartWait is how long a member neither votes nor campaigns after its start. The default is
-	// ElectionTimeout; less is safe only if no earlier master runs.
+	// Promise; less is safe only if no earlier master runs.
 	StartWait     time.Duration
 	FragmentBytes int // default 1 MiB
 	// LogBytes is how much log is kept for members that lag, in addition to the size of the store,
@@ -40,8 +44,9 @@ type Tuning struct {
 // WithDefaults fills in the values that are zero.
 func (t Tuning) WithDefaults() Tuning {
 	t.Tick = cmp.Or(t.Tick, 100*time.Millisecond)
-	t.ElectionTimeout = cmp.Or(t.ElectionTimeout, time.Second)
-	t.StartWait = cmp.Or(t.StartWait, t.ElectionTimeout)
+	t.Promise = cmp.Or(t.Promise, time.Second)
+	t.ElectionTimeout = max(t.ElectionTimeout, t.Promise)
+	t.StartWait = cmp.Or(t.StartWait, t.Promise)
 	t.FragmentBytes = cmp.Or(t.FragmentBytes, 1<<20)
 	t.LogBytes = cmp.Or(t.LogBytes, 1<<30)
 	return t
@@ -56,7 +61,7 @@ type Host interface {
 	// Write applies committed payloads to the store, atomically with a state. Without payloads, a
 	// state that is older than the stored one is not written. With sync, the store is durable
 	// afterwards. Writes and Install run in order.
-	Write(payloads [][]byte, s State, sync bool, done func())
+	Write(payloads []Payload, s State, sync bool, done func())
 	// SendSnapshot copies the store, as it is now or later, to another member's host. That host asks
 	// WantsSnapshot, keeps the copy beside its store, and calls Restore.
 	SendSnapshot(to string, offer []byte, done func(error))

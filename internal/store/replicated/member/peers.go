@@ -36,12 +36,19 @@ type report struct {
 	Master  bool   `json:"master,omitempty"`
 	Leaving bool   `json:"leaving,omitempty"` // it has been deposed
 	Seated  bool   `json:"seated,omitempty"`  // its group has a seat for the recipient
+
+	SlowWriteMs int64 `json:"slowWriteMs,omitempty"` // the time of a write, if its disk is slow
+	// SlowHandOver is set while it hands over because of its disk. It counts such hand-overs.
+	SlowHandOver int `json:"slowHandOver,omitempty"`
 }
 
 // preferredTo reports whether a member would be a better master than another.
 func (r *report) preferredTo(other *report) bool {
 	if r.Full != other.Full {
 		return other.Full
+	}
+	if slow, otherSlow := r.SlowWriteMs > 0, other.SlowWriteMs > 0; slow != otherSlow {
+		return otherSlow
 	}
 	return r.Weight > other.Weight
 }
@@ -65,6 +72,10 @@ func (m *Member) ownReport() report {
 	r := report{ID: m.id, Index: m.reader.State.Index, Weight: m.opts.Weight, Version: m.opts.Version,
 		Full: m.host.Space().Full, Damaged: m.opts.Damage != nil, Leads: m.leased(),
 		Master: m.master && m.leased(), Leaving: m.deposed != nil}
+	r.SlowWriteMs = m.disk.meter.Slow(m.env.Mono()).Milliseconds()
+	if m.disk.successor != "" {
+		r.SlowHandOver = m.disk.handOvers
+	}
 	if g := m.group(); g != nil {
 		r.Group = g.ID
 	} else {
@@ -168,6 +179,9 @@ func (m *Member) receiveReport(from string, text []byte) {
 		m.peers[from] = p
 	}
 	p.report, p.heard = r, m.env.Mono()
+	if r.SlowHandOver > 0 {
+		m.disk.noteHandOver(r.SlowHandOver, p.heard)
+	}
 	if m.opts.Damage != nil && m.deposed == nil && r.Leads && r.Seated {
 		m.deposed = m.opts.Damage
 		m.host.Rebuild()

@@ -20,6 +20,9 @@ type Status struct {
 	Problem Problem
 	// NoRoom means that a majority runs, but no majority has free disk space.
 	NoRoom bool
+	// HandOverTo names a successor once the master's slow disk holds up the group. The host should
+	// then stop its broker cleanly, and call Leave.
+	HandOverTo string
 }
 
 // Info describes one member.
@@ -32,6 +35,8 @@ type Info struct {
 	Lag     uint64
 	Silent  time.Duration // since it was last heard; 0 for this member, and if it never was
 	Version string        // of Hopwire; "" if it was never heard
+	// SlowWrite is how long a write to its disk takes if that is slow, and otherwise 0.
+	SlowWrite time.Duration
 	// Fault says why no connection to it can be made, or is "". The host fills it in.
 	Fault string
 }
@@ -83,7 +88,7 @@ func problem(kind ProblemKind, fix, format string, args ...any) Problem {
 }
 
 func (m *Member) status() *Status {
-	s := &Status{Address: m.opts.Address}
+	s := &Status{Address: m.opts.Address, HandOverTo: m.disk.successor}
 	own := m.ownReport()
 	reports := map[string]*report{m.opts.Address: &own}
 	var leader string
@@ -136,6 +141,9 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 		if r != nil {
 			info.Version, info.Lag = r.Version, newest-min(newest, r.Index)
 			info.Condition = m.conditionOf(s.Address, r)
+			if info.Condition != Unreachable {
+				info.SlowWrite = time.Duration(r.SlowWriteMs) * time.Millisecond
+			}
 		}
 		if p := m.peers[s.Address]; p != nil {
 			info.Silent = m.env.Mono() - p.heard
@@ -202,7 +210,7 @@ func (m *Member) problem(s *Status, leader string) Problem {
 		return problem(NoMajority, recoverFix, "this member is empty, and the others have no master")
 	case !g.Formed:
 		return problem(Forming, formingFix(s), "the group is being formed, and waits for %s", missing(s))
-	case m.proposal != nil && m.env.Mono()-m.proposal.since > m.times(2):
+	case m.proposal != nil && m.env.Mono()-m.proposal.progressed > m.times(2):
 		return problem(NoMajority, "check the disks of the members",
 			"a majority of the members has not synced a write for over %s", m.times(2))
 	case s.Master != "":

@@ -16,29 +16,67 @@ type writes struct {
 	synced   uint64        // the store is durable up to this index
 	syncing  bool
 	nextSync time.Duration
+	logged   uint64 // the last entry of the last append that is durable
 }
+
+// fragmentWindow is how many fragments of a payload may be in raft without being committed. It
+// limits the size of a write to the log, and what heartbeats find before them in the network.
+const fragmentWindow = 4
 
 // proposal is the master's payload that is not committed yet.
 type proposal struct {
-	since time.Duration
-	done  func(State, error)
+	rest        []byte // the part that raft has not got yet
+	uncommitted int    // fragments that raft has
+	scheduled   bool   // the next fragment is about to follow
+	began       time.Duration
+	progressed  time.Duration // when a fragment was last committed, or else began
+	ownDisk     diskWait
+	done        func(State, error)
 }
 
-// Propose replicates a payload, whose memory it does not keep. Only the master calls it, for one
-// payload at a time. Once a majority has synced the payload, done gets the state that the host must
-// write with it, before any later Write. An error wraps store.ErrLeaseLost, and the payload may
-// then still be committed.
+// Propose replicates a payload, whose memory it keeps until it calls done. Only the master calls
+// it, for one payload at a time. Once a majority has synced the payload, done gets the state that
+// the host must write with it, before any later Write. An error wraps store.ErrLeaseLost, and the
+// payload may then still be committed.
 func (m *Member) Propose(payload []byte, done func(State, error)) {
 	if m.deposed != nil {
 		done(State{}, m.deposed)
 		return
 	}
-	m.proposal = &proposal{m.env.Mono(), done}
-	m.withRaft(func() {
-		err := m.raft.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(m.id),
-			Entries: fragments(payload, m.opts.Tuning.FragmentBytes)})
-		if err != nil {
-			m.depose(errReplaced)
+	now := m.env.Mono()
+	m.proposal = &proposal{rest: payload, began: now, progressed: now, done: done}
+	m.withRaft(m.proposeFragment)
+}
+
+// proposeFragment gives raft the next fragment of the proposal.
+func (m *Member) proposeFragment() {
+	p := m.proposal
+	e, rest := cutFragment(p.rest, m.opts.Tuning.FragmentBytes)
+	p.rest = rest
+	p.uncommitted++
+	err := m.raft.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(m.id), Entries: []*pb.Entry{e}})
+	if err != nil {
+		m.depose(errReplaced)
+	}
+}
+
+// withinPayload reports whether the log ends with a part of the proposal. No other entry may then
+// be added, because a State is never within a payload.
+func (m *Member) withinPayload() bool { return m.proposal != nil && len(m.proposal.rest) > 0 }
+
+// continueProposal schedules the next fragment if the window has room. Each fragment has an
+// iteration of its own, because it is copied for each member, and heartbeats must get in between.
+func (m *Member) continueProposal() {
+	p := m.proposal
+	if !m.withinPayload() || p.scheduled || p.uncommitted >= fragmentWindow {
+		return
+	}
+	p.scheduled = true
+	m.env.Soon(func() {
+		p.scheduled = false
+		if m.proposal == p { // otherwise the member has been deposed
+			m.withRaft(m.proposeFragment)
+			m.withRaft(m.reconcile) // a change of the group may have waited for the last fragment
 		}
 	})
 }
@@ -61,9 +99,14 @@ func (m *Member) append(msg *pb.Message) {
 func (m *Member) appendNow(msg *pb.Message) {
 	if msg.GetTerm() != 0 {
 		m.log.SetHardState(msg.GetTerm(), msg.GetVote(), msg.GetCommit())
+		m.noteCommitted(msg.GetCommit())
 	}
-	m.log.Append(msg.GetEntries())
+	entries := msg.GetEntries()
+	m.log.Append(entries)
 	m.log.Sync(func() {
+		if len(entries) > 0 {
+			m.noteLogged(entries[len(entries)-1].GetIndex())
+		}
 		for _, response := range msg.GetResponses() {
 			m.dispatch(response)
 		}
@@ -73,7 +116,7 @@ func (m *Member) appendNow(msg *pb.Message) {
 // apply passes committed entries to the store. A deposed member applies none: its broker may still
 // be reading the store, which may also hold a batch that was never committed.
 func (m *Member) apply(msg *pb.Message) {
-	var payloads [][]byte
+	var payloads []Payload
 	for _, e := range msg.GetEntries() {
 		if m.deposed != nil {
 			return
@@ -93,9 +136,13 @@ func (m *Member) apply(msg *pb.Message) {
 		case payload != nil && m.master:
 			p := m.proposal
 			m.proposal = nil
+			m.judgeDisk(p)
 			p.done(m.reader.State, nil)
 		case payload != nil:
 			payloads = append(payloads, payload)
+		case m.master: // more fragments of its proposal follow
+			m.proposal.uncommitted--
+			m.proposal.progressed = m.env.Mono()
 		}
 	}
 	switch {
@@ -111,13 +158,16 @@ func (m *Member) apply(msg *pb.Message) {
 	}
 }
 
-// syncStore makes the store durable once per election timeout, and compacts the log.
+// syncPeriod is the time between two syncs of the store.
+const syncPeriod = time.Second
+
+// syncStore makes the store durable once per syncPeriod, and compacts the log.
 func (m *Member) syncStore() {
 	w, state := &m.writes, m.reader.State
 	if w.syncing || m.deposed != nil || m.env.Mono() < w.nextSync {
 		return
 	}
-	w.nextSync = m.env.Mono() + m.times(1)
+	w.nextSync = m.env.Mono() + syncPeriod
 	if state.Index <= w.synced {
 		m.compact()
 		return

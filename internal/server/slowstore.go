@@ -1,0 +1,50 @@
+package server
+
+import (
+	"sync"
+	"time"
+
+	"hopwire/internal/store"
+	"hopwire/internal/store/latency"
+	"hopwire/internal/store/replicated"
+)
+
+// timedStore is a store of any kind, with a meter on its writes.
+type timedStore struct {
+	store.Store
+	opened time.Time
+
+	mu    sync.Mutex
+	meter latency.Meter
+}
+
+// Apply implements store.Store.
+func (s *timedStore) Apply(batches []*store.Batch) error {
+	var bytes int64
+	for _, b := range batches {
+		bytes += b.Bytes
+	}
+	s.mu.Lock()
+	s.meter.Begin(time.Since(s.opened), bytes)
+	s.mu.Unlock()
+	err := s.Store.Apply(batches)
+	s.mu.Lock()
+	s.meter.End(time.Since(s.opened))
+	s.mu.Unlock()
+	return err
+}
+
+// slowWrite returns how long a write takes if the store is slow, and otherwise 0.
+func (s *timedStore) slowWrite() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.meter.Slow(time.Since(s.opened))
+}
+
+// slowDisk is replicated.Store.SlowDisk. For any other store it never delivers.
+func (b *Broker) slowDisk() <-chan string {
+	if st, is := b.store.(*replicated.Store); is {
+		return st.SlowDisk()
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package member
+
+import (
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/store"
+	"hopwire/internal/store/latency"
+	"hopwire/internal/store/replicated/raftlog"
+)
+
+// A master hands over if its own disk is what its writes wait for. The measure is the time from the
+// commit of an entry by the others to the end of the master's own sync, which another master would
+// save. That time is short if all disks are slow, and zero if the majority needs this disk.
+const (
+	// minDiskWait is the least wait of one write that counts. A hand-over disconnects all clients, so
+	// it must gain more than the difference between two sound disks.
+	minDiskWait = 50 * time.Millisecond
+	// Writes are judged in periods of at least diskPeriod. The disk is slow in one if the waits were
+	// three quarters of the writes' time. slowPeriods in a row are more than a single stall.
+	diskPeriod  = 2 * time.Second
+	slowPeriods = 4
+
+	// A master's own work, such as reading a backlog, can make any disk the slowest. So the next
+	// hand-over waits for firstPause, and each further one four times as long, up to 8.5 hours.
+	firstPause   = 30 * time.Second
+	maxHandOvers = 6
+	// handOverMemory is the time without such a hand-over after which the earlier ones are forgotten.
+	handOverMemory = 24 * time.Hour
+)
+
+// diskWatch is what a member knows of slow disks.
+type diskWatch struct {
+	meter latency.Meter // of its log; for the operator, and for choosing a successor
+
+	periodEnd     time.Duration
+	spent, waited time.Duration // by the writes of this period; and of that, for its own disk
+	slowPeriods   int
+	successor     string // set for good when it has decided to hand over
+
+	handOvers    int // because of a slow disk, by any master, as far as this member has heard
+	lastHandOver time.Duration
+}
+
+// diskWait is the time for which a proposal has waited for the master's own disk alone.
+type diskWait struct {
+	total time.Duration
+	index uint64 // the committed entry that is awaited now, or 0
+	since time.Duration
+}
+
+// noteCommitted records that a majority has the entries up to an index.
+func (m *Member) noteCommitted(index uint64) {
+	if m.proposal == nil || index <= m.writes.logged {
+		return
+	}
+	w := &m.proposal.ownDisk
+	if w.index == 0 {
+		w.since = m.env.Mono()
+	}
+	w.index = index
+}
+
+// noteLogged records that the member's own log is durable up to an index.
+func (m *Member) noteLogged(index uint64) {
+	m.writes.logged = index
+	if m.proposal == nil {
+		return
+	}
+	if w := &m.proposal.ownDisk; w.index != 0 && index >= w.index {
+		w.total += m.env.Mono() - w.since
+		w.index = 0
+	}
+}
+
+// judgeDisk takes a proposal that has been committed, and decides whether the master hands over.
+func (m *Member) judgeDisk(p *proposal) {
+	d, now := &m.disk, m.env.Mono()
+	d.spent += now - p.began
+	if p.ownDisk.total >= minDiskWait {
+		d.waited += p.ownDisk.total
+	}
+	if now < d.periodEnd {
+		return
+	}
+	if d.waited > 0 && 4*d.waited >= 3*d.spent {
+		d.slowPeriods++
+	} else {
+		d.slowPeriods = 0
+	}
+	d.periodEnd = now + diskPeriod
+	d.spent = 0
+	d.waited = 0
+	if d.slowPeriods < slowPeriods || d.successor != "" || d.paused(now) {
+		return
+	}
+	if d.successor = m.group().addressOf(m.successor()); d.successor == "" {
+		return
+	}
+	if now-d.lastHandOver > handOverMemory {
+		d.handOvers = 0
+	}
+	d.noteHandOver(d.handOvers+1, now)
+}
+
+// paused reports whether the last hand-over is too recent for another.
+func (d *diskWatch) paused(now time.Duration) bool {
+	return d.handOvers > 0 && now-d.lastHandOver < firstPause<<(2*(d.handOvers-1))
+}
+
+// noteHandOver records that a master is handing over because of its disk, as the nth in a series.
+func (d *diskWatch) noteHandOver(n int, now time.Duration) {
+	d.handOvers = min(n, maxHandOvers)
+	d.lastHandOver = now
+}
+
+// timedLog is the storage of a log, with a meter on its writes.
+type timedLog struct {
+	raftlog.Store
+	env   loop.Env
+	meter *latency.Meter
+}
+
+// Commit implements raftlog.Store.
+func (l timedLog) Commit(b *store.Batch, done func(error)) {
+	l.meter.Begin(l.env.Mono(), b.Bytes)
+	l.Store.Commit(b, func(err error) {
+		l.meter.End(l.env.Mono())
+		done(err)
+	})
+}

@@ -1,0 +1,118 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/manage"
+	"hopwire/test/child"
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
+	"hopwire/test/must"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// slowDisk delays each sync of a running broker by 200 ms.
+func slowDisk(t *testing.T, b *broker.Broker) {
+	_, err := exec.LookPath("strace")
+	need.Feature(t, err == nil, "strace")
+	need.Root(t)
+	pid := strconv.Itoa(b.PID())
+	tracer := child.Start(t, exec.Command("strace", "-f", "-o", "/dev/null", "-p", pid,
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=200000"))
+	t.Cleanup(tracer.Kill)
+}
+
+// awaitWarning waits until hopwire health prints a text about a broker that it calls healthy.
+func awaitWarning(t *testing.T, b *broker.Broker, text string) {
+	t.Helper()
+	wait.For(t, wait.Timeout, "warned that "+text, func() (string, bool) {
+		_ = confirms(t.Context(), b.URL()) // an idle disk is not slow; a slave refuses
+		out, err := broker.Command(t, "health", "--data-dir", b.Dir()).CombinedOutput()
+		return fmt.Sprint(string(out), err), err == nil && strings.Contains(string(out), text)
+	})
+}
+
+func TestHealthNamesTheSlowDiskOfASingleBroker(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
+	slowDisk(t, b)
+	awaitWarning(t, b, "warning: the disk of "+b.Dir())
+}
+
+func TestAMasterWithASlowDiskHandsOverAndIsNamed(t *testing.T) {
+	need.Soak(t)
+	s := newGroup(t, 3, "tcp://", broker.Options{})
+	f := newFlow("kept")
+	f.kept = true
+	s.produce(f, s.url())
+	slow := s.master()
+	slowDisk(t, slow.Broker)
+	began := time.Now()
+	next := s.serving(s.others(slow)...)
+	t.Log("another member serves after", time.Since(began))
+	if !slow.LogHas("disk slows the group down") {
+		t.Errorf("it has not handed over:\n%s", slow.Log(4<<10))
+	}
+	awaitWarning(t, next.Broker, "warning: member "+slow.address()+" has a slow disk")
+	s.advance([]*flow{f})
+	s.stop([]*flow{f})
+	confirmed, _, _ := f.counts()
+	s.browse(f, confirmed)
+	if lost, doubled := f.compare(confirmed); len(lost)+len(doubled) > 0 {
+		t.Errorf("lost %v, doubled %v", lost, doubled)
+	}
+}
+
+// starve lets a process run for a sixteenth of the time, as a CPU quota does, until ctx ends.
+func starve(ctx context.Context, pid int) {
+	const period = 100 * time.Millisecond
+	for ctx.Err() == nil {
+		_ = syscall.Kill(pid, syscall.SIGSTOP) // the test notices a member that has exited
+		<-time.After(period * 15 / 16)
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+		<-time.After(period / 16)
+	}
+}
+
+func TestTheLargestMessageCausesNoElectionAmongMembersShortOfCPU(t *testing.T) {
+	need.Soak(t)
+	need.Idle(t)
+	s := newGroup(t, 3, "tcp://", broker.Options{})
+	master := s.master()
+	before := must.Get(membership.View(t.Context(), master.Broker))(t)
+	p := must.Get(s.session(master.URL()).Producer(t.Context(), client.Queue("large")))(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	for _, h := range s.hubs {
+		go starve(ctx, h.PID())
+	}
+	began := time.Now()
+	must.OK(t, p.Send(ctx, client.NewBytes(noise(1, 99<<20))))
+	t.Log("confirmed after", time.Since(began))
+	s.until("stored by all", func() (string, bool) {
+		for _, h := range s.hubs {
+			g, err := membership.View(ctx, h.Broker)
+			if err != nil || slices.ContainsFunc(g.Members, lags) {
+				return fmt.Sprint(g, err), false
+			}
+		}
+		return "", true
+	})
+	cancel()
+	after := must.Get(membership.View(t.Context(), s.whole().Broker))(t)
+	if after.Term != before.Term {
+		t.Errorf("the term has risen from %d to %d", before.Term, after.Term)
+	}
+}
+
+func lags(m manage.Member) bool { return m.Lag > 0 }
