@@ -7,7 +7,8 @@
        hopwire start -D member=3 examples/replicated/broker.xml &
        hopwire members
 
-     Clients connect to failover:(tcp://127.0.0.1:61611,tcp://127.0.0.1:61612,tcp://127.0.0.1:61613).
+     Clients connect to
+     failover:(tcp://127.0.0.1:61611,tcp://127.0.0.1:61612,tcp://127.0.0.1:61613)?nested.connectionTimeout=2000
      On three machines, list their host names in members, and remove bind. -->
 <beans xmlns="http://www.springframework.org/schema/beans">
   <!-- Takes the values of the placeholders from -D options and from the environment. -->
@@ -20,7 +21,9 @@
           members="tcp://127.0.0.1:61621,tcp://127.0.0.1:61622,tcp://127.0.0.1:61623"/>
     </persistenceAdapter>
     <transportConnectors>
-      <transportConnector name="openwire" uri="tcp://127.0.0.1:6161${member:1}"/>
+      <!-- With this option, clients and bridges leave a silent master after about 5 s. -->
+      <transportConnector name="openwire"
+          uri="tcp://127.0.0.1:6161${member:1}?wireFormat.offeredInactivityDuration=2000"/>
     </transportConnectors>
   </broker>
 </beans>

@@ -46,6 +46,6 @@ func (c *initCommand) Run(_ context.Context, s *command.Streams) error {
 	for _, path := range paths {
 		terminal.Fprintln(s.Out, "  hopwire start", shellQuote(path))
 	}
-	terminal.Fprintf(s.Out, "Clients connect to failover:(%s)\n", scaffold.GroupClients)
+	terminal.Fprintln(s.Out, "Clients connect to", scaffold.GroupURL)
 	return nil
 }

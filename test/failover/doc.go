@@ -12,4 +12,7 @@
 // The members of a replicated store reach each other through proxies too. A plain run has a few
 // rounds with three members. `make failover` runs 200 of all faults, a fifth of them with five
 // members, and adds the real ActiveMQ.
+//
+// A machine that goes silent needs lost packets, which a proxy cannot give. For that, the group of
+// hopwire init runs in network namespaces, which are joined by a switch.
 package failover

@@ -40,15 +40,18 @@ func Write(dir string) (paths []string, err error) {
 
 // The addresses of the group that WriteGroup configures, separated by commas.
 const (
-	// GroupClients are those for clients.
-	GroupClients = "tcp://127.0.0.1:61616,tcp://127.0.0.1:61617,tcp://127.0.0.1:61618"
+	groupClients = "tcp://127.0.0.1:61616,tcp://127.0.0.1:61617,tcp://127.0.0.1:61618"
 	groupMembers = "tcp://127.0.0.1:61619,tcp://127.0.0.1:61620,tcp://127.0.0.1:61621"
 )
+
+// GroupURL is the URL for the clients of that group. Without its option, ActiveMQ's client would
+// wait 30 s for an address that does not answer.
+const GroupURL = "failover:(" + groupClients + ")?nested.connectionTimeout=2000"
 
 // WriteGroup is Write for three members of a replicated store, with a new securityToken.
 func WriteGroup(dir string) (paths []string, err error) {
 	var files []file
-	token, clients := rand.Text(), strings.Split(GroupClients, ",")
+	token, clients := rand.Text(), strings.Split(groupClients, ",")
 	for i, bind := range strings.Split(groupMembers, ",") {
 		n := strconv.Itoa(i + 1)
 		text := strings.NewReplacer("@N@", n, "@BIND@", bind, "@MEMBERS@", groupMembers,

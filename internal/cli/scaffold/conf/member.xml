@@ -38,9 +38,10 @@
     <!--
       Only clients on this machine can connect. To accept others, add a simpleAuthenticationPlugin,
       then change 127.0.0.1 to 0.0.0.0.
+      With offeredInactivityDuration, clients and bridges leave a silent master after about 5 s.
     -->
     <transportConnectors>
-      <transportConnector name="openwire" uri="@CLIENTS@"/>
+      <transportConnector name="openwire" uri="@CLIENTS@?wireFormat.offeredInactivityDuration=2000"/>
     </transportConnectors>
   </broker>
 </beans>

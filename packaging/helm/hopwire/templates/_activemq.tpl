@@ -127,7 +127,7 @@
     <transportConnectors>
       {{- range $name := list "openwire" "amqp" "stomp" "mqtt" "ws" }}
       {{- with get $.Values.ports $name }}
-      <transportConnector name="{{ $name }}" uri="{{ get $schemes $name }}://${HOPWIRE_BIND}:{{ int . }}?{{ $options }}"/>
+      <transportConnector name="{{ $name }}" uri="{{ get $schemes $name }}://${HOPWIRE_BIND}:{{ int . }}?{{ $options }}{{ if and (eq $name "openwire") (has $.Values.mode (list "failover" "replicated")) }}&amp;wireFormat.offeredInactivityDuration=2000{{ end }}"/>
       {{- end }}
       {{- end }}
       {{- if $mesh }}
