@@ -271,14 +271,36 @@ func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
 		if will || !is(e) {
 			return !will
 		}
-		if !p.isHeld(d, e.Message, nil) || p.holdOf(d, e.Message).endsWithout(e.Message.ID) {
-			// It can go back when the gap has ended, and gets as long again for that.
-			will = p.consumers.ClosedWithin(d, 2*consumer.Gap) ||
-				p.candidateOf(d, e, p.rt.Mono()).LocalConsumer(true)
-		}
+		will = p.leavesSoon(d, e)
 		return !will
 	})
 	return will
+}
+
+// leavesSoon is willPassOn for a pending entry.
+func (p *Peering) leavesSoon(d *dest.Destination, e *queue.Entry) bool {
+	if p.isHeld(d, e.Message, nil) {
+		h := p.holdOf(d, e.Message)
+		if !h.endsWithout(e.Message.ID) {
+			return false
+		}
+		if h.asking {
+			return true
+		}
+	}
+	// It can go back when the gap has ended, and gets as long again for that.
+	if p.consumers.ClosedWithin(d, 2*consumer.Gap) {
+		return true
+	}
+	now := p.rt.Mono()
+	if p.candidateOf(d, e, now).LocalConsumer(true) {
+		return true
+	}
+	// On a broker between the two, it waits for the credit of consumers that take one at a time.
+	return slices.ContainsFunc(d.Queue.Cursors(), func(c *queue.Cursor) bool {
+		s, ok := c.Pacer().(*creditPool)
+		return ok && s.trial && c.Sub.DecideEntry(e, now).Outcome == message.Deliver
+	})
 }
 
 // endsWithout reports whether the hold cannot be waiting, through other brokers, for a message.

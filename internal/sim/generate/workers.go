@@ -12,10 +12,11 @@ import (
 // workersScript returns the script of a seed in which workers share one queue.
 func workersScript(seed uint64) Script {
 	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 79))}}
-	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 5, 20),
+	jitter := g.millis(0, 1, 5, 20)
+	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, jitter,
 		g.millis(0, 5, 20), pick(g.dice, 3, 50, 1000))
 	if g.some(50) {
-		g.oneMessageWorkers()
+		g.oneMessageWorkers(jitter)
 	} else {
 		g.workersBehindAHub()
 	}
@@ -37,25 +38,25 @@ func (g *generator) star(spokes int, brokerOptions, linkOptions string) {
 }
 
 // oneMessageWorkers generates a backlog, and applications that open a consumer for each message.
-func (g *generator) oneMessageWorkers() {
+func (g *generator) oneMessageWorkers(jitter time.Duration) {
 	g.Features = pick(g.dice, 0, Duplex, Duplex)
 	spokes := pick(g.dice, 1, 1, 1, 2)
 	summarizes := spokes > 1 && g.some(50)
 	g.star(spokes, when(g.some(25), "replay")+when(summarizes, "hubLinks=1"),
 		when(g.some(30), "ttl=%d", spokes)+when(g.some(50), "decrease=%t", g.some(50))+
 			when(g.some(20), "conduit=false"))
-	hops := spokes
-	if summarizes {
-		// The hub's queue is empty, so its very first consumer can draw the backlog once; see below.
-		hops *= 2
-	}
-	g.add("guarantees thrifty=%d", hops)
-
 	work, messages := g.millis(1, 10, 10, 100, 400), pick(g.dice, 40, 100)
 	pause := g.millis(0, 0, 1, 5, 50)
 	send := "send " + g.anyBroker() + " Q n=" + strconv.Itoa(messages) +
 		when(g.some(30), "group=g") + when(g.some(20), "volatile")
 	early := g.some(70)
+	// The first consumer of an empty queue counts as one that stays, and can draw the backlog once.
+	// A hub's queue is empty at first. And a peer sees no successor that opens in the same instant.
+	hops := spokes
+	if summarizes || (!early && pause+jitter == 0) {
+		hops *= 2
+	}
+	g.add("guarantees thrifty=%d", hops)
 	if early {
 		g.add("%s", send)
 		g.add("run 200ms") // the backlog is there before the first consumer; see below
@@ -72,8 +73,7 @@ func (g *generator) oneMessageWorkers() {
 		}
 	}
 	if !early {
-		// The very first consumer of an empty queue counts as one that stays, so others come before.
-		g.add("send a Q n=2")
+		g.add("send a Q n=2") // so that the first consumers have gone when the backlog comes
 		g.add("run %v", 2*time.Second+g.within(2*time.Second))
 		g.add("%s", send)
 	}
