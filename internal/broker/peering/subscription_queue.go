@@ -100,13 +100,16 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 			return v
 		}
 	}
-	if m.GroupID != "" && p.isHeld(d, m, n.pool(d)) {
+	var v message.Decision
+	if len(m.BrokerPath) > 0 {
+		v = n.decideForwarded(d, e, now)
+	} else {
+		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+	}
+	if m.GroupID != "" && !dest.IsFinalRefusal(v) && p.isHeld(d, m, n.pool(d)) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
-	if len(m.BrokerPath) > 0 {
-		return n.decideForwarded(d, e, now)
-	}
-	return n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+	return v
 }
 
 // decideForwarded is the dispatch decision for a message that has come from a peer.
