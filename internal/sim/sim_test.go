@@ -45,7 +45,7 @@ func sweep(first, count uint64, f func(seed uint64)) {
 func nameOf(i int) string { return string(rune('a' + i)) }
 
 // Few reports whether tests should play only a few seeds.
-func Few() bool { return testing.Short() || raced || need.Quick() }
+func Few() bool { return testing.Short() || need.Quick() }
 
 // within returns a random duration up to d.
 func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }
