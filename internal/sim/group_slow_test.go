@@ -128,6 +128,20 @@ func TestAMasterOutlastsAPauseBelowTheElectionTimeout(t *testing.T) {
 	}
 }
 
+func TestASplitVoteDoesNotCostASecondElectionTimeout(t *testing.T) {
+	const timeout = 10 * time.Second
+	s := formed(t, group.Options{Tuning: member.Tuning{ElectionTimeout: timeout},
+		Jitter: 100 * time.Millisecond}) // so that the slaves often campaign at once
+	s.pause = time.Second
+	for range 12 {
+		master, _ := s.roles()
+		master.Crash()
+		s.expect("a new master", timeout*3/2, func() bool { return s.Master() != nil })
+		master.Start()
+		s.w.Run(3 * time.Second)
+	}
+}
+
 // The group checks that two leases never overlap.
 func TestALongerElectionTimeoutOfTheMasterAloneMakesNoSecondMaster(t *testing.T) {
 	s := newScene(t, group.Options{})

@@ -50,9 +50,11 @@ func (m *Member) admitsVote(msg *pb.Message) bool {
 	return true
 }
 
-// delayCampaign gives an election that is under way the time for its syncs.
+// delayCampaign gives an election that is under way the time for its syncs. That time does not grow
+// with the election timeout, or a split vote would double a long failover.
 func (m *Member) delayCampaign() {
-	m.election.campaignFrom = max(m.election.campaignFrom, m.env.Mono()+m.times(1)+m.jitter())
+	from := m.env.Mono() + m.opts.Tuning.Promise + m.jitter()
+	m.election.campaignFrom = max(m.election.campaignFrom, from)
 }
 
 // campaign starts an election if no leader has been heard for long enough.
