@@ -147,9 +147,14 @@ func (l *lan) firstIsMaster() {
 	})
 }
 
-// bridgeFrom starts a broker with a bridge to the group. options follow each address.
-func (l *lan) bridgeFrom(kind broker.Kind, options string) *broker.Broker {
-	uri := "masterslave:(" + strings.Join(l.connectors, options+",") + options + ")"
+// bridgeFrom starts a broker with a bridge to the group. Its URI is the manual's.
+func (l *lan) bridgeFrom(kind broker.Kind) *broker.Broker {
+	uri := "masterslave:(" + strings.Join(l.connectors, ",") + ")"
+	if kind.Real() {
+		const each = "?connectionTimeout=1000"
+		uri = "masterslave:(" + strings.Join(l.connectors, each+",") + each +
+			")?initialReconnectDelay=100"
+	}
 	return broker.Start(l.t, kind, broker.Options{Name: "edge-" + kind.String(),
 		Connectors: []broker.Connector{{Name: "up", URI: uri, Attributes: `duplex="true"`}}})
 }

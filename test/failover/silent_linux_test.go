@@ -33,12 +33,12 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	add("java", l.produceInJava, l.clientURL)
 	add("java-without-options", l.produceInJava, plainURL)
 	add("go-in-order", l.produce, plainURL+"?randomize=false")
-	add("hopwire-bridge", l.produce, l.bridgeFrom(broker.Hopwire, "").URL())
+	add("hopwire-bridge", l.produce, l.bridgeFrom(broker.Hopwire).URL())
 	if need.Soaks() {
-		add("activemq-bridge", l.produce, l.bridgeFrom(broker.ActiveMQ, "?connectionTimeout=1000").URL())
+		add("activemq-bridge", l.produce, l.bridgeFrom(broker.ActiveMQ).URL())
 	}
 	l.advance(flows)
-	// This connection is new, and its writes block once the socket's buffer is full.
+	// This connection is new, and its write blocks, because the client's socket buffer has 64 KiB.
 	large := jms.Start(t, jms.V6).Connect(l.clientURL).Session(jms.Auto)
 
 	l.silence(1)
@@ -46,7 +46,8 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	took := map[string]time.Duration{}
 	sentLarge := make(chan error, 1)
 	go func() {
-		_, err := large.TrySend(jms.SendOptions{Dest: "queue://large", Body: strings.Repeat("x", 5<<20)})
+		body := strings.Repeat("x", 512<<10)
+		_, err := large.TrySend(jms.SendOptions{Dest: "queue://large", Body: body})
 		sentLarge <- err
 	}()
 	goals := map[*flow]int{}
@@ -94,7 +95,7 @@ func TestASlowAndFullLinkIsNotTakenForASilentMaster(t *testing.T) {
 	}
 	l := newLAN(t)
 	l.firstIsMaster()
-	edge := l.bridgeFrom(broker.Hopwire, "")
+	edge := l.bridgeFrom(broker.Hopwire)
 	java := jms.Start(t, jms.V5).Connect(l.connectors[0])
 	viaBridge := java.Consumer("queue://bridged")
 	edge.WaitConsumers("bridged", 1, wait.Timeout)
