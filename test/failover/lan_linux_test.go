@@ -114,7 +114,7 @@ func (l *lan) plug(m machine, n int) {
 		" ip link set port%[1]d master switch up", n, m.pid)
 	m.run("ip link set lo up; ip link set eth0 address 02:00:00:00:00:0%d up;"+
 		" ip address add 192.0.2.%[1]d/24 dev eth0; for n in 1 2 3 4; do"+
-		" ip neighbour add 192.0.2.$n lladdr 02:00:00:00:00:0$n dev eth0; done", n)
+		" ip neighbour replace 192.0.2.$n lladdr 02:00:00:00:00:0$n dev eth0; done", n)
 }
 
 // silence makes the switch drop all packets from and to a machine.
