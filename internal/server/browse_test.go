@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/test/must"
 	"hopwire/test/wait"
 )
 
@@ -124,4 +126,31 @@ func TestABrowserThatAsksForNoMoreGivesItsPageToOthers(t *testing.T) {
 			most, "\n")), most)
 	}
 	readBacklog(t, stompClient(t, b, "browser:true\n"), browsedCount)
+}
+
+func TestSearchesAndExportsTakeTheirMemoryFromTheReadersBudget(t *testing.T) {
+	t.Parallel()
+	b := withBacklog(t)
+	request := operate.SearchRequest{Queue: "big"}
+	download, w := io.Pipe()
+	defer download.Close()
+	go func() { w.CloseWithError(b.Export(t.Context(), request, w)) }()
+	must.Get(download.Read(make([]byte, 1)))(t) // the export has begun, and stalls
+	matched := make(chan int64, 1)
+	go func() {
+		found, err := b.Search(t.Context(), request, nil)
+		if err != nil {
+			t.Error(err)
+			found = &operate.SearchResult{}
+		}
+		matched <- found.Matched
+	}()
+	awaitStatus(t, b, "a search that waits for the export's page", func(s *manage.Status) bool {
+		return s.ReadersWaiting == 1 && s.ReadBytes > readLimit && s.ReadBytes < operate.MaxBrowseBytes
+	})
+	must.Get(io.Copy(io.Discard, download))(t)
+	if n := <-matched; n != browsedCount {
+		t.Errorf("the search has found %d of %d messages", n, browsedCount)
+	}
+	awaitStatus(t, b, "a free budget", func(s *manage.Status) bool { return s.ReadBytes == 0 })
 }

@@ -83,6 +83,20 @@ type screenCall struct {
 }
 
 // answer tests the messages and posts the results, unless ctx ends first.
+// memory estimates what the scan holds until its next call: a page, and one decoded body.
+func (c screenCall) memory() int64 {
+	var page, decoded int64
+	for _, x := range c.batch {
+		size := x.Message.Size()
+		page += size
+		if x.Message.Compressed {
+			size = operate.MaxBrowseBytes // the most that it may expand to
+		}
+		decoded = max(decoded, size)
+	}
+	return max(page, admin.ScanPageBytes) + decoded
+}
+
 func (c screenCall) answer(ctx context.Context, b *Broker, selects func(admin.Listed) bool) {
 	selected := make([]bool, len(c.batch))
 	for i, x := range c.batch {
@@ -101,7 +115,13 @@ func (b *Broker) scan(ctx context.Context, request admin.Request, selects func(a
 	var scan *admin.Scan // used on the loop only
 	result, sofar := make(chan outcome[admin.Result], 1), make(chan admin.Result, 1)
 	calls := make(chan screenCall, 1) // a scan waits for each answer, so the loop never blocks
+	var share *readShare              // for the batches that selects gets
 	if selects != nil {
+		var err error
+		if share, err = b.reserveRead(ctx, operate.MaxBrowseBytes); err != nil {
+			return nil, err
+		}
+		defer share.resize(0)
 		request.Screen = func(batch []admin.Listed, done func([]bool)) {
 			calls <- screenCall{batch, done}
 		}
@@ -125,6 +145,7 @@ func (b *Broker) scan(ctx context.Context, request admin.Request, selects func(a
 		case o := <-result:
 			return new(operate.FromResult(o.value)), o.err
 		case call := <-calls:
+			share.resize(call.memory())
 			call.answer(ctx, b, selects)
 		case <-tick.C:
 			onScan(func() {

@@ -64,7 +64,7 @@ func (a *Admin) EachJob(pattern message.Destination, visit func(*store.Job) bool
 			return
 		}
 		a.journal.Storage().Jobs(store.JobRequest{Destination: todo[0], From: from,
-			Until: math.MaxInt64, Count: ScanSlice, Bytes: scanPageBytes},
+			Until: math.MaxInt64, Count: ScanSlice, Bytes: ScanPageBytes},
 			func(page store.JobPage, err error) {
 				for i := 0; i < len(page.Jobs) && err == nil; i++ {
 					if !visit(&page.Jobs[i]) {

@@ -18,7 +18,7 @@ import (
 // after ScanSlice entries.
 const (
 	scanPageEntries = 2000
-	scanPageBytes   = 4 << 20
+	ScanPageBytes   = 4 << 20
 	ScanSlice       = 250
 )
 
@@ -243,7 +243,7 @@ func (s *Scan) execute(e *queue.Entry, target *dest.Destination) {
 func (s *Scan) read(from, to uint64) {
 	rt, endRead := s.a.rt, s.d.Queue.BeginSideRead()
 	s.a.journal.Storage().Page(store.PageRequest{Dest: s.d.ID, From: store.Seq(from),
-		To: store.Seq(to), Count: scanPageEntries, Bytes: scanPageBytes},
+		To: store.Seq(to), Count: scanPageEntries, Bytes: ScanPageBytes},
 		func(page []store.Stored, err error) {
 			if s.ended {
 				endRead()

@@ -42,7 +42,7 @@ func (s *Scan) screen(entries []*queue.Entry) {
 		bytes     int64
 	)
 	for _, e := range entries[:min(len(entries), ScanSlice)] {
-		if !s.isUnscreened(e) || bytes >= scanPageBytes {
+		if !s.isUnscreened(e) || bytes >= ScanPageBytes {
 			continue
 		}
 		s.screened[e.Seq] = false

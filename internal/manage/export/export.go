@@ -6,7 +6,6 @@
 package export
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"hopwire/client"
-	"hopwire/internal/base/terminal"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
@@ -218,14 +216,6 @@ func (x *line) setProperties(properties primitive.Map) (err error) {
 	}
 	if len(encoded) > 0 {
 		x.EncodedProperties, err = primitive.AppendMap(nil, encoded)
-	}
-	return err
-}
-
-func (x *line) write(w io.Writer) error {
-	text, err := json.Marshal(x)
-	if err == nil {
-		_, err = terminal.Fprintf(w, "%s\n", terminal.JSON(text))
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"unicode"
@@ -21,6 +22,7 @@ type Matcher struct {
 
 	filter operate.MessageFilter
 	grep   []byte // in lower case if the filter ignores case
+	window []byte // reused by index
 }
 
 // NewMatcher checks a filter.
@@ -34,7 +36,10 @@ func NewMatcher(f operate.MessageFilter) (*Matcher, error) {
 			" dead-letters lists them", f.Group)
 	}
 	x := &Matcher{filter: f}
-	x.grep = x.fold([]byte(f.Grep))
+	x.grep = []byte(f.Grep)
+	if f.IgnoreCase {
+		fold(x.grep)
+	}
 	return x, nil
 }
 
@@ -77,24 +82,39 @@ func (x *Matcher) inBody(read func() ([]byte, error)) bool {
 		x.Unreadable++
 		return false
 	}
-	return bytes.Contains(x.fold(text), x.grep)
+	return x.index(text) >= 0
 }
 
-// fold returns the text in lower case if the filter ignores case. Every byte keeps its offset: the
-// few letters whose lower case has another length, and bytes that are not UTF-8, stay as they are.
-func (x *Matcher) fold(text []byte) []byte {
-	if !x.filter.IgnoreCase {
-		return text
+// windowBytes is how much of a body is copied at once to ignore its case.
+const windowBytes = 64 << 10
+
+// index returns the offset of the filter's text in a body, or -1.
+func (x *Matcher) index(body []byte) int {
+	if !x.filter.IgnoreCase || len(x.grep) == 0 {
+		return bytes.Index(body, x.grep)
 	}
-	out := bytes.Clone(text)
-	for i := 0; i < len(out); {
-		r, size := utf8.DecodeRune(out[i:])
+	// The windows overlap, so each occurrence lies completely in the one in which it begins.
+	for from := 0; from < len(body); from += windowBytes {
+		to := min(len(body), from+windowBytes+len(x.grep))
+		x.window = append(x.window[:0], body[from:to]...)
+		fold(x.window)
+		if i := bytes.Index(x.window, x.grep); i >= 0 {
+			return from + i
+		}
+	}
+	return -1
+}
+
+// fold changes a text to lower case. Every byte keeps its offset: the few letters whose lower case
+// has another length, and bytes that are not UTF-8, stay as they are.
+func fold(text []byte) {
+	for i := 0; i < len(text); {
+		r, size := utf8.DecodeRune(text[i:])
 		if lower := unicode.ToLower(r); lower != r && utf8.RuneLen(lower) == size {
-			utf8.EncodeRune(out[i:], lower)
+			utf8.EncodeRune(text[i:], lower)
 		}
 		i += size
 	}
-	return out
 }
 
 // The bytes that an excerpt has on each side of the text that was found.
@@ -106,7 +126,7 @@ const (
 // excerpt returns the first occurrence in a body, with its surroundings.
 func (x *Matcher) excerpt(m *message.Message) (before, text, after string) {
 	body, err := storedText(m)
-	from := bytes.Index(x.fold(body), x.grep)
+	from := x.index(body)
 	if err != nil || from < 0 {
 		return "", "", ""
 	}
@@ -119,9 +139,24 @@ func (x *Matcher) excerpt(m *message.Message) (before, text, after string) {
 		strings.ToValidUTF8(string(body[to:min(len(body), to+afterBytes)]), "")
 }
 
+// storedText returns the searchable form of a body. It may share memory with the message.
 func storedText(m *message.Message) ([]byte, error) {
+	if text, ok := plainText(m); ok {
+		return text, nil
+	}
 	body, err := operate.DecodeBody(m)
 	return textOf(body, m), err
+}
+
+// plainText returns the text of a message in place, if its stored form is UTF-8 already. Java's
+// encoding differs only where it is not: for NUL, and for characters beyond 16 bits.
+func plainText(m *message.Message) (text []byte, ok bool) {
+	const lengthBytes = 4
+	if m.Body != message.TextBody || m.Compressed || len(m.Content) < lengthBytes {
+		return nil, false
+	}
+	text = m.Content[lengthBytes:]
+	return text, int64(binary.BigEndian.Uint32(m.Content)) == int64(len(text)) && utf8.Valid(text)
 }
 
 // textOf returns the searchable form of a body that has one of the types of client.Message.Body.
