@@ -28,6 +28,7 @@ const (
 	maxScrapes  = 4
 	maxJolokia  = 8
 	maxStreams  = 64 // each of /api/v1/stream and /api/message
+	maxSends    = 64 // POST requests to /api/message, which may wait for its consumers
 	slotWait    = 10 * time.Second
 )
 
@@ -37,7 +38,7 @@ type site struct {
 	cancel context.CancelFunc
 	mounts []mount
 
-	queries, browses, commands slots
+	queries, browses, commands, sends slots
 }
 
 // mount is a view at a path and below it. It is built at its first request, so that a broker
@@ -50,7 +51,7 @@ type mount struct {
 
 func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 	s := &site{queries: make(slots, maxQueries), browses: make(slots, maxBrowses),
-		commands: make(slots, maxCommands)}
+		commands: make(slots, maxCommands), sends: make(slots, maxSends)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
@@ -89,6 +90,8 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		}
 		free := m.slots
 		switch {
+		case r.Method == http.MethodPost && m.path == classic.MessagePrefix:
+			free = s.sends
 		case free != nil:
 		case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
 			free = s.browses

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"hopwire/client"
@@ -228,4 +229,26 @@ func TestTheBrokersOwnLoginAndAuthorizationApplyToMessages(t *testing.T) {
 		t.Errorf("sendTextMessage without a login: %+v", r)
 	}
 	s.expect(read(queueBean+"Q", "EnqueueCount"), "2")
+}
+
+func TestPostsToAFullQueueWaitAndLeavePlacesForItsConsumers(t *testing.T) {
+	t.Parallel()
+	const path, posts = "/api/message/Q?type=queue", 64
+	s := start(t, `<destinationPolicy><policyMap><policyEntries>
+		<policyEntry queue="Q" memoryLimit="1kb"/></policyEntries></policyMap></destinationPolicy>`)
+	s.connect("p").send(client.Queue("Q"), 1) // fills the queue
+	var posting sync.WaitGroup
+	for range posts {
+		posting.Go(func() {
+			if a := s.post(path, "body=posted"); a.status != http.StatusOK {
+				t.Errorf("a POST got %d %s", a.status, a.body)
+			}
+		})
+	}
+	s.await(read(queueBean+"Q", "BlockedSends"), fmt.Sprint(posts))
+	s.get(path).expect(t, 200, "m0")
+	for range posts {
+		s.get(path).expect(t, 200, "posted")
+	}
+	posting.Wait()
 }

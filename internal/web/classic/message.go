@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -24,8 +23,8 @@ import (
 const MaxBodyBytes = 4 << 20
 
 const (
-	// maxWait is how long a request waits for a message or for space. It is ActiveMQ's default and
-	// maximum of readTimeout.
+	// maxWait is how long a request waits for a message. It is ActiveMQ's default and maximum of
+	// readTimeout.
 	maxWait = 20 * time.Second
 	// closeTimeout is how long a connection may take to close in order.
 	closeTimeout = 5 * time.Second
@@ -131,15 +130,11 @@ func send(w http.ResponseWriter, r *http.Request, ops operate.Operations, to *cl
 		return err
 	}
 	defer disconnect(conn)
-	ctx, cancel := context.WithTimeout(r.Context(), maxWait)
-	defer cancel()
-	producer, err := session.Producer(ctx, to)
+	// The send waits for space as long as its client does. After a timeout here the client could not
+	// know whether the message will still arrive.
+	producer, err := session.Producer(r.Context(), to)
 	if err == nil {
-		err = producer.Send(ctx, m, options...)
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return message.Errorf(message.Unavailable, "%s has not confirmed the message within %v; see"+
-			" hopwire explain", client.FormatDestination(to), maxWait)
+		err = producer.Send(r.Context(), m, options...)
 	}
 	if err != nil {
 		return err
