@@ -289,6 +289,10 @@ func (b *Broker) Reader(as *message.Principal) func(message.Destination) bool {
 	return b.access.Reader(as)
 }
 
+// Crowded reports whether so many sends wait that connections should be read one message at a time,
+// and a large one only if Connection.AdmitsLargeFrame.
+func (b *Broker) Crowded() bool { return b.ingress.Crowded() }
+
 // ReadBudget returns the memory budget of browsers and other readers that do not consume.
 func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
 

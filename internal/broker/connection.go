@@ -111,6 +111,13 @@ func (c *Connection) OnlyCounts(a *message.MessageAck) bool {
 		!c.transactions.CountsCommands() && c.consumers.OnlyCounts(a)
 }
 
+// AdmitsLargeFrame reports whether a large message may be read from the connection now.
+func (c *Connection) AdmitsLargeFrame() bool { return c.sender.AdmitsLargeFrame() }
+
+// NeverResends records that the client does not wait for the confirmations of its sends. Those that
+// flow control blocks are then delivered although the socket closes.
+func (c *Connection) NeverResends() { c.sender.NeverResends() }
+
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {
@@ -327,7 +334,7 @@ func (c *Connection) Gone() {
 		return
 	}
 	if c.conn.Opened {
-		c.sender.DropWaiting()
+		c.sender.SocketClosed()
 	}
 	c.conn.Closed, c.conn.Lost = true, true
 	c.conn.Out.Cut()

@@ -133,14 +133,14 @@ func TestBlockedForwardCountsAgainstLimitOnlyOnFullDisk(t *testing.T) {
 	x := h.connect("x", "x", "", peerNamed("x", "1000"))
 	h.setPendingBytes(pendingBytesLimit + 1)
 	x.doBlocked(x.newMessage("x", queueNamed("q"), 1))
-	if h.b.ingress.Usage().Waiting == 0 || h.b.ingress.WaitingExceeds(0) {
+	if h.b.ingress.Usage().Waiting == 0 || h.b.ingress.ForwardsExceed(0) {
 		t.Errorf("some of the %d bytes that wait for the slow disk count against the limit",
 			h.b.ingress.Usage().Waiting)
 	}
 	h.setPendingBytes(0)
 	h.space = func() store.Space { return store.Space{FreeBytes: -1, Full: true} }
 	h.run()
-	if !h.b.ingress.WaitingExceeds(0) {
+	if !h.b.ingress.ForwardsExceed(0) {
 		t.Error("a send that is blocked by a full disk does not count against the limit")
 	}
 	h.space = nil
@@ -183,7 +183,7 @@ func startWithBlockedForwards(t *testing.T) (h *testBroker, a *durableClient, x 
 		x.doBlocked(x.newMessage("x", topicNamed("T"), n+1))
 	}
 	d := h.b.dests.Find(topicNamed("T"))
-	if h.b.ingress.BlockedCount(d) != 10 || h.b.ingress.WaitingExceeds(0) ||
+	if h.b.ingress.BlockedCount(d) != 10 || h.b.ingress.ForwardsExceed(0) ||
 		h.sendsAt(d).PeerBytes == 0 || x.waitingBytes() == 0 {
 		t.Fatalf("%d sends are blocked with %d bytes: %d of peers, %d of the connection",
 			h.b.ingress.BlockedCount(d), h.b.ingress.Usage().Waiting, h.sendsAt(d).PeerBytes,

@@ -146,8 +146,8 @@ func TestSendsAwaitingDedupRecordsAreBounded(t *testing.T) {
 	}
 }
 
-// A client with an unacknowledged message cannot be paused, so its excess sends are refused.
-func TestSendsAwaitingDedupRecordsAreRefusedAboveLimit(t *testing.T) {
+// A client with an unacknowledged message is read on, but only within the reserve.
+func TestSendsAwaitingDedupRecordsAreNeverRefused(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	h.connectFailover("p", false).produce("p", queueQ, 1)
 	h.connect("o", "o", "", nil).produce("o", queueNamed("other"), 1)
@@ -155,25 +155,22 @@ func TestSendsAwaitingDedupRecordsAreRefusedAboveLimit(t *testing.T) {
 	p := h.connectFailover("p", true)
 	p.consume("p", queueNamed("other"))
 	h.failingReads = 1 << 30
-	refused := 0
 	for n := range 70 {
 		m := p.newMessage("p", queueQ, int64(n+2))
 		m.Content = make([]byte, 1<<20)
-		if k := p.submit(m); p.answered(k) {
-			refused++
-			if e := p.response(k).Exception; e == nil {
-				t.Fatal("a send is confirmed before the records are read")
-			}
+		k := p.submit(m)
+		h.run()
+		if p.answered(k) {
+			t.Fatalf("send %d is answered before the records are read", n)
 		}
-	}
-	if p.paused || refused < 6 || p.waitingBytes() > ingress.MaxWaitingPerConnection ||
-		h.b.rt.Counts.Reasons[message.ReceiptsUnread] < int64(refused) {
-		t.Errorf("paused: %v; %d sends are refused, %d bytes wait", p.paused, refused, p.waitingBytes())
+		if want := p.waitingBytes() >= ingress.ReserveBytes/2; p.paused != want {
+			t.Fatalf("with %d waiting bytes, paused is %v", p.waitingBytes(), p.paused)
+		}
 	}
 	h.failingReads = 0
 	h.advance(2 * time.Second)
-	if k := len(h.storedMessages(queueQ)); k != 71-refused || h.b.ingress.Usage().Waiting != 0 {
-		t.Errorf("%d are stored, want %d; %d bytes wait", k, 71-refused, h.b.ingress.Usage().Waiting)
+	if k := len(h.storedMessages(queueQ)); k != 71 || h.b.ingress.Usage().Waiting != 0 {
+		t.Errorf("%d are stored, want 71; %d bytes wait", k, h.b.ingress.Usage().Waiting)
 	}
 }
 
@@ -212,14 +209,14 @@ func TestForwardAwaitingDedupRecordsIsDroppedWithItsLink(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	h.connectFailover("p", false).produce("p", queueQ, 1)
 	h = startBroker(t, h.disk.CrashClone(0), withSmallMemory)
-	h.connect("y", "y", "", peerNamed("y", "1000")).blockBytes(ingress.MaxWaitingOverall)
+	h.connect("y", "y", "", peerNamed("y", "1000")).blockBytes(ingress.CeilingBytes)
 	h.failingReads = 1
 	b := h.connect("peer", "peer", "", peerNamed("peer", "10"))
 	m := b.newMessage("peer", queueQ, 5)
 	m.BrokerPath = []message.BrokerID{"ID:peer"}
 	n := b.submit(m)
 	if d := h.b.dests.Find(queueQ); h.sendsAt(d).LoadSends != 1 || b.answered(n) ||
-		h.b.ingress.Usage().Waiting != ingress.MaxWaitingOverall {
+		h.b.ingress.Usage().Waiting != ingress.CeilingBytes {
 		t.Fatalf("%d sends wait, the broker counts %d bytes; response %v, records %v",
 			h.sendsAt(d).LoadSends, h.b.ingress.Usage().Waiting, b.response(n), d.Dedup)
 	}

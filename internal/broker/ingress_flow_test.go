@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -77,7 +76,7 @@ func TestPersistentTopicSendsRespectMemoryLimit(t *testing.T) {
 	}
 }
 
-func TestBlockedBytesPerConnectionAreBounded(t *testing.T) {
+func TestSendsThatArriveAfterThePauseAreNotRefused(t *testing.T) {
 	h := startBroker(t, nil, withSmallMemory)
 	d := queueNamed("q")
 	p := h.connect("p", "p", "", nil)
@@ -97,20 +96,12 @@ func TestBlockedBytesPerConnectionAreBounded(t *testing.T) {
 	for n := range int64(100) {
 		send(n + few + 3)
 	}
-	if p.waitingBytes() > ingress.MaxWaitingPerConnection ||
-		h.b.ingress.Usage().Waiting != p.waitingBytes() {
+	if h.b.ingress.Usage().Waiting != p.waitingBytes() {
 		t.Errorf("the connection has %d waiting bytes, the broker %d", p.waitingBytes(),
 			h.b.ingress.Usage().Waiting)
 	}
-	refused := 0
-	for _, s := range p.received {
-		if e, ok := s.(*message.ConnectionError); ok &&
-			strings.Contains(e.Exception.Class, "ResourceAllocation") {
-			refused++
-		}
-	}
-	if want := few + 102 - 1 - h.blockedAt(d); refused != want {
-		t.Errorf("%d sends are refused, want %d", refused, want)
+	if want := few + 102 - 1; h.blockedAt(d) != want || p.refusals() > 0 {
+		t.Errorf("%d sends are blocked, want %d; %d are refused", h.blockedAt(d), want, p.refusals())
 	}
 	c := h.connect("c", "c", "", nil)
 	id := c.consume("c", d)
@@ -293,7 +284,7 @@ func TestBatchSizeIsBoundedForClientsAndPeers(t *testing.T) {
 		h.onCommit = func(b *store.Batch) {
 			most = max(most, b.Bytes)
 			waited = waited || h.b.ingress.Usage().Waiting > 0
-			counted = counted || h.b.ingress.WaitingExceeds(0)
+			counted = counted || h.b.ingress.ForwardsExceed(0)
 		}
 		many := int32(pendingBytesLimit>>20 + 20) // a client could not have many more blocked
 		if peer {
@@ -308,7 +299,7 @@ func TestBatchSizeIsBoundedForClientsAndPeers(t *testing.T) {
 		}
 		last := x.lastCommand
 		h.run()
-		if !waited || counted == peer {
+		if !waited || counted {
 			t.Errorf("peer %v: sends were blocked: %v; they counted against the limit: %v", peer, waited,
 				counted)
 		}
@@ -335,7 +326,7 @@ func TestBatchSizeIsBoundedForClientsAndPeers(t *testing.T) {
 func TestForwardBlockedBySlowDiskIsNeverRefused(t *testing.T) {
 	h := startBroker(t, nil, withSmallMemory)
 	x := h.connect("x", "x", "", peerNamed("x", "1000"))
-	h.connect("y", "y", "", peerNamed("y", "1000")).blockBytes(ingress.MaxWaitingOverall)
+	h.connect("y", "y", "", peerNamed("y", "1000")).blockBytes(ingress.CeilingBytes)
 	h.setPendingBytes(pendingBytesLimit + 1)
 	x.doBlocked(x.newMessage("x", queueNamed("q"), 1))
 	h.setPendingBytes(0)
@@ -400,13 +391,17 @@ func TestSendFailIfNoSpaceAppliesInTransaction(t *testing.T) {
 	}
 }
 
-func TestBlockedSendsAreDroppedUnlessClientClosesCleanly(t *testing.T) {
+func TestBlockedSendsAreKeptIfTheClientTakesThemForDelivered(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		end  func(*testClient)
 		kept int
 	}{
-		{"the socket is gone", func(g *testClient) { g.Gone() }, 0},
+		{"the socket is gone", func(g *testClient) { g.Gone() }, 1},
+		{"the socket of a client that never resends is gone", func(g *testClient) {
+			g.NeverResends()
+			g.Gone()
+		}, 2},
 		{"the broker closes the connection", func(g *testClient) { g.close("a test") }, 0},
 		{"the client closes", func(g *testClient) {
 			g.do(&message.RemoveInfo{Object: message.ConnectionID("g")})
@@ -421,7 +416,7 @@ func TestBlockedSendsAreDroppedUnlessClientClosesCleanly(t *testing.T) {
 		other.Handle(other.newLargeMessage("o", d, 1, 2<<20, false)) // fills memory
 		g.Handle(g.newLargeMessage("g", d, 1, 100, false))
 		other.Handle(other.newLargeMessage("o", d, 2, 100, false))
-		g.Handle(g.newLargeMessage("g", d, 2, 100, false))
+		g.submit(g.newLargeMessage("g", d, 2, 100, false))
 		c.end(g)
 		h.run()
 		if n := h.blockedAt(d); n != 1+c.kept {

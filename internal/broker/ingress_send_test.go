@@ -132,13 +132,13 @@ func TestRefusedSendIsCountedAndLoggedAtItsDestination(t *testing.T) {
 		if c.tx {
 			tx = m.begin("m", 1)
 		}
-		for n, size := range []int{100, c.size} {
+		for n, size := range []int{1 << 20, c.size} {
 			x := m.newLargeMessage("m", d, int64(n)+2, size, false)
 			x.Transaction = tx
 			m.Handle(x)
 		}
 		h.run()
-		if c.tx { // the first send is blocked; once it resumes, the second is refused
+		if c.tx { // once the first send resumes, its transaction fills the memory
 			id := m.consume("m", queueNamed("q"))
 			m.ack(id, queueNamed("q"), m.delivered[0], message.StandardAck, message.TransactionID{})
 		}

@@ -63,6 +63,9 @@ func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.B
 // Receive implements session.Handler.
 func (c *Conn) Receive(cmd message.Command) { c.Core.Handle(cmd) }
 
+// AdmitsLargeFrame implements session.FrameGate.
+func (c *Conn) AdmitsLargeFrame() bool { return c.Core == nil || c.Core.AdmitsLargeFrame() }
+
 // The broker finds these abilities of a session by type assertion.
 var (
 	_ conn.LoginGate = (*session.Session)(nil)

@@ -207,6 +207,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.readSpokes(st)
 	b.lockedAt = lockedAt(b.DataFolder())
 	b.hub = newHub(b.loop, o)
+	b.hub.WatchCrowding(b.core.Crowded)
 	if lease, ok := st.(store.Leased); ok {
 		b.fence.Open = lease.Leased
 		b.hub.SetFence(&b.fence)

@@ -2,6 +2,7 @@ package hostile
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -38,7 +39,9 @@ type setup struct {
 	name   string // default "x"
 	attrs  string // of <broker>
 	body   string // elements of <broker>
+	scheme string // of the connector; default "tcp"
 	uri    string // options of the connector's uri, with "?"
+	beside string // further <transportConnector> elements
 	data   string // default: a temporary directory
 	shell  string
 	flags  []string
@@ -89,11 +92,12 @@ func (p *process) write(s setup) {
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s" dataDirectory="%s" %s>
 %s
     <transportConnectors>
-      <transportConnector name="openwire" uri="tcp://127.0.0.1:%d%s"/>
+      <transportConnector name="openwire" uri="%s://127.0.0.1:%d%s"/>%s
     </transportConnectors>
   </broker>
 </beans>
-`, s.name, p.data, s.attrs, s.body, p.port, strings.ReplaceAll(s.uri, "&", "&amp;"))
+`, s.name, p.data, s.attrs, s.body, cmp.Or(s.scheme, "tcp"), p.port,
+		strings.ReplaceAll(s.uri, "&", "&amp;"), s.beside)
 	if err := os.WriteFile(p.file(), []byte(text), 0o600); err != nil {
 		p.t.Fatal(err)
 	}

@@ -102,15 +102,9 @@ func (in *Ingress) addWaiter(d *dest.Destination, w loadWaiter) {
 	}
 }
 
-// awaitLoad makes a send wait. A client's send counts against the same limits as a blocked one. A
-// peer's does not, because the peer's window bounds those.
+// awaitLoad makes a send wait. A client's send counts like a blocked one. A peer's does not,
+// because the peer's window bounds those.
 func (in *Ingress) awaitLoad(d *dest.Destination, s *Send) outcome {
-	if s.Peer == nil && in.tooManyWaiting(d, s, message.ReceiptsUnread) {
-		s.RefuseFor(d, message.ReceiptsUnread, message.Errorf(message.Limit,
-			"the duplicate-detection records of %s are not loaded yet (%s), and too many sends are"+
-				" waiting for them", d.Name, message.ReceiptsUnread))
-		return finished
-	}
 	s.wait = &wait{loading: d, size: s.Message.Size(), since: in.rt.Mono()}
 	in.accountLoad(s, 1)
 	s.beginWait()
@@ -160,11 +154,10 @@ func (sd *Sender) awaitsLoad() bool {
 	})
 }
 
-func (sd *Sender) dropLoading() {
-	in := sd.in
+func (in *Ingress) dropLoading(drops func(*Send) bool) {
 	for _, d := range in.loading {
 		for _, w := range slices.Clone(in.stateOf(d).load.waiters) {
-			if s := w.send; s != nil && s.wait != nil && sd.dropsWith(s) {
+			if s := w.send; s != nil && s.wait != nil && drops(s) {
 				in.leaveLoad(s)
 				s.Drop()
 			}

@@ -20,12 +20,14 @@
 //
 // # Back-pressure
 //
-// Blocked sends stay in memory, so a client with 16 MiB of them is no longer read. The exception is
-// a connection that could free space itself, by an acknowledgement, a commit or a pull. A client
-// that floods a queue and opens the queue's only consumer later on the same connection therefore
-// waits, as it does with ActiveMQ. Reading on would mean refusing sends, and a client that sends
-// asynchronously would take those for delivered. A peer's connection is always read, because its
-// window bounds what it sends.
+// Blocked sends stay in memory. They are bounded by not reading their connections, and never by a
+// refusal, which a client that sends asynchronously would miss (flow_pause.go). A client's share
+// shrinks as the sends of all clients grow. A connection that could free space itself, by an
+// acknowledgement, a commit or a pull, is read on from a reserve. A client that floods a queue and
+// opens the queue's only consumer later on the same connection waits, as it does with ActiveMQ.
+//
+// A peer's window counts messages, not bytes. When too many forwards wait, those that the peer
+// keeps are refused, and for any other the link is paused.
 //
 // # Duplicates from peers
 //

@@ -85,9 +85,9 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 	case s.Peer == nil && in.failsIfNoSpace(at) && !freedSoon:
 		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
 		return finished
-	case s.tx != nil && s.tx.HoldsMemory():
+	case s.tx != nil && s.tx.HoldsMemory() && !s.tx.HasBlockedSends() && !s.tx.AwaitsMemory(s):
 		return overdraw(s, reason)
-	case in.tooManyWaiting(d, s, reason):
+	case in.returnsToPeer(d, s, reason):
 		s.RefuseFor(d, reason, message.Errorf(message.Limit, "%s is full (%s), and too many sends are"+
 			" already blocked by flow control", d.Name, reason))
 		return finished
@@ -103,10 +103,6 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 func (in *Ingress) awaitSpillSpace(d *dest.Destination, s *Send, k class) outcome {
 	if in.spillShortage(d) == "" && !s.tx.HasBlockedSends() {
 		return overdraw(s, message.StoreFull)
-	}
-	if in.tooManyWaiting(d, s, message.MemoryFull) {
-		s.RefuseFor(d, message.MemoryFull, noSpaceError(d, s, message.MemoryFull, "reached"))
-		return finished
 	}
 	s.tx.BeginSpill() // otherwise a smaller message could overtake this one
 	in.block(&in.stateOf(d).blocked, s, k, message.MemoryFull)

@@ -13,13 +13,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Limits of waiting sends, in bytes of their messages. Beyond them a send is refused.
-const (
-	// MaxWaitingPerConnection applies to a connection that is still read because it may free space.
-	MaxWaitingPerConnection = 64 << 20
-	MaxWaitingOverall       = 512 << 20
-)
-
 const (
 	// MaxUnblocked is how many blocked sends are resumed in one loop iteration.
 	MaxUnblocked = 1000
@@ -37,6 +30,9 @@ type flowState struct {
 	paused          []*Sender       // the connections that are not being read
 	polling         bool            // a timer is set for SpacePoll
 	waitingBytes    int64           // of waiting sends, except peers' sends that wait for a read
+	clientBytes     int64           // the part of waitingBytes that is from clients
+	largeBytes      int64           // the part of clientBytes in sends of largeSendBytes or more
+	reserveBytes    int64           // the part of clientBytes that counts against ReserveBytes
 	peerBytes       int64           // the sum of blockedSends.peerBytes
 	transactedBytes int64           // of sends that open transactions hold in memory
 	intake          intake
@@ -50,6 +46,9 @@ type wait struct {
 	size    int64
 	since   time.Duration // monotonic
 	timer   loop.Timer
+
+	inReserve    bool // its client could free space when it began to wait
+	aboveCeiling bool // it came over a link while peers' sends were at CeilingBytes
 
 	class class // its own, or that of the send which it must not overtake
 	index int   // in blocked.sends
@@ -217,18 +216,15 @@ func (q *blockedSends) remove(s *Send) bool {
 
 // beginWait counts a waiting send for its connection and its transaction.
 func (s *Send) beginWait() {
-	if s.sender != nil {
-		s.sender.waitingBytes += s.wait.size
-	}
+	s.wait.inReserve = s.Peer == nil && s.sender != nil && s.sender.mayFreeSpace()
+	s.countWaiting(1)
 	if s.tx != nil {
 		s.tx.SendWaits(s)
 	}
 }
 
 func (s *Send) endWait() {
-	if s.sender != nil {
-		s.sender.waitingBytes -= s.wait.size
-	}
+	s.countWaiting(-1)
 	if s.wait.timer != nil {
 		s.wait.timer.Stop()
 	}
@@ -255,24 +251,25 @@ func (s *Send) StopWaiting() {
 	}
 }
 
-// tooManyWaiting reports whether a send must be refused instead of waiting.
-func (in *Ingress) tooManyWaiting(d *dest.Destination, s *Send, reason message.Reason) bool {
-	if s.Peer != nil && reason == message.MemoryFull && s.stores(d) {
+// returnsToPeer reports whether a peer's send is refused instead of waiting, because too many wait.
+func (in *Ingress) returnsToPeer(d *dest.Destination, s *Send, reason message.Reason) bool {
+	switch {
+	case s.Peer == nil:
+		return false
+	case reason == message.MemoryFull && s.stores(d):
 		return false // it only waits for the disk, and would be in memory anyway
 	}
-	size := s.Message.Size()
-	if in.WaitingExceeds(MaxWaitingOverall - size) {
-		return true
-	}
-	// A peer's sends are bounded by its window.
-	return s.sender != nil && s.Peer == nil && s.sender.waitingBytes > 0 &&
-		s.sender.waitingBytes+size > MaxWaitingPerConnection
+	// The peer keeps a queue's message and tries again. It would lose any other, so the link is
+	// paused instead. That is not possible for the link of one of this broker's own bridges.
+	peerKeepsIt := s.Name.IsQueue() && s.ResponseRequired()
+	canPause := s.sender != nil
+	return (peerKeepsIt || !canPause) && in.ForwardsExceed(in.shrunk(CeilingBytes)-1)
 }
 
-// WaitingExceeds compares the size of all waiting sends with a limit. It leaves out peers' sends
-// that only wait for the disk.
-func (in *Ingress) WaitingExceeds(limit int64) bool {
-	n := in.flow.waitingBytes
+// ForwardsExceed compares the size of peers' blocked sends with a limit. It leaves out those that
+// only wait for the disk.
+func (in *Ingress) ForwardsExceed(limit int64) bool {
+	n := in.flow.waitingBytes - in.flow.clientBytes
 	if n <= limit || n-in.flow.peerBytes > limit {
 		return n > limit
 	}
@@ -293,6 +290,7 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 	d.Counts.BlockedSends++
 	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),
 		stored: s.stores(d), since: in.rt.Mono()}
+	s.wait.aboveCeiling = s.Peer != nil && s.sender != nil && in.forwardsAtCeiling()
 	if q.len() == 0 {
 		q.logged = append(q.logged[:0], reason)
 		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: d.Name,
@@ -408,10 +406,10 @@ func (in *Ingress) RefuseBlocked(d *dest.Destination) {
 	}
 }
 
-func (sd *Sender) dropBlocked() {
-	for _, q := range sd.in.flow.blocked {
+func (in *Ingress) dropBlocked(drops func(*Send) bool) {
+	for _, q := range in.flow.blocked {
 		for _, s := range q.sends {
-			if q.has(s) && sd.dropsWith(s) {
+			if q.has(s) && drops(s) {
 				q.remove(s)
 				s.Drop()
 			}
@@ -428,11 +426,17 @@ func (in *Ingress) Unblock() {
 	}
 	todo, budget := f.blocked, MaxUnblocked
 	f.blocked = nil
-	served := 0 // the destinations that were not reached go first next time
+	// The destinations behind the last one that was served go first next time. Otherwise a flood to
+	// the first would take all the space that each write of a slow disk makes.
+	served := 0
 	for i, q := range todo {
-		if budget > 0 {
+		if budget == 0 {
+			break
+		}
+		before := budget
+		in.unblockAt(q, &budget)
+		if budget < before {
 			served = i + 1
-			in.unblockAt(q, &budget)
 		}
 	}
 	for _, q := range slices.Concat(todo[served:], todo[:served]) {

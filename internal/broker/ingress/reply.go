@@ -84,7 +84,7 @@ func (in *Ingress) expectedFor(to message.Destination) time.Duration {
 func (in *Ingress) awaitTemp(s *Send) bool {
 	to, r := s.Message.Destination, &in.replies
 	left := in.expectedFor(to)
-	if s.Peer != nil || s.Conn == nil || left == 0 || in.tooManyWaiting(nil, s, message.TempUnseen) {
+	if s.Peer != nil || s.Conn == nil || left == 0 {
 		return false
 	}
 	s.wait = &wait{size: s.Message.Size(), since: in.rt.Mono()}
@@ -149,12 +149,11 @@ func (in *Ingress) GiveUpReplies(to message.Destination) {
 	}
 }
 
-func (sd *Sender) dropReplies() {
-	in := sd.in
+func (in *Ingress) dropReplies(drops func(*Send) bool) {
 	var own []*Send
 	for _, to := range in.AwaitedTemps() {
 		for _, s := range in.replies.waiting[to] {
-			if sd.dropsWith(s) {
+			if drops(s) {
 				own = append(own, s)
 			}
 		}

@@ -25,9 +25,18 @@ type Sender struct {
 	peer         *network.Peer // a copy of conn.Peer that sends share
 	received     int64         // messages taken from a peer's bridge
 
-	waitingBytes int64 // of its sends that wait
-	paused       bool  // the connection is not being read
-	intake       intake
+	waitingBytes      int64 // of its sends that wait
+	aboveCeilingBytes int64 // the part of waitingBytes with wait.aboveCeiling
+	paused            bool  // the connection is not being read
+	intake            intake
+	latest            target // of its latest message or, before the first, of its latest producer
+	neverResends      bool   // see NeverResends
+}
+
+// target says what kind of space a message needs.
+type target struct {
+	to         message.Destination
+	persistent bool
 }
 
 // Producer is a client's producer.
@@ -97,6 +106,9 @@ func (sd *Sender) OpenProducer(info *message.ProducerInfo) error {
 		case in.expectedFor(to) == 0: // otherwise its sends wait for the destination
 			return err
 		}
+	}
+	if sd.latest.to.IsZero() {
+		sd.latest = target{to: to, persistent: true}
 	}
 	sd.producers[info.ID] = p
 	in.senders[c] = sd
@@ -213,6 +225,7 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 	in, c := sd.in, sd.conn
 	s := in.newSend(m)
 	s.Conn, s.sender, s.header, s.accept = c, sd, m.Header, accept
+	sd.latest = target{to: m.Destination, persistent: m.Persistent}
 	if sd.last == nil || sd.last.Info.ID != m.Producer {
 		sd.last = sd.producers[m.Producer]
 	}
@@ -291,16 +304,36 @@ func (sd *Sender) ReportOversized(m *message.Oversized) {
 			": " + m.Err().Error(), Count: 1})
 }
 
-// DropWaiting drops the waiting sends of a connection that ends. They were not confirmed, so the
-// client sends them again if it wants them delivered. A peer's blocked sends stay until the peer
-// asks about them; see Known.
-func (sd *Sender) DropWaiting() {
-	sd.dropLoading()
+// NeverResends records that the client sends without waiting for confirmations, although its
+// protocol's front asks for them.
+func (sd *Sender) NeverResends() { sd.neverResends = true }
+
+// DropWaiting drops the waiting sends of a connection that the broker closes. A peer's blocked
+// sends stay until the peer asks about them; see Known.
+func (sd *Sender) DropWaiting() { sd.dropWaiting(sd.dropsWith) }
+
+// SocketClosed is DropWaiting for a connection that has ended without a goodbye. A client that
+// waits for a confirmation sends its message again. Any other takes the message for delivered, so
+// that send stays.
+func (sd *Sender) SocketClosed() {
+	// No pause holds back a client that has gone, so ever new connections could fill the memory.
+	if sd.conn.IsBridge || sd.in.flow.clientBytes >= sd.in.shrunk(CeilingBytes) {
+		sd.DropWaiting()
+		return
+	}
+	sd.dropWaiting(func(s *Send) bool {
+		awaitsAnswer := s.ResponseRequired() && !sd.neverResends
+		return sd.dropsWith(s) && (awaitsAnswer || s.tx != nil)
+	})
+}
+
+func (sd *Sender) dropWaiting(drops func(*Send) bool) {
+	sd.in.dropLoading(drops)
 	if sd.conn.IsBridge || sd.waitingBytes == 0 {
 		return
 	}
-	sd.dropBlocked()
-	sd.dropReplies()
+	sd.in.dropBlocked(drops)
+	sd.in.dropReplies(drops)
 }
 
 // dropsWith reports whether DropWaiting is responsible for a send. The rollback of a transaction

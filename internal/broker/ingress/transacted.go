@@ -8,9 +8,9 @@ import (
 )
 
 // MaxTransactionBytes is how much a transaction may hold in memory while its destinations are full.
-// Only its first send is blocked by flow control. Later ones must not be, because other senders may
-// be waiting for the space that the transaction holds. Beyond this size, package txn spills stored
-// messages to the store.
+// Up to this size only its first send is blocked by flow control, because other senders may be
+// waiting for the space that the transaction holds. Beyond it, package txn spills stored messages
+// to the store.
 const MaxTransactionBytes = 8 << 20
 
 // Transactions gives access to the transactions that one connection's sends may name. Package txn
@@ -45,6 +45,8 @@ type Transaction interface {
 	BeginSpill()
 	// HasBlockedSends reports whether any send of the transaction is blocked by flow control.
 	HasBlockedSends() bool
+	// AwaitsMemory reports whether a send is too large for Overdraw, but may wait for its space.
+	AwaitsMemory(s *Send) bool
 	// Overdraw admits a send although there is no space, or refuses it if the transaction is too large
 	// for that. It reports whether the send was admitted.
 	Overdraw(s *Send, shortage message.Reason) bool
@@ -91,6 +93,20 @@ func (s *Send) Uncharge() {
 	if !s.charged.Gone {
 		s.charged.Usage.Add(-s.Message.Size())
 	}
+}
+
+// TransactionsFill reports whether open transactions hold half of the memory that d may use. If
+// they all waited for more, none might ever get it.
+func (in *Ingress) TransactionsFill(d *dest.Destination) bool {
+	fills := func(limit int64) bool { return limit > 0 && in.flow.transactedBytes >= limit/2 }
+	return fills(in.dests.Memory.Limit()) || fills(d.Usage.Limit())
+}
+
+// TransactionsCrowd reports whether open transactions together hold so much memory that each
+// should spill long before MaxTransactionBytes.
+func (in *Ingress) TransactionsCrowd() bool {
+	limit := in.dests.Memory.Limit()
+	return limit > 0 && in.flow.transactedBytes >= max(limit/2, in.shrunk(BusyBytes))
 }
 
 // Restored returns a send for a message that a transaction has read back from the store.

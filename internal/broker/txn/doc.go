@@ -16,7 +16,7 @@
 //
 // # Large transactions
 //
-// Messages beyond 8 MiB are spilled to the store in chunks before the commit (large.go). On a
-// nearly full disk commits are written one at a time, and every send checks that its commit will
-// fit (space.go).
+// Messages beyond 8 MiB are spilled to the store in chunks before the commit (large.go), and
+// sooner if many transactions fill the memory. On a nearly full disk commits are written one at a
+// time, and every send checks that its commit will fit (space.go).
 package txn

@@ -21,6 +21,10 @@ import (
 // or reads back at once.
 const chunkBytes = 4 << 20
 
+// crowdedBytes takes the place of ingress.MaxTransactionBytes and of chunkBytes while many
+// transactions fill the memory together.
+const crowdedBytes = 64 << 10
+
 // chunkPrefix and the spill's id form the connection part of a chunk's transaction id. The value
 // part counts from 1, and is 0 for the commit record.
 const chunkPrefix = "large-"
@@ -61,8 +65,18 @@ type spill struct {
 // Spills implements ingress.Transaction. Spilling begins with a message that is stored anyway. It
 // includes all later ones, to keep their order.
 func (tx *Tx) Spills(s *ingress.Send, d *dest.Destination) bool {
-	return tx.spill != nil || tx.bytes > 0 && d.Stores(s.Message) &&
-		max(tx.bytes, tx.reservation.storedBytes)+s.Message.Size() > ingress.MaxTransactionBytes
+	if tx.spill != nil {
+		return true
+	}
+	if tx.bytes == 0 || !d.Stores(s.Message) {
+		return false
+	}
+	bytes := max(tx.bytes, tx.reservation.storedBytes) + s.Message.Size()
+	if bytes > ingress.MaxTransactionBytes {
+		return true
+	}
+	// A full store would refuse a spilled send, which may still overdraw in memory.
+	return bytes > crowdedBytes && tx.m.ingress.TransactionsCrowd() && !tx.m.ingress.StoreFull(d)
 }
 
 // BeginSpill implements ingress.Transaction.
@@ -84,7 +98,9 @@ func (tx *Tx) addToSpill(s *ingress.Send, d *dest.Destination) {
 	} else if d.Queue == nil {
 		sp.storingTopics[d.Name] = true
 	}
-	if sp.bytes += size; max(sp.bytes, sp.reservation.storedBytes) >= chunkBytes {
+	sp.bytes += size
+	full := max(sp.bytes, sp.reservation.storedBytes) >= chunkBytes
+	if full || (sp.bytes >= crowdedBytes && tx.m.ingress.TransactionsCrowd()) {
 		tx.writeChunk()
 	}
 }

@@ -86,6 +86,14 @@ func (tx *Tx) checkCopies(s *ingress.Send) bool {
 	return false
 }
 
+// AwaitsMemory implements ingress.Transaction. Waiting is safe only if consumers and the temp store
+// can free the memory, without the end of this or another waiting transaction.
+func (tx *Tx) AwaitsMemory(s *ingress.Send) bool {
+	d := s.Dest()
+	tooLarge := tx.bytes+s.Message.Size() > ingress.MaxTransactionBytes && !tx.Spills(s, d)
+	return tooLarge && len(tx.consumers) == 0 && !tx.m.ingress.TransactionsFill(d)
+}
+
 // Overdraw implements ingress.Transaction.
 func (tx *Tx) Overdraw(s *ingress.Send, shortage message.Reason) bool {
 	d := s.Dest()

@@ -111,7 +111,7 @@ func (tx *Tx) rollbackOnlyError() error {
 }
 
 // Add implements ingress.Transaction. The transaction now holds space, so its other blocked sends
-// are admitted too.
+// are admitted too, as far as it may overdraw.
 func (tx *Tx) Add(s *ingress.Send) {
 	if !tx.checkCopies(s) {
 		return
@@ -119,7 +119,11 @@ func (tx *Tx) Add(s *ingress.Send) {
 	tx.take(s)
 	waiting := tx.waiting
 	tx.waiting, tx.adding = nil, true
-	for _, other := range waiting {
+	for i, other := range waiting {
+		if other != s && other.Blocked() != "" && tx.AwaitsMemory(other) {
+			tx.keepWaiting(waiting[i:], s) // the later ones must not overtake it
+			break
+		}
 		switch shortage := other.Blocked(); {
 		case other == s:
 		case shortage == "": // it waits for something other than space
@@ -133,6 +137,12 @@ func (tx *Tx) Add(s *ingress.Send) {
 	}
 	tx.adding = false
 	tx.resumePending()
+}
+
+// keepWaiting puts sends back into tx.waiting, except the one that has been admitted.
+func (tx *Tx) keepWaiting(sends []*ingress.Send, admitted *ingress.Send) {
+	tx.waiting = append(tx.waiting, sends...)
+	lists.Remove(&tx.waiting, admitted)
 }
 
 // take makes a send part of the transaction and confirms it.

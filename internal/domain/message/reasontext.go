@@ -121,11 +121,11 @@ var capacityReasons = []ReasonText{
 		"consume messages, or raise the memory limit",
 		"With `sendFailIfNoSpace` or `sendFailIfNoSpaceAfterTimeout` the send fails instead, which" +
 			" is counted and logged. A producer's sends stay in order, and other producers that have" +
-			" capacity continue. Once 16 MiB of a client's sends are blocked, the broker stops reading" +
-			" from that client, unless it has a message to acknowledge or a transaction to finish." +
-			" So open a consumer before flooding its destination, or on another connection. The" +
-			" counter includes messages that a topic stops keeping for retroactive consumers, and" +
-			" non-persistent messages discarded for an offline durable subscriber."},
+			" capacity continue. The broker [stops reading](../operating/overload.md) from a client" +
+			" with many blocked sends, and later if it has a message to acknowledge or a transaction" +
+			" to finish. So open a consumer before flooding its destination, or on another" +
+			" connection. The counter includes messages that a topic stops keeping for retroactive" +
+			" consumers, and non-persistent messages discarded for an offline durable subscriber."},
 	{StoreFull, "producers are blocked because the store is full",
 		"consume messages, raise storeUsage, or free disk space",
 		"Sends block or fail as for MEMORY_FULL."},
@@ -157,8 +157,7 @@ var capacityReasons = []ReasonText{
 		"wait, and check the log for disk errors; the broker retries every second",
 		"This affects `failover:` clients and peers, whose resends must be recognised. It lasts a" +
 			" moment after the start, or as long as the disk returns errors. The sends count as" +
-			" blocked by flow control. The counter includes failed reads, and client sends that were" +
-			" rejected because too many were blocked."},
+			" blocked by flow control. The counter includes failed reads."},
 	{Unreadable, "stored messages are damaged and cannot be read",
 		"stop the broker and run hopwire repair FILE, which keeps every readable message; hopwire" +
 			" purge would also delete a queue's undamaged messages",
@@ -169,15 +168,17 @@ var capacityReasons = []ReasonText{
 			" and the log describes it. On a topic, `hopwire purge` deletes only the damaged messages." +
 			" It never repairs the store. See [the store](../storage/store.md)."},
 	{FrameMemory, "large frames are waiting for memory", "",
-		"Frames above 32 KiB have used up the memory set aside for reading them. Their connections" +
-			" pause until other frames have arrived in full. `status` shows this under `frames`."},
+		"Frames above 32 KiB have used up the memory set aside for reading them, or for blocked" +
+			" sends. Their connections pause until other frames have arrived in full, or those sends" +
+			" have found space. `status` shows this under `frames`."},
 	{FrameSlow, "a connection was closed because it sent a large frame too slowly",
 		"speed up the sender or its network, and send the message again",
 		"Within 10 s it sent less than 256 KiB, or less than a thirtieth of the memory that it held," +
 			" while other frames waited for that memory. The partial frame is discarded."},
 	{ConnectionGone, "a blocked send was discarded because its connection was lost", "",
-		"The send was never confirmed, so the client sends it again. The counter includes the" +
-			" non-persistent messages of a large commit that a restart interrupted."},
+		"The send was never confirmed, so the client sends it again. A send that asks for no" +
+			" confirmation [is kept](../operating/overload.md#a-client-that-disconnects). The counter" +
+			" includes the non-persistent messages of a large commit that a restart interrupted."},
 }
 
 var connectionReasons = []ReasonText{

@@ -17,6 +17,7 @@ import (
 type trusted struct{ io.Reader }
 
 func (trusted) Trusted() bool                      { return true }
+func (trusted) Restrained() bool                   { return false }
 func (s trusted) FrameBudget() session.FrameBudget { return s }
 func (trusted) Take(int, int) error                { return nil }
 func (trusted) Came(int)                           {}

@@ -17,6 +17,7 @@ import (
 type input struct{ io.Reader }
 
 func (input) Trusted() bool                    { return true }
+func (input) Restrained() bool                 { return false }
 func (input) FrameBudget() session.FrameBudget { return input{} }
 func (input) Take(int, int) error              { return nil }
 func (input) Came(int)                         {}

@@ -16,6 +16,7 @@ import (
 type source struct{ io.Reader }
 
 func (source) Trusted() bool                      { return true }
+func (source) Restrained() bool                   { return false }
 func (s source) FrameBudget() session.FrameBudget { return s }
 func (source) Take(int, int) error                { return nil }
 func (source) Came(int)                           {}

@@ -19,6 +19,7 @@ type Batch struct {
 	run         func()       // b.handle, bound once to save an allocation per batch
 	lockstep    bool         // the reader waits until the loop has handled this batch
 	frame       *reservation // of a large frame in it; released once it is handled
+	queuedBytes int64        // its part of pressure.queuedBytes
 	closeReason string
 	idle        bool // see PeerIdle
 }
@@ -52,8 +53,23 @@ func (b *Batch) PeerIdle() { b.idle = true }
 // ReadBatch, it lets their responses reach the peer. why must not be empty.
 func (b *Batch) CloseAfter(why string) { b.closeReason = why }
 
+// enterQueue counts a batch that is passed to the loop.
+func (b *Batch) enterQueue() {
+	b.queuedBytes = batchBytes + int64(len(b.cmds))*messageBytes
+	b.s.cfg.Hub.pressure.queuedBytes.Add(b.queuedBytes)
+}
+
+// leaveQueue undoes enterQueue, if that is still to do.
+func (b *Batch) leaveQueue() {
+	if b.queuedBytes > 0 {
+		b.s.cfg.Hub.pressure.queuedBytes.Add(-b.queuedBytes)
+		b.queuedBytes = 0
+	}
+}
+
 // handle runs on the loop.
 func (b *Batch) handle() {
+	b.leaveQueue() // a batch that waits for a login must not restrain other sessions
 	if s := b.s; s.suspended || !b.execute() {
 		s.stalled = append(s.stalled, b)
 	}
@@ -116,6 +132,7 @@ func (b *Batch) execute() bool {
 // release frees everything that the batch holds, and returns it to the pool.
 func (b *Batch) release() {
 	b.s.cfg.Hub.frames.release(b.frame)
+	b.leaveQueue()
 	b.acks.Reset()
 	clear(b.cmds)
 	if b.cmds = b.cmds[:0]; cap(b.cmds) > maxKeptCommands || b.idle && cap(b.cmds) > 1 {

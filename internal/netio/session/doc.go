@@ -37,6 +37,8 @@
 //
 // [Session.Room] stops deliveries to a peer that reads slowly, and [Session.Hold] stops reading
 // from a peer that sends too fast. Large incoming frames share one memory budget per hub.
+// While the loop is far behind or the broker is crowded ([Hub.WatchCrowding]), no session reads
+// ahead, and a [FrameGate] can keep a large frame in its socket.
 // A [Fence] holds back all output of a broker that may have been replaced.
 //
 // # Before login

@@ -17,6 +17,8 @@ const (
 	SetupBatches = setupBatches
 	ItemBytes    = itemBytes
 	SlowBytes    = slowBytes
+
+	MaxQueuedBytes = maxQueuedBytes
 )
 
 func (s *Session) Hub() *Hub                { return s.cfg.Hub }
@@ -24,6 +26,7 @@ func (s *Session) Closed() bool             { return s.closed }
 func (s *Session) UnsentMessages() int64    { return s.unsent[messages].Load() }
 func (s *Session) UnsentAnswers() int64     { return s.unsent[answers].Load() }
 func (h *Hub) PreLoginBytes() *atomic.Int64 { return &h.preLoginBytes }
+func (h *Hub) QueuedBytes() *atomic.Int64   { return &h.pressure.queuedBytes }
 
 // OtherFrame stands for a large frame that another session of the hub is reading.
 func (h *Hub) OtherFrame() (frame FrameBudget, release func()) {

@@ -31,8 +31,8 @@ const (
 // exceed the limit: used <= limit + one frame. Small frames try a separate pool first, so that they
 // need not wait for large ones.
 //
-// While others wait, a frame that arrives too slowly loses its connection. Otherwise a peer that
-// sends a byte a minute could hold the memory for ever.
+// While others wait and their line stands still, a frame that arrives too slowly loses its
+// connection. Otherwise a peer that sends a byte a minute could hold the memory for ever.
 type frameBudget struct {
 	mu        sync.Mutex
 	limit     int64 // of used; 0 is no limit
@@ -42,8 +42,9 @@ type frameBudget struct {
 	waiting   []*reservation
 	overdraft *reservation // the one frame that may exceed the limit
 	slowTimer *time.Timer
-	waits     int64 // frames that had to wait, since the start
-	slow      int64 // connections closed for being too slow
+	lastFirst *reservation // the first of waiting at the last check, unless it was served since
+	waits     int64        // frames that had to wait, since the start
+	slow      int64        // connections closed for being too slow
 }
 
 // reservation is the memory that one frame holds of the budget.
@@ -53,6 +54,7 @@ type reservation struct {
 	heldSmall    int64 // the part of held that is from the pool for small frames
 	lastReceived int64 // received at the last check; -1 before the first
 	waited       bool
+	overdrawn    bool          // it is the budget's overdraft
 	granted      chan struct{} // closed when the pending request is granted
 	received     atomic.Int64
 	fail         func(error)
@@ -76,7 +78,8 @@ func (h *Hub) FrameStats() FrameStats {
 	b := &h.frames
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return FrameStats{Bytes: b.used + b.smallUsed, LimitBytes: b.limit, Waiting: len(b.waiting),
+	waiting := len(b.waiting) + int(h.pressure.gatedCount.Load())
+	return FrameStats{Bytes: b.used + b.smallUsed, LimitBytes: b.limit, Waiting: waiting,
 		Waited: b.waits, Slow: b.slow}
 }
 
@@ -101,11 +104,35 @@ func (b *frameBudget) request(r *reservation, n, size int64) <-chan struct{} {
 	r.granted = granted
 	b.waiting = append(b.waiting, r)
 	b.advance()
-	if r.granted != nil && !r.waited {
+	if r.granted != nil {
+		b.countWait(r)
+	}
+	return granted
+}
+
+func (b *frameBudget) countWait(r *reservation) {
+	if !r.waited {
 		r.waited = true
 		b.waits++
 	}
-	return granted
+}
+
+// giveBack undoes the last grant, of n bytes, of which small were from the pool for small frames.
+// The frame's progress is not checked until its next request.
+func (b *frameBudget) giveBack(r *reservation, n, small int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.reading, r)
+	b.countWait(r)
+	b.used -= n - small
+	b.smallUsed -= small
+	r.held -= n
+	r.heldSmall -= small
+	if b.overdraft == r {
+		b.overdraft = nil
+		r.overdrawn = false
+	}
+	b.advance()
 }
 
 func (b *frameBudget) fits(r *reservation) bool { return b.limit == 0 || b.used+r.want <= b.limit }
@@ -152,8 +179,10 @@ func (b *frameBudget) advance() {
 				break
 			}
 			b.overdraft = r
+			r.overdrawn = true
 		}
 		b.waiting = slices.Delete(b.waiting, 0, 1)
+		b.lastFirst = nil
 		b.grant(r)
 	}
 	switch {
@@ -176,9 +205,13 @@ func (b *frameBudget) closeSlow() {
 	if b.slowTimer != nil {
 		b.slowTimer.Reset(slowCheck)
 		smallWaits := slices.ContainsFunc(b.waiting, b.isSmall)
+		// In a burst the network drops packets, and some senders pause for many seconds. They do no
+		// harm while the other frames make room.
+		standsStill := b.waiting[0] == b.lastFirst
+		b.lastFirst = b.waiting[0]
 		for r := range b.reading {
 			received, least := r.received.Load(), max(slowBytes, r.held/slowShare)
-			waitedFor := r.held > r.heldSmall || smallWaits
+			waitedFor := standsStill && (r.held > r.heldSmall || smallWaits)
 			if waitedFor && r.want == 0 && r.lastReceived >= 0 && received-r.lastReceived < least {
 				slow = append(slow, func() {
 					r.fail(message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
@@ -231,22 +264,46 @@ type frameReserver struct {
 	conn       *transport.Conn
 	connClosed <-chan struct{}
 	fail       func(error)
+	gate       *Session     // whose FrameGate is asked; may be nil
 	current    *reservation // of the current frame; nil unless it is large
 }
 
-// Take implements FrameBudget.
+// Take implements FrameBudget. It asks the gate after each grant, because the broker may have
+// become crowded while the frame waited for the budget.
 func (b *frameReserver) Take(n, size int) error {
 	if b.current == nil {
 		b.current = &reservation{lastReceived: -1, fail: b.fail}
 	}
-	granted := b.budget.request(b.current, int64(n), int64(size))
-	if granted == nil {
+	r := b.current
+	// The frame that exceeds the limit must finish, because no other can until then.
+	mustFinish := r.overdrawn
+	for {
+		smallBefore := r.heldSmall
+		err := b.await(b.budget.request(r, int64(n), int64(size)))
+		if err != nil || mustFinish || b.gate == nil {
+			return err
+		}
+		opened, err := b.gate.askGate()
+		if opened == nil {
+			return err
+		}
+		// The frames that the gate admits need the memory meanwhile.
+		b.budget.giveBack(r, int64(n), r.heldSmall-smallBefore)
+		if err := b.await(opened); err != nil {
+			return err
+		}
+	}
+}
+
+// await waits until a channel is closed, unless it is nil.
+func (b *frameReserver) await(done <-chan struct{}) error {
+	if done == nil {
 		return nil
 	}
 	b.conn.Hold(true)
 	defer b.conn.Hold(false)
 	select {
-	case <-granted:
+	case <-done:
 		return nil
 	case <-b.connClosed:
 		return net.ErrClosed

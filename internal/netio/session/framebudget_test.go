@@ -348,3 +348,28 @@ func TestASlowFrameIsClosedWhenOthersWaitForItsMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowFrameStaysWhileTheLineMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &frameBudget{limit: 2 * mib}
+		stalled, _, failed := newReserver(r)
+		if err := stalled.Take(2*mib, 2*mib); err != nil {
+			t.Fatal(err)
+		}
+		var line sync.WaitGroup
+		for range 10 { // each exceeds the limit in its turn
+			line.Go(func() {
+				b, _, _ := newReserver(r)
+				if err := b.Take(2*mib, 2*mib); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(slowCheck - time.Second)
+				r.release(b.detach())
+			})
+		}
+		line.Wait()
+		if *failed != nil {
+			t.Errorf("the stalled frame was ended: %v", *failed)
+		}
+	})
+}

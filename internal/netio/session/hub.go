@@ -17,6 +17,7 @@ type Hub struct {
 	runID         int64 // see Stream.RunID
 	dirty         []*Session
 	frames        frameBudget
+	pressure      pressure
 	fence         *Fence       // may be nil
 	preLoginBytes atomic.Int64 // bytes reserved by Stream.ReserveBeforeLogin
 

@@ -18,6 +18,7 @@ const PreLoginFrame = 16 << 10
 type Source interface {
 	io.Reader
 	Trusted() bool
+	Restrained() bool
 	FrameBudget() FrameBudget
 }
 
@@ -41,7 +42,7 @@ type Parser func(buf []byte) (used, size int, err error)
 
 // ReadFrames blocks until parse has used at least one frame, and passes it all others that have
 // arrived. Before the login it stops after one, because that may be the login, which raises the
-// limit of the next.
+// limit of the next. So it does while the Source is restrained.
 func (in *Input) ReadFrames(parse Parser) error {
 	for frames := 0; ; {
 		size := 0
@@ -57,7 +58,7 @@ func (in *Input) ReadFrames(parse Parser) error {
 					in.resize(maxInput)
 				}
 				frames++
-				if in.from.Trusted() {
+				if in.from.Trusted() && !in.from.Restrained() {
 					continue
 				}
 			}

@@ -123,8 +123,12 @@ func (s *Session) post(b *Batch) bool {
 		s.free <- struct{}{}
 		return true
 	}
-	lockstep := b.lockstep
-	pause := s.trickle.observe(b.cmds, s.written.Load())
+	restrained := s.stream.Restrained()
+	lockstep := b.lockstep || restrained
+	b.lockstep = lockstep
+	// A restrained reader may pass acknowledgements one by one although many have arrived.
+	pause := s.trickle.observe(b.cmds, s.written.Load()) && !restrained
+	b.enterQueue()
 	if !s.cfg.Hub.loop.Do(b.run) {
 		b.release()
 		return false

@@ -151,7 +151,7 @@ func New(cfg Config) *Session {
 		handled: make(chan struct{}, 1), connClosed: make(chan struct{}), budget: MessageBudget,
 	}
 	s.stream = Stream{s: s, frames: frameReserver{budget: &cfg.Hub.frames, conn: s.conn,
-		connClosed: s.connClosed, fail: s.fail}}
+		connClosed: s.connClosed, fail: s.fail, gate: s}}
 	s.trusted.Store(!cfg.Guarded)
 	s.writer = transport.NewWriter(s.conn, output{s}, cfg.Group)
 	return s

@@ -113,6 +113,8 @@ type reader struct {
 	frameLimit int64 // after the login; before it, openwire.HelloLimit
 	cache      bool  // the object cache is enabled
 	trusted    bool  // frameLimit is in force
+	// undecoded is the rest of the last read, if a batch has ended early. It is valid until the next.
+	undecoded [][]byte
 
 	// One large frame is allowed before the login: with syncDurableSubs, a bridge of ActiveMQ up to
 	// 5.17 first lists its durable subscribers. The frame is kept and decoded after the login, where
@@ -130,6 +132,9 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 		r.list = nil
 		r.stream.ReleaseBeforeLogin()
 		return r.decode(b, [][]byte{list})
+	}
+	if len(r.undecoded) > 0 {
+		return r.decode(b, r.undecoded)
 	}
 	frames, err := r.frames.ReadBatch()
 	if err == nil {
@@ -156,14 +161,22 @@ func (r *reader) noticeLogin() bool {
 	return r.trusted
 }
 
-// decode adds the frames' commands to b, up to the first invalid frame.
+// decode adds the frames' commands to b, up to the first invalid frame. While the stream is
+// restrained, it stops after a message.
 func (r *reader) decode(b *session.Batch, frames [][]byte) error {
+	r.undecoded = nil
 	for i := 0; i < len(frames); i++ {
 		c, err := r.decoder.decode(frames[i], b.Acks())
 		if err != nil {
 			return err
 		}
 		switch c := c.(type) {
+		case *message.Message:
+			if i+1 < len(frames) && r.stream.Restrained() {
+				b.Add(c)
+				r.undecoded = frames[i+1:]
+				return nil
+			}
 		case *message.MessageAck:
 			b.Add(c)
 			fast := r.decoder.fast

@@ -135,6 +135,11 @@ func Drain(ctx context.Context, o Options, count int) (first, last time.Duration
 		if err != nil {
 			return err
 		}
+		if o.Protocol == MQTT { // its consumer does not skip the SUBACK
+			if err := c.confirmation(); err != nil {
+				return err
+			}
+		}
 		r.consume(c)
 		c.lane.awaitCount(1)
 		first = time.Since(began)

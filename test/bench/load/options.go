@@ -35,6 +35,7 @@ type Options struct {
 	Burst        int     // messages that are sent together at that Rate; default 1
 	InFlight     int     // most messages sent and not yet received; 0 is unlimited
 	Lanes        int     // independent copies of the load, each with its own Dest; default 1
+	SendBuffer   int     // of each socket, in bytes; 0 leaves it to the system
 	Replicas     int     // of a JetStream stream; above 1, STOMP asks RabbitMQ for a quorum queue
 
 	// OpenWire only:

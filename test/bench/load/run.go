@@ -66,6 +66,11 @@ func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
 		return nil, nil, err
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
+	if tcp, ok := socket.(*net.TCPConn); ok && o.SendBuffer > 0 {
+		if err := tcp.SetWriteBuffer(o.SendBuffer); err != nil {
+			return nil, nil, err
+		}
+	}
 	c := newConn(socket)
 	protocol := newClient(c, o)
 	return c, protocol, protocol.greet()

@@ -1,0 +1,41 @@
+package interop
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// The sends are asynchronous, so the clients would not notice a refusal. Together they have 1.6 GB.
+func TestABurstOfAsynchronousClientsIsStoredWhole(t *testing.T) {
+	need.Soak(t)
+	const clients, each = 100, 250
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Bench: true})
+	d := jms.StartOwn(t, jms.V5)
+	body := strings.Repeat("x", 64<<10)
+	var sessions []*jms.Session
+	for range clients {
+		sessions = append(sessions, d.Connect(b.URL()+"?jms.useAsyncSend=true").Session(jms.Auto))
+	}
+	var sending sync.WaitGroup
+	for i, s := range sessions {
+		sending.Go(func() {
+			_, err := s.TrySend(jms.SendOptions{Dest: fmt.Sprint("queue://burst", i), N: each,
+				Kind: "bytes", Body: body, Blocked: wait.Timeout})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	sending.Wait()
+	for i := range clients {
+		b.WaitQueue(fmt.Sprint("burst", i), wait.Timeout, "all stored",
+			func(s broker.Stats) bool { return s.Size == each })
+	}
+}
