@@ -214,9 +214,7 @@ func TestAMoveOnAFullDiskLosesAndDoublesNothing(t *testing.T) {
 
 func TestAPausedQueueDeliversNothingAndSaysSo(t *testing.T) {
 	h := startedWithBacklog(t, queueQ, 2)
-	if err := h.b.Pause(queueQ, true, ""); err != nil {
-		t.Fatal(err)
-	}
+	h.pause(queueQ, true)
 	c, puller := h.connect("c", "c", "", nil), h.connect("p2", "p2", "", nil)
 	c.consume("c", queueQ)
 	puller.Handle(&message.MessagePull{Consumer: puller.consumeWith("p2", queueQ, 0, ""), Timeout: -1})
@@ -227,9 +225,7 @@ func TestAPausedQueueDeliversNothingAndSaysSo(t *testing.T) {
 	if got := h.waitsOf(queueQ); !slices.Equal(got, []message.Reason{message.Paused}) {
 		t.Errorf("the messages wait for %v", got)
 	}
-	if err := h.b.Pause(queueQ, false, ""); err != nil {
-		t.Fatal(err)
-	}
+	h.pause(queueQ, false)
 	h.run()
 	if len(c.delivered) != 2 {
 		t.Errorf("after resuming it delivered %v", c.delivered)

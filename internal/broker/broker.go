@@ -83,7 +83,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
 	b.dests.RestoreOwners(o.Stored.Records, b.access)
-	b.journal.RestoreFailures(o.Stored.Records, b.stateOf)
+	b.journal.RestoreRecords(o.Stored.Records, b.stateOf)
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
 	b.channels.Restore(o.Stored.Records)

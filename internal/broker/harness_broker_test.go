@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -197,6 +198,17 @@ func (h *testBroker) purge(d message.Destination) (out admin.Purged) {
 		h.t.Errorf("the purge of %s is answered %d times", d, answers)
 	}
 	return out
+}
+
+// pause pauses or resumes a queue, and waits for the answer.
+func (h *testBroker) pause(q message.Destination, paused bool) {
+	h.t.Helper()
+	result := errors.New("the pause is not answered")
+	h.b.Pause(q, paused, "", func(err error) { result = err })
+	h.run()
+	if result != nil {
+		h.t.Fatal(result)
+	}
 }
 
 func (h *testBroker) explain(q message.Destination) (e *inspect.Explanation) {

@@ -96,8 +96,8 @@ func TestMessageInDoubtWithTwoPeersCountsOneRedelivery(t *testing.T) {
 	id := h.subscribeBridge("ID:p", q, e)
 	h.b.Settle(id, e.forwarded, network.InDoubt)
 	h.b.Resolve("ID:p", ref, network.Unconfirmed)
-	if c.Redelivery != 2 {
-		t.Errorf("redelivery count %d after being in doubt again, want 2", c.Redelivery)
+	if c.Redelivery != 1 { // a peer's outages are no deliveries
+		t.Errorf("redelivery count %d after being in doubt again, want 1", c.Redelivery)
 	}
 }
 

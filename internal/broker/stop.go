@@ -161,7 +161,7 @@ func (b *Broker) beginClosing() {
 	b.ClearMarks()
 	b.journal.Drain(func() {
 		for _, d := range b.dests.All() {
-			b.journal.ResetDelivered(&d.State)
+			b.journal.SettleDelivered(&d.State)
 		}
 		b.journal.Drain(func() {
 			b.journal.Close()

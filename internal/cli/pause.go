@@ -28,7 +28,7 @@ type pauseCommand struct{ pauseArgs }
 
 // Run pauses a queue.
 func (c *pauseCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, true, " is paused until hopwire resume or a restart")
+	return c.run(ctx, s, true, " is paused until hopwire resume")
 }
 
 // resumeCommand is hopwire resume.

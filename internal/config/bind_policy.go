@@ -171,6 +171,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.SendDuplicateFromStoreToDLQ = n.bool("sendDuplicateFromStoreToDLQ")
 	e.MaxDestinations = n.int("maxDestinations")
 	e.MaxDeliveryAttempts = n.int("maxDeliveryAttempts")
+	e.ForgetsDeliveries = !n.bool("persistJMSRedelivered")
 	e.MaxBrowsePageSize = n.int("maxBrowsePageSize")
 	e.AlwaysRetroactive = n.bool("alwaysRetroactive")
 	e.AllowTempDestinationStealing = n.bool("allowTempDestinationStealing")

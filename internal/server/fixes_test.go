@@ -93,9 +93,11 @@ func play(t *testing.T, s *script.Script, commands string) {
 			node := s.World().Node(broker)
 			node.Operate(func() {
 				q := message.Destination{Kind: message.Queue, Name: "Q"}
-				if err := node.Core().Pause(q, verb == "pause", "the test"); err != nil {
-					t.Error(err)
-				}
+				node.Core().Pause(q, verb == "pause", "the test", func(err error) {
+					if err != nil {
+						t.Error(err)
+					}
+				})
 			})
 			continue
 		}

@@ -38,7 +38,9 @@ func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 	if err != nil {
 		return err
 	}
-	return b.changeNow(ctx, func(by string) error { return b.core.Pause(name, paused, by) })
+	return b.changeLater(ctx, func(by string, done func(error)) {
+		b.core.Pause(name, paused, by, done)
+	})
 }
 
 // Create implements operate.Changes.

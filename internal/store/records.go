@@ -9,8 +9,8 @@ import "hopwire/internal/domain/message"
 // The first element of a key, up to "/", says what the record is: "retained" is a topic's retained
 // message, "clock" dates those in a network, "neighbour" is a peer that has been linked, "mqtt" is
 // part of an MQTT session, "will" is an MQTT client's will, "owner" is the user of a durable
-// subscription, "xa" is the user of a prepared branch, and "failures" counts the failed deliveries
-// of a message.
+// subscription, "xa" is the user of a prepared branch, "paused" is a paused queue, and "failures"
+// counts the failed deliveries of a message or lists the messages of a queue that had no delivery.
 type Record struct {
 	Key     string
 	Value   []byte           // empty is the same as nil

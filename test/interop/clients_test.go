@@ -60,6 +60,8 @@ var better = map[string]string{
 		"what comes again was not committed, and what was sent for it is taken back",
 	"policies tell of a queue's slow consumers": "" +
 		"one that is full while more waits is slow, as with ActiveMQ 6; 5.17 finds topics' alone",
+	"messages of several queues are acknowledged singly": "" +
+		"what the application has received and not acknowledged comes again as redelivered",
 	"queues and topics of one consumer are acknowledged": "" +
 		"it is a consumer of all its members, not only of those of the kind of the first",
 }

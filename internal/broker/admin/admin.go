@@ -147,22 +147,24 @@ func (a *Admin) RemoveSubscription(clientID, name, by string, done func(Removed,
 		func() { done(out, nil) })
 }
 
-// Pause stops or resumes the deliveries of a queue to consumers and bridges. It is not stored.
-func (a *Admin) Pause(name message.Destination, paused bool, by string) error {
+// Pause stops or resumes the deliveries of a queue to consumers and bridges. done is called when
+// that is stored.
+func (a *Admin) Pause(name message.Destination, paused bool, by string, done func(error)) {
 	d := a.dests.Find(name)
 	switch {
 	case name.IsTopic():
-		return message.Errorf(message.IllegalState, "%s is a topic; only queues can be paused", name)
+		done(message.Errorf(message.IllegalState, "%s is a topic; only queues can be paused", name))
+		return
 	case d == nil:
-		return a.dests.NotFound(name)
+		done(a.dests.NotFound(name))
+		return
 	}
-	d.Queue.Suspend(paused)
+	a.journal.SetPaused(&d.State, paused)
 	text := "resumed"
 	if paused {
 		text = "paused"
 	}
-	a.rt.Emit(event.Event{Kind: event.AdminAction, Dest: name, By: by, Text: text})
-	return nil
+	a.logWhenDurable(event.Event{Dest: name, By: by, Text: text}, func() { done(nil) })
 }
 
 // CloseConnection closes the connection with that client id or connection id. Its unacknowledged

@@ -211,6 +211,9 @@ func (c *Consumer) acknowledged(x *delivery) {
 // and returns the queue from which the caller must remove any other message.
 func (c *Consumer) settle(x *delivery) *dest.Destination {
 	c.finished.Add(c.m.rt.Mono(), 1)
+	if x.Number > c.furthest.number {
+		c.furthest = settled{x.Number, x.Message.BrokerSequence}
+	}
 	if x.Ref != nil {
 		return c.queueHolding(x)
 	}

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -43,6 +42,7 @@ type Consumer struct {
 	resumes  bool // its durable subscription is older than it
 
 	window    *inflight.Window[*queue.Entry]
+	furthest  settled // the latest delivery among those that have left the window for good
 	cursors   []cursor
 	durable   *dest.Durable
 	browser   *browser
@@ -102,6 +102,9 @@ func (c *Consumer) Prefetch() int {
 	}
 	return c.window.Prefetch()
 }
+
+// FreeSlots implements queue.Prefetcher.
+func (c *Consumer) FreeSlots() int { return c.window.Capacity() }
 
 // Label implements dest.Subscriber.
 func (c *Consumer) Label() string {
@@ -349,7 +352,8 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		c.slow.lastAck = c.m.rt.Tick
 		c.finished.Resume(c.m.rt.Mono())
 	}
-	c.speed.start(c.m.rt.Mono())
+	now := c.m.rt.Mono()
+	c.speed.start(now, d.Queue.OfferedAt(now))
 	c.dispatched++
 	c.countTrialMessage()
 	d.CountDispatched()
@@ -456,7 +460,7 @@ func (c *Consumer) resumeOrBrowse() {
 }
 
 // close detaches the consumer and returns its unacknowledged messages.
-func (c *Consumer) close(lastDelivered int64) {
+func (c *Consumer) close(report lastSeen) {
 	if c.closed {
 		return
 	}
@@ -479,7 +483,7 @@ func (c *Consumer) close(lastDelivered int64) {
 			delete(m.waiting, name)
 		}
 	}
-	c.returnAll(lastDelivered)
+	c.returnAll(report)
 	m.journal.Hurry() // no further acknowledgements will join the batch
 	for _, x := range c.cursors {
 		if c.durable == nil {
@@ -499,50 +503,4 @@ func (c *Consumer) close(lastDelivered int64) {
 	m.dests.UncacheSelectors(c.info)
 	m.Events.Closed.Notify(c)
 	m.dests.SpaceFreed()
-}
-
-// returnAll returns the window's entries to their queues, except those that an open transaction has
-// acknowledged. It raises the redelivery count of those that the application may have seen.
-//
-// lastDelivered is the broker sequence of the last message that the application saw. If that
-// message is no longer in the window, the application saw none of the rest. If it is unknown,
-// everything that was written to the socket counts as seen.
-func (c *Consumer) returnAll(lastDelivered int64) {
-	unknown := lastDelivered == message.LastDeliveredUnknown
-	seen := unknown || lastDelivered >= 0 && c.window.Any(func(x *delivery) bool {
-		return x.Message.BrokerSequence == lastDelivered
-	})
-	written := uint64(math.MaxUint64)
-	if unknown {
-		written = c.conn.Out.Written()
-	}
-	var back dest.ByQueue
-	var poison dest.Ref
-	suspect := c.soleSuspect()
-	c.window.Each(func(x *delivery) {
-		redelivered := seen && x.Number <= written
-		if x.Message.BrokerSequence == lastDelivered {
-			seen = false
-		}
-		d := c.queueHolding(x)
-		if d == nil {
-			return
-		}
-		if tx := c.set.transaction(x.Transaction()); tx != nil {
-			x.Ref.HandTo(tx)
-			return
-		}
-		if redelivered && c.countFailure(d, x.Ref) && x.Ref == suspect {
-			poison = dest.Ref{Dest: d, Entry: x.Ref}
-			return
-		}
-		if redelivered {
-			d.Redeliver(x.Ref)
-		}
-		back.Add(d, x.Ref)
-	})
-	back.Return()
-	if poison.Dest != nil {
-		giveUp(poison)
-	}
 }

@@ -13,10 +13,10 @@ import (
 
 // This file implements maxDeliveryAttempts.
 //
-// When a connection is lost, each unacknowledged message that it was sent has a failed delivery and
-// becomes a suspect. To find the one that crashes the application, a consumer gets a suspect only
-// into an empty window, and nothing else until it has settled that: a trial. Only a failed trial
-// makes a dead letter.
+// When a connection is lost or a slow consumer is aborted, each unacknowledged message that it was
+// sent has a failed delivery and becomes a suspect. To find the one that crashes or hangs the
+// application, a consumer gets a suspect only into an empty window, and nothing else until it has
+// settled that: a trial. Only a failed trial makes a dead letter.
 //
 // A crash also ends the trials of the other consumers in the same process. So a trial that overlaps
 // another one of the same application proves nothing, and a last attempt is exclusive among them.
@@ -192,18 +192,24 @@ func (c *Consumer) reviewIsolation() {
 func (c *Consumer) soleSuspect() *queue.Entry {
 	x := c.isolation
 	c.endIsolation()
-	if x == nil || x.overlaps || c.window.Len() > 1 {
+	if x == nil || x.overlaps {
+		return nil
+	}
+	// A consumer that hangs is often aborted only after its wait has ended, and then has further
+	// messages. It has not got past the suspect if it has acknowledged none of them.
+	hangs := c.slow.aborting && x.impatient && c.acked == x.acked
+	if c.window.Len() > 1 && !hangs {
 		return nil
 	}
 	return x.suspect
 }
 
-// countFailure counts a delivery to the closing consumer as failed if its connection was lost. It
-// reports whether the entry has reached its limit.
+// countFailure counts a delivery to the closing consumer as failed if its connection was lost or it
+// was aborted. It reports whether the entry has reached its limit.
 func (c *Consumer) countFailure(d *dest.Destination, e *queue.Entry) bool {
 	limit := c.deliveryLimit(d)
-	if limit == 0 || !c.conn.Lost || c.m.rt.Stopping() ||
-		deadletter.IsInItsQueue(c.m.dests, d, e.Message) {
+	failed := (c.conn.Lost || c.slow.aborting) && !c.m.rt.Stopping()
+	if limit == 0 || !failed || deadletter.IsInItsQueue(c.m.dests, d, e.Message) {
 		return false
 	}
 	return c.m.journal.CountFailure(&d.State, e) >= limit
@@ -213,6 +219,7 @@ func (c *Consumer) countFailure(d *dest.Destination, e *queue.Entry) bool {
 func giveUp(r dest.Ref) {
 	r.Dest.CountReason(message.DeliveryLimit, 1)
 	r.Dest.Poison(r.Entry, fmt.Sprintf("java.lang.Throwable: maxDeliveryAttempts (%d) reached: in %d"+
-		" deliveries, the consumer lost its connection before it acknowledged the message",
+		" deliveries, the consumer lost its connection or was aborted before it acknowledged the"+
+		" message",
 		r.Dest.Policy.MaxDeliveryAttempts, r.Dest.Failures(r.Entry)))
 }

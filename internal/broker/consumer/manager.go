@@ -147,7 +147,7 @@ func (m *Manager) destinationCreated(d *dest.Destination) {
 }
 
 func (m *Manager) destinationRemoved(d *dest.Destination) {
-	m.journal.ForgetAllFailures(&d.State)
+	m.journal.ForgetRecords(&d.State)
 	for _, b := range slices.Clone(m.browsers) {
 		b.forget(d)
 	}

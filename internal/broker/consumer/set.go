@@ -194,7 +194,7 @@ func (c *Consumer) createDestinations() error {
 // Close closes one consumer. lastDelivered is the field of the client's RemoveInfo.
 func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
 	if c := s.byID[id]; c != nil {
-		c.close(lastDelivered)
+		c.close(lastSeen{sequence: lastDelivered})
 	}
 }
 
@@ -202,7 +202,7 @@ func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
 func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
 	for _, c := range slices.Clone(s.order) {
 		if c.info.ID.SessionID() == id {
-			c.close(lastDelivered)
+			c.close(lastSeen{sequence: lastDelivered, ofAny: true})
 		}
 	}
 }
@@ -210,7 +210,7 @@ func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
 // CloseAll closes all consumers.
 func (s *Set) CloseAll(lastDelivered int64) {
 	for _, c := range slices.Clone(s.order) {
-		c.close(lastDelivered)
+		c.close(lastSeen{sequence: lastDelivered, ofAny: true})
 	}
 }
 

@@ -16,7 +16,7 @@ type slowState struct {
 	since    time.Duration // monotonic
 	count    int           // for maxSlowCount
 	lastAck  time.Duration // or the first delivery after the window was empty; monotonic
-	aborting bool          // the client has been asked to close the consumer
+	aborting bool          // the broker has closed the consumer, or has asked the client to
 }
 
 const (
@@ -160,7 +160,13 @@ func (c *Consumer) Abort() {
 	c.conn.Out.Send(&message.ConsumerControl{Consumer: c.info.ID, Close: true})
 	c.m.rt.After(AbortGrace, func() {
 		if !c.m.rt.Stopping() {
-			c.close(message.LastDeliveredUnknown)
+			c.close(lastSeen{sequence: message.LastDeliveredUnknown})
 		}
 	})
+}
+
+// AbortConnection closes the connection because of this consumer. why is logged.
+func (c *Consumer) AbortConnection(why string) {
+	c.slow.aborting = true
+	c.conn.Close(why)
 }

@@ -28,11 +28,15 @@ type speed struct {
 	finished  int64 // during busy
 }
 
-// start records that the consumer has received a message.
-func (s *speed) start(now time.Duration) {
-	if !s.working {
-		s.working, s.measuring, s.since = true, s.measuring && now-s.since < idleGap, now
+// start records that the consumer has received a message. It has been idle only until offered: a
+// wait for the broker's disk after that is part of its usual cycle.
+func (s *speed) start(now, offered time.Duration) {
+	if s.working {
+		return
 	}
+	s.working = true
+	s.measuring = s.measuring && offered-s.since < idleGap
+	s.since = now
 }
 
 // advance records that the consumer has finished n messages, and whether it now waits for more.

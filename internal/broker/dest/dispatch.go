@@ -108,8 +108,8 @@ func (h *queueHost) RaiseMark(s *queue.Cursor, seq uint64) {
 }
 
 // Deliverable implements queue.Host.
-func (h *queueHost) Deliverable(s *queue.Cursor, e *queue.Entry) bool {
-	return h.r.journal.MayDeliver(&h.State, e, s.Sub.(interface{ Prefetch() int }).Prefetch())
+func (h *queueHost) Deliverable(_ *queue.Cursor, e *queue.Entry) bool {
+	return h.Policy.ForgetsDeliveries || h.r.journal.MayDeliver(&h.State, e)
 }
 
 // dispatchOrder returns a topic's consumers in the order that its dispatchPolicy gives for the

@@ -144,10 +144,30 @@ func (d *Destination) deleteRecord(e *queue.Entry) {
 	}
 }
 
-// Redeliver raises and stores the redelivery count of an entry.
+// Redeliver counts a delivery that has ended without an acknowledgement. One that the broker's own
+// stop has ended says nothing about the message or its consumer, so it only marks the entry.
 func (d *Destination) Redeliver(e *queue.Entry) {
-	e.Redelivery++
-	d.r.journal.Redelivered(&d.State, e)
+	if d.r.rt.Stopping() {
+		d.MarkRedelivered(e)
+		return
+	}
+	d.setRedelivery(e, e.Redelivery+1)
+}
+
+// MarkRedelivered marks an entry that an application may have seen. Marks do not add up, because
+// clients send a message with a high count to the dead letter queue unseen.
+func (d *Destination) MarkRedelivered(e *queue.Entry) {
+	if e.Redelivery == 0 {
+		d.setRedelivery(e, 1)
+	}
+}
+
+func (d *Destination) setRedelivery(e *queue.Entry, count int32) {
+	e.Redelivery = count
+	// Only a redelivered entry is tested against maxDeliveryAttempts, also after a restart.
+	if !d.Policy.ForgetsDeliveries || d.Failures(e) > 0 {
+		d.r.journal.Redelivered(&d.State, e)
+	}
 }
 
 // Staged holds the messages of a commit until the commit is durable. They are stored at once, but
@@ -228,8 +248,16 @@ func (s *Staged) Put(t Target) {
 	}
 	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)
 	d.added(e, nil)
+	d.expectDelivery(e)
 	s.countOverLimit(d)
 	s.entries = append(s.entries, Ref{d, e})
+}
+
+// expectDelivery prepares the delivery of a stored entry that is staged.
+func (d *Destination) expectDelivery(e *queue.Entry) {
+	if !d.Policy.ForgetsDeliveries {
+		d.r.journal.ExpectDelivery(&d.State, e)
+	}
 }
 
 func (s *Staged) countOverLimit(d *Destination) {

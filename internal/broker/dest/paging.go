@@ -100,8 +100,8 @@ func (d *Destination) Entries(page []store.Stored) []*queue.Entry {
 			Redelivery: max(s.Redelivery, s.Message.RedeliveryCounter),
 			Arrived:    d.r.ArrivalTime(s.Message)}
 		if !s.Spilled { // the temp store has nothing from the previous run
-			e.InDoubtPeers, e.MaybeDelivered = d.Forwarding.InDoubtPeers(e.Seq),
-				d.DeliveredBeforeStart(e.Seq)
+			e.InDoubtPeers = d.Forwarding.InDoubtPeers(e.Seq)
+			e.MaybeDelivered = !d.Policy.ForgetsDeliveries && d.DeliveredBeforeStart(e.Seq)
 		}
 		entries = append(entries, e)
 	}

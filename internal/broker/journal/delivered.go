@@ -1,117 +1,289 @@
 package journal
 
 import (
+	"time"
+
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 )
 
-// The delivered mark advances by the consumer's prefetch, clamped to the first two values. It
-// advances further, up to maxDeliveredLead, if consumers take more than that during one write.
+// After a crash, the messages that a client may have received are marked as redelivered, and the
+// others are not. So each band of a queue has a stored cover of the former, and an entry goes to a
+// client only when the cover has it.
+//
+// A cover is widened by what the ready consumers are about to get. That needs no write of its own
+// if the messages are unwritten too, and otherwise one sync. Only consumers that would spend their
+// time waiting for these syncs get a lead: the cover then also has their next messages. While a
+// queue delivers, its cover is reviewed once a period, and loses what no client has received.
 const (
-	minDeliveredStep = 32
-	maxDeliveredStep = 1000
-	maxDeliveredLead = 50_000
+	// ReviewPeriod is the shortest period. Two periods after the last delivery, a cover is exact.
+	ReviewPeriod = 20 * time.Millisecond
+	// On a slower disk, a period is as long as periodWrites writes, up to maxReviewPeriod. Consumers
+	// without a lead then wait for at most a sixth of their time.
+	periodWrites    = 6 * WaitsBeforeLead
+	maxReviewPeriod = 250 * time.Millisecond
+	// While the store is busy, a period goes on for periodBatches writes, so that waiting for a
+	// stalled disk is not taken for rest.
+	periodBatches = 12
+	// A period is longer by reviewTimePerEntry for each held entry, which its review looks at.
+	reviewTimePerEntry = 100 * time.Nanosecond
+
+	// WaitsBeforeLead is how often consumers wait for the cover in one period before they get a lead.
+	WaitsBeforeLead = 4
+	// maxLead bounds the lead and the consumers' capacity, in entries.
+	maxLead = 50_000
 )
 
-// deliveredMark is a high-water mark above every stored message of a band that a client may have
-// received. After a crash, all remaining messages below it are marked as redelivered. The mark is
-// part of the header, which nearly every batch contains anyway.
-//
-// durable <= handedOver <= current, except that a clean stop lowers current.
+// deliveredMark is the cover of one band, in its stages on the way to the disk.
 type deliveredMark struct {
-	current    uint64
-	handedOver uint64
-	durable    uint64
-	boot       uint64 // the value that the previous run left
+	current    queue.Cover
+	handedOver queue.Cover
+	durable    queue.Cover
+	boot       queue.Cover // what the previous run left
 
-	highest  uint64 // the highest sequence that a client has received
-	raisedAt uint64 // the sequence that caused the last advance
-	waited   bool   // a client has had to wait for the mark since then
-	lead     uint64 // the wanted size of the next advance
+	lead    int         // entries beyond the consumers' capacity
+	renewAt uint64      // with a lead, the delivery of this sequence widens the cover again
+	latest  uint64      // the sequence that was last asked for
+	awaited queue.Range // covered for a delivery that has not happened yet; or empty
+
+	// What has happened in this period.
+	asked   bool
+	widened bool
+	waits   int
 }
 
-// deliveredOf returns the mark of a band.
+// deliveries is the part of a State that tracks what clients may have received.
+type deliveries struct {
+	marks    []deliveredMark // by band; only as long as necessary
+	reviewed bool            // it is in reviews.due
+	// expectedIn is the number of the batch for which ExpectDelivery last widened the cover, plus 1.
+	expectedIn int64
+}
+
+// reviews has the queues whose covers may not be exact.
+type reviews struct {
+	due     []*State // a timer is set while there are any
+	batches int64    // Journal.batches when the period began
+
+	writeBegan time.Duration // of the batch in flight; monotonic
+	writeTime  time.Duration // a moving average
+}
+
+// period returns the length of a period, without the time for held entries.
+func (r *reviews) period() time.Duration {
+	return min(max(periodWrites*r.writeTime, ReviewPeriod), maxReviewPeriod)
+}
+
+// writeEnded measures the batch that was in flight.
+func (r *reviews) writeEnded(now time.Duration) {
+	r.writeTime += (now - r.writeBegan - r.writeTime) / 4
+}
+
+// deliveredOf returns the mark of a band. The pointer is valid until the next call.
 func (d *State) deliveredOf(band int) *deliveredMark {
-	if band == 0 {
-		return &d.delivered
+	if missing := band + 1 - len(d.marks); missing > 0 {
+		d.marks = append(d.marks, make([]deliveredMark, missing)...)
 	}
-	if d.deliveredByPriority == nil {
-		d.deliveredByPriority = new([message.Bands - 1]deliveredMark)
-	}
-	return &d.deliveredByPriority[band-1]
+	return &d.marks[band]
 }
 
-// eachDelivered calls f for the mark of each band.
-func (d *State) eachDelivered(f func(*deliveredMark)) {
-	f(&d.delivered)
-	if marks := d.deliveredByPriority; marks != nil {
-		for i := range marks {
-			f(&marks[i])
-		}
+// deliveredBelow returns the bound of a band's cover, for the header.
+func (d *State) deliveredBelow(band int) uint64 {
+	if band >= len(d.marks) {
+		return 0
 	}
+	return d.marks[band].current.Below()
 }
 
-func (m *deliveredMark) handOver() { m.handedOver = m.current }
-
-func (m *deliveredMark) restore(mark uint64) {
-	*m = deliveredMark{current: mark, handedOver: mark, durable: mark, boot: mark}
-}
-
-// committed records that the header is durable. The next advance is four times the distance that
-// clients covered during the write, or twice the last advance if they had to wait.
-func (m *deliveredMark) committed() {
-	if m.handedOver == m.current && m.durable < m.handedOver {
-		m.lead = 4 * (m.highest - min(m.highest, m.raisedAt))
-		if m.waited {
-			m.lead = 2 * (m.current - m.raisedAt)
-		}
-		m.lead = min(m.lead, maxDeliveredLead)
-	}
-	m.durable = m.handedOver
-}
-
-// MayDeliver reports whether a stored entry may go to a client now: after a crash it must be either
-// absent or below the durable mark. If not, the queue is woken when it may. The mark is advanced
-// when deliveries are halfway to it, so that they rarely wait.
-func (j *Journal) MayDeliver(d *State, e *queue.Entry, prefetch int) bool {
-	m := d.deliveredOf(message.BandOf(e.Seq))
-	step := min(max(prefetch, minDeliveredStep), maxDeliveredStep)
-	if lead := max(uint64(step), m.lead); e.Seq+lead/2 >= m.current {
-		m.current, m.raisedAt, m.waited = e.Seq+lead, e.Seq, false
-		j.Touch(d)
-	}
-	// In the last two cases the header is written no later than the entry's record.
-	if e.Seq < m.durable || unwrittenPut(e) != nil || !e.Durable && e.Seq < m.handedOver {
-		m.highest = max(m.highest, e.Seq)
-		return true
-	}
-	m.waited = true
-	j.WhenDurable(d.Queue.ResumeDispatch)
-	return false
+// restore takes the stored cover. Sequences from reserved on are for the messages of this run.
+func (m *deliveredMark) restore(stored queue.Cover, reserved uint64) {
+	boot := queue.NewCover(min(stored.Below(), reserved), stored.Gaps()...)
+	*m = deliveredMark{current: boot, handedOver: stored, durable: stored, boot: boot}
 }
 
 // DeliveredBeforeStart reports whether a client may have received a message in the previous run.
 func (d *State) DeliveredBeforeStart(seq uint64) bool {
-	return seq < d.deliveredOf(message.BandOf(seq)).boot
+	band := message.BandOf(seq)
+	return band < len(d.marks) && d.marks[band].boot.Has(seq)
 }
 
-// ResetDelivered lowers a queue's marks at a clean stop, when all clients have returned their
-// messages and the redelivery counts are exact. The mark of the previous run stays while messages
-// below it remain.
-func (j *Journal) ResetDelivered(d *State) {
-	// If a delete is held, the consumed message will be back after the restart.
-	if d.Queue == nil || j.HoldsMessagesOf(d) {
+// MayDeliver reports whether a stored entry may go to a client now: after a crash it must be either
+// absent or covered. If not, the queue is woken when it may.
+func (j *Journal) MayDeliver(d *State, e *queue.Entry) bool {
+	m := j.ask(d, e.Seq)
+	leadRunsOut := m.lead > 0 && e.Seq >= m.renewAt
+	if leadRunsOut || !m.current.Has(e.Seq) {
+		j.widen(d, m, e)
+	}
+	if m.isSafe(e) {
+		m.awaited = queue.Range{}
+		return true
+	}
+	m.waits++
+	if m.lead > 0 || m.waits >= WaitsBeforeLead {
+		m.lead = min(max(1, 2*m.lead), maxLead)
+	}
+	m.awaited = j.widen(d, m, e)
+	j.WhenDurable(d.Queue.ResumeDispatch)
+	return false
+}
+
+// isSafe reports whether no crash can leave an entry of the current cover uncovered in the store.
+func (m *deliveredMark) isSafe(e *queue.Entry) bool {
+	switch {
+	case unwrittenPut(e) != nil: // the current cover is written no later than the entry
+		return true
+	case !e.Durable: // the entry is in the batch that is in flight
+		return m.handedOver.Has(e.Seq)
+	}
+	return m.durable.Has(e.Seq) && m.handedOver.Has(e.Seq)
+}
+
+// ExpectDelivery is for a stored entry that clients receive only when it is durable. It covers the
+// entry in the same batch if a client is ready, which saves the delivery a second sync.
+func (j *Journal) ExpectDelivery(d *State, e *queue.Entry) {
+	// The first entry of a batch covers the consumers' whole capacity.
+	if !e.Stored || d.expectedIn == j.batches+1 {
 		return
 	}
-	for b := range d.Queue.Bands() {
-		m := d.deliveredOf(b)
-		mark := m.boot
-		if d.count == 0 || d.Queue.OldestStored(b) >= mark {
-			mark = 0
+	d.expectedIn = j.batches + 1
+	if d.Queue.ClientCapacity(e, 1) > 0 {
+		m := j.ask(d, e.Seq)
+		m.awaited = j.widen(d, m, e)
+	}
+}
+
+// ask records that a client wants an entry, and returns the mark of its band.
+func (j *Journal) ask(d *State, seq uint64) *deliveredMark {
+	if !d.reviewed {
+		j.scheduleReview(d)
+	}
+	m := d.deliveredOf(message.BandOf(seq))
+	m.asked = true
+	m.latest = seq
+	return m
+}
+
+// widen covers an entry, and those that are about to follow it.
+func (j *Journal) widen(d *State, m *deliveredMark, e *queue.Entry) queue.Range {
+	q := d.Queue
+	capacity := max(1, q.ClientCapacity(e, maxLead))
+	ahead := queue.Range{From: e.Seq, To: q.After(e.Seq, capacity+m.lead)}
+	m.current = q.Widen(m.current, ahead)
+	m.renewAt = q.After(e.Seq, capacity+m.lead/2)
+	m.widened = true
+	j.Touch(d)
+	return ahead
+}
+
+func (j *Journal) scheduleReview(d *State) {
+	d.reviewed = true
+	j.reviews.due = append(j.reviews.due, d)
+	if len(j.reviews.due) == 1 {
+		j.beginPeriod(j.reviews.period())
+	}
+}
+
+func (j *Journal) beginPeriod(length time.Duration) {
+	j.reviews.batches = j.batches
+	j.rt.After(length, j.endPeriod)
+}
+
+// endPeriod reviews the covers. A queue that has not delivered in the period needs no further one.
+func (j *Journal) endPeriod() {
+	r := &j.reviews
+	if j.closed || j.failed != nil {
+		return
+	}
+	if j.busy && j.batches < r.batches+periodBatches {
+		j.rt.After(ReviewPeriod, j.endPeriod)
+		return
+	}
+	active, held := r.due[:0], 0
+	for _, d := range r.due {
+		d.reviewed = !d.Gone && j.review(d)
+		if d.reviewed {
+			active = append(active, d)
+			held += d.Queue.HeldCount()
 		}
-		if m.current != 0 && m.current != mark {
-			m.current = mark
+	}
+	clear(r.due[len(active):])
+	r.due = active
+	if len(active) > 0 {
+		j.beginPeriod(r.period() + time.Duration(held)*reviewTimePerEntry)
+	}
+}
+
+// review narrows a queue's covers to the entries that clients have received, and those that they
+// are about to. It reports whether the queue has delivered in this period.
+func (j *Journal) review(d *State) (active bool) {
+	q := d.Queue
+	for band := range d.marks {
+		m := &d.marks[band]
+		if !m.asked && m.current.Below() == 0 {
+			continue
+		}
+		active = active || m.asked
+		old := m.current
+		m.current = q.DeliveredCover(band, m.boot)
+		if ahead := m.beginPeriod(q); ahead.From < ahead.To {
+			m.current = q.Widen(m.current, ahead)
+		}
+		// Any other change concerns only sequences without a message, and can wait for the next header.
+		if q.Uncovers(old, m.current) || q.Uncovers(m.current, old) {
 			j.Touch(d)
 		}
+	}
+	return active
+}
+
+// beginPeriod adapts the lead to the period that has ended, and returns the range that stays
+// covered ahead of the deliveries.
+func (m *deliveredMark) beginPeriod(q *queue.Queue) (ahead queue.Range) {
+	switch {
+	case !m.asked:
+		m.lead = 0
+	case !m.widened: // the lead has lasted for the whole period
+		m.lead /= 2
+	}
+	ahead = m.awaited
+	if m.lead > 0 && ahead == (queue.Range{}) {
+		next := m.latest + 1
+		ahead = queue.Range{From: next, To: q.After(next, m.lead)}
+		m.renewAt = q.After(next, m.lead/2)
+	}
+	m.asked = false
+	m.widened = false
+	m.waits = 0
+	m.awaited = queue.Range{}
+	return ahead
+}
+
+// SettleDelivered makes a queue's covers exact at a clean stop, when no client gets anything more.
+func (j *Journal) SettleDelivered(d *State) {
+	for band := range d.marks {
+		d.marks[band].asked = false
+		d.marks[band].awaited = queue.Range{}
+	}
+	j.review(d)
+}
+
+// handOverDelivered is called before a batch with the destination's header is put together.
+func (j *Journal) handOverDelivered(d *State) {
+	for band := range d.marks {
+		m := &d.marks[band]
+		if j.retry.holdsDelete(d, band) {
+			// A consumed message stays in the store, and a review no longer sees it in the queue.
+			m.current = queue.NewCover(max(m.current.Below(), m.durable.Below()))
+		}
+		j.storeGaps(d, band)
+		m.handedOver = m.current
+	}
+}
+
+// deliveredIsDurable is called when a batch with the destination's header is durable.
+func (d *State) deliveredIsDurable() {
+	for band := range d.marks {
+		d.marks[band].durable = d.marks[band].handedOver
 	}
 }

@@ -19,6 +19,11 @@
 //
 //	defer j.End(j.Begin())
 //
+// # Redelivery marks
+//
+// A queue's header and a record say which of its messages a client may have received, so that these
+// and no others are marked as redelivered after a crash. See delivered.go.
+//
 // # A full store
 //
 // The store refuses a batch that does not fit. The groups in it that add messages are then held and

@@ -6,15 +6,14 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
 
-// A failed delivery is one whose consumer lost its connection (maxDeliveryAttempts). The redelivery
-// count cannot stand in for their number, because clean closes and bridges raise it too.
+// A failed delivery is one whose consumer lost its connection or was aborted (maxDeliveryAttempts).
+// The redelivery count cannot stand in for their number, because clean closes raise it too.
 //
 // A stored message that has failed has a record under "failures/DESTINATION/SEQUENCE". Its value is
 // failuresVersion and the number, in two bytes with the high one first. Sequences are never reused,
@@ -93,30 +92,24 @@ func (j *Journal) forgetFailures(d *State, seq uint64, stored bool) {
 	}
 }
 
-// ForgetAllFailures is for a queue that has been removed.
-func (j *Journal) ForgetAllFailures(d *State) {
+func (j *Journal) forgetAllFailures(d *State) {
 	for _, seq := range slices.Sorted(maps.Keys(d.failures)) {
 		j.forgetFailures(d, seq, j.rt.Persistent)
 	}
 }
 
-// RestoreFailures reads the numbers among a store's records. It deletes those that it cannot read,
-// and those whose messages are certainly gone. find returns a destination, or nil.
-func (j *Journal) RestoreFailures(records []store.Record, find func(store.DestID) *State) {
-	for _, r := range records {
-		if !strings.HasPrefix(r.Key, failuresPrefix) {
-			continue
-		}
-		var id store.DestID
-		var seq uint64
-		_, err := fmt.Sscanf(r.Key, failuresKey, &id, &seq)
-		d, band := find(id), message.BandOf(seq)
-		if err != nil || len(r.Value) != 3 || r.Value[0] != failuresVersion ||
-			d == nil || d.Queue == nil || d.count == 0 ||
-			band >= d.Queue.Bands() || seq < d.Queue.OldestStored(band) {
-			j.DeleteRecord(r.Key)
-			continue
-		}
-		d.SetFailures(seq, binary.BigEndian.Uint16(r.Value[1:]))
+// restoreFailures reads the number in a record. It reports false if it cannot, or if the message is
+// certainly gone.
+func restoreFailures(r *store.Record, find func(store.DestID) *State) bool {
+	var id store.DestID
+	var seq uint64
+	_, err := fmt.Sscanf(r.Key, failuresKey, &id, &seq)
+	d, band := find(id), message.BandOf(seq)
+	if err != nil || len(r.Value) != 3 || r.Value[0] != failuresVersion ||
+		d == nil || d.Queue == nil || d.count == 0 ||
+		band >= d.Queue.Bands() || seq < d.Queue.OldestStored(band) {
+		return false
 	}
+	d.SetFailures(seq, binary.BigEndian.Uint16(r.Value[1:]))
+	return true
 }

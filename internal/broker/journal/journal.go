@@ -65,6 +65,7 @@ type Journal struct {
 	linger  linger
 	held    batch // waits for space in the store
 	retry   retry
+	reviews reviews
 
 	busy    bool       // a batch is in flight
 	ops     []store.Op // of that batch
@@ -155,6 +156,11 @@ func (j *Journal) Flush() {
 	}
 	floors := j.setFloors()
 	j.advanceLogs()
+	for _, d := range j.touched {
+		if !d.Gone {
+			j.handOverDelivered(d)
+		}
+	}
 	b, touched, reads := j.next, j.touched, j.reads
 	bytes := j.encode(&b)
 	j.encodeHeaders(touched)
@@ -163,6 +169,7 @@ func (j *Journal) Flush() {
 	}
 	j.next, j.touched, j.reads = j.newBatch(), nil, nil
 	j.busy = true
+	j.reviews.writeBegan = j.rt.Mono()
 	j.storage.Commit(&store.Batch{Ops: j.ops, Bytes: bytes}, func(err error) {
 		j.answered(&b, touched, err)
 	})
@@ -212,7 +219,6 @@ func (j *Journal) encodeHeaders(touched []*State) {
 			continue
 		}
 		d.hasHeader = true
-		d.eachDelivered((*deliveredMark).handOver)
 		h := &headers[i]
 		j.retry.header(d, h)
 		if d.Queue == nil {
@@ -227,6 +233,7 @@ func (j *Journal) encodeHeaders(touched []*State) {
 func (j *Journal) answered(b *batch, touched []*State, err error) {
 	j.busy = false
 	j.batches++
+	j.reviews.writeEnded(j.rt.Mono())
 	clear(j.ops)
 	if j.ops = j.ops[:0]; cap(j.ops) > maxPooled {
 		j.ops = nil
@@ -234,7 +241,7 @@ func (j *Journal) answered(b *batch, touched []*State, err error) {
 	switch {
 	case err == nil:
 		for _, d := range touched {
-			d.eachDelivered((*deliveredMark).committed)
+			d.deliveredIsDurable()
 		}
 		j.committed(b)
 		j.recycle(b)

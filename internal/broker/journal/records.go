@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"strings"
+
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -18,6 +20,34 @@ func (j *Journal) PutRecord(key string, value []byte, m *message.Message) {
 // DeleteRecord deletes a store.Record, if it exists.
 func (j *Journal) DeleteRecord(key string) {
 	j.changeRecord(&store.Op{Kind: store.DeleteRecord, Name: key})
+}
+
+// RestoreRecords reads the records that belong to queues: failed deliveries, the gaps of covers,
+// and pauses. It deletes those that are unreadable or obsolete. find returns a destination, or nil.
+func (j *Journal) RestoreRecords(all []store.Record, find func(store.DestID) *State) {
+	for i := range all {
+		r, valid := &all[i], true
+		switch {
+		case strings.HasPrefix(r.Key, gapsPrefix):
+			valid = restoreGaps(r, find)
+		case strings.HasPrefix(r.Key, failuresPrefix):
+			valid = restoreFailures(r, find)
+		case strings.HasPrefix(r.Key, pausedPrefix):
+			valid = restorePaused(r, find)
+		}
+		if !valid {
+			j.DeleteRecord(r.Key)
+		}
+	}
+}
+
+// ForgetRecords deletes those records of a destination that has been removed.
+func (j *Journal) ForgetRecords(d *State) {
+	j.forgetAllFailures(d)
+	j.forgetGaps(d)
+	if d.Queue != nil && d.Queue.Suspended() {
+		j.storePaused(d, false)
+	}
 }
 
 // RecordChanges returns the number of records put or deleted so far. Comparing it before and after

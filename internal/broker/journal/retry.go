@@ -47,6 +47,12 @@ func (j *Journal) Holding() bool { return !j.held.empty() }
 // HoldsMessagesOf reports whether puts or deletes of a destination are held.
 func (j *Journal) HoldsMessagesOf(d *State) bool { return j.retry.deltas[d] != nil }
 
+// holdsDelete reports whether the deletion of a message in a queue's band is held.
+func (r *retry) holdsDelete(d *State, band int) bool {
+	x := r.deltas[d]
+	return x != nil && x.firstDelete[band] > 0
+}
+
 func (r *retry) holdsAny(dests []store.DestID) bool {
 	return slices.ContainsFunc(dests, func(id store.DestID) bool { return r.byDest[id] > 0 })
 }

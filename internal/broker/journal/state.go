@@ -22,14 +22,12 @@ type State struct {
 	Producers  *audit.Producers
 	Forwarding Forwarding
 
-	count, bytes int64         // of stored messages, including those that are not durable yet
-	reserved     uint64        // sequences below it are not reused after a restart
-	delivered    deliveredMark // of band 0
-	// deliveredByPriority has the marks of the other bands. It is nil until one is needed.
-	deliveredByPriority *[message.Bands - 1]deliveredMark
-	touched             bool // the header goes into the next batch
-	hasHeader           bool // a header has been handed to the store
+	count, bytes int64  // of stored messages, including those that are not durable yet
+	reserved     uint64 // sequences below it are not reused after a restart
+	touched      bool   // the header goes into the next batch
+	hasHeader    bool   // a header has been handed to the store
 
+	deliveries
 	failures map[uint64]uint16 // failed deliveries by sequence; nil for most
 
 	log      topicLog  // of a topic
@@ -154,7 +152,10 @@ func (j *Journal) Restore(d *State, h *store.Header, expired func(message.Broker
 	ranges := make([]queue.Range, 0, 1+len(h.Bands))
 	for b := range h.AllBands() {
 		ranges = append(ranges, queue.Range{From: uint64(b.Head), To: uint64(b.Reserved)})
-		d.deliveredOf(b.Reserved.Band()).restore(uint64(min(b.DeliveredBelow, b.Reserved)))
+		if b.DeliveredBelow > 0 {
+			stored := queue.NewCover(uint64(b.DeliveredBelow))
+			d.deliveredOf(b.Reserved.Band()).restore(stored, uint64(b.Reserved))
+		}
 		f.restore(&b, expired)
 		if d.Record != nil {
 			j.rt.SkipSequences(int64(b.Reserved.Position()))
@@ -207,7 +208,8 @@ func (d *State) header(h *store.Header) {
 	if q == nil {
 		return
 	}
-	h.DeliveredBelow, h.ForwardedBelow = store.Seq(d.delivered.current), d.Forwarding.stored(0)
+	h.DeliveredBelow = store.Seq(d.deliveredBelow(0))
+	h.ForwardedBelow = d.Forwarding.stored(0)
 	for b := 1; b < q.Bands(); b++ {
 		if !q.BandUsed(b) {
 			continue
@@ -216,7 +218,7 @@ func (d *State) header(h *store.Header) {
 			h.Bands = make([]store.Band, 0, q.Bands()-b)
 		}
 		h.Bands = append(h.Bands, store.Band{Reserved: store.Seq(q.NextSeq(b)),
-			DeliveredBelow: store.Seq(d.deliveredOf(b).current), ForwardedBelow: d.Forwarding.stored(b)})
+			DeliveredBelow: store.Seq(d.deliveredBelow(b)), ForwardedBelow: d.Forwarding.stored(b)})
 	}
 }
 

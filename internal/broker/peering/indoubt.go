@@ -262,13 +262,9 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 			p.removeForwarded(d, e, peer)
 			continue
 		case network.MaybeSeen:
-			if e.Redelivery == 0 {
-				d.Redeliver(e)
-			}
+			d.MarkRedelivered(e)
 		case network.Unconfirmed:
-			if e.MarkUnconfirmed() {
-				d.Redeliver(e)
-			}
+			d.MarkRedelivered(e)
 			p.rt.Report(event.Event{Kind: event.DoubtReleased, Reason: message.InDoubt, Dest: d.Name,
 				Of: string(peer), Message: e.Message.ID,
 				Text: e.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})

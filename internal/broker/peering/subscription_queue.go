@@ -235,7 +235,7 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 	case network.Returned:
 		d.Queue.Place(e)
 	case network.Redelivered:
-		d.Redeliver(e)
+		d.MarkRedelivered(e)
 		d.Queue.Place(e)
 	case network.InDoubt:
 		e.MarkInDoubt(n.sub.Peer)

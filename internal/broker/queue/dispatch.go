@@ -14,7 +14,19 @@ func (q *Queue) Dispatch(budget *Budget) {
 	q.woken = false
 	budget.countEvaluations(1)
 	q.offerAll(budget)
+	if !q.paused {
+		q.pausedAt = 0
+	}
 	q.startRead()
+}
+
+// OfferedAt returns, during Subscriber.Take, when the entry would have been delivered if it had not
+// waited for the store.
+func (q *Queue) OfferedAt(now time.Duration) time.Duration {
+	if q.pausedAt != 0 {
+		return q.pausedAt
+	}
+	return now
 }
 
 // manyCursors is the number of ready cursors above which an empty queue does not check their gates.
@@ -145,6 +157,7 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	}
 	if e.Stored && !c.Network && !q.host.Deliverable(c, e) {
 		q.paused = true
+		q.pausedAt = q.env.Mono()
 		return false
 	}
 	if e.DeliverWhenDurable && !e.Durable && !c.Network {
@@ -157,6 +170,7 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	}
 	q.joinGroup(c, e)
 	q.Hold(e, c)
+	e.delivered = e.delivered || !c.Network
 	q.turns++
 	q.removeReady(c)
 	if c.got++; c.got >= c.weight && !q.strict {

@@ -41,6 +41,11 @@
 // restarts the pass. A Budget limits the work per loop iteration, but one entry is always offered
 // to all subscriptions before the clock is checked.
 //
+// # Covers
+//
+// A stored entry goes to a client only if the store shows that it may have (Host.Deliverable). The
+// Host keeps a Cover for that, which the queue widens and narrows for it. See cover.go.
+//
 // # Paging
 //
 // A pending entry that has a record in the store or the temp store can be evicted from memory. The

@@ -19,7 +19,7 @@ type Entry struct {
 	Durable            bool               // its record is committed
 	Spilled            bool               // not Stored, but it has a record in the temp store
 	InDoubtPeers       []message.BrokerID // peers that may have it; it is held until they answer
-	unconfirmed        bool               // see MarkUnconfirmed
+	delivered          bool               // a client has it, or has returned it and may have seen it
 	MaybeDelivered     bool               // a client may have received it before a crash
 	DeliverWhenDurable bool               // clients receive it only once it is Durable
 	ConfirmedByPeer    bool               // a peer has it, and would be asked after a crash
@@ -55,13 +55,6 @@ func (e *Entry) InDoubt() bool { return len(e.InDoubtPeers) > 0 }
 // MarkInDoubt takes a held entry from its bridge, whose peer may or may not have stored it.
 func (e *Entry) MarkInDoubt(peer message.BrokerID) {
 	e.Owner, e.InDoubtPeers = nil, append(e.InDoubtPeers, peer)
-}
-
-// MarkUnconfirmed records that a peer never answered for an entry in doubt. It reports whether the
-// caller must raise the redelivery count, which happens once, however many peers may have it.
-func (e *Entry) MarkUnconfirmed() (first bool) {
-	first, e.unconfirmed = !e.unconfirmed, true
-	return first
 }
 
 // HandTo gives a held entry to another holder, such as the consumer that takes it or the

@@ -82,6 +82,8 @@ type Queue struct {
 	// paused means that the next entry for a client must first be recorded in the store (see
 	// Host.Deliverable). Nothing else is offered meanwhile, to keep the round-robin order.
 	paused bool
+	// pausedAt is when Host.Deliverable refused an entry, until a dispatch gets past it; else 0.
+	pausedAt time.Duration
 	// that entry, if DeliverWhenDurable; retried at each dispatch in case the disk is full
 	awaited *Entry
 	// suspended closes the gate of every cursor; see Suspend.
@@ -560,7 +562,10 @@ func (q *Queue) PlaceAll(entries []*Entry) {
 // unhold clears the state of an entry that is no longer held.
 func (q *Queue) unhold(e *Entry) {
 	q.heldCount--
-	e.Owner, e.Tx, e.InDoubtPeers, e.unconfirmed = nil, nil, nil, false
+	e.Owner, e.Tx, e.InDoubtPeers = nil, nil, nil
+	if e.Redelivery == 0 { // a client that may have seen it would have raised the count
+		e.delivered = false
+	}
 }
 
 // placeBut is Place, except that one cursor does not retry the entry.

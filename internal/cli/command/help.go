@@ -265,7 +265,7 @@ hopwire health for monitoring.`,
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
 in exactly one of the two destinations. A message keeps its JMSMessageID.`,
 	"pause": `Consumers and bridges get no further messages. Producers can still send, and browsers can
-read. hopwire resume or a restart of the broker ends the pause.`,
+read. The pause outlasts a restart and a failover, until hopwire resume.`,
 	"producer": `Sends generated test messages, or the body given by --message or --payloadUrl.
 Standard input is read only with --stdin, --from - or --payloadUrl /dev/stdin.
 

@@ -243,8 +243,8 @@ var policyAttributes = []Attribute{
 		"network. An owner that cannot be reached keeps its groups this long. 0 turns it off").own().
 		from(0),
 	attr("maxDeliveryAttempts", Int, "0", Supported, "a message becomes a dead letter when its "+
-		"consumer has lost the connection in this many deliveries, at least two. 0 or -1 means no "+
-		"limit").own().within(-1, 1000),
+		"consumer has lost the connection or was aborted in this many deliveries, at least two. 0 or "+
+		"-1 means no limit").own().within(-1, 1000),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
 		"how long a queue waits before its first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,
@@ -256,9 +256,11 @@ var policyAttributes = []Attribute{
 		"remembered: cached?cacheSize=N, bucket?bucketCount=N&cacheSize=N, or simple"),
 	attr("enableAudit", Bool, "true", Supported, "detects and drops duplicate messages"),
 	attr("maxProducersToAudit", Int, "64", Supported,
-		"how many producers duplicate detection remembers").from(0),
+		"how many producers duplicate detection remembers. A failover: producer also stays while it "+
+			"is open or the destination has messages").from(0),
 	attr("maxQueueAuditDepth", Int, "10000", Supported,
-		"how many messages of each producer duplicate detection remembers").from(0),
+		"how many messages of each producer duplicate detection remembers. An older resend is "+
+			"searched for among the queued messages").from(0),
 	attr("maxAuditDepth", Int, "10000", NoEffect, "maxQueueAuditDepth applies instead").from(0),
 	attr("queuePrefetch", Int, "1000", Supported,
 		"the prefetch of queue consumers that use the client's default").from(0),
@@ -306,8 +308,8 @@ var policyAttributes = []Attribute{
 	attr("reduceMemoryFootprint", Bool, "false", NoEffect, "a body is never held twice"),
 	attr("doOptimzeMessageStorage", Bool, "true", NoEffect, ""),
 	attr("optimizeMessageStoreInFlightLimit", Int, "10", NoEffect, ""),
-	attr("persistJMSRedelivered", Bool, "false", NoEffect, "always on: after a crash, a message "+
-		"that a client may have received is marked as redelivered"),
+	attr("persistJMSRedelivered", Bool, "true", Supported, "after a restart, a message that a "+
+		"client may have received is marked as redelivered. ActiveMQ's default is false"),
 	attr("maxDestinations", Int, "-1", Supported, "how many destinations may match this entry "+
 		"before clients cannot create more. -1 means no limit").from(-1),
 	attr("useTopicSubscriptionInflightStats", Bool, "true", NoEffect, ""),

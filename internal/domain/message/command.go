@@ -114,6 +114,9 @@ type RemoveInfo struct {
 const (
 	LastDeliveredUnset   int64 = -1 // nothing was delivered
 	LastDeliveredUnknown int64 = -2
+	// LastDeliveredAny is not OpenWire's. It is for a client that closes a consumer in order and does
+	// not say what it has seen. Its messages are marked as redelivered, but no attempt is counted.
+	LastDeliveredAny int64 = -3
 )
 
 // RemoveSubscriptionInfo deletes a durable subscription (OpenWire 9).

@@ -67,7 +67,7 @@ var consumerReasons = []ReasonText{
 			" were rejected. Under `ignored` in `status --all` it counts browsers on the peer and" +
 			" commands that had no recipient here."},
 	{Paused, "an operator has paused the queue", "run hopwire resume QUEUE",
-		"A restart also resumes it."},
+		"The pause outlasts a restart and a failover."},
 	{ConsumersTooSlow, "the consumers work, but too slowly", "add consumers, or speed them up",
 		"At their recent rate they need more than 3 s for the backlog, beyond their usual time between" +
 			" acknowledgements. `explain` gives the rates, how long the backlog lasts or when it reaches a" +
@@ -222,8 +222,8 @@ var discardReasons = []ReasonText{
 			" message that expires while it waits for a bridge. A message that expires while it waits for" +
 			" non-durable topic consumers becomes one dead letter for all of them."},
 	{DeliveryLimit, "the message has reached maxDeliveryAttempts", "",
-		"Its consumer lost the connection each time. It has become a dead letter, and also counts as" +
-			" `POISONED` if no dead letter queue keeps it."},
+		"Its consumer lost the connection or was aborted each time. It has become a dead letter, and" +
+			" also counts as `POISONED` if no dead letter queue keeps it."},
 	{Poisoned, "an undeliverable message was discarded",
 		`set processNonPersistent="true" in the dead letter strategy to keep non-persistent ones`,
 		"A consumer used up its redeliveries, or a peer can never accept the message, and no dead" +

@@ -133,7 +133,7 @@ type Settlement uint8
 const (
 	Acked       Settlement = iota // the peer has it: remove it
 	Returned                      // it never arrived: put it back, redelivery count unchanged
-	Redelivered                   // it may have arrived: put it back, redelivery count raised
+	Redelivered                   // it may have arrived: put it back, marked as redelivered
 	InDoubt                       // it may have arrived: hold it until the peer answers a query
 	Poisoned                      // it cannot be forwarded: dead-letter it
 	Skipped                       // no subscriber selects it: remove it from its network durable

@@ -49,9 +49,12 @@ type Entry struct {
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;
 	// default false (ActiveMQ 5.19.9, 6.2.7).
 	AllowTempDestinationStealing bool
-	// MaxDeliveryAttempts is the number of deliveries that may end with a lost connection before the
-	// message becomes a dead letter; default 0, no limit.
+	// MaxDeliveryAttempts is the number of deliveries that may end with a lost connection or an
+	// aborted consumer before the message becomes a dead letter; default 0, no limit.
 	MaxDeliveryAttempts int
+	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
+	// message is then marked as redelivered after a restart.
+	ForgetsDeliveries bool
 	// NetworkGroupLease, if positive, gives each message group one owner in the whole network. It is
 	// how long an unreachable owner keeps the group. With the default, 0, each broker chooses
 	// independently.

@@ -68,6 +68,8 @@ var delayed = []Setting{
 		func(e *Entry) *int { return &e.MaxProducersToAudit }),
 	setting("maxQueueAuditDepth", NewDestinations,
 		func(e *Entry) *int { return &e.MaxQueueAuditDepth }),
+	setting("persistJMSRedelivered", NewDestinations,
+		func(e *Entry) *bool { return &e.ForgetsDeliveries }),
 	setting("subscriptionRecoveryPolicy", NewDestinations,
 		func(e *Entry) *Recovery { return &e.Recovery }),
 	setting("pendingQueuePolicy", NewDestinations,

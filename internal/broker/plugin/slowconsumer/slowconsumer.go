@@ -69,7 +69,7 @@ func (p *Plugin) abort(c *consumer.Consumer, d *dest.Destination, why string) {
 		" was aborted (slowConsumerStrategy): " + why
 	p.report(d, text)
 	if d.Policy.SlowConsumer.AbortConnection {
-		c.Conn().Close(text)
+		c.AbortConnection(text)
 	} else {
 		c.Abort()
 	}
