@@ -366,21 +366,21 @@ func TestProducersThatCannotResendEvictNoWindow(t *testing.T) {
 	}
 }
 
-func TestWindowsOfVanishedProducersAreBounded(t *testing.T) {
+func TestWindowsOfVanishedProducersAreBoundedInAnEmptyQueue(t *testing.T) {
 	h := startBroker(t, nil, withSmallAudit)
 	for i := range 5 {
 		name := fmt.Sprint("p", i)
 		p := h.connectFailover(name, false)
 		p.produce(name, queueQ, 1)
 		p.Gone()
-		h.run()
+		h.purge(queueQ)
 	}
-	h.connect("q", "q", "", nil).produce("q", queueQ, 1)
 	h.wantStoredWindows(queueQ, "p2 1", "p3 1", "p4 1")
 	h = startBroker(t, h.disk.CrashClone(0), withSmallAudit)
 	for i := range 2 {
 		name := fmt.Sprint("n", i)
 		h.connectFailover(name, false).produce(name, queueQ, 1)
+		h.purge(queueQ)
 	}
 	h.connectFailover("n1", false).produce("n1", queueQ, 2)
 	if got := h.storedWindows(queueQ); len(got) != 3 || got[0] != "n0 1" || got[1] != "n1 1 2" {

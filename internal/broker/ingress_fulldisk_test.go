@@ -330,7 +330,8 @@ func TestProducerEvictedOnFullDiskIsAuditedAgain(t *testing.T) {
 	k.disk.SetCapacity(1, 1000)
 	k.run()
 	d := k.b.dests.Find(queueQ)
-	for n := range 3 { // non-persistent messages reach the audit although the disk is full
+	d.Producers.Keeps = nil // as beyond MaxKeptProducers
+	for n := range 3 {      // non-persistent messages reach the audit although the disk is full
 		name := fmt.Sprint("x", n)
 		x := k.connectFailover(name, false)
 		if e := x.do(x.newLargeMessage(name, queueQ, 1, 0, false)); e != nil {

@@ -107,7 +107,10 @@ func TestResenderIsForgottenWithItsLastAuditEntry(t *testing.T) {
 	}
 	for i := range 5 {
 		name := fmt.Sprint("o", i)
-		h.connectFailover(name, false).produce(name, queueNamed("q9"), 1)
+		h.purge(queueNamed("q9"))
+		p.Gone() // an open producer is not evicted
+		p = h.connectFailover(name, false)
+		p.produce(name, queueNamed("q9"), 1)
 	}
 	if len(h.b.ingress.AuditedResenders()) != 3 || h.b.ingress.AuditedResenders()["p"] != nil {
 		t.Errorf("the resenders are %v, want the last 3 of q9", h.b.ingress.AuditedResenders())

@@ -3,17 +3,21 @@ package audit
 import (
 	"container/list"
 	"iter"
+	"slices"
 
 	"hopwire/internal/domain/message"
 )
 
 // Producers detects resends by local producers. For each producer it keeps a window of the most
-// recent sequence numbers. A number below the window is never reported as a duplicate.
+// recent sequence numbers. A number below the window is a duplicate only if Recall says so.
 //
 // Producers that may resend, because their client uses failover, are kept in one LRU list and all
 // others in a second. Each list has at most max producers, so ordinary producers cannot evict one
 // that may resend.
 type Producers struct {
+	// Keeps, if not nil, reports whether a producer that may resend stays although its list is full.
+	Keeps func(message.ProducerID) bool
+
 	depth             int
 	max               int
 	known             map[message.ProducerID]*producerState
@@ -31,6 +35,20 @@ type producerState struct {
 	failover  bool                    // it is or was in resenders
 	forwarded *message.SequenceWindow // with failover, the numbers passed to a bridge; or nil
 	restored  bool                    // some numbers were read from the store
+	recalled  *recalled               // nil unless it is resending from below its window
+}
+
+// recalled has the numbers below a window that belong to queued messages.
+type recalled struct {
+	numbers []int64 // ascending
+}
+
+func (r *recalled) has(n int64) bool {
+	if r == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(r.numbers, n)
+	return found
 }
 
 // Evicted is a producer that might resend but was evicted to make space for others.
@@ -65,7 +83,10 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 		}
 		p.last = w
 	}
-	was = w.used.Add(id.Sequence)
+	was = w.recalled.has(id.Sequence) || w.used.Add(id.Sequence)
+	if w.recalled != nil && !was && !w.used.Passed(id.Sequence) {
+		w.recalled = nil // the resends are over, and the window moves on
+	}
 	if mayResend || w.in == &p.resenders {
 		return was, p.use(w, &p.resenders)
 	}
@@ -76,7 +97,26 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 // Has reports whether a number is recorded, without recording it.
 func (p *Producers) Has(id message.MessageID) bool {
 	w := p.known[id.Producer]
-	return w != nil && Numbered(id) && w.used.Has(id.Sequence)
+	return w != nil && Numbered(id) && (w.used.Has(id.Sequence) || w.recalled.has(id.Sequence))
+}
+
+// Forgot reports whether a number is below its producer's window, and Recall has not been called
+// since the window last moved.
+func (p *Producers) Forgot(id message.MessageID) bool {
+	w := p.last
+	if w == nil || w.producer != id.Producer {
+		w = p.known[id.Producer]
+	}
+	return w != nil && w.recalled == nil && Numbered(id) && w.used.Passed(id.Sequence)
+}
+
+// Recall gives the audit the forgotten numbers of a producer's queued messages, in any order. It
+// takes ownership of them, and keeps them until the producer sends a new message.
+func (p *Producers) Recall(producer message.ProducerID, numbers []int64) {
+	if w := p.known[producer]; w != nil {
+		slices.Sort(numbers)
+		w.recalled = &recalled{slices.Compact(numbers)}
+	}
 }
 
 // MarkForwarded records that a message was passed to a bridge. This is kept only for failover
@@ -109,7 +149,7 @@ func (p *Producers) Restored(producer message.ProducerID) bool {
 
 // Restore merges a producer's stored window into the audit, which takes ownership of used. The
 // producer becomes the least recently used of those that may resend, or is evicted at once if that
-// list is full. Restore reports whether it was added to that list.
+// list is full and Keeps does not object. Restore reports whether it was added to that list.
 func (p *Producers) Restore(producer message.ProducerID,
 	used *message.SequenceWindow) (isNew bool) {
 	w := p.known[producer]
@@ -118,7 +158,7 @@ func (p *Producers) Restore(producer message.ProducerID,
 		w.used.Join(used)
 		w.stored, w.restored = true, true
 		return false
-	case p.resenders.Len() >= p.max:
+	case p.resenders.Len() >= p.max && !p.keeps(producer):
 		p.evicted = append(p.evicted, Evicted{producer, true})
 		return false
 	case w == nil:
@@ -127,7 +167,7 @@ func (p *Producers) Restore(producer message.ProducerID,
 	default:
 		w.used.Join(used)
 	}
-	p.use(w, &p.resenders)
+	p.move(w, &p.resenders)
 	p.resenders.MoveToFront(w.at)
 	w.stored, w.restored = true, true
 	return true
@@ -169,6 +209,9 @@ func (p *Producers) Resenders() iter.Seq[message.ProducerID] {
 	}
 }
 
+// ResenderCount returns the number of producers that may resend.
+func (p *Producers) ResenderCount() int { return p.resenders.Len() }
+
 // TakeEvicted returns the evictions since its last call.
 func (p *Producers) TakeEvicted() []Evicted {
 	out := p.evicted
@@ -182,15 +225,44 @@ func (p *Producers) use(w *producerState, l *list.List) (isNew bool) {
 		l.MoveToBack(w.at)
 		return false
 	}
+	p.move(w, l)
+	p.trim(l)
+	return true
+}
+
+// move puts a producer at the end of another list.
+func (p *Producers) move(w *producerState, l *list.List) {
 	if w.in != nil {
 		w.in.Remove(w.at)
 	}
-	w.in, w.at = l, l.PushBack(w)
+	w.in = l
+	w.at = l.PushBack(w)
 	w.failover = w.failover || l == &p.resenders
-	if l.Len() > p.max {
-		p.evict(l.Remove(l.Front()).(*producerState))
+}
+
+// trimLooks is how many producers a new one examines for eviction. A list that has grown beyond its
+// limit shrinks step by step.
+const trimLooks = 8
+
+// trim evicts the least recently used producers of a list that has just got a new one.
+func (p *Producers) trim(l *list.List) {
+	newest := l.Back()
+	for range trimLooks {
+		if l.Len() <= p.max {
+			return
+		}
+		w := l.Front().Value.(*producerState)
+		if l == &p.resenders && p.keeps(w.producer) {
+			l.MoveBefore(w.at, newest)
+			continue
+		}
+		l.Remove(w.at)
+		p.evict(w)
 	}
-	return true
+}
+
+func (p *Producers) keeps(producer message.ProducerID) bool {
+	return p.Keeps != nil && p.Keeps(producer)
 }
 
 func (p *Producers) evict(w *producerState) {

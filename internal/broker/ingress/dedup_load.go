@@ -13,9 +13,10 @@ import (
 )
 
 // dedupLoad holds the operations that wait for a destination's duplicate-detection records. The
-// records are read on first use, not at startup.
+// records are read on first use, not at startup. Sends also wait here for a search.
 type dedupLoad struct {
 	reading   bool // in Ingress.loading
+	searching bool // see dedup_search.go
 	failed    bool // a read has failed
 	waiters   []loadWaiter
 	sends     int      // waiting sends among waiters
@@ -24,9 +25,10 @@ type dedupLoad struct {
 }
 
 type loadWaiter struct {
-	send *Send // nil for a peer's question or a commit
-	run  func()
-	quit func() // if set, runs instead when a read fails during a stop
+	send   *Send // nil for a peer's question or a commit
+	checks *Send // the send that may need a search, or nil
+	run    func()
+	quit   func() // if set, runs instead when a read fails during a stop
 }
 
 func (w loadWaiter) waits() bool { return w.send == nil || w.send.wait != nil }
@@ -40,13 +42,22 @@ func (in *Ingress) loadDedup(s *Send) outcome {
 		return proceed
 	}
 	d := s.Dest()
-	if !in.DedupLoaded(d) {
+	if !in.canCheck(d, s) {
 		return in.awaitLoad(d, s)
 	}
 	if s.Peer != nil {
 		d.Dedup.RaiseLimit(s.Peer.ID, recordLimit(d, s.Peer))
 	}
 	return proceed
+}
+
+// canCheck reports whether the memory has all that is needed to recognise a send as a duplicate.
+// During a search, clients' later sends wait too, so that none overtakes another.
+func (in *Ingress) canCheck(d *dest.Destination, s *Send) bool {
+	if !in.DedupLoaded(d) || in.needsSearch(d, s) {
+		return false
+	}
+	return s.Peer != nil || !in.Loading(d) || !in.stateOf(d).load.searching
 }
 
 // DedupLoaded reports whether d.Dedup and the producers' windows are in memory. It creates them
@@ -78,8 +89,8 @@ func (in *Ingress) LoadDedup(d *dest.Destination, f func()) bool {
 // time, so f must call it again. quit, if not nil, is called instead if a read fails during a stop.
 func (in *Ingress) LoadDedupFor(sends []*Send, f, quit func()) bool {
 	for _, s := range sends {
-		if d := s.FindDest(); d != nil && s.mayBeResent() && !in.DedupLoaded(d) {
-			in.addWaiter(d, loadWaiter{run: f, quit: quit})
+		if d := s.FindDest(); d != nil && s.mayBeResent() && !in.canCheck(d, s) {
+			in.addWaiter(d, loadWaiter{checks: s, run: f, quit: quit})
 			return false
 		}
 	}
@@ -95,11 +106,17 @@ func (in *Ingress) Loading(d *dest.Destination) bool {
 func (in *Ingress) addWaiter(d *dest.Destination, w loadWaiter) {
 	l := &in.stateOf(d).load
 	l.waiters = append(l.waiters, w)
-	if !l.reading {
-		l.reading = true
-		in.loading = append(in.loading, d)
-		in.readRecords(d)
+	if l.reading {
+		return
 	}
+	l.reading = true
+	in.loading = append(in.loading, d)
+	if d.Dedup == nil {
+		in.readRecords(d)
+		return
+	}
+	l.searching = true // loaded starts the search, once the caller has returned
+	in.rt.Soon(func() { in.loaded(d) })
 }
 
 // awaitLoad makes a send wait. A client's send counts like a blocked one. A peer's does not,
@@ -108,7 +125,7 @@ func (in *Ingress) awaitLoad(d *dest.Destination, s *Send) outcome {
 	s.wait = &wait{loading: d, size: s.Message.Size(), since: in.rt.Mono()}
 	in.accountLoad(s, 1)
 	s.beginWait()
-	in.addWaiter(d, loadWaiter{send: s, run: func() {
+	in.addWaiter(d, loadWaiter{send: s, checks: s, run: func() {
 		in.accountLoad(s, -1)
 		s.endWait()
 		in.retryStep(s)
@@ -170,7 +187,7 @@ func (in *Ingress) readRecords(d *dest.Destination) {
 	in.journal.WhenHandedOver(func() {
 		in.journal.Storage().Dedup(d.ID, func(read store.DedupState, err error) {
 			if err != nil && !d.Gone {
-				in.readFailed(d, err)
+				in.readFailed(d, err, func() { in.readRecords(d) })
 				return
 			}
 			r := &dedupRestore{in: in, d: d, todo: read, records: audit.NewRecords()}
@@ -185,10 +202,10 @@ func (in *Ingress) readRecords(d *dest.Destination) {
 	})
 }
 
-func (in *Ingress) readFailed(d *dest.Destination, err error) {
+func (in *Ingress) readFailed(d *dest.Destination, err error, retry func()) {
 	d.ReportStoreProblem(message.ReceiptsUnread, 1,
 		"cannot read the duplicate-detection records: "+err.Error())
-	in.rt.After(time.Second, func() { in.readRecords(d) })
+	in.rt.After(time.Second, retry)
 	l := &in.stateOf(d).load
 	l.failed = true
 	if !in.rt.Stopping() {
@@ -266,14 +283,20 @@ func (r *dedupRestore) step() bool {
 	return true
 }
 
-// loaded resumes everything that has waited for a destination's records.
+// loaded resumes what has waited for a destination's records, up to a send that needs a search.
 func (in *Ingress) loaded(d *dest.Destination) {
 	l := &in.stateOf(d).load
 	for _, f := range l.forwarded {
 		f()
 	}
+	l.forwarded = nil
+	l.searching = false
 	for len(l.waiters) > 0 {
 		w := l.waiters[0]
+		if w.waits() && w.checks != nil && !d.Gone && in.needsSearch(d, w.checks) {
+			in.startSearch(d, w)
+			return
+		}
 		l.waiters[0] = loadWaiter{}
 		l.waiters = l.waiters[1:]
 		if w.waits() {

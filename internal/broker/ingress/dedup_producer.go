@@ -18,7 +18,12 @@ import (
 // therefore stores each such producer's sequence window, in the write group of the message, even if
 // the message itself is consumed before it is written. There is one record per producer and
 // destination. It is deleted when the client closes the producer or the connection. Records of
-// clients that vanish are bounded by the policy's maxProducersToAudit.
+// clients that vanish are bounded by the policy's maxProducersToAudit once the destination is
+// empty, and by MaxKeptProducers until then.
+
+// MaxKeptProducers is the number of producers beyond which a destination with messages forgets
+// those that are not connected. They take up to 60 MB.
+const MaxKeptProducers = 1 << 15
 
 // resenders has, for each producer that may resend, the destinations that audit it.
 type resenders map[message.ConnectionID]map[message.ProducerID]map[*dest.Destination]struct{}
@@ -49,7 +54,10 @@ func (r resenders) remove(p message.ProducerID, d *dest.Destination) {
 // checkClientDuplicate is checkDuplicate for a client's message.
 func (in *Ingress) checkClientDuplicate(d *dest.Destination, s *Send) outcome {
 	id := s.Message.ID
-	seen, isNew := producersOf(d).Seen(id, s.mayBeResent())
+	if s.Name != d.Name {
+		in.stateOf(d).composite = s.Name
+	}
+	seen, isNew := in.producersOf(d).Seen(id, s.mayBeResent())
 	in.updateResenders(d, id.Producer, isNew)
 	if !in.isClientDuplicate(d, s, seen) {
 		return proceed
@@ -130,11 +138,43 @@ func (in *Ingress) deadLetterDuplicate(d *dest.Destination, m *message.Message) 
 	}
 }
 
-func producersOf(d *dest.Destination) *audit.Producers {
+func (in *Ingress) producersOf(d *dest.Destination) *audit.Producers {
 	if d.Producers == nil {
 		d.Producers = audit.NewProducers(d.Policy.MaxProducersToAudit, d.Policy.MaxQueueAuditDepth)
+		d.Producers.Keeps = func(p message.ProducerID) bool { return in.keepsProducer(d, p) }
 	}
 	return d.Producers
+}
+
+// keepsProducer reports whether a producer that may resend stays beyond maxProducersToAudit.
+func (in *Ingress) keepsProducer(d *dest.Destination, p message.ProducerID) bool {
+	if sd := in.senders[in.conns.ByID(p.Connection)]; sd != nil && sd.producers[p] != nil {
+		return true
+	}
+	if in.Loading(d) && d.Dedup == nil { // its client has had no time to reconnect
+		return true
+	}
+	if d.Producers.ResenderCount() > MaxKeptProducers {
+		return false
+	}
+	composite := in.stateOf(d).composite
+	return in.hasQueued(d.Name) || (!composite.IsZero() && in.hasQueued(composite))
+}
+
+// hasQueued reports whether a queue or durable subscription that gets the sends to name has any
+// message.
+func (in *Ingress) hasQueued(name message.Destination) bool {
+	holds := func(d *dest.Destination) bool { return d.Queue.Len()+d.Queue.Withheld() > 0 }
+	return slices.ContainsFunc(in.dests.Expand(name), func(to message.Destination) bool {
+		switch d := in.dests.Find(to); {
+		case d == nil:
+			return false
+		case d.Queue != nil:
+			return holds(d)
+		default:
+			return slices.ContainsFunc(d.Bindings, func(b *dest.Binding) bool { return holds(b.Sub.Dest) })
+		}
+	})
 }
 
 // updateResenders follows a change of a destination's audit: isNew says that producer p has become
@@ -209,7 +249,7 @@ func (sd *Sender) releaseProducers(closed func(message.ProducerID) bool) {
 // restoreProducer adds a stored window to the audit, or deletes it if it is damaged.
 func (in *Ingress) restoreProducer(d *dest.Destination, p store.ProducerWindow) {
 	if p.Damage == nil {
-		in.updateResenders(d, p.Producer, producersOf(d).Restore(p.Producer, p.Window))
+		in.updateResenders(d, p.Producer, in.producersOf(d).Restore(p.Producer, p.Window))
 		return
 	}
 	if p.Producer != (message.ProducerID{}) {

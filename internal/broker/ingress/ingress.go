@@ -126,6 +126,8 @@ type destState struct {
 	load    dedupLoad
 	// lastResend is when an ActiveMQ peer last sent a duplicate; monotonic.
 	lastResend time.Duration
+	// composite is the latest composite destination whose sends were audited here, or zero.
+	composite message.Destination
 }
 
 // New creates the send path. Call SetHooks before the first send.

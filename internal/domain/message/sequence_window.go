@@ -41,6 +41,11 @@ func (w *SequenceWindow) Has(n int64) bool {
 		w.bits[n%w.depth()/64]&(1<<(n%64)) != 0
 }
 
+// Passed reports whether a number is below the window, but not so far that it would reset it.
+func (w *SequenceWindow) Passed(n int64) bool {
+	return w.high-n >= w.depth() && w.high-n <= MaxSequenceDrop
+}
+
 // Used iterates over the used numbers, in ascending order.
 func (w *SequenceWindow) Used() iter.Seq[int64] {
 	return func(yield func(int64) bool) {
