@@ -49,6 +49,7 @@ type connection struct {
 	phase          phase
 	user, password string // cleared when the login starts
 	containerID    string
+	reportsSeen    bool // see isJMSClient
 	peerFrameSize  int  // maximum size of a frame to the client
 	closing        bool // no further frame is executed
 	leaving        bool // the client has sent close
@@ -146,6 +147,7 @@ func (c *connection) open(p *codec.Open) error {
 			codec.MinMaxFrameSize)
 	}
 	c.phase, c.containerID = awaitsLogin, p.ContainerID
+	c.reportsSeen = isJMSClient(p.Properties)
 	c.peerFrameSize = int(min(p.MaxFrameSize, uint32(max(c.frameSize, defaultFrameSize))))
 	c.channels.highest = uint32(min(p.ChannelMax, maxChannel))
 	user, password := c.user, c.password
@@ -164,6 +166,21 @@ func (c *connection) open(p *codec.Open) error {
 		c.client.Session.Watch(c.idleTimeout, keepAlive)
 	})
 	return nil
+}
+
+// isJMSClient reports whether the properties of an open frame are those of Qpid JMS. Before it
+// detaches a link, that client gives an outcome for each message that its application has seen.
+func isJMSClient(properties codec.Value) (is bool) {
+	if properties.IsNull() {
+		return false
+	}
+	err := properties.EachEntry(func(key, value codec.Value) error {
+		if key.IsText() && value.IsText() && string(key.Bytes()) == "product" {
+			is = string(value.Bytes()) == "QpidJMS"
+		}
+		return nil
+	})
+	return is && err == nil
 }
 
 // sendOpen sends the broker's open frame. If the login has not succeeded, the frame carries

@@ -194,8 +194,11 @@ func (k *consumer) close(closed bool) {
 	if done := k.await(func(error) {}); k.presettled || !k.detachReceived {
 		c.client.CloseConsumer(id, done) // counts the unsettled deliveries as failed
 	} else {
-		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset},
-			done)
+		seen := message.LastDeliveredAny
+		if c.reportsSeen {
+			seen = message.LastDeliveredUnset
+		}
+		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: seen}, done)
 	}
 	k.keep(-k.keptBytes)
 	if closed && k.info.SubscriptionName != "" {

@@ -119,9 +119,14 @@ func TestADeliveryThatIsSettledWithoutAnOutcomeReturnsWhenItsLinkEnds(t *testing
 func TestUnsettledMessagesReturnHoweverALinkEnds(t *testing.T) {
 	b := start(t, "", "")
 	for name, end := range map[string]codec.Performative{"detach": &codec.Detach{},
-		"end": &codec.End{}, "close": &codec.Close{}} {
+		"QpidJMS": &codec.Detach{}, "end": &codec.End{}, "close": &codec.Close{}} {
 		publish(t, b, name, "1", "2", "3")
-		p, a := connect(t, b), source(name)
+		product := codec.BeginMap(nil)
+		product.Symbol("product")
+		product.String(name)
+		hello := container("")
+		hello.Properties = product.End()
+		p, a := dial(t, b).open("user", hello), source(name)
 		a.Source.DefaultOutcome = accepted
 		link, answer := p.attach(a)
 		if got := answer.Source.DefaultOutcome.Outcome; got != codec.Released {
@@ -132,7 +137,8 @@ func TestUnsettledMessagesReturnHoweverALinkEnds(t *testing.T) {
 			t.Fatalf("%s is answered with %+v", name, got)
 		}
 		for _, m := range holds(t, b, name, "1 3") {
-			if (m.header.DeliveryCount == 0) != (name == "detach") {
+			// Only Qpid JMS would have said that its application has seen them.
+			if (m.header.DeliveryCount == 0) != (name == "QpidJMS") {
 				t.Errorf("after %s: %+v", name, m.header)
 			}
 		}
