@@ -49,6 +49,7 @@ type end struct {
 	inTransit  int           // messages sent that have not arrived
 	full       bool          // hasCapacity has returned false
 	onRoom     []func()
+	stint      *stint // of the broker's end of a client's connection; nil before a dispatch
 }
 
 // hasCapacity reports whether more messages should be sent.

@@ -22,7 +22,12 @@ type link struct {
 }
 
 // Send implements bridge.Link.
-func (l *link) Send(c message.Command) { l.end.send(c) }
+func (l *link) Send(c message.Command) {
+	if m, ok := c.(*message.Message); ok {
+		l.end.env.w.ledger.forwarded(m)
+	}
+	l.end.send(c)
+}
 
 // Room implements bridge.Link.
 func (l *link) Room() bool { return l.end.hasCapacity() }
@@ -138,7 +143,10 @@ func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *messag
 	// Applications and bridges do not modify dispatched messages, so no copy is needed.
 	x := &message.MessageDispatch{Consumer: c, Destination: d, Message: m,
 		RedeliveryCounter: redelivery}
-	s.process.node.w.ledger.dispatched(x)
+	if s.end.stint == nil {
+		s.end.stint = &stint{}
+	}
+	s.process.node.w.ledger.dispatched(x, s.end.stint)
 	s.end.sendOwned(x)
 }
 
@@ -160,13 +168,27 @@ func (s *session) Respond(correlation int32) {
 }
 
 // Send implements broker.Outbox.
-func (s *session) Send(c message.Command) { s.end.send(c) }
+func (s *session) Send(c message.Command) {
+	if _, aborts := c.(*message.ConsumerControl); aborts {
+		s.endStint()
+	}
+	s.end.send(c)
+}
+
+// endStint is called when the client's messages may return for a reason of its own.
+func (s *session) endStint() {
+	s.end.stint = nil
+	if s.run == 0 {
+		s.process.consumerLeft = s.process.node.w.now
+	}
+}
 
 // Finish implements broker.Outbox.
 func (s *session) Finish() { s.end.finish() }
 
 // Close implements broker.Outbox.
 func (s *session) Close(why string) {
+	s.endStint()
 	s.end.close()
 	s.process.lose(s.end)
 	if s.acceptor != nil {
@@ -176,6 +198,7 @@ func (s *session) Close(why string) {
 
 // down handles the loss of the connection.
 func (s *session) down(err error) {
+	s.endStint()
 	s.process.lose(s.end)
 	if s.acceptor != nil {
 		s.acceptor.Down(err)
@@ -217,6 +240,12 @@ func (s *session) receive(cmd message.Command) {
 		case *message.ShutdownInfo:
 			s.acceptor.Receive(c)
 		}
+	}
+	if givesBack(cmd) {
+		s.endStint()
+	}
+	if m, ok := cmd.(*message.Message); ok && s.run == 0 {
+		s.process.node.w.ledger.arrived(m)
 	}
 	late := s.conn.TooLate(cmd)
 	s.conn.Handle(cmd)

@@ -30,6 +30,8 @@ func (d *Disk) crash() {
 // storage is one process's access to its disk. It runs one operation at a time and reports on the
 // loop, like store.Committer but without goroutines.
 type storage struct {
+	answered time.Duration // when the latest batch was reported as durable
+
 	env       *env
 	disk      *Disk
 	work      []func()
@@ -137,6 +139,7 @@ func (s *storage) onDurable(b *store.Batch, done func(error)) {
 		}
 	}
 	s.finish(func() {
+		s.answered = s.env.w.now
 		s.durable++ // only now, because the broker submits no batch before it has this result
 		s.notifyWaiters()
 		done(nil)

@@ -352,6 +352,13 @@ var Planted = map[string]*PlantedFault{
 			}
 			return h
 		}},
+	"a crash marks all stored messages": {
+		Headers: func(h []store.Header) []store.Header {
+			for i := range h {
+				h[i].DeliveredBelow = h[i].Reserved
+			}
+			return h
+		}},
 	"a peer hides that it was killed": ofOneRun(localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.known = func(peer message.BrokerID, keys []network.InDoubtKey, done func([]bool, bool)) bool {
 			f.Broker.Known(network.Asker{Peer: peer, Ours: true}, nil, keys,

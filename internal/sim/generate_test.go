@@ -133,6 +133,7 @@ var shown = map[string]struct {
 	"every third arrival is late":                     {check.Disorder, generate.Duplex},
 	"a bridge does not look at the path":              {check.Circling, generate.Hop},
 	"the delivered mark is lost in a crash":           {check.Unmarked, crashing},
+	"a crash marks all stored messages":               {check.Overcounted, crashing},
 	"a peer hides that it was killed":                 {check.Unmarked, crashing | generate.Duplex},
 	"sequences are used again after a crash":          {check.Misbehave, crashing},
 }

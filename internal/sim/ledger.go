@@ -28,6 +28,8 @@ type History struct {
 	Deliveries  []*Delivery
 	Finals      int  // how often it was consumed durably
 	Resent      bool // its producer sent it again
+	ResentLate  bool // it did so after the message had been dispatched or forwarded
+	Forwarded   bool // a bridge has sent it or a copy, which may not have arrived
 	Released    bool // released from being in doubt without the peer's answer
 	Expires     bool
 	InTransit   time.Duration // the time that its copies spent between two brokers, in all
@@ -40,6 +42,7 @@ type History struct {
 	// resent to another, whose late acknowledgement deleted it. Neither peer can know of the other.
 	Forfeit  bool
 	forwards []string // the forwards by brokers with AckLag
+	stints   []*stint // one for each dispatch of it or a copy
 	requests int      // those of the ledger when it was sent
 }
 
@@ -166,9 +169,27 @@ func (l *Ledger) confirmed(h *History) { h.Confirmed, h.ConfirmedAt = true, l.w.
 
 // dispatched records the time of a dispatch. It skips advisories, because bridges consume them
 // without calling delivered, so their entries would never be removed.
-func (l *Ledger) dispatched(d *message.MessageDispatch) {
-	if !d.Message.Destination.IsAdvisory() {
-		l.underway[d] = l.w.now
+func (l *Ledger) dispatched(d *message.MessageDispatch, in *stint) {
+	if d.Message.Destination.IsAdvisory() {
+		return
+	}
+	l.underway[d] = l.w.now
+	if h := l.sends[d.Message.ID]; h != nil {
+		h.stints = append(h.stints, in)
+	}
+}
+
+// arrived records that a broker has received a message from its producer.
+func (l *Ledger) arrived(m *message.Message) {
+	if h := l.sends[m.ID]; h != nil && (h.Forwarded || len(h.stints) > 0) {
+		h.ResentLate = true
+	}
+}
+
+// forwarded records that a bridge has sent a message.
+func (l *Ledger) forwarded(m *message.Message) {
+	if h := l.sends[m.ID]; h != nil {
+		h.Forwarded = true
 	}
 }
 

@@ -65,6 +65,8 @@ type Node struct {
 	locked     bool                   // it refuses the login of bridges
 	options    broker.Options         // the options that are the same at every start
 	acks       map[historyKey]lateAck // used with AckLag
+
+	busyCrashes []busyCrash
 }
 
 // process is one run of a broker, from its start to its stop or crash.
@@ -77,6 +79,9 @@ type process struct {
 	bridges    *bridge.Manager
 	connectors []*bridge.Connector
 	ends       []*end
+
+	stopped      bool          // it has stopped cleanly
+	consumerLeft time.Duration // when a client last may have closed a consumer
 }
 
 // Broker adds a broker to the world and starts it.
@@ -330,6 +335,8 @@ func (n *Node) Crash(lost bool, detect time.Duration) {
 // exit ends the process and its connections; see Crash.
 func (p *process) exit(lost bool, detect time.Duration) {
 	n := p.node
+	p.cutOffStints()
+	p.noteCrash()
 	p.env.dead = true
 	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
 	p.env.releaseOutput()
@@ -356,6 +363,7 @@ func (n *Node) Stop(done func()) {
 		ended := func() {
 			left--
 			if left == 0 && !p.env.dead {
+				p.cutOffStints()
 				p.core.Stop(func() {}, func() { p.down(done) })
 			}
 		}
@@ -375,6 +383,7 @@ func (p *process) down(done func()) {
 	if p.env.dead {
 		return
 	}
+	p.stopped = true
 	p.exit(false, 0)
 	if master := p.env.master; master != nil {
 		master.Machine().Stop()

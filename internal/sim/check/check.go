@@ -21,18 +21,19 @@ type Kind string
 
 // The kinds of violation.
 const (
-	Stuck     Kind = "stuck"        // a message could be delivered but is not
-	Stranded  Kind = "stranded"     // the configuration let a message go to a dead end
-	NoRoute   Kind = "no route"     // no route leads to a consumer, even without faults
-	Lost      Kind = "lost"         // a confirmed message is nowhere
-	Twice     Kind = "twice"        // a message arrived again after it was consumed
-	Unmarked  Kind = "unmarked"     // a message arrived again without the redelivered flag
-	Invented  Kind = "invented"     // a message was never sent, or was rolled back
-	Circling  Kind = "circling"     // a message returned to a broker too often
-	Disorder  Kind = "out of order" // a message overtook an earlier one of its producer
-	Early     Kind = "early"        // a scheduled message arrived before its time
-	Older     Kind = "too old"      // a subscription got a message from before it began
-	Misbehave Kind = "misbehaving"  // a broker broke the protocol, a store rule or an assertion
+	Stuck       Kind = "stuck"        // a message could be delivered but is not
+	Stranded    Kind = "stranded"     // the configuration let a message go to a dead end
+	NoRoute     Kind = "no route"     // no route leads to a consumer, even without faults
+	Lost        Kind = "lost"         // a confirmed message is nowhere
+	Twice       Kind = "twice"        // a message arrived again after it was consumed
+	Unmarked    Kind = "unmarked"     // a message arrived again without the redelivered flag
+	Overcounted Kind = "overcounted"  // a message has a higher redelivery count than it had failures
+	Invented    Kind = "invented"     // a message was never sent, or was rolled back
+	Circling    Kind = "circling"     // a message returned to a broker too often
+	Disorder    Kind = "out of order" // a message overtook an earlier one of its producer
+	Early       Kind = "early"        // a scheduled message arrived before its time
+	Older       Kind = "too old"      // a subscription got a message from before it began
+	Misbehave   Kind = "misbehaving"  // a broker broke the protocol, a store rule or an assertion
 )
 
 // Violation is a broken guarantee.
@@ -99,7 +100,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{}, allowed: Allowances{}}
 	x := baseChecker{m}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
-		duplicateChecker{x}, redeliveryChecker{x}, delayChecker{x},
+		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
 		newDurableChecker(x)}
 	if extras.Ordered {

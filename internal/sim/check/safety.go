@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
 )
 
@@ -70,6 +71,9 @@ func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
 		if !earlier.Final || !sameSink(earlier, d) {
 			continue
 		}
+		if outlivedAudit(d.History.Origin) {
+			return AuditTooSmall
+		}
 		excuse = mayRepeat(d)
 		if excuse == "" || sameBrokerAndPath(earlier, d) {
 			c.violate(Twice, "%s", d.History)
@@ -78,6 +82,14 @@ func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
 	}
 	return excuse
 }
+
+// outlivedAudit reports whether a message was resent when it may have left its queue, to a broker
+// that remembers fewer producers than by default. One that is still queued has no such excuse.
+func outlivedAudit(h *sim.History) bool {
+	return h.ResentLate && h.At.Policy(h.Dest).MaxProducersToAudit < defaultProducersToAudit
+}
+
+var defaultProducersToAudit = policy.NewEntry().MaxProducersToAudit
 
 // sameSink reports whether two deliveries of a message come from the same queue or subscription.
 func sameSink(a, b *sim.Delivery) bool {
@@ -156,9 +168,42 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 	if d.Redelivery > 0 || d.Stale || !h.Origin.Persistent || h.Origin.Resent {
 		return
 	}
-	if slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool { return sameSink(o, d) }) &&
-		exactlyOnce(d) {
+	isRepeated := slices.ContainsFunc(h.Deliveries,
+		func(o *sim.Delivery) bool { return sameSink(o, d) })
+	forgets := func(n *sim.Node) bool {
+		return n.Policy(h.Dest).ForgetsDeliveries && n.EndedSince(h.Origin.Sent)
+	}
+	switch {
+	case !isRepeated || !exactlyOnce(d):
+	case slices.ContainsFunc(h.Origin.Visited, forgets):
+		c.allowed[MarkForgotten]++
+	default:
 		c.violate(Unmarked, "%s", h)
+	}
+}
+
+// countChecker verifies that a redelivery count is no higher than a message's history explains.
+// All stops, crashes and broken links together add at most one to its failed deliveries, and a
+// message that was never dispatched is not marked.
+type countChecker struct{ baseChecker }
+
+func (c countChecker) delivered(d *sim.Delivery) {
+	h := d.History
+	if d.Redelivery == 0 || h.Origin.At == nil {
+		return
+	}
+	all, failed := h.Dispatches() // they include this delivery
+	switch {
+	case int(d.Redelivery) > min(failed+1, all):
+		c.violate(Overcounted, "after %d dispatches, of which a broker's end cut off %d: %s", all,
+			all-failed, h)
+	case all > 1:
+	case d.Node.CrashedWhileDispatching(h.Dest, h.Origin.Sent):
+		c.allowed[MarkedAhead]++
+	case h.Origin.Forwarded:
+		c.allowed[MarkedOnALink]++
+	default:
+		c.violate(Overcounted, "it was never dispatched before: %s", h)
 	}
 }
 
