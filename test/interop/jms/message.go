@@ -33,6 +33,14 @@ type Msg struct {
 // Prop returns a property without its type, "" if there is none.
 func (m Msg) Prop(name string) string { return withoutType(m.Props[name]) }
 
+// DeliveryCount returns JMSXDeliveryCount, which the driver leaves out for a first delivery.
+func (m Msg) DeliveryCount() string {
+	if count := m.Prop("JMSXDeliveryCount"); count != "" {
+		return count
+	}
+	return "1"
+}
+
 // Entry returns an entry of a map message without its type, "" if there is none.
 func (m Msg) Entry(name string) string { return withoutType(m.Map[name]) }
 
