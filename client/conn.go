@@ -81,6 +81,7 @@ var connCount atomic.Int64
 // before an @, the characters / , ( ) ? and @ must be percent-encoded, as in %2F.
 //
 // With failover, an address that does not answer within a second is dialled on beside the next.
+// maxReconnectAttempts is used up when every address has failed that often.
 //
 // The error wraps ErrUnavailable if no broker could be reached, a *BrokerError if one refused the
 // connection, and the context's error if ctx ended first.

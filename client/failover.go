@@ -24,19 +24,20 @@ func (c *Conn) establish(ctx context.Context, reconnect bool) (*link, error) {
 	s := newSearch(ctx, c, reconnect)
 	defer s.close()
 	delay := f.initialDelay
-	for attempt := 1; ; attempt++ {
-		for _, e := range c.connectOrder() {
+	for {
+		round := c.connectOrder()
+		for _, e := range round {
 			if s.try(e) {
 				return s.link, s.err
 			}
 		}
-		if limit >= 0 && attempt >= max(limit, 1) {
+		if attempts := max(limit, 1); limit >= 0 && s.dialledEach(round, attempts) {
 			if s.finish() {
 				return s.link, s.err
 			}
-			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, s.last)
+			return nil, fmt.Errorf("gave up after attempt %d: %w", attempts, s.last)
 		}
-		if s.pause(delay) {
+		if s.awaitFreeAddress(round) || s.pause(delay) {
 			return s.link, s.err
 		}
 		if f.exponential {

@@ -140,7 +140,7 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 	}
 	l := &link{
 		addr: e.addr, conn: conn, kick: make(chan struct{}, 1), closed: make(chan struct{}),
-		tasks: rungroup.New(context.Background()),
+		tasks: rungroup.New(context.Background()), opened: time.Now(),
 	}
 	l.frames = openwire.NewFrameReader(l)
 	// Both sides write first, and on an unbuffered pipe a write blocks until the peer reads.
@@ -179,7 +179,7 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 			return l, err
 		}
 	}
-	l.lastRead.Store(time.Now().UnixNano())
+	l.lastRead.Store(int64(l.age()))
 	l.enc, l.dec = openwire.NewEncoder(l.format), openwire.NewDecoder(l.format)
 	return l, nil
 }

@@ -23,6 +23,7 @@ var errInactive = errors.New("nothing received for longer than wireFormat.maxIna
 type link struct {
 	addr      string
 	conn      net.Conn
+	opened    time.Time
 	format    openwire.Format
 	patience  time.Duration // the silence after which the broker is given up
 	isHopwire bool          // the peer is a Hopwire broker
@@ -30,7 +31,7 @@ type link struct {
 	dec       *openwire.Decoder
 	batch     [][]byte // frames that are read but not yet decoded
 
-	lastRead atomic.Int64 // Unix nanoseconds of the last byte received
+	lastRead atomic.Int64 // the link's age when the last byte was received
 	sent     atomic.Bool  // something was written since the monitor's last tick
 	kick     chan struct{}
 	closed   chan struct{}
@@ -46,11 +47,15 @@ type link struct {
 	cause error         // why the link was closed
 }
 
+// age is the inactivity monitor's clock. It is monotonic, so that a step of the wall clock, as
+// after a suspend, is not taken for silence.
+func (l *link) age() time.Duration { return time.Since(l.opened) }
+
 // Read records when bytes arrive, for the inactivity monitor. The frame reader reads through it.
 func (l *link) Read(p []byte) (int, error) {
 	n, err := l.conn.Read(p)
 	if n > 0 {
-		l.lastRead.Store(time.Now().UnixNano())
+		l.lastRead.Store(int64(l.age()))
 	}
 	return n, err
 }
@@ -214,7 +219,9 @@ func (l *link) watch() error {
 	case <-l.closed:
 		return nil
 	}
-	tick := time.NewTicker(max(l.format.Inactivity/3, time.Millisecond))
+	every := max(l.format.Inactivity/3, time.Millisecond)
+	meter := silenceMeter{every: every, lastTick: l.age()}
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for early := true; ; early = false { // ActiveMQ's first keep-alive comes with the first tick
 		if !l.sent.Swap(false) {
@@ -228,11 +235,31 @@ func (l *link) watch() error {
 		case <-l.closed:
 			return nil
 		}
-		if !early && time.Since(time.Unix(0, l.lastRead.Load())) > quiet {
+		silence := meter.tick(l.age(), time.Duration(l.lastRead.Load()))
+		if !early && silence > quiet {
 			l.close(fmt.Errorf("%w (%v)", errInactive, quiet))
 			return nil
 		}
 	}
+}
+
+// silenceMeter measures for how long a peer has been silent while this process was running. Its
+// times are ages of the link.
+type silenceMeter struct {
+	every    time.Duration // the interval of the ticks
+	lastTick time.Duration
+	since    time.Duration // the last read, moved forward by the pauses after it
+}
+
+// tick returns the length of the silence.
+func (m *silenceMeter) tick(now, lastRead time.Duration) time.Duration {
+	m.since = max(m.since, lastRead)
+	if late := now - m.lastTick - m.every; late > m.every {
+		// The whole process has stood still, and the reader may not have had its turn yet.
+		m.since = min(m.since+late, now)
+	}
+	m.lastTick = now
+	return now - m.since
 }
 
 // next waits for the next command and decodes it.

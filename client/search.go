@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"hopwire/internal/base/rungroup"
@@ -24,6 +25,7 @@ type search struct {
 	dials   *rungroup.Group
 	pending map[string]bool // the addresses that are being dialled
 	sockets chan socket     // the results of those dials
+	started map[string]int  // dials by address; all have failed, except one that is pending
 	last    error           // of the last address that has failed
 
 	link *link
@@ -32,7 +34,7 @@ type search struct {
 
 func newSearch(ctx context.Context, c *Conn, reconnect bool) *search {
 	return &search{conn: c, ctx: ctx, reconnect: reconnect, dials: rungroup.New(ctx),
-		pending: map[string]bool{}, sockets: make(chan socket)}
+		pending: map[string]bool{}, sockets: make(chan socket), started: map[string]int{}}
 }
 
 // close ends the dials that are still under way.
@@ -47,6 +49,7 @@ func (s *search) try(e endpoint) (ended bool) {
 		return false
 	}
 	s.pending[e.addr] = true
+	s.started[e.addr]++
 	s.dials.Go("dial", func(ctx context.Context) error {
 		result := s.conn.dialSocket(ctx, e)
 		select {
@@ -59,6 +62,18 @@ func (s *search) try(e endpoint) (ended bool) {
 		return nil
 	})
 	return s.wait(time.After(headStart), func() bool { return s.pending[e.addr] })
+}
+
+// dialledEach reports whether every address has been dialled n times. Rounds are no measure of
+// that, because they pass over a pending address.
+func (s *search) dialledEach(round []endpoint, n int) bool {
+	return !slices.ContainsFunc(round, func(e endpoint) bool { return s.started[e.addr] < n })
+}
+
+// awaitFreeAddress waits while all addresses are pending, because a round would dial nothing.
+func (s *search) awaitFreeAddress(round []endpoint) (ended bool) {
+	isFree := func(e endpoint) bool { return !s.pending[e.addr] }
+	return s.wait(nil, func() bool { return !slices.ContainsFunc(round, isFree) })
 }
 
 // pause waits between two rounds.

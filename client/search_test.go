@@ -85,6 +85,41 @@ func TestASilentAddressHoldsUpNoOtherAndASlowOneIsNotGivenUp(t *testing.T) {
 	}
 }
 
+func TestOnlyFailedDialsUseUpMaxReconnectAttempts(t *testing.T) {
+	const options = "?randomize=false&useExponentialBackOff=false&nested.connectionTimeout=10000"
+	for _, c := range []struct {
+		addresses, options string
+		dials              int32 // of the silent address
+		took               time.Duration
+	}{
+		{"tcp://silent:1", "&maxReconnectAttempts=5&initialReconnectDelay=1000", 5, 54 * time.Second},
+		{"tcp://silent:1", "&maxReconnectAttempts=5&initialReconnectDelay=0", 5, 50 * time.Second},
+		{"tcp://silent:1", "&maxReconnectAttempts=0", 1, 10 * time.Second},
+		{"tcp://silent:1,tcp://refusing:1", "&maxReconnectAttempts=2&initialReconnectDelay=2000",
+			2, 21 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var dials atomic.Int32
+			dial := func(ctx context.Context, addr string) (net.Conn, error) {
+				if addr == "refusing:1" {
+					return nil, errors.New("refused")
+				}
+				dials.Add(1)
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			began := time.Now()
+			// A loop that spins stops the test's clock, so that Dial never returns.
+			_, err := Dial(t.Context(), "failover:("+c.addresses+")"+options+c.options, WithDialer(dial))
+			took := time.Since(began)
+			if !errors.Is(err, ErrUnavailable) || dials.Load() != c.dials || took != c.took {
+				t.Errorf("%s %s: %d dials in %v, want %d in %v: %v",
+					c.addresses, c.options, dials.Load(), took, c.dials, c.took, err)
+			}
+		})
+	}
+}
+
 func TestABrokerThatOffersAShortTimeoutGetsTwoAndAHalfOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, err := Dial(t.Context(), "tcp://broker:1",
