@@ -66,6 +66,31 @@ func TestAShortStallOfItsDiskKeepsTheMaster(t *testing.T) {
 	}
 }
 
+func TestANearlyIdleMasterHandsOverOnlyWhenItsWaitsAddUp(t *testing.T) {
+	s := formed(t, group.Options{})
+	master, _ := s.roles()
+	s.pause = 5 * time.Second
+	handsOverWithin := func(writes int) bool {
+		before := s.Stats()
+		handedOver := func() bool { return s.Stats().Masters > before.Masters }
+		s.expect("writes", 2*time.Minute, func() bool {
+			return handedOver() || s.Stats().Confirmed >= before.Confirmed+writes
+		})
+		return handedOver()
+	}
+	for range 2 { // the sound writes in between end the first streak
+		master.Slow = 0
+		s.w.Run(15 * time.Second)
+		master.Slow = 200 * time.Millisecond
+		if handsOverWithin(13) {
+			t.Fatal("it has handed over after less than 3 s of waiting")
+		}
+	}
+	if !handsOverWithin(5) {
+		t.Error("it stays after more than 3 s of waiting")
+	}
+}
+
 func TestHandOversBecomeRareIfEveryMastersDiskIsSlow(t *testing.T) {
 	s := formed(t, group.Options{})
 	s.pause = time.Second

@@ -20,6 +20,9 @@ const (
 	// three quarters of the writes' time. slowPeriods in a row are more than a single stall.
 	diskPeriod  = 2 * time.Second
 	slowPeriods = 4
+	// minStreakWait is the least sum of the waits in those periods. On a nearly idle master each write
+	// is a period of its own, and a few short waits cost less than a hand-over.
+	minStreakWait = 3 * time.Second
 
 	// A master's own work, such as reading a backlog, can make any disk the slowest. So the next
 	// hand-over waits for firstPause, and each further one four times as long, up to 8.5 hours.
@@ -36,7 +39,8 @@ type diskWatch struct {
 	periodEnd     time.Duration
 	spent, waited time.Duration // by the writes of this period; and of that, for its own disk
 	slowPeriods   int
-	successor     string // set for good when it has decided to hand over
+	streakWait    time.Duration // the sum of waited over the slowPeriods
+	successor     string        // set for good when it has decided to hand over
 
 	handOvers    int // because of a slow disk, by any master, as far as this member has heard
 	lastHandOver time.Duration
@@ -85,13 +89,16 @@ func (m *Member) judgeDisk(p *proposal) {
 	}
 	if d.waited > 0 && 4*d.waited >= 3*d.spent {
 		d.slowPeriods++
+		d.streakWait += d.waited
 	} else {
 		d.slowPeriods = 0
+		d.streakWait = 0
 	}
 	d.periodEnd = now + diskPeriod
 	d.spent = 0
 	d.waited = 0
-	if d.slowPeriods < slowPeriods || d.successor != "" || d.paused(now) {
+	slow := d.slowPeriods >= slowPeriods && d.streakWait >= minStreakWait
+	if !slow || d.successor != "" || d.paused(now) {
 		return
 	}
 	if d.successor = m.group().addressOf(m.successor()); d.successor == "" {
