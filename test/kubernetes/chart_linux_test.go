@@ -139,6 +139,7 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		"mode=replicated,replicas=4": "needs an odd number of replicas",
 		pairSet + "?password=x":      "has a password",
 
+		"offeredInactivityDuration=0":                                  "offeredInactivityDuration",
 		"tls.generate=true,tls.secretName=a":                           "exclude each other",
 		"auth.users[0].name=app,auth.users[0].groups={a}":              "the name app is taken",
 		"auth.rights[0].read={a}":                                      "queue",
@@ -161,6 +162,20 @@ func TestMessagesInDoubtOutwaitTheReplacementOfAPod(t *testing.T) {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
 		if !strings.Contains(file, `inDoubtTimeout="`+want+`"`) {
 			t.Errorf("%s: no inDoubtTimeout of %s in\n%s", set, want, file)
+		}
+	}
+}
+
+func TestTheOfferedInactivityDurationCanBeRaised(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"mode=replicated": "2000",
+		"mode=replicated,offeredInactivityDuration=null": "2000",
+		pairSet + ",offeredInactivityDuration=10000":     "10000",
+	} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if !strings.Contains(file, "wireFormat.offeredInactivityDuration="+want+`"`) {
+			t.Errorf("%s: no offeredInactivityDuration of %s in\n%s", set, want, file)
 		}
 	}
 }

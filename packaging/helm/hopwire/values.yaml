@@ -54,6 +54,10 @@ ports:
   mqtt: 0
   ws: 0
 
+# In the modes failover and replicated, OpenWire clients and bridges leave a master that has been
+# silent for two to three times this many milliseconds; those of Hopwire 0.3.0 after once that time.
+offeredInactivityDuration: 2000
+
 service:
   type: ClusterIP
   annotations: {}

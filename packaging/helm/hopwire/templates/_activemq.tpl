@@ -125,9 +125,11 @@
     </sslContext>
     {{- end }}
     <transportConnectors>
+      {{- /* An upgrade with --reuse-values may lack the value. */}}
+      {{- $offered := default 2000 .Values.offeredInactivityDuration | int64 }}
       {{- range $name := list "openwire" "amqp" "stomp" "mqtt" "ws" }}
       {{- with get $.Values.ports $name }}
-      <transportConnector name="{{ $name }}" uri="{{ get $schemes $name }}://${HOPWIRE_BIND}:{{ int . }}?{{ $options }}{{ if and (eq $name "openwire") (has $.Values.mode (list "failover" "replicated")) }}&amp;wireFormat.offeredInactivityDuration=2000{{ end }}"/>
+      <transportConnector name="{{ $name }}" uri="{{ get $schemes $name }}://${HOPWIRE_BIND}:{{ int . }}?{{ $options }}{{ if and (eq $name "openwire") (has $.Values.mode (list "failover" "replicated")) }}&amp;wireFormat.offeredInactivityDuration={{ $offered }}{{ end }}"/>
       {{- end }}
       {{- end }}
       {{- if $mesh }}
