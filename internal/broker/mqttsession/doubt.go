@@ -90,8 +90,12 @@ func (t *Table) isCutOff(sub *Subscription) bool {
 	})
 }
 
-// hasOwnDoubt reports whether this broker itself suspects that another has the session.
+// hasOwnDoubt reports whether this broker itself suspects that another has the session, or that a
+// message can still come twice.
 func (s *Session) hasOwnDoubt() bool {
+	if s.header.HasRepeats && !s.isEmpty() {
+		return true
+	}
 	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
 		return true
 	}

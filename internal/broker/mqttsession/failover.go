@@ -78,14 +78,17 @@ func (s *Session) beginCopy(sub *Subscription, l *listing) (background bool) {
 	return to.CopyBacklog(kept, l.After, isCurrent)
 }
 
-// repeatCopies begins the copies again that a restart has interrupted. The session is unsettled, so
-// its history drops the messages that it gets twice.
+// repeatCopies begins the copies again that a restart has interrupted. The session stays unsettled
+// until its subscriptions are empty, so its history drops the messages that it gets twice.
 func (s *Session) repeatCopies() {
 	h := &s.header
 	for _, sub := range s.durableSubscriptions() {
 		interrupted := slices.ContainsFunc(sub.Parts, func(p part) bool { return p.AwaitsCopy })
 		l := s.t.directory.latest(h.ClientID, h.Login, sub.Topic)
 		if interrupted && l != nil && !l.Left {
+			h.HasRepeats = true
+			s.unsettle()
+			s.save()
 			s.beginCopy(sub, l)
 		}
 	}

@@ -268,5 +268,6 @@ func (s *Session) settle() {
 	}
 	s.unfinished = nil
 	s.header.Unsettled = false
+	s.header.HasRepeats = false
 	s.header.Generation = 0
 }

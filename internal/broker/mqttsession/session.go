@@ -61,6 +61,8 @@ type header struct {
 	// Provisional means that the session had no user, and has a subscription that User may not read.
 	// Either the right was withdrawn, or the session is somebody else's.
 	Provisional bool `json:"provisional,omitempty"`
+	// HasRepeats means that a subscription may have some messages twice; see repeatCopies.
+	HasRepeats bool `json:"hasRepeats,omitempty"`
 
 	lineage
 }
