@@ -92,11 +92,11 @@ func (p *Peering) OnCapacity(from message.BrokerID, r network.CapacityReport) {
 // Capacity implements bridge.Local.
 func (p *Peering) Capacity(from network.Peer, q network.CapacityQuery,
 	done func(network.CapacityReport)) {
-	p.capacity(p.ingress.BridgeRights(from.As, from.ID), q, done)
+	p.capacity(from.ID, p.ingress.BridgeRights(from.As, from.ID), q, done)
 }
 
 // capacity answers the query of a peer that has these rights.
-func (p *Peering) capacity(rights *access.Rights, q network.CapacityQuery,
+func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q network.CapacityQuery,
 	done func(network.CapacityReport)) {
 	name := message.Destination{Kind: message.Queue, Name: q.Queue}
 	d := p.dests.Find(name)
@@ -112,7 +112,7 @@ func (p *Peering) capacity(rights *access.Rights, q network.CapacityQuery,
 	// A peer's first messages wait outside the queue, until its dedup records are loaded.
 	settled := func() bool { return d.Dedup != nil && p.settled(d, q.Broker) }
 	p.waitFor(settled, settleSteps, func() {
-		p.answer(d, q, func(r network.CapacityReport) {
+		p.answer(from, d, q, func(r network.CapacityReport) {
 			p.queries.open--
 			done(r)
 		})
@@ -136,7 +136,7 @@ func (p *Peering) waitFor(condition func() bool, steps int, f func()) {
 }
 
 // answer reports on this broker's consumers of d, or passes the query on.
-func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
+func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.CapacityQuery,
 	report func(network.CapacityReport)) {
 	switch {
 	case d.Gone:
@@ -146,7 +146,7 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	case q.Broker == p.rt.ID:
 		p.answerHold(d, q, p.localCapacity(d), report)
 	case q.Broker == p.beyond && q.Offer:
-		p.offerSummary(d, report)
+		p.offerSummary(from, d, report)
 	case q.Broker == p.beyond:
 		p.answerHold(d, q, p.summaryCapacity(d), report)
 	case q.Message != "" && p.state.Get(d).wayTo(q.Broker) != nil:

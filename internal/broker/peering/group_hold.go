@@ -38,6 +38,7 @@ type sentGroup struct {
 	group    string
 	last     message.MessageID
 	seq      uint64 // of its entry
+	cameBack bool   // it had left this broker before
 	wentBack bool   // it went back, so no hold over there keeps it waiting
 }
 
@@ -51,6 +52,7 @@ type groupHold struct {
 	sentGroup
 	broker message.BrokerID
 	asking bool                       // the other broker may still have the last message
+	steady bool                       // it has said so, and that its consumers stay
 	back   map[message.MessageID]bool // have come back, and are not consumed yet
 
 	pause   time.Duration
@@ -74,6 +76,7 @@ func (s *creditPool) noteGroup(e *queue.Entry) {
 		list = slices.Delete(list, 0, maxSentGroups/2)
 	}
 	list = append(list, sentGroup{group: m.GroupID, last: m.ID, seq: e.Seq,
+		cameBack: message.Visited(m.BrokerPath, s.p.rt.ID),
 		wentBack: message.Visited(m.BrokerPath, s.broker)})
 	s.groups.list = list
 }
@@ -90,7 +93,7 @@ func (s *creditPool) holdGroups() {
 			g = other
 		}
 		old := st.holds[g.group]
-		if old != nil && old.asking { // it waits for a later message than this one, which had come back
+		if old != nil && old.asking && g.cameBack { // it waits for a later message than this one
 			continue
 		}
 		if st.holds == nil {
@@ -140,6 +143,7 @@ func (h *groupHold) ask() {
 		if s := p.state.Get(h.dest).pools[h.broker]; s != nil && answered && !r.Trial {
 			s.setTrial(false)
 		}
+		h.steady = r.Has && !r.Trial
 		if r.Has {
 			h.later(h.ask)
 		} else {
@@ -285,7 +289,7 @@ func (p *Peering) leavesSoon(d *dest.Destination, e *queue.Entry) bool {
 			return false
 		}
 		if h.asking {
-			return true
+			return !h.steady // as in answerHold
 		}
 	}
 	// It can go back when the gap has ended, and gets as long again for that.
@@ -313,7 +317,7 @@ func (h *groupHold) endsWithout(id message.MessageID) bool {
 // back. A broker that it has visited does not count, because that may be the one that asks.
 func (p *Peering) awaitsReturn(d *dest.Destination, id string) bool {
 	for _, h := range p.state.Get(d).holds {
-		if h.asking && !h.wentBack && h.last.String() == id {
+		if h.asking && !h.steady && !h.wentBack && h.last.String() == id {
 			return true
 		}
 	}

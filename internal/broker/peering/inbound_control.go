@@ -42,7 +42,7 @@ func (b endpoint) LookUp(ask network.Control, done func(known []bool, seen bool)
 }
 
 func (b endpoint) Capacity(q network.CapacityQuery, done func(network.CapacityReport)) {
-	b.p.capacity(b.conn.Rights, q, done)
+	b.p.capacity(b.conn.Peer.ID, b.conn.Rights, q, done)
 }
 
 func (b endpoint) MaySkip(topics []string) network.SkipVerdict {

@@ -22,7 +22,7 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	switch {
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
 	case len(to) > 0 && to[0] == n.p.beyond: // a spoke has left the choice to this hub
-		if k.underway && (k.LocalConsumer(true) || k.hasRouteOnward()) {
+		if k.underway && (k.LocalConsumer(true) || k.hasRouteOnward() || n.hasReturned(d, e.Message)) {
 			return n.decideShared(d, e, now, message.RefusedUntilConsumersChange(message.OtherRoute))
 		}
 	case k.underway && k.hasRoute(to[0]):
@@ -31,6 +31,17 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	return v
+}
+
+// hasReturned reports whether a message has gone back to the peer before, and the peer can ask for
+// it by an offer.
+func (n *subscription) hasReturned(d *dest.Destination, m *message.Message) bool {
+	s := n.pool(d)
+	if s == nil || !n.shares() || d.Policy.Bridge.ForbidsReplay() {
+		return false
+	}
+	canAsk := s.way == network.WayBack || s.way == network.WayUnknown
+	return canAsk && message.Visits(m.BrokerPath, n.sub.Peer) > 1
 }
 
 // isUnderway reports whether a message may take this route back without replay, because it has a

@@ -1,15 +1,22 @@
 package peering
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
 // This file makes a hub's offer for a summary route. The spoke that asks knows nothing of the other
 // spokes, so the hub asks them which have idle consumers, and gives those the next messages. One
 // such sweep serves all spokes that ask at about that time.
+//
+// A spoke's idle consumers may take only some messages, and the hub cannot see that in its route if
+// a busy consumer there takes all. If only such spokes are idle, each sweep serves one of them in
+// turn, and the offer has its selectors.
 
 const (
 	// sweepCost, for each route that is asked, is the least time between two sweeps of a queue.
@@ -22,20 +29,47 @@ const (
 type sweep struct {
 	next time.Duration // when another may begin
 	open int           // unanswered queries
+
+	number    int  // counts the queue's sweeps
+	takesAll  bool // an idle consumer has no selector
+	selective []selectiveOffer
+	selectors network.Selectors // of the one that has its turn
 }
 
-// offerSummary reports the offer of a summary route.
-func (p *Peering) offerSummary(d *dest.Destination, report func(network.CapacityReport)) {
+// selectiveOffer is the answer of a spoke whose idle consumers all have selectors.
+type selectiveOffer struct {
+	pool *creditPool
+	network.Offer
+}
+
+// serveSelective is called when the answers have come.
+func (w *sweep) serveSelective() {
+	if len(w.selective) > 0 && !w.takesAll {
+		slices.SortFunc(w.selective, func(a, b selectiveOffer) int {
+			return cmp.Compare(a.pool.broker, b.pool.broker)
+		})
+		o := w.selective[w.number%len(w.selective)]
+		o.pool.setIdle(o.Idle, o.Way)
+		w.selectors = o.Selectors
+	}
+	w.selective = nil
+}
+
+// offerSummary reports the offer of a summary route to a spoke. The spoke's own consumers do not
+// count, or it would send its surplus to the hub and get it back.
+func (p *Peering) offerSummary(to message.BrokerID, d *dest.Destination,
+	report func(network.CapacityReport)) {
 	st := p.state.Get(d)
 	if st.sweep == nil || p.rt.Mono() >= st.sweep.next {
 		st.sweep = p.beginSweep(d)
 	}
 	w := st.sweep
 	p.waitFor(func() bool { return w.open == 0 }, sweepSteps, func() {
-		r := network.CapacityReport{Offer: network.Offer{Way: wayThrough(d)}}
+		w.serveSelective()
+		r := network.CapacityReport{Offer: network.Offer{Way: wayThrough(d), Selectors: w.selectors}}
 		for _, c := range d.Queue.Cursors() {
 			s, ok := c.Pacer().(*creditPool)
-			if !ok || s.subs[0].cursor != c {
+			if !ok || s.subs[0].cursor != c || s.via.Peer == to {
 				continue
 			}
 			r.Room += min(max(0, s.credit), network.MaxRoom-r.Room)
@@ -51,6 +85,9 @@ func (p *Peering) offerSummary(d *dest.Destination, report func(network.Capacity
 // beginSweep asks the routes that may be idle. One without credit has work, and asks by itself.
 func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 	w := &sweep{next: p.rt.Mono() + minQueryPause}
+	if last := p.state.Get(d).sweep; last != nil {
+		w.number = last.number + 1
+	}
 	for _, c := range d.Queue.Cursors() {
 		s, ok := c.Pacer().(*creditPool)
 		if !ok || s.swept || (s.credit <= 0 && s.isPaced()) {
@@ -63,7 +100,15 @@ func (p *Peering) beginSweep(d *dest.Destination) *sweep {
 		s.ask(network.CapacityQuery{Offer: true}, func(r network.CapacityReport, _ bool) {
 			w.open--
 			s.swept = false
-			s.setIdle(r.Offer.Idle-int(s.charged-before), r.Offer.Way)
+			o := r.Offer
+			o.Idle -= int(s.charged - before)
+			if o.Idle > 0 && o.Selectors != "" {
+				s.idle = 0
+				w.selective = append(w.selective, selectiveOffer{s, o})
+				return
+			}
+			w.takesAll = w.takesAll || o.Idle > 0
+			s.setIdle(o.Idle, o.Way)
 		})
 	}
 	return w

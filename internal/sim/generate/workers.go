@@ -12,11 +12,10 @@ import (
 // workersScript returns the script of a seed in which workers share one queue.
 func workersScript(seed uint64) Script {
 	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 79))}}
-	jitter := g.millis(0, 1, 5, 20)
-	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, jitter,
+	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 5, 20),
 		g.millis(0, 5, 20), pick(g.dice, 3, 50, 1000))
 	if g.some(50) {
-		g.oneMessageWorkers(jitter)
+		g.oneMessageWorkers()
 	} else {
 		g.workersBehindAHub()
 	}
@@ -38,7 +37,7 @@ func (g *generator) star(spokes int, brokerOptions, linkOptions string) {
 }
 
 // oneMessageWorkers generates a backlog, and applications that open a consumer for each message.
-func (g *generator) oneMessageWorkers(jitter time.Duration) {
+func (g *generator) oneMessageWorkers() {
 	g.Features = pick(g.dice, 0, Duplex, Duplex)
 	spokes := pick(g.dice, 1, 1, 1, 2)
 	summarizes := spokes > 1 && g.some(50)
@@ -53,7 +52,7 @@ func (g *generator) oneMessageWorkers(jitter time.Duration) {
 	// The first consumer of an empty queue counts as one that stays, and can draw the backlog once.
 	// A hub's queue is empty at first. And a peer sees no successor that opens in the same instant.
 	hops := spokes
-	if summarizes || (!early && pause+jitter == 0) {
+	if summarizes || (!early && pause == 0) {
 		hops *= 2
 	}
 	g.add("guarantees thrifty=%d", hops)
