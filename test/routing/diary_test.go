@@ -45,6 +45,7 @@ type diary struct {
 	faults  map[string][]string // by kind
 
 	outages       []period
+	breaks        []time.Duration // the beginning of each fault, also within an outage
 	visits        []visit
 	subscriptions []*subscribed
 	letters       []*letter
@@ -95,6 +96,7 @@ func (d *diary) fault(kind, format string, args ...any) {
 }
 
 func (d *diary) outageBegins() {
+	d.breaks = append(d.breaks, d.world.Now())
 	if d.outageAt(d.world.Now()) == nil {
 		d.outages = append(d.outages, period{d.world.Now(), never})
 	}
@@ -264,7 +266,7 @@ func (d *diary) explainRepeat(l *letter, between period) {
 	soon := period{between.from, between.from + ackTime}
 	switch {
 	case slices.ContainsFunc(d.visits, func(v visit) bool { return soon.has(v.from) }),
-		slices.ContainsFunc(d.outages, func(o period) bool { return soon.has(o.from) }):
+		slices.ContainsFunc(d.breaks, soon.has):
 		d.allowed[lostAck]++
 	case d.movedInOutage(between):
 		d.allowed[unknownProgress]++

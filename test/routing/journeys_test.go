@@ -363,10 +363,17 @@ func journeySeeds(t *testing.T) (from, to uint64) {
 	return from / 10, to / 10
 }
 
+// rareJourneys unsubscribe during a partition: the last filter, and one that is subscribed again.
+var rareJourneys = []uint64{800, 1422}
+
 func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {
 	from, to := journeySeeds(t)
-	allowed, messages := allowances{}, 0
+	seeds := slices.Clone(rareJourneys)
 	for seed := from; seed <= to; seed++ {
+		seeds = append(seeds, seed)
+	}
+	allowed, messages := allowances{}, 0
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j := newJourney(t, seed, allowed)
 			j.play()
@@ -382,7 +389,7 @@ func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d seeds, %d messages", to-from+1, messages)
+	t.Logf("%d seeds, %d messages", len(seeds), messages)
 	for _, why := range allAllowances {
 		t.Logf("allowed %d times: %s", allowed[why], why)
 	}

@@ -80,10 +80,11 @@ func (t *Table) hasBacklog(d *dest.Durable) bool {
 // isCutOff reports whether this broker keeps a subscription's messages for brokers that it cannot
 // reach, and whose sessions are not in its directory. The client may have come from there.
 func (t *Table) isCutOff(sub *Subscription) bool {
-	if !sub.ownsDurable() {
-		return false
-	}
-	return slices.ContainsFunc(t.networkDurablesOn(sub.Topic), func(d *dest.Durable) bool {
+	return sub.ownsDurable() && t.isCutOffOn(sub.Topic)
+}
+
+func (t *Table) isCutOffOn(topic string) bool {
+	return slices.ContainsFunc(t.networkDurablesOn(topic), func(d *dest.Durable) bool {
 		m := &d.Metadata
 		absent := m.Routed && d.Bridge == nil && !t.network.IsNeighbour(m.Peer)
 		return absent && (len(m.Ways) > 0 || !t.directory.knows(m.Peer))
@@ -101,6 +102,12 @@ func (s *Session) hasOwnDoubt() bool {
 	}
 	for _, sub := range s.subscriptions {
 		if s.t.isCutOff(sub) {
+			return true
+		}
+	}
+	for filter := range s.ended { // a copy of the session over there would revive the filter
+		topic := message.Destination{Kind: message.Topic, Name: DestinationName(filter)}
+		if dest.CheckName(topic) == nil && s.t.isCutOffOn(topic.Name) {
 			return true
 		}
 	}

@@ -199,7 +199,7 @@ func (s *Session) mergeEnded(offers ...*offer) {
 		for _, filter := range slices.Sorted(maps.Keys(o.Ended)) {
 			s.recordEnd(filter, o.Ended[filter])
 			if sub := s.subscriptions[filter]; sub != nil && s.hasEnded(sub) {
-				s.revoke(sub)
+				s.revoke(sub, s.isSubscribedAgain(filter, offers))
 			}
 		}
 	}
@@ -210,13 +210,28 @@ func (s *Session) mergeEnded(offers ...*offer) {
 
 func (s *Session) hasEnded(sub *Subscription) bool { return sub.Stamp < s.ended[sub.Filter] }
 
-// revoke ends a subscription that the client has unsubscribed on another broker.
-func (s *Session) revoke(sub *Subscription) {
+// isSubscribedAgain reports whether an offer has a subscription that began after the filter's end.
+func (s *Session) isSubscribedAgain(filter string, offers []*offer) bool {
+	return slices.ContainsFunc(offers, func(o *offer) bool {
+		return slices.ContainsFunc(o.Subscriptions, func(sub *Subscription) bool {
+			return sub.Filter == filter && !s.hasEnded(sub)
+		})
+	})
+}
+
+// revoke ends a subscription that the client has unsubscribed on another broker. If the client has
+// subscribed there again, that subscription may have messages that it has had here.
+func (s *Session) revoke(sub *Subscription, keepsHistory bool) {
 	if s.conn != nil {
 		s.front.Removed(sub.Filter)
 		s.forgetUnfinished(sub.Filter)
 	}
+	h := s.histories[sub.Filter]
 	s.remove(sub)
+	if h != nil && keepsHistory {
+		h.unsaved = true
+		s.histories[sub.Filter] = h
+	}
 }
 
 // forgetEnded forgets the unsubscribes of the connections before a stamp.
