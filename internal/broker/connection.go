@@ -313,12 +313,12 @@ func (c *Connection) release() {
 }
 
 // close closes the connection from the broker's side. why is "" if the client has asked for it; its
-// blocked sends are then still delivered.
+// blocked sends are then still delivered, up to ingress.CeilingBytes.
 func (c *Connection) close(why string) {
 	if c.conn.Closed {
 		return
 	}
-	if why != "" {
+	if why != "" || (!c.conn.IsBridge && c.sender.AtCeiling()) {
 		c.sender.DropWaiting()
 	}
 	c.conn.Out.Cut()

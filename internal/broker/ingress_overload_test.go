@@ -164,6 +164,33 @@ func TestSendsOfALostClientAreKeptUpToTheCeiling(t *testing.T) {
 	}
 }
 
+func TestSendsOfAClientThatClosesAreKeptUpToTheCeiling(t *testing.T) {
+	const own = 2 << 10
+	for all, want := range map[int64]int{ingress.CeilingBytes - 1: 2, ingress.CeilingBytes: 1} {
+		h := startWithWaiting(t, all-own)
+		g := h.connect("g", "g", "", nil)
+		g.sendSized(queueFull, own)
+		g.Handle(&message.ShutdownInfo{})
+		if n := h.blockedAt(queueFull); n != want {
+			t.Errorf("with %d waiting bytes, %d sends stay, want %d", all, n, want)
+		}
+	}
+}
+
+func TestADuplexLinkIsNeverPaused(t *testing.T) {
+	h := startWithWaiting(t, ingress.CeilingBytes)
+	peer := peerNamed("x", "1000")
+	peer.Duplex = true
+	x := h.connect("x", "x", "", peer)
+	x.sendSized(queueFull, ingress.CeilingBytes)
+	h.run()
+	x.Handle(x.sizedMessage(queueFull, 2<<10))
+	h.run()
+	if x.paused {
+		t.Error("the peer's confirmations are no longer read")
+	}
+}
+
 func TestAForwardIsRefusedOnlyIfThePeerKeepsIt(t *testing.T) {
 	for _, c := range []struct {
 		before          int64

@@ -84,7 +84,6 @@ type screenCall struct {
 	done  func(selected []bool)
 }
 
-// answer tests the messages and posts the results, unless ctx ends first.
 // memory estimates what the scan holds until its next call: a page, and one decoded body.
 func (c screenCall) memory() int64 {
 	var page, decoded int64
@@ -99,6 +98,7 @@ func (c screenCall) memory() int64 {
 	return max(page, admin.ScanPageBytes) + decoded
 }
 
+// answer tests the messages and posts the results, unless ctx ends first.
 func (c screenCall) answer(ctx context.Context, b *Broker, selects func(admin.Listed) bool) {
 	selected := make([]bool, len(c.batch))
 	for i, x := range c.batch {

@@ -260,9 +260,9 @@ func (in *Ingress) returnsToPeer(d *dest.Destination, s *Send, reason message.Re
 		return false // it only waits for the disk, and would be in memory anyway
 	}
 	// The peer keeps a queue's message and tries again. It would lose any other, so the link is
-	// paused instead. That is not possible for the link of one of this broker's own bridges.
+	// paused instead. That is not possible for a duplex link, whichever broker has opened it.
 	peerKeepsIt := s.Name.IsQueue() && s.ResponseRequired()
-	canPause := s.sender != nil
+	canPause := s.sender != nil && !s.sender.duplex
 	return (peerKeepsIt || !canPause) && in.ForwardsExceed(in.shrunk(CeilingBytes)-1)
 }
 

@@ -119,8 +119,8 @@ func (sd *Sender) ShouldPause() bool {
 	case sd.conn.Closed:
 		return false
 	case sd.conn.IsBridge:
-		// A link carries all destinations and the peer's answers, so its pause is the last resort.
-		return sd.aboveCeilingBytes > 0 && in.forwardsAtCeiling()
+		// A link carries all destinations, so its pause is the last resort.
+		return !sd.duplex && sd.aboveCeilingBytes > 0 && in.forwardsAtCeiling()
 	case sd.waitingBytes < in.share():
 		return sd.outrunsDisk()
 	case sd.waitingBytes >= in.shrunk(PauseBytes) && (in.awaitsDisk() || sd.awaitsLoad()):
@@ -174,11 +174,14 @@ func (sd *Sender) AdmitsLargeFrame() bool {
 // others, including those that its own consumers must send before they acknowledge.
 func (sd *Sender) expectsSpace() bool {
 	in := sd.in
+	if sd.AtCeiling() { // too many guesses were wrong
+		return false
+	}
 	if d := in.dests.Find(dest.First(sd.latest.to)); d != nil {
 		_, reason := in.Shortage(d, sd.latest.persistent)
 		return reason == "" && !in.HasBlocked(d)
 	}
-	return !in.awaitsDisk() && in.flow.clientBytes < in.shrunk(CeilingBytes)
+	return !in.awaitsDisk()
 }
 
 // UpdatePause stops or resumes reading from the connection.

@@ -31,6 +31,7 @@ type Sender struct {
 	intake            intake
 	latest            target // of its latest message or, before the first, of its latest producer
 	neverResends      bool   // see NeverResends
+	duplex            bool   // see MarkDuplex
 }
 
 // target says what kind of space a message needs.
@@ -308,6 +309,14 @@ func (sd *Sender) ReportOversized(m *message.Oversized) {
 // protocol's front asks for them.
 func (sd *Sender) NeverResends() { sd.neverResends = true }
 
+// MarkDuplex records that a peer's link also carries its confirmations of this broker's forwards.
+// Those free memory, so the link is never paused.
+func (sd *Sender) MarkDuplex() { sd.duplex = true }
+
+// AtCeiling reports whether the waiting sends of a client that leaves must be dropped. No pause
+// holds back a client that has gone, so ever new connections could fill the memory.
+func (sd *Sender) AtCeiling() bool { return sd.in.flow.clientBytes >= sd.in.shrunk(CeilingBytes) }
+
 // DropWaiting drops the waiting sends of a connection that the broker closes. A peer's blocked
 // sends stay until the peer asks about them; see Known.
 func (sd *Sender) DropWaiting() { sd.dropWaiting(sd.dropsWith) }
@@ -316,8 +325,7 @@ func (sd *Sender) DropWaiting() { sd.dropWaiting(sd.dropsWith) }
 // waits for a confirmation sends its message again. Any other takes the message for delivered, so
 // that send stays.
 func (sd *Sender) SocketClosed() {
-	// No pause holds back a client that has gone, so ever new connections could fill the memory.
-	if sd.conn.IsBridge || sd.in.flow.clientBytes >= sd.in.shrunk(CeilingBytes) {
+	if sd.conn.IsBridge || sd.AtCeiling() {
 		sd.DropWaiting()
 		return
 	}

@@ -44,6 +44,7 @@ func (b *Inbound) Introduce(info *message.BrokerInfo) {
 	c.Connector = parseConnectorName(info.NetworkProperties)
 	if info.Duplex {
 		b.duplex = info
+		b.sender.MarkDuplex()
 	}
 }
 
