@@ -341,7 +341,7 @@ func TestPauseOutlastsACrashUntilItIsResumedOrItsQueueIsRemoved(t *testing.T) {
 	}
 	h := startedWithBacklog(t, queueQ, 2)
 	h.pause(queueQ, true)
-	if got := records(h); !slices.Equal(got, []string{"paused/1=01"}) {
+	if got := records(h); !slices.Equal(got, []string{"failures/paused/1=01"}) {
 		t.Errorf("the records are %s", got)
 	}
 	h = h.crashAndRestart()

@@ -51,6 +51,11 @@ func (r *recalled) has(n int64) bool {
 	return found
 }
 
+func (r *recalled) add(n int64) {
+	i, _ := slices.BinarySearch(r.numbers, n)
+	r.numbers = slices.Insert(r.numbers, i, n)
+}
+
 // Evicted is a producer that might resend but was evicted to make space for others.
 type Evicted struct {
 	Producer message.ProducerID
@@ -84,8 +89,12 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 		p.last = w
 	}
 	was = w.recalled.has(id.Sequence) || w.used.Add(id.Sequence)
-	if w.recalled != nil && !was && !w.used.Passed(id.Sequence) {
-		w.recalled = nil // the resends are over, and the window moves on
+	switch {
+	case w.recalled == nil || was:
+	case w.used.Passed(id.Sequence): // it had been consumed, and is now queued again
+		w.recalled.add(id.Sequence)
+	default: // the resends are over, and the window moves on
+		w.recalled = nil
 	}
 	if mayResend || w.in == &p.resenders {
 		return was, p.use(w, &p.resenders)

@@ -25,6 +25,10 @@ import (
 // those that are not connected. They take up to 60 MB.
 const MaxKeptProducers = 1 << 15
 
+// keptDepth is the maxQueueAuditDepth up to which that holds. Fewer producers are kept if their
+// windows are larger.
+const keptDepth = 10_000
+
 // resenders has, for each producer that may resend, the destinations that audit it.
 type resenders map[message.ConnectionID]map[message.ProducerID]map[*dest.Destination]struct{}
 
@@ -154,7 +158,8 @@ func (in *Ingress) keepsProducer(d *dest.Destination, p message.ProducerID) bool
 	if in.Loading(d) && d.Dedup == nil { // its client has had no time to reconnect
 		return true
 	}
-	if d.Producers.ResenderCount() > MaxKeptProducers {
+	most := MaxKeptProducers * keptDepth / max(keptDepth, d.Producers.Depth())
+	if d.Producers.ResenderCount() > most {
 		return false
 	}
 	composite := in.stateOf(d).composite

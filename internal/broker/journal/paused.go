@@ -7,10 +7,11 @@ import (
 	"hopwire/internal/store"
 )
 
-// A queue that an operator has paused has a record under "paused/DESTINATION", whose value is
-// pausedVersion. The pause therefore outlasts a restart and a change of master.
+// A queue that an operator has paused has a record under "failures/paused/DESTINATION", whose
+// value is pausedVersion. The pause therefore outlasts a restart and a change of master. Version
+// 0.3.0 deletes a record with that prefix, so a pause that it has ended does not come back.
 const (
-	pausedPrefix  = "paused/"
+	pausedPrefix  = failuresPrefix + "paused/"
 	pausedKey     = pausedPrefix + "%d"
 	pausedVersion = 1
 )

@@ -30,10 +30,10 @@ func (j *Journal) RestoreRecords(all []store.Record, find func(store.DestID) *St
 		switch {
 		case strings.HasPrefix(r.Key, gapsPrefix):
 			valid = restoreGaps(r, find)
-		case strings.HasPrefix(r.Key, failuresPrefix):
-			valid = restoreFailures(r, find)
 		case strings.HasPrefix(r.Key, pausedPrefix):
 			valid = restorePaused(r, find)
+		case strings.HasPrefix(r.Key, failuresPrefix):
+			valid = restoreFailures(r, find)
 		}
 		if !valid {
 			j.DeleteRecord(r.Key)
