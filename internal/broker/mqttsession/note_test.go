@@ -16,7 +16,7 @@ func TestTheRecordsOfAMovingSessionKeepTheirForm(t *testing.T) {
 			Sources: []source{{"a", 4}, {"b", 0}}, Follows: 6, Taken: true}},
 		`{"filter":"f","qos":1,"topic":"f","durable":"n",` +
 			`"parts":[{"name":"p","stamp":4}]}`: &Subscription{
-			Filter: "f", QoS: 1, Topic: "f", Durable: "n", Parts: []part{{"p", 4}}},
+			Filter: "f", QoS: 1, Topic: "f", Durable: "n", Parts: []part{{Name: "p", Stamp: 4}}},
 	} {
 		if got, err := json.Marshal(want); err != nil || string(got) != sample {
 			t.Errorf("stored as %s (%v), want %s", got, err, sample)
