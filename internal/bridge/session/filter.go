@@ -37,7 +37,7 @@ func (d *demandSub) Gate(now time.Duration) message.Decision {
 	case d.session.stopping, d.session.phase == Ended:
 		return message.RefusedUntilReady(message.BridgeDown)
 	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
-		d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:
+		d.awaitsOlder, d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:
 		return message.RefusedUntilReady(message.RemoteWindowFull)
 	case !d.session.link.Room():
 		return message.RefusedUntilReady(message.LinkFull)

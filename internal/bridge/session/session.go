@@ -95,6 +95,7 @@ type Session struct {
 
 	// Forwarding.
 	pending      map[int32]pending                    // by command id
+	successors   map[*demandSub]*demandSub            // see renewStale
 	requests     map[int32]request                    // by command id
 	lastPath     struct{ in, out []message.BrokerID } // of the last forward, for reuse
 	lastResponse time.Duration                        // or the first send after an idle period

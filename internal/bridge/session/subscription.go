@@ -34,6 +34,7 @@ type demandSub struct {
 	window      int         // limit of inFlight; grows to the prefetch
 	accepted    bool        // the peer has accepted a message, so sends may be asynchronous
 	settlements settlements // not yet passed to the local broker
+	awaitsOlder bool        // see renewStale
 	dirty       bool        // it is in Session.dirty
 	rates       rates
 	taken       int64
@@ -108,9 +109,34 @@ func (s *Session) renewStale(demands []*demandSub) {
 		if d.Durable || !d.pathIsStale() && !d.optionsAreStale() {
 			continue
 		}
-		s.open(s.table.Renew(d))
+		next := s.table.Renew(d)
+		if d.Dest.IsTopic() && (d.inFlight > 0 || d.awaitsOlder) {
+			// A topic's backlog stays with the old subscription, and must not be overtaken.
+			next.awaitsOlder = true
+			if s.successors == nil {
+				s.successors = map[*demandSub]*demandSub{}
+			}
+			s.successors[d] = next
+		}
+		s.open(next)
 		s.drain(d)
 	}
+}
+
+// releaseSuccessor lets the subscription forward that has replaced d, if there is one.
+func (s *Session) releaseSuccessor(d *demandSub) {
+	next := s.successors[d]
+	if next == nil {
+		return
+	}
+	delete(s.successors, d)
+	s.group.env.Soon(func() {
+		next.awaitsOlder = false
+		if s.phase != Ended && next.State.Subscribed() {
+			s.group.local.Ready(next.id)
+			s.closeIfDrained(next)
+		}
+	})
 }
 
 // onMembersRemoved drains the subscriptions in empty, which have no members left, and updates the
@@ -275,7 +301,7 @@ func (s *Session) closeIfDrained(d *demandSub) {
 	for d.dirty {
 		s.flush()
 	}
-	if d.inFlight == 0 && d.State.Closing() {
+	if d.inFlight == 0 && !d.awaitsOlder && d.State.Closing() {
 		s.finish(d)
 	}
 }
@@ -295,6 +321,7 @@ func (s *Session) revive(d *demandSub) {
 	loop.Stop(&d.drainTimer)
 	d.State = demand.Active
 	d.routeChanged()
+	s.releaseSuccessor(d)
 	s.group.local.Wake(d.id)
 	s.table.MarkChanged(d)
 }
@@ -304,6 +331,7 @@ func (s *Session) unsubscribe(d *demandSub) {
 	d.State, d.skipping = demand.Gone, skipping{} // the broker takes back what was held
 	d.routeChanged()
 	s.group.local.Unsubscribe(d.id)
+	s.releaseSuccessor(d)
 	s.group.reconsider(d.Dest)
 }
 
