@@ -59,6 +59,7 @@ type Node struct {
 	iterations int           // summed over all processes
 	started    time.Duration // when the last process started
 	ended      time.Duration // when the last process ended
+	doubted    time.Duration // see HadDoubtSince
 	disturbed  time.Duration // when a fault of its disk last began or ended
 	limited    bool          // its disk has a capacity
 	stopping   bool
@@ -400,7 +401,13 @@ func (p *process) observe(e event.Event) {
 	}
 }
 
+// HadDoubtSince reports whether a bridge has resolved or released messages in doubt since a time.
+func (n *Node) HadDoubtSince(t time.Duration) bool { return n.doubted > 0 && n.doubted >= t }
+
 func (p *process) observeBridge(e bridge.Event) {
+	if e.Kind == bridge.InDoubtResolved || e.Kind == bridge.InDoubtReleased {
+		p.node.doubted = p.node.w.now
+	}
 	if w := p.node.w; w.opt.Trace != nil {
 		w.trace("%s: bridge %s event %d %s %s %s %s n=%d", p.node.cfg.Name, e.Connector, e.Kind,
 			e.State, e.Destination, e.Reason, e.Text, e.Count)

@@ -26,6 +26,7 @@ const (
 	MarkForgotten    Allowance = "unmarked: a broker ended that has persistJMSRedelivered=false"
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"
 	MarkedOnALink    Allowance = "marked: a link ended before the peer had confirmed it"
+	MarkedInDoubt    Allowance = "marked: it was in doubt after a broker had ended"
 	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
 	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"
 	AgeLostInTransit Allowance = "older than the subscription: it was held up on a link or a disk"

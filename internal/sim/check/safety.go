@@ -202,6 +202,9 @@ func (c countChecker) delivered(d *sim.Delivery) {
 		c.allowed[MarkedAhead]++
 	case h.Origin.Forwarded:
 		c.allowed[MarkedOnALink]++
+	case d.Node.EndedSince(h.Origin.Sent) && d.Node.HadDoubtSince(h.Origin.Sent):
+		// The stored high-water mark does not say which messages below it had been sent.
+		c.allowed[MarkedInDoubt]++
 	default:
 		c.violate(Overcounted, "it was never dispatched before: %s", h)
 	}
