@@ -147,6 +147,9 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	if s == nil || !s.hasOffer() || !s.sharing.only.matches(e) {
 		return false
 	}
+	if n.sub.Peer != s.via.Peer { // the offer says nothing about a detour
+		return false
+	}
 	refused := len(d.Consumers) > 0 && !n.p.candidateOf(d, e, now).LocalConsumer(true)
 	return !refused || now >= e.Arrived+refusedPause
 }
