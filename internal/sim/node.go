@@ -273,6 +273,7 @@ func (n *Node) startCore(master *group.Master) {
 		p.connector(o)
 	}
 	for _, peer := range p.core.InDoubtPeers() {
+		n.doubted = n.w.now
 		p.bridges.WatchInDoubt(peer, p.core.InDoubtTimeout(peer))
 	}
 }
@@ -401,7 +402,7 @@ func (p *process) observe(e event.Event) {
 	}
 }
 
-// HadDoubtSince reports whether a bridge has resolved or released messages in doubt since a time.
+// HadDoubtSince reports whether the broker has had messages in doubt since a time.
 func (n *Node) HadDoubtSince(t time.Duration) bool { return n.doubted > 0 && n.doubted >= t }
 
 func (p *process) observeBridge(e bridge.Event) {

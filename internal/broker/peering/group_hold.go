@@ -110,8 +110,8 @@ func (s *creditPool) holdGroups() {
 	s.groups = nil
 }
 
-// groupsOnSameLink returns the last message of each group that other pools have sent over the pool's
-// link. Without routing, all subscriptions of a link take the messages of its groups.
+// groupsOnSameLink returns the last message of each group that other pools have sent over this
+// pool's link. Without routing, all subscriptions of a link take the messages of its groups.
 func (s *creditPool) groupsOnSameLink() map[string]sentGroup {
 	if s.via.Routed {
 		return nil

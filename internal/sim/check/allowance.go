@@ -22,7 +22,7 @@ const (
 	KnownInMemory    Allowance = "twice: a broker ended that knew of it only in memory"
 	ResentByActiveMQ Allowance = "twice: it passed ActiveMQ"
 	CopiesExpired    Allowance = "twice: each of its copies expired into the dead letter queue"
-	AuditTooSmall    Allowance = "twice: it was resent after it had left, and maxProducersToAudit is small"
+	AuditTooSmall    Allowance = "twice: resent after it had left, with a small maxProducersToAudit"
 	MarkForgotten    Allowance = "unmarked: a broker ended that has persistJMSRedelivered=false"
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"
 	MarkedOnALink    Allowance = "marked: a link ended before the peer had confirmed it"
