@@ -26,10 +26,8 @@ func (c *Conn) establish(ctx context.Context, reconnect bool) (*link, error) {
 	delay := f.initialDelay
 	for {
 		round := c.connectOrder()
-		for _, e := range round {
-			if s.try(e) {
-				return s.link, s.err
-			}
+		if slices.ContainsFunc(round, s.try) {
+			return s.link, s.err
 		}
 		if attempts := max(limit, 1); limit >= 0 && s.dialledEach(round, attempts) {
 			if s.finish() {

@@ -138,7 +138,9 @@ func TestResendBelowTheWindowIsSearchedAmongTheQueuedMessages(t *testing.T) {
 			h.run()
 			switch how {
 			case "transaction":
-				p.finish(tx, message.CommitOnePhase)
+				if e := p.finish(tx, message.CommitOnePhase); e != nil {
+					t.Fatal(e)
+				}
 			case "XA":
 				p.xaSteps(tx, end, "ok", prepare, "vote 0")
 				h = startBroker(t, h.disk.CrashClone(0), withTinyAudit)

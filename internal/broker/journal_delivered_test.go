@@ -65,7 +65,9 @@ func TestCrashMarksOnlyWhatWasDispatched(t *testing.T) {
 			for n := range int64(4) {
 				p.sendTx(tx, queueQ, n+1)
 			}
-			p.finish(tx, message.CommitOnePhase)
+			if e := p.finish(tx, message.CommitOnePhase); e != nil {
+				t.Fatal(e)
+			}
 		}, "1* 2* 3 4"},
 		{"the consumer left before the sends", func(h *testBroker, p, g *testClient) {
 			id := g.consume("c", queueQ)
@@ -240,7 +242,9 @@ func TestCommitReachesAWaitingConsumerAfterOneSync(t *testing.T) {
 	p.sendTx(tx, queueQ, 2)
 	batches := 0
 	h.onCommit = func(*store.Batch) { batches++ }
-	p.finish(tx, message.CommitOnePhase)
+	if e := p.finish(tx, message.CommitOnePhase); e != nil {
+		t.Fatal(e)
+	}
 	h.advance(exactAfter)
 	if len(g.delivered) != 2 || batches != 1 {
 		t.Errorf("%d messages are delivered with %d batches, want 2 with 1", len(g.delivered), batches)
