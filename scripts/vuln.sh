@@ -5,5 +5,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cache=${HOPWIRE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hopwire}
-GOTOOLCHAIN=$(sed -n 's/^toolchain //p' go.mod) \
-  "$cache/bin/govulncheck" -db "${VULNDB:-file://$cache/vulndb}" ./...
+
+# scan LEVEL fails if it finds a vulnerability at that level.
+scan() {
+  GOTOOLCHAIN=$(sed -n 's/^toolchain //p' go.mod) \
+    "$cache/bin/govulncheck" -db "${VULNDB:-file://$cache/vulndb}" -scan "$1" ./...
+}
+
+# The call graph takes minutes, and is needed only if an imported package has a vulnerability.
+scan package || scan symbol
