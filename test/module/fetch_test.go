@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,6 +25,9 @@ func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
 		t.Fatalf("the README has no commands that match %s: %v", recipe, err)
 	}
 	serve(t, root)
+	// As in `make build`, so that the libraries are not compiled again.
+	t.Setenv("CGO_ENABLED", "0")
+	own := sources(t, root, "hopwire", "hopwire/client")
 
 	// The fetched copy stays out of the user's module cache, which supplies the libraries instead.
 	downloads := filepath.Join(run(t, root, "go", "env", "GOMODCACHE"), "cache", "download")
@@ -32,8 +36,6 @@ func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
 	t.Setenv("GONOPROXY", host)
 	t.Setenv("GOSUMDB", "off")
 	t.Setenv("GOWORK", "off")
-	// As in `make build`, so that the libraries are not compiled again.
-	t.Setenv("CGO_ENABLED", "0")
 	t.Setenv("GOFLAGS", "-trimpath -modcacherw")
 
 	program := t.TempDir()
@@ -42,10 +44,30 @@ func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
 	}
 	run(t, program, "go", "mod", "init", "shop")
 	run(t, program, "sh", "-ec", string(recipe.Find(readme)))
-	const unoptimised = "-gcflags=hopwire/...=-N -l" // compiles faster
-	if got := run(t, program, "go", "run", unoptimised, "."); got != "two cups" {
-		t.Errorf("the program prints %q", got)
+
+	// The other tests compile and run exactly these files.
+	fetched := sources(t, program, "hopwire", "hopwire/client")
+	for _, p := range own {
+		if !slices.Contains(fetched, p) {
+			t.Errorf("the other module lacks this package, or has other files in it: %s", p)
+		}
 	}
+	t.Run("and runs a broker", func(t *testing.T) {
+		need.Soak(t) // the build cache has nothing for the fetched copy
+		if got := run(t, program, "go", "run", "."); got != "two cups" {
+			t.Errorf("the program prints %q", got)
+		}
+	})
+}
+
+// sources returns a line for each package that these need in the module at dir, with its files and
+// the version of its library. It fails if an import or an embedded file is missing.
+func sources(t *testing.T, dir string, packages ...string) []string {
+	t.Helper()
+	const line = `{{.ImportPath}} {{.GoFiles}} {{.SFiles}} {{.EmbedFiles}}` +
+		`{{with .Module}}{{if ne .Path "hopwire"}} {{.Version}}{{end}}{{end}}`
+	args := append([]string{"list", "-deps", "-f", line}, packages...)
+	return strings.Split(run(t, dir, "go", args...), "\n")
 }
 
 // serve commits the working tree to a new repository, and makes git use that for host.
