@@ -23,6 +23,19 @@ core     = $(call first,./internal/broker,$(filter-out $(linkers),$(unit) $(scri
 quick    = $(core) ./internal/sim ./test/network
 slow     = $(filter-out $(core) ./test/network ./test/mainjob,$(unit) $(scripted))
 
+# The tests of these packages call the code from one goroutine, so the race detector could find
+# nothing there. It sees that code in the tests of the server and in test/mesh.
+sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config domain java sim \
+	base/advice base/plural base/terminal front/amqp/mapping manage/export manage/search netio/address \
+	persistence/jdbc security/loginconfig setup/settings setup/topology \
+	store/disk/integrity store/latency store/record)) ./internal/persistence/kahadb
+raced      = $(filter-out $(sequential),$(unit))
+
+slowmark = need.Slow[(]
+idlemark = need.Idle[(]
+# The signs of a test that race skips, shortens or allows more time.
+unraced  = (need.Long|need.NoRace|testing.Short|wait.CPULimit)[(]|^//go:build .*race
+
 # A higher GOGC saves the compiler and the linker a tenth of their time. Only CI records the time of
 # each package, because -exec switches Go's test cache off.
 gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
@@ -31,8 +44,11 @@ gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
 # order switches the cache off too.
 order = $(if $(CI),-shuffle on,-p $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 assertions = -ldflags=-X=hopwire/internal/store/disk.assertions=on
-# $(call marked,MARK,PACKAGES,FLAGS) runs the tests of these packages that call need.MARK.
-marked = set -f; tests=$$(scripts/marked-tests.sh $(1) $(2)) && $(gotest) $(3) $$tests
+# $(call marked,PATTERN,PACKAGES,FLAGS) runs the tests of these packages that have a matching line.
+marked = set -f; tests=$$(scripts/marked-tests.sh '$(1)' $(2)) && $(gotest) $(3) $$tests
+
+slowflags  = $(assertions) -timeout 30m -count 1 $(order)
+slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted)),-timeout 20m -count 1)
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -45,7 +61,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-core test-slow test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale shops fleet sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale shops fleet sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -57,9 +73,10 @@ dist:
 	HOPWIRE_PGO=$(pgo) scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-core test-slow test-system test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
-test test-core test-slow test-system test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
-test test-core test-slow test-system race: export HOPWIRE_BUSY = 1
+busy = test test-core test-slow test-unraced test-system
+$(busy) test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
+$(busy) test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
+$(busy) race: export HOPWIRE_BUSY = 1
 test test-core: export HOPWIRE_QUICK = 1
 
 # Tests that may run the built binary have -count 1, because the cache does not track its sources.
@@ -74,23 +91,25 @@ test-core:
 
 # These three run everything that test leaves out.
 test-slow:
-	@$(gotest) -timeout 30m -count 1 $(order) $(slow)
-	@$(call marked,Slow,$(filter-out $(slow),$(unit) $(scripted)),-timeout 20m -count 1)
+	@$(gotest) $(slowflags) $(slow)
+	@$(slowmarked)
 
 test-system:
 	@$(gotest) -timeout 40m -count 1 $(system)
 
 test-timed:
-	@$(call marked,Idle,$(tested),-p 1 -timeout 20m -count 1)
+	@$(call marked,$(idlemark),$(tested),-p 1 -timeout 20m -count 1)
 
 test-all: test test-slow test-system test-timed
 
-# The tests that the detector skips, and the cases of the contract that it leaves out, follow with the
-# assertions alone.
 race:
-	@GORACE=atexit_sleep_ms=0 $(gotest) -race $(assertions) -short -shuffle on -timeout 30m $(unit)
-	@export CGO_ENABLED=0; $(call marked,NoRace,$(unit),$(assertions) -short -timeout 20m)
-	@CGO_ENABLED=0 $(gotest) $(assertions) -short -run KeepsTheContract ./internal/store/disk
+	@GORACE=atexit_sleep_ms=0 $(gotest) -race $(assertions) -short -shuffle on -timeout 30m $(raced)
+
+# This is test-slow without the tests that race has run in full.
+test-unraced:
+	@$(call marked,$(unraced),$(filter $(raced),$(slow)),$(slowflags))
+	@$(gotest) $(slowflags) $(filter-out $(raced),$(slow))
+	@$(slowmarked)
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
@@ -240,7 +259,7 @@ soak: export HOPWIRE_SOAK = 1
 soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
 	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
-	@$(call marked,Idle,$(tested),-count 1 -p 1 -timeout 0)
+	@$(call marked,$(idlemark),$(tested),-count 1 -p 1 -timeout 0)
 
 deps:
 	scripts/deps.sh

@@ -1,20 +1,20 @@
 #!/bin/bash
-# marked-tests.sh MARK DIR... prints the arguments for `go test` that select, in the packages of these
-# directories, the tests that call need.MARK, such as need.Slow. If a helper makes the call, all tests
-# of its package are selected.
+# marked-tests.sh PATTERN DIR... prints the arguments for `go test` that select, in the packages of
+# these directories, the tests with a line that matches an extended regular expression, such as
+# 'need.Slow[(]'. If the line is outside a test, as in a helper, all tests of its package are selected.
 set -euo pipefail
 shopt -s nullglob
-mark=${1:?usage: marked-tests.sh MARK DIR...}
+mark=${1:?usage: marked-tests.sh PATTERN DIR...}
 shift
-if grep -rnE --include='*.go' --exclude='*_test.go' --exclude-dir=need --exclude-dir=node_modules \
-  "need\.$mark\(" . >&2; then
-  echo "marked-tests: call need.$mark only in _test.go files, or CI would not find the test" >&2
+if grep -rnE --include='*.go' --exclude='*_test.go' --exclude-dir={need,wait,node_modules} \
+  "$mark" . >&2; then
+  echo "marked-tests: use $mark only in _test.go files, or CI would not find the test" >&2
   exit 1
 fi
 files=()
 for dir; do files+=("$dir"/*_test.go); done
 
-awk -v call="need[.]$mark[(]" '
+awk -v call="$mark" '
   FNR == 1 { dir = FILENAME; sub(/\/[^\/]*$/, "", dir); test = "" }
   /^func Test/ { test = $2; sub(/\(.*/, "", test); all[dir] = all[dir] "|" test }
   $0 ~ call {

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(generate.GCPercent)
-	need.Sequential(m) // the worlds of a search share nothing
+	m.Run()
 }
 
 // seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a

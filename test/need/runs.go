@@ -1,7 +1,6 @@
 package need
 
 import (
-	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -19,8 +18,8 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Long marks a test that is too long to repeat with the race detector or the assertions. It is
-// skipped by -short, which `make race` sets.
+// Long marks a test that is too long to repeat with the race detector. It is skipped by -short,
+// which `make race` sets.
 func Long(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -29,22 +28,12 @@ func Long(t testing.TB) {
 }
 
 // NoRace marks a test that would take the race detector minutes, such as one that rewrites a closed
-// store. `make race` runs it with the assertions but without the detector.
+// store. `make test-slow` runs it.
 func NoRace(t testing.TB) {
 	t.Helper()
 	if raced {
-		t.Skipf("need.NoRace: make race runs it without the detector")
+		t.Skipf("need.NoRace: too long for the detector; to run it: make test-all")
 	}
-}
-
-// Sequential is the TestMain of a package with long tests that starts no goroutine. The race
-// detector would make them ten times slower and find nothing, so under it they do not run.
-func Sequential(m *testing.M) {
-	if raced {
-		fmt.Println("need.Sequential: the package starts no goroutine; make test runs its tests")
-		return
-	}
-	m.Run()
 }
 
 // Idle marks a test that limits how long something may take. It is skipped if HOPWIRE_BUSY is set,

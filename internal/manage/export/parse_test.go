@@ -4,11 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-
-	"hopwire/test/need"
 )
-
-func TestMain(m *testing.M) { need.Sequential(m) }
 
 // exportOf returns the export of the messages of a file.
 func exportOf(t *testing.T, messages []Outgoing) []byte {

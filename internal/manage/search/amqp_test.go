@@ -5,11 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
-
-	"hopwire/test/need"
 )
-
-func TestMain(m *testing.M) { need.Sequential(m) }
 
 // The descriptors of an AMQP message's sections.
 const (

@@ -9,7 +9,7 @@ import (
 )
 
 // Under the race detector a random case of the store's contract takes seconds, and all cases use
-// the same goroutines. So it gets a quarter of them. `make race` plays the usual number without it.
+// the same goroutines. So it gets a quarter of them. `make test-slow` plays the usual number.
 func init() {
 	if err := flag.Set("rapid.checks", "25"); err != nil {
 		panic(err)

@@ -1,9 +1,0 @@
-package bridge
-
-import (
-	"testing"
-
-	"hopwire/test/need"
-)
-
-func TestMain(m *testing.M) { need.Sequential(m) }

@@ -1,9 +1,0 @@
-package xpath
-
-import (
-	"testing"
-
-	"hopwire/test/need"
-)
-
-func TestMain(m *testing.M) { need.Sequential(m) }

@@ -1,9 +1,0 @@
-package openwire
-
-import (
-	"testing"
-
-	"hopwire/test/need"
-)
-
-func TestMain(m *testing.M) { need.Sequential(m) }
