@@ -8,7 +8,7 @@ type Params = Record<string, string | number | boolean | undefined>;
 
 function parse() {
   const [, page = "", query = ""] = /^#?\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
-  return { page, params: new URLSearchParams(query) };
+  return { hash: location.hash, page, params: new URLSearchParams(query) };
 }
 
 export const route = signal(parse());
@@ -28,7 +28,9 @@ export function go(target: string) {
 
 /** setParams changes parameters of the current page without adding to the browser's history. */
 export function setParams(changes: Params) {
-  const { page, params } = route.peek();
+  const { hash, page, params } = route.peek();
+  // A link has been followed, and its hashchange is still to come. This change would undo it.
+  if (hash !== location.hash) return;
   history.replaceState(null, "", href(page, { ...Object.fromEntries(params), ...changes }));
   route.value = parse();
 }

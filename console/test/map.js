@@ -76,8 +76,18 @@ step("a click on a stuck queue of another broker shows cause and fix", async (pa
 
   await press(page, "Close details");
   await page.getByLabel("Find a queue or broker").fill("orders");
-  await follow(page, /^orders/);
+  // Until the search begins, "Busiest queues" has a link with this name too.
+  await follow(page.getByLabel("Queues", { exact: true }), /^orders/);
   await page.getByRole("button", { name: "legacy, ActiveMQ, 1 consumer" }).waitFor();
+});
+
+step("a search that is about to begin does not undo a click on a link", async (page) => {
+  await openMap(page);
+  await page.getByRole("search").evaluate((/** @type {HTMLFormElement} */ form) => {
+    location.hash = "#/?queue=refunds";
+    form.requestSubmit();
+  });
+  await see(page.getByLabel("Details", { exact: true }), "EXCLUDED");
 });
 
 step("the map can be dragged and zoomed, and keeps a dragged broker's place", async (page) => {

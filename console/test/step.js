@@ -95,18 +95,28 @@ export async function see(within, ...texts) {
 }
 
 /**
+ * click waits until the mouse could click an element, and then clicks it in one event. The pages
+ * are live, and on a busy machine an update can move the element while the mouse button is down.
+ * @param {Locator} target
+ */
+async function click(target) {
+  await target.click({ trial: true });
+  await target.dispatchEvent("click");
+}
+
+/**
  * press clicks a button.
  * @param {Page | Locator} within
  * @param {string} name
  */
-export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
+export const press = (within, name) => click(within.getByRole("button", { name, exact: true }));
 
 /**
  * follow clicks the first link with that name.
  * @param {Page | Locator} within
  * @param {string | RegExp} name
  */
-export const follow = (within, name) => within.getByRole("link", { name }).first().click();
+export const follow = (within, name) => click(within.getByRole("link", { name }).first());
 
 /**
  * rows waits until the page's table has that many rows.
