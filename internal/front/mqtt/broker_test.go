@@ -2,6 +2,7 @@ package mqtt_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -109,6 +110,16 @@ func (j *jms) send(to *client.Destination, m *client.Message) {
 	p, err := j.Producer(j.ctx, to)
 	must.OK(j.t, err)
 	must.OK(j.t, p.Send(j.ctx, m))
+}
+
+// awaitDemand waits until b knows of a neighbour's subscriber of a topic. Neither the SUBACK nor a
+// retained message shows that, because the neighbour has its own copy of the retained messages.
+func (b *testBroker) awaitDemand(topic string) {
+	b.t.Helper()
+	wait.For(b.t, wait.Timeout, "demand for "+topic, func() (string, bool) {
+		d, err := b.Destination(b.t.Context(), "topic://"+topic)
+		return fmt.Sprint(d, err), err == nil && d.Networks > 0
+	})
 }
 
 // neighbour starts a broker that has a duplex bridge to b.

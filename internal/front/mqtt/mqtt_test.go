@@ -328,6 +328,9 @@ func TestANewSubscriptionGetsRetainedMessagesOnceAndNothingElseFromThePast(t *te
 		c := at.open(l)
 		c.Subscribe(filter, 1)
 		c.Expect(c.Message(raw.QoS1|raw.Retain, 1, topic, "retained"))
+		if at != a {
+			a.awaitDemand(topic)
+		}
 		a.publish(raw.QoS1, topic, "live")
 		c.Expect(c.Message(raw.QoS1, 2, topic, "live"))
 		c.Leave()
@@ -622,12 +625,10 @@ func TestPropertiesCrossABridgeAndMapToJMS(t *testing.T) {
 func TestASharedSubscriptionGetsEachMessageOfAnotherBrokerOnce(t *testing.T) {
 	a := start(t, "", "")
 	b := a.neighbour()
-	a.publish(raw.QoS1|raw.Retain, "ready", "yes")
 	one, two := b.open(raw.Login{}), b.open(raw.Login{})
 	one.Subscribe("$share/g/t", 1)
 	two.Subscribe("$share/g/t", 1)
-	two.Subscribe("ready", 0) // its demand follows the group's
-	two.Expect(two.Message(raw.QoS0|raw.Retain, 0, "ready", "yes"))
+	a.awaitDemand("t")
 	a.numbers("t", 10)
 	one.Leave() // without acknowledging its share
 	a.publish(raw.QoS1, "t", "last")
