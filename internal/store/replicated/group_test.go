@@ -58,12 +58,16 @@ func roomyFS() *vfs.MemFS {
 	return fs
 }
 
-// options returns those of a member. Elections are quick, and a lease lasts on a busy machine.
+// patience is the members' election timeout. The tests change the master by a hand-over, and would
+// fail at any other election. On a busy machine, a member's loop can stand still for seconds.
+const patience = wait.Timeout / 4
+
+// options returns those of a member. A group that starts elects its master at once.
 func (g *group) options(address string) replicated.Options {
 	o := replicated.Options{Copier: backup.Replicas{}, Log: slog.New(slog.DiscardHandler),
 		Member: member.Options{Address: address, Voters: addresses, Tuning: member.Tuning{
-			Tick: 5 * time.Millisecond, Promise: 3 * time.Second, StartWait: time.Nanosecond,
-			FragmentBytes: 4000, LogBytes: g.logBytes}},
+			Tick: 20 * time.Millisecond, ElectionTimeout: patience, Promise: 3 * time.Second,
+			StartWait: time.Nanosecond, FragmentBytes: 4000, LogBytes: g.logBytes}},
 		Disk: disk.Options{Dir: address, ReserveBytes: 1 << 16, MemTableBytes: 1 << 20, Shrink: 4,
 			InlineBytes: 1000, PieceBytes: 3000, Poll: 5 * time.Millisecond, FS: g.fs},
 		Listen: func(r replicated.Receiver) (replicated.Network, error) {

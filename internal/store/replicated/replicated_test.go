@@ -65,8 +65,11 @@ func (g *group) handOver(from *replicated.Store, to string) *replicated.Store {
 func (g *group) stepDown(from *replicated.Store, to string) *replicated.Store {
 	g.t.Helper()
 	g.waitWhole(from)
-	_, err := from.Prefer(to)
-	must.OK(g.t, err)
+	// A member that has just started reports that it is up to date before it can take over.
+	wait.For(g.t, wait.Timeout, to+" able to take over", func() (string, bool) {
+		_, err := from.Prefer(to)
+		return fmt.Sprint(err), err == nil
+	})
 	must.OK(g.t, g.stop(from.Status().Address))
 	next := g.master()
 	if got := next.Status().Address; got != to {
@@ -280,7 +283,10 @@ func TestAMasterThatReadsDamageGivesUpAndPassesNoneOn(t *testing.T) {
 func TestWithoutAMajorityNothingIsConfirmedAndOneMemberCanBeRecovered(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, roomyFS())
-	g.start(addresses...)
+	impatient := g.options("a")
+	impatient.Member.Tuning.ElectionTimeout = 0 // the least, so that it soon misses its majority
+	g.startWith(impatient)
+	g.start("b", "c")
 	master := g.handOver(g.master(), "a")
 	put(t, master, 1, 20)
 	g.waitWhole(master)
