@@ -37,9 +37,11 @@ func TestAChangeOfMasterIsNoDeliveryAndEndsNoPause(t *testing.T) {
 func (s *site) replaceMaster(end func(*broker.Broker)) func() {
 	return func() {
 		master := s.master()
+		master.down = true // if it were restarted now, it could become the master again
 		end(master.Broker)
 		s.serving(s.others(master)...)
 		master.Launch()
+		master.down = false
 	}
 }
 
