@@ -28,7 +28,8 @@ const bridgeRights = `<simpleAuthenticationPlugin><users>` +
 func ruled(t *testing.T, k broker.Kind, name, plugins string, peer *broker.Broker,
 	attributes, elements string) *broker.Broker {
 	t.Helper()
-	o := broker.Options{Name: fmt.Sprintf("%s-%d", name, broker.FreePort(t)), Plugins: plugins}
+	o := broker.Options{Name: fmt.Sprintf("%s-%d", name, broker.FreePort(t)), Plugins: plugins,
+		Policy: noExpirySweep}
 	if peer != nil {
 		o.Connectors = []broker.Connector{{Name: "link", URI: broker.Static(peer) + quick,
 			Attributes: attributes, Elements: elements}}

@@ -314,6 +314,10 @@ var xaScenarios = []scenario{
 	}},
 }
 
+// noExpirySweep is for ActiveMQ's queues that a test browses. A browser there misses the messages
+// that the periodic search for expired ones is reading from the store at that moment.
+const noExpirySweep = `<policyEntry queue=">" expireMessagesPeriod="0"/>`
+
 // TestAPreparedBranchOutlivesItsBroker compares ActiveMQ and Hopwire after a stop, and after a kill
 // -9, between the prepare and the outcome.
 func TestAPreparedBranchOutlivesItsBroker(t *testing.T) {
@@ -321,7 +325,7 @@ func TestAPreparedBranchOutlivesItsBroker(t *testing.T) {
 	for _, kill := range []bool{true, false} {
 		var said []string
 		for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire} {
-			b := broker.Start(t, k, broker.Options{Persistent: true, Policy: policy})
+			b := broker.Start(t, k, broker.Options{Persistent: true, Policy: noExpirySweep})
 			d := jms.Start(t, jms.V5)
 			p := &program{t: t, d: d, b: b, conn: d.Connect(b.URL()), name: "x"}
 			outlive(p, kill)

@@ -301,7 +301,7 @@ public final class Driver {
         Session s = lane(c.get("session")).session;
         Queue q = (Queue) Messages.destination(c.get("dest"));
         QueueBrowser b = s.createBrowser(q, c.has("selector") ? c.get("selector") : null);
-        for (Enumeration<?> e = b.getEnumeration(); e.hasMoreElements(); ) {
+        for (Enumeration<?> e = b.getEnumeration(); Browsers.hasMore(s, e); ) {
             Messages.describe(new Line(c.seq, "msg"), (Message) e.nextElement()).send();
         }
         b.close();
