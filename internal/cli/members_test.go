@@ -16,6 +16,10 @@ import (
 	"hopwire/test/wait"
 )
 
+// slowWrites matches the lines about slow disks, which are true on a busy machine, and then stay
+// for minutes.
+const slowWrites = `(  [^\n]*: a write takes [^\n]*\n)*`
+
 // groupMember is a process of a replicated store.
 type groupMember struct {
 	*broker.Broker
@@ -88,8 +92,9 @@ func TestAnOperatorSeesAndChangesAGroup(t *testing.T) {
 	group[1].Launch()
 	group[2].Launch()
 	repeatUntil(t, exitDone, `\Abroker g  term \d+  1 voter may fail [^\n]*\n  member +role[^\n]*\n`+
-		`(  127[^\n]* (master|slave) +ok +\d+ +\d[^\n]*\n){3}\z`, always("members"))
-	repeatUntil(t, exitDone, `\A(broker g at [^\n]* is healthy\n){3}\z`, always("health"))
+		`(  127[^\n]* (master|slave) +ok +\d+ +\d[^\n]*\n){3}`+slowWrites+`\z`, always("members"))
+	repeatUntil(t, exitDone, `\A(broker g at [^\n]* is healthy\n`+slowWrites+`){3}\z`,
+		always("health"))
 	repeatUntil(t, exitDone, `^  member [^\n]*  master  3 of 3 members ok`, always("status"))
 	askSlaveAndViewer(t, group)
 	transferTwice(t, group)
@@ -146,7 +151,7 @@ func addAndRemoveLearner(t *testing.T, m groupMember) {
 	repeatUntil(t, exitDone, `stopped`, always("stop", "--data-dir", m.Dir()))
 	repeatUntil(t, exitDone, `warning: member `+m.address+` has not been heard for`, always("health"))
 	change(m.address+` +joining +unreachable`, "members", "promote", m.address)
-	change(`version\n([^\n]* ok [^\n]*\n){3}\z`, "members", "remove", m.address)
+	change(`version\n([^\n]* ok [^\n]*\n){3}`+slowWrites+`\z`, "members", "remove", m.address)
 }
 
 func loseMajority(t *testing.T, group []groupMember) {

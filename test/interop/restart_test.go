@@ -111,7 +111,14 @@ func TestAKillMarksNoMessageThatWasNeverDispatched(t *testing.T) {
 	} {
 		s.Consumer(o).Receive(2, wait.Timeout)
 	}
-	conn.Consumer("queue://EMPTY").Silent(time.Second) // the broker is at rest
+	// The marks are exact two review periods after the last delivery. A period lasts up to 250 ms,
+	// and does not end while the store is busy, so a confirmed send precedes and follows each.
+	empty := conn.Consumer("queue://EMPTY")
+	for range 3 {
+		conn.Send("queue://SYNC", 1, "{}")
+		empty.Silent(300 * time.Millisecond)
+	}
+	conn.Send("queue://SYNC", 1, "{}")
 	b.Kill9()
 	b.Restart()
 	s = must.Get(d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "c"}))(t).Session(jms.Auto)
@@ -307,8 +314,9 @@ func TestAMessageThatHangsItsConsumersBecomesADeadLetter(t *testing.T) {
 				conn.Send(kind+"://"+name, 1, "m{}")
 				for range 2 {
 					if protocol == "jms" {
+						// Without a prefetch, the time until the abort begins when the application asks.
 						s := d.Connect(b.URL()).Session(jms.Individual)
-						s.Consumer(pullFrom("queue://"+name)).Receive(1, wait.Timeout)
+						s.Consumer(pullFrom("queue://"+name+"?consumer.prefetchSize=0")).Receive(1, wait.Timeout)
 					} else {
 						hold(t, b, name)
 					}
