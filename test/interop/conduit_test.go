@@ -22,7 +22,7 @@ type split struct {
 
 func TestN001AConduitSharesWithTheLocalConsumerByHalves(t *testing.T) {
 	t.Parallel()
-	eachPair(t, split{
+	mostPairs(t, split{
 		conduit: true, consumers: 2, first: []int{0, 2, 4}, local: 15, remote: []int{7, 8},
 	}.play)
 }

@@ -71,7 +71,7 @@ func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 		`dataDirectory="{data}"`)
 	config = strings.Replace(config, "<plugins>", `<managementContext><managementContext `+
 		`createConnector="false"/></managementContext><plugins>`, 1)
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		hub := broker.Start(t, p.b, broker.Options{Name: "hub", Config: config})
 		a := ruled(t, p.a, "a", "", hub, `remoteUserName="link" remotePassword="change-me"`, "")
 		d := jms.Start(t, jms.V5)

@@ -68,12 +68,18 @@ func joined(t *testing.T, p pair, w way, oa, ob broker.Options,
 	return broker.Start(t, p.a, oa), b
 }
 
-// eachWay runs a scenario with every pair of brokers and each of the given ways.
+// eachWay runs a scenario with every pair of brokers and each of the given ways. Outside soak runs,
+// ActiveMQ 6 gets only duplexA, in which it opens the bridge as a and accepts it as b.
 func eachWay(t *testing.T, ways []way, play func(t *testing.T, p pair, w way)) {
 	t.Helper()
 	eachPair(t, func(t *testing.T, p pair) {
 		for _, w := range ways {
-			t.Run(w.String(), func(t *testing.T) { play(t, p, w) })
+			t.Run(w.String(), func(t *testing.T) {
+				if p.newer() && w != duplexA {
+					need.Soak(t)
+				}
+				play(t, p, w)
+			})
 		}
 	})
 }
@@ -91,9 +97,6 @@ func TestN030MessagesFollowTheirConsumerBack(t *testing.T) {
 	eachWay(t, []way{duplexA, duplexB, twoOneWay}, func(t *testing.T, p pair, w way) {
 		if p.a.Real() && p.b.Real() {
 			need.NotApplicable(t, "two ActiveMQs lose some: a late acknowledgement meets the returned copy")
-		}
-		if p.newer() && w == twoOneWay {
-			need.Soak(t)
 		}
 		a, b := linked(t, p, w, broker.Options{Persistent: true, Policy: replaying(0)},
 			`networkTTL="5"`)

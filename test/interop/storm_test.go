@@ -55,13 +55,27 @@ func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
 		}
 		for _, w := range []way{oneWay, duplexA, duplexB} {
 			t.Run(p.String()+", "+w.String(), func(t *testing.T) {
-				if p.newer() {
+				if !isUsualStorm(p, w) {
 					need.Soak(t)
 				}
 				faults(t, p, w)
 			})
 		}
 	}
+}
+
+// isUsualStorm reports whether a case runs outside soak runs too. Each way runs between two Hopwire
+// brokers, and once with ActiveMQ.
+func isUsualStorm(p pair, w way) bool {
+	switch p {
+	case pair{broker.Hopwire, broker.Hopwire}:
+		return true
+	case pair{broker.ActiveMQ, broker.Hopwire}:
+		return w == duplexA
+	case pair{broker.Hopwire, broker.ActiveMQ}:
+		return w != duplexA
+	}
+	return false
 }
 
 func faults(t *testing.T, p pair, w way) {
