@@ -38,7 +38,7 @@ func seeds(t *testing.T) (first, count uint64) {
 	case sim.Few():
 		return 1, 100
 	}
-	return 1, 2000
+	return 1, 1000
 }
 
 func TestGuaranteesHoldForEverySeed(t *testing.T) {

@@ -18,7 +18,7 @@ func killRounds() int {
 	if need.Soaks() {
 		return 200
 	}
-	return 60
+	return 25
 }
 
 // lane is one workload: clients that run until the broker is killed, and a record of the

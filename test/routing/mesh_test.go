@@ -13,16 +13,25 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
+	"hopwire/test/need"
 )
 
 var (
-	seeds = flag.Uint64("seeds", 30, "how many meshes each test tries")
+	seeds = flag.Uint64("seeds", usualSeeds(), "how many meshes each test tries")
 	first = flag.Uint64("first", 1, "the first seed")
 	trace = flag.Bool("story", false, "tell all that happens")
 
 	queue = message.Destination{Kind: message.Queue, Name: "Q"}
 	topic = message.Destination{Kind: message.Topic, Name: "T.x"}
 )
+
+// usualSeeds returns the default of -seeds, which is larger in a soak run.
+func usualSeeds() uint64 {
+	if need.Soaks() {
+		return 30
+	}
+	return 15
+}
 
 // shape says whether brokers i < j of n are linked.
 type shape struct {

@@ -9,6 +9,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/test/must"
+	"hopwire/test/need"
 )
 
 func TestAConsumerHoldsNoMoreThanItsCredit(t *testing.T) {
@@ -290,6 +291,7 @@ func TestFlowControlWithholdsCredit(t *testing.T) {
 }
 
 func TestCompressedMessagesDoNotPileUpForAClientThatDoesNotRead(t *testing.T) {
+	need.Long(t) // the detector is slow to follow each byte through the compression
 	const messages, size = 12, 6 << 20
 	b, ctx := start(t, "", ""), t.Context()
 	conn, err := client.Dial(ctx, "tcp://"+address(b, "tcp"), client.WithCompression())

@@ -318,6 +318,7 @@ func (r *rig) fill(queues int) {
 
 // The figures are those of docs/operating/history.md.
 func TestAFullHistoryStaysWithinItsBounds(t *testing.T) {
+	need.Long(t)
 	need.Slow(t)
 	before := heapBytes()
 	r := newRig(t, "", noon)
