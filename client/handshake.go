@@ -166,7 +166,8 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 		return l, err
 	}
 	if theirs, err := peer.Options(); err == nil {
-		l.patience = transport.Patience(e.hello.MaxInactivityDuration, theirs.MaxInactivityDuration)
+		l.readTimeout = transport.ReadTimeout(e.hello.MaxInactivityDuration,
+			theirs.MaxInactivityDuration)
 		l.isHopwire = theirs.ProviderName == e.hello.ProviderName
 	}
 	limit := int64(0)

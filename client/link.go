@@ -21,15 +21,15 @@ var errInactive = errors.New("nothing received for longer than wireFormat.maxIna
 
 // link is one TCP connection to a broker. Only one goroutine reads from it.
 type link struct {
-	addr      string
-	conn      net.Conn
-	opened    time.Time
-	format    openwire.Format
-	patience  time.Duration // the silence after which the broker is given up
-	isHopwire bool          // the peer is a Hopwire broker
-	frames    *openwire.FrameReader
-	dec       *openwire.Decoder
-	batch     [][]byte // frames that are read but not yet decoded
+	addr        string
+	conn        net.Conn
+	opened      time.Time
+	format      openwire.Format
+	readTimeout time.Duration // the silence after which the broker is given up
+	isHopwire   bool          // the peer is a Hopwire broker
+	frames      *openwire.FrameReader
+	dec         *openwire.Decoder
+	batch       [][]byte // frames that are read but not yet decoded
 
 	lastRead atomic.Int64 // the link's age when the last byte was received
 	sent     atomic.Bool  // something was written since the monitor's last tick
@@ -211,7 +211,7 @@ func (l *link) write() error {
 
 // watch is the inactivity monitor. It sends keep-alives, and closes the link if the peer is silent.
 func (l *link) watch() error {
-	quiet := max(l.patience, l.format.Inactivity)
+	quiet := max(l.readTimeout, l.format.Inactivity)
 	first := time.NewTimer(l.format.InitialDelay)
 	defer first.Stop()
 	select {

@@ -74,13 +74,13 @@ func TestAFinishedSessionHalfClosesAndStillReceives(t *testing.T) {
 
 // A peer has closeTimeout to read the remaining output, and then closeLinger to close.
 func TestAFinishedSessionWaitsForItsPeerOnlySoLong(t *testing.T) {
-	for reads, patience := range map[bool]time.Duration{true: session.CloseLinger,
+	for reads, timeout := range map[bool]time.Duration{true: session.CloseLinger,
 		false: session.CloseTimeout} {
 		finishing(t, func(b *fixture, f *far) {
 			if reads {
 				f.listen()
 			}
-			time.Sleep(patience - time.Millisecond)
+			time.Sleep(timeout - time.Millisecond)
 			synctest.Wait()
 			if _, down := b.heard(); len(down) != 0 || b.half.Load() != reads {
 				t.Fatalf("reads %v: down too early: %v; the end was said: %v", reads, down, b.half.Load())

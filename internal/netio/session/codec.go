@@ -29,8 +29,8 @@ type Agreement struct {
 	// Inactivity is how long the peer may be silent; 0 disables the check. While nothing else is
 	// sent, the session sends a message.KeepAliveInfo three times in that period.
 	Inactivity time.Duration
-	// Patience, if it is longer, replaces Inactivity as the limit of the peer's silence.
-	Patience time.Duration
+	// ReadTimeout, if it is longer, replaces Inactivity as the limit of the peer's silence.
+	ReadTimeout time.Duration
 	// InitialDelay postpones the first check for inactivity.
 	InitialDelay time.Duration
 }

@@ -22,6 +22,7 @@ const (
 )
 
 func (s *Session) Hub() *Hub                { return s.cfg.Hub }
+func (s *Session) PeerLost(err error)       { s.peerLost(err) }
 func (s *Session) Closed() bool             { return s.closed }
 func (s *Session) UnsentMessages() int64    { return s.unsent[messages].Load() }
 func (s *Session) UnsentAnswers() int64     { return s.unsent[answers].Load() }

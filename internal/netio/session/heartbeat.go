@@ -12,8 +12,8 @@ import (
 // either off. Call it at most once.
 func (s *Session) Watch(silence, keepAlive time.Duration) {
 	s.conn.Watch(silence, 0, nil, func(error) {
-		s.fail(message.Errorf(message.Unavailable, "no data received for %v, although the %s client"+
-			" has promised heartbeats", silence, s.cfg.Codec.Name()))
+		s.peerLost(message.Errorf(message.Unavailable, "no data received for %v, although the %s"+
+			" client has promised heartbeats", silence, s.cfg.Codec.Name()))
 	})
 	if keepAlive <= 0 {
 		return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -320,9 +321,12 @@ func (o output) Fill(b []byte, limit int) ([]byte, bool, error) { return o.s.fil
 // Ended closes the connection. If all output was sent, the peer gets some time to close first.
 func (o output) Ended(err error) {
 	switch s := o.s; {
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
+		errors.Is(err, syscall.ETIMEDOUT):
+		s.peerLost(err)
 	case !errors.Is(err, errFlushed):
-		s.fail(err)
-	case s.conn.CloseWrite():
+		s.fail(err) // a peer that only fails to read could send for ever
+	case s.conn.CloseWrite() || s.conn.CloseRead(): // after a reset, only the input is left
 		time.AfterFunc(closeLinger, s.closeConn)
 	default:
 		s.closeConn()

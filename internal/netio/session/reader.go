@@ -70,7 +70,8 @@ func (s *Session) handshake() error {
 	}) {
 		return errLoopGone
 	}
-	s.conn.WatchPatiently(a.Inactivity, a.Patience, a.InitialDelay, s.requestKeepAlive, s.fail)
+	s.conn.WatchWithTimeout(a.Inactivity, a.ReadTimeout, a.InitialDelay, s.requestKeepAlive,
+		s.peerLost)
 	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {
@@ -147,7 +148,7 @@ func (s *Session) post(b *Batch) bool {
 
 // Hold stops reading from the peer while on is true. Batches that were already read still
 // arrive, and at most one more. Meanwhile a lost peer is detected by a failed write, or by the
-// inactivity monitor when its machine stops acknowledging.
+// inactivity monitor when its machine stops acknowledging. Its remaining input is then read.
 func (s *Session) Hold(on bool) {
 	if s.held == on || on && (s.closed || s.finished) {
 		return

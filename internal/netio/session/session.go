@@ -224,12 +224,25 @@ func (s *Session) closeConn() {
 
 // fail closes the connection, from any goroutine. Handler.Down gets the first such error.
 func (s *Session) fail(err error) {
+	s.setCause(err)
+	s.closeConn()
+}
+
+func (s *Session) setCause(err error) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.cause == nil {
 		s.cause = err
 	}
-	s.mu.Unlock()
-	s.closeConn()
+}
+
+// peerLost is fail for a peer that can send nothing more. What it has sent is handled first, also
+// if the session is held, because the peer may take those messages for delivered.
+func (s *Session) peerLost(err error) {
+	s.setCause(err)
+	if !s.conn.CloseRead() || !s.cfg.Hub.loop.Post(s.Finish) {
+		s.closeConn()
+	}
 }
 
 // reportDown posts the call of Handler.Down, once.

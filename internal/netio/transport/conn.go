@@ -168,6 +168,17 @@ func (c *Conn) CloseWrite() bool {
 	return ok && t.CloseWrite() == nil
 }
 
+// CloseRead makes reads return what has arrived and then the end of the stream, without waiting for
+// more. It reports false if the connection has no socket. Systems other than Linux may discard what
+// has arrived.
+func (c *Conn) CloseRead() bool {
+	socket, ok := c.socket().Conn.(interface{ CloseRead() error })
+	if ok {
+		_ = socket.CloseRead() // it fails after a reset, which has the same effect
+	}
+	return ok
+}
+
 // Hold informs the inactivity monitor that the connection is deliberately not being read. The
 // monitor then watches TCP acknowledgements instead of input. Hold(true) must be undone by
 // Hold(false).
@@ -191,12 +202,12 @@ const checksPerSilence = 3
 // ActiveMQ starts its checks after delay and sends its first keep-alive at the second one, so no
 // peer counts as silent before the third.
 func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func(error)) {
-	c.WatchPatiently(silence, silence, delay, keepAlive, silent)
+	c.WatchWithTimeout(silence, silence, delay, keepAlive, silent)
 }
 
-// WatchPatiently is Watch for a connection whose keep-alives must suit a period that is shorter
-// than the silence that it tolerates itself.
-func (c *Conn) WatchPatiently(period, silence, delay time.Duration, keepAlive func(),
+// WatchWithTimeout is Watch for a connection whose keep-alives must suit a period that is shorter
+// than the silence that it tolerates itself, its ReadTimeout.
+func (c *Conn) WatchWithTimeout(period, silence, delay time.Duration, keepAlive func(),
 	silent func(error)) {
 	if period <= 0 || !c.opt.InactivityMonitor {
 		return
@@ -219,13 +230,13 @@ func (c *Conn) WatchPatiently(period, silence, delay time.Duration, keepAlive fu
 	}
 }
 
-// Patience returns the silence after which one side of an OpenWire connection gives the other up.
-// own is its maxInactivityDuration, and offered is the value in the peer's handshake.
+// ReadTimeout returns the silence after which one side of an OpenWire connection gives the other
+// up. own is its maxInactivityDuration, and offered is the value in the peer's handshake.
 //
 // A peer that offers less than own expects ActiveMQ's monitor, which takes two to three such
 // periods. Keep-alives can be two thirds of a period apart, so a single period would leave a slow
 // link or a paused peer almost no time.
-func Patience(own, offered time.Duration) time.Duration {
+func ReadTimeout(own, offered time.Duration) time.Duration {
 	if offered >= own {
 		return own
 	}

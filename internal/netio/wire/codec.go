@@ -100,7 +100,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),
 			frameLimit: offer.FrameLimit, cache: peer.Format.Cache},
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
-		Patience: transport.Patience(offer.Options.MaxInactivityDuration,
+		ReadTimeout: transport.ReadTimeout(offer.Options.MaxInactivityDuration,
 			peer.Options.MaxInactivityDuration),
 	}, nil
 }

@@ -12,7 +12,7 @@ import (
 	"hopwire/test/must"
 )
 
-func TestAShortOfferSpeedsUpKeepAlivesMoreThanItShortensPatience(t *testing.T) {
+func TestAShortOfferSpeedsUpKeepAlivesMoreThanItShortensTheReadTimeout(t *testing.T) {
 	for _, c := range []struct {
 		option      string // is set to 2 s
 		peer, limit time.Duration
