@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
@@ -151,28 +152,20 @@ func TestSmallSendsAloneKeepNoLargeFrameOut(t *testing.T) {
 	}
 }
 
-func TestSendsOfALostClientAreKeptUpToTheCeiling(t *testing.T) {
+func TestSendsOfAClientThatLeavesAreKeptUpToTheCeiling(t *testing.T) {
 	const own = 2 << 10
-	for all, want := range map[int64]int{ingress.CeilingBytes - 1: 2, ingress.CeilingBytes: 1} {
-		h := startWithWaiting(t, all-own)
-		g := h.connect("g", "g", "", nil)
-		g.sendSized(queueFull, own)
-		g.Gone()
-		if n := h.blockedAt(queueFull); n != want {
-			t.Errorf("with %d waiting bytes, %d sends stay, want %d", all, n, want)
-		}
-	}
-}
-
-func TestSendsOfAClientThatClosesAreKeptUpToTheCeiling(t *testing.T) {
-	const own = 2 << 10
-	for all, want := range map[int64]int{ingress.CeilingBytes - 1: 2, ingress.CeilingBytes: 1} {
-		h := startWithWaiting(t, all-own)
-		g := h.connect("g", "g", "", nil)
-		g.sendSized(queueFull, own)
-		g.Handle(&message.ShutdownInfo{})
-		if n := h.blockedAt(queueFull); n != want {
-			t.Errorf("with %d waiting bytes, %d sends stay, want %d", all, n, want)
+	for how, leave := range map[string]func(*testClient){
+		"lost":   func(g *testClient) { g.Gone() },
+		"closed": func(g *testClient) { g.Handle(&message.ShutdownInfo{}) },
+	} {
+		for all, want := range map[int64]int{ingress.CeilingBytes - 1: 2, ingress.CeilingBytes: 1} {
+			h := startWithWaiting(t, all-own)
+			g := h.connect("g", "g", "", nil)
+			g.sendSized(queueFull, own)
+			leave(g)
+			if n := h.blockedAt(queueFull); n != want {
+				t.Errorf("%s with %d waiting bytes: %d sends stay, want %d", how, all, n, want)
+			}
 		}
 	}
 }
@@ -276,38 +269,90 @@ func TestATransactionWaitsForMemoryThatOthersHold(t *testing.T) {
 	}
 }
 
-func TestManyTransactionsSpillBeforeTheyFillTheMemory(t *testing.T) {
-	const clients, count, size, limit = 20, 8, 128 << 10, 8 << 20
-	h := startBroker(t, nil, func(o *Options) {
-		o.MemoryLimitBytes = limit
+// crowdMemory is the memory of the broker of startCrowd.
+const crowdMemory = 8 << 20
+
+// crowd is 20 clients with one open transaction each.
+type crowd struct {
+	*testBroker
+	all []largeTx
+}
+
+func startCrowd(t *testing.T) crowd {
+	c := crowd{testBroker: startUnchecked(t, func(o *Options) {
+		o.MemoryLimitBytes = crowdMemory
 		o.Shrink = 4
-	})
-	var all []*testClient
-	var transactions []message.TransactionID
-	for i := range clients {
+	})}
+	for i := range 20 {
 		id := fmt.Sprint("c", i)
-		all = append(all, h.connect(id, id, "", nil))
-		transactions = append(transactions, all[i].begin(id, 1))
+		g := c.connect(id, id, "", nil)
+		c.all = append(c.all, largeTx{g, g.begin(id, 1)})
 	}
+	return c
+}
+
+func (l largeTx) sendSizedTx(size int64, persistent bool) {
+	m := l.sizedMessage(queueQ, size)
+	m.Persistent = persistent
+	m.Transaction = l.tx
+	l.Handle(m)
+	l.h.run()
+}
+
+func (c crowd) sendInTurns(count int, size int64, persistent bool) {
 	for range count {
-		for i, g := range all {
-			m := g.sizedMessage(queueQ, size)
-			m.Persistent = true
-			m.Transaction = transactions[i]
-			g.Handle(m)
-			h.run()
+		for _, l := range c.all {
+			l.sendSizedTx(size, persistent)
 		}
 	}
-	if held := h.b.ingress.Usage().Transacted; held < limit/2-size || held > limit/2 {
-		t.Errorf("the transactions hold %d bytes of a memory of %d", held, limit)
-	}
-	for i, g := range all {
-		if e := g.finish(transactions[i], message.CommitOnePhase); e != nil {
-			t.Error(e)
+}
+
+func TestManyTransactionsSpillBeforeTheyExceedTheMemory(t *testing.T) {
+	const count, size = 8, 128 << 10
+	for persistent, bound := range map[bool]int64{true: crowdMemory / 2, false: crowdMemory} {
+		c := startCrowd(t)
+		c.sendInTurns(count, size, persistent)
+		if held := c.b.ingress.Usage().Transacted; held < bound-size || held > bound {
+			t.Errorf("persistent %v: the transactions hold %d bytes, want %d", persistent, held, bound)
+		}
+		for _, l := range c.all {
+			if e := l.finish(l.tx, message.CommitOnePhase); e != nil {
+				t.Error(e)
+			}
+		}
+		if n := c.b.dests.Find(queueQ).Queue.Len(); int(n) != len(c.all)*count {
+			t.Errorf("persistent %v: %d of %d messages have arrived", persistent, n, len(c.all)*count)
+		}
+		if n := len(c.storedMessages(queueQ)); persistent && n != len(c.all)*count {
+			t.Errorf("%d of %d messages are stored", n, len(c.all)*count)
 		}
 	}
-	if n := len(h.storedMessages(queueQ)); n != clients*count {
-		t.Errorf("%d of %d messages are stored", n, clients*count)
+}
+
+func TestASmallTransactionThatHasSpilledWaitsForAFullDisk(t *testing.T) {
+	const count, size = 4, 128 << 10
+	for _, excess := range []int64{0, 1} {
+		c := startCrowd(t)
+		c.sendInTurns(count, size, true)
+		c.disk.SetCapacity(1, 1000)
+		l := c.all[0]
+		l.sendSizedTx(ingress.MaxTransactionBytes-count*size+excess, true)
+		if l.refusals() != int(excess) {
+			t.Fatalf("%d bytes above the limit: %d refusals", excess, l.refusals())
+		}
+		if excess > 0 {
+			continue
+		}
+		commit := l.submitCommit()
+		c.run()
+		if l.answered(commit) {
+			t.Fatalf("the commit is answered on a full disk: %v", l.response(commit).Exception)
+		}
+		c.disk.SetCapacity(0, 0)
+		c.advance(time.Minute)
+		if got := l.xaOutcome(commit, nil); got != "ok" || len(c.storedMessages(queueQ)) != count+1 {
+			t.Errorf("the commit returned %s, and stored %d", got, len(c.storedMessages(queueQ)))
+		}
 	}
 }
 

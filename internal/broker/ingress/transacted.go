@@ -109,6 +109,13 @@ func (in *Ingress) TransactionsCrowd() bool {
 	return limit > 0 && in.flow.transactedBytes >= max(limit/2, in.shrunk(BusyBytes))
 }
 
+// TransactionsExhaust reports whether open transactions together hold all the memory, so that even
+// messages that are not stored should spill.
+func (in *Ingress) TransactionsExhaust() bool {
+	limit := in.dests.Memory.Limit()
+	return limit > 0 && in.flow.transactedBytes >= max(limit, in.shrunk(BusyBytes))
+}
+
 // Restored returns a send for a message that a transaction has read back from the store.
 // Destinations with an id below before existed when it was sent. mayResend says that its client may
 // send it again, and resent that its client had failed over.

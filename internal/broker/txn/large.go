@@ -42,6 +42,7 @@ type spill struct {
 	m     *Manager
 	id    store.DestID // a branch is also prepared under this id
 	count int64        // of all its sends
+	total int64        // the spaceOf all its sends
 
 	next        []*ingress.Send // for the next chunk
 	bytes       int64           // of next
@@ -62,21 +63,40 @@ type spill struct {
 	blockedAt *dest.Destination
 }
 
-// Spills implements ingress.Transaction. Spilling begins with a message that is stored anyway. It
-// includes all later ones, to keep their order.
+// Spills implements ingress.Transaction. Spilling includes all later messages, to keep their order.
 func (tx *Tx) Spills(s *ingress.Send, d *dest.Destination) bool {
 	if tx.spill != nil {
 		return true
 	}
-	if tx.bytes == 0 || !d.Stores(s.Message) {
+	if tx.bytes == 0 {
 		return false
 	}
+	in := tx.m.ingress
 	bytes := max(tx.bytes, tx.reservation.storedBytes) + s.Message.Size()
-	if bytes > ingress.MaxTransactionBytes {
+	switch {
+	case bytes <= crowdedBytes:
+		return false
+	case !d.Stores(s.Message):
+		// The disk is the last resort for such a message. Waiting is none, because the memory may be
+		// held by transactions that all wait.
+		return tx.m.rt.Persistent && in.TransactionsExhaust() && !in.StoreFull(d)
+	case bytes > ingress.MaxTransactionBytes:
 		return true
 	}
-	// A full store would refuse a spilled send, which may still overdraw in memory.
-	return bytes > crowdedBytes && tx.m.ingress.TransactionsCrowd() && !tx.m.ingress.StoreFull(d)
+	return in.TransactionsCrowd() && !in.StoreFull(d)
+}
+
+// spaceOf returns the size of all stored copies of a message, or its size if it has none.
+func spaceOf(s *ingress.Send) int64 { return max(1, s.StoredCopies()) * s.Message.Size() }
+
+// staysSmall reports whether a transaction that spills does so only because others fill the memory:
+// with one more send, it is still within ingress.MaxTransactionBytes.
+func (tx *Tx) staysSmall(s *ingress.Send) bool {
+	bytes := max(tx.bytes, tx.reservation.storedBytes) + spaceOf(s)
+	if tx.spill != nil {
+		bytes += tx.spill.total
+	}
+	return bytes <= ingress.MaxTransactionBytes
 }
 
 // BeginSpill implements ingress.Transaction.
@@ -92,6 +112,7 @@ func (tx *Tx) addToSpill(s *ingress.Send, d *dest.Destination) {
 	sp, size := tx.spill, s.Message.Size()
 	sp.next = append(sp.next, s)
 	sp.count++
+	sp.total += spaceOf(s)
 	tx.m.reserve(&sp.reservation, sp.reservation.with(s))
 	if !d.Stores(s.Message) {
 		sp.addUnstored(size)

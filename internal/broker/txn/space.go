@@ -98,6 +98,10 @@ func (tx *Tx) AwaitsMemory(s *ingress.Send) bool {
 func (tx *Tx) Overdraw(s *ingress.Send, shortage message.Reason) bool {
 	d := s.Dest()
 	if tx.Spills(s, d) {
+		// It may overdraw as it would in memory. On a full disk its chunks wait, and so its commit.
+		if tx.staysSmall(s) {
+			return true
+		}
 		if shortage = tx.commitShortage(s, d); shortage == "" {
 			return true
 		}
