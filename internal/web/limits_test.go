@@ -2,6 +2,7 @@ package web
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -68,6 +69,35 @@ func TestARequestWaitsOnlyBrieflyForAPlace(t *testing.T) {
 		time.AfterFunc(slotWait/2, func() { <-p })
 		if !p.take(t.Context()) {
 			t.Error("a place that became free is not taken")
+		}
+	})
+}
+
+func TestSendsThatWaitForOneQueueDoNotKeepOutOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t.Context(), nil, &Options{})
+		defer s.cancel()
+		post := func(url string) (release func()) {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, url, nil)
+			return s.admit(t.Context(), mount{path: "/api/message"}, r)
+		}
+		for n := range maxSends + 2 {
+			if admitted := post("/api/message/full") != nil; admitted != (n <= maxSends) {
+				t.Fatalf("request %d to one queue is admitted: %v", n, admitted)
+			}
+		}
+		var release func()
+		for n := 1; n < maxOwnSlots; n++ {
+			if release = post(fmt.Sprint("/api/message?destination=q", n)); release == nil {
+				t.Fatalf("a request to other queue %d is refused", n)
+			}
+		}
+		if post("/api/message/last") != nil {
+			t.Error("the number of sends has no limit")
+		}
+		release()
+		if post("/api/message/last") == nil {
+			t.Error("a destination without requests keeps its slot")
 		}
 	})
 }

@@ -29,6 +29,7 @@ const (
 	maxJolokia  = 8
 	maxStreams  = 64 // each of /api/v1/stream and /api/message
 	maxSends    = 64 // POST requests to /api/message, which may wait for its consumers
+	maxOwnSlots = 64 // destinations that have a slot for one more such request; see sendSlots
 	slotWait    = 10 * time.Second
 )
 
@@ -38,7 +39,8 @@ type site struct {
 	cancel context.CancelFunc
 	mounts []mount
 
-	queries, browses, commands, sends slots
+	queries, browses, commands slots
+	sends                      sendSlots
 }
 
 // mount is a view at a path and below it. It is built at its first request, so that a broker
@@ -51,7 +53,8 @@ type mount struct {
 
 func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 	s := &site{queries: make(slots, maxQueries), browses: make(slots, maxBrowses),
-		commands: make(slots, maxCommands), sends: make(slots, maxSends)}
+		commands: make(slots, maxCommands),
+		sends:    sendSlots{shared: make(slots, maxSends), own: map[string]*ownSlot{}}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
@@ -88,43 +91,110 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		if rest, ok := strings.CutPrefix(r.URL.Path, m.path); !ok || rest != "" && rest[0] != '/' {
 			continue
 		}
-		free := m.slots
-		switch {
-		case r.Method == http.MethodPost && m.path == classic.MessagePrefix:
-			free = s.sends
-		case free != nil:
-		case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
-			free = s.browses
-		case r.Method == http.MethodGet:
-			free = s.queries
-		default:
-			free = s.commands
-		}
-		if !free.take(ctx) {
+		release := s.admit(ctx, m, r)
+		if release == nil {
 			w.Header().Set("Retry-After", "1")
 			api.WriteProblem(w, http.StatusServiceUnavailable, "too many requests of this kind are"+
 				" running; try again later")
 			return
 		}
-		defer func() { <-free }()
+		defer release()
 		m.handler().ServeHTTP(w, r.WithContext(ctx))
 		return
 	}
 	api.WriteProblem(w, http.StatusNotFound, "no such path")
 }
 
+// admit takes a slot for a request. It returns the function that frees the slot, or nil.
+func (s *site) admit(ctx context.Context, m mount, r *http.Request) (release func()) {
+	switch {
+	case r.Method == http.MethodPost && m.path == classic.MessagePrefix:
+		// The body is not read before there is a slot, so only the URL can name the destination.
+		return s.sends.take(ctx, r.URL.Path+"?"+r.URL.Query().Get("destination"))
+	case m.slots != nil:
+		return takeSlot(ctx, m.slots, nil)
+	case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
+		return takeSlot(ctx, s.browses, nil)
+	case r.Method == http.MethodGet:
+		return takeSlot(ctx, s.queries, nil)
+	}
+	return takeSlot(ctx, s.commands, nil)
+}
+
 // slots holds one element for each running request.
 type slots chan struct{}
 
 // take waits up to slotWait for a free slot.
-func (p slots) take(ctx context.Context) bool {
+func (p slots) take(ctx context.Context) bool { return takeSlot(ctx, p, nil) != nil }
+
+// takeSlot waits up to slotWait for a free slot in a or in b, which may be nil. It returns the
+// function that frees the slot, or nil.
+func takeSlot(ctx context.Context, a, b slots) (release func()) {
 	select {
-	case p <- struct{}{}:
-		return true
+	case a <- struct{}{}:
+		return func() { <-a }
+	case b <- struct{}{}:
+		return func() { <-b }
 	case <-time.After(slotWait):
 	case <-ctx.Done():
 	}
-	return false
+	return nil
+}
+
+// sendSlots are the slots of sends. Those that wait for one full queue can take all shared slots,
+// so each destination also has one of its own.
+type sendSlots struct {
+	shared slots
+
+	mu  sync.Mutex
+	own map[string]*ownSlot // of the destinations that have requests
+}
+
+type ownSlot struct {
+	slot     slots
+	requests int // that run or wait
+}
+
+// take is takeSlot for a send to a destination.
+func (p *sendSlots) take(ctx context.Context, destination string) (release func()) {
+	own := p.join(destination)
+	if own == nil {
+		return takeSlot(ctx, p.shared, nil)
+	}
+	free := takeSlot(ctx, p.shared, own.slot)
+	if free == nil {
+		p.leave(destination, own)
+		return nil
+	}
+	return func() {
+		free()
+		p.leave(destination, own)
+	}
+}
+
+// join returns a destination's slot, or nil if maxOwnSlots others have one.
+func (p *sendSlots) join(destination string) *ownSlot {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own := p.own[destination]
+	if own == nil {
+		if len(p.own) == maxOwnSlots {
+			return nil
+		}
+		own = &ownSlot{slot: make(slots, 1)}
+		p.own[destination] = own
+	}
+	own.requests++
+	return own
+}
+
+func (p *sendSlots) leave(destination string, own *ownSlot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own.requests--
+	if own.requests == 0 {
+		delete(p.own, destination)
+	}
 }
 
 // withoutNewConnectors keeps a request from making the broker connect to an address of its choice.
