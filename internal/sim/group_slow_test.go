@@ -60,7 +60,8 @@ func TestAShortStallOfItsDiskKeepsTheMaster(t *testing.T) {
 		master.Slow = 200 * time.Millisecond
 		n := s.handOversWithin(4 * time.Second)
 		master.Slow = 0
-		if n += s.handOversWithin(5 * time.Second); n > 0 {
+		n += s.handOversWithin(5 * time.Second)
+		if n > 0 {
 			t.Fatal("it has handed over")
 		}
 	}
@@ -146,7 +147,8 @@ func TestAMasterOutlastsAPauseBelowTheElectionTimeout(t *testing.T) {
 		master.Pause(false)
 		n := s.handOversWithin(c.pause)
 		master.Resume()
-		if n += s.handOversWithin(10 * time.Second); n != c.want {
+		n += s.handOversWithin(10 * time.Second)
+		if n != c.want {
 			t.Errorf("a pause of %v has caused %d elections", c.pause, n)
 		}
 		s.confirms(time.Second)

@@ -46,10 +46,10 @@ type deliveredMark struct {
 	latest  uint64      // the sequence that was last asked for
 	awaited queue.Range // covered for a delivery that has not happened yet; or empty
 
-	// What has happened in this period.
-	asked   bool
-	widened bool
-	waits   int
+	// Since the last review:
+	asked   bool // a delivery has asked for the cover
+	widened bool // the cover has grown
+	waits   int  // deliveries that had to wait for the cover
 }
 
 // deliveries is the part of a State that tracks what clients may have received.
