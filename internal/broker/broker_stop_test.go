@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 )
 
@@ -151,7 +152,7 @@ func TestAcksAfterEOFAreExecuted(t *testing.T) {
 	h.advance(settleSilence)
 	c.ackAsync(id, q, c.delivered[0], noTx)
 	late := c.submit(&message.ProducerInfo{ID: message.ProducerID{Connection: "c", Session: 1}})
-	c.Handle(lateSend)
+	c.submit(lateSend)
 	c.ackAsync(id, q, c.delivered[1], noTx)
 	if *stopped || !c.sawEOF {
 		t.Fatalf("stopped: %v, EOF: %v", *stopped, c.sawEOF)
@@ -199,8 +200,8 @@ func TestStopPhasesHaveTimeLimits(t *testing.T) {
 	}
 }
 
-// A send that is still blocked at EOF is dropped. If it were stored later, its client would still
-// repeat it.
+// A send that is still blocked at EOF is dropped if its client waits for the confirmation. If it
+// were stored later, the client would still repeat it.
 func TestBlockedSendIsNotResumedAfterEOF(t *testing.T) {
 	for _, full := range []string{"store", "memory", "memory, in a transaction"} {
 		h := startBroker(t, nil, func(o *Options) { o.MemoryLimitBytes = 1 << 20 })
@@ -393,7 +394,7 @@ func TestStopDropsChangesHeldByFullStore(t *testing.T) {
 }
 
 // A send that is being written at a stop is answered, so that its producer does not repeat it on
-// the next broker. Later sends are not executed.
+// the next broker. Later sends that need a confirmation are not executed.
 func TestStopAnswersSendBeingWritten(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	p := h.connect("p", "p", "", nil)
@@ -408,7 +409,7 @@ func TestStopAnswersSendBeingWritten(t *testing.T) {
 	p.staysOpen = true
 	stopped := h.beginStop()
 	h.advance(settleTick)
-	p.Handle(late)
+	p.submit(late)
 	c.Handle(&message.MessageAck{Consumer: id, Destination: queueNamed("q"), Last: c.delivered[0],
 		HasLast: true, Count: 1, Type: message.StandardAck})
 	p.Gone()
@@ -453,6 +454,7 @@ func TestStopLeavesTransactionsUnanswered(t *testing.T) {
 			Transaction: tx, Last: c.delivered[0], HasLast: true, Count: 1})
 	}
 	local, branch := ack(own), ack(xid(4))
+	late.Persistent = false // a persistent one would be stored
 	p.Handle(late)
 	h.run()
 	if p.response(waits) != nil || c.response(local) != nil || c.response(branch) != nil {
@@ -583,5 +585,96 @@ func TestCommitAwaitingSendIsNotExecutedAfterEOF(t *testing.T) {
 	h.advance(2 * settleTick)
 	if d := h.b.dests.Find(q); d != nil && d.Queue.Len() != 0 || m.answered(n) {
 		t.Errorf("executed %v, answered %v", d.Queue.Len(), m.answered(n))
+	}
+}
+
+// startWithFullStore returns a broker that has reached its storeUsage, and in which a few messages
+// fill a batch.
+func startWithFullStore(t *testing.T) *testBroker {
+	h := startBroker(t, nil, func(o *Options) { o.Shrink = 10 })
+	h.connect("first", "first", "", nil).produce("first", queueQ, 1)
+	h.b.ingress.SetStoreLimit(1)
+	return h
+}
+
+// storedSequences lists the sequence numbers of the messages that queueQ has after a restart.
+func (h *testBroker) storedSequences() (all []int64) {
+	for _, s := range h.crashAndRestart().storedMessages(queueQ) {
+		all = append(all, s.Message.ID.Sequence)
+	}
+	return all
+}
+
+func TestStopStoresTheSendsThatNoClientRepeats(t *testing.T) {
+	const size = 100 << 10 // more than a batch
+	h := startWithFullStore(t)
+	p, left := h.connect("p", "p", "", nil), h.connect("left", "left", "", nil)
+	p.staysOpen = true
+	left.submit(left.newLargeMessage("left", queueQ, 2, size, true))
+	left.Handle(&message.ShutdownInfo{})
+	m := map[int64]*message.Message{}
+	for n := int64(3); n <= 9; n++ {
+		m[n] = p.newLargeMessage("p", queueQ, n, size, true)
+	}
+	m[5].NeverResent = true
+	m[8].NeverResent = true
+	p.Handle(m[3])
+	p.submit(m[4]) // its client repeats it
+	p.submit(m[5])
+	progress, stopped := 0, false
+	h.b.Stop(func() { progress++ }, func() { stopped = true })
+	h.advance(settleTick)
+	if !p.sawEOF {
+		t.Fatal("the client did not get EOF")
+	}
+	p.Handle(m[6]) // from here on, they were in the socket
+	p.submit(m[7])
+	p.submit(m[8])
+	p.Handle(m[9])
+	p.Gone()
+	h.run()
+	if got := h.storedSequences(); !stopped || !slices.Equal(got, []int64{1, 2, 3, 5, 6, 8, 9}) {
+		t.Errorf("stopped: %v, with the messages %v", stopped, got)
+	}
+	if laterPhases := 3; progress <= laterPhases {
+		t.Error("the writes of blocked sends do not count as progress")
+	}
+}
+
+func TestStopTakesLateSendsUpToTheCeiling(t *testing.T) {
+	const ceiling = ingress.CeilingBytes >> 10
+	for waiting, want := range map[int64]int{ceiling - 1: 3, ceiling: 2} {
+		h := startWithFullStore(t)
+		p := h.connect("p", "p", "", nil)
+		p.staysOpen = true
+		late := []*message.Message{p.sizedMessage(queueQ, waiting), p.sizedMessage(queueQ, 2<<10)}
+		h.beginStop()
+		h.advance(settleTick)
+		for _, m := range late {
+			m.Persistent = true
+			p.Handle(m)
+		}
+		p.Gone()
+		h.run()
+		dropped := int(h.b.rt.Counts.Reasons[message.ConnectionGone])
+		if got := h.storedSequences(); len(got) != want || dropped != 3-want {
+			t.Errorf("with %d waiting bytes, %v are stored and %d dropped", waiting, got, dropped)
+		}
+	}
+}
+
+func TestStopCountsTheSendsThatTheDiskCannotHold(t *testing.T) {
+	const count = 20
+	h := startWithFullStore(t)
+	p := h.connect("p", "p", "", nil)
+	for n := range int64(count) {
+		p.Handle(p.newLargeMessage("p", queueQ, n+2, 10<<10, true))
+	}
+	h.smallDisk(100 << 10)
+	h.stop()
+	stored := len(h.storedSequences()) - 1
+	dropped := int(h.b.rt.Counts.Reasons[message.ConnectionGone])
+	if stored == 0 || dropped == 0 || stored+dropped != count {
+		t.Errorf("of %d sends, %d are stored and %d counted as dropped", count, stored, dropped)
 	}
 }

@@ -114,10 +114,6 @@ func (c *Connection) OnlyCounts(a *message.MessageAck) bool {
 // AdmitsLargeFrame reports whether a large message may be read from the connection now.
 func (c *Connection) AdmitsLargeFrame() bool { return c.sender.AdmitsLargeFrame() }
 
-// NeverResends records that the client does not wait for the confirmations of its sends. Those that
-// flow control blocks are then delivered although the socket closes.
-func (c *Connection) NeverResends() { c.sender.NeverResends() }
-
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {
@@ -312,15 +308,13 @@ func (c *Connection) release() {
 	c.inbound.Closed()
 }
 
-// close closes the connection from the broker's side. why is "" if the client has asked for it; its
-// blocked sends are then still delivered, up to ingress.CeilingBytes.
+// close closes the connection from the broker's side. why is "" if the client has asked for it.
 func (c *Connection) close(why string) {
 	if c.conn.Closed {
 		return
 	}
-	if why != "" || (!c.conn.IsBridge && c.sender.AtCeiling()) {
-		c.sender.DropWaiting()
-	}
+	inOrder := why == ""
+	c.sender.Disconnected(inOrder)
 	c.conn.Out.Cut()
 	c.release()
 	c.conn.Closed = true
@@ -334,7 +328,7 @@ func (c *Connection) Gone() {
 		return
 	}
 	if c.conn.Opened {
-		c.sender.SocketClosed()
+		c.sender.Disconnected(false)
 	}
 	c.conn.Closed, c.conn.Lost = true, true
 	c.conn.Out.Cut()

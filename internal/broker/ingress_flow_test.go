@@ -397,18 +397,15 @@ func TestBlockedSendsAreKeptIfTheClientTakesThemForDelivered(t *testing.T) {
 		end  func(*testClient)
 		kept int
 	}{
-		{"the socket is gone", func(g *testClient) { g.Gone() }, 1},
-		{"the socket of a client that never resends is gone", func(g *testClient) {
-			g.NeverResends()
-			g.Gone()
-		}, 2},
-		{"the broker closes the connection", func(g *testClient) { g.close("a test") }, 0},
+		{"the socket is gone", func(g *testClient) { g.Gone() }, 2},
+		{"the broker closes the connection", func(g *testClient) { g.close("a test") }, 2},
+		{"the client reconnects", func(g *testClient) { g.h.connectFailover("g", true) }, 2},
 		{"the client closes", func(g *testClient) {
 			g.do(&message.RemoveInfo{Object: message.ConnectionID("g")})
 			g.Handle(&message.ShutdownInfo{})
 			g.Gone()
-		}, 2},
-		{"the client shuts down", func(g *testClient) { g.Handle(&message.ShutdownInfo{}) }, 2},
+		}, 3},
+		{"the client shuts down", func(g *testClient) { g.Handle(&message.ShutdownInfo{}) }, 3},
 	} {
 		h := startBroker(t, nil, withSmallMemory)
 		d := queueNamed("q")
@@ -417,13 +414,16 @@ func TestBlockedSendsAreKeptIfTheClientTakesThemForDelivered(t *testing.T) {
 		g.Handle(g.newLargeMessage("g", d, 1, 100, false))
 		other.Handle(other.newLargeMessage("o", d, 2, 100, false))
 		g.submit(g.newLargeMessage("g", d, 2, 100, false))
+		settled := g.newLargeMessage("g", d, 3, 100, false)
+		settled.NeverResent = true
+		g.submit(settled)
 		c.end(g)
 		h.run()
 		if n := h.blockedAt(d); n != 1+c.kept {
 			t.Errorf("%s: %d sends are blocked, want %d", c.name, n, 1+c.kept)
 		}
-		if n := h.b.rt.Counts.Reasons[message.ConnectionGone]; int(n) != 2-c.kept {
-			t.Errorf("%s: %d sends are counted as dropped, want %d", c.name, n, 2-c.kept)
+		if n := h.b.rt.Counts.Reasons[message.ConnectionGone]; int(n) != 3-c.kept {
+			t.Errorf("%s: %d sends are counted as dropped, want %d", c.name, n, 3-c.kept)
 		}
 	}
 }

@@ -22,15 +22,16 @@ const (
 )
 
 // stop is a clean stop in progress. Its goal is that a client gets a response for exactly the
-// commands that were executed. Deliveries are cut first, which makes it final what each client has
-// received.
+// commands that were executed, and that persistent sends which need no response are stored.
+// Deliveries are cut first, which makes it final what each client has received.
 type stop struct {
 	phase     phase
 	began     time.Duration // the start of the phase; monotonic
 	unsettled []*Connection
-	tick      bool // it is time to check unsettled
-	together  bool // see StopForSuccessor
-	nextPhase func()
+	tick      bool  // it is time to check unsettled
+	together  bool  // see StopForSuccessor
+	batches   int64 // Journal.Batches when storeBlocked last reported progress
+	progress  func()
 	done      func()
 }
 
@@ -43,17 +44,19 @@ const (
 	settling phase = iota
 	// answering: pending writes finish and are confirmed.
 	answering
-	// leaving: acknowledgements that are still arriving are executed, until all clients have closed.
+	// leaving: acknowledgements and unconfirmed persistent sends that are still arriving are
+	// executed, until all clients have closed and no such send is blocked.
 	leaving
 	// closing: unacknowledged messages return to their queues, and that is written.
 	closing
 )
 
-// Stop stops the broker cleanly. When done is called, everything confirmed is in the store. Blocked
-// sends are dropped, since they were never confirmed. nextPhase is called at the start of each
-// later phase, any of which may wait for the store.
-func (b *Broker) Stop(nextPhase, done func()) {
-	b.stop = &stop{began: b.rt.Mono(), nextPhase: nextPhase, done: done}
+// Stop stops the broker cleanly. When done is called, everything confirmed is in the store, and so
+// are the persistent sends that need no confirmation. Other blocked sends are dropped; their
+// clients repeat them. Each phase may wait for the store. progress is called at the start of each
+// later phase, and after each write while blocked sends are being stored.
+func (b *Broker) Stop(progress, done func()) {
+	b.stop = &stop{began: b.rt.Mono(), progress: progress, done: done}
 	for _, c := range b.conns.All() {
 		c.Out.Cut()
 		b.stop.unsettled = append(b.stop.unsettled, b.connections[c])
@@ -65,8 +68,8 @@ func (b *Broker) Stop(nextPhase, done func()) {
 // StopForSuccessor is Stop for a broker whose clients go on with another as soon as it has stopped.
 // It finishes no connection while a consumer is still acknowledging, so that producers do not spend
 // that time without a broker.
-func (b *Broker) StopForSuccessor(nextPhase, done func()) {
-	b.Stop(nextPhase, done)
+func (b *Broker) StopForSuccessor(progress, done func()) {
+	b.Stop(progress, done)
 	b.stop.together = true
 }
 
@@ -81,7 +84,7 @@ func (b *Broker) scheduleStopTick() {
 
 func (b *Broker) beginPhase(p phase) {
 	b.stop.phase, b.stop.began = p, b.rt.Mono()
-	b.stop.nextPhase()
+	b.stop.progress()
 }
 
 // advanceStop ends the current phase of a stop if it is complete.
@@ -104,11 +107,26 @@ func (b *Broker) advanceStop() {
 			b.beginPhase(answering)
 			b.journal.Drain(b.beginLeaving)
 		}
+	case answering:
+		b.storeBlocked()
 	case leaving:
-		if len(b.conns.All()) == 0 || b.rt.Mono()-s.began >= leaveTime {
+		storing := b.storeBlocked()
+		clientsLeft := len(b.conns.All()) == 0 || b.rt.Mono()-s.began >= leaveTime
+		if clientsLeft && !storing {
 			b.beginClosing()
 		}
 	}
+}
+
+// storeBlocked stores the blocked sends that no client will repeat, and reports whether some still
+// wait for the disk. That may take longer than a phase may, so each write counts as progress.
+func (b *Broker) storeBlocked() (waiting bool) {
+	waiting = b.ingress.StoreBlocked()
+	if batches := b.journal.Batches(); waiting && batches != b.stop.batches {
+		b.stop.batches = batches
+		b.stop.progress()
+	}
+	return waiting
 }
 
 // mayContinue reports whether the connection still has time for its open work.
@@ -131,7 +149,7 @@ func (c *Connection) settle() bool {
 		}
 		// A blocked send that completed later would get no response, and the client would repeat it.
 		cn.Finished = true
-		c.sender.DropWaiting()
+		c.sender.Disconnected(false)
 		c.transactions.Finish()
 	}
 	if c.transactions.AwaitsOutcome() {
@@ -158,6 +176,7 @@ func (b *Broker) beginClosing() {
 	for _, c := range slices.Clone(b.conns.All()) {
 		c.Close("the broker is stopping")
 	}
+	b.ingress.DropLeft()
 	b.ClearMarks()
 	b.journal.Drain(func() {
 		for _, d := range b.dests.All() {
@@ -172,7 +191,13 @@ func (b *Broker) beginClosing() {
 
 // TooLate reports whether a command would be ignored because the broker is stopping.
 func (c *Connection) TooLate(cmd message.Command) bool {
-	return c.b.rt.Stopping() && (c.conn.Finished || !c.conn.Opened) && !onlyReleases(cmd)
+	if !c.b.rt.Stopping() || (c.conn.Opened && !c.conn.Finished) {
+		return false
+	}
+	if m, isSend := cmd.(*message.Message); isSend {
+		return !c.sender.TakesLate(m)
+	}
+	return !onlyReleases(cmd)
 }
 
 // onlyReleases reports whether a command only gives something back. An acknowledgement in a
@@ -200,7 +225,8 @@ func (c *Connection) ignore(cmd message.Command) {
 		c.sender.ReportOversized(cmd)
 	case *message.Message:
 		c.transactions.CommandIgnored(cmd.Transaction)
-		if !cmd.ResponseRequired && !cmd.Destination.IsAdvisory() {
+		unnoticed := !cmd.ResponseRequired || cmd.NeverResent
+		if unnoticed && !cmd.Destination.IsAdvisory() {
 			c.b.rt.Report(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
 				Dest: cmd.Destination, Text: cmd.ID.String() + ": the broker is stopping", Count: 1})
 		}

@@ -228,8 +228,8 @@ func (b *Broker) stopCore() error {
 	return nil
 }
 
-// awaitPhases waits for done or deposed. Each signal on next begins another phase. It reports false
-// if a phase exceeds phaseTimeout.
+// awaitPhases waits for done or deposed. Each signal on next is progress, such as another phase. It
+// reports false if there is none for phaseTimeout.
 func awaitPhases(next, done, deposed <-chan struct{}) bool {
 	for {
 		select {

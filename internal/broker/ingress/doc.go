@@ -26,6 +26,9 @@
 // acknowledgement, a commit or a pull, is read on from a reserve. A client that floods a queue and
 // opens the queue's only consumer later on the same connection waits, as it does with ActiveMQ.
 //
+// A waiting send outlives its connection if its client will not repeat it, and a clean stop stores
+// it in spite of the limits (flow_stop.go).
+//
 // A peer's window counts messages, not bytes. When too many forwards wait, those that the peer
 // keeps are refused, and for any other the link is paused.
 //

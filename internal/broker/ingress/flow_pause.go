@@ -174,7 +174,7 @@ func (sd *Sender) AdmitsLargeFrame() bool {
 // others, including those that its own consumers must send before they acknowledge.
 func (sd *Sender) expectsSpace() bool {
 	in := sd.in
-	if sd.AtCeiling() { // too many guesses were wrong
+	if in.atCeiling() { // too many guesses were wrong
 		return false
 	}
 	if d := in.dests.Find(dest.First(sd.latest.to)); d != nil {

@@ -206,7 +206,7 @@ func (in *Ingress) stamp(s *Send) outcome {
 func (in *Ingress) Stamp(m *message.Message, fromPeer bool) {
 	m.BrokerSequence = in.rt.NextSequence()
 	m.BrokerInTime = in.rt.Wall()
-	m.CommandID, m.ResponseRequired = 0, false
+	m.Header = message.Header{}
 	m.Priority = min(m.Priority, 9)
 	m.Transaction = message.TransactionID{}
 	if network.StoredTargets(m) != nil { // only this broker may store targets with a message

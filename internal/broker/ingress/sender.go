@@ -30,7 +30,6 @@ type Sender struct {
 	paused            bool  // the connection is not being read
 	intake            intake
 	latest            target // of its latest message or, before the first, of its latest producer
-	neverResends      bool   // see NeverResends
 	duplex            bool   // see MarkDuplex
 }
 
@@ -305,46 +304,49 @@ func (sd *Sender) ReportOversized(m *message.Oversized) {
 			": " + m.Err().Error(), Count: 1})
 }
 
-// NeverResends records that the client sends without waiting for confirmations, although its
-// protocol's front asks for them.
-func (sd *Sender) NeverResends() { sd.neverResends = true }
-
 // MarkDuplex records that a peer's link also carries its confirmations of this broker's forwards.
 // Those free memory, so the link is never paused.
 func (sd *Sender) MarkDuplex() { sd.duplex = true }
 
-// AtCeiling reports whether the waiting sends of a client that leaves must be dropped. No pause
-// holds back a client that has gone, so ever new connections could fill the memory.
-func (sd *Sender) AtCeiling() bool { return sd.in.flow.clientBytes >= sd.in.shrunk(CeilingBytes) }
+// atCeiling reports whether the waiting sends of all clients have reached CeilingBytes.
+func (in *Ingress) atCeiling() bool { return in.flow.clientBytes >= in.shrunk(CeilingBytes) }
 
-// DropWaiting drops the waiting sends of a connection that the broker closes. A peer's blocked
-// sends stay until the peer asks about them; see Known.
-func (sd *Sender) DropWaiting() { sd.dropWaiting(sd.dropsWith) }
+// unconfirmed reports whether a client takes a send for delivered without a confirmation, so that
+// it will never send the message again.
+func unconfirmed(h message.Header) bool { return !h.ResponseRequired || h.NeverResent }
 
-// SocketClosed is DropWaiting for a connection that has ended without a goodbye. A client that
-// waits for a confirmation sends its message again. Any other takes the message for delivered, so
-// that send stays.
-func (sd *Sender) SocketClosed() {
-	if sd.conn.IsBridge || sd.AtCeiling() {
-		sd.DropWaiting()
+// Disconnected decides about the waiting sends of a connection that gets no more responses. inOrder
+// says that the client has asked for the end, and so expects all its sends to be delivered.
+// Otherwise it repeats those whose confirmation it awaits, and only the others stay.
+//
+// A peer's blocked sends stay until the peer asks about them; see Known.
+func (sd *Sender) Disconnected(inOrder bool) {
+	in := sd.in
+	if sd.conn.IsBridge {
+		if !inOrder {
+			in.dropLoading(sd.dropsWith)
+		}
 		return
 	}
-	sd.dropWaiting(func(s *Send) bool {
-		awaitsAnswer := s.ResponseRequired() && !sd.neverResends
-		return sd.dropsWith(s) && (awaitsAnswer || s.tx != nil)
-	})
-}
-
-func (sd *Sender) dropWaiting(drops func(*Send) bool) {
-	sd.in.dropLoading(drops)
-	if sd.conn.IsBridge || sd.waitingBytes == 0 {
-		return
+	// No pause holds back a client that has gone, so ever new connections could fill the memory. A
+	// broker that stops accepts none.
+	keepsNone := in.atCeiling() && !in.rt.Stopping()
+	drops := func(s *Send) bool {
+		kept := inOrder || (unconfirmed(s.header) && s.tx == nil)
+		return sd.dropsWith(s) && (keepsNone || !kept)
 	}
-	sd.in.dropBlocked(drops)
-	sd.in.dropReplies(drops)
+	if sd.waitingBytes > 0 {
+		in.dropWaiting(drops)
+	}
 }
 
-// dropsWith reports whether DropWaiting is responsible for a send. The rollback of a transaction
+func (in *Ingress) dropWaiting(drops func(*Send) bool) {
+	in.dropLoading(drops)
+	in.dropBlocked(drops)
+	in.dropReplies(drops)
+}
+
+// dropsWith reports whether Disconnected is responsible for a send. The rollback of a transaction
 // that ends with the connection handles its own sends.
 func (sd *Sender) dropsWith(s *Send) bool {
 	return s.sender == sd && (s.tx == nil || !s.tx.EndsWith(sd.conn))

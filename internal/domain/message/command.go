@@ -5,6 +5,9 @@ package message
 type Header struct {
 	CommandID        int32
 	ResponseRequired bool
+	// NeverResent says that a send's client waits for no confirmation, although its protocol's front
+	// wants the response. It is not encoded or stored.
+	NeverResent bool
 }
 
 // Head returns the header. A struct that embeds Header thereby implements Command.

@@ -120,9 +120,7 @@ func (p *producer) send(a *arrival, tx *transaction) {
 	if tx != nil {
 		m.Transaction = tx.id
 	}
-	if a.settled {
-		p.s.c.client.Core.NeverResends()
-	}
+	m.NeverResent = a.settled
 	p.sequence++
 	m.Producer, m.ID.Producer, m.ID.Sequence = p.id, p.id, p.sequence
 	p.s.c.client.Execute(m, func(err *message.Throwable) { p.sent(a, tx, asError(err)) })

@@ -128,7 +128,9 @@ func (c *Client) Execute(cmd message.Command, done func(*message.Throwable)) {
 	if c.lastID++; c.lastID < 0 {
 		c.lastID = 1
 	}
-	*cmd.Head() = message.Header{CommandID: c.lastID, ResponseRequired: done != nil}
+	header := cmd.Head()
+	header.CommandID = c.lastID
+	header.ResponseRequired = done != nil
 	if done != nil {
 		c.pending.add(c.lastID, done)
 	}

@@ -276,7 +276,7 @@ func (c *connection) send(f *frame) (err error) {
 		m.Transaction, done = tx.id, tx.awaitSend(done)
 	} else if m.Persistent && done == nil {
 		done = c.reportLoss
-		c.client.Core.NeverResends()
+		m.NeverResent = true
 	}
 	c.client.Send(m, done)
 	return nil

@@ -518,6 +518,24 @@ func TestBlockedSendsSurviveAClientThatClosesRightAfterDisconnect(t *testing.T) 
 	p.messages(bodies...)
 }
 
+func TestOnlyBlockedSendsWithoutAReceiptSurviveALostConnection(t *testing.T) {
+	b := start(t, "", `<destinationPolicy><policyMap><policyEntries><policyEntry topic="t"
+		memoryLimit="50kb"><pendingSubscriberPolicy><vmCursor/></pendingSubscriberPolicy>
+		</policyEntry></policyEntries></policyMap></destinationPolicy>`)
+	const send = "SEND|destination:/topic/t|persistent:true|"
+	slow, p, filler := connect(t, b, "1.2"), connect(t, b, "1.2"), strings.Repeat("x", 80_000)
+	slow.do("SUBSCRIBE|id:1|destination:/topic/t|ack:client|activemq.prefetchSize:1||@")
+	p.do(send + "|held@")
+	p.do(send + "|" + filler + "@")
+	p.send(send+"|first@", send+"receipt:s||repeated@", send+"|last@")
+	p.do("SUBSCRIBE|id:1|destination:/topic/unused||@") // its end shows that of the connection
+	p.conn.Close()
+	awaitConsumers(t, b, 1)
+	for _, body := range []string{"held", filler, "first", "last"} {
+		slow.send("ACK|id:" + slow.messages(body)[0].header("ack") + "||@")
+	}
+}
+
 func TestATransactionCannotAcknowledgeAMessageThatHasReturnedToItsQueue(t *testing.T) {
 	b := start(t, "", "")
 	for _, version := range []string{"1.0", "1.1", "1.2"} {
