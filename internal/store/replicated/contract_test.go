@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -37,6 +38,7 @@ func newWorld(t *testing.T, mem *vfs.MemFS, opens *int) *world {
 		}
 		return nil
 	})))
+	w.diskPoll = 5 * time.Millisecond // SetFull waits for it
 	w.SetFull(false)
 	return w
 }

@@ -27,6 +27,7 @@ type group struct {
 	fs       vfs.FS
 	favorite string // has the highest weight
 	logBytes int64
+	diskPoll time.Duration // disk.Options.Poll; a short one costs much CPU
 	opened   chan *replicated.Store
 
 	mu      sync.Mutex
@@ -69,7 +70,7 @@ func (g *group) options(address string) replicated.Options {
 			Tick: 20 * time.Millisecond, ElectionTimeout: patience, Promise: 3 * time.Second,
 			StartWait: time.Nanosecond, FragmentBytes: 4000, LogBytes: g.logBytes}},
 		Disk: disk.Options{Dir: address, ReserveBytes: 1 << 16, MemTableBytes: 1 << 20, Shrink: 4,
-			InlineBytes: 1000, PieceBytes: 3000, Poll: 5 * time.Millisecond, FS: g.fs},
+			InlineBytes: 1000, PieceBytes: 3000, Poll: g.diskPoll, FS: g.fs},
 		Listen: func(r replicated.Receiver) (replicated.Network, error) {
 			g.mu.Lock()
 			defer g.mu.Unlock()

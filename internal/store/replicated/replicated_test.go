@@ -196,6 +196,19 @@ func shorten(t *testing.T, fs vfs.FS, dir, suffix string) {
 	})
 }
 
+// shortenLog cuts off the write-ahead log of c's raft log. It first writes to it, because a running
+// member flushes it some time after each compaction, and a flushed one is not read again.
+func shortenLog(t *testing.T, fs vfs.FS) {
+	t.Helper()
+	log, err := disk.Open(t.Context(), disk.Options{Dir: "c/raft", FS: fs, Replica: true,
+		ReserveBytes: 1 << 16, MemTableBytes: 1 << 20, Shrink: 4})
+	must.OK(t, err)
+	last := &store.Batch{Ops: []store.Op{
+		{Kind: store.PutMeta, Name: "last", Value: make([]byte, 30000)}}}
+	must.OK(t, errors.Join(log.ApplyCommitted([]*store.Batch{last}, true), log.Close()))
+	shorten(t, fs, "c/raft/db", ".log")
+}
+
 // fillTableAndLog makes c the master, with the messages 1 to 60 in a table and 61 to 80 in its
 // write-ahead logs. A master has applied all writes, and a restart moves them to a table.
 func (g *group) fillTableAndLog() *replicated.Store {
@@ -212,7 +225,7 @@ func TestADamagedOrEmptyMemberRebuildsItself(t *testing.T) {
 		"empty":         func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c")) },
 		"no log":        func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c/raft")) },
 		"no database":   func(t *testing.T, fs vfs.FS) { must.OK(t, fs.RemoveAll("c/db")) },
-		"short log":     func(t *testing.T, fs vfs.FS) { shorten(t, fs, "c/raft/db", ".log") },
+		"short log":     shortenLog,
 		"flipped store": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".log", 20) },
 		"flipped table": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".sst", 19000) },
 	} {
