@@ -278,10 +278,13 @@ type crowd struct {
 	all []largeTx
 }
 
-func startCrowd(t *testing.T) crowd {
+func startCrowd(t *testing.T, changes ...func(*Options)) crowd {
 	c := crowd{testBroker: startUnchecked(t, func(o *Options) {
 		o.MemoryLimitBytes = crowdMemory
 		o.Shrink = 4
+		for _, change := range changes {
+			change(o)
+		}
 	})}
 	for i := range 20 {
 		id := fmt.Sprint("c", i)
@@ -353,6 +356,18 @@ func TestASmallTransactionThatHasSpilledWaitsForAFullDisk(t *testing.T) {
 		if got := l.xaOutcome(commit, nil); got != "ok" || len(c.storedMessages(queueQ)) != count+1 {
 			t.Errorf("the commit returned %s, and stored %d", got, len(c.storedMessages(queueQ)))
 		}
+	}
+}
+
+func TestSendFailIfNoSpaceAppliesToASmallTransactionThatHasSpilled(t *testing.T) {
+	c := startCrowd(t, func(o *Options) { o.SendFailIfNoSpace = true })
+	c.sendInTurns(4, 128<<10, true)
+	l := c.all[0]
+	before := l.refusals()
+	c.disk.SetCapacity(1, 1000)
+	l.sendSizedTx(128<<10, true)
+	if before != 0 || l.refusals() != 1 {
+		t.Errorf("%d refusals before the disk was full, and %d after", before, l.refusals())
 	}
 }
 

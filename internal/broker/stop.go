@@ -31,6 +31,7 @@ type stop struct {
 	tick      bool  // it is time to check unsettled
 	together  bool  // see StopForSuccessor
 	batches   int64 // Journal.Batches when storeBlocked last reported progress
+	storing   bool  // the last result of storeBlocked
 	progress  func()
 	done      func()
 }
@@ -122,10 +123,11 @@ func (b *Broker) advanceStop() {
 // wait for the disk. That may take longer than a phase may, so each write counts as progress.
 func (b *Broker) storeBlocked() (waiting bool) {
 	waiting = b.ingress.StoreBlocked()
-	if batches := b.journal.Batches(); waiting && batches != b.stop.batches {
+	if batches := b.journal.Batches(); (waiting || b.stop.storing) && batches != b.stop.batches {
 		b.stop.batches = batches
 		b.stop.progress()
 	}
+	b.stop.storing = waiting
 	return waiting
 }
 

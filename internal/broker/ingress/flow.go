@@ -82,7 +82,7 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 	d := q.dest
 	freedSoon := reason == message.MemoryFull && in.dests.Temp.WillFree(at)
 	switch {
-	case s.Peer == nil && in.failsIfNoSpace(at) && !freedSoon:
+	case s.Peer == nil && in.FailsIfNoSpace(at) && !freedSoon:
 		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
 		return finished
 	case s.tx != nil && s.tx.HoldsMemory() && !s.tx.HasBlockedSends() && !s.tx.AwaitsMemory(s):
@@ -230,7 +230,7 @@ func (in *Ingress) StoreLimitBytes() int64 { return in.cfg.StoreLimitBytes }
 // DropReason implements dest.FlowControl. A shortage that ends by itself, such as a slow disk or
 // memory that is being spilled, is no reason to skip the queue.
 func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
-	if !in.failsIfNoSpace(q) {
+	if !in.FailsIfNoSpace(q) {
 		return ""
 	}
 	if stored {
@@ -246,7 +246,8 @@ func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
 	return reason
 }
 
-func (in *Ingress) failsIfNoSpace(d *dest.Destination) bool {
+// FailsIfNoSpace reports whether sendFailIfNoSpace applies to a destination.
+func (in *Ingress) FailsIfNoSpace(d *dest.Destination) bool {
 	if p := d.Policy.Memory.SendFailIfNoSpace; p != nil {
 		return *p
 	}

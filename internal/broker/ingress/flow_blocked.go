@@ -321,7 +321,7 @@ func (in *Ingress) setTimeout(q *blockedSends, s *Send) {
 	if at.Policy.Memory.SendFailIfNoSpaceAfter >= 0 {
 		timeout = at.Policy.Memory.SendFailIfNoSpaceAfter
 	}
-	if in.failsIfNoSpace(at) {
+	if in.FailsIfNoSpace(at) {
 		timeout, how = spillWait, "reached"
 	}
 	if timeout > 0 && s.Peer == nil {

@@ -94,7 +94,7 @@ func (n *intake) add(batch, size int64) { *n = intake{batch, n.since(batch) + si
 func (in *Ingress) countIntake(d *dest.Destination, s *Send, k class) {
 	unconsumed := k == stored|job || k == stored && d.Queue != nil && len(d.Queue.Cursors()) == 0
 	if !unconsumed || s.sender == nil ||
-		in.failsIfNoSpace(d) || in.cfg.FailAfter > 0 || d.Policy.Memory.SendFailIfNoSpaceAfter > 0 {
+		in.FailsIfNoSpace(d) || in.cfg.FailAfter > 0 || d.Policy.Memory.SendFailIfNoSpaceAfter > 0 {
 		return
 	}
 	batch, size := in.journal.Batches(), s.Message.Size()

@@ -321,7 +321,7 @@ func (sp *spill) awaitMemory(topic *dest.Destination, shortage message.Reason, r
 }
 
 // answerEarly confirms a commit whose remaining chunks are left to the next start. It waits until
-// the client can send nothing that would overtake them.
+// the client can get no send confirmed that would overtake them.
 func (sp *spill) answerEarly() {
 	if sp.committed && (sp.by == nil || sp.by.Finished || sp.by.Closed) {
 		sp.answer()

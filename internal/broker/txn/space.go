@@ -99,7 +99,7 @@ func (tx *Tx) Overdraw(s *ingress.Send, shortage message.Reason) bool {
 	d := s.Dest()
 	if tx.Spills(s, d) {
 		// It may overdraw as it would in memory. On a full disk its chunks wait, and so its commit.
-		if tx.staysSmall(s) {
+		if tx.staysSmall(s) && !tx.m.ingress.FailsIfNoSpace(d) {
 			return true
 		}
 		if shortage = tx.commitShortage(s, d); shortage == "" {
