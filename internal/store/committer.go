@@ -9,10 +9,11 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Batches are merged into one Apply until one of these limits is reached.
+// Batches are merged into one Apply until one of these limits is reached. The disk store reuses the
+// memory of an Apply of up to 8 MiB.
 const (
 	applyBatches = 1000
-	applyBytes   = 8 << 20
+	applyBytes   = 4 << 20
 )
 
 // Committer connects a broker's loop to its Store. It accepts batches and reads without blocking

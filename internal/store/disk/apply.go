@@ -348,7 +348,7 @@ func (a *applier) setWithBody(m *message.Message) (size int) {
 }
 
 // requireFormat records that the batch needs at least this store format.
-func (a *applier) requireFormat(format int) { a.format = max(a.format, format) }
+func (a *applier) requireFormat(format int) { a.format = joinFormats(a.format, format) }
 
 func (a *applier) putHeader(h *store.Header) error {
 	w := a.writeFor(h.ID)
@@ -390,15 +390,11 @@ func (a *applier) putMessage(op *store.Op) {
 	case size > a.s.opts.PieceBytes:
 		where = record.Pieces
 		a.putPieces(w, op, size)
-		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest, band}, size)
 	case size > a.s.opts.InlineBytes:
 		where = record.Separate
 		w.d.bodies.add(op.Seq)
-		body := a.b.SetDeferred(keys.SeqSize, size)
-		keys.Seq(body.Key[:0], keys.KindBody, op.Dest, op.Seq)
-		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
-		_ = body.Finish()
-		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest, band}, size)
+		a.key = keys.Seq(a.key[:0], keys.KindBody, op.Dest, op.Seq)
+		a.setBlobValue(m.Properties, m.Content)
 	default:
 		inline = size
 	}

@@ -23,6 +23,10 @@ const (
 // little. A tick is one round of the space monitor.
 const maxWaitTicks = 120
 
+// steadyTicks is how long a backlog must not have shrunk by a 16th before the garbage beside it is
+// compacted.
+const steadyTicks = 20
+
 // compactor decides when deleted messages are worth a flush or a compaction. Apart from the atomic
 // counters, only compactLoop uses it.
 type compactor struct {
@@ -37,6 +41,10 @@ type compactor struct {
 	garbageLeft   int64 // garbage after the last compaction
 	since         int   // ticks since the last compaction
 	pause         int   // ticks before a compaction that pebble sees no need for
+
+	steady     int   // ticks since the backlog last shrank by a 16th
+	steadyLive int64 // the highest value of live since then
+	unfreed    int64 // what the last compaction left besides messages, such as store.Records
 
 	compacted int64     // deletedTotal when the last compaction began
 	restUntil time.Time // a store at its limit is not compacted again before then
@@ -86,18 +94,21 @@ func (t *compactor) rateLastFlush(garbage int64) {
 // count as free.
 func (s *Store) usedBytes() int64 {
 	m := s.db.Metrics()
-	return int64(m.DiskSpaceUsage() - m.WAL.ObsoletePhysicalSize)
+	// The local size of blob files leaves out those from before Open, and wraps when they are deleted.
+	files := m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize
+	return int64(files - m.WAL.ObsoletePhysicalSize)
 }
 
 // garbage returns pebble's estimate of the bytes that a full compaction would free.
 func (s *Store) garbage() int64 {
-	g := s.db.Metrics().Table.Garbage
-	return int64(g.PointDeletionsBytesEstimate + g.RangeDeletionsBytesEstimate)
+	m := s.db.Metrics()
+	g := m.Table.Garbage
+	return int64(g.PointDeletionsBytesEstimate+g.RangeDeletionsBytesEstimate) + s.blobGarbage(m)
 }
 
-// compactLoop frees the space of deleted messages when the store is near its limit or the disk is
-// nearly full. Pebble compacts only while it is written to, and nothing is written to a full store,
-// so an emptied store would stay full. A store with damaged tables is tended even without a limit.
+// compactLoop frees the space of deleted messages when the store is near its limit, the disk is
+// nearly full, or a backlog has been consumed. Pebble compacts only while it is written to, and
+// nothing is written to a full store, so an emptied store would stay full.
 func (s *Store) compactLoop(ctx context.Context) error {
 	for {
 		select {
@@ -109,10 +120,31 @@ func (s *Store) compactLoop(ctx context.Context) error {
 		if s.fs.Damaged.Any() {
 			s.reclaimBesideDamage(ctx)
 		}
-		if s.space.Tight() && !s.unblock(ctx) {
+		flushed := s.space.Used() - s.space.Logs()
+		consumed := s.compactor.backlogIsConsumed(flushed, s.compactor.live.Load(), s.opts.MemTableBytes)
+		switch tight := s.space.Tight(); {
+		case tight && s.unblock(ctx):
+		case tight || consumed:
 			s.compactOrFlush(ctx)
+		default:
+			s.compactor.since++
 		}
 	}
+}
+
+// backlogIsConsumed reports whether most of the used bytes are garbage and the backlog has stopped
+// shrinking. Before that, a compaction would rewrite messages that are about to be consumed. Up to
+// negligible bytes count as nothing. It is called on each tick.
+func (t *compactor) backlogIsConsumed(used, live, negligible int64) bool {
+	t.steady++
+	t.steadyLive = max(t.steadyLive, live)
+	if t.steadyLive-live > max(t.steadyLive/blockedShare, negligible) {
+		t.steady = 0
+		t.steadyLive = live
+	}
+	t.unfreed = max(0, min(t.unfreed, used-live))
+	needed := live + t.unfreed
+	return t.steady >= steadyTicks && used-needed > max(needed, negligible)
 }
 
 // unblock frees the space of deleted messages in a store that is at its limit, and reports whether
@@ -124,7 +156,7 @@ func (s *Store) unblock(ctx context.Context) bool {
 		t.backoff.blocks(t.since, t.live.Load(), s.space.Free()) {
 		return false
 	}
-	s.compactAll(ctx)
+	s.compactAll(ctx, blockedShare)
 	t.garbageLeft, t.since = s.garbage(), 0
 	return true
 }
@@ -149,7 +181,7 @@ func (s *Store) compactOrFlush(ctx context.Context) {
 	}
 	worth := sure || garbage-t.garbageLeft > used/garbageShare
 	if worth && !t.backoff.blocks(t.since, t.live.Load(), s.space.Free()) {
-		s.compactAll(ctx)
+		s.compactAll(ctx, garbageShare)
 		t.garbageLeft, t.since = s.garbage(), 0
 		t.pause = min(2*t.pause+maxWaitTicks, 64*maxWaitTicks)
 		if s.usedBytes() < used/10*9 {
@@ -168,8 +200,9 @@ func (s *Store) compactOrFlush(ctx context.Context) {
 	s.flush()
 }
 
-// compactAll compacts the whole store. It stops waiting if a compaction stalls at damage.
-func (s *Store) compactAll(ctx context.Context) {
+// compactAll compacts the whole store, and then its blob files if their garbage is still over
+// 1/share of the store. It stops waiting if a compaction stalls at damage.
+func (s *Store) compactAll(ctx context.Context, share int64) {
 	waiting, stop := context.WithCancel(ctx)
 	defer stop()
 	s.fs.Damaged.OnStall(stop)
@@ -179,6 +212,10 @@ func (s *Store) compactAll(ctx context.Context) {
 	began := time.Now()
 	t.compacted = t.deletedTotal.Load()
 	err := s.db.Compact(waiting, []byte{0}, []byte{0xff}, false)
+	if m := s.db.Metrics(); err == nil && s.blobGarbage(m) > liveFileBytes(m)/share {
+		err = s.rewriteBlobs(waiting)
+	}
+	t.unfreed = max(0, liveFileBytes(s.db.Metrics())-t.live.Load())
 	t.restUntil = time.Now().Add(blockedRest * time.Since(began))
 	s.space.RefreshSoon()
 	if errors.Is(err, retryfs.ErrNoSpare) {

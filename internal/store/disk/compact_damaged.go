@@ -22,7 +22,8 @@ import (
 
 // messageKinds are the kinds of keys that consist of a destination and a sequence.
 const messageKinds = string(keys.KindBody) + string(keys.KindPieceCount) +
-	string(keys.KindRedelivery) + string(keys.KindMessage) + string(keys.KindPiece)
+	string(keys.KindRedelivery) + string(keys.KindMessage) + string(keys.KindPiece) +
+	string(keys.KindOldBody) + string(keys.KindOldPiece)
 
 const (
 	// damagedTicks is the smallest number of ticks between two attempts to drop tables.
@@ -42,7 +43,7 @@ type dropPacing struct {
 // reclaimBesideDamage does one tick's work in a store that has damaged tables.
 func (s *Store) reclaimBesideDamage(ctx context.Context) {
 	t, m := &s.compactor.drops, s.db.Metrics()
-	used, zombies := s.usedBytes(), int64(m.Table.ZombieSize)
+	used, zombies := s.usedBytes(), zombieBytes(m)
 	live, gone := s.compactor.live.Load(), s.compactor.deletedTotal.Load()
 	waste := max(used-s.logBytes()-live, zombies)
 	switch {
@@ -55,7 +56,7 @@ func (s *Store) reclaimBesideDamage(ctx context.Context) {
 	if waste <= max(used/garbageShare, s.opts.MemTableBytes) || t.since <= t.pause {
 		return
 	}
-	freed := s.dropEmptyTables(ctx) + zombies - int64(s.db.Metrics().Table.ZombieSize)
+	freed := s.dropEmptyTables(ctx) + zombies - zombieBytes(s.db.Metrics())
 	t.since, t.deletedTotal = 0, gone
 	t.pause = min(2*t.pause+damagedTicks, 64*maxWaitTicks)
 	if freed > used/10 {
@@ -94,9 +95,9 @@ func (s *Store) dropEmptyTables(ctx context.Context) (size int64) {
 	case <-ctx.Done():
 		return 0
 	}
-	before := s.tableBytes()
+	before := liveFileBytes(s.db.Metrics())
 	waitUntil(ctx, dropTimeout, func() bool { return !s.anyTableLeft(tables) })
-	return before - s.tableBytes()
+	return before - liveFileBytes(s.db.Metrics())
 }
 
 // waitUntil polls done until it returns true or the timeout has passed.
@@ -228,5 +229,7 @@ func (s *Store) anyTableLeft(ranges []emptyRange) bool {
 	return false
 }
 
-// tableBytes returns the total size of the live tables.
-func (s *Store) tableBytes() int64 { return s.db.Metrics().Total().TablesSize }
+// zombieBytes returns the size of the replaced files that a reader or a compaction still holds.
+func zombieBytes(m *pebble.Metrics) int64 {
+	return int64(m.Table.ZombieSize + m.BlobFiles.ZombieSize)
+}

@@ -16,6 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/test/need"
 )
@@ -82,9 +84,16 @@ func crashEverywhere(t *testing.T, mem *vfs.MemFS, l *loader) (killed *vfs.MemFS
 		t.Fatal(err)
 	}
 	l.s = s
-	for range 5 {
+	for round := range 5 {
 		for range 3 {
 			err = errors.Join(err, l.put(40))
+		}
+		if round == 3 { // the first raises the format, and the flush writes a blob file
+			large := puts(1, l.next, l.next+1, 1, func(m *message.Message) { m.Content = noise(5000) })
+			l.next++
+			b := &store.Batch{Ops: large}
+			l.header(b)
+			err = errors.Join(err, s.Apply([]*store.Batch{b}))
 		}
 		if err = errors.Join(err, disk.Flush(s)); err != nil {
 			t.Fatal(err)

@@ -38,6 +38,8 @@ type destState struct {
 	runs         []run     // deleted ranges at or above deletedBelow; at most maxRuns, ascending
 	bodies       span      // sequences that may have a separate body record
 	pieces       span      // sequences that may have their body in pieces
+	oldBodies    span      // bodies, for records of keys.KindOldBody
+	oldPieces    bool      // some pieces may be of keys.KindOldPiece
 	peers        map[message.BrokerID]*peerDedup
 }
 

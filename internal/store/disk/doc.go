@@ -31,19 +31,22 @@
 //	2  subscription, topic message, or header with DeliveredBelow (the first delivery to a client)
 //	3  prepared XA branch
 //	4  producer sequence window (the first persistent send of a failover client)
-//	5  body in pieces
+//	5  body in pieces, which now needs format 11
 //	6  chunk of a large transaction, which is a prepared branch without an xid
 //	7  job (a scheduled message), or header with priority bands (prioritizedMessages)
 //	8  store.Record (a retained message, a persistent MQTT session, or a subscription's owner)
 //	9  directory hopwire-db
 //	10 write as a member of a replicated store (replica.go)
+//	11 body that is not inline, and so goes into a blob file
+//	12 both 10 and 11
 //
 // Stores that the release wrote in each format are test data; see test/released.
 //
 // # Records
 //
 // A body of up to 4 KiB is part of its message record, because pages are then read several times
-// faster, at about the same cost for a commit. Larger bodies have their own records.
+// faster, at about the same cost for a commit. Larger bodies have their own records, whose values
+// are kept in blob files, so that compactions do not rewrite them (blob.go).
 //
 // Sequences and destination ids are never reused, so no key is written again after its deletion.
 // With assertions on, every put checks that. Even so, keys are never deleted with SingleDelete:
@@ -90,8 +93,9 @@
 // # Damage
 //
 // Open refuses a store unless the manifest and the write-ahead logs have the lengths and checksums
-// in the ledger, and each table has the first and last key in the manifest. It also refuses a store
-// whose ledger is missing or damaged. A damaged OPTIONS file is only logged and recreated.
+// in the ledger, each table has the first and last key in the manifest, and each blob file has its
+// own footer. It also refuses a store whose ledger is missing or damaged. A damaged OPTIONS file is
+// only logged and recreated.
 //
 // A damaged table block is found when it is read. That first read is slow, because pebble searches
 // for a flipped bit. A page then reports the unreadable range, and continues after it
@@ -101,4 +105,7 @@
 // Deleted messages keep their space if their table overlaps the damaged one and still has live
 // records. A table without live records is dropped unread, with or without a limit, so blocked
 // producers continue once the backlog is consumed (compact_damaged.go).
+//
+// A damaged block of a blob file affects only its bodies, and stalls no compaction. While that file
+// exists, other blob files are freed only whole.
 package disk

@@ -79,3 +79,6 @@ func Stalled(s *Store) int { return s.fs.Damaged.Stalled() }
 
 // Canceled returns the number of cancelled compactions.
 func Canceled(s *Store) int64 { return s.db.Metrics().Compact.CancelledCount }
+
+// RewriteBlobs copies all bodies to new blob files.
+func RewriteBlobs(s *Store) error { return s.rewriteBlobs(context.Background()) }

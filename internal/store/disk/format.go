@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"hopwire/internal/domain/message"
@@ -27,8 +28,29 @@ const (
 	formatRecords  = 8
 	formatSeparate = 9
 	formatReplica  = 10
-	formatNewest   = formatReplica
+	formatBlobs    = 11
+	// formatReplicaBlobs is formatBlobs for a member of a replicated store.
+	formatReplicaBlobs = 12
+	formatNewest       = formatReplicaBlobs
 )
+
+// joinFormats returns the lowest format that can hold the records of two formats.
+func joinFormats(a, b int) int {
+	if max(a, b) == formatBlobs && min(a, b) == formatReplica {
+		return formatReplicaBlobs
+	}
+	return max(a, b)
+}
+
+func isReplicaFormat(n int) bool { return n == formatReplica || n == formatReplicaBlobs }
+
+// pebbleFormat returns pebble's format for a store format.
+func pebbleFormat(n int) pebble.FormatMajorVersion {
+	if n >= formatBlobs {
+		return pebble.FormatValueSeparation
+	}
+	return pebble.FormatTableFormatV6
+}
 
 const (
 	formatName = "format" // the file that holds the directory's format
@@ -114,14 +136,18 @@ func (s *Store) currentFormat() int {
 // raiseFormat keeps older versions from opening the directory, before records that they would
 // misread are written. It runs on the writer goroutine.
 func (s *Store) raiseFormat(n int) error {
-	if s.format >= n {
+	n = joinFormats(s.format, n)
+	if n == s.format {
 		return nil
 	}
 	if err := writeFormat(s.fs, s.opts.Dir, n); err != nil {
 		return err
 	}
 	s.format = n
-	return nil
+	if pebbleFormat(n) <= s.db.FormatMajorVersion() {
+		return nil
+	}
+	return s.db.RatchetFormatMajorVersion(pebbleFormat(n)) // after a crash, Open does it
 }
 
 func writeFormat(fs vfs.FS, dir string, n int) error {

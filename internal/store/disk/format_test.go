@@ -135,7 +135,7 @@ func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 			s.format == 4 != (c.name == "numbers of a producer") ||
 			s.format == 6 != (c.name == "piece of a transaction") ||
 			s.format == 7 != (c.name == "priority band") ||
-			s.format == 5 != (c.name == "body in pieces") {
+			s.format == 11 != (c.name == "body in pieces") {
 			t.Errorf("%s: the folder has format %d", c.name, s.format)
 		}
 		if err := s.Close(); err != nil {

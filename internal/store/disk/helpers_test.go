@@ -111,15 +111,16 @@ func (f *testStore) settleAndHold() {
 	disk.HoldCompactions(f.t, f.s)
 }
 
-// damage closes the store, corrupts its largest table at the given positions (in thousandths of its
-// size), and opens the store again.
+// damage closes the store, corrupts its largest table or blob file at the given positions (in
+// thousandths of its size), and opens the store again.
 func (f *testStore) damage(places ...int) {
 	f.t.Helper()
 	f.close()
-	tables, err := filepath.Glob(filepath.Join(f.dir, "db", "*.sst"))
+	blobs, err := filepath.Glob(filepath.Join(f.dir, "db", "*.blob"))
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	tables := append(allInDB(f.t, f.dir, "*.sst"), blobs...)
 	var data []byte
 	name := ""
 	for _, table := range tables {
@@ -187,11 +188,18 @@ func (f *testStore) all(id store.DestID, to store.Seq) (messages map[store.Seq]s
 // inDB returns the last file in pebble's directory that matches a pattern.
 func inDB(t *testing.T, dir, pattern string) string {
 	t.Helper()
+	names := allInDB(t, dir, pattern)
+	return names[len(names)-1]
+}
+
+// allInDB returns the files in pebble's directory that match a pattern, oldest first.
+func allInDB(t *testing.T, dir, pattern string) []string {
+	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "db", pattern))
 	if err != nil || len(names) == 0 {
 		t.Fatal(pattern, names, err)
 	}
-	return names[len(names)-1]
+	return names
 }
 
 // change rewrites a file with f, or removes it if f is nil.

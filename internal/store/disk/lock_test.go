@@ -177,7 +177,7 @@ func TestAForeignDirectoryIsRefused(t *testing.T) {
 
 func TestTheFormatFileIsChecked(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
-		{"hopwire store 11\n", "it has format 11, but this version reads formats up to 10: use a newer" +
+		{"hopwire store 13\n", "it has format 13, but this version reads formats up to 12: use a newer" +
 			" Hopwire"},
 		{"KahaDB", `the file format contains "KahaDB", which is not a store format: run hopwire repair` +
 			` FILE to recreate it`},

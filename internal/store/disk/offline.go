@@ -43,7 +43,7 @@ func (o Offline) RestoreFormat(fs vfs.FS) (report string, err error) {
 		return "", err
 	}
 	return "the file " + formatName + " was damaged or missing, and has been recreated",
-		writeFormat(fs, dir, formatSeparate)
+		writeFormat(fs, dir, formatBlobs)
 }
 
 // OpenReadOnly opens the database in dir for reading. After a disk failure, onFatal is called and
@@ -60,6 +60,9 @@ func (o Offline) OpenReadOnly(fs vfs.FS, dir string, onFatal func(error)) (*pebb
 func (o Offline) Create(fs vfs.FS, dir string,
 	onFatal func(error)) (db *pebble.DB, ledger *integrity.Ledger, err error) {
 	s := o.failFast(fs, onFatal)
+	if s.format, err = checkFormat(fs, s.opts.Dir); err != nil {
+		return nil, nil, err
+	}
 	if err := integrity.MakeDir(s.fs, dir); err != nil {
 		return nil, nil, err
 	}
@@ -86,6 +89,11 @@ func (s *Store) openOffline(dir string, po *pebble.Options) (*pebble.DB, error) 
 		s.scheduler.Begin()
 	}
 	return db, err
+}
+
+// Body returns a copy of a body or a piece in any format, or nil if it does not exist.
+func (o Offline) Body(from pebble.Reader, key []byte) ([]byte, error) {
+	return o.s.appendBody(nil, from, key)
 }
 
 // Get returns a copy of a value, or nil if the key does not exist.

@@ -58,7 +58,7 @@ type Options struct {
 	// durable any more. The process should exit. Apply and Close return the same error.
 	OnFatal func(error)
 
-	// OnDamage is called when a read or a compaction meets a damaged table.
+	// OnDamage is called when a read or a compaction meets a damaged table or blob file.
 	OnDamage func(error)
 
 	// OnWarning is called with one line about a problem that does not stop the store.
@@ -70,7 +70,7 @@ type Options struct {
 	// CacheBytes is the cache of decompressed blocks. Pebble subtracts its memtables, of which a busy
 	// store has two. The default is 40 MiB.
 	CacheBytes   int64
-	MaxOpenFiles int // approximate limit of open tables; default 1000
+	MaxOpenFiles int // approximate limit of open tables and blob files; default 1000
 	InlineBytes  int // a larger body gets a record of its own; default 4096
 	// a larger body is split into pieces of at most this size; default 192 KiB
 	PieceBytes int

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
+	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/disk/retryfs"
@@ -24,13 +25,15 @@ const (
 	volatileMemTables = 256
 )
 
-// pebbleOptions configures pebble as the package comment describes.
+// pebbleOptions configures pebble as the package comment describes. The sizes of tables and levels
+// are pebble's own: larger ones save CPU on large bodies, but make compactions rewrite a backlog of
+// small messages several times as often.
 func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 	fs.LogBytes = 2 * s.opts.MemTableBytes
 	o := &pebble.Options{
 		DisableWAL:                  s.opts.Volatile,
 		FS:                          fs,
-		FormatMajorVersion:          pebble.FormatTableFormatV6,
+		FormatMajorVersion:          pebbleFormat(s.format),
 		CacheSize:                   s.opts.CacheBytes,
 		MaxOpenFiles:                s.opts.MaxOpenFiles,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
@@ -46,7 +49,8 @@ func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 		o.MemTableStopWritesThreshold = volatileMemTables
 	}
 	o.Experimental.CompactionScheduler = s.scheduler
-	o.Experimental.SpanPolicyFunc = s.splitter.tableEnd
+	o.Experimental.SpanPolicyFunc = s.spanPolicy
+	o.Experimental.ValueSeparationPolicy = s.blobPolicy
 	o.Local.ReadaheadConfig = objstorageprovider.NewReadaheadConfig()
 	o.Local.ReadaheadConfig.Set(objstorageprovider.FadviseSequential,
 		objstorageprovider.SysReadahead)
@@ -55,7 +59,9 @@ func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 		// End a block early rather than let a large record join it, so that damage to a large record does
 		// not take small ones with it.
 		o.Levels[i].BlockSizeThreshold = 1
+		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	}
+	o.Levels[0].Compression = s.flushCompression
 	return o
 }
 
@@ -73,6 +79,8 @@ func (s *Store) listener() *pebble.EventListener {
 			case pebble.IsCorruptionError(err):
 				s.scheduler.MetDamage()
 				s.warnDamaged(err)
+			case errors.As(err, new(*integrity.BlobError)):
+				s.onBlobDamage(err) // the next compaction reads no bodies; see blobPolicy
 			case errors.As(err, new(*integrity.UnreadableError)):
 				s.onUnreadable(err)
 			default:

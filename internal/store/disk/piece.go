@@ -2,10 +2,7 @@ package disk
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -21,7 +18,6 @@ import (
 // putPieces writes the properties and content of a message in pieces of at most PieceBytes, and a
 // record with the number of pieces.
 func (a *applier) putPieces(w *destWrite, op *store.Op, size int) {
-	a.requireFormat(formatPieces)
 	w.d.pieces.add(op.Seq)
 	limit := a.s.opts.PieceBytes
 	count := (size + limit - 1) / limit
@@ -29,13 +25,12 @@ func (a *applier) putPieces(w *destWrite, op *store.Op, size int) {
 	n := uint64(0)
 	props, content := op.Message.Properties, op.Message.Content
 	for left := size; left > 0; n++ {
-		rec := a.b.SetDeferred(keys.PieceSize, min(left, limit))
-		keys.Piece(rec.Key[:0], op.Dest, op.Seq, n)
-		of := copy(rec.Value, props)
-		more := copy(rec.Value[of:], content)
-		props, content = props[of:], content[more:]
-		_ = rec.Finish()
-		left -= of + more
+		ofProps := min(len(props), limit)
+		ofContent := min(len(content), limit-ofProps)
+		a.key = keys.Piece(a.key[:0], op.Dest, op.Seq, n)
+		a.setBlobValue(props[:ofProps], content[:ofContent])
+		props, content = props[ofProps:], content[ofContent:]
+		left -= ofProps + ofContent
 	}
 	if w.pieces == nil {
 		w.pieces = map[store.Seq]uint64{}
@@ -56,7 +51,7 @@ func (a *applier) removePieces(w *destWrite, seq store.Seq) error {
 		var err error
 		switch n, err = a.s.countPieces(w.id, seq); {
 		case message.KindOf(err) == message.Corrupt: // the count is lost: delete by range
-			for _, kind := range []byte{keys.KindPiece, keys.KindPieceCount} {
+			for _, kind := range []byte{keys.KindPiece, keys.KindOldPiece, keys.KindPieceCount} {
 				a.key, a.stop = keys.Seq(a.key[:0], kind, w.id, seq), keys.Seq(a.stop[:0], kind, w.id, seq+1)
 				a.rangeDelete(a.key, a.stop)
 			}
@@ -68,6 +63,9 @@ func (a *applier) removePieces(w *destWrite, seq store.Seq) error {
 	for i := range n {
 		a.key = keys.Piece(a.key[:0], w.id, seq, i)
 		a.delete(a.key)
+		if w.d.oldPieces {
+			a.delete(keys.Old(a.key))
+		}
 	}
 	a.key = keys.Seq(a.key[:0], keys.KindPieceCount, w.id, seq)
 	a.delete(a.key)
@@ -99,26 +97,19 @@ func (p *pager) pieces(id store.DestID, seq store.Seq, want uint64) ([]byte, err
 	if !ok {
 		return nil, nil
 	}
-	last, err := p.s.get(p.snap, keys.Piece(nil, id, seq, n-1))
+	last, err := p.s.appendBody(nil, p.snap, keys.Piece(nil, id, seq, n-1))
 	if err != nil || last == nil {
 		return nil, err
 	}
 	var body []byte
 	for i := range n - 1 {
-		value, done, err := p.snap.Get(keys.Piece(nil, id, seq, i))
-		if errors.Is(err, pebble.ErrNotFound) {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, p.s.readError(err)
+		body, err = p.s.appendBody(body, p.snap, keys.Piece(nil, id, seq, i))
+		if err != nil || body == nil {
+			return nil, err
 		}
 		// All pieces but the last have the same size.
-		if body == nil && want-uint64(len(value)) <= n*uint64(len(value)) {
-			body = make([]byte, 0, want)
-		}
-		body = append(body, value...)
-		if err := done.Close(); err != nil {
-			return nil, p.s.readError(err)
+		if size := uint64(len(body)); i == 0 && want-size <= n*size {
+			body = append(make([]byte, 0, want), body...)
 		}
 	}
 	return append(body, last...), nil

@@ -1,10 +1,12 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -134,16 +136,41 @@ func (s *Store) Meta(name string) ([]byte, error) {
 
 // get returns a copy of a value, or nil if the key does not exist.
 func (s *Store) get(from pebble.Reader, key []byte) ([]byte, error) {
+	value, err := appendValue(nil, from, key, nil)
+	if err != nil {
+		return nil, s.readError(err)
+	}
+	return value, nil
+}
+
+// appendValue appends a value, without the prefix that it must have. It returns nil if the key does
+// not exist.
+func appendValue(to []byte, from pebble.Reader, key, prefix []byte) ([]byte, error) {
 	value, done, err := from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, s.readError(err)
+		return nil, err
 	}
-	defer done.Close()
-	return append(make([]byte, 0, len(value)), value...), nil
+	value, hasPrefix := bytes.CutPrefix(value, prefix)
+	if to == nil {
+		to = exactCopy(value)
+	} else {
+		to = append(to, value...)
+	}
+	// If a value outside its key's block cannot be read, Get returns an empty one. Only Close tells.
+	if err := done.Close(); err != nil {
+		return nil, err
+	}
+	if !hasPrefix {
+		return nil, fmt.Errorf("the key %q has the value of another: %w", key, pebble.ErrCorruption)
+	}
+	return to, nil
 }
+
+// exactCopy returns a copy without spare capacity, which would count as part of a message's size.
+func exactCopy(b []byte) []byte { return slices.Clip(append([]byte{}, b...)) }
 
 // Page implements store.Store. It never reads below the destination's head, where the tombstones
 // are.
@@ -196,6 +223,7 @@ type pager struct {
 	r            store.PageRequest
 	msgs         *pebble.Iterator
 	redeliveries *pebble.Iterator // nil if there are no more redelivery records
+	bodies       *pebble.Iterator // nil until a separate body is read
 	logs         []logIter        // for a subscription: iterators over its topic logs
 	band         int              // of the references that logs follow
 	key          []byte           // scratch
@@ -243,6 +271,9 @@ func (p *pager) close() (err error) {
 	}
 	if p.redeliveries != nil {
 		err = errors.Join(err, p.redeliveries.Close())
+	}
+	if p.bodies != nil {
+		_ = p.bodies.Close() // body has dealt with its errors
 	}
 	for _, l := range p.logs {
 		err = errors.Join(err, l.Close())
@@ -361,7 +392,7 @@ func (p *pager) message(id store.DestID, seq store.Seq, rec []byte) (m *message.
 		if want > 0 {
 			body, err = p.pieces(id, seq, want)
 		} else {
-			body, err = p.s.get(p.snap, keys.Seq(nil, keys.KindBody, id, seq))
+			body, err = p.body(id, seq)
 		}
 		if body == nil {
 			missing = errNoBody

@@ -388,29 +388,29 @@ func TestADamagedBlockAffectsOnlyTheBodiesInIt(t *testing.T) {
 	}
 }
 
-// damage corrupts a byte in up to four of the store's large tables, and returns how many.
+// damage corrupts a byte in up to four of the store's large blob files, and returns how many.
 func damage(t *testing.T, dir string, large int) (damaged int) {
 	t.Helper()
-	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))
+	files, err := filepath.Glob(filepath.Join(dir, "db", "*.blob"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, table := range tables {
-		data, err := os.ReadFile(table)
+	for _, file := range files {
+		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if len(data) < large || damaged == 4 {
-			continue // of the rest, not of bodies
+			continue
 		}
 		data[len(data)/2] ^= 0x55
 		damaged++
-		if err := os.WriteFile(table, data, 0o600); err != nil {
+		if err := os.WriteFile(file, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if damaged == 0 {
-		t.Fatal("no table has the bodies")
+		t.Fatal("no blob file has the bodies")
 	}
 	return damaged
 }

@@ -231,11 +231,11 @@ func TestAStoreAtItsLimitFreesATenthThatIsConsumed(t *testing.T) {
 	if err := CompactAll(s); err != nil {
 		t.Fatal(err)
 	}
-	before := s.tableBytes()
+	before := liveFileBytes(s.db.Metrics())
 	for seq := store.Seq(10); seq <= count; seq += 10 {
 		s.mustApply(t, store.Op{Kind: store.DeleteMessage, Dest: slowOne, Seq: seq})
 	}
 	wait.For(t, wait.Timeout, "smaller by a 16th", func() (string, bool) {
-		return Levels(s), s.tableBytes() < before-before/16
+		return Levels(s), liveFileBytes(s.db.Metrics()) < before-before/16
 	})
 }

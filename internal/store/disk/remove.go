@@ -64,8 +64,9 @@ func (a *applier) removeBelowHead(w *destWrite) error {
 	if err := a.loadSpans(w.id, d); err != nil {
 		return err
 	}
-	if w.head < d.deletedBelow+minTombstoneRange && !d.bodies.overlaps(d.deletedBelow, w.head) &&
-		!d.pieces.overlaps(d.deletedBelow, w.head) {
+	large := d.bodies.overlaps(d.deletedBelow, w.head) || d.pieces.overlaps(d.deletedBelow, w.head) ||
+		d.oldBodies.overlaps(d.deletedBelow, w.head)
+	if w.head < d.deletedBelow+minTombstoneRange && !large {
 		return nil
 	}
 	seqs, few, err := a.belowHead(w)
@@ -128,6 +129,10 @@ func (a *applier) removeOne(w *destWrite, seq store.Seq) error {
 		a.key[0] = keys.KindBody
 		a.delete(a.key)
 	}
+	if d.oldBodies.has(seq) {
+		a.key[0] = keys.KindOldBody
+		a.delete(a.key)
+	}
 	if d.redeliveries.has(seq) {
 		a.key[0] = keys.KindRedelivery
 		a.delete(a.key)
@@ -142,48 +147,56 @@ func (a *applier) removeOne(w *destWrite, seq store.Seq) error {
 func (a *applier) removeRange(id store.DestID, d *destState, lo, hi store.Seq) {
 	a.key, a.stop = keys.Seq(a.key[:0], keys.KindMessage, id, lo), keys.Seq(a.stop[:0],
 		keys.KindMessage, id, hi)
-	a.rangeDelete(a.key, a.stop)
-	if d.bodies.overlaps(lo, hi) {
-		a.key[0], a.stop[0] = keys.KindBody, keys.KindBody
+	remove := func(kind byte) {
+		a.key[0], a.stop[0] = kind, kind
 		a.rangeDelete(a.key, a.stop)
+	}
+	remove(keys.KindMessage)
+	if d.bodies.overlaps(lo, hi) {
+		remove(keys.KindBody)
+	}
+	if d.oldBodies.overlaps(lo, hi) {
+		remove(keys.KindOldBody)
 	}
 	if d.redeliveries.overlaps(lo, hi) {
-		a.key[0], a.stop[0] = keys.KindRedelivery, keys.KindRedelivery
-		a.rangeDelete(a.key, a.stop)
+		remove(keys.KindRedelivery)
 	}
 	if d.pieces.overlaps(lo, hi) {
-		for _, kind := range []byte{keys.KindPieceCount, keys.KindPiece} {
-			a.key[0], a.stop[0] = kind, kind
-			a.rangeDelete(a.key, a.stop)
+		remove(keys.KindPieceCount)
+		remove(keys.KindPiece)
+		if d.oldPieces {
+			remove(keys.KindOldPiece)
 		}
 	}
 }
 
 // loadSpans finds out which messages from before Open may have a separate body, pieces or a
-// redelivery record. It costs six seeks, once per destination.
-func (a *applier) loadSpans(id store.DestID, d *destState) error {
+// redelivery record. It costs up to ten seeks, once per destination.
+func (a *applier) loadSpans(id store.DestID, d *destState) (err error) {
 	if d.loaded {
 		return nil
 	}
-	bodies, err := a.s.spanOf(keys.KindBody, id, d.deletedBelow)
-	if err != nil {
-		return err
-	}
-	redeliveries, err := a.s.spanOf(keys.KindRedelivery, id, d.deletedBelow)
-	if err != nil {
-		return err
-	}
-	var pieces span
-	if a.mayHavePieces() {
-		if pieces, err = a.s.spanOf(keys.KindPieceCount, id, d.deletedBelow); err != nil {
-			return err
+	load := func(kind byte, mayExist bool) (p span) {
+		if mayExist && err == nil {
+			p, err = a.s.spanOf(kind, id, d.deletedBelow)
 		}
+		return p
+	}
+	bodies := load(keys.KindBody, a.mayHaveBlobs())
+	oldBodies := load(keys.KindOldBody, true)
+	redeliveries := load(keys.KindRedelivery, true)
+	pieces := load(keys.KindPieceCount, a.mayHavePieces())
+	oldPieces := load(keys.KindOldPiece, pieces != span{})
+	if err != nil {
+		return err
 	}
 	a.s.mu.Lock()
 	defer a.s.mu.Unlock()
 	d.bodies.join(bodies)
 	d.redeliveries.join(redeliveries)
 	d.pieces.join(pieces)
+	d.oldBodies = oldBodies
+	d.oldPieces = oldPieces != span{}
 	d.loaded = true
 	return nil
 }
@@ -228,10 +241,13 @@ func (a *applier) drop(id store.DestID) error {
 	if w.role == record.RolePrepared {
 		return a.dropPrepared(w, bytes)
 	}
-	kinds := []byte{keys.KindMessage, keys.KindBody, keys.KindRedelivery, keys.KindDedup,
+	kinds := []byte{keys.KindMessage, keys.KindOldBody, keys.KindRedelivery, keys.KindDedup,
 		keys.KindDedupLow, keys.KindWindow}
 	if a.mayHavePieces() {
-		kinds = append(kinds, keys.KindPieceCount, keys.KindPiece)
+		kinds = append(kinds, keys.KindPieceCount, keys.KindOldPiece)
+	}
+	if a.mayHaveBlobs() {
+		kinds = append(kinds, keys.KindBody, keys.KindPiece)
 	}
 	for _, kind := range kinds {
 		a.key, a.stop = keys.Dest(a.key[:0], kind, id), keys.Dest(a.stop[:0], kind, id+1)

@@ -33,7 +33,7 @@ func TestARepairRecoversRecordsBelowADamagedBlock(t *testing.T) {
 		{Kind: store.DeleteRange, Dest: 1, Seq: 101, To: 201}}, puts(1, 1001, 1003, 1, named)))
 	before := contentsOf(t, f.s)
 	f.close()
-	small := inDB(t, f.dir, "*.sst")
+	small := tableOfRecords(t, f.dir)
 	to := snapshot(t, f.dir)
 	change(t, filepath.Join(to, "db", filepath.Base(small)), func(b []byte) []byte {
 		b[30] ^= 0x55 // in the first block, which has all of them
@@ -69,6 +69,13 @@ func TestARepairRecoversRecordsBelowADamagedBlock(t *testing.T) {
 	}
 }
 
+// tableOfRecords returns the first table of a last flush that also wrote the keys of bodies.
+func tableOfRecords(t *testing.T, dir string) string {
+	t.Helper()
+	tables := allInDB(t, dir, "*.sst")
+	return tables[len(tables)-2]
+}
+
 // newInPieces returns a store whose lowest table has messages 1 to 9, each in two pieces, and some
 // redelivery counts. Compactions are stopped.
 func newInPieces(t *testing.T) (f *testStore, large func(*message.Message)) {
@@ -94,13 +101,13 @@ func delivered(times ...int32) (ops []store.Op) {
 	return ops
 }
 
-// repaired closes a store, damages the first block of its last table, repairs it, and checks that
-// messages 1 to 7 are unchanged.
-func repaired(t *testing.T, f *testStore) {
+// repaired closes a store, damages the first block of a table, repairs it, and checks that messages
+// 1 to 7 are unchanged.
+func repaired(t *testing.T, f *testStore, table string) {
 	t.Helper()
 	before := contentsOf(t, f.s)
 	f.close()
-	change(t, inDB(t, f.dir, "*.sst"), func(b []byte) []byte {
+	change(t, table, func(b []byte) []byte {
 		b[30] ^= 0x55
 		return b
 	})
@@ -132,13 +139,13 @@ func TestARepairRecoversTheNewestRecordBelowADamagedBlock(t *testing.T) {
 		store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 1},
 		store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 9},
 		store.Op{Kind: store.SetRedelivery, Dest: 1, Seq: 8, Count: 2}))
-	repaired(t, f)
+	repaired(t, f, tableOfRecords(t, f.dir))
 }
 
 // Pieces are recovered whether or not the header of their destination is readable.
 func TestARepairRecoversPiecesBelowADamagedBlock(t *testing.T) {
 	f, _ := newInPieces(t)
-	for _, kind := range []byte("pq") { // before all pieces, and behind them
+	for _, kind := range []byte("yz") { // before all pieces, and behind them
 		if err := disk.SetRaw(f.s, kind, 1, 0, []byte("x")); err != nil {
 			t.Fatal(err)
 		}
@@ -146,5 +153,5 @@ func TestARepairRecoversPiecesBelowADamagedBlock(t *testing.T) {
 	if err := disk.Flush(f.s); err != nil {
 		t.Fatal(err)
 	}
-	repaired(t, f)
+	repaired(t, f, inDB(t, f.dir, "*.sst"))
 }

@@ -176,14 +176,11 @@ func dedupAndMore(h func(store.DestID, message.Destination, store.Seq, []store.O
 		Dedup: store.DedupRecord{N: 100}})
 }
 
-// copyOf copies a store's directory and corrupts one byte of a table.
-func copyOf(t *testing.T, dir string, at float64) string {
+// copyOf copies a store's directory and corrupts one byte of the files that match a pattern.
+func copyOf(t *testing.T, dir, pattern string, at float64) string {
 	t.Helper()
 	to := snapshot(t, dir)
-	tables, err := filepath.Glob(filepath.Join(to, "db", "*.sst"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	tables := allInDB(t, to, pattern)
 	total := 0.0
 	for _, name := range tables {
 		info, err := os.Stat(name)
@@ -217,16 +214,25 @@ func TestARepairKeepsEverythingReadable(t *testing.T) {
 	t.Parallel()
 	dir, before := everything(t)
 	lost := map[string]int{}
-	const all, finer = 80, 80 // the latter in the first fourth, where the headers are
-	for i := range all + finer {
-		if testing.Short() && i%20 > 0 {
+	type place struct {
+		pattern string
+		at      float64
+	}
+	var places []place
+	spread := func(pattern string, n int, from, to float64) {
+		for i := range n {
+			places = append(places, place{pattern, from + (to-from)*(float64(i)+0.5)/float64(n)})
+		}
+	}
+	spread("*.sst", 20, 0, 0.1) // the headers and duplicate-detection records
+	spread("*.sst", 30, 0.1, 0.95)
+	spread("*.sst", 20, 0.95, 1) // the producers' numbers and the keys of bodies
+	spread("*.blob", 11, 0, 1)
+	for i, p := range places {
+		if testing.Short() && i%10 > 0 {
 			continue
 		}
-		at := (float64(i) + 0.5) / all
-		if i >= all {
-			at = (float64(i-all) + 0.5) / finer / 4
-		}
-		to := copyOf(t, dir, at)
+		to := copyOf(t, dir, p.pattern, p.at)
 		got, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 		if err != nil {
 			t.Fatal(i, err)
@@ -265,7 +271,7 @@ func TestARepairKeepsEverythingReadable(t *testing.T) {
 func TestARepairTakesANameThatIsFree(t *testing.T) {
 	need.NoRace(t)
 	dir, _ := everything(t)
-	to := copyOf(t, dir, 0.3)
+	to := copyOf(t, dir, "*.sst", 0.3)
 	for n := range 300 {
 		at := time.Now().Add(time.Duration(n) * time.Second).Format("20060102-150405")
 		if err := os.MkdirAll(filepath.Join(to, "db.damaged-"+at, "of another"), 0o700); err != nil {
@@ -413,7 +419,7 @@ func TestARepairFindsRecordsNextToDamage(t *testing.T) {
 		if testing.Short() && i > 0 {
 			continue
 		}
-		to := copyOf(t, f.dir, (float64(i)+0.5)/50)
+		to := copyOf(t, f.dir, "*.sst", (float64(i)+0.5)/50)
 		r, err := repair.Run(t.Context(), repair.Options{Dir: to})
 		if err != nil {
 			t.Fatal(err)

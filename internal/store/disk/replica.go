@@ -62,7 +62,7 @@ func (s *Store) Sync() error {
 func Replace(o Options, staging string) error {
 	fs := cmp.Or(o.FS, vfs.Default)
 	target := fs.PathJoin(o.Dir, integrity.New)
-	err := errors.Join(writeFormat(fs, o.Dir, formatReplica), fs.RemoveAll(target))
+	err := errors.Join(writeFormat(fs, o.Dir, formatReplicaBlobs), fs.RemoveAll(target))
 	if err == nil {
 		err = fs.Rename(fs.PathJoin(o.Dir, staging, integrity.DB), target)
 	}

@@ -33,6 +33,8 @@ type Store struct {
 	stopBackground context.CancelFunc // stops the goroutines of watch
 	compactor      compactor
 	splitter       tableSplitter
+	sampler        bodySampler
+	rewritesBlobs  atomic.Bool // compactions copy bodies to new blob files; see rewriteBlobs
 	apply          applier     // only Apply uses it, and format
 	applying       atomic.Bool // a batch is being written, or was when the store failed
 
@@ -192,7 +194,7 @@ func (s *Store) inspect(fs vfs.FS) (ledger integrity.LedgerState, err error) {
 	if s.format, err = checkFormat(fs, s.opts.Dir); err != nil {
 		return ledger, err
 	}
-	if s.format == formatReplica && !s.opts.Replica {
+	if isReplicaFormat(s.format) && !s.opts.Replica {
 		return ledger, message.Errorf(message.IllegalState, "store %s: it belongs to a"+
 			" <replicatedStore>, whose other members may have newer messages: configure that element,"+
 			" or restore a backup into an empty directory", s.opts.Dir)

@@ -17,8 +17,9 @@ import (
 // So tables are split at the borders of the key prefixes that receive bulk writes. They are split
 // nowhere else: one table for each of a thousand queues would cost more than it saves.
 //
-// A backlog that directly precedes frequently changed records (producer windows; for separate
-// bodies, headers) is still rewritten once, because pebble compacts its tables along with those.
+// A backlog that directly precedes frequently changed records (producer windows) is still rewritten
+// once, because pebble compacts its tables along with those. Separate bodies need no borders,
+// because they are in blob files (blob.go).
 
 // bulkShare defines bulk writes: a key prefix that receives at least 1/bulkShare of all bytes.
 const bulkShare = 32
@@ -105,15 +106,14 @@ func (b *tableSplitter) flushed(pebble.FlushInfo) {
 	}
 }
 
-// tableEnd is a pebble.SpanPolicyFunc. It returns the key before which a table that starts at first
-// must end.
-func (b *tableSplitter) tableEnd(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+// tableEnd returns the key before which a table that starts at first must end, or nil.
+func (b *tableSplitter) tableEnd(first []byte) []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, border := range b.borders {
 		if bytes.Compare(border, first) > 0 {
-			return pebble.SpanPolicy{}, border, nil
+			return border
 		}
 	}
-	return pebble.SpanPolicy{}, nil, nil
+	return nil
 }

@@ -60,7 +60,8 @@ func (s *Store) openError(err error) error {
 }
 
 // checkTables refuses a store in which a table has been replaced by another one. All its checksums
-// would be right, yet it would hide, lose and resurrect messages.
+// would be right, yet it would hide, lose and resurrect messages. It also refuses a missing,
+// shortened or replaced blob file, which pebble does not check.
 func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
 	levels, err := s.db.SSTables()
 	if err != nil {
@@ -74,6 +75,15 @@ func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
 			t.Largest) {
 			return message.Errorf(message.Corrupt, "store %s: %s/%s %s; nothing was removed: %s",
 				s.opts.Dir, fs.PathBase(dir), integrity.TableName(t), integrity.WrongTable, remedy)
+		}
+	}
+	for _, name := range integrity.BlobNames(tables) {
+		err := integrity.CheckBlobEnd(fs, fs.PathJoin(dir, name))
+		if bad := new(integrity.BlobError); errors.As(err, &bad) {
+			return damagedStore(s.opts.Dir, fs.PathBase(dir)+"/"+bad.Error())
+		}
+		if err != nil {
+			return s.openError(err)
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@
 //
 // # The directory
 //
-// It is a disk store of format 10 (see package disk), with these further entries:
+// It is a disk store of format 10 or 12 (see package disk), with these further entries:
 //
 //	raft/       the disk store of the log, which also has the member's identity
 //	incoming/   a copy of the master's store, while it arrives

@@ -31,7 +31,7 @@ import (
 func put(t *testing.T, st store.Store, from, to store.Seq) {
 	t.Helper()
 	for seq := from; seq <= to; seq++ {
-		body := make([]byte, 2000)
+		body := make([]byte, 1000+2000*(seq%2)) // in turn for a table and for a blob file
 		_, _ = rand.NewChaCha8([32]byte{byte(seq), byte(seq >> 8)}).Read(body)
 		must.OK(t, st.Apply([]*store.Batch{{Bytes: 2000, Ops: []store.Op{
 			{Kind: store.PutHeader, Header: &store.Header{ID: 1, Head: 1, Reserved: 10000,
@@ -228,6 +228,7 @@ func TestADamagedOrEmptyMemberRebuildsItself(t *testing.T) {
 		"short log":     shortenLog,
 		"flipped store": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".log", 20) },
 		"flipped table": func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".sst", 19000) },
+		"flipped body":  func(t *testing.T, fs vfs.FS) { flip(t, fs, "c/db", ".blob", 19000) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

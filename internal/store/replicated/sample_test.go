@@ -20,10 +20,10 @@ import (
 
 var update = flag.Bool("update", false, "write the sample, if there is none")
 
-// sample has the three directories of a group after a power failure: store format 10, log format 1
+// sample has the three directories of a group after a power failure: store format 12, log format 1
 // and batch version 1. The stores have five messages, and only the logs have the other five and a
 // record in several fragments. Every later version must open it, so it is never written again.
-const sample = "testdata/format10-group.zip"
+const sample = "testdata/format12-group.zip"
 
 var sampleRecord = bytes.Repeat([]byte("fragment"), 1500)
 
@@ -38,6 +38,11 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 func TestTheSampleOfAGroupThatTheReleaseWroteOpensWhole(t *testing.T) {
 	t.Parallel()
 	checkSample(t, "testdata/format10-group-0.3.0.zip")
+}
+
+func TestTheFirstSampleOfAGroupOpensWhole(t *testing.T) {
+	t.Parallel()
+	checkSample(t, "testdata/format10-group.zip")
 }
 
 func checkSample(t *testing.T, file string) {

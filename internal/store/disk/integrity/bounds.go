@@ -41,7 +41,7 @@ func (e *BoundsChecker) Bounds(ctx context.Context, fs vfs.FS, path string) (lo,
 	}
 	defer func() { _ = r.Close() }()
 	m := merger{ctx: ctx}
-	it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	it, err := r.NewIter(sstable.NoTransforms, nil, nil, unresolvedBlobs)
 	if err = errors.Join(err, m.addTombstones(r)); err != nil {
 		return nil, nil
 	}

@@ -6,10 +6,11 @@
 //   - Lock, which gives one process the directory;
 //   - Ledger, which records how far pebble's manifest and write-ahead logs are durable;
 //   - Verify and BoundsChecker, which detect lost, damaged or exchanged files at Open;
-//   - Check, which verifies the checksum of a table block.
+//   - Check, which verifies the checksum of a table block;
+//   - OpenBlob, which keeps damage in a blob file away from pebble.
 //
-// For package repair it provides Recover (manifest and logs), Salvager (tables) and Swap. These
-// depend on pebble's file formats, so check them whenever pebble is upgraded.
+// For package repair it provides Recover (manifest and logs), Salvager (tables), SalvageBlob and
+// Swap. These depend on pebble's file formats, so check them whenever pebble is upgraded.
 //
 // In this package "log" always means pebble's write-ahead log, never a topic log.
 package integrity

@@ -64,7 +64,7 @@ const (
 func isStoreFile(name string) bool {
 	return name == ledgerName || slices.ContainsFunc([]string{manifestPrefix, markerPrefix,
 		formatMarker, optionsPrefix}, func(p string) bool { return strings.HasPrefix(name, p) }) ||
-		strings.HasSuffix(name, logSuffix) || strings.HasSuffix(name, tableSuffix)
+		strings.HasSuffix(name, logSuffix) || strings.HasSuffix(name, tableSuffix) || IsBlob(name)
 }
 
 // irregular says what path is if it exists and is not a regular file, and otherwise returns "". It

@@ -139,7 +139,7 @@ func Recover(fs vfs.FS, db string) (*RecoveredFS, []string, error) {
 	}) {
 		report = append(report, DB+"/"+formatMarker+"* is missing")
 		out.added = append(out.added, fmt.Sprintf("%s%06d.%03d", formatMarker, lastMarker,
-			pebble.FormatTableFormatV6))
+			pebble.FormatValueSeparation)) // it can read the lower ones
 	}
 	if name, why := BadOptions(fs, db); why != nil {
 		report = append(report, fmt.Sprintf("%s/%s is damaged", DB, name))

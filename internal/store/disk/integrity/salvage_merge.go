@@ -167,7 +167,7 @@ func (m *merger) add(t Table, rank int) error {
 		if err != nil {
 			return entry{}, false, err
 		}
-		it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+		it, err := r.NewIter(sstable.NoTransforms, nil, nil, unresolvedBlobs)
 		if err != nil {
 			return entry{}, false, errors.Join(err, r.Close())
 		}

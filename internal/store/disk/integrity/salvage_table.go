@@ -24,8 +24,10 @@ import (
 // presented with a new tail that points to them.
 
 const (
-	tableFormat  = sstable.TableFormatPebblev6 // must match the store's pebble options
-	blockTrailer = 5                           // follows each block: its compression and its checksum
+	// tableFormat is the format of a new tail. A store with blob files has tables of the next format,
+	// whose data blocks are the same.
+	tableFormat  = sstable.TableFormatPebblev6
+	blockTrailer = 5 // follows each block: its compression and its checksum
 	// The header size of a data block or a block of range tombstones.
 	dataHeader     = 4
 	uncompressed   = byte(block.NoCompressionIndicator)
@@ -230,25 +232,21 @@ func (p *Salvager) classify(out *blocks, h block.Handle, b []byte) {
 		out.ranges = h
 	case shape(b, 0) == p.index && out.index == nil:
 		out.index = &h
-	case shape(b, 0) == p.metaIndex:
-		var list colblk.KeyValueBlockDecoder
-		list.Init(b)
+	case shape(b, 0) == p.metaIndex && entryIn(b, listProps) != nil: // properties can have its shape
 		out.hasMetaIndex = true
-		for name := range list.All() {
-			out.listsRanges = out.listsRanges || string(name) == listRanges
-		}
-		out.values = valuesIn(b)
+		out.listsRanges = entryIn(b, listRanges) != nil
+		out.values = entryIn(b, listValues)
 	default:
 		out.other = h
 	}
 }
 
-// valuesIn returns the meta-index entry for the value blocks, or nil.
-func valuesIn(b []byte) []byte {
+// entryIn returns an entry of a meta-index, or nil.
+func entryIn(b []byte, wanted string) []byte {
 	var list colblk.KeyValueBlockDecoder
 	list.Init(b)
 	for name, handle := range list.All() {
-		if string(name) == listValues {
+		if string(name) == wanted {
 			return bytes.Clone(handle)
 		}
 	}
@@ -381,7 +379,7 @@ func (p *Salvager) Without(ctx context.Context, file vfs.File, lo, hi []byte) (t
 	if err != nil {
 		return nil, nil, err
 	}
-	found.values = valuesIn(b)
+	found.values = entryIn(b, listValues)
 	done()
 	open := false // the previous block was damaged too
 	for _, h := range l.Data {
@@ -427,7 +425,7 @@ func (p *Salvager) Bounds(ctx context.Context, fs vfs.FS, path string) (t Table,
 	for _, e := range m.tombstones {
 		t.Newest = max(t.Newest, e.seq)
 	}
-	it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	it, err := r.NewIter(sstable.NoTransforms, nil, nil, unresolvedBlobs)
 	if err != nil {
 		return t, err
 	}

@@ -10,13 +10,15 @@ import (
 
 // The first byte of a key is the kind of its record. The package comment lists the kinds.
 const (
-	KindBody       = 'b'
+	KindBody       = 'x'
+	KindOldBody    = 'b'
 	KindPieceCount = 'c'
 	KindRedelivery = 'd'
 	KindExpiry     = 'e'
 	KindHeader     = 'h'
 	KindMessage    = 'm'
-	KindPiece      = 'p'
+	KindPiece      = 'y'
+	KindOldPiece   = 'p'
 	KindDedupLow   = 'q'
 	KindWindow     = 'n'
 	KindDedup      = 'R'
@@ -52,6 +54,26 @@ func SeqOf(key []byte) store.Seq {
 // Piece appends the key of piece n of a body.
 func Piece(buf []byte, id store.DestID, seq store.Seq, n uint64) []byte {
 	return binary.BigEndian.AppendUint32(Seq(buf, KindPiece, id, seq), uint32(n))
+}
+
+// OfBlobValue returns the key with which the value of a body or a piece begins, or nil if it does
+// not begin with one.
+func OfBlobValue(value []byte) []byte {
+	switch {
+	case len(value) >= SeqSize && value[0] == KindBody:
+		return value[:SeqSize]
+	case len(value) >= PieceSize && value[0] == KindPiece:
+		return value[:PieceSize]
+	}
+	return nil
+}
+
+// Old returns the key that a body or a piece has in a store format below 11.
+func Old(key []byte) []byte {
+	if key[0] == KindBody {
+		return append([]byte{KindOldBody}, key[1:]...)
+	}
+	return append([]byte{KindOldPiece}, key[1:]...)
 }
 
 // Expiry appends an expiry key. These keys sort by time: the sign bit is inverted so that times

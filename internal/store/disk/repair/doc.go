@@ -9,9 +9,9 @@
 //     is damaged or a table is missing. Damaged blocks are left out. If a table's index, properties
 //     or footer are damaged, its blocks are found by their checksums. If that table has further
 //     damage and a body of over 20 KiB follows it, everything after it may be lost.
-//  3. Merge the tables and logs by pebble's sequence numbers into a new database, and make its
-//     records consistent with each other (reconcile.go). Records that a lost block had replaced or
-//     deleted reappear, which the Report says.
+//  3. Merge the tables and logs by pebble's sequence numbers into a new database, add the bodies
+//     from the blob files (blob.go), and make the records consistent (reconcile.go). Records that a
+//     lost block had replaced or deleted reappear, which the Report says.
 //  4. Swap the new database in (integrity.Swap). The old one is kept as db.damaged-TIME.
 //
 // A damaged format file is recreated too.

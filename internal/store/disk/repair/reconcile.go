@@ -216,7 +216,7 @@ func (r *repairer) eachNew(lo, hi []byte, f func(key, value []byte) error) error
 // destKinds are the kinds of keys that begin with a destination's id.
 var destKinds = []byte{keys.KindDedup, keys.KindBody, keys.KindPieceCount, keys.KindRedelivery,
 	keys.KindHeader, keys.KindMessage, keys.KindWindow, keys.KindPiece, keys.KindDedupLow,
-	keys.KindDefinition}
+	keys.KindDefinition, keys.KindOldBody, keys.KindOldPiece}
 
 // dropAll removes all records of a destination.
 func (r *repairer) dropAll(id store.DestID) error {
@@ -234,7 +234,7 @@ func (r *repairer) dropOrphans() error {
 		return err
 	}
 	for _, kind := range []byte{keys.KindBody, keys.KindPieceCount, keys.KindRedelivery,
-		keys.KindPiece, keys.KindExpiry} {
+		keys.KindPiece, keys.KindOldBody, keys.KindOldPiece, keys.KindExpiry} {
 		last, exists := []byte(nil), false
 		err := r.eachNew([]byte{kind}, []byte{kind + 1}, func(key, _ []byte) error {
 			owner := append([]byte{keys.KindMessage}, key[1:]...) // the key of its message
@@ -430,7 +430,7 @@ func (r *repairer) hasBody(id store.DestID, seq store.Seq, p *record.Prefix) (bo
 	size := p.BodySize()
 	switch p.Placement() {
 	case record.Separate:
-		body, err := r.get(keys.Seq(nil, keys.KindBody, id, seq))
+		body, err := r.store.Body(r.to, keys.Seq(nil, keys.KindBody, id, seq))
 		return uint64(len(body)) == size, err
 	case record.Pieces:
 		value, err := r.get(keys.Seq(nil, keys.KindPieceCount, id, seq))
@@ -439,7 +439,7 @@ func (r *repairer) hasBody(id store.DestID, seq store.Seq, p *record.Prefix) (bo
 		}
 		n, _ := record.DecodePieceCount(value)
 		for i := range n {
-			piece, err := r.get(keys.Piece(nil, id, seq, i))
+			piece, err := r.store.Body(r.to, keys.Piece(nil, id, seq, i))
 			if err != nil || piece == nil {
 				return false, err
 			}

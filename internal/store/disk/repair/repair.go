@@ -106,7 +106,8 @@ type repairer struct {
 	salvager *integrity.Salvager
 	tables   []integrity.Table // oldest first
 	logs     []string
-	unlisted bool // the manifest is unusable, so tables may include obsolete ones
+	blobs    []string // the names of the blob files
+	unlisted bool     // the manifest is unusable, so tables may include obsolete ones
 	lost     []lostSpan
 	badTails []lostTable
 
@@ -249,7 +250,8 @@ func (r *repairer) checkSpace() error {
 			continue // it has been removed, or is unreadable and will not be copied
 		}
 		r.report.KeptBytes += info.Size()
-		if strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, ".log") {
+		if strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, ".log") ||
+			integrity.IsBlob(name) {
 			need += info.Size()
 		}
 	}

@@ -68,6 +68,10 @@ func (r *repairer) scan() (damaged bool, err error) {
 		damaged = damaged || bad
 	}
 	r.logs = r.old.Logs()
+	r.blobs = integrity.BlobNames(slices.Concat(levels...))
+	if err := r.scanBlobs(); err != nil {
+		return false, r.error(err)
+	}
 	if !damaged && len(r.report.Others) == 0 {
 		return r.hasDuplicateNames(from)
 	}
@@ -91,6 +95,8 @@ func (r *repairer) scanUnlisted() error {
 		switch {
 		case strings.HasSuffix(name, ".log"):
 			r.logs = append(r.logs, path)
+		case integrity.IsBlob(name):
+			r.blobs = append(r.blobs, name)
 		case strings.HasSuffix(name, tableSuffix):
 			if _, err := r.scanTable(integrity.Table{Path: path}); err != nil {
 				return r.error(err)
@@ -233,6 +239,8 @@ func (r *repairer) copy() error {
 			r.stale[destOf(key)] = older || r.unlisted
 		case key[0] == keys.KindHeader, key[0] == keys.KindDefinition && len(key) != keys.DestSize:
 			return nil // a malformed key is dropped
+		case key[0] >= keys.KindBody && !bytes.HasPrefix(value, key):
+			return nil // the value is in a blob file
 		case key[0] == keys.KindMeta:
 			metas[string(key)] = !older && !r.unlisted
 		}
@@ -249,6 +257,9 @@ func (r *repairer) copy() error {
 		}
 	}
 	if err := r.commit(); err != nil {
+		return err
+	}
+	if err := r.copyBlobs(); err != nil {
 		return err
 	}
 	var undecodable []store.DestID

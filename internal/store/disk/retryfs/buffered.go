@@ -3,6 +3,7 @@ package retryfs
 import (
 	"bufio"
 	"errors"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -11,17 +12,26 @@ import (
 // unaligned offsets, which costs the kernel several times as much.
 const bufferBytes = 256 << 10
 
-// bufferedFile buffers a table that a flush writes. Compaction output is not buffered, because
-// nothing may be left to write when a compaction gives up for lack of space.
+// bufferedFile buffers a table or a blob file.
 type bufferedFile struct {
 	vfs.File
 	w *bufio.Writer
 }
 
-func buffered(f vfs.File) vfs.File { return &bufferedFile{f, bufio.NewWriterSize(f, bufferBytes)} }
+// writers holds the buffers of closed files. A flush may write dozens of files.
+var writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, bufferBytes) }}
+
+func buffered(f vfs.File) *bufferedFile {
+	w := writers.Get().(*bufio.Writer)
+	w.Reset(f)
+	return &bufferedFile{f, w}
+}
 
 // Write implements vfs.File.
 func (f *bufferedFile) Write(b []byte) (int, error) { return f.w.Write(b) }
+
+// discard drops what has not been written yet.
+func (f *bufferedFile) discard() { f.w.Reset(f.File) }
 
 // Sync implements vfs.File.
 func (f *bufferedFile) Sync() error { return errors.Join(f.w.Flush(), f.File.Sync()) }
@@ -38,4 +48,9 @@ func (f *bufferedFile) SyncTo(length int64) (bool, error) {
 }
 
 // Close implements vfs.File.
-func (f *bufferedFile) Close() error { return errors.Join(f.w.Flush(), f.File.Close()) }
+func (f *bufferedFile) Close() error {
+	err := errors.Join(f.w.Flush(), f.File.Close())
+	writers.Put(f.w)
+	f.w = nil
+	return err
+}

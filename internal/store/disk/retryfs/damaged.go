@@ -89,11 +89,16 @@ func (s *DamagedTables) stall(damage error) error {
 }
 
 // Any reports whether damage was found in a table that still exists.
-func (s *DamagedTables) Any() bool {
+func (s *DamagedTables) Any() bool { return s.anyOf(false) }
+
+// AnyBlob reports whether damage was found in a blob file that still exists.
+func (s *DamagedTables) AnyBlob() bool { return s.anyOf(true) }
+
+func (s *DamagedTables) anyOf(blobs bool) bool {
 	s.Lock()
 	defer s.Unlock()
-	for _, flag := range s.flags {
-		if flag.Load() {
+	for name, flag := range s.flags {
+		if flag.Load() && integrity.IsBlob(name) == blobs {
 			return true
 		}
 	}
@@ -115,7 +120,7 @@ func (s *DamagedTables) flag(path string) *atomic.Bool {
 	return s.flags[name]
 }
 
-// Add records that damage was found in a table.
+// Add records that damage was found in a table or a blob file.
 func (s *DamagedTables) Add(path string) { s.flag(path).Store(true) }
 
 func (s *DamagedTables) forget(path string) {

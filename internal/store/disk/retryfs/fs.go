@@ -88,6 +88,10 @@ func (fs FS) file(open func() (vfs.File, error)) (vfs.File, error) {
 // Open implements vfs.FS. With the store's options, only compactions open a table for sequential
 // reads, which is how they are recognized.
 func (fs FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if integrity.IsBlob(name) {
+		// Pebble's options would switch off the kernel's readahead, but bodies are read in order.
+		return integrity.OpenBlob(fs.FS, name)
+	}
 	f, err := fs.FS.Open(name, opts...)
 	if err != nil || !strings.HasSuffix(name, ".sst") {
 		return f, err
@@ -111,8 +115,8 @@ func (fs FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	case err != nil:
 		return nil, err
 	case c == compaction:
-		return &compactionFile{f, fs}, nil
-	case strings.HasSuffix(name, ".sst"):
+		return &compactionFile{bufferedFile: buffered(f), fs: fs, name: name}, nil
+	case strings.HasSuffix(name, ".sst") || integrity.IsBlob(name):
 		return buffered(f), nil
 	}
 	return fs.Ledger.Opened(fs, name, f)
@@ -191,17 +195,38 @@ func (fs FS) Lock(name string) (l io.Closer, err error) {
 // the writes behind it can free. Instead it pauses to let those writes proceed, then fails, and
 // pebble retries it.
 type compactionFile struct {
-	vfs.File
-	fs FS
+	*bufferedFile
+	fs      FS
+	name    string
+	allowed int // bytes that may be written before the space is checked again
+	failed  bool
 }
 
 // Write implements vfs.File.
 func (f *compactionFile) Write(b []byte) (int, error) {
-	if f.fs.p.hasSpare() {
-		return f.File.Write(b)
+	// Pebble 2.1 panics if the last write to a blob file fails.
+	endsBlob := integrity.IsBlob(f.name) && integrity.MayEndBlob(b)
+	if f.allowed <= 0 && !endsBlob {
+		if !f.fs.p.hasSpare() {
+			f.failed = true
+			f.discard() // a write at Close might wait for space
+			f.fs.p.pause()
+			return 0, ErrNoSpare
+		}
+		f.allowed = bufferBytes
 	}
-	f.fs.p.pause()
-	return 0, ErrNoSpare
+	f.allowed -= len(b)
+	return f.bufferedFile.Write(b)
+}
+
+// Close implements vfs.File. Pebble removes the outputs of a failed compaction, except for a blob
+// file that it could not write.
+func (f *compactionFile) Close() error {
+	err := f.bufferedFile.Close()
+	if f.failed && integrity.IsBlob(f.name) {
+		_ = f.fs.Remove(f.name) // otherwise the next Open does
+	}
+	return err
 }
 
 // ErrNoSpare fails a compaction on a nearly full disk.

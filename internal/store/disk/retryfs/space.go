@@ -67,15 +67,15 @@ func NewSpaceMonitor(fsys vfs.FS, o Options) *SpaceMonitor {
 	if _, err := fsys.Stat(fsys.PathJoin(s.opts.Dir, ballastName)); err == nil {
 		s.ballast = s.reserve / 4 // left by the previous run
 	}
-	s.measureFree()
+	s.MeasureFree()
 	return s
 }
 
 // Halt ends Watch and makes all operations that wait for space give up.
 func (s *SpaceMonitor) Halt() { s.halted.Do(func() { close(s.stop) }) }
 
-// measureFree asks the file system for the free space, stores it and returns it.
-func (s *SpaceMonitor) measureFree() int64 {
+// MeasureFree asks the file system for the free space, stores it and returns it.
+func (s *SpaceMonitor) MeasureFree() int64 {
 	free := int64(-1)
 	if usage, err := s.fs.GetDiskUsage(s.opts.Dir); err == nil {
 		free = int64(min(usage.AvailBytes, 1<<62))
@@ -96,6 +96,9 @@ func (s *SpaceMonitor) Free() int64 { return s.free.Load() }
 
 // Used returns the store's size in bytes.
 func (s *SpaceMonitor) Used() int64 { return s.used.Load() }
+
+// Logs returns the size of the write-ahead logs, which Used includes.
+func (s *SpaceMonitor) Logs() int64 { return s.logs.Load() }
 
 // Wrote accounts for bytes that were appended to the write-ahead log.
 func (s *SpaceMonitor) Wrote(n int64) {
@@ -125,7 +128,7 @@ func Full(free, limit int64) bool { return free >= 0 && free < limit }
 
 // Refuses reports whether the disk is too full for a put of this size.
 func (s *SpaceMonitor) Refuses(size int64) bool {
-	if Full(s.measureFree(), s.reserve/2+s.logs.Load()+2*size) {
+	if Full(s.MeasureFree(), s.reserve/2+s.logs.Load()+2*size) {
 		s.wanted.Store(2 * size)
 		s.refused.Store(true)
 		return true
@@ -136,7 +139,7 @@ func (s *SpaceMonitor) Refuses(size int64) bool {
 }
 
 // hasSpare implements policy.
-func (s *SpaceMonitor) hasSpare() bool { return !Full(s.measureFree(), s.reserve/4) }
+func (s *SpaceMonitor) hasSpare() bool { return !Full(s.MeasureFree(), s.reserve/4) }
 
 // Watch refreshes the figures until Halt is called. It calls flush when the write-ahead logs are
 // the reason that the store is full.
@@ -147,7 +150,7 @@ func (s *SpaceMonitor) Watch(used, logs func() int64, flush func()) {
 		s.sinceTick.Store(0)
 		s.used.Store(used())
 		s.logs.Store(logs())
-		free, need := s.measureFree(), s.Needs()
+		free, need := s.MeasureFree(), s.Needs()
 		switch {
 		case s.refused.Swap(false) && !s.opts.Volatile:
 			s.flushWithBackoff(flush)
