@@ -61,7 +61,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-chart bench-micro soak failover devices scale shops fleet sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-peers bench-tail bench-stored bench-chart bench-micro soak failover devices scale shops fleet sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -195,8 +195,9 @@ bench-manual:
 	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
 	$(MAKE) bench-tail
+	$(MAKE) bench-stored ROUNDS=1
 	$(MAKE) bench-chart
-	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail) >out/$@.md
+	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail stored) >out/$@.md
 
 # Draws the tables that bench-peers and bench-tail have left in out/.
 bench-chart:
@@ -222,6 +223,12 @@ bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-tail: MEASURE ?= 60s
 bench-tail:
 	@$(call measure,Tail,-peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
+bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-stored: MEASURE ?= 60s
+bench-stored:
+	@$(call measure,Stored,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
 
 # BASE names a copy of an earlier out/bench-micro.txt to compare with.
 bench-micro:

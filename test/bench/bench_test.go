@@ -67,6 +67,12 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 			t.Fatalf("row %d is not there once:\n%s", n, &out)
 		}
 	}
+	l.storedTable(nil, storedRows)
+	for _, r := range storedRows {
+		if !strings.Contains(out.String(), fmt.Sprintf("\n| %d |", r.number)) {
+			t.Fatalf("row %d is not there:\n%s", r.number, &out)
+		}
+	}
 }
 
 func TestRowsAreChosenByNumberAndByGroup(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/must"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // budget is the most that a message may cost all brokers on its way from socket to socket. Lower it
@@ -39,6 +40,9 @@ var budgets = []budget{
 // Messages in a stream share their system calls and syncs. How many share one depends on the
 // machine, so these budgets for each broker only fail if the sharing is lost.
 const sharedCalls, sharedSyncs = 0.5, 0.25
+
+// writesOfABody is the most bytes that are written for each byte of a backlog of large bodies.
+const writesOfABody = 2.3
 
 // cost holds counts of the brokers' work.
 type cost struct {
@@ -114,15 +118,23 @@ func (l *lab) sum(text []byte, name string) (sum float64) {
 	return sum
 }
 
+// ioCounter adds up the kernel's I/O counters of some processes whose names match a pattern.
+func (l *lab) ioCounter(name string, pids []int) (sum float64) {
+	for _, pid := range pids {
+		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+		must.OK(l.t, err)
+		sum += l.sum(counters, name+":")
+	}
+	return sum
+}
+
 // total returns the brokers' counts since their start.
 func (c counted) total() (t cost) {
 	for _, b := range c.way {
 		var metrics bytes.Buffer
 		must.OK(c.l.t, b.fetch(c.l.step(), "/metrics", "", &metrics))
-		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", b.PID()))
-		must.OK(c.l.t, err)
 		t.allocations += c.l.sum(metrics.Bytes(), "go_memstats_mallocs_total")
-		t.calls += c.l.sum(counters, "sysc[rw]:")
+		t.calls += c.l.ioCounter("sysc[rw]", []int{b.PID()})
 	}
 	return t
 }
@@ -192,4 +204,17 @@ func TestAMessageStaysWithinItsBudget(t *testing.T) {
 			c.within("syncs in a stream", c.syncsPerMessage(100, 2000), brokers*sharedSyncs)
 		})
 	}
+}
+
+// A body is written to the write-ahead log and to a blob file, and compactions leave it there.
+func TestABacklogStaysWithinItsBudgetOfWrites(t *testing.T) {
+	need.Linux(t)
+	const queues, each, size = 50, 50, 64 << 10
+	c := startCounted(t, budget{})
+	o := c.aim(load.Options{Persistent: true, Lanes: queues, Size: size})
+	before := c.l.ioCounter("wchar", o.PIDs) // unlike write_bytes, it counts on any file system
+	c.l.fill(o, each)
+	load.Settle(wait.Timeout, o.PIDs...)
+	written := c.l.ioCounter("wchar", o.PIDs) - before
+	c.within("bytes written, as a multiple of the body", written/(queues*each*size), writesOfABody)
 }

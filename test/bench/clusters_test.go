@@ -34,7 +34,7 @@ type members struct {
 	all []*broker.Broker
 }
 
-func (l *lab) startMembers() *members {
+func (l *lab) startMembers(k broker.Kind) *members {
 	m, o := &members{lab: l}, l.options()
 	var addresses []string
 	for range replicas {
@@ -42,7 +42,7 @@ func (l *lab) startMembers() *members {
 	}
 	for _, address := range addresses {
 		o.Member = &broker.Member{Bind: address, Advertise: address, Members: addresses}
-		b := broker.New(l.t, broker.Hopwire, o)
+		b := broker.New(l.t, k, o)
 		b.Launch()
 		m.all, l.pids = append(m.all, b), append(l.pids, b.PID())
 	}

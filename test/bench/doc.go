@@ -9,6 +9,8 @@
 // A comparison runs the rows that need only one broker on the brokers of other makers too, the
 // peers. The rows of the replicated store compare three processes of each kind.
 //
+// The rows of stored backlogs start a new broker for each measurement.
+//
 // The tail latency is measured on one broker after the other, each alone on the machine.
 //
 // Compare the CPU time per message received, because rates also depend on the machine's other load.

@@ -11,8 +11,11 @@ import (
 // quantity is a measured metric with its unit.
 type quantity struct{ name, unit string }
 
-// perSecond is the unit of rates, the only quantities for which higher is better.
-const perSecond = "k/s"
+// The units of rates, the only quantities for which higher is better.
+const (
+	perSecond          = "k/s"
+	megabytesPerSecond = "MB/s"
+)
 
 var (
 	cpu       = quantity{"CPU", "µs"}
@@ -41,7 +44,7 @@ func (q quantity) show(v float64) string { return digits(v) + " " + q.unit }
 
 // ratio returns the factor by which ours is better than theirs.
 func (q quantity) ratio(theirs, ours float64) float64 {
-	if q.unit == perSecond {
+	if q.unit == perSecond || q.unit == megabytesPerSecond {
 		return ours / theirs
 	}
 	return theirs / ours

@@ -73,7 +73,7 @@ func chooseReplicated(list string) (chosen []replicatedRow) {
 // replicate.
 func (l *lab) replicatedTable(keys []string, rows []replicatedRow) {
 	l.heading()
-	m := l.startMembers()
+	m := l.startMembers(broker.Hopwire)
 	all := []cluster{{l.title(broker.Hopwire), openWireTerms, m.aim}}
 	if rows[0].event == nil {
 		all = append(all, l.clusters(keys)...)
@@ -129,8 +129,14 @@ func (l *lab) printReplicated(r replicatedRow, all []samples) {
 			faster = s
 		}
 	}
-	number := fmt.Sprint(r.number)
-	title := strings.ReplaceAll(r.title, "{backlog}", thousands(r.backlogs*l.backlog))
+	r.title = strings.ReplaceAll(r.title, "{backlog}", thousands(r.backlogs*l.backlog))
+	l.printBeside(r.row, all, faster)
+}
+
+// printBeside prints a row with a column for each broker. The first samples are Hopwire's, and the
+// others may be nil. A factor in a target is over the reference, which may be nil too.
+func (l *lab) printBeside(r row, all []samples, reference samples) {
+	number, title := fmt.Sprint(r.number), r.title
 	for _, each := range r.lines {
 		q, verdict := each.quantity, ""
 		ours := all[0].median(q)
@@ -142,8 +148,8 @@ func (l *lab) printReplicated(r replicatedRow, all []samples) {
 			}
 			cells = append(cells, text)
 		}
-		if faster != nil {
-			verdict = each.must.judge(q, faster.median(q), ours)
+		if reference != nil {
+			verdict = each.must.judge(q, reference.median(q), ours)
 		} else if each.must.times == 0 {
 			verdict = each.must.judge(q, 0, ours)
 		}

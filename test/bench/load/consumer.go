@@ -40,4 +40,7 @@ func (c *consumer) count() {
 		c.lane.received(c.number, c.uncounted)
 		c.uncounted = 0
 	}
+	if c.lane.o.Behind {
+		c.lane.awaitSends()
+	}
 }

@@ -33,6 +33,9 @@ func (l *lane) take(n int) int {
 		n = min(n, l.o.InFlight-l.inFlight())
 	}
 	l.sent += n
+	if l.o.Behind {
+		l.changed.Broadcast()
+	}
 	return n
 }
 
@@ -64,6 +67,7 @@ func (l *lane) close() {
 
 func (l *lane) awaitRoom()       { l.await(func() bool { return l.inFlight() < l.o.InFlight }) }
 func (l *lane) awaitEmpty()      { l.await(func() bool { return l.inFlight() <= 0 }) }
+func (l *lane) awaitSends()      { l.await(func() bool { return l.inFlight() > 0 }) }
 func (l *lane) awaitCount(n int) { l.await(func() bool { return slices.Min(l.got) >= n }) }
 
 func (l *lane) await(done func() bool) {

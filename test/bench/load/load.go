@@ -111,39 +111,51 @@ func latencies(consumers []*consumer) *hist {
 	return &all
 }
 
-// Fill sends count messages with one producer, and returns the time until the last was confirmed.
+// Fill sends count messages with one producer in each lane, and returns the time until the last was
+// confirmed.
 func Fill(ctx context.Context, o Options, count int) (took time.Duration, err error) {
 	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
-		p, err := newProducer(ctx, r.lanes[0])
-		if err != nil {
-			return err
+		var all []*producer
+		for _, l := range r.lanes {
+			p, err := newProducer(ctx, l)
+			if err != nil {
+				return err
+			}
+			all = append(all, p)
 		}
 		began := time.Now()
-		err = p.fill(count)
+		for _, p := range all {
+			r.producing.Go(func() { r.check(p.fill(count)) })
+		}
+		r.producing.Wait()
 		took = time.Since(began)
-		return err
+		return nil
 	})
 	return took, err
 }
 
-// Drain receives count messages with one consumer, and returns the times until the first and the
-// last arrived.
+// Drain receives count messages with one consumer in each lane, and returns the times until the
+// first and the last arrived.
 func Drain(ctx context.Context, o Options, count int) (first, last time.Duration, err error) {
 	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		began := time.Now()
-		c, err := newConsumer(ctx, r.lanes[0], 0)
-		if err != nil {
-			return err
-		}
-		if o.Protocol == MQTT { // its consumer does not skip the SUBACK
-			if err := c.confirmation(); err != nil {
+		for _, l := range r.lanes {
+			c, err := newConsumer(ctx, l, 0)
+			if err != nil {
 				return err
 			}
+			if o.Protocol == MQTT { // its consumer does not skip the SUBACK
+				if err := c.confirmation(); err != nil {
+					return err
+				}
+			}
+			r.consume(c)
 		}
-		r.consume(c)
-		c.lane.awaitCount(1)
+		r.lanes[0].awaitCount(1)
 		first = time.Since(began)
-		c.lane.awaitCount(count)
+		for _, l := range r.lanes {
+			l.awaitCount(count)
+		}
 		last = time.Since(began)
 		return nil
 	})

@@ -148,7 +148,7 @@ func (c *openWire) subscribe() error {
 	n := max(c.o.Queues, c.o.Selectors)
 	for i := range n {
 		info := &openwire.ConsumerInfo{BaseCommand: c.command(), ConsumerID: c.consumerID(i),
-			Destination: c.dests[i%len(c.dests)], PrefetchSize: prefetch, DispatchAsync: true}
+			Destination: c.dests[i%len(c.dests)], PrefetchSize: int32(c.o.Prefetch), DispatchAsync: true}
 		info.ResponseRequired = i == n-1
 		if c.o.Selectors > 0 {
 			info.Selector = fmt.Sprint("k = ", i)

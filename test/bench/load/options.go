@@ -35,6 +35,7 @@ type Options struct {
 	Burst        int     // messages that are sent together at that Rate; default 1
 	InFlight     int     // most messages sent and not yet received; 0 is unlimited
 	Lanes        int     // independent copies of the load, each with its own Dest; default 1
+	Behind       bool    // Dest has a backlog, which stays: consumers take only as many as are sent
 	SendBuffer   int     // of each socket, in bytes; 0 leaves it to the system
 	Replicas     int     // of a JetStream stream; above 1, STOMP asks RabbitMQ for a quorum queue
 
@@ -42,6 +43,7 @@ type Options struct {
 	Queues    int // destinations that each client cycles through; default 1
 	Keys      int // message n has the property k = n mod Keys; 0 for no property
 	Selectors int // each consumer subscribes with k = 0, k = 1 and so on; 0 for no selector
+	Prefetch  int // default 1000
 	// Delay is the messages' AMQ_SCHEDULED_DELAY; 0 for none. It replaces the property of Keys.
 	Delay time.Duration
 	// Priorities makes the messages cycle through the ten priorities. They have 4 otherwise.
@@ -59,6 +61,7 @@ func (o Options) withDefaults() Options {
 	o.Producers = max(1, o.Producers)
 	o.Consumers = max(1, o.Consumers)
 	o.Size = cmp.Or(o.Size, 1024)
+	o.Prefetch = cmp.Or(o.Prefetch, prefetch)
 	o.Burst = max(1, o.Burst)
 	o.Lanes = max(1, o.Lanes)
 	o.Queues = max(1, o.Queues)

@@ -99,7 +99,8 @@ func newConsumer(ctx context.Context, l *lane, number int) (*consumer, error) {
 	return &consumer{conn: c, client: protocol, lane: l, number: number}, protocol.subscribe()
 }
 
-// subscribe opens the consumers of all lanes, one after another. The lanes have to be empty.
+// subscribe opens the consumers of all lanes, one after another. The lanes have to be empty,
+// unless the load is Behind.
 func (r *run) subscribe(ctx context.Context) error {
 	for _, l := range r.lanes {
 		for i := range l.o.Consumers {
@@ -107,8 +108,10 @@ func (r *run) subscribe(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if err := c.confirmation(); err != nil {
-				return err
+			if !l.o.Behind { // otherwise messages may precede the confirmation
+				if err := c.confirmation(); err != nil {
+					return err
+				}
 			}
 			r.consume(c)
 		}
