@@ -30,10 +30,12 @@ func TestBodiesAreCompressedAgainAsSoonAsTheyCompress(t *testing.T) {
 	}
 	noise := make([]byte, 64<<10)
 	_, _ = rand.Read(noise) // it never fails
-	if put(64, noise); s.flushCompression() == tablesOnly {
+	put(64, noise)
+	if s.flushCompression() == tablesOnly {
 		t.Error("an unflushed memtable may still hold bodies that compress")
 	}
-	if put(4, noise); s.flushCompression() != tablesOnly {
+	put(4, noise)
+	if s.flushCompression() != tablesOnly {
 		t.Error("noise is still compressed")
 	}
 	if stored := put(4, bytes.Repeat([]byte("text"), 16<<10)); stored > 64<<10 {

@@ -80,7 +80,7 @@ func (s *Store) listener() *pebble.EventListener {
 				s.scheduler.MetDamage()
 				s.warnDamaged(err)
 			case errors.As(err, new(*integrity.BlobError)):
-				s.onBlobDamage(err) // the next compaction reads no bodies; see blobPolicy
+				_ = s.onBlobDamage(err) // the next compaction reads no bodies; see blobPolicy
 			case errors.As(err, new(*integrity.UnreadableError)):
 				s.onUnreadable(err)
 			default:

@@ -59,15 +59,15 @@ func roomyFS() *vfs.MemFS {
 	return fs
 }
 
-// patience is the members' election timeout. The tests change the master by a hand-over, and would
-// fail at any other election. On a busy machine, a member's loop can stand still for seconds.
-const patience = wait.Timeout / 4
+// electionTimeout is long, because a member's loop can stand still for seconds on a busy machine.
+// The tests change the master by a hand-over, and would fail at any other election.
+const electionTimeout = wait.Timeout / 4
 
 // options returns those of a member. A group that starts elects its master at once.
 func (g *group) options(address string) replicated.Options {
 	o := replicated.Options{Copier: backup.Replicas{}, Log: slog.New(slog.DiscardHandler),
 		Member: member.Options{Address: address, Voters: addresses, Tuning: member.Tuning{
-			Tick: 20 * time.Millisecond, ElectionTimeout: patience, Promise: 3 * time.Second,
+			Tick: 20 * time.Millisecond, ElectionTimeout: electionTimeout, Promise: 3 * time.Second,
 			StartWait: time.Nanosecond, FragmentBytes: 4000, LogBytes: g.logBytes}},
 		Disk: disk.Options{Dir: address, ReserveBytes: 1 << 16, MemTableBytes: 1 << 20, Shrink: 4,
 			InlineBytes: 1000, PieceBytes: 3000, Poll: g.diskPoll, FS: g.fs},
