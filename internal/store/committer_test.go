@@ -103,13 +103,13 @@ func TestWaitingBatchesShareOneApply(t *testing.T) {
 	})
 }
 
-func TestAnApplyTakesAboutEightMiB(t *testing.T) {
+func TestAnApplyTakesAboutFourMiB(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, l := newGate(), &inOrder{}
 		c := store.NewCommitter(g, l.post)
 		for i := range 5 {
 			b := put(store.Seq(i + 1))
-			b.Bytes = 4 << 20
+			b.Bytes = 2 << 20
 			c.Commit(b, func(error) {})
 			if i == 0 {
 				synctest.Wait()

@@ -215,7 +215,11 @@ func (s *Store) compactAll(ctx context.Context, share int64) {
 	if m := s.db.Metrics(); err == nil && s.blobGarbage(m) > liveFileBytes(m)/share {
 		err = s.rewriteBlobs(waiting)
 	}
-	t.unfreed = max(0, liveFileBytes(s.db.Metrics())-t.live.Load())
+	if m := s.db.Metrics(); err == nil {
+		// Messages that were deleted meanwhile are left to the next compaction.
+		live := max(next.live, t.live.Load())
+		t.unfreed = max(0, liveFileBytes(m)-s.blobGarbage(m)-live)
+	}
 	t.restUntil = time.Now().Add(blockedRest * time.Since(began))
 	s.space.RefreshSoon()
 	if errors.Is(err, retryfs.ErrNoSpare) {
