@@ -91,6 +91,7 @@ var optionScenarios = []scenario{
 		p.send(p.queue(""), 2)
 		p.d.Connect(p.b.URL()).Send(p.queue(""), 1, "other")
 		p.got("own", own.Wait(1, wait.Timeout))
+		must.OK(p.t, own.Close()) // a listener acknowledges only after it has reported a message
 		p.got("left", p.conn.Browse(p.queue(""), ""))
 		p.got("other", p.d.Connect(p.b.URL()).Consumer(p.queue("")).Wait(2, wait.Timeout))
 	}},

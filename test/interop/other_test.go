@@ -67,7 +67,9 @@ var otherScenarios = []scenario{
 		c.Receive(1, wait.Timeout)
 		p.got("browsed, one in flight", p.conn.Browse(p.queue(""), ""))
 		p.failed("close", s.Close())
-		p.got("taken", p.conn.Consumer(p.queue("")).Wait(3, wait.Timeout))
+		taker := p.conn.Consumer(p.queue(""))
+		p.got("taken", taker.Wait(3, wait.Timeout))
+		must.OK(p.t, taker.Close()) // a listener acknowledges only after it has reported a message
 		p.got("browsed", p.conn.Browse(p.queue(""), ""))
 	}},
 	{"the consumer of higher priority comes first", func(p *program) {

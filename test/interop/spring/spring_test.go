@@ -27,6 +27,18 @@ type handled struct {
 	longestWait time.Duration
 }
 
+// progress collects the workers' output. Its timeout is for each message, because 800 hand-overs
+// between two brokers take minutes on a busy disk.
+type progress struct {
+	text    strings.Builder
+	stalled *time.Timer
+}
+
+func (p *progress) Write(b []byte) (int, error) {
+	p.stalled.Reset(wait.Timeout)
+	return p.text.Write(b)
+}
+
 // work runs java/Workers.java on a pair of brokers with default settings.
 func work(t *testing.T, queues ...string) (a, b *broker.Broker, byQueue map[string]*handled) {
 	t.Helper()
@@ -37,23 +49,28 @@ func work(t *testing.T, queues ...string) (a, b *broker.Broker, byQueue map[stri
 		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b),
 			Attributes: `duplex="true"`}}})
 
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	out := progress{stalled: time.AfterFunc(wait.Timeout, cancel)}
+	defer out.stalled.Stop()
 	args := []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classpath,
 		filepath.Join("java", "Workers.java"), a.URL(), b.URL(), strconv.Itoa(backlog)}
 	var trouble bytes.Buffer
 	cmd := exec.CommandContext(ctx, "java", append(args, queues...)...)
 	cmd.Stderr = &trouble
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v, after %d messages\n%s", err, bytes.Count(out, []byte("\n")), &trouble)
+	cmd.Stdout = &out
+	if err := cmd.Run(); err != nil {
+		for _, queue := range queues {
+			t.Logf("%s on a: %+v, on b: %+v", queue, a.Queue(queue), b.Queue(queue))
+		}
+		t.Fatalf("%v, after %d messages\n%s", err, strings.Count(out.text.String(), "\n"), &trouble)
 	}
 
 	byQueue = map[string]*handled{}
 	for _, queue := range queues {
 		byQueue[queue] = &handled{}
 	}
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(out.text.String()) {
 		var queue string
 		var number, at, millis int
 		if _, err := fmt.Sscan(line, &queue, &number, &at, &millis); err != nil {

@@ -50,6 +50,8 @@ public final class Names implements Admin {
     ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(URL);
     factory.setTrustAllPackages(true); // a test sends a java.util.Vector
     factory.setNestedMapAndListEnabled(false); // an extension that JMS does not allow
+    // Otherwise a send fails if it overtakes the advisory of a new temporary queue.
+    factory.setWatchTopicAdvisories(false);
     bound.put(name, factory);
   }
 
