@@ -97,9 +97,12 @@ func TestAConsumerForEachMessageDrawsNoBacklogAndKeepsGroupsInOrder(t *testing.T
 		if len(different) != backlog || len(h.numbers) != backlog {
 			t.Errorf("%s: the workers handled %v", queue, h.numbers)
 		}
-		if crossings > backlog*12/10 {
-			t.Errorf("%s: %d messages crossed %d times", queue, backlog, crossings)
-		}
+		t.Run(queue+" crosses seldom", func(t *testing.T) {
+			need.Idle(t) // when a sync takes a second, a consumer is gone before its message arrives
+			if crossings > backlog*12/10 {
+				t.Errorf("%d messages crossed %d times", backlog, crossings)
+			}
+		})
 		if strings.HasSuffix(queue, "group") && !slices.IsSorted(h.numbers) {
 			t.Errorf("%s: the order was %v", queue, h.numbers)
 		}
