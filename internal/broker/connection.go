@@ -86,7 +86,7 @@ func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Sessio
 
 // willSender implements mqttsession.WillDeps.Sender.
 func (b *Broker) willSender(clientID string, as message.Principal) mqttsession.WillSender {
-	c := conn.New(nil, Remote{Protocol: "MQTT", Address: "its address before the restart"}, nil)
+	c := conn.New(nil, Remote{Protocol: conn.MQTT, Address: "its address before the restart"}, nil)
 	c.Closed = true
 	c.ClientID = clientID
 	c.Info = &message.ConnectionInfo{ClientID: clientID, UserName: as.User}

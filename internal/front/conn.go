@@ -51,9 +51,9 @@ func (c *Conn) ConnectThrough(out conn.Outbox) { c.connect(out, 0, nil) }
 
 func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
-	r := broker.Remote{Address: c.remote, Connector: o.Name, Protocol: c.protocol,
+	r := broker.Remote{Address: c.remote, Connector: o.Name, Protocol: conn.Protocol(c.protocol),
 		HopwireLevel: hopwireLevel, Quota: o.Quota, LinkStealing: o.LinkStealing || c.LinkStealing,
-		Paced: c.Paced}
+		Paced: c.Paced, InProcess: o.InProcess != nil}
 	if c.socket != nil {
 		r.TLS, r.PeerCertificates = c.socket.Encrypted(), c.socket.PeerCertificates()
 	}

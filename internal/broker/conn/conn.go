@@ -78,11 +78,23 @@ type LoginGate interface {
 	Trust()
 }
 
+// Protocol is the wire protocol of a connection. Its values appear in JSON and in the log.
+type Protocol string
+
+// The protocols. HTTP is not among them: it sends and browses without a connection.
+const (
+	OpenWire Protocol = "OpenWire"
+	STOMP    Protocol = "STOMP"
+	MQTT     Protocol = "MQTT"
+	AMQP     Protocol = "AMQP"
+)
+
 // Remote describes where a connection comes from.
 type Remote struct {
 	Address      string
 	Connector    string         // name of the transport connector
-	Protocol     string         // such as "OpenWire"
+	Protocol     Protocol       // "" in tests of the core
+	InProcess    bool           // the client is in the broker's process, and speaks OpenWire
 	HopwireLevel int            // protocol level of a Hopwire peer; 0 for clients and ActiveMQ
 	LinkStealing bool           // allowLinkStealing of the transport connector
 	Quota        *message.Quota // nil for no limits

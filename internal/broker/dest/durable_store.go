@@ -90,7 +90,7 @@ func (k *Deposit) Add(h *Binding) {
 		}
 	}
 	if stored {
-		h.log.Retain(k.seq)
+		h.log.RetainNew(k.seq, m.Size())
 	}
 	if s.Successor != nil {
 		s.Successor.Published(m)
@@ -160,7 +160,7 @@ func (h *Binding) Put(m *message.Message, w journal.Waiter) {
 	m, seq := r.resequence(m)
 	if m.Persistent && r.rt.Persistent {
 		log = h.Topic.putLogged(seq, m)
-		h.log.Retain(seq)
+		h.log.RetainNew(seq, m.Size())
 	}
 	h.Sub.added(d.Queue.AddAt(seq, m, r.rt.Mono()), log, w)
 }

@@ -237,7 +237,7 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 			sd.peer = new(c.Peer)
 		}
 		s.Peer = sd.peer
-	} else if m.ID.Producer.Session < 0 && c.Remote.Protocol != "MQTT" {
+	} else if m.ID.Producer.Session < 0 && c.Remote.Protocol != conn.MQTT {
 		roaming.Unmark(m)
 	}
 	if err := sd.checkSend(s); err != nil {

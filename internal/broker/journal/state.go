@@ -33,6 +33,7 @@ type State struct {
 	log      topicLog  // of a topic
 	refs     []*LogRef // of a durable subscription: one for each of its topics
 	retained refHeap   // those of refs that retain messages
+	weights  int64     // the sum of LogRef.weight over retained
 }
 
 // Forwarding records how far a queue has been forwarded to peers, so that after a crash the broker
@@ -78,8 +79,18 @@ func (f *Forwarding) InDoubtPeers(seq uint64) []message.BrokerID {
 // StoredCount returns the number of messages that have a record, durable or not.
 func (d *State) StoredCount() int64 { return d.count }
 
-// StoredBytes returns the size of those messages.
-func (d *State) StoredBytes() int64 { return d.bytes }
+// StoredBytes returns the size of the stored messages of a queue or a durable subscription, as
+// message.Message.Size counts it. The header has it, so it is known after a restart. The store's
+// files may be smaller, by compression, or larger, until a compaction.
+//
+// For a topic it estimates the size of its log, which has each message once however many
+// subscriptions keep it. That takes a step for each subscription with a backlog; see logBytes.
+func (d *State) StoredBytes() int64 {
+	if d.Queue == nil {
+		return d.logBytes()
+	}
+	return d.bytes
+}
 
 // HasHeader reports whether the store has a header of the destination, or is being given one.
 func (d *State) HasHeader() bool { return d.hasHeader }

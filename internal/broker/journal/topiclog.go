@@ -27,6 +27,8 @@ type topicLog struct {
 	held      bool      // see HoldLog
 	retainers []*LogRef // the references that retain messages
 	blocker   int       // index in retainers at which blocksHead starts
+	// Since the log last had no retainers: the bytes put into it, and the sum over their references.
+	putBytes, referredBytes int64
 }
 
 // LogPut is the unwritten put of a message into a topic log. It is cancelled if all references to
@@ -46,6 +48,8 @@ type LogRef struct {
 	// an acknowledgement costs nothing for topics that it does not finish.
 	key   uint64
 	index int // in topic.log.retainers, while last > 0
+	// weight is the size of the messages that the subscription has got from the topic while last > 0.
+	weight int64
 }
 
 // Number implements lists.Numbered.
@@ -107,6 +111,11 @@ func (r *LogRef) release() {
 	log.retainers[end] = nil
 	log.retainers = log.retainers[:end]
 	r.last, r.key = 0, 0
+	r.sub.weights -= r.weight
+	r.weight = 0
+	if end == 0 {
+		log.putBytes, log.referredBytes = 0, 0
+	}
 }
 
 // RetainRestored makes a restored subscription retain every log that may hold its messages.
@@ -120,6 +129,7 @@ func (j *Journal) RetainRestored(d *State) {
 			r.Retain(last)
 		}
 	}
+	d.weighRestored()
 }
 
 // HoldLog keeps the head of a topic's log from advancing, for subscriptions that have no LogRef.
@@ -160,6 +170,7 @@ func (j *Journal) PutLogged(topic *State, seq uint64, m *message.Message) *LogPu
 	o := j.change(nil, nil, &store.Op{Kind: store.PutMessage, Dest: topic.ID, Seq: store.Seq(seq),
 		Message: m}, m.Size())
 	o.logged = &LogPut{topic: topic, put: o}
+	topic.log.putBytes += o.size
 	j.addPending(o.group, o.size)
 	o.group.logPuts++
 	j.next.logPuts++

@@ -114,7 +114,7 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 		c := &clients[i]
 		who := Client{ClientID: c.ClientID, User: c.User, Address: c.Remote.Address}
 		x := Connection{ID: string(c.ID), Client: who, Connector: c.Remote.Connector,
-			Protocol: c.Remote.Protocol, TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer,
+			Protocol: string(c.Remote.Protocol), TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer,
 			SinceMs:   c.Since.Milliseconds(),
 			Consumers: len(c.Consumers), Producers: len(c.Producers)}
 		for j := range c.Consumers {
