@@ -58,17 +58,6 @@ func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
 	expect(t, 0, `received 0 messages from topic://T`, "consumer", amq, "--wait", "1ms", "topic://T")
 }
 
-func TestClientCommandsRejectABrokerNameAndAskForAURL(t *testing.T) {
-	t.Parallel()
-	for _, verb := range []string{"producer", "consumer", "browse"} {
-		for _, flag := range []string{"-b", "--broker", "--broker=shop", "--pid"} {
-			expect(t, exitUsage, `^hopwire: `+verb+` connects as a client, so give the broker's URL with`+
-				` --brokerUrl; [^\n]*\n$`, verb, flag, "shop")
-		}
-	}
-	expect(t, exitUsage, `^hopwire: unknown flag --frob`, "producer", "--frob")
-}
-
 func TestBrowseCounts(t *testing.T) {
 	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one",

@@ -105,6 +105,8 @@ type grammar struct {
 // description is the introduction of hopwire --help.
 const description = "Hopwire is a message broker that replaces ActiveMQ Classic one broker at a" +
 	" time. It reads activemq.xml, serves OpenWire clients, and bridges to and from ActiveMQ.\n\n" +
+	"A destination is queue://NAME or topic://NAME, or as in STOMP /queue/NAME or /topic/NAME. A" +
+	" plain NAME is a queue. A duration has a unit: 500ms, 10s, 5m, 2h, 1d.\n\n" +
 	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
 	" lock or a broker)."
 
@@ -118,7 +120,9 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		vars,
+		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(command.DecodeDuration)),
 		kong.PostBuild(command.ExpandHelp),
+		kong.PostBuild(command.GroupCommands),
 	)...)
 }
 
@@ -186,21 +190,8 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 	if exited {
 		return code
 	}
-	if meant := commandHint(args[0]); err != nil && meant != "" {
-		terminal.Fprintf(errOut, "hopwire: %s\n", meant)
-		return exitUsage
-	}
-	word := args[0]
-	known := slices.Contains(verbs(parser), word)
-	if err != nil && slices.Contains(args, "--help") && !known {
-		terminal.Fprintf(errOut, "hopwire: unknown command %s; the commands are %s\n", word,
-			strings.Join(verbs(parser), ", "))
-		return exitUsage
-	}
 	if err != nil {
-		err = explainParseError(err, word)
-		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err),
-			command.TextIf(known, " "+word))
+		terminal.Fprintln(errOut, "hopwire:", describeParseError(err, parser, args[0]))
 		return exitUsage
 	}
 	ctx, cancel := interruptible(ctx)

@@ -39,6 +39,7 @@ func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
+	c.Queue = command.Respell(c.Queue)
 	several := name.IsPattern() || name.IsComposite()
 	if several && c.Message != "" {
 		return command.UsageError(fmt.Sprintf("--message needs a single destination, not %s", name))
@@ -54,7 +55,7 @@ func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
 	return errors.Join(c.explainBestSpelling(ctx, s.Out, running(brokers), name), missing)
 }
 
-// explainBestSpelling explains the name as it was typed, or else as STOMP or MQTT mean it. The
+// explainBestSpelling explains the name as it was typed, or else as MQTT means it. The
 // denial of a wildcard concerns every spelling, so it is the answer only if none of them exists.
 func (c *explainCommand) explainBestSpelling(ctx context.Context, out io.Writer,
 	brokers []*localBroker, name message.Destination,

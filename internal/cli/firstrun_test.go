@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,11 +69,13 @@ func TestCommandsFindABrokerByItsDataDirectory(t *testing.T) {
 func TestNoHintNamesACommandThatDeletesMessages(t *testing.T) {
 	t.Parallel()
 	deletes := regexp.MustCompile(`hopwire (consumer|purge|delete|remove-durable)`)
-	for _, hints := range []map[string]string{activeMQCommands, guessedCommands} {
-		for word := range hints {
-			if out, _ := play(t, word); deletes.MatchString(out) {
-				t.Errorf("hopwire %s says %s", word, out)
-			}
+	words := slices.Collect(maps.Keys(activeMQCommands))
+	for _, guess := range guessedCommands {
+		words = append(words, strings.Fields(guess.words)...)
+	}
+	for _, word := range words {
+		if out, code := play(t, "help", word); deletes.MatchString(out) || code != exitUsage {
+			t.Errorf("hopwire %s exits with %d and says %s", word, code, out)
 		}
 	}
 }

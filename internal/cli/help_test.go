@@ -16,7 +16,7 @@ func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
 	expect(t, exitDone, `^Usage: hopwire <command>`, "help")
 	expect(t, exitDone, `^Usage: hopwire consumer`, "help", "consumer")
 	expect(t, exitDone, `^Usage: hopwire explain`, "help", "explain")
-	expect(t, exitUsage, `unknown command nonsense; the commands are start, init, `, "help",
+	expect(t, exitUsage, `unknown command nonsense; hopwire help lists the commands`, "help",
 		"nonsense")
 	expect(t, exitUsage, `help must be the first argument`, "--", "help")
 	expect(t, exitUsage, `unknown flag --colour; see hopwire help stop`, "stop", "--colour")

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"hopwire/internal/base/terminal"
+	"hopwire/internal/config/schema"
 	"hopwire/internal/domain/message"
 )
 
@@ -24,21 +26,46 @@ var activeMQCommands = map[string]string{
 	"journal-audit": "use hopwire import --dry-run DIR to list what KahaDB's journals hold",
 }
 
-// guessedCommands answers the commands that users are likely to try.
-var guessedCommands = map[string]string{
-	"validate": "use hopwire check FILE",
-	"dlq":      "use hopwire dead-letters to count them, or hopwire browse ActiveMQ.DLQ to print them",
+// guessedCommands answers the words that users are likely to try, most of them from other brokers'
+// tools.
+var guessedCommands = []struct{ words, hint string }{
+	{"pub publish produce put post push write", "use hopwire send DESTINATION BODY"},
+	{"req request", "use hopwire send --reply DESTINATION BODY"},
+	{"sub subscribe watch listen follow",
+		"use hopwire tail DESTINATION, which takes no messages from a queue"},
+	{"consume receive recv read get peek cat view show messages",
+		"use hopwire browse QUEUE for the waiting messages, or hopwire tail QUEUE for new ones"},
+	{"ls queue queues topic topics destinations list_queues",
+		"use hopwire status for queues and topics, or hopwire list for clients"},
+	{"connections list_connections clients", "use hopwire list connections"},
+	{"consumers list_consumers subscribers", "use hopwire list consumers"},
+	{"producers", "use hopwire list producers"},
+	{"durables subscriptions", "use hopwire list durables"},
+	{"jobs scheduled", "use hopwire list jobs"},
+	{"info stat stats ps top brokers bridges", "use hopwire status"},
+	{"why diagnose doctor", "use hopwire explain"},
+	{"ping", "use hopwire health"},
+	{"run serve server up", "use hopwire start"},
+	{"shutdown down kill", "use hopwire stop"},
+	{"validate lint", "use hopwire check FILE"},
+	{"dlq", "use hopwire dead-letters to count them, or hopwire browse ActiveMQ.DLQ to print them"},
 }
 
-// commandHint returns the hint for a command that Hopwire does not have, or "".
-func commandHint(word string) string {
+// unknownCommand returns the line for a word that is not one of the commands.
+func unknownCommand(word string, commands []string) string {
 	if text := activeMQCommands[word]; text != "" {
 		return word + " is an ActiveMQ command; " + text
 	}
-	if text := guessedCommands[word]; text != "" {
-		return "unknown command " + word + "; " + text
+	unknown := "unknown command " + word
+	for _, guess := range guessedCommands {
+		if slices.Contains(strings.Fields(guess.words), word) {
+			return unknown + "; " + guess.hint
+		}
 	}
-	return ""
+	if meant := schema.Nearest(word, commands); meant != "" {
+		return unknown + "; did you mean " + meant + "? See hopwire help " + meant
+	}
+	return unknown + "; hopwire help lists the commands"
 }
 
 // printReason explains a reason code, and reports whether there is one with that name. Lower case

@@ -47,6 +47,7 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 		if _, err := command.ParseName(c.Destination); err != nil {
 			return err
 		}
+		c.Destination = command.Respell(c.Destination)
 	}
 	switch c.Kind {
 	case "connections":

@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"hopwire/internal/cli/command"
 )
 
 // This file matches on the text of kong's errors, because kong has no values for them.
 
-var localOnlyFlag = regexp.MustCompile(`^unknown flag (-b|--broker|--pid|--data-dir)\b`)
+var unknownFlag = regexp.MustCompile(`^unknown flag (-[\w-]+)`)
 
 var extraArgument = regexp.MustCompile(`^unexpected argument (.*)$`)
 
@@ -25,18 +27,60 @@ var localCommands = map[string]string{
 
 var negativeValue = regexp.MustCompile(`^(--\w+): expected (?:int|time) value but got "(-\d\w*)"`)
 
-// clientCommands connect to a URL as a client, instead of finding a broker by name.
-var clientCommands = []string{"producer", "consumer", "browse"}
+// addressFlags are the flags by which a command of Hopwire or of another broker finds its broker.
+var addressFlags = []string{
+	"-b", "--broker", "--pid", "--data-dir", "--url", "--brokerUrl", "--amqurl",
+	"--broker-url", "--brokerurl", "--jmxurl", "--server", "--host", "--port", "--address", "--uri",
+}
+
+// describeParseError returns the line for a command line that starts with word and cannot be read.
+func describeParseError(err error, parser *kong.Kong, word string) string {
+	for _, node := range parser.Model.Children {
+		if node.Name == word {
+			err = explainParseError(err, node)
+			return fmt.Sprintf("%v%s hopwire help %s", err, see(err), word)
+		}
+	}
+	if !strings.HasPrefix(word, "-") {
+		return unknownCommand(word, verbs(parser))
+	}
+	return fmt.Sprintf("%v%s hopwire help", err, see(err))
+}
+
+// addressHint says how a command finds its broker, or returns "" if it needs none.
+func addressHint(node *kong.Node) string {
+	has := func(name string) bool {
+		return slices.ContainsFunc(node.Flags, func(f *kong.Flag) bool {
+			return f.Name == name || slices.Contains(f.Aliases, name)
+		})
+	}
+	switch {
+	case has("brokerUrl"):
+		return "connects as a client, so give the broker's URL with --brokerUrl tcp://HOST:PORT"
+	case has("url"):
+		return "manages a running broker, so select a local one with --broker NAME, or a remote one" +
+			" by its HTTP port with --url http://HOST:8161"
+	case has("broker"):
+		return "manages a broker on this machine, so select it with --broker NAME"
+	case node.Name == "drain":
+		return "takes the old broker's URL as its first argument, and the new broker's with --to"
+	case node.Name == "start":
+		return "takes its ports and its data directory from a file, which hopwire init DIR writes"
+	}
+	return ""
+}
 
 // explainParseError rewrites kong's errors for common mistakes, such as a negative number, which
 // kong takes for an option, or an option of another command.
-func explainParseError(err error, verb string) error {
+func explainParseError(err error, node *kong.Node) error {
+	verb := node.Name
 	if strings.HasPrefix(err.Error(), "--compat") {
 		return command.UsageError("--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later")
 	}
-	if slices.Contains(clientCommands, verb) && localOnlyFlag.MatchString(err.Error()) {
-		return command.UsageError(verb + " connects as a client, so give the broker's URL with" +
-			" --brokerUrl; --broker, --pid and --data-dir are for commands that manage local brokers")
+	if parts := unknownFlag.FindStringSubmatch(err.Error()); parts != nil {
+		if hint := addressHint(node); hint != "" && slices.Contains(addressFlags, parts[1]) {
+			return command.UsageError(fmt.Sprintf("%s has no %s: it %s", verb, parts[1], hint))
+		}
 	}
 	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&
 		localCommands[verb] != "" {

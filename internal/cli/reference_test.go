@@ -33,8 +33,18 @@ user also find the [packaged service](../start/install.md). '--data-dir' needs n
 does not find brokers without a store, or the slaves of a shared one. With '--url' they manage a
 [remote broker](../operating/http.md#remote-commands).
 
-| Command | Purpose |
+Every command reads a destination by the same rule:
+
+| Written as | Means |
 |---|---|
+| 'orders', 'queue://orders', '/queue/orders' | the queue 'orders' |
+| 'topic://news', '/topic/news' | the topic 'news' |
+| 'temp-queue://ID', '/temp-queue/ID', '/remote-temp-queue/ID' | a temporary queue |
+| 'temp-topic://ID', '/temp-topic/ID', '/remote-temp-topic/ID' | a temporary topic |
+| 'queue:///queue/orders' | the queue whose name is '/queue/orders' |
+
+A duration has a unit: '500ms', '10s', '5m', '2h', '1d' or '1d12h'. Flags that come from ActiveMQ,
+such as '--msgTTL', also take a number of milliseconds. '--selector', or '-s', takes a JMS selector.
 `
 
 // markdown escapes help text, in which these characters have no special meaning.
@@ -71,7 +81,12 @@ func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
 	}
 	var page strings.Builder
 	page.WriteString(golden.CodeSpans(commandsPageHead))
+	group := ""
 	for _, command := range parser.Model.Children {
+		if command.Group.Key != group {
+			group = command.Group.Key
+			fmt.Fprintf(&page, "\n| %s | Purpose |\n|---|---|\n", group)
+		}
 		fmt.Fprintf(&page, "| [`%[1]s`](#%[1]s) | %s |\n", command.Name, command.Help)
 	}
 	page.WriteString("\nA flag shown with a value in place of a placeholder has that default.\n")

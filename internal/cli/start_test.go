@@ -258,7 +258,7 @@ func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 	expect(t, exitUsage, `use hopwire status to list the running brokers`, "list")
 	expect(t, exitUsage, `^hopwire: unknown command validate; use hopwire check FILE`, "validate",
 		"x.xml")
-	expect(t, exitUsage, `unknown command frob|unexpected argument frob`, "frob")
+	expect(t, exitUsage, `unknown command frob`, "frob")
 }
 
 // Two listeners on one port are detected before any broker starts.

@@ -65,10 +65,9 @@ var flagHelp = map[string]string{
 	"statusSort": "Order of destinations and durable subscriptions: pending (stuck and fullest" +
 		" first) or name.",
 
-	"historyDest": "A queue or topic://NAME; STOMP's /queue/NAME and MQTT's a/b work too." +
-		" Default: the whole broker.",
+	"historyDest": "A queue or topic://NAME; MQTT's a/b works too. Default: the whole broker.",
 	"explainDest": "A queue name, topic://NAME (for its durable subscriptions) or temp-queue://NAME." +
-		" STOMP's /queue/NAME and MQTT's a/b work too." +
+		" MQTT's a/b works too." +
 		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages.",
 
 	"property": "Set a property, or JMSCorrelationID, JMSType or JMSReplyTo. For a number, write" +
@@ -160,7 +159,8 @@ var flagHelp = map[string]string{
 	"browseExport": "Write the messages to a new file, which hopwire producer --from sends again.",
 	"browseSame":   "A queue name, as an alternative to the argument.",
 	"browseURL":    "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",
-	"browseSelect": "Show only messages that match this selector. NAME='a*b?' is a wildcard match.",
+	"browseSelect": "A selector in ActiveMQ's short form: a comma means AND, and NAME='a*b?' is a" +
+		" wildcard match.",
 }
 
 // commandHelp holds the longer help of the commands, by their names.

@@ -29,7 +29,7 @@ type Request struct {
 	Destination string `arg:"" optional:"" help:"@historyDest"`
 
 	Bridge string        `placeholder:"PEER" help:"Show the bridges to this broker instead."`
-	Since  time.Duration `default:"24h" help:"How far back to go, such as 5m or 3h."`
+	Since  time.Duration `default:"24h" help:"How far back to go, such as 5m, 3h or 1d."`
 	All    bool          `help:"Print every sample and incident."`
 	JSON   bool          `help:"Print JSON, with every sample and incident."`
 }
@@ -57,7 +57,7 @@ type Answer struct {
 
 // Ask asks one broker, which label tells from others with its name.
 func (r *Request) Ask(ctx context.Context, broker *control.Client, label string) (Answer, error) {
-	q := operate.HistoryQuery{Destination: r.Destination, Bridge: r.Bridge,
+	q := operate.HistoryQuery{Destination: command.Respell(r.Destination), Bridge: r.Bridge,
 		RangeMs: r.Since.Milliseconds()}
 	if !r.All && !r.JSON {
 		q.MaxSamples = maxRows
@@ -66,7 +66,7 @@ func (r *Request) Ask(ctx context.Context, broker *control.Client, label string)
 	if message.KindOf(err) != message.NotFound {
 		return Answer{history: h, label: label}, err
 	}
-	for _, name := range explanation.Spellings(r.Destination) {
+	for _, name := range explanation.Spellings(q.Destination) {
 		q.Destination = name.String()
 		h, failed := broker.History(ctx, q)
 		if message.KindOf(failed) != message.NotFound {

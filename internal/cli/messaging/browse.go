@@ -26,6 +26,7 @@ type Browse struct {
 	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
 	User     string   `placeholder:"NAME" help:"User name."`
 	Password string   `placeholder:"PASSWORD" help:"Password."`
+	Selector string   `short:"s" placeholder:"SELECTOR" help:"@messagesSelector"`
 	Select   []string `name:"msgsel" sep:"none" help:"@browseSelect"`
 	Exclude  []string `name:"xmsgsel" sep:"none" help:"Hide messages that match this selector."`
 	Parts    []string `short:"V" help:"Parts to show: header, custom, body."`
@@ -122,20 +123,17 @@ func (c *Browse) browseAll(ctx context.Context, s *command.Streams, queues []*cl
 	return complete, nil
 }
 
-// queues parses the queue names. It accepts both queue:NAME, as ActiveMQ's browse does, and
-// queue://NAME.
+// queues parses the queue names. It also accepts queue:NAME, as ActiveMQ's browse does.
 func (c *Browse) queues() ([]*client.Destination, error) {
 	var out []*client.Destination
 	for _, text := range append(slices.Clip(c.Args), c.Dest...) {
 		if name, ok := strings.CutPrefix(text, "queue:"); ok {
 			text = "queue://" + strings.TrimPrefix(name, "//")
 		}
-		d, err := client.ParseDestination(text)
+		d, err := command.ParseDestination(text)
 		switch {
-		case strings.TrimSpace(text) == "":
-			return nil, command.UsageError("the destination name is empty")
 		case err != nil && !strings.HasPrefix(text, "topic:"):
-			return nil, command.UsageError(err.Error())
+			return nil, err
 		case err != nil, d.Type != openwire.TypeQueue && d.Type != openwire.TypeTempQueue:
 			return nil, command.UsageError(text + " is a topic; only queues can be browsed")
 		}
@@ -166,7 +164,7 @@ func (c *Browse) browse(ctx context.Context, session *client.Session,
 			unsure = "; --xmsgsel may have hidden too few, because " + part
 		}
 	}
-	cut, err = eachMessage(ctx, session, queue, selector(c.Select), func(m *client.Message) error {
+	cut, err = eachMessage(ctx, session, queue, c.selector(), func(m *client.Message) error {
 		if excluded[m.ID] || !c.search.matches(m) {
 			return nil
 		}
@@ -225,6 +223,15 @@ var (
 	conjunction = regexp.MustCompile(`'[^']*'|[^',]+|,|'`)
 	wildcard    = regexp.MustCompile(`^\s*([\w$.]+)\s*=\s*'([^']*[*?][^']*)'\s*$`)
 )
+
+// selector joins --selector, which is plain JMS as in every command, and --msgsel.
+func (c *Browse) selector() string {
+	short := selector(c.Select)
+	if short == "" || strings.TrimSpace(c.Selector) == "" {
+		return c.Selector + short
+	}
+	return "(" + c.Selector + ") AND (" + short + ")"
+}
 
 // selector converts ActiveMQ's short form to a JMS selector. Commas mean AND, and NAME='a*b?' is a
 // wildcard match.

@@ -23,7 +23,7 @@ import (
 type Consumer struct {
 	dialFlags
 	oneDestination
-	Selector    string `placeholder:"SELECTOR" help:"Receive only messages that match this selector."`
+	Selector    string `short:"s" aliases:"msgsel" placeholder:"SELECTOR" help:"@messagesSelector"`
 	Count       *int64 `name:"messageCount" placeholder:"N" help:"@consumerCount"`
 	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds to wait after each message."`
 	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"@consumerAckMode"`
@@ -33,7 +33,8 @@ type Consumer struct {
 	ClientID    string `name:"clientId" placeholder:"NAME" help:"@consumerClientID"`
 	Threads     int    `name:"parallelThreads" default:"1" help:"Number of parallel consumers."`
 	BytesAsText yesNo  `name:"bytesAsText" help:"Print bytes messages as text."`
-	Wait        span   `default:"3s" help:"@consumerWait"`
+
+	Wait time.Duration `default:"3s" help:"@consumerWait"`
 
 	created atomic.Bool // a consumer was created, and with it the queue
 }
@@ -210,10 +211,10 @@ func (c *Consumer) receive(ctx context.Context, conn *client.Conn, from *client.
 // next waits for a message. It returns nil after --wait.
 func (c *Consumer) next(ctx context.Context, consumer *client.Consumer,
 ) (*client.Message, error) {
-	if c.Wait.Duration <= 0 {
+	if c.Wait <= 0 {
 		return consumer.Receive(ctx)
 	}
-	bounded, cancel := context.WithTimeout(ctx, c.Wait.Duration)
+	bounded, cancel := context.WithTimeout(ctx, c.Wait)
 	defer cancel()
 	m, err := consumer.Receive(bounded)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {

@@ -30,7 +30,7 @@ func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := &Consumer{BatchSize: 10, Wait: span{wait.Timeout}}
+	c := &Consumer{BatchSize: 10, Wait: wait.Timeout}
 	for _, name := range []string{"consumer-1", "consumer-2"} {
 		n, _, err := c.receive(t.Context(), conn, client.Queue("Q"), client.AutoAck, name, 5,
 			func(*client.Message) error { return nil })

@@ -52,36 +52,12 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 		m.Duration = time.Duration(n) * time.Millisecond
 		return nil
 	}
-	m.Duration, err = time.ParseDuration(word)
-	if err != nil || m.Duration < 0 {
-		return fmt.Errorf("%q is not a duration; write milliseconds, or add a unit: 500ms, 10s", word)
+	m.Duration, err = command.ParseDuration(word)
+	if err != nil {
+		return fmt.Errorf("%q is not a duration; write milliseconds, or add a unit: 500ms, 10s, 1d",
+			word)
 	}
 	return nil
-}
-
-// span is a duration option that requires a unit.
-type span struct{ time.Duration }
-
-// Decode implements kong.MapperValue.
-func (s *span) Decode(ctx *kong.DecodeContext) error {
-	text, err := ctx.Scan.PopValue("time")
-	if err != nil {
-		return err
-	}
-	word := text.String()
-	s.Duration, err = time.ParseDuration(word)
-	switch {
-	case err == nil && s.Duration >= 0:
-		return nil
-	case isNumber(word):
-		return fmt.Errorf("%s has no unit; write %ss or %sms", word, word, word)
-	}
-	return fmt.Errorf("%q is not a duration; write it with a unit: 500ms, 10s", word)
-}
-
-func isNumber(word string) bool {
-	_, err := strconv.ParseUint(word, 10, 64)
-	return err == nil
 }
 
 // dialFlags are the options of commands that connect as a client.
@@ -110,9 +86,6 @@ func (d *oneDestination) parse() (*client.Destination, error) {
 		text = *d.Arg
 	case d.Option != nil:
 		text = *d.Option
-	}
-	if strings.TrimSpace(text) == "" { // probably an unset shell variable
-		return nil, command.UsageError("the destination name is empty")
 	}
 	return command.ParseDestination(text)
 }

@@ -131,7 +131,7 @@ func parseProperty(option string) (set func(*client.Message) error, err error) {
 	case "JMSType":
 		return func(m *client.Message) error { m.Type = text; return nil }, nil
 	case "JMSReplyTo":
-		to, err := client.ParseDestination(text)
+		to, err := command.ParseDestination(text)
 		return func(m *client.Message) error { m.ReplyTo = to; return nil }, err
 	case "JMSPriority", "JMSExpiration", "JMSDeliveryMode", "JMSXGroupID":
 		return nil, errors.New("use --messagePriority, --msgTTL, --persistent or --msgGroupID")
