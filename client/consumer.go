@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +65,7 @@ type Consumer struct {
 	session *Session
 	wake    chan struct{} // signals waiters that something has changed
 	closed  chan struct{}
+	watches bool // it is a Watcher's
 
 	// Guarded by conn.mu.
 	info      *openwire.ConsumerInfo
@@ -181,7 +181,7 @@ func (k *Consumer) register(ctx context.Context) error {
 	}
 	k.info.ConsumerID = &id
 	c.mu.Unlock()
-	_, err := c.request(ctx, k.info, func() error { return cmp.Or(s.err, k.err) }, func() {
+	_, err := c.request(ctx, k.info, k.mayRegisterLocked, func() {
 		s.consumers = append(s.consumers, k)
 		c.consumers[id] = k
 	})
@@ -334,6 +334,9 @@ func (k *Consumer) onDispatchLocked(x *openwire.MessageDispatch) error {
 	c := k.session.conn
 	k.pull = nil
 	if x.Message == nil {
+		if k.watches { // a gap
+			k.queue = append(k.queue, &delivery{counter: x.RedeliveryCounter})
+		}
 		k.nulls++
 		k.cut = x.RedeliveryCounter
 		signal(k.wake)

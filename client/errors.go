@@ -33,7 +33,7 @@ var (
 	// ErrSlowConsumer ends a consumer that the broker closed for being slow. Its messages go to other
 	// consumers.
 	ErrSlowConsumer = errors.New("the broker closed it as a slow consumer (slowConsumerStrategy)")
-	// ErrInterrupted ends a browser after a failover.
+	// ErrInterrupted ends a browser or a watcher after a failover.
 	ErrInterrupted = errors.New("interrupted by a lost connection")
 )
 

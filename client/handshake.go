@@ -169,6 +169,7 @@ func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 		l.readTimeout = transport.ReadTimeout(e.hello.MaxInactivityDuration,
 			theirs.MaxInactivityDuration)
 		l.isHopwire = theirs.ProviderName == e.hello.ProviderName
+		_, l.hasWatchers = theirs.Extra.Get(watchProperty)
 	}
 	limit := int64(0)
 	if e.hello.MaxFrameSizeEnabled {

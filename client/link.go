@@ -27,6 +27,7 @@ type link struct {
 	format      openwire.Format
 	readTimeout time.Duration // the silence after which the broker is given up
 	isHopwire   bool          // the peer is a Hopwire broker
+	hasWatchers bool          // the broker offers them
 	frames      *openwire.FrameReader
 	dec         *openwire.Decoder
 	batch       [][]byte // frames that are read but not yet decoded

@@ -29,6 +29,7 @@ import (
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 	"hopwire/internal/store"
 )
 
@@ -295,6 +296,12 @@ func (b *Broker) Crowded() bool { return b.ingress.Crowded() }
 
 // ReadBudget returns the memory budget of browsers and other readers that do not consume.
 func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
+
+// Watch shows an operator the messages that reach some destinations; see consumer.Manager.Watch.
+func (b *Broker) Watch(name message.Destination, sel *selector.Selector, v consumer.Viewer,
+) (*consumer.Watcher, error) {
+	return b.consumers.Watch(name, sel, v)
+}
 
 // ConsumersOf returns at most limit of the clients' consumers of a destination.
 func (b *Broker) ConsumersOf(name message.Destination, limit int) []inspect.Client {

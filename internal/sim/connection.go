@@ -146,7 +146,9 @@ func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *messag
 	if s.end.stint == nil {
 		s.end.stint = &stint{}
 	}
-	s.process.node.w.ledger.dispatched(x, s.end.stint)
+	if w := s.process.node.w; !w.isTail(c) { // what a watcher sees excuses no redelivery
+		w.ledger.dispatched(x, s.end.stint)
+	}
 	s.end.sendOwned(x)
 }
 

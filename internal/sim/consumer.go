@@ -51,6 +51,7 @@ type Consumer struct {
 	last   int64       // broker sequence of the last message handled
 	Got    int         // messages handled
 	browse func(*message.Message)
+	tail   *Tail
 }
 
 // Consume opens a consumer.
@@ -96,6 +97,10 @@ func (s *Consumer) pull() {
 }
 
 func (s *Consumer) onDispatch(d *message.MessageDispatch) {
+	if s.tail != nil {
+		s.tail.onDispatch(d)
+		return
+	}
 	if s.browse != nil {
 		s.browse(d.Message)
 		return

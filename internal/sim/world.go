@@ -34,6 +34,7 @@ type Options struct {
 // World holds brokers, clients and their connections under one clock. It runs on one goroutine.
 type World struct {
 	consumers []*Consumer // some may have closed
+	tails     []*Tail
 
 	opt   Options
 	seed  uint64

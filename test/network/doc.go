@@ -126,6 +126,8 @@
 //	    afterwards. With tries, the command is skipped while the broker is down.
 //	watch a topic://ActiveMQ.Advisory.Queue as W [show=(property,…)]
 //	    Prints each message when it arrives.
+//	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]
+//	    Watches as hopwire tail does. A stalled watcher reads nothing until tailed.
 //	make a q.orders · delete a q.orders
 //	unsubscribe b as CB1 durable=name [tries]
 //	    With tries, the command does nothing if the broker is down or refuses.
@@ -164,6 +166,7 @@
 //	longest                    the longest broker path of a received message
 //	state a q.orders [received]
 //	browse a q.orders
+//	tailed T                   what a watcher has seen, and how many messages it has skipped
 //	explain a q.orders
 //	departures a q.orders      where its messages have gone
 //	trace a on|off · trace a m0

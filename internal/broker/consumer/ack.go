@@ -132,9 +132,14 @@ func (c *Consumer) ackWindow(a *message.MessageAck) error {
 	return nil
 }
 
-// ackWithoutConsumer handles an acknowledgement for a closed consumer, such as an aborted one. Its
-// messages have been returned, so a transaction that processed them must not commit.
+// ackWithoutConsumer handles an acknowledgement for a watcher, or for a closed consumer, such as an
+// aborted one. The messages of that have been returned, so a transaction that processed them must
+// not commit.
 func (s *Set) ackWithoutConsumer(a *message.MessageAck) error {
+	if w := s.watches[a.Consumer]; w != nil {
+		w.acknowledge(a)
+		return nil
+	}
 	if !Consumes(a) || a.Transaction.IsZero() {
 		return nil
 	}

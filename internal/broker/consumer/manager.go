@@ -4,7 +4,7 @@
 // A Manager belongs to one broker and a Set to one connection. Package broker passes the
 // connection's consumer commands to its Set. Queues and topics call a Consumer through
 // queue.Subscriber and dest.Consumer. A bridge's subscription is not a Consumer; see package
-// peering.
+// peering. Nor is a Watcher, which sees messages pass and has no effect on them.
 package consumer
 
 import (
@@ -82,6 +82,7 @@ type Manager struct {
 	// consumer may not create them. They are attached when the destination is created.
 	waiting  map[message.Destination][]*Consumer
 	browsers []*browser
+	watchers *watchers // nil until the first; see watch.go
 	reads    ReadBudget
 	queues   dest.Attachment[queueState]
 

@@ -22,6 +22,8 @@ type Set struct {
 	byID      map[message.ConsumerID]*Consumer
 	order     []*Consumer
 	lastAcked *Consumer // saves a map lookup per acknowledgement; may be closed
+
+	watches map[message.ConsumerID]*clientWatch // nil until the first
 }
 
 // NewSet creates the empty set of a new connection.
@@ -44,6 +46,10 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	}
 	if s.byID[info.ID] != nil {
 		s.conn.Answer(info, nil)
+		return
+	}
+	if asksToWatch(info) {
+		s.conn.Answer(info, s.watch(info))
 		return
 	}
 	c, err := s.newConsumer(info)
@@ -97,7 +103,7 @@ func (s *Set) check(info *message.ConsumerInfo) error {
 		return err
 	}
 	if q := s.conn.Remote.Quota; q != nil && !info.Destination.IsAdvisory() &&
-		len(s.byID) >= q.Consumers {
+		len(s.byID)+len(s.watches) >= q.Consumers {
 		return s.conn.QuotaError(s.m.rt, "Consumers", q.Consumers)
 	}
 	if err := dest.CheckName(info.Destination); err != nil {
@@ -196,6 +202,7 @@ func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
 	if c := s.byID[id]; c != nil {
 		c.close(lastSeen{sequence: lastDelivered})
 	}
+	s.closeWatch(id)
 }
 
 // CloseSession closes the consumers of a session.
@@ -205,12 +212,20 @@ func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
 			c.close(lastSeen{sequence: lastDelivered, ofAny: true})
 		}
 	}
+	for watch := range s.watches { // in any order, because closing one has no visible effect
+		if watch.SessionID() == id {
+			s.closeWatch(watch)
+		}
+	}
 }
 
 // CloseAll closes all consumers.
 func (s *Set) CloseAll(lastDelivered int64) {
 	for _, c := range slices.Clone(s.order) {
 		c.close(lastSeen{sequence: lastDelivered, ofAny: true})
+	}
+	for watch := range s.watches {
+		s.closeWatch(watch)
 	}
 }
 

@@ -29,6 +29,9 @@ const (
 	clockOption = "HopwireClock"
 )
 
+// watchOption tells Hopwire's client that the broker has watchers (hopwire tail).
+const watchOption = "HopwireWatch"
+
 // DefaultMaxFrameSize is the frame limit, in bytes, of a connector that sets none. It is the value
 // that ActiveMQ's stock activemq.xml had for years.
 const DefaultMaxFrameSize = 100 << 20
@@ -54,7 +57,7 @@ func DefaultOffer() Offer {
 	o := openwire.DefaultHelloOptions()
 	o.TightEncodingEnabled, o.CacheEnabled, o.StackTraceEnabled = false, false, false
 	o.MaxFrameSize = DefaultMaxFrameSize
-	o.Extra = primitive.Map{{Key: levelOption, Value: int32(Level)}}
+	o.Extra = primitive.Map{{Key: levelOption, Value: int32(Level)}, {Key: watchOption, Value: true}}
 	return Offer{Version: openwire.MaxVersion, Options: o, FrameLimit: DefaultMaxFrameSize}
 }
 

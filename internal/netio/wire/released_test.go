@@ -18,8 +18,8 @@ func TestTheHandshakeKeepsItsProperties(t *testing.T) {
 	for _, e := range offer.withShape().withRun(1).Options.Extra {
 		got = append(got, fmt.Sprintf("%s %T", e.Key, e.Value))
 	}
-	want := []string{"HopwireLink int32", "HopwireCompress bool", "HopwireBytesPerSecond int64",
-		"HopwireRun int64", "HopwireClock int64"}
+	want := []string{"HopwireLink int32", "HopwireWatch bool", "HopwireCompress bool",
+		"HopwireBytesPerSecond int64", "HopwireRun int64", "HopwireClock int64"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -102,7 +102,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
-		newDurableChecker(x)}
+		newDurableChecker(x), tailChecker{x}}
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})

@@ -53,6 +53,7 @@ func (p Plan) Script() Script {
 	g.faults()
 	g.memberFaults()
 	g.outages()
+	g.tails()
 	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && !p.Outages &&
 		p.Consumers == 1 && g.tree()
 	g.add("guarantees%s%s", when(ordered, "ordered"),

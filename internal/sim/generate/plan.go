@@ -105,6 +105,8 @@ type Plan struct {
 	Scheduled bool
 	// OneMessage lets consumers that move (Hop) live for one message.
 	OneMessage bool
+	// Tails adds watchers.
+	Tails bool
 	// Hubs makes every broker with two peers filter and summarize the routes for its spokes. Draw
 	// never sets it; see withHubs.
 	Hubs bool
@@ -150,6 +152,7 @@ func Draw(seed uint64) Plan {
 	p.Priorities = r.some(25)
 	p.Scheduled = r.some(20)
 	p.OneMessage = r.some(30)
+	p.Tails = r.some(15)
 	return p
 }
 

@@ -85,6 +85,8 @@ var verbs = map[string]func(*Script, line) error{
 	"state":           (*Script).state,
 	"stop":            (*Script).stop,
 	"sub":             (*Script).sub,
+	"tail":            (*Script).tail,
+	"tailed":          (*Script).tailed,
 	"temps":           (*Script).temps,
 	"trace":           (*Script).trace,
 	"unique":          (*Script).unique,
@@ -106,6 +108,7 @@ type Script struct {
 	monitor  *check.Monitor // nil until the checkers are started
 	out      strings.Builder
 	clients  map[string]*client
+	tails    map[string]*sim.Tail
 	devices  map[string]*sim.Device
 	payloads int                       // that publish has numbered
 	sender   map[string]*sim.Client    // by name
@@ -163,7 +166,7 @@ type Options struct {
 func New(o Options) *Script {
 	s := &Script{opt: o, clients: map[string]*client{}, devices: map[string]*sim.Device{},
 		sender: map[string]*sim.Client{}, numbers: map[message.MessageID]int{},
-		rights: map[string]sim.Rights{}}
+		rights: map[string]sim.Rights{}, tails: map[string]*sim.Tail{}}
 	s.begin(1, sim.Options{})
 	return s
 }

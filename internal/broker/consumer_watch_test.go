@@ -1,0 +1,77 @@
+package broker
+
+import (
+	"fmt"
+	"testing"
+
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/domain/message"
+)
+
+// watch opens a watcher on the connection with that id.
+func (g *testClient) watch(id string, d message.Destination) message.ConsumerID {
+	g.h.t.Helper()
+	k := message.ConsumerID{Connection: g.cid(id), Session: 1, Value: 900}
+	if refusal := g.do(&message.ConsumerInfo{ID: k, Destination: d, Browser: true,
+		DestinationOptions: consumer.WatchOption}); refusal != nil {
+		g.h.t.Fatal(refusal)
+	}
+	return k
+}
+
+// watched returns how many messages a watcher was shown, and the gaps that it was told of.
+func (g *testClient) watched() string {
+	var gaps []int32
+	for _, c := range g.received {
+		if gap, ok := c.(*message.MessageDispatch); ok {
+			gaps = append(gaps, gap.RedeliveryCounter)
+		}
+	}
+	return fmt.Sprint(len(g.delivered), gaps)
+}
+
+func TestAWatcherSkipsFromAFullWindowUntilHalfOfItIsRead(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	topic := topicNamed("T")
+	producer, g := h.connect("p", "p", "", nil), h.connect("w", "w", "", nil)
+	id := g.watch("w", topic)
+	sequence := int64(0)
+	send := func(n int) {
+		for range n {
+			sequence++
+			m := producer.newMessage("p", topic, sequence)
+			m.Content, m.Properties = nil, nil
+			m.Content = make([]byte, consumer.WatchWindowBytes/8-m.Size())
+			producer.do(m)
+		}
+	}
+	ack := func(n int32) {
+		g.do(&message.MessageAck{Consumer: id, Destination: topic, Type: message.StandardAck, Count: n})
+	}
+	want := func(state string) {
+		t.Helper()
+		if got := g.watched(); got != state {
+			t.Fatalf("shown and gaps: %s, want %s", got, state)
+		}
+	}
+	send(10)
+	want("8 []")
+
+	g.unsent = 8
+	ack(8) // without reading
+	send(1)
+	want("8 []")
+
+	g.unsent = 0
+	ack(3)
+	send(1)
+	want("8 []")
+	ack(1)
+	want("8 [4]")
+	send(1)
+	want("9 [4]")
+
+	g.do(&message.RemoveInfo{Object: id})
+	send(1)
+	want("9 [4]")
+}
