@@ -2,10 +2,12 @@
 //
 // hopwire browse --json and the console write this format, and hopwire producer --from reads it. A
 // line can be edited: headers, scalar properties and a text body are plain text. Values that text
-// cannot hold exactly are also given in OpenWire's encoding, which then takes precedence.
+// cannot hold exactly are also given in OpenWire's encoding, and an edit of only the text is
+// refused.
 package export
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +20,7 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/manage/search"
 	"hopwire/openwire/primitive"
 )
 
@@ -115,13 +118,52 @@ var bodyTypes = map[string]string{"ActiveMQMessage": "none", "ActiveMQBytesMessa
 	"ActiveMQMapMessage": "map", "ActiveMQObjectMessage": "object", "ActiveMQBlobMessage": "blob",
 	"ActiveMQStreamMessage": "stream", "ActiveMQTextMessage": "text"}
 
-// WriteReceived writes a message that a client has received. It fails if that cannot be decoded.
+// DecodeError says that nothing was written, because the message cannot be decoded.
+type DecodeError struct{ error }
+
+func (e DecodeError) Unwrap() error { return e.error }
+
+// WriteReceived writes a message that a client has received.
 func WriteReceived(w io.Writer, m *client.Message) error {
-	x := newLine(Headers(m), bodyTypes[m.Kind()])
-	if err := x.setContent(m.Properties, m.Body); err != nil {
-		return fmt.Errorf("message %s: %w", m.ID, err)
+	x, err := receivedLine(m)
+	if err != nil {
+		return err
 	}
 	return x.write(w)
+}
+
+// WriteReadable is WriteReceived, but also gives a bytes message a "text" if its body is one, as
+// most bodies from MQTT, STOMP and AMQP are.
+func WriteReadable(w io.Writer, m *client.Message) error {
+	x, err := receivedLine(m)
+	if err != nil {
+		return err
+	}
+	if x.BodyType == "bytes" {
+		if text, err := search.ReceivedText(m); err == nil && IsText(text) {
+			x.Text = new(string(text))
+		}
+	}
+	return x.write(w)
+}
+
+// IsText reports whether a body is text: UTF-8 without a zero byte, which would end it
+// for STOMP clients and C programs.
+func IsText(body []byte) bool { return utf8.Valid(body) && bytes.IndexByte(body, 0) < 0 }
+
+// WriteUndecodable writes the headers of a message, and why the rest is missing.
+func WriteUndecodable(w io.Writer, m *client.Message, cause DecodeError) error {
+	x := newLine(Headers(m), bodyTypes[m.Kind()])
+	x.Error = "cannot decode " + cause.Error()
+	return x.write(w)
+}
+
+func receivedLine(m *client.Message) (*line, error) {
+	x := newLine(Headers(m), bodyTypes[m.Kind()])
+	if err := x.setContent(m.Properties, m.Body); err != nil {
+		return nil, DecodeError{fmt.Errorf("message %s: %w", m.ID, err)}
+	}
+	return x, nil
 }
 
 // WriteStored writes a message of a queue. If it cannot be decoded, its line has the error.

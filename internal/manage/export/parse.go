@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -23,34 +24,41 @@ type Outgoing struct {
 	Options []client.SendOption
 }
 
-// Parse reads an export. Its error names the first bad line, as in name:12.
+// Parse reads an export: JSON objects in any layout, or arrays of them. Its error names the line on
+// which the first bad message begins, as in name:12.
 func Parse(name string, file []byte) (messages []Outgoing, err error) {
-	number := 0
-	for text := range bytes.Lines(file) {
-		number++
-		if len(bytes.TrimSpace(text)) == 0 {
-			continue
+	r := newReader(file)
+	for {
+		text, err := r.next()
+		if errors.Is(err, io.EOF) {
+			return messages, nil
 		}
-		m, err := parseLine(text)
+		var m Outgoing
+		if err == nil {
+			m, err = parseLine(text)
+		}
 		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, number, err)
+			return nil, fmt.Errorf("%s:%d: %w", name, r.lineOf(r.start), err)
 		}
 		messages = append(messages, m)
 	}
-	return messages, nil
 }
 
 func parseLine(text []byte) (out Outgoing, err error) {
-	var x line
-	switch err := json.Unmarshal(text, &x); {
+	var edited editedLine
+	x := &edited.line
+	switch err := json.Unmarshal(text, &edited); {
 	case err != nil:
-		return out, fmt.Errorf("not a line of hopwire browse --json: %w", err)
+		return out, explainType(err)
 	case x.Version > version:
 		return out, fmt.Errorf("the format has version %d; use a newer Hopwire", x.Version)
 	case x.Error != "":
 		return out, fmt.Errorf("%.300s; delete this line to send the others", x.Error)
-	case x.Headers == nil:
+	case edited.Headers == nil:
 		return out, errors.New(`not a line of hopwire browse --json: "headers" is missing`)
+	}
+	if err := edited.copyScalars(); err != nil {
+		return out, err
 	}
 	if err := x.checkKeys(text); err != nil {
 		return out, err
@@ -59,6 +67,9 @@ func parseLine(text []byte) (out Outgoing, err error) {
 		return out, err
 	}
 	if err := x.copyProperties(out.Message); err != nil {
+		return out, err
+	}
+	if err := x.checkBodyEdit(out.Message); err != nil {
 		return out, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Headers)) {
@@ -74,14 +85,16 @@ func parseLine(text []byte) (out Outgoing, err error) {
 func (x *line) checkKeys(text []byte) error {
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()
-	if err := strict.Decode(new(line)); err != nil {
+	if err := strict.Decode(new(editedLine)); err != nil {
 		return fmt.Errorf("not a line of hopwire browse --json: %.200s", err.Error())
 	}
 	switch bodyType := cmp.Or(x.BodyType, x.impliedBodyType()); {
-	case x.Text != nil && bodyType != "text":
+	case x.Text != nil && bodyType != "text" && !x.hasReadableBytes():
 		return fmt.Errorf(`a body of type %.40q has no "text"; change "bodyType" too`, bodyType)
 	case x.Bytes != nil && bodyType != "bytes" && bodyType != "object":
 		return fmt.Errorf(`a body of type %.40q has no "bytes"; change "bodyType" too`, bodyType)
+	case x.Body != "" && bodyType != "map" && bodyType != "stream":
+		return fmt.Errorf(`a body of type %.40q has no "body"; write "text" or "bytes"`, bodyType)
 	}
 	return nil
 }
@@ -142,6 +155,10 @@ func (x *line) copyProperties(m *client.Message) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Properties)) {
 		value, isEncoded := encoded.Get(name)
+		if isEncoded && x.Properties[name] != asInJSON(FormatValue(value)) {
+			return fmt.Errorf(`property %.80s was edited, but its value is in "encodedProperties"; undo`+
+				` the edit, or delete "encodedProperties" to send its properties as strings`, name)
+		}
 		if !isEncoded {
 			if value, err = message.ParseScalar(x.PropertyTypes[name], x.Properties[name]); err != nil {
 				return fmt.Errorf("property %.80s: %w", name, err)
