@@ -87,6 +87,8 @@ type grammar struct {
 
 	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`
 
+	Send     messaging.Send     `cmd:"" help:"Send one message, and with --reply wait for the answer."`
+	Tail     messaging.Tail     `cmd:"" help:"Show new messages as they pass, without consuming them."`
 	Producer messaging.Producer `cmd:"" help:"Send test messages to a Hopwire or ActiveMQ broker."`
 	Consumer messaging.Consumer `cmd:"" help:"Receive messages, which removes them from the queue."`
 	Browse   messaging.Browse   `cmd:"" help:"Show the messages of a queue without removing them."`

@@ -84,6 +84,8 @@ func TestActiveMQsCommandLinesSendReceiveAndBrowse(t *testing.T) {
 	}
 
 	expect(t, 0, `sent 5 messages to queue://TEST in`, "producer", at, "--messageCount", "5")
+	expect(t, exitFailed, `^hopwire: cannot tail queue://TEST: [^\n]* is ActiveMQ or [^\n]*\n\z`,
+		"tail", at, "TEST")
 	expect(t, 0, `consumer-1: test message: 0.*: test message: 4.*received 5 messages from queue`,
 		"consumer", at, patiently, "--messageCount", "5")
 	expect(t, 0, `sent 4 messages.*sent 4 messages`, "producer", at, "--destination", "queue://P",

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,6 +63,7 @@ func TestTheSpellingsOfAName(t *testing.T) {
 var destinationUses = []string{
 	"producer --brokerUrl AT --messageCount 3 NAME",
 	"producer --brokerUrl AT --messageCount 1 --destination NAME",
+	"send --brokerUrl AT NAME body",
 	"consumer --brokerUrl AT --messageCount 1 --wait 0 NAME",
 	"browse --brokerUrl AT --count NAME",
 	"explain NAME",
@@ -103,6 +105,10 @@ func TestEveryCommandReadsANameByTheSameRule(t *testing.T) {
 			run(line)
 		}
 		must.OK(t, conn.Close(t.Context()))
+		tail := startTail(t, io.Discard, "--brokerUrl", b.URL(), c.text)
+		tail.notes.until(t, regexp.QuoteMeta("watching queue://"+c.queue+" "))
+		tail.interrupt()
+		tail.wantEnd(t, exitDone, "showed 0 messages, skipped 0")
 		run("delete -f NAME")
 	}
 	expect(t, exitDone, `topic://news`, "producer", "--brokerUrl", b.URL(), "--messageCount", "1",
@@ -120,8 +126,8 @@ func TestTheRuleForNamesIsTestedOnEveryCommand(t *testing.T) {
 			slices.ContainsFunc(node.Flags, func(f *kong.Flag) bool { return isName(f.Value) })
 		tested := slices.ContainsFunc(destinationUses,
 			func(line string) bool { return strings.HasPrefix(line, node.Name+" ") })
-		// delete is tested last. sim has no broker, and prints no names.
-		if takesName && !tested && node.Name != "delete" && node.Name != "sim" {
+		// tail and delete are tested last. sim has no broker, and prints no names.
+		if takesName && !tested && !slices.Contains([]string{"tail", "delete", "sim"}, node.Name) {
 			t.Errorf("destinationUses has no line for %s", node.Name)
 		}
 	}

@@ -144,6 +144,12 @@ var flagHelp = map[string]string{
 		" for -.",
 	"producerGroupID": "The message group (JMSXGroupID).",
 
+	"sendTTL": "Time to live, such as 30s. Default: no expiry.",
+	"tailDest": "A queue's name, or topic://NAME. It may be a wildcard, A.* (one element) or A.>" +
+		" (any number), or a list, A,B.",
+
+	"consumerBytes": "Print every bytes message as text, or with false none. Default: those that" +
+		" are UTF-8.",
 	"consumerCount": "Messages to receive per thread. Default: up to 1000. If set, receiving fewer" +
 		" is a failure.",
 	"consumerAckMode": "AUTO_ACKNOWLEDGE, CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE," +
@@ -189,7 +195,8 @@ running, or the store of the named configuration is in use.`,
 is not changed. hopwire status lists the connectors. Adding one requires a broker that was started
 with --allow-new-connectors.`,
 	"consumer": `Prints and acknowledges messages, which removes them from the queue. To read
-messages without removing them, use hopwire browse.
+messages without removing them, use hopwire browse or hopwire tail. Under a wildcard or a list,
+standard error names the destination whenever it changes. Only --json prints binary bodies whole.
 
 Exit codes: 0 the requested messages arrived or, without --messageCount, none arrived for --wait;
 1 fewer than --messageCount arrived, or another failure; 2 invalid command line; 3 the broker is
@@ -296,6 +303,18 @@ Exit codes: 0 done, 1 a damaged backup or a store that has data, 2 wrong file or
 is in use.`,
 	"retry": `Moves each dead letter back to the queue that it came from, with its redelivery count
 and its expiration reset. Dead letters of topics stay, because all subscribers would get them.`,
+	"send": `Sends one persistent message, and waits until the broker confirms it. A body in UTF-8
+becomes a text message, and any other a bytes message. Standard input is sent unchanged, with its
+last newline. Examples:
+
+    hopwire send orders '{"id":7}' -p region=EU -p amount:int=150
+    hopwire send topic://images < photo.jpg
+    hopwire send --reply prices 'ABC-1'
+
+With --reply, the answer's body goes to a pipe or a file unchanged.
+
+Exit codes: 0 confirmed and, with --reply, answered; 1 refused, or no answer; 2 invalid command
+line; 3 the broker is unreachable.`,
 	"sim": `Each run simulates random producers, consumers and faults, and the same seed repeats
 the same run. No port is opened and no file is written. To test your own network:
 
@@ -309,6 +328,21 @@ SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
     hopwire start
     hopwire start conf/activemq.xml
     hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
+	"tail": `Prints the destination, headers and body of each new message until Ctrl-C. It needs the
+right to read, and under a wildcard shows only the destinations that the user may read. It is no
+consumer, so it never slows or changes delivery. If it falls 8 MiB behind, it skips messages and
+says how many on standard error. Examples:
+
+    hopwire tail orders
+    hopwire tail 'topic://sensors.>' --selector 'celsius > 30'
+    hopwire tail orders --json | jq -r .text
+
+It shows what reaches this broker, and draws nothing over a bridge. A message that is published on
+another broker appears only if a consumer draws it here. To see the others, tail that broker, or
+subscribe to the topic with hopwire consumer. ActiveMQ and older Hopwire brokers cannot be tailed.
+
+Exit codes: 0 ended by Ctrl-C, or at --count if that is given; 1 refused, or interrupted before
+--count; 2 invalid command line; 3 the broker is unreachable.`,
 	"trace": `Shows what each Hopwire broker of the network has done with a message, by its
 JMSMessageID or JMSCorrelationID. A broker records messages only after hopwire trace --on or
 --sample on that broker, or if it was started with --trace. It keeps the latest 50,000 steps in

@@ -14,8 +14,6 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/front/amqp/codec"
-	"hopwire/internal/manage/export"
 	"hopwire/openwire"
 )
 
@@ -32,7 +30,8 @@ type Consumer struct {
 	Durable     yesNo  `help:"@consumerDurable"`
 	ClientID    string `name:"clientId" placeholder:"NAME" help:"@consumerClientID"`
 	Threads     int    `name:"parallelThreads" default:"1" help:"Number of parallel consumers."`
-	BytesAsText yesNo  `name:"bytesAsText" help:"Print bytes messages as text."`
+	BytesAsText *yesNo `name:"bytesAsText" help:"@consumerBytes"`
+	JSON        bool   `help:"Print each message, with its headers, as one line of JSON."`
 
 	Wait time.Duration `default:"3s" help:"@consumerWait"`
 
@@ -79,16 +78,15 @@ func (c *Consumer) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	out := &lines{out: s.Out}
-	// A pipe or file receives bodies unchanged. A terminal gets them escaped.
-	formatBody := func(text string) terminal.Text { return terminal.Text(text) }
-	if command.IsDevice(s.Out) {
-		formatBody = func(text string) terminal.Text { return terminal.Body(text, "") }
+	printer := c.newPrinter(s, from)
+	if c.JSON {
+		out = &lines{out: s.Err}
 	}
 	var all, settled atomic.Int64
 	err = parallel(ctx, "consumer", c.Threads, func(one context.Context, name string) error {
 		started := time.Now()
 		n, acked, err := c.receive(one, conn, from, mode, name, limit, func(m *client.Message) error {
-			return out.printf("%s: %s\n", name, c.text(m, formatBody))
+			return printer.print(name, m)
 		})
 		all.Add(n)
 		settled.Add(acked)
@@ -229,32 +227,4 @@ func settle(ctx context.Context, session *client.Session, m *client.Message) err
 		return session.Commit(ctx)
 	}
 	return m.Ack()
-}
-
-// text formats a message. formatBody is applied to text from the sender.
-func (c *Consumer) text(m *client.Message,
-	formatBody func(string) terminal.Text) terminal.Text {
-	body, err := m.Body()
-	if err != nil {
-		return safeText(fmt.Sprintf("[%s %s: %v]", m.Kind(), m.ID, err))
-	}
-	switch body := body.(type) {
-	case string:
-		return formatBody(body)
-	case []byte:
-		if native, _ := m.Property(codec.NativeProperty); native == true {
-			if inner := codec.SimpleBody(body); inner.Type() == codec.String {
-				return formatBody(string(inner.Bytes()))
-			} else if inner != nil {
-				body = inner.Bytes()
-			}
-		}
-		if c.BytesAsText {
-			return formatBody(string(body))
-		}
-		return safeText(fmt.Sprintf("[%s of %s]", m.Kind(), plural.Of(int64(len(body)), "byte")))
-	case nil:
-		return safeText("[" + m.Kind() + "]")
-	}
-	return safeText(fmt.Sprintf("[%s %s]", m.Kind(), export.FormatValue(body)))
 }

@@ -19,7 +19,6 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/export"
 	"hopwire/internal/netio/address"
 )
@@ -124,9 +123,8 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	if name, _ := message.ParseDestination(to.PhysicalName, message.Queue); name.IsPattern() {
-		return command.UsageError(fmt.Sprintf("%s is a wildcard, which only consumers can use",
-			client.FormatDestination(to)))
+	if err := refuseWildcard(to); err != nil {
+		return err
 	}
 	if c.Count < 0 {
 		return command.UsageError(fmt.Sprintf("--messageCount %d: the value must not be negative",
@@ -189,8 +187,8 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 }
 
 // prepareMessages reads the bodies and properties that the options name.
-func (c *Producer) prepareMessages(ctx context.Context, s *command.Streams) error {
-	if err := c.parseProperties(); err != nil {
+func (c *Producer) prepareMessages(ctx context.Context, s *command.Streams) (err error) {
+	if c.setters, err = parseProperties(c.Properties); err != nil {
 		return err
 	}
 	if c.From != nil {

@@ -104,18 +104,18 @@ func (c *Producer) sendOptions(i int) []client.SendOption {
 }
 
 // parseProperties turns the options --property into functions that set them.
-func (c *Producer) parseProperties() error {
-	for _, option := range c.Properties {
+func parseProperties(options []string) (setters []func(*client.Message) error, err error) {
+	for _, option := range options {
 		set, err := parseProperty(option)
 		if err == nil {
 			err = set(client.NewText(""))
 		}
 		if err != nil {
-			return command.UsageError(fmt.Sprintf("--property %.80s: %v", option, err))
+			return nil, command.UsageError(fmt.Sprintf("--property %.80s: %v", option, err))
 		}
-		c.setters = append(c.setters, set)
+		setters = append(setters, set)
 	}
-	return nil
+	return setters, nil
 }
 
 // parseProperty parses NAME=VALUE or NAME:TYPE=VALUE.
