@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/openwire"
@@ -50,6 +51,12 @@ func (k *Consumer) run(ctx context.Context, h Handler) error {
 func (k *Consumer) handled(m *Message, failed error) error {
 	s := k.session
 	var err error
+	if failed != nil {
+		cause := failureText(failed) // it calls the application, so it runs without the lock
+		s.conn.mu.Lock()
+		m.delivery.failure = cause
+		s.conn.mu.Unlock()
+	}
 	if failed != nil && s.mode == Transacted {
 		err = s.Rollback(context.Background()) // returns at the latest when the connection ends
 	}
@@ -60,6 +67,15 @@ func (k *Consumer) handled(m *Message, failed error) error {
 	s.handling--
 	wakeAll(&s.handlerDone)
 	return errors.Join(err, k.removeIfIdleLocked())
+}
+
+// maxFailureBytes keeps a handler's error far below the 64 KiB that OpenWire allows for the text.
+const maxFailureBytes = 2000
+
+// failureText returns a handler's error as it is stored in a dead letter.
+func failureText(err error) string {
+	text := fmt.Sprint(err) // unlike Error, it survives a nil pointer in the interface
+	return strings.ToValidUTF8(text[:min(len(text), maxFailureBytes)], "")
 }
 
 // applyResultLocked acts on a handler's result, except in a transacted session.
@@ -246,11 +262,13 @@ func (k *Consumer) discardUndeliverableLocked(d *delivery, now time.Time) (bool,
 // poisonLocked asks the broker to dead-letter a message.
 func (k *Consumer) poisonLocked(d *delivery) error {
 	r := k.session.conn.settings.redelivery
-	return k.ackLocked([]*delivery{d}, openwire.AckPoison, nil, &openwire.Throwable{
-		Class: "java.lang.Throwable",
-		Message: fmt.Sprintf("Delivery[%d] exceeds redelivery policy limit: maximumRedeliveries=%d",
-			d.counter, r.Maximum),
-	})
+	cause := fmt.Sprintf("Delivery[%d] exceeds redelivery policy limit: maximumRedeliveries=%d",
+		d.counter, r.Maximum)
+	if d.failure != "" {
+		cause += ", cause:" + d.failure // as ActiveMQ's client adds a listener's exception
+	}
+	return k.ackLocked([]*delivery{d}, openwire.AckPoison, nil,
+		&openwire.Throwable{Class: "java.lang.Throwable", Message: cause})
 }
 
 // redeliverLocked puts deliveries back at the front of the queue, or dead-letters them. It skips

@@ -57,7 +57,8 @@ func WithDurable(name string) ConsumerOption {
 // Handler is called with each message of a consumer. If it returns an error, a transacted session
 // rolls back, and any other session redelivers the message according to the redelivery policy. In
 // the modes ClientAck and IndividualAck, the handler must call Message.Ack. ctx ends with the
-// connection.
+// connection. After the last redelivery, the error's text is in the dead letter's property
+// dlqDeliveryFailureCause.
 type Handler func(ctx context.Context, m *Message) error
 
 // Consumer receives messages.
@@ -92,6 +93,8 @@ type delivery struct {
 	counter     int32 // redeliveries so far
 	epoch       int   // of the link on which it arrived
 	sequence    int64 // its position among the consumer's arrivals on that link
+
+	failure string // the latest error of a handler, for the dead letter; guarded by conn.mu
 }
 
 // Consumer creates a consumer for d, which may be a pattern or a list. The name may have options
