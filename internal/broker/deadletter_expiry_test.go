@@ -322,3 +322,22 @@ func (h *testBroker) fireDueTimers() {
 		}
 	}
 }
+
+// hopwire dead-letters shows this time, by which an operator sees whether the failures go on.
+func TestADeadLetterArrivesWhenItIsDeadLettered(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	q := queueNamed("q")
+	c, p := h.connect("c", "c", "", nil), h.connect("p", "p", "", nil)
+	id := c.consume("c", q)
+	m := p.newMessage("p", q, 1)
+	m.Persistent = true
+	p.do(m)
+	h.advance(time.Minute)
+	rejected := h.Wall()
+	c.ack(id, q, m.ID, message.PoisonAck, message.TransactionID{})
+	h.advance(time.Minute)
+	stored := h.storedMessages(queueNamed("ActiveMQ.DLQ"))
+	if len(stored) != 1 || stored[0].Message.BrokerInTime != rejected {
+		t.Errorf("the dead letters are %+v, want one that arrived at %d", stored, rejected)
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/interop/broker"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -138,4 +140,26 @@ func TestADeadLetterShowsWhereItWasSent(t *testing.T) {
 		out, _ := play(t, "browse", at, "ActiveMQ.DLQ")
 		return out, strings.Contains(out, "OriginalDestination = queue://POOR\n")
 	})
+}
+
+func TestBrowseShowsRedeliveriesAndStringsThatLookLikeOtherValues(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	at := "--brokerUrl=" + b.URL()
+	expect(t, exitDone, `sent 1`, "producer", at, "Q", "--messageCount=1", "-p", "amount=150",
+		"-p", "count:int=150", "-p", "city=Lyon", "-p", "paid=true", "-p", "sent:boolean=true",
+		"-p", "note=a ")
+	for _, line := range []string{`amount = "150"`, `count = 150`, `city = Lyon`, `paid = "true"`,
+		`sent = true`, `note = "a "`} {
+		expect(t, exitDone, `^custom  `+line+`$`, "browse", at, "Q")
+	}
+	expect(t, exitDone, `"amount":"150"`, "browse", at, "Q", "--json")
+	expect(t, exitDone, `\A\s*queue://Q: 1 message`, "browse", at, "Q", "--view=RedeliveryCounter")
+	for range 2 {
+		conn := must.Get(client.Dial(t.Context(), b.URL()))(t)
+		session := must.Get(conn.Session(t.Context(), client.ClientAck))(t)
+		must.Get(must.Get(session.Consumer(t.Context(), client.Queue("Q")))(t).Receive(t.Context()))(t)
+		must.OK(t, conn.Close(t.Context()))
+	}
+	eventually(t, `header  RedeliveryCounter = 2\n`, "browse", at, "Q")
 }

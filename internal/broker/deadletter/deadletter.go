@@ -152,6 +152,7 @@ func (s *Strategy) deadCopy(l dest.DeadLetter) (*message.Message, error) {
 		return nil, err
 	}
 	dead.Expiration, dead.Persistent, dead.RedeliveryCounter = expiration, true, 0
+	dead.BrokerInTime = s.rt.Wall() // it arrives in the dead letter queue now
 	dead.Transaction = message.TransactionID{}
 	dead.OriginalDestination, dead.Destination = l.From.Source(m), queueFor(l)
 	network.SetTargets(dead, nil)

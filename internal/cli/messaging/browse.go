@@ -7,6 +7,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -286,12 +287,19 @@ func (c *Browse) show(out io.Writer, m *client.Message) error {
 	for _, h := range export.Headers(m) {
 		add("header", h[0], safeText(h[1]))
 	}
+	if m.Redelivered() {
+		add("header", "RedeliveryCounter", safeText(strconv.Itoa(m.DeliveryCount-1)))
+	}
 	properties, err := m.Properties()
 	if err != nil {
 		return fmt.Errorf("message %s: %w", m.ID, err)
 	}
 	for _, p := range properties {
-		add("custom", p.Key, safeText(export.FormatValue(p.Value)))
+		text := export.FormatValue(p.Value)
+		if _, isString := p.Value.(string); isString {
+			text = quoteIfUnclear(text)
+		}
+		add("custom", p.Key, safeText(text))
 	}
 	body, err := m.Body()
 	if err != nil {
@@ -308,6 +316,19 @@ func (c *Browse) show(out io.Writer, m *client.Message) error {
 	}
 	_, err = terminal.Fprintf(out, "%s\n\n", terminal.Text(strings.Join(lines, "\n")))
 	return err
+}
+
+// quoteIfUnclear quotes a string that would be read as a value of another type, or whose ends would
+// not be seen. The selector amount > 100 does not match the string "150".
+func quoteIfUnclear(text string) string {
+	_, err := strconv.ParseFloat(text, 64)
+	isNumber := !errors.Is(err, strconv.ErrSyntax)
+	isBoolean := strings.EqualFold(text, "true") || strings.EqualFold(text, "false")
+	hasUnclearEnds := text == "" || text != strings.TrimSpace(text) || text[0] == '"'
+	if isNumber || isBoolean || hasUnclearEnds {
+		return `"` + text + `"`
+	}
+	return text
 }
 
 // formatBytes formats a body in hexadecimal, or after a search as the text that was searched: most
