@@ -176,6 +176,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.events = events
 	if b.history != nil {
 		events.OnIncident = b.history.Note
+		events.OnLaterCause = b.history.NoteLaterCause
 	}
 	o := settings.Broker(b.config, id, b.configuredURL())
 	o.Observe = b.onCoreEvent

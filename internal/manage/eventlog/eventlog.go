@@ -45,6 +45,9 @@ const (
 type Log struct {
 	// OnIncident, if set, gets the events that are incidents, whatever the log's level.
 	OnIncident func(operate.Incident)
+	// OnLaterCause, if set, is told that a bridge which went down with the text first now fails for
+	// another cause.
+	OnLaterCause func(bridge, first, latest string)
 
 	log  *slog.Logger
 	env  Clock

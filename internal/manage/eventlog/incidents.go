@@ -26,6 +26,8 @@ var incidentKinds = map[event.Kind]operate.IncidentKind{
 type outboundBridge struct {
 	kind operate.IncidentKind
 	peer string
+	// name and text are the incident's Bridge and Text. latest is why the latest attempt failed.
+	name, text, latest string
 }
 
 func (l *Log) brokerIncident(e *event.Event) {
@@ -44,7 +46,7 @@ func (l *Log) brokerIncident(e *event.Event) {
 }
 
 // bridgeIncident reports that a bridge has gone up or down. Further failed attempts to connect are
-// no incidents.
+// no incidents, but a new cause is added to the outage's incident.
 func (l *Log) bridgeIncident(e *bridge.Event) {
 	if e.Kind != bridge.StateChanged || l.OnIncident == nil {
 		return
@@ -64,12 +66,23 @@ func (l *Log) bridgeIncident(e *bridge.Event) {
 		key := [2]string{e.Connector, e.URI}
 		before := l.outbound[key]
 		now.peer = cmp.Or(now.peer, before.peer)
+		now.name = cmp.Or(now.peer, e.Connector)
+		now.text = text
+		now.latest = text
+		neverTried := e.State == bridge.Stopped && before.kind == ""
+		isNew := (now.kind != before.kind && !neverTried) || e.Reason == message.GaveUp
+		if !isNew {
+			now.name = before.name
+			now.text = before.text
+		}
 		l.outbound[key] = now
 		if e.State == bridge.Stopped { // it may have been removed
 			delete(l.outbound, key)
 		}
-		neverTried := e.State == bridge.Stopped && before.kind == ""
-		if (now.kind == before.kind || neverTried) && e.Reason != message.GaveUp {
+		if !isNew {
+			if e.State == bridge.Backoff && text != before.latest && l.OnLaterCause != nil {
+				l.OnLaterCause(now.name, now.text, text)
+			}
 			return
 		}
 	}

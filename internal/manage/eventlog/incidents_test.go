@@ -37,3 +37,30 @@ func TestIncidentsAreChangesAndNeedNoLog(t *testing.T) {
 		t.Errorf("%q, and %d bridges are remembered", got, len(l.outbound))
 	}
 }
+
+func TestANewCauseOfAnOutageIsAddedToItsIncident(t *testing.T) {
+	l := New(slog.New(slog.DiscardHandler), &fakeClock{})
+	var got []string
+	l.OnIncident = func(x operate.Incident) { got = append(got, x.Bridge+": "+x.Text) }
+	l.OnLaterCause = func(bridge, first, latest string) {
+		got = append(got, bridge+": "+first+", then "+latest)
+	}
+	fail := func(peer, text string) {
+		e := bridge.Event{Kind: bridge.StateChanged, Connector: "nc", URI: "tcp://b:1"}
+		e.State = bridge.Connecting
+		l.Bridge(e)
+		e.State = bridge.Backoff
+		e.PeerName = peer
+		e.Text = text
+		l.Bridge(e)
+	}
+	fail("", "refused")
+	fail("", "refused")
+	fail("b", "wrong password") // the peer's name is known only now
+	fail("b", "wrong password")
+	fail("", "refused")
+	want := []string{"nc: refused", "nc: refused, then wrong password", "nc: refused, then refused"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

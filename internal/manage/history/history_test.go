@@ -340,3 +340,35 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 	*w += countingWriter(len(p))
 	return len(p), nil
 }
+
+func TestAnOutageHasItsFirstAndItsLatestCause(t *testing.T) {
+	path := filepath.Join(t.TempDir(), FileName)
+	r := newRig(t, path, noon)
+	long := strings.Repeat("x", maxTextBytes+1)
+	for _, x := range [][2]string{{"a", "refused"}, {"b", "refused"}, {"c", long}} {
+		r.Note(operate.Incident{Kind: operate.BridgeDown, Bridge: x[0], Text: x[1],
+			TimeMs: r.now.UnixMilli()})
+	}
+	want := func(r *rig, texts ...string) {
+		t.Helper()
+		var got []string
+		for _, x := range r.ask(Query{}).Incidents {
+			got = append(got, x.Text)
+		}
+		if !slices.Equal(got, texts) {
+			t.Errorf("the texts are %q, want %q", got, texts)
+		}
+	}
+	r.step(period)
+	r.NoteLaterCause("a", "refused", "no route")
+	r.NoteLaterCause("a", "refused", "wrong password")
+	r.NoteLaterCause("b", "refused", "no route")
+	r.NoteLaterCause("b", "refused", "refused")
+	r.NoteLaterCause("c", long, "no route")
+	r.step(period)
+	texts := []string{"refused; latest: wrong password", "refused",
+		long[:maxTextBytes/2] + "...; latest: no route"}
+	want(r, texts...)
+	r.stop(r.now)
+	want(newRig(t, path, r.now), texts...)
+}

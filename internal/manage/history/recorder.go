@@ -46,6 +46,12 @@ func New(path string, log *slog.Logger) *Recorder {
 // Note adds an incident, which needs no LastMs and Count. It does not wait for a round or for I/O.
 func (r *Recorder) Note(x operate.Incident) { r.timeline.add(x) }
 
+// NoteLaterCause adds the latest cause of an outage to the bridgeDown incident that has the text
+// first. It replaces a cause that was added before.
+func (r *Recorder) NoteLaterCause(bridge, first, latest string) {
+	r.timeline.addCause(bridge, first, latest)
+}
+
 // NoteStop adds the last incident: what a stop does to bridges and consumers is none.
 func (r *Recorder) NoteStop(why string) {
 	r.Note(operate.Incident{Kind: operate.BrokerStopped, TimeMs: time.Now().UnixMilli(), Text: why})

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"sync"
 
 	"hopwire/internal/manage/operate"
@@ -27,6 +28,8 @@ type entry struct {
 	operate.Incident
 	unsaved  bool
 	restored bool // it is from an earlier run, and no incident of this run repeats it
+	// firstText is Text without a later cause. A restored entry has none.
+	firstText string
 }
 
 // timeline holds the incidents, with times of the wall clock. Any goroutine may use it.
@@ -87,9 +90,31 @@ func (t *timeline) add(x operate.Incident) {
 		list[same].repeat(x.TimeMs)
 		return
 	}
-	t.insert(entry{Incident: x, unsaved: true})
+	t.insert(entry{Incident: x, unsaved: true, firstText: x.Text})
 	if isBridgeState(x.Kind) {
 		t.bridgeMs = x.TimeMs
+	}
+}
+
+// addCause implements Recorder.NoteLaterCause.
+func (t *timeline) addCause(bridge, first, latest string) {
+	text := first
+	if latest != first {
+		const room = maxTextBytes / 2 // the rest is for the latest cause
+		if len(first) > room {
+			text = strings.ToValidUTF8(first[:room], "") + "..."
+		}
+		text += "; latest: " + latest
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list := t.byKind[operate.BridgeDown]
+	for i := len(list) - 1; i >= 0 && !t.closed; i-- {
+		if e := &list[i]; !e.restored && e.Bridge == clip(bridge) && e.firstText == clip(first) {
+			e.Text = clip(text)
+			e.unsaved = true
+			return
+		}
 	}
 }
 
