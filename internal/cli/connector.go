@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/manage"
 )
 
@@ -63,5 +64,8 @@ func (c *connectorCommand) element(in io.Reader) (string, error) {
 	if len(text) > maxElementBytes {
 		return "", fmt.Errorf("%s is larger than %d bytes", c.Name, maxElementBytes)
 	}
-	return string(text), err
+	if err != nil {
+		return "", err
+	}
+	return spring.Text(text)
 }

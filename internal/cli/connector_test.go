@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"hopwire"
@@ -23,9 +24,9 @@ func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "nc.xml")
 	text := `<networkConnector name="nc" uri="dns://localhost:1" autoStart="false"/>`
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	// It is saved as Windows PowerShell does it, in UTF-16 with a byte order mark.
+	wide := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+	must.OK(t, os.WriteFile(file, []byte(wide), 0o600))
 	expect(t, exitUsage, `select one with --broker`, "connector", "add", file)
 	expect(t, exitFailed, `--allow-new-connectors`, "connector", "add", file, "-b", "shut")
 	expect(t, exitDone, `stays stopped.*\n.* was added`, "connector", "add", file, "-b", "open")

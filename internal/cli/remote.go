@@ -71,7 +71,11 @@ func (f remoteFlags) password() (string, error) {
 	if err != nil {
 		return "", command.FileError{Err: fmt.Errorf("--password-file: %w", err)}
 	}
-	line, _, _ := strings.Cut(strings.TrimPrefix(string(data), "\uFEFF"), "\n")
+	text, err := spring.Text(data)
+	if err != nil {
+		return "", command.FileError{Err: fmt.Errorf("--password-file: %w", err)}
+	}
+	line, _, _ := strings.Cut(text, "\n")
 	return strings.TrimSuffix(line, "\r"), nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/sim/check"
@@ -119,11 +120,15 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 		o.Trace = func(line string) { terminal.Fprintln(out, terminal.Body(line, "")) }
 	}
 	for _, file := range c.Files {
-		text, err := os.ReadFile(file)
+		data, err := os.ReadFile(file)
 		if err != nil {
 			return command.FileError{Err: err}
 		}
-		played := generate.Play(generate.Script{string(text)}, o)
+		text, err := spring.Text(data)
+		if err != nil {
+			return command.FileError{Err: fmt.Errorf("%s: %w", file, err)}
+		}
+		played := generate.Play(generate.Script{text}, o)
 		printLines(out, played.Printed)
 		if played.Mistake != nil {
 			return command.FileError{Err: fmt.Errorf("%s: %w", file, played.Mistake)}

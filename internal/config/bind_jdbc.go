@@ -68,6 +68,12 @@ func (b *builder) database(n *bean, brokerName string) (*Database, time.Duration
 		b.Problem(n.pos, "the data source names no database").
 			Fix("write its URL as jdbc:mysql://HOST/DATABASE")
 	}
+	if !d.CreateTables {
+		b.Risk(n.at("createTablesOnStartup"), "createTablesOnStartup is false, but Hopwire has tables"+
+			" of its own beside ActiveMQ's").
+			So("the broker does not start until they exist").
+			Fix(`if Hopwire has never run on this database, start it once with createTablesOnStartup="true"`)
+	}
 	locker := cmp.Or(n.one("locker"), n.one("databaseLocker"), b.empty("database-locker", n.pos))
 	if locker.el.Name == "shared-file-locker" {
 		b.Notice(locker.pos, Warning, Differs, "<shared-file-locker> has no effect on a database").

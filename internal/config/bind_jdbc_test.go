@@ -272,3 +272,15 @@ func FuzzAURLNeverShowsItsPassword(f *testing.F) {
 		}
 	})
 }
+
+func TestABrokerThatMayNotCreateItsTablesIsARisk(t *testing.T) {
+	for value, want := range map[string]bool{"true": false, "false": true} {
+		c, _ := databaseOf(t, `<jdbcPersistenceAdapter dataSource="#ds" createTablesOnStartup="`+
+			value+`"/>`, sourceBean(pgSimple, ""))
+		warned := len(c.Notices) == 1 && c.Notices[0].Impact == Risk &&
+			strings.Contains(c.Notices[0].String(), "Hopwire has tables of its own")
+		if warned != want {
+			t.Errorf("%s: the notices are %v", value, c.Notices)
+		}
+	}
+}

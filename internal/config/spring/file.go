@@ -118,6 +118,27 @@ func fromLatin1(data []byte) []byte {
 	return out
 }
 
+// windows1252 has the characters of the bytes 0x80 to 0x9f. The others are those of ISO 8859-1.
+const windows1252 = "€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ"
+
+// Text decodes a file for which Java prescribes no encoding, as an editor has saved it: UTF-8 or
+// UTF-16 by its byte order mark, and otherwise UTF-8 or else Windows-1252.
+func Text(data []byte) (string, error) {
+	data, _, err := fromUTF16(data)
+	if err != nil {
+		return "", fmt.Errorf("the file %w", err)
+	}
+	if utf8.Valid(data) {
+		return strings.TrimPrefix(string(data), "\ufeff"), nil
+	}
+	return strings.Map(func(r rune) rune {
+		if r >= 0x80 && r <= 0x9f {
+			return []rune(windows1252)[r-0x80]
+		}
+		return r
+	}, string(fromLatin1(data))), nil
+}
+
 func isASCII(data []byte) bool {
 	return !slices.ContainsFunc(data, func(b byte) bool { return b >= utf8.RuneSelf })
 }

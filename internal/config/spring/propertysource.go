@@ -167,6 +167,11 @@ func (s source) decode(path string, data []byte, to map[string]string) error {
 	if strings.HasSuffix(path, ".xml") && bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
 		return decodeXML(path, data, to)
 	}
+	if properties.IsWindows1252(string(text)) {
+		s.log.Risk(s.bean.Pos, "%s: %s", path, properties.Windows1252Text).
+			So("values with them are garbled").
+			Fix("save it as UTF-8, and set the bean's fileEncoding to UTF-8")
+	}
 	found := properties.Decode(string(text))
 	if !wide && s.encoding != "UTF8" && !isASCII(text) {
 		latin := properties.Decode(string(fromLatin1(text)))

@@ -92,6 +92,8 @@ func TestPropertyFilesAreReadAsJavaReadsThem(t *testing.T) {
 	}{
 		{"p", "\ufeffv=1", "", "1", false},
 		{"p", "v=\xf6", "", "ö", false},
+		{"p", "v=5\x80", "", "5\u0080", true},
+		{"p", "# 5\x80\nv=\xf6", "", "ö", false},
 		{"p", "# ö\nv=\\u00f6", "", "ö", false},
 		{"p", "v=ö", "", "Ã¶", true},
 		{"p", "v=ö", `p:fileEncoding="utf-8"`, "ö", false},
@@ -229,4 +231,19 @@ func FuzzEvaluate(f *testing.F) {
 			t.Errorf("%q without an expression became %q, %v", text, result.Text, err)
 		}
 	})
+}
+
+func TestTextIsReadAsAnEditorHasSavedIt(t *testing.T) {
+	for _, data := range []string{"ä€", "\ufeffä€", "\xe4\x80", "\xff\xfe\xe4\x00\xac\x20",
+		"\xfe\xff\x00\xe4\x20\xac"} {
+		if got, err := Text([]byte(data)); got != "ä€" || err != nil {
+			t.Errorf("%q is %q, %v", data, got, err)
+		}
+	}
+	if got, _ := Text([]byte("\x9f\xa0")); got != "Ÿ\u00a0" {
+		t.Errorf("the end of the table gives %q", got)
+	}
+	if _, err := Text([]byte("\xff\xfea")); err == nil {
+		t.Error("half a character was accepted")
+	}
 }

@@ -55,6 +55,9 @@ func ParseRealm(data []byte) (*Realm, error) {
 			r.Problems = append(r.Problems, fmt.Errorf("user %.100q cannot log in: %w", name, err))
 		}
 	}
+	if properties.IsWindows1252(string(data)) {
+		r.Problems = append(r.Problems, advice.New(properties.Windows1252Text, "save it as UTF-8"))
+	}
 	switch {
 	case len(r.users) > 0:
 		return r, nil

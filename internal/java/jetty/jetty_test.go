@@ -81,3 +81,13 @@ func TestTheUnixHashOfAStockPasswordAdmitsOnlyThatPassword(t *testing.T) {
 		}
 	}
 }
+
+func TestACharacterOfWindows1252IsReported(t *testing.T) {
+	for text, want := range map[string]int{"ann: 5\x80, admin": 1, "ann: 5€, admin": 0,
+		"# 5\x80\nann: \xe4, admin": 0} {
+		realm, err := ParseRealm([]byte(text))
+		if err != nil || len(realm.Problems) != want {
+			t.Errorf("%q: %+v, %v", text, realm, err)
+		}
+	}
+}

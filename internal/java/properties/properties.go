@@ -77,6 +77,25 @@ func Decode(text string) map[string]string {
 	return out
 }
 
+// Windows1252Text describes a file for which IsWindows1252 is true.
+const Windows1252Text = "the file looks like Windows-1252 but is read as ISO 8859-1, which has no" +
+	" euro sign, dashes or curved quotes"
+
+// IsWindows1252 reports whether Decode misreads a key or a value, because it has a character of
+// Windows-1252 that is a control character in ISO 8859-1. Comments do not count.
+func IsWindows1252(text string) bool {
+	if utf8.ValidString(text) {
+		return false
+	}
+	isControl := func(r rune) bool { return r >= 0x80 && r <= 0x9f }
+	for key, value := range Decode(text) {
+		if strings.ContainsFunc(key+value, isControl) {
+			return true
+		}
+	}
+	return false
+}
+
 // logical returns the logical lines, with continuations joined and without comments and empty
 // lines. An empty line ends a continuation. While a logical line is still empty, comments and empty
 // lines are skipped as they are between lines.

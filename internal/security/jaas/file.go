@@ -133,8 +133,7 @@ func unchanged(a, b os.FileInfo) bool {
 
 func (f *file[T]) decode(data []byte, v *version[T]) {
 	if bytes.IndexByte(data, 0) >= 0 {
-		v.failure = &Problem{Broken, f.path, 0, "the file has NUL bytes, as in UTF-16", moduleFails,
-			"save it as UTF-8"}
+		v.failure = &Problem{Broken, f.path, 0, hasNULBytes, moduleFails, saveAsUTF8}
 		return
 	}
 	values := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
@@ -149,6 +148,9 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 		if len(v.warnings) < maxWarnings {
 			v.warnings = append(v.warnings, &Problem{Suspect, f.path, 0, text, consequence, fix})
 		}
+	}
+	if properties.IsWindows1252(string(data)) {
+		warn(properties.Windows1252Text, "names and passwords with them do not match", saveAsUTF8)
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if value := values[key]; len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {

@@ -256,3 +256,30 @@ func TestAMisspeltOptionIsReported(t *testing.T) {
 		t.Error(f.problems())
 	}
 }
+
+func TestFilesInAnotherEncodingAreReported(t *testing.T) {
+	const guest = "r {\n@GuestLoginModule required @guest.group="
+	for _, c := range []struct {
+		changed files
+		want    string // "" for no problem
+	}{
+		{files{"login.config": guest + `"Einkäufer"; };`}, ""},
+		{files{"login.config": "\uFEFF" + guest + `"Einkäufer"; };`}, ""},
+		{files{"login.config": "// Eink\xe4ufer\n" + guest + `"a"; };`}, ""},
+		{files{"login.config": guest + "\"Eink\xe4ufer\"; };"}, `config:2: the value of the option`},
+		{files{"login.config": guest + "Eink\xe4ufer; };"}, "save the file as UTF-8"},
+		{files{"login.config": "\"\xe4\" { @GuestLoginModule required; };"}, "save the file as UTF-8"},
+		{files{"login.config": "\xff\xfer\x00 \x00{\x00"}, "as in UTF-16"},
+		{files{"users": "u=\xe4"}, ""},
+		{files{"users": "u=5€"}, ""},
+		{files{"users": "u=5\x80"}, "users: the file looks like Windows-1252"},
+	} {
+		f := setUp(t, byPassword, files{"users": "u=p", "groups": "g=u"})
+		f.write(c.changed)
+		problems := f.Check()
+		if got := fmt.Sprint(problems); !strings.Contains(got, c.want) ||
+			(len(problems) == 0) != (c.want == "") {
+			t.Errorf("%q: the problems are %s, want %q", c.changed, got, c.want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"hopwire/internal/security/oidc"
 )
@@ -31,8 +32,8 @@ var knownOptions = map[string]string{
 	oauth2Class: oidc.ActiveMQOptions,
 }
 
-// checkOptions finds the options that no module reads. Java ignores them silently, so that a
-// misspelt reload=true leaves removed users their access.
+// checkOptions finds values in another encoding than UTF-8, and the options that no module reads.
+// Java ignores them silently, so that a misspelt reload=true leaves removed users their access.
 func (r realm) checkOptions(file string) (problems []*Problem) {
 	for _, s := range r.steps {
 		known := strings.Fields(knownOptions[s.Class])
@@ -43,6 +44,12 @@ func (r realm) checkOptions(file string) (problems []*Problem) {
 					Text:        fmt.Sprintf("the login module has no option %.100q", name),
 					Consequence: "it is ignored, as in ActiveMQ",
 					Fix:         "remove it, or use one of " + strings.Join(known, ", ")})
+			}
+			if !utf8.ValidString(s.Options[name]) && len(problems) < maxWarnings {
+				problems = append(problems, &Problem{Severity: Suspect, File: file, Line: s.Line,
+					Text:        fmt.Sprintf("the value of the option %.100q is not UTF-8", name),
+					Consequence: "names and passwords with characters outside ASCII do not match",
+					Fix:         saveAsUTF8})
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package jaas
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/security/loginconfig"
@@ -57,7 +59,11 @@ const (
 	maxRealmsListed = 10
 )
 
-const nobodyLogsIn = "nobody can log in through this realm"
+const (
+	nobodyLogsIn = "nobody can log in through this realm"
+	hasNULBytes  = "the file has NUL bytes, as in UTF-16"
+	saveAsUTF8   = "save the file as UTF-8"
+)
 
 // buildRealm reads login.config and creates the modules of a realm. The error is a *Problem.
 func buildRealm(ctx context.Context, o *Options, name string) (realm, error) {
@@ -85,9 +91,16 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 	if err != nil && (name != "karaf" || !errors.Is(err, fs.ErrNotExist)) {
 		return nil, unreadable(o.File, err, nobodyLogsIn)
 	}
+	if bytes.IndexByte(data, 0) >= 0 {
+		return nil, &Problem{Broken, o.File, 0, hasNULBytes, nobodyLogsIn, saveAsUTF8}
+	}
 	realms, err := loginconfig.Parse(string(data), o.Properties)
 	if e, failed := errors.AsType[*loginconfig.Error](err); failed {
-		return nil, &Problem{Broken, o.File, e.Line, e.Text, nobodyLogsIn, "correct the file"}
+		fix := "correct the file"
+		if !utf8.Valid(data) {
+			fix += ", and " + saveAsUTF8
+		}
+		return nil, &Problem{Broken, o.File, e.Line, e.Text, nobodyLogsIn, fix}
 	}
 	modules := realms[name]
 	switch {
@@ -107,6 +120,9 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 		if others := slices.Sorted(maps.Keys(realms)); len(others) > 0 {
 			fix += fmt.Sprintf(", or let the plugin name one of %.60q",
 				others[:min(len(others), maxRealmsListed)])
+		}
+		if !utf8.Valid(data) { // the realm may be there, in another encoding
+			fix = saveAsUTF8 + ", which it is not; or " + fix
 		}
 		return nil, &Problem{Broken, o.File, 0,
 			fmt.Sprintf("there is no realm %q with a login module", name), nobodyLogsIn, fix}

@@ -56,3 +56,10 @@ func TestAKeyFileMayHaveAByteOrderMarkAndIsNamedIfItIsDamaged(t *testing.T) {
 		t.Errorf("%v, want an error about %s", errs, files.KeyFile)
 	}
 }
+
+func TestAFileInUTF16IsNamedAsSuch(t *testing.T) {
+	_, err := Open(Files{KeyStore: certs.File(t, "f", []byte("\xff\xfe-\x00-\x00"))})
+	if err == nil || !regexp.MustCompile(`UTF-16.*save it as`).MatchString(err.Error()) {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -54,6 +54,8 @@ func parseStore(data []byte, password string) (*store, error) {
 			"convert the file with keytool -importkeystore -deststoretype pkcs12")
 	case isPEM(data):
 		return parsePEM(data)
+	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
+		return nil, advice.New("the file is text in UTF-16", "save it as ASCII or UTF-8")
 	case data[0] != derSequence:
 		return nil, errors.New("the file is not JKS, PKCS#12 or PEM")
 	}
