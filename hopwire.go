@@ -52,6 +52,10 @@ type Options struct {
 	StrictListeners      bool // refuse to listen beyond this machine without authentication
 	AllowNewConnectors   bool // allow hopwire connector add; Broker.AddConnector always works
 
+	// OptionalConnectors skips a transport connector other than OpenWire's if its port is taken, with
+	// a warning. By default the broker starts without it too, but is not healthy.
+	OptionalConnectors bool
+
 	// NoSharing keeps the broker's state from its Hopwire peers, whose map, explain and trace then end
 	// at this broker. It can still ask them.
 	NoSharing bool
@@ -85,8 +89,9 @@ type Options struct {
 type HTTPOptions = server.HTTPOptions
 
 // Embed starts a broker without a configuration file, for a program or a test. It keeps its
-// messages in memory and has ActiveMQ's default settings, but no bridge, port or control socket:
-// connect with Broker.Dial. Without Options.Log, only warnings and errors go to the default logger.
+// messages in memory and has ActiveMQ's default settings and a scheduler, but no bridge, port or
+// control socket: connect with Broker.Dial. Without Options.Log, only warnings and errors go to the
+// default logger.
 //
 // As in a file's brokerName, characters that ActiveMQ does not allow in a name become "_".
 func Embed(ctx context.Context, name string, o Options) (*Broker, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -171,4 +172,67 @@ func TestAConnectionOpensNoMoreThanItsConnectorAllows(t *testing.T) {
 	must.OK(t, first.Close())
 	_, err = s.Consumer(ctx, client.Queue("Q"))
 	must.OK(t, err)
+}
+
+func dialSession(t *testing.T, b *Broker, mode client.AckMode, o ...client.Option) *client.Session {
+	t.Helper()
+	o = append(o, client.WithDialer(b.Dial))
+	conn := must.Get(client.Dial(t.Context(), "tcp://inside", o...))(t)
+	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // the broker may have stopped
+	return must.Get(conn.Session(t.Context(), mode))(t)
+}
+
+func sendText(t *testing.T, b *Broker, queue string, m *client.Message) {
+	t.Helper()
+	session := dialSession(t, b, client.AutoAck)
+	producer := must.Get(session.Producer(t.Context(), client.Queue(queue)))(t)
+	must.OK(t, producer.Send(t.Context(), m))
+}
+
+func TestAnEmbeddedBrokerHoldsADelayedMessage(t *testing.T) {
+	b := embed(t.Context(), t, "b")
+	defer end(t, b)
+	m := client.NewText("tomorrow")
+	must.OK(t, m.SetProperty("AMQ_SCHEDULED_DELAY", (24*time.Hour).Milliseconds()))
+	sendText(t, b, "Q", m)
+	if d := must.Get(b.Explain(t.Context(), "Q", ""))(t).Destination; d.Size != 0 || d.Scheduled != 1 {
+		t.Errorf("%d messages wait and %d are scheduled", d.Size, d.Scheduled)
+	}
+}
+
+func TestAnExplanationPrintsAsText(t *testing.T) {
+	b := embed(t.Context(), t, "b")
+	defer end(t, b)
+	sendText(t, b, "Q", client.NewText("x"))
+	x := must.Get(b.Explain(t.Context(), "Q", ""))(t)
+	want := regexp.MustCompile(`^queue://Q on broker b: 1 message, 0 in flight, 0 consumers\n` +
+		`  1 message: \w.* \(NO_CONSUMER\); .*to fix: \w`)
+	if !want.MatchString(fmt.Sprint(x)) || fmt.Sprint(*x) != fmt.Sprint(x) {
+		t.Errorf("it prints\n%v", x)
+	}
+}
+
+func TestAHandlersErrorIsTheCauseOfItsDeadLetter(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	defer cancel()
+	b := embed(t.Context(), t, "b")
+	defer end(t, b)
+	dlq := must.Get(dialSession(t, b, client.AutoAck).Consumer(ctx, client.Queue("ActiveMQ.DLQ")))(t)
+	for mode, detail := range map[client.AckMode]string{
+		client.AutoAck: "", client.ClientAck: "", client.DupsOKAck: "", client.Transacted: "",
+		client.IndividualAck: "\xff" + strings.Repeat("ü", 70_000), // too long for OpenWire
+	} {
+		session := dialSession(t, b, mode,
+			client.WithRedelivery(client.Redelivery{Maximum: 2, Initial: time.Millisecond}))
+		must.Get(session.Consume(ctx, client.Queue(mode.String()),
+			func(_ context.Context, m *client.Message) error {
+				return fmt.Errorf("no stock at attempt %d%s", m.DeliveryCount, detail)
+			}))(t)
+		sendText(t, b, mode.String(), client.NewText("order"))
+		cause, _ := must.Get(dlq.Receive(ctx))(t).Property("dlqDeliveryFailureCause")
+		const want = "maximumRedeliveries=2, cause:no stock at attempt 3"
+		if !strings.Contains(fmt.Sprint(cause), want) {
+			t.Errorf("%v: the cause is %.200s", mode, cause)
+		}
+	}
 }

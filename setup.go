@@ -39,6 +39,9 @@ func (s *Setup) Folder() string { return s.impl.StoreDirectory() }
 // Replicated reports whether the broker is a member of a replicatedStore.
 func (s *Setup) Replicated() bool { return s.impl.Replicated() }
 
+// HasScheduler reports whether the broker holds delayed and repeated messages until they are due.
+func (s *Setup) HasScheduler() bool { return s.impl.HasScheduler() }
+
 // Database names the store's database without its login, or returns "" if the store has none.
 func (s *Setup) Database() string { return s.impl.Database() }
 

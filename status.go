@@ -41,7 +41,8 @@ type (
 	// Incoming is a one-way bridge from a peer to this broker.
 	Incoming = manage.Incoming
 
-	// Explanation says why the messages of a queue wait; see Broker.Explain.
+	// Explanation says why the messages of a queue wait; see Broker.Explain. Its String method
+	// gives a few lines of text.
 	Explanation = manage.Explanation
 	// ExplanationRow is one reason, with the number of messages to which it applies.
 	ExplanationRow = manage.ExplanationRow

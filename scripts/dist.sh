@@ -66,6 +66,10 @@ build "$(go env GOHOSTOS)" "$(go env GOHOSTARCH)" "$host"
 # The service runs with --one-hop for files that come from ActiveMQ. A new network must route.
 sed -i 's|duplex="true"/>|duplex="true"\n                        routing="true"/>|' \
   "$common/conf/activemq.xml"
+# A service opens only what its operator has chosen: other brokers may need the ports of STOMP, MQTT
+# and AMQP, and a console without a login would let every local user manage it.
+sed -i -E -e 's/<transportConnector name="(stomp|mqtt|amqp)".*>/<!-- & -->/' \
+  -e '/^  <!-- The console/,/^  <\/bean>/d' "$common/conf/activemq.xml"
 mkdir "$common/completions" "$common/systemd"
 "$host" completion bash >"$common/completions/hopwire.bash"
 "$host" completion zsh >"$common/completions/_hopwire"

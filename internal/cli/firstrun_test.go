@@ -36,7 +36,8 @@ func TestInitWritesAServedConfigurationAndNeverOverwrites(t *testing.T) {
 	credentials := filepath.Join(dir, "conf", "credentials.properties")
 	expect(t, exitDone, `hopwire start `+file+`\n$`, "init", dir)
 	expect(t, exitDone, ``, "check", file)
-	expect(t, exitDone, `tcp://127\.0\.0\.1:61616.*`+dir+`/data/store`, "start", "--check", file)
+	expect(t, exitDone, `tcp://127\.0\.0\.1:61616.*:8161/.*`+dir+`/data/store`, "start", "--check",
+		file)
 	if info, err := os.Stat(credentials); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the credentials are %v, %v; want mode 0600", info, err)
 	}

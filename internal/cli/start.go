@@ -138,6 +138,7 @@ func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options
 		if err != nil {
 			return nil, command.UsageError(err.Error())
 		}
+		options.OptionalConnectors = true // nobody has asked for them, and another broker may run here
 		return hopwire.Parse("default configuration", text, options)
 	}
 	file, err := fileOf(c.Files[i])

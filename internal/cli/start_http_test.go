@@ -17,7 +17,7 @@ func TestTheFlagsChooseTheHTTPPorts(t *testing.T) {
 	b := simFile(t, "b.xml", `<broker brokerName="b" persistent="false"><plugins>
 		<simpleAuthenticationPlugin anonymousAccessAllowed="true"/></plugins></broker>`)
 	check(exitDone, `^  console   http://127.0.0.1:8161/$`, "")
-	check(exitDone, `61616\n  store `, "--http off")
+	check(exitDone, `5672\n  store `, "--http off")
 	check(exitDone, `:9000/$.*:9001/$.*the HTTP port has no login`, "--http 9000 "+a+" "+b)
 	check(exitDone, `no effect without a port`, "--http-messages "+a)
 	check(exitUsage, `needs a login; add --http-users`, "--http 0.0.0.0:9000")

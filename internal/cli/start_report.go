@@ -71,6 +71,9 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 		terminal.Fprintf(&t, "  store     none: persistent messages are lost when the broker stops\n")
 	}
 	terminal.Fprintf(&t, "  limits    %s\n", limits(setup.Limits()))
+	if setup.HasScheduler() {
+		terminal.Fprintln(&t, "  scheduler on: delayed and repeated messages wait until they are due")
+	}
 	for _, n := range b.Bridges() {
 		terminal.Fprintf(&t, "  bridge    %s to %s", n.Name, n.URI)
 		if n.Addresses > 1 {

@@ -23,7 +23,7 @@ func Embed(ctx context.Context, name string, o Options) (*Broker, error) {
 		o.Log = slog.New(warningsOnly{slog.Default().Handler()})
 	}
 	s, err := Parse(name, `<broker xmlns="http://activemq.apache.org/schema/core" persistent="false"`+
-		` brokerName="`+escaped.String()+`"/>`, o)
+		` schedulerSupport="true" brokerName="`+escaped.String()+`"/>`, o)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/platform"
 	"hopwire/internal/config"
 	"hopwire/internal/front"
 	"hopwire/internal/link"
@@ -61,6 +62,9 @@ func (b *Broker) listen() (inProcess *front.Listener, err error) {
 				b.listeners = append(b.listeners, listener{l, t})
 			case essential:
 				return nil, err
+			case b.options.OptionalConnectors && errors.Is(err, platform.AddressInUse):
+				b.log.Warn("the broker runs without "+t.Name+", because its port is taken",
+					"error", errors.Unwrap(err)) // without the position in the file
 			default:
 				b.log.Error("the broker runs without a transport connector", "error", err)
 				b.unopened = append(b.unopened, err.Error())

@@ -39,6 +39,7 @@ type Options struct {
 	IgnoreUnknownPlugins bool
 	StrictListeners      bool
 	AllowNewConnectors   bool
+	OptionalConnectors   bool
 	NoSharing            bool
 	NoHistory            bool
 	TraceOneIn           int
@@ -325,3 +326,6 @@ func absolute(dir string) string {
 	}
 	return dir
 }
+
+// HasScheduler reports whether the broker has schedulerSupport.
+func (s *Setup) HasScheduler() bool { return s.config.Broker().Scheduler != nil }

@@ -107,6 +107,7 @@ func bridgeTo(s shell, program, peer string) {
 	s.expect(0, "created", program, "init", "b")
 	edit(t, filepath.Join(s.home, "b/conf/activemq.xml"), `"localhost"`, `"b"`,
 		"127.0.0.1:61616", address, "peer.example:61616", peer,
+		":61613", ":0", ":1883", ":0", ":5672", ":0", `"8161"`, `"0"`,
 		"<!--\n    <networkConnectors>", "<networkConnectors>",
 		"</networkConnectors>\n    -->", "</networkConnectors>")
 	s.expect(0, `served`, program, "check", "b/conf/activemq.xml")
@@ -207,6 +208,8 @@ func testPackage(t *testing.T, out string) {
 	if len(args) != 4 || args[2] != "--one-hop" {
 		t.Fatalf("the unit runs %q", args)
 	}
+	s.expect(0, `^  listens   openwire  tcp://127.0.0.1:61616\n  store `, args[0], "start", "--check",
+		args[3]) // and no other port, nor a console
 	testNewNetwork(t, args)
 	program, address := args[0], freeAddress(t)
 	edit(t, args[3], "127.0.0.1:61616", address)

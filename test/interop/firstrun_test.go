@@ -49,8 +49,14 @@ func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
 	must.OK(t, err)
 	d.text("conf/credentials.properties", "app.password=secret\nbridge.password=other\n")
 	plain := strings.NewReplacer("${activemq.conf}", conf, "${activemq.data}", "{data}",
-		"127.0.0.1:61616", "127.0.0.1:{port}").Replace(string(text))
+		"127.0.0.1:61616", "127.0.0.1:{port}",
+		":61613", ":0", ":1883", ":0", ":5672", ":0", `"8161"`, `"0"`).Replace(string(text))
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
+		plain := plain
+		if k == broker.ActiveMQ { // Debian's package lacks the module for AMQP
+			plain = strings.Replace(plain, `<transportConnector name="amqp" uri="amqp://127.0.0.1:0"/>`,
+				"", 1)
+		}
 		b := broker.Start(t, k, broker.Options{Name: "localhost", Config: plain})
 		full := strings.NewReplacer(`"localhost"`, `"a"`, "peer.example:61616",
 			fmt.Sprint("127.0.0.1:", b.Port())).Replace(commentedOut.ReplaceAllString(plain, "$1"))

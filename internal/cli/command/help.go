@@ -109,7 +109,7 @@ var flagHelp = map[string]string{
 		" decides whether its property files take precedence.",
 	"startHTTP": "Serve the console, the API and the metrics at PORT (on loopback), HOST:PORT or" +
 		" https://HOST:PORT; off serves none. Each further file gets the next port. Default: as the" +
-		" imported jetty.xml says.",
+		" file or its jetty.xml says.",
 	"httpUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
 		" may change the broker, and all others may read. Required beyond loopback.",
 	"httpRealm": "A realm of login.config that checks the logins of the HTTP port, such as tokens." +
@@ -242,8 +242,9 @@ no store, and can be repeated. --dry-run also shows which journal files each des
 
 Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wrong directory or user,
 3 a broker is running.`,
-	"init": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker listens
-on loopback and keeps its data in DIR/data. Existing files are never overwritten.
+	"init": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker has
+the ports, the scheduler and the console of hopwire start without a file, all on loopback, and keeps
+its data in DIR/data. Existing files are never overwritten.
 
 With --replicated it writes DIR/conf/member-1.xml to member-3.xml instead. They share a random
 token, so only their owner can read them.`,
@@ -321,8 +322,10 @@ the same run. No port is opened and no file is written. To test your own network
     hopwire sim --topology shop.xml hub.xml
 
 Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 invalid file or command line.`,
-	"start": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616, has its console
-at http://127.0.0.1:8161/ and keeps its data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire).
+	"start": `Without a file, a persistent broker with a scheduler listens on 127.0.0.1 for OpenWire
+(port 61616), STOMP (61613), MQTT (1883) and AMQP (5672), and has its console at
+http://127.0.0.1:8161/. Only OpenWire's port must be free. It asks for no login, and keeps its data
+in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire).
 SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
 
     hopwire start

@@ -1,5 +1,5 @@
 // Package scaffold provides the configurations that a new user starts with: the conf directory of
-// hopwire init, which the Debian package also installs, and the broker that runs without a file.
+// hopwire init, from which that of the packages is made, and the broker that runs without a file.
 package scaffold
 
 import (
@@ -99,8 +99,17 @@ func DefaultBroker() (string, error) {
 		}
 		base = filepath.Join(home, ".local", "share")
 	}
-	return `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"` +
-		` dataDirectory="` + html.EscapeString(filepath.Join(base, "hopwire")) + `">` +
-		`<transportConnectors><transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>` +
-		`</transportConnectors></broker>`, nil
+	return fmt.Sprintf(defaultBroker, html.EscapeString(filepath.Join(base, "hopwire"))), nil
 }
+
+// defaultBroker is formatted with the data directory. It has no WebSocket connector, which any page
+// in the user's browser could reach.
+const defaultBroker = `<broker xmlns="http://activemq.apache.org/schema/core"
+    brokerName="localhost" dataDirectory="%s" schedulerSupport="true">
+  <transportConnectors>
+    <transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>
+    <transportConnector name="stomp" uri="stomp://127.0.0.1:61613"/>
+    <transportConnector name="mqtt" uri="mqtt://127.0.0.1:1883"/>
+    <transportConnector name="amqp" uri="amqp://127.0.0.1:5672"/>
+  </transportConnectors>
+</broker>`

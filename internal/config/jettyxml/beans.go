@@ -129,8 +129,15 @@ func (r *reader) reachable(roots []*spring.Node, follows func(bean) bool) (beans
 var passiveClasses = []string{"Connector", "LoginService", "ConstraintMapping", "WebAppContext",
 	"Authenticator", "IPAccessHandler"}
 
+// ownConnector is the id of a connector that counts although it is abstract and no server refers to
+// it. The file of hopwire init has one, so that an ActiveMQ without Jetty starts on that file too.
+const ownConnector = "hopwireConsole"
+
 func (r *reader) readBeans() {
 	roots := slices.DeleteFunc(slices.Clone(r.doc.Beans), func(n *spring.Node) bool {
+		if n.Get("id") == ownConnector {
+			return false
+		}
 		return n.Get("abstract") == "true" || slices.ContainsFunc(passiveClasses,
 			func(end string) bool { return strings.HasSuffix(n.Get("class"), end) })
 	})

@@ -2,7 +2,6 @@
 <!--
   Configuration of one Hopwire broker. The format is ActiveMQ Classic's, and ActiveMQ starts on
   this file too. After a change, run "hopwire check" on this file and restart the broker.
-  For the web console and metrics, see the option http in "hopwire help start".
 -->
 <beans xmlns="http://www.springframework.org/schema/beans"
        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -21,9 +20,10 @@
   <!--
     Every broker in a network needs its own brokerName.
     activemq.data is the directory "data" beside "conf", unless ACTIVEMQ_DATA is set.
+    The scheduler delivers delayed and repeated messages when they are due.
   -->
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"
-          dataDirectory="${activemq.data}">
+          dataDirectory="${activemq.data}" schedulerSupport="true">
 
     <destinationPolicy>
       <policyMap>
@@ -81,10 +81,22 @@
 
     <!--
       Only clients on this machine can connect. To accept others, require a login (above), then
-      change 127.0.0.1 to 0.0.0.0. Connections over tcp are not encrypted.
+      change 127.0.0.1 to 0.0.0.0. These connections are not encrypted. Remove the protocols that
+      you do not use. A second broker on this machine needs other ports.
     -->
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>
+      <transportConnector name="stomp" uri="stomp://127.0.0.1:61613"/>
+      <transportConnector name="mqtt" uri="mqtt://127.0.0.1:1883"/>
+      <transportConnector name="amqp" uri="amqp://127.0.0.1:5672"/>
     </transportConnectors>
   </broker>
+
+  <!-- The console, the API and the metrics. They ask for no login, so every user of this machine
+       can read and delete messages. To change that, start with the option http-users, or remove
+       this bean. Hopwire knows the bean by its id, and ActiveMQ skips an abstract bean. -->
+  <bean id="hopwireConsole" class="org.eclipse.jetty.server.ServerConnector" abstract="true">
+    <property name="host" value="127.0.0.1"/>
+    <property name="port" value="8161"/>
+  </bean>
 </beans>
