@@ -233,5 +233,6 @@ func TestAWrongCommandSuggestsTheRightOne(t *testing.T) {
 
 func TestTheHelpStartsWithTheEverydayCommands(t *testing.T) {
 	t.Parallel()
-	expect(t, exitDone, `\n\nEveryday:\n  start .*^  status .*\n\nSet up:\n.*^  producer `, "help")
+	expect(t, exitDone, `\n\nEveryday:\n  start [^\n]*\n  send [^\n]*\n  tail .*^  status .*`+
+		`\n\nSet up:\n.*^  producer `, "help")
 }

@@ -39,7 +39,7 @@ var (
 		"(?:`(?P<file>[\\w.]+)`:\n\n)?^```(?P<kind>\\w+)\n(?P<text>.*?)^```")
 	port = regexp.MustCompile(`\b(616\d\d|8161)\b`)
 	// Without --brokerUrl, these commands would connect to a port that is not the test's.
-	clientCommand = regexp.MustCompile(`^hopwire (producer|consumer|browse) `)
+	clientCommand = regexp.MustCompile(`^hopwire (send|tail|producer|consumer|browse) `)
 )
 
 // languages are the headings of the tutorial's sections of which a reader chooses one.
