@@ -95,6 +95,8 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"consumer", at, "--wait", "100ms", "--ackMode", hostile, hostile},
 		{"consumer", at, "--clientId", hostile, "--wait", "100ms", hostile},
 		{"consumer", at, "--messageCount", "1", "MAPS"},
+		{"send", at, "sent" + hostile, hostile}, {"send", at, "q", "x", "-p", hostile},
+		{"tail", at, "nix://" + hostile}, {"tail", at, hostile, "-s", "a = 'b' " + hostile},
 		{"browse", amq, hostile}, {"browse", amq, "no" + hostile}, {"browse", amq, "topic:" + hostile},
 		{"list", "connections"}, {"list", "consumers"}, {"list", "producers"}, {"list", "durables"},
 		{"list", "consumers", "--json"}, {"list", "jobs", "-d", hostile}, {"list", hostile},
