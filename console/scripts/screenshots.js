@@ -19,6 +19,8 @@ const pages = {
   queues: "queues",
   queue: "queue?name=queue://refunds",
   busy: "queue?name=queue://orders&tab=consumers",
+  why: "queue?name=queue://refunds&tab=reasons",
+  charts: "queue?name=queue://orders&tab=history",
   dead: "queue?name=queue://ActiveMQ.DLQ",
   search: "queue?name=queue://refunds&grep=1",
   message: `message?queue=queue://ActiveMQ.DLQ&id=${dead.items[0].id}`,

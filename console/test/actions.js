@@ -109,6 +109,7 @@ step(
     await press(page, "Purge");
     await confirm(page, "Delete", "Deleted 54 messages");
     assert.equal(await size(page, "work"), 0);
+    await press(page, "Reasons");
     await see(page.getByLabel("Where messages went"), "Purged or deleted", /Moved .* to .*moved/);
   },
   { failures: /422.*selector=/ },

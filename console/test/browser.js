@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
 
 export const desktop = { width: 1280, height: 800 };
+export const laptop = { width: 1366, height: 768 };
 export const phone = { width: 375, height: 760 };
 
 /** launch starts $CHROMIUM, or else the chromium on the PATH. */

@@ -5,7 +5,7 @@ import { api, follow, press, see, step, viewer, visit } from "./step.js";
 
 step("a queue's charts begin before its page was opened, and mark an incident", async (page) => {
   const openedMs = Date.now();
-  await visit(page, "queue", { name: "queue://orders" });
+  await visit(page, "queue", { name: "queue://orders", tab: "history" });
   await press(page, "Pause");
   await press(page, "Resume");
   const rates = page.getByLabel("Rates", { exact: true });
@@ -23,11 +23,19 @@ step("a queue's charts begin before its page was opened, and mark an incident", 
   await asked;
 });
 
+step("a queue's incidents leave out the bridges that never carried it", async (page) => {
+  await visit(page, "queue", { name: "queue://binary", tab: "history" });
+  const incidents = page.getByLabel("Incidents");
+  await incidents.waitFor();
+  assert.equal(await incidents.getByText(/^bridge /).count(), 0);
+});
+
 step(
   "a reader gets from the broker's history to that of a queue and a bridge",
   async (page) => {
     await visit(page, "broker");
     await follow(page.getByLabel("Largest backlogs"), "work");
+    await press(page, "History");
     await see(page.getByLabel("Backlog", { exact: true }), /^Messages \d+$/);
     await visit(page, "broker");
     await follow(page.getByLabel("Bridges"), "legacy");

@@ -1,7 +1,7 @@
 // Reading the pages.
 
 import assert from "node:assert/strict";
-import { phone } from "./browser.js";
+import { laptop, phone } from "./browser.js";
 import { follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
 
 const { markup } = setting;
@@ -14,7 +14,9 @@ const tour = [
   ["", { link: '["hub","legacy"]' }, "to-legacy on hub"],
   ["", { queue: markup }, "1 message on hub"],
   ["queues", {}, markup],
-  ["queue", { name: `queue://${markup}` }, "Why messages wait"],
+  ["queue", { name: `queue://${markup}` }, "To fix:"],
+  ["queue", { name: `queue://${markup}`, tab: "reasons" }, "Why messages wait"],
+  ["queue", { name: `queue://${markup}`, tab: "history" }, "Consumers and bridges"],
   ["queue", { name: "queue://work" }, '"number":49'],
   ["queue", { name: "queue://emails", tab: "consumers" }, "mailer"],
   ["queue", { name: `queue://${markup}`, grep: markup }, "Found 1 of 1 message"],
@@ -95,8 +97,47 @@ step("queues can be searched, sorted and paged", async (page) => {
   await see(page, "Nothing matches");
 });
 
+step("the lists show what is busy and what is stored, and fit a laptop", async (page) => {
+  await page.setViewportSize(laptop);
+  /** @type {[route: string, column: string, first: string | RegExp][]} */
+  const lists = [
+    ["queues", "In", /^orders.*[1-9][\d.]*\/s/],
+    ["queues", "Stored", /^work.* KiB/],
+    ["topics", "Backlog", /^prices.* (B|KiB)/],
+    ["durables", "Stored", /^nightly.* (B|KiB)/],
+    ["connections", "Sent", /OpenWire/],
+  ];
+  for (const [route, column, first] of lists) {
+    await visit(page, route);
+    await press(page, column);
+    await page.locator('th[aria-sort="descending"]', { hasText: column }).waitFor();
+    await page.locator("tbody tr:first-child", { hasText: first }).waitFor();
+    const hidden = await page.locator(".table").evaluate((e) => e.scrollWidth - e.clientWidth);
+    assert.equal(hidden, 0, `pixels of ${route} need scrolling`);
+  }
+});
+
+step("a queue's messages and the reason why they wait are on the first screen", async (page) => {
+  await page.setViewportSize(laptop);
+  /** @type {[queue: string, above: string][]} */
+  const queues = [
+    ["work", "To fix:"],
+    ["ActiveMQ.DLQ", "exceeds redelivery policy limit"],
+  ];
+  for (const [queue, above] of queues) {
+    await visit(page, "queue", { name: `queue://${queue}` });
+    await see(page, above);
+    await page.getByLabel("Why messages wait").waitFor();
+    const first = await page.getByRole("link", { name: /^ID:/ }).first().boundingBox();
+    assert.ok(first && first.y + first.height <= laptop.height, `${queue}: y is ${first?.y}`);
+  }
+  await press(page, "Details");
+  await see(page, "dlqDeliveryFailureCause");
+});
+
 step("a queue's page has live charts, and a message's page its body", async (page) => {
   await visit(page, "queue", { name: "queue://orders" });
+  await press(page, "History");
   await see(page.getByLabel("Rates", { exact: true }), /^Forwarded [1-9]/);
   await visit(page, "queue", { name: "queue://work" });
   await follow(page, /^ID:/);

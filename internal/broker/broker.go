@@ -249,6 +249,13 @@ func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {
 	return b.inspector.Gauges(), len(b.dests.All())
 }
 
+// ReadOldestOfDurables makes the ages in later snapshots of the durable subscriptions exact.
+func (b *Broker) ReadOldestOfDurables() {
+	for _, s := range b.dests.Durables() {
+		s.Dest.ReadOldest()
+	}
+}
+
 // Details returns the snapshots of those of the named destinations that exist.
 func (b *Broker) Details(names []message.Destination) []inspect.DestinationDetail {
 	return b.inspector.Details(names)

@@ -40,7 +40,7 @@ type Connection struct {
 func (b *Broker) Connect(out Outbox, r Remote, startDuplex func(*message.BrokerInfo)) *Connection {
 	b.rt.Counts.Connections++
 	c := &Connection{b: b, lastDelivered: message.LastDeliveredUnknown}
-	c.conn = conn.New(out, r, c.close)
+	c.conn = conn.New(b.rt, out, r, c.close)
 	c.transactions = b.transactions.NewSet(c.conn)
 	c.consumers = b.consumers.NewSet(c.conn, c.transactions)
 	c.sender = b.ingress.NewSender(c.conn, c.transactions, func() bool {
@@ -86,7 +86,8 @@ func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Sessio
 
 // willSender implements mqttsession.WillDeps.Sender.
 func (b *Broker) willSender(clientID string, as message.Principal) mqttsession.WillSender {
-	c := conn.New(nil, Remote{Protocol: conn.MQTT, Address: "its address before the restart"}, nil)
+	from := Remote{Protocol: conn.MQTT, Address: "its address before the restart"}
+	c := conn.New(b.rt, nil, from, nil)
 	c.Closed = true
 	c.ClientID = clientID
 	c.Info = &message.ConnectionInfo{ClientID: clientID, UserName: as.User}

@@ -47,7 +47,7 @@ type grammar struct {
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
 	Health     healthCommand     `cmd:"" help:"Fail if a store, a listener or a bridge is down."`
-	List       listCommand       `cmd:"" help:"List connections, consumers, jobs and more."`
+	List       listCommand       `cmd:"" help:"List queues, topics, connections and more."`
 	History    historyCommand    `cmd:"" help:"Show the last day's backlogs and incidents."`
 	Map        mapCommand        `cmd:"" help:"Print the brokers and bridges of the network."`
 	Trace      traceCommand      `cmd:"" help:"Follow a message through the network."`

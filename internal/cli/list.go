@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/domain/message"
@@ -36,20 +37,82 @@ func writeJSON[T any](out io.Writer, value T) {
 type listCommand struct {
 	brokerFlag
 	jsonFlag
-	Kind        string `arg:"" optional:"" help:"connections, consumers, producers, durables or jobs."`
+	Kind        string `arg:"" optional:"" help:"@listKind"`
 	Destination string `short:"d" placeholder:"DEST" help:"@listDest"`
 	Client      string `placeholder:"ID" help:"Only those with this client id."`
+	Sort        string `placeholder:"COLUMN" help:"@listSort"`
+	Limit       uint16 `placeholder:"N" help:"Only the first N."`
+
+	key        operate.SortKey // what Sort means
+	descending bool
+}
+
+// sortColumn is a value of --sort.
+type sortColumn struct {
+	name string
+	key  operate.SortKey
+}
+
+var (
+	byName    = sortColumn{"name", operate.ByName}
+	byRateIn  = sortColumn{"in", operate.ByRateIn}
+	byRateOut = sortColumn{"out", operate.ByRateOut}
+	byOldest  = sortColumn{"oldest", operate.ByOldest}
+	byStored  = sortColumn{"stored", operate.ByStored}
+
+	destinationSorts = []sortColumn{byName, {"messages", operate.ByBacklog}, byRateIn, byRateOut,
+		byOldest, byStored, {"consumers", operate.ByConsumers}}
+	// sortColumns has the columns by which each kind of list can be sorted.
+	sortColumns = map[string][]sortColumn{"queues": destinationSorts, "topics": destinationSorts,
+		"durables": {byName, {"messages", operate.BySize}, byRateIn, byRateOut, byOldest, byStored},
+		"connections": {byName, {"protocol", operate.ByProtocol}, byRateIn, byRateOut,
+			{"sent", operate.BySent}, {"delivered", operate.ByDelivered},
+			{"unacknowledged", operate.ByUnacknowledged}, {"connected", operate.BySince}}}
+)
+
+// order returns the meaning of --sort. Words ascend, and numbers descend.
+func (c *listCommand) order() (key operate.SortKey, descending bool, err error) {
+	if c.Sort == "" {
+		return "", false, nil
+	}
+	var known []string
+	for _, column := range sortColumns[c.Kind] {
+		if column.name == c.Sort {
+			return column.key, column.key != operate.ByName && column.key != operate.ByProtocol, nil
+		}
+		known = append(known, column.name)
+	}
+	if known == nil {
+		return "", false, command.UsageError("--sort is for queues, topics, durables and connections")
+	}
+	return "", false, command.UsageError("--sort for " + c.Kind + " takes one of " +
+		strings.Join(known, ", "))
 }
 
 // Run prints one table for each selected broker.
 func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
+	namesNoKind := c.Destination != "" && !strings.Contains(c.Destination, "/")
+	if c.Kind == "topics" && namesNoKind {
+		c.Destination = "topic://" + c.Destination
+	}
 	if c.Destination != "" {
 		if _, err := command.ParseName(c.Destination); err != nil {
 			return err
 		}
 		c.Destination = command.Respell(c.Destination)
 	}
+	key, descending, err := c.order()
+	if err != nil {
+		return err
+	}
+	c.key = key
+	c.descending = descending
 	switch c.Kind {
+	case "queues", "topics":
+		if c.Client != "" {
+			return command.UsageError(c.Kind + " belong to no client; use hopwire list consumers --client")
+		}
+		return printLists(ctx, s, c, c.destinations, destinationHeader, destinationRow)
 	case "connections":
 		return printLists(ctx, s, c, c.connections, connectionHeader, connectionRow)
 	case "consumers":
@@ -71,8 +134,8 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 			return jobs, err
 		}, jobHeader, jobRow)
 	}
-	return command.UsageError("list takes connections, consumers, producers, durables or jobs; use" +
-		" hopwire status to list the running brokers and their destinations")
+	return command.UsageError("list takes queues, topics, durables, connections, consumers," +
+		" producers or jobs; use hopwire status to list the running brokers")
 }
 
 // listing is one broker's part of the output of --json.
@@ -91,6 +154,9 @@ func printLists[T any](ctx context.Context, s *command.Streams, c *listCommand,
 	all, err := askAll(ctx, running(brokers), func(ctx context.Context, a *localBroker) (listing[T],
 		error) {
 		items, err := fetch(ctx, a)
+		if c.Limit > 0 {
+			items = items[:min(len(items), int(c.Limit))]
+		}
 		return listing[T]{a.Name, items}, err
 	})
 	if c.JSON {
@@ -143,10 +209,72 @@ func (c *listCommand) hides(clientID, destination string) bool {
 	})
 }
 
+func (c *listCommand) destinations(ctx context.Context, a *localBroker) ([]operate.Destination,
+	error) {
+	q := operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue, operate.TempQueue},
+		Sort: c.key, Descending: c.descending}
+	if c.Kind == "topics" {
+		q.Kinds = []operate.Kind{operate.Topic, operate.TempTopic}
+	}
+	if c.Destination == "" { // otherwise the limit applies to those that match
+		q.Limit = int(c.Limit)
+	}
+	page, err := a.Destinations(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(page.Items, func(x operate.Destination) bool {
+		return c.hides("", x.Name)
+	}), nil
+}
+
+var destinationHeader = []string{"name", "messages", "in/s", "out/s", "oldest", "stored",
+	"consumers", "producers", "notes"}
+
+func destinationRow(x *operate.Destination) []string {
+	return []string{x.Name, fmt.Sprint(x.Backlog), rateCell(x.InPerSecond), rateCell(x.OutPerSecond),
+		oldestCell(x.Backlog, x.OldestMs, x.OldestAtLeast), bytesCell(x.StoredBytes),
+		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), notes(slices.Clone(x.Waits)...)}
+}
+
+// rateCell gives a rate a decimal only where it is small.
+func rateCell(perSecond float64) string {
+	switch {
+	case perSecond == 0:
+		return "0"
+	case perSecond < 9.95:
+		return fmt.Sprintf("%.1f", max(perSecond, 0.1))
+	}
+	return fmt.Sprintf("%.0f", perSecond)
+}
+
+func oldestCell(messages, ms int64, atLeast bool) string {
+	if ms >= 1000 {
+		ms -= ms % 1000
+	}
+	switch {
+	case messages == 0:
+		return ""
+	case atLeast:
+		return ">" + age(ms)
+	}
+	return age(ms)
+}
+
+func bytesCell(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return plural.Bytes(n)
+}
+
 func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operate.Connection,
 	error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := operate.SortConnections(all.Connections, c.key, c.descending); err != nil {
 		return nil, err
 	}
 	uses := map[string]bool{} // the client ids that use the destination
@@ -162,12 +290,14 @@ func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operat
 	}), nil
 }
 
-var connectionHeader = []string{"client id", "user", "address", "connector", "connected",
-	"consumers", "producers", "unacknowledged", "notes"}
+var connectionHeader = []string{"client id", "user", "protocol", "address", "connector",
+	"connected", "consumers", "producers", "unacknowledged", "in/s", "out/s", "sent", "delivered",
+	"notes"}
 
 func connectionRow(x *operate.Connection) []string {
-	return []string{x.ClientID, x.User, x.Address, x.Connector, age(x.SinceMs),
+	return []string{x.ClientID, x.User, x.Protocol, x.Address, x.Connector, age(x.SinceMs),
 		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), fmt.Sprint(x.Unacknowledged),
+		rateCell(x.InPerSecond), rateCell(x.OutPerSecond), fmt.Sprint(x.Sent), fmt.Sprint(x.Delivered),
 		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
 			command.TextIf(x.Failover, "failover"))}
 }
@@ -215,21 +345,25 @@ func producerRow(x *operate.Producer) []string {
 }
 
 func (c *listCommand) durables(ctx context.Context, a *localBroker) ([]manage.Subscription, error) {
-	st, err := a.Status(ctx)
+	all, err := a.Durables(ctx)
+	if err == nil {
+		err = operate.SortDurables(all, c.key, c.descending)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(st.Subscriptions, func(x manage.Subscription) bool {
+	return slices.DeleteFunc(all, func(x manage.Subscription) bool {
 		return c.hides(x.ClientID, x.Destination)
 	}), nil
 }
 
 var durableHeader = []string{"destination", "client id", "name", "consumer", "for", "messages",
-	"unacknowledged", "notes"}
+	"unacknowledged", "in/s", "out/s", "oldest", "stored", "notes"}
 
 func durableRow(x *manage.Subscription) []string {
 	return []string{x.Destination, x.ClientID, x.Name, cmp.Or(x.Consumer, "offline"), age(x.SinceMs),
-		fmt.Sprint(x.Size), fmt.Sprint(x.InFlight),
+		fmt.Sprint(x.Size), fmt.Sprint(x.InFlight), rateCell(x.InPerSecond), rateCell(x.OutPerSecond),
+		oldestCell(x.Size, x.OldestMs, x.OldestAtLeast), bytesCell(x.StoredBytes),
 		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "",
 			"for broker "+x.Peer),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}

@@ -70,7 +70,13 @@ func TestClientsAreListedAndDisconnected(t *testing.T) {
 		"list", "consumers", "-d", "orders.eu")
 	expect(t, exitDone, `^broker a  consumers: 0\n$`, "list", "consumers", "-d", "topic://orders.eu")
 	expect(t, exitDone, `topic://news +shop`, "list", "producers")
-	expect(t, exitUsage, `list takes connections, .* hopwire status`, "list")
+	expect(t, exitDone, `^broker a  queues: 1\n +name +messages +in/s +out/s +oldest +stored .*\n`+
+		` +queue://orders.eu +1 `, "list", "queues", "--sort", "messages", "--limit", "1")
+	expect(t, exitDone, `topics: 1\n.*\n +topic://news +0 `, "list", "topics", "-d", "news")
+	expect(t, exitDone, `connections: 1\n.*\n +shop\S+ +- +OpenWire `, "list", "connections", "--sort",
+		"unacknowledged", "--limit", "1")
+	expect(t, exitUsage, `--sort for durables takes one of name, `, "list", "durables", "--sort", "x")
+	expect(t, exitUsage, `list takes queues, .* hopwire status`, "list")
 	text, _ := play(t, "list", "connections", "--json", "-d", "topic://news")
 	var lists []listing[operate.Connection]
 	if err := json.Unmarshal([]byte(text), &lists); err != nil || len(lists[0].Items) != 1 ||

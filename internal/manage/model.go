@@ -160,6 +160,12 @@ type Subscription struct {
 	Enqueued    int64             `json:"enqueued"`
 	Dequeued    int64             `json:"dequeued"`
 	Reasons     List[ReasonCount] `json:"reasons"`
+
+	InPerSecond   float64 `json:"inPerSecond"`             // enqueued in the last seconds
+	OutPerSecond  float64 `json:"outPerSecond"`            // dequeued in the last seconds
+	OldestMs      int64   `json:"oldestMs"`                // the age of the oldest message
+	OldestAtLeast bool    `json:"oldestAtLeast,omitempty"` // the store may have an older one
+	StoredBytes   int64   `json:"storedBytes"`             // of its messages, shared or not
 }
 
 // Transaction is a prepared XA branch.

@@ -218,6 +218,12 @@ var statusKeys = map[string]map[string]string{
 		"enqueued":    "Messages added to the subscription.",
 		"dequeued":    "Messages removed from the subscription.",
 		"reasons":     "Refusals, discards and suppressions on this subscription.",
+
+		"inPerSecond":   "Messages added per second, over the last 5 to 10 s.",
+		"outPerSecond":  "Messages removed per second, over the last 5 to 10 s.",
+		"oldestMs":      "Age of the oldest message.",
+		"oldestAtLeast": "The store may have an older message, which the broker has not read yet.",
+		"storedBytes":   "Size of its stored messages, including those shared with other subscriptions.",
 	},
 	"Transaction": {
 		"id":      "The XID, as 'hopwire transactions' accepts it.",

@@ -120,6 +120,7 @@ func (b *Broker) describe(ctx context.Context, names []message.Destination,
 // Durables implements operate.Queries.
 func (b *Broker) Durables(ctx context.Context) (manage.List[manage.Subscription], error) {
 	return readLoop(ctx, b, func() manage.List[manage.Subscription] {
+		b.core.ReadOldestOfDurables()
 		var s manage.Status
 		s.FromBroker(inspect.Status{Subscriptions: b.core.Subscriptions()}, nil)
 		s.MarkOrphans(b.bridgeManager.Orphans())

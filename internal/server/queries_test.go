@@ -84,6 +84,8 @@ func TestDestinationsAreFilteredSortedAndPaged(t *testing.T) {
 		"2: Orders orders.eu":          {Search: "ORDER"},
 		"2: orders.eu b":               {Filter: operate.Unconsumed, Descending: true},
 		"4: b orders.eu Orders a":      {Kinds: queues, Sort: operate.BySize, Descending: true},
+		"4: Orders a orders.eu b":      {Kinds: queues, Sort: operate.ByBacklog},
+		"5: b orders.eu":               {Sort: operate.ByOldest, Descending: true, Limit: 2},
 	} {
 		page, err := b.Destinations(t.Context(), q)
 		if err != nil {
@@ -227,7 +229,8 @@ func BenchmarkPageOf100000Queues(b *testing.B) {
 		}
 	})
 	for name, q := range map[string]operate.DestinationQuery{"first": {}, "middle": {Offset: 50_000},
-		"search": {Search: "shop.77"}, "bySize": {Sort: operate.BySize, Descending: true}} {
+		"search": {Search: "shop.77"}, "bySize": {Sort: operate.BySize, Descending: true},
+		"byRate": {Sort: operate.ByRateIn}, "byOldest": {Sort: operate.ByOldest}} {
 		b.Run(name, func(b *testing.B) {
 			for q.Limit = 100; b.Loop(); {
 				if page, err := broker.Destinations(ctx, q); err != nil || len(page.Items) != q.Limit {

@@ -188,6 +188,7 @@ func (l *lab) management() {
 	b.timed("first page of 100,000 queues", page)
 	b.timed("a page in the middle", page+"&offset=50000")
 	b.timed("sorted by size", page+"&sort=size&descending=true")
+	b.timed("sorted by the oldest message", page+"&sort=oldestMs&descending=true")
 	b.timed("searched", page+"&search=77")
 	discard(b.Broker)
 	b = l.observed(10_000)
@@ -207,7 +208,7 @@ func TestManagementCanBeMeasured(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	newLab(t, brief, &out, io.Discard).management()
-	if strings.Count(out.String(), "\n| ") != 12 {
-		t.Errorf("not a heading and eleven cases:\n%s", &out)
+	if strings.Count(out.String(), "\n| ") != 13 {
+		t.Errorf("not a heading and twelve cases:\n%s", &out)
 	}
 }

@@ -47,6 +47,9 @@ func (n *network) populate(t *testing.T) {
 	analytics := connect(t, n.hub, "analytics")
 	analytics.consume(client.Topic("prices"), nil, client.WithDurable("nightly"))
 	must.OK(t, analytics.conn.Close(t.Context()))
+	prices, err := loader.session.Producer(t.Context(), client.Topic("prices"))
+	must.OK(t, err)
+	must.OK(t, prices.Send(t.Context(), client.NewText("9.99")))
 	connect(t, n.hub, "unwanted")
 	n.prepareBranches(t)
 }

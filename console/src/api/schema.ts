@@ -2,7 +2,7 @@
 
 export interface Queries {
   "connections": {
-    request: { limit?: number; offset?: number; search?: string; };
+    request: { descending?: boolean; limit?: number; offset?: number; search?: string; sort?: string; };
     response: PageConnection;
   };
   "consumers": {
@@ -18,7 +18,7 @@ export interface Queries {
     response: DestinationPage;
   };
   "durables": {
-    request: { destination?: string; limit?: number; offset?: number; search?: string; };
+    request: { descending?: boolean; destination?: string; limit?: number; offset?: number; search?: string; sort?: string; };
     response: PageSubscription;
   };
   "events": {
@@ -234,11 +234,15 @@ export interface Connection {
   clientId: string;
   connector: string;
   consumers: number;
+  delivered: number;
   failover: boolean;
   id: string;
+  inPerSecond: number;
+  outPerSecond: number;
   peer?: string;
   producers: number;
   protocol: string;
+  sent: number;
   sinceMs: number;
   tls: boolean;
   unacknowledged: number;
@@ -350,6 +354,7 @@ export interface Destination {
 }
 
 export interface DestinationDetail {
+  backlog: number;
   blockedMs: number;
   blockedSends: number;
   consumers: number;
@@ -363,13 +368,16 @@ export interface DestinationDetail {
   expired: number;
   forwarded: number;
   inFlight: number;
+  inPerSecond: number;
   kind: string;
   memoryBytes: number;
   memoryLimitBytes: number;
   messageBytes: Summary;
   name: string;
   networkConsumers: number;
+  oldestAtLeast?: boolean;
   oldestMs: number;
+  outPerSecond: number;
   parkedSends: number;
   paused?: boolean;
   physicalName: string;
@@ -380,6 +388,7 @@ export interface DestinationDetail {
   resident: number;
   scheduled?: number;
   size: number;
+  storedBytes: number;
   subscriptions: number;
   unacknowledged: number;
   waits: string[];
@@ -929,14 +938,19 @@ export interface Subscription {
   destination: string;
   enqueued: number;
   inFlight: number;
+  inPerSecond: number;
   name: string;
   noLocal?: boolean;
+  oldestAtLeast?: boolean;
+  oldestMs: number;
   orphaned?: string;
+  outPerSecond: number;
   peer?: string;
   reasons: ReasonCount[];
   selector?: string;
   sinceMs: number;
   size: number;
+  storedBytes: number;
 }
 
 export interface Successor {

@@ -4,7 +4,7 @@ import { post } from "../api/client";
 import { overview } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Connection, Consumer, Producer } from "../api/schema";
-import { bytes, duration, plural } from "../format";
+import { bytes, duration, plural, rate } from "../format";
 import { go, href, param } from "../route";
 import {
   Action,
@@ -21,7 +21,8 @@ import {
   PageHeader,
 } from "../ui/basics";
 import { ask } from "../ui/dialog";
-import { type Column, PagedTable, paging, SearchField } from "../ui/table";
+import { flowColumns } from "../ui/load";
+import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 
 type Owner = { destination: string } | { clientId: string };
 
@@ -122,24 +123,46 @@ function CloseButton({ connection }: { connection: Connection }) {
   );
 }
 
+function total(label: string, key: "sent" | "delivered" | "consumers" | "unacknowledged") {
+  const column: Column<Connection> = {
+    label,
+    kind: "number",
+    sort: key,
+    minor: key !== "unacknowledged",
+    cell: (row) => <Count n={row[key]} />,
+  };
+  return column;
+}
+
+/** unlessDuplex hides the zeros of a bridge, because a duplex one counts its messages itself. */
+const unlessDuplex = (column: Column<Connection>): Column<Connection> => ({
+  ...column,
+  cell: (row) => (row.peer && row.sent === 0 ? none : column.cell(row)),
+});
+
 const connectionColumns: Column<Connection>[] = [
   {
-    label: "Client id",
+    label: "Client",
     kind: "main",
+    sort: "name",
     cell: (row) => (
-      <span class="inline">
-        <ClientLink clientId={row.clientId} />
-        {row.peer && <Badge>bridge</Badge>}
-        {row.tls && <Badge tone="good">TLS</Badge>}
-      </span>
+      <>
+        <span class="inline">
+          <ClientLink clientId={row.clientId} />
+          {row.peer && <Badge>bridge</Badge>}
+          {row.tls && <Badge tone="good">TLS</Badge>}
+        </span>
+        <small>
+          <Name text={row.user ? `${row.user} at ${row.address}` : row.address} />
+        </small>
+      </>
     ),
   },
-  { label: "User", minor: true, cell: (row) => (row.user ? <Name text={row.user} /> : none) },
-  { label: "Address", kind: "wide", cell: (row) => <Name text={row.address} /> },
-  { label: "Connected", minor: true, kind: "number", cell: (row) => duration(row.sinceMs) },
-  { label: "Consumers", kind: "number", cell: (row) => <Count n={row.consumers} /> },
-  { label: "Producers", kind: "number", cell: (row) => <Count n={row.producers} /> },
-  { label: "Unacknowledged", kind: "number", cell: (row) => <Count n={row.unacknowledged} /> },
+  { label: "Protocol", sort: "protocol", cell: (row) => row.protocol },
+  ...[...flowColumns, total("Sent", "sent"), total("Delivered", "delivered")].map(unlessDuplex),
+  total("Unacknowledged", "unacknowledged"),
+  total("Consumers", "consumers"),
+  { label: "Connected", kind: "number", sort: "sinceMs", cell: (row) => duration(row.sinceMs) },
   { label: "Actions", kind: "actions", cell: (row) => <CloseButton connection={row} /> },
 ];
 
@@ -152,7 +175,7 @@ export function ConnectionsPage() {
       <PageHeader title="Connections" about={about} />
       <Card tools={<SearchField label="Search connections" />}>
         <PagedTable
-          result={useQuery("connections", { search: param("search"), ...paging() })}
+          result={useQuery("connections", { search: param("search"), ...order(), ...paging() })}
           rowKey={(row) => row.id}
           columns={connectionColumns}
           empty={<Empty icon="plug" title="No client is connected" />}
@@ -176,6 +199,8 @@ function ConnectionDetails({ of }: { of: Connection }) {
             "Bridge of": of.peer,
             Failover: of.failover ? "yes" : "no",
             Connected: duration(of.sinceMs),
+            Sent: `${plural(of.sent, "message")}, now ${rate(of.inPerSecond)}`,
+            Delivered: `${plural(of.delivered, "message")}, now ${rate(of.outPerSecond)}`,
           }}
         />
       </Card>

@@ -3,70 +3,117 @@
 import { DestinationActions } from "../actions/destinations";
 import { useQuery } from "../api/query";
 import type { DestinationDetail as Destination } from "../api/schema";
-import { bytes, compact, count, duration, isTopic, physicalName, plural } from "../format";
-import { href, param } from "../route";
+import { bytes, compact, count, isTopic, physicalName, plural, rate } from "../format";
+import { href, param, setParams } from "../route";
 import { Card, Empty, Loaded, PageHeader, Stat } from "../ui/basics";
 import { HistoryOf } from "../ui/history";
-import { Diagnosis, ReasonCounts } from "../ui/reasons";
+import { oldest } from "../ui/load";
+import { BriefDiagnosis, Diagnosis, type Findings, ReasonCounts, useFindings } from "../ui/reasons";
 import { Choice } from "../ui/table";
 import { Browser } from "./browser";
 import { Consumers, Producers } from "./clients";
 
 function Figures({ of: d }: { of: Destination }) {
-  const waiting = isTopic(d.name) ? (
-    <Stat label="Durable subscribers" value={count(d.durables)} />
-  ) : (
-    <Stat label="Messages" value={count(d.size)}>
-      {d.oldestMs >= 1000 ? `oldest ${duration(d.oldestMs)}` : `${count(d.inFlight)} in flight`}
-    </Stat>
-  );
+  const age = oldest(d);
+  const memoryPercent =
+    d.memoryLimitBytes && Math.floor((100 * d.memoryBytes) / d.memoryLimitBytes);
+  const topic = isTopic(d.name);
+  const others = topic
+    ? plural(d.durables, "durable subscriber")
+    : `${count(d.inFlight)} in flight`;
+  const origin = d.scheduled
+    ? `${count(d.scheduled)} scheduled`
+    : `${compact(d.received)} from peers`;
   return (
     <dl class="card stats">
-      {waiting}
+      <Stat label={topic ? "Backlog" : "Messages"} value={count(d.backlog)}>
+        {age ? `oldest ${age}` : others}
+      </Stat>
+      <Stat label="In" value={rate(d.inPerSecond)}>
+        {compact(d.enqueued)} enqueued{!!(d.scheduled || d.received) && `, ${origin}`}
+      </Stat>
+      <Stat label="Out" value={rate(d.outPerSecond)}>
+        {compact(d.dequeued)} dequeued{d.expired > 0 && `, ${compact(d.expired)} expired`}
+      </Stat>
       <Stat label="Consumers" value={count(d.consumers)}>
         and {plural(d.networkConsumers, "bridge")}
       </Stat>
       <Stat label="Producers" value={count(d.producers)} tone={d.parkedSends ? "warn" : undefined}>
         {plural(d.parkedSends, "blocked send")}
       </Stat>
-      <Stat label="Enqueued" value={compact(d.enqueued)}>
-        {d.scheduled ? `${count(d.scheduled)} more scheduled` : `${compact(d.received)} from peers`}
-      </Stat>
-      <Stat label="Dequeued" value={compact(d.dequeued)}>
-        {compact(d.expired)} expired
-      </Stat>
-      <Stat label="Memory" value={bytes(d.memoryBytes)}>
-        {d.memoryLimitBytes ? `of ${bytes(d.memoryLimitBytes)}` : "no limit"}
+      <Stat label="Stored" value={bytes(d.storedBytes)}>
+        {bytes(d.memoryBytes)} in memory{memoryPercent > 0 && `, ${memoryPercent}% of its limit`}
       </Stat>
     </dl>
   );
 }
 
-function Tabs({ of: d }: { of: Destination }) {
-  const tabs: [string, string][] = [
-    ["messages", "Messages"],
-    ["consumers", "Consumers"],
-    ["producers", "Producers"],
-    ["reasons", "Reasons"],
-  ];
-  if (isTopic(d.name)) tabs.shift();
-  const tab = param("tab") || tabs[0]?.[0];
+function ConsumersTab({ of: d }: { of: Destination }) {
   return (
-    <Card tools={<Choice label="Details" name="tab" options={tabs} />}>
-      {tab === "messages" && <Browser queue={d.name} />}
-      {tab === "consumers" && <Consumers of={{ destination: d.name }} />}
-      {tab === "consumers" && d.networkConsumers > 0 && (
+    <Card>
+      <Consumers of={{ destination: d.name }} />
+      {d.networkConsumers > 0 && (
         <p class="footnote">
           Consumers on other brokers are on the{" "}
           <a href={href("", { queue: d.name })}>network map</a>.
         </p>
       )}
-      {tab === "producers" && <Producers of={{ destination: d.name }} />}
-      {tab === "reasons" && d.reasons.length > 0 && <ReasonCounts counts={d.reasons} />}
-      {tab === "reasons" && d.reasons.length === 0 && (
-        <Empty icon="check" title="Nothing was refused or discarded" />
-      )}
     </Card>
+  );
+}
+
+function ReasonsTab({ of: d, findings }: { of: Destination; findings: Findings }) {
+  return (
+    <>
+      <Diagnosis of={findings} />
+      <Card title="Refused and discarded">
+        {d.reasons.length > 0 ? (
+          <ReasonCounts counts={d.reasons} />
+        ) : (
+          <Empty icon="check" title="Nothing was refused or discarded" />
+        )}
+      </Card>
+    </>
+  );
+}
+
+const peersOf = ({ here }: Findings) =>
+  here?.departures.flatMap(({ how, to }) => (how === "forwarded" && to ? [to] : []));
+
+/** Tabs keeps everything but the main reason for waiting away from above the messages. */
+function Tabs({ of: d }: { of: Destination }) {
+  const findings = useFindings(d.name);
+  const tabs: [string, string][] = [
+    ["messages", "Messages"],
+    ["consumers", "Consumers"],
+    ["producers", "Producers"],
+    ["reasons", "Reasons"],
+    ["history", "History"],
+  ];
+  if (isTopic(d.name)) tabs.shift();
+  const tab = param("tab") || tabs[0]?.[0];
+  return (
+    <>
+      {tab !== "reasons" && (
+        <BriefDiagnosis of={findings} onMore={() => setParams({ tab: "reasons" })} />
+      )}
+      <div class="tabs">
+        <Choice label="Details" name="tab" options={tabs} />
+      </div>
+      {tab === "messages" && (
+        <Card>
+          <Browser queue={d.name} />
+        </Card>
+      )}
+      {tab === "consumers" && <ConsumersTab of={d} />}
+      {tab === "producers" && (
+        <Card>
+          <Producers of={{ destination: d.name }} />
+        </Card>
+      )}
+      {tab === "reasons" && <ReasonsTab of={d} findings={findings} />}
+      {tab === "history" && <HistoryOf destination={d.name} peers={peersOf(findings)} />}
+    </>
   );
 }
 
@@ -87,8 +134,6 @@ export function DestinationPage() {
         {(destination) => (
           <>
             <Figures of={destination} />
-            <Diagnosis name={name} />
-            <HistoryOf destination={name} />
             <Tabs of={destination} />
           </>
         )}

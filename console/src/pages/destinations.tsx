@@ -4,9 +4,10 @@ import { askToCreate } from "../actions/destinations";
 import { overview } from "../api/live";
 import { useQuery } from "../api/query";
 import type { DestinationDetail as Destination } from "../api/schema";
-import { bytes, plural } from "../format";
+import { plural } from "../format";
 import { destinationHref, param, setParams } from "../route";
-import { Action, Badge, Card, Count, Empty, Name, none, PageHeader } from "../ui/basics";
+import { Action, Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
+import { loadColumns } from "../ui/load";
 import { isObstacle, ReasonCode } from "../ui/reasons";
 import { Choice, type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 
@@ -14,7 +15,7 @@ type Figure = {
   [K in keyof Destination]-?: Destination[K] extends number ? K : never;
 }[keyof Destination];
 
-const majorFigures = new Set<Figure>(["size", "durables", "consumers", "enqueued"]);
+const majorFigures = new Set<Figure>(["size", "backlog", "consumers"]);
 
 function figure(label: string, key: Figure, sortable = true): Column<Destination> {
   const sort = sortable ? key : undefined;
@@ -48,20 +49,27 @@ const nameColumn: Column<Destination> = {
   ),
 };
 
-const sharedColumns: Column<Destination>[] = [
+const clientColumns = [
   figure("Consumers", "consumers"),
   figure("Bridges", "networkConsumers", false),
   figure("Producers", "producers"),
   figure("Enqueued", "enqueued"),
-  figure("Dequeued", "dequeued"),
-  figure("Forwarded", "forwarded"),
-  {
-    label: "Memory",
-    kind: "number",
-    sort: "memoryBytes",
-    minor: true,
-    cell: (row) => (row.memoryBytes ? bytes(row.memoryBytes) : none),
-  },
+];
+
+const queueColumns: Column<Destination>[] = [
+  nameColumn,
+  figure("Messages", "size"),
+  figure("In flight", "inFlight"),
+  ...loadColumns,
+  ...clientColumns,
+];
+
+const topicColumns: Column<Destination>[] = [
+  nameColumn,
+  figure("Backlog", "backlog"),
+  ...loadColumns,
+  figure("Durables", "durables", false),
+  ...clientColumns,
 ];
 
 function useDestinations(kind: string) {
@@ -77,7 +85,6 @@ function useDestinations(kind: string) {
 
 export function QueuesPage() {
   const counts = overview.value?.counts;
-  const columns = [nameColumn, figure("Messages", "size"), figure("In flight", "inFlight")];
   const tools = (
     <>
       <SearchField label="Search queues" />
@@ -106,7 +113,7 @@ export function QueuesPage() {
       <Card tools={tools}>
         <PagedTable
           result={useDestinations("queue")}
-          columns={[...columns, ...sharedColumns]}
+          columns={queueColumns}
           rowKey={(row) => row.name}
           empty={
             <Empty icon="queue" title="No queues yet">
@@ -144,7 +151,7 @@ export function TopicsPage() {
       <Card tools={tools}>
         <PagedTable
           result={useDestinations("topic")}
-          columns={[nameColumn, figure("Durables", "durables", false), ...sharedColumns]}
+          columns={topicColumns}
           rowKey={(row) => row.name}
           empty={
             <Empty icon="topic" title="No topics yet">

@@ -7,8 +7,9 @@ import { duration, plural } from "../format";
 import { param } from "../route";
 import { Action, Badge, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
+import { loadColumns } from "../ui/load";
 import { ReasonCode } from "../ui/reasons";
-import { type Column, PagedTable, paging, SearchField } from "../ui/table";
+import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 
 function askToDelete({ clientId, name, size }: Subscription) {
   ask({
@@ -27,6 +28,7 @@ const columns: Column<Subscription>[] = [
   {
     label: "Subscription",
     kind: "main",
+    sort: "name",
     cell: (row) => (
       <>
         <Name text={row.name} />
@@ -57,9 +59,8 @@ const columns: Column<Subscription>[] = [
       </span>
     ),
   },
-  { label: "Messages", kind: "number", cell: (row) => <Count n={row.size} /> },
-  { label: "Enqueued", kind: "number", cell: (row) => <Count n={row.enqueued} /> },
-  { label: "Dequeued", kind: "number", cell: (row) => <Count n={row.dequeued} /> },
+  { label: "Messages", kind: "number", sort: "size", cell: (row) => <Count n={row.size} /> },
+  ...loadColumns,
   {
     label: "Actions",
     kind: "actions",
@@ -81,7 +82,7 @@ export function DurablesPage() {
       />
       <Card tools={<SearchField label="Search subscriptions" />}>
         <PagedTable
-          result={useQuery("durables", { search: param("search"), ...paging() })}
+          result={useQuery("durables", { search: param("search"), ...order(), ...paging() })}
           rowKey={(row) => JSON.stringify([row.clientId, row.name])}
           columns={columns}
           empty={<Empty icon="bookmark" title="No durable subscribers" />}

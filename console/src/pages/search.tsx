@@ -81,7 +81,8 @@ function groupColumns(queue: string, maxSequence: number): Column<DeadLetterGrou
 
 /** Grouping reads the whole queue, so a longer one is grouped only on request. */
 const groupedAtOnce = 20_000;
-const firstGroups = 8;
+/** More groups would push the messages off the first screen. */
+const firstGroups = 3;
 
 export function DeadLetterGroups({ queue, total }: { queue: string; total: number }) {
   const [wanted, setWanted] = useState(total <= groupedAtOnce);

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { brokerName, mayChange } from "../api/live";
 import type { Result } from "../api/query";
-import { count, printable, sentence, shortName } from "../format";
+import { count, printable, rate, sentence, shortName } from "../format";
 import { destinationHref, href } from "../route";
 import { Icon, type IconName } from "./icon";
 
@@ -24,6 +24,11 @@ export const none = <span class="faint">–</span>;
 /** Count fades a zero, so that the other numbers of a table stand out. */
 export function Count({ n }: { n: number }) {
   return <span class={n ? undefined : "faint"}>{count(n)}</span>;
+}
+
+/** Rate is messages a second, with a faded zero. */
+export function Rate({ of }: { of: number }) {
+  return <span class={of ? undefined : "faint"}>{rate(of)}</span>;
 }
 
 export function Badge({ tone = "plain", children }: Children & { tone?: Tone }) {

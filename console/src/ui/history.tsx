@@ -149,7 +149,27 @@ function Peaks({ of }: { of: History }) {
   );
 }
 
-export function HistoryOf(subject: { destination?: string; bridge?: string }) {
+/**
+ * related leaves out the incidents that say nothing about a destination: those of bridges that have
+ * not forwarded its messages, and an operator's actions on other things.
+ */
+function related(history: History, peers: string[]): History {
+  if (!history.destination) return history;
+  const incidents = history.incidents.filter(({ kind, destination, bridge }) => {
+    if (destination) return true;
+    return bridge ? peers.includes(bridge) : kind !== "operatorAction";
+  });
+  return { ...history, incidents };
+}
+
+interface HistoryProps {
+  destination?: string;
+  /** peers are the brokers to which the destination has forwarded messages. */
+  peers?: string[];
+  bridge?: string;
+}
+
+export function HistoryOf({ peers = [], ...subject }: HistoryProps) {
   const [minutes] = ranges.find(([value]) => value === param("range")) ?? [usualRange];
   const query = { ...subject, rangeMs: Number(minutes) * 60_000 };
   const result = useQuery("history", query, ({ stepMs }) => Math.min(stepMs, 10_000));
@@ -169,7 +189,7 @@ export function HistoryOf(subject: { destination?: string; bridge?: string }) {
         </div>
         <Choice label="Range" name="range" options={ranges} initial={usualRange} />
       </header>
-      <Loaded result={result}>
+      <Loaded result={{ data: data && related(data, peers), error }}>
         {(history) => (
           <>
             <div class="charts">

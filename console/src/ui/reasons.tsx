@@ -13,7 +13,7 @@ import type {
 } from "../api/schema";
 import { count, duration, isDeadLetterQueue, plural, sentence, words } from "../format";
 import { href } from "../route";
-import { Card, type Children, Name, Notice } from "./basics";
+import { Button, Card, type Children, Name, Notice } from "./basics";
 import { Table } from "./table";
 
 /** Messages that wait for these reasons are on their way, or were meant to wait. */
@@ -211,8 +211,16 @@ function Departures({ of }: { of: Departure[] }) {
   );
 }
 
-/** Diagnosis says why the messages of a destination wait, and where others went. */
-export function Diagnosis({ name }: { name: string }) {
+/** Findings are what is known about why the messages of a destination wait. */
+export interface Findings {
+  name: string;
+  /** here is this broker's explanation, once it has been loaded. */
+  here?: Explanation;
+  /** cause is the network's verdict, if anything is held up. */
+  cause?: Verdict;
+}
+
+export function useFindings(name: string): Findings {
   const here = useQuery("explain", { destination: name }, 3000).data;
   const stuck = here !== undefined && hasObstacle(here);
   const empty = here !== undefined && here.rows.length === 0;
@@ -223,9 +231,52 @@ export function Diagnosis({ name }: { name: string }) {
     !here.departures.some(({ how, lastAgoMs }) => how === "consumed" && lastAgoMs < overdueMs);
   const asked = stuck || starved;
   const found = useQuery("locate", asked ? { destination: name } : null, 5000).data?.cause;
-  const cause = asked ? found : undefined;
+  return { name, here, cause: asked ? found : undefined };
+}
+
+/** briefOf returns the main reason for waiting, or undefined if nothing is held up. */
+function briefOf({ name, here, cause }: Findings) {
+  const row = here?.rows.find(isHeldUp);
+  if ((cause ?? row) && isDeadLetterQueue(name)) {
+    return { text: "Dead letters stay until they are retried, moved or deleted." };
+  }
+  if (cause) return { code: cause.reason, text: sentence(cause.summary), fix: cause.fix };
+  if (row) return { code: row.reason, text: meaning(row.reason), fix: row.releases };
+  const [refusal] = here?.refused ?? [];
+  if (refusal) {
+    const text = `User ${refusal.user} may not ${refusal.what}.`;
+    return { code: "DENIED", text, fix: refusal.releases };
+  }
+  const [hint] = here?.hints ?? [];
+  return hint ? { text: sentence(hint) } : undefined;
+}
+
+/** BriefDiagnosis has the main reason for waiting in a few lines, and a button for the rest. */
+export function BriefDiagnosis({ of, onMore }: { of: Findings; onMore: () => void }) {
+  const brief = briefOf(of);
+  if (!brief) return null;
+  return (
+    <section class="card brief" aria-label="Why messages wait">
+      {brief.code && <ReasonCode code={brief.code} />}
+      <div>
+        <strong>
+          <Name text={brief.text} />
+        </strong>
+        {brief.fix && (
+          <span class="muted">
+            To fix: <Name text={sentence(brief.fix)} />
+          </span>
+        )}
+      </div>
+      <Button onClick={onMore}>Details</Button>
+    </section>
+  );
+}
+
+/** Diagnosis says why the messages of a destination wait, and where others went. */
+export function Diagnosis({ of: { name, here, cause } }: { of: Findings }) {
   if (!here) return null;
-  const unusual = here.departures.some(({ how }) => how !== "consumed");
+  const stuck = hasObstacle(here);
   return (
     <>
       {(stuck || cause) && (
@@ -236,7 +287,7 @@ export function Diagnosis({ name }: { name: string }) {
           </div>
         </Card>
       )}
-      {unusual && (
+      {here.departures.length > 0 && (
         <Card title="Where messages went">
           <Departures of={here.departures} />
         </Card>

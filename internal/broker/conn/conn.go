@@ -12,6 +12,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -144,13 +145,16 @@ type Conn struct {
 	// asked for it.
 	Close func(why string)
 
-	sessions   map[int64]bool // by SessionID.Value
-	deliveries uint64
+	// Sends measures the messages from the client, and Deliveries those to it.
+	Sends, Deliveries traffic.Meter
+
+	rt       *core.Runtime
+	sessions map[int64]bool // by SessionID.Value
 }
 
 // New creates a connection that has not logged in.
-func New(out Outbox, r Remote, closer func(why string)) *Conn {
-	return &Conn{Out: out, Remote: r, Close: closer, sessions: map[int64]bool{}}
+func New(rt *core.Runtime, out Outbox, r Remote, closer func(why string)) *Conn {
+	return &Conn{rt: rt, Out: out, Remote: r, Close: closer, sessions: map[int64]bool{}}
 }
 
 // IsHopwire reports whether the connection is the bridge of a Hopwire broker.
@@ -160,12 +164,12 @@ func (c *Conn) IsHopwire() bool { return c.IsBridge && c.Peer.Hopwire }
 func (c *Conn) FailsOver() bool { return c.Info.FaultTolerant || c.Info.FailoverReconnect }
 
 // NextDelivery returns the number that the next delivery will have in Outbox.Written's count.
-func (c *Conn) NextDelivery() uint64 { return c.deliveries + 1 }
+func (c *Conn) NextDelivery() uint64 { return uint64(c.Deliveries.Total()) + 1 }
 
 // Deliver dispatches a message to one of the connection's consumers.
 func (c *Conn) Deliver(to message.ConsumerID, d message.Destination, m *message.Message,
 	redelivery int32) {
-	c.deliveries++
+	c.Deliveries.Add(c.rt.Mono(), 1)
 	if m.Extra != nil && network.HasFedQueues(m) { // do not reveal the names of other users' queues
 		m = m.Clone()
 		network.SetFedQueues(m, nil)

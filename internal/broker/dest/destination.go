@@ -51,6 +51,7 @@ type Destination struct {
 	uses             uint64 // see MarkUsed
 	admittedBefore   int64  // see Admitted
 	dirty            bool   // in Registry.dirty
+	awaitsDate       bool   // in Registry.undated
 	pageWaits        []func()
 	emptyReads       int // in a row, that should have found messages
 	spilled          spilled

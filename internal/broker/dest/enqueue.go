@@ -111,6 +111,7 @@ func (d *Destination) RemoveEntry(e *queue.Entry) {
 	if d.Durable != nil {
 		if source = d.r.Find(e.Message.Destination); source != nil {
 			source.Counts.Dequeued++
+			source.Traffic.Out.Add(d.r.rt.Mono(), 1)
 		}
 	}
 	d.deleteRecord(e)

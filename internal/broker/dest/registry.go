@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/usage"
@@ -71,6 +72,7 @@ type Registry struct {
 	// firstSeq is the first sequence of a new queue. It is above the sequences of all removed queues,
 	// so that a stale reference cannot match an entry of a new queue with the same name.
 	firstSeq uint64
+	undated  lists.FIFO[*Destination] // queues that wait for ReadOldest
 
 	durables      durables
 	virtual       virtualState

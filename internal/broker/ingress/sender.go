@@ -226,6 +226,7 @@ func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 	s := in.newSend(m)
 	s.Conn, s.sender, s.header, s.accept = c, sd, m.Header, accept
 	sd.latest = target{to: m.Destination, persistent: m.Persistent}
+	c.Sends.Add(in.rt.Mono(), 1)
 	if sd.last == nil || sd.last.Info.ID != m.Producer {
 		sd.last = sd.producers[m.Producer]
 	}

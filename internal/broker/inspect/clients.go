@@ -10,13 +10,16 @@ import (
 
 // Client is a snapshot of a connection with its consumers and producers.
 type Client struct {
-	ID        message.ConnectionID
-	ClientID  string
-	User      string
-	Remote    conn.Remote
-	Peer      string // the other broker's name, if the connection is its bridge
-	Failover  bool
-	Since     time.Duration // since the login
+	ID       message.ConnectionID
+	ClientID string
+	User     string
+	Remote   conn.Remote
+	Peer     string // the other broker's name, if the connection is its bridge
+	Failover bool
+	Since    time.Duration // since the login
+	// Sent and Delivered count the messages from and to the client.
+	Sent, Delivered int64
+	Flow
 	Consumers []ClientConsumer
 	Producers []ClientProducer
 }
@@ -59,8 +62,11 @@ func (in *Inspector) Clients() []Client {
 }
 
 func (in *Inspector) client(c *conn.Conn) Client {
+	now := in.Runtime.Mono()
 	return Client{ID: c.ID, ClientID: c.ClientID, User: c.Principal.User, Remote: c.Remote,
-		Peer: c.Peer.Name, Failover: c.FailsOver(), Since: in.Runtime.Mono() - c.Since}
+		Peer: c.Peer.Name, Failover: c.FailsOver(), Since: now - c.Since,
+		Sent: c.Sends.Total(), Delivered: c.Deliveries.Total(),
+		Flow: Flow{c.Sends.ArrivalRate(now), c.Deliveries.ArrivalRate(now)}}
 }
 
 // ConsumersOf returns the first limit consumers of a destination, each as a Client of its own.

@@ -14,7 +14,36 @@ import (
 // Gauges gives the figures of a destination by which a list can be filtered and sorted. It is valid
 // only on the loop. Each figure is read on demand, because a walk over many destinations spends its
 // time on cache misses.
-type Gauges struct{ d *dest.Destination }
+type Gauges struct {
+	d   *dest.Destination
+	now time.Duration
+}
+
+// Flow is how many messages a second have come to the broker and left it in the last seconds.
+type Flow struct{ InPerSecond, OutPerSecond float64 }
+
+// Flow returns the present rates.
+func (g Gauges) Flow() Flow {
+	return Flow{g.d.Traffic.In.ArrivalRate(g.now), g.d.Traffic.Out.ArrivalRate(g.now)}
+}
+
+// Waiting returns the number of messages and the age of the oldest, also for a topic.
+func (g Gauges) Waiting() dest.Waiting { return g.d.Waiting() }
+
+// StoredBytes returns the size of its messages in the store.
+func (g Gauges) StoredBytes() int64 { return g.d.StoredBytes() }
+
+// Load has the figures that tell whether a destination is busy, behind, or fills the store.
+type Load struct {
+	Flow
+	dest.Waiting
+	StoredBytes int64
+}
+
+func (in *Inspector) loadOf(d *dest.Destination) Load {
+	g := Gauges{d, in.Runtime.Mono()}
+	return Load{g.Flow(), g.Waiting(), g.StoredBytes()}
+}
 
 // Name returns the destination's name.
 func (g Gauges) Name() message.Destination { return g.d.Name }
@@ -53,8 +82,9 @@ func (g Gauges) Subscribed() bool { return g.d.HasSubscribers() }
 // Gauges iterates over the destinations.
 func (in *Inspector) Gauges() iter.Seq[Gauges] {
 	return func(yield func(Gauges) bool) {
+		now := in.Runtime.Mono()
 		for d := range in.Dests.Named() {
-			if !yield(Gauges{d}) {
+			if !yield(Gauges{d, now}) {
 				return
 			}
 		}
@@ -64,10 +94,10 @@ func (in *Inspector) Gauges() iter.Seq[Gauges] {
 // DestinationDetail is a DestinationStatus with the figures that a Status leaves out.
 type DestinationDetail struct {
 	DestinationStatus
+	Load
 	MemoryBytes      int64
 	MemoryLimitBytes int64 // its own, or else the broker's
 	Durables         int
-	Oldest           time.Duration // the age of the oldest entry in memory, pending or in flight
 	Subscriptions    int           // see dest.Destination.SubscriptionCount
 	Unacknowledged   int64         // InFlight, but also of a topic
 	Resident         int64         // messages of a queue that are in memory
@@ -75,7 +105,7 @@ type DestinationDetail struct {
 }
 
 // Details returns the snapshots of those of the named destinations that exist, in the same order.
-// It samples the reasons for waiting as Status does.
+// It samples the reasons for waiting as Status does, and begins to read the ages that it lacks.
 func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 	out, budget := make([]DestinationDetail, 0, len(names)), sampleOverall
 	for _, name := range names {
@@ -87,11 +117,12 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Bindings),
 			Subscriptions: d.SubscriptionCount(), Unacknowledged: d.Unacknowledged(), Policy: d.Policy}
 		x.MemoryLimitBytes = cmp.Or(x.MemoryLimitBytes, in.Dests.Memory.Limit())
+		x.Load = in.loadOf(d)
+		if x.OldestAtLeast {
+			d.ReadOldest()
+		}
 		if x.Size > 0 {
 			x.Resident = d.Queue.Resident()
-			if e := d.Queue.OldestInMemory(); e != nil {
-				x.Oldest = in.Runtime.Mono() - e.Arrived
-			}
 		}
 		out = append(out, x)
 	}

@@ -81,6 +81,7 @@ type SubscriptionStatus struct {
 	InFlight    int
 	Counts      dest.Counts
 	Reasons     map[message.Reason]int64
+	Load        Load
 }
 
 // DestinationStatus is a snapshot of a destination.
@@ -151,7 +152,7 @@ func (in *Inspector) Subscriptions() (out []SubscriptionStatus) {
 			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
 			NoLocal: d.Record.NoLocal, Since: in.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
 			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(sub.Reasons()),
-			Consumer: sub.User(), Peer: sub.Metadata.PeerName})
+			Consumer: sub.User(), Peer: sub.Metadata.PeerName, Load: in.loadOf(d)})
 	}
 	return out
 }

@@ -19,7 +19,7 @@ type Reading struct {
 	Name message.Destination
 	// Messages, InFlight and Oldest are those of a queue, or of a topic's durable subscriptions.
 	Messages, InFlight int64
-	Oldest             time.Duration // a lower bound if the oldest message is not in memory
+	Oldest             time.Duration // may be a lower bound; see dest.Waiting
 	Consumers          int           // including the subscriptions of bridges
 
 	Enqueued, Dequeued, Forwarded int64 // since the start
@@ -51,11 +51,11 @@ func (w *Walk) Next(out []Reading) (_ []Reading, more bool) {
 		r := Reading{Consumers: len(d.Consumers) + len(d.Bridges), Enqueued: d.Counts.Enqueued,
 			Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded}
 		if d.Queue != nil && d.Queue.Len() > 0 {
-			w.addQueue(&r, d)
+			r.addQueue(d)
 			work += w.backlogs.Add(d)
 		}
 		for _, h := range d.Bindings {
-			w.addQueue(&r, h.Sub.Dest)
+			r.addQueue(h.Sub.Dest)
 		}
 		if d.Durable == nil && (r != (Reading{}) || d.Uses() > 0) {
 			r.ID, r.Name = uint64(d.ID), d.Name
@@ -65,19 +65,11 @@ func (w *Walk) Next(out []Reading) (_ []Reading, more bool) {
 	return out, false
 }
 
-func (w *Walk) addQueue(r *Reading, d *dest.Destination) {
-	size, rt := d.Queue.Len(), w.in.Runtime
-	if size == 0 {
-		return
-	}
-	r.Messages += size
+func (r *Reading) addQueue(d *dest.Destination) {
+	waiting := d.Waiting()
+	r.Messages += waiting.Messages
 	r.InFlight += int64(d.Queue.HeldCount())
-	if first := d.Queue.OldestInMemory(); first != nil {
-		r.Oldest = max(r.Oldest, rt.Mono()-first.Arrived)
-	}
-	if d.Queue.PagedOut() > 0 && d.Counts.Enqueued < size { // some are from before the start
-		r.Oldest = max(r.Oldest, rt.Mono()-rt.Started)
-	}
+	r.Oldest = max(r.Oldest, waiting.Oldest)
 }
 
 // End returns the broker's status without destinations and durable subscriptions, and the backlog

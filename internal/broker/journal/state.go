@@ -79,9 +79,9 @@ func (f *Forwarding) InDoubtPeers(seq uint64) []message.BrokerID {
 // StoredCount returns the number of messages that have a record, durable or not.
 func (d *State) StoredCount() int64 { return d.count }
 
-// StoredBytes returns the size of the stored messages of a queue or a durable subscription, as
-// message.Message.Size counts it. The header has it, so it is known after a restart. The store's
-// files may be smaller, by compression, or larger, until a compaction.
+// StoredBytes returns the size of the stored messages of a queue or a durable subscription: their
+// bodies, their properties and recordBytes for each. The header has the sums, so it is known after
+// a restart. The store's files may be smaller, by compression, or larger, until a compaction.
 //
 // For a topic it estimates the size of its log, which has each message once however many
 // subscriptions keep it. That takes a step for each subscription with a backlog; see logBytes.
@@ -89,7 +89,17 @@ func (d *State) StoredBytes() int64 {
 	if d.Queue == nil {
 		return d.logBytes()
 	}
-	return d.bytes
+	return storedSize(d.bytes, d.count)
+}
+
+// recordBytes is about what the ids and headers of a message take in a store.
+const recordBytes = 200
+
+// storedSize converts the sum of message.Message.Size over n messages, which includes their
+// overhead in memory, to their size in a store.
+func storedSize(size, n int64) int64 {
+	var empty message.Message
+	return max(0, size-n*empty.Size()) + n*recordBytes
 }
 
 // HasHeader reports whether the store has a header of the destination, or is being given one.

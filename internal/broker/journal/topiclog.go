@@ -170,7 +170,7 @@ func (j *Journal) PutLogged(topic *State, seq uint64, m *message.Message) *LogPu
 	o := j.change(nil, nil, &store.Op{Kind: store.PutMessage, Dest: topic.ID, Seq: store.Seq(seq),
 		Message: m}, m.Size())
 	o.logged = &LogPut{topic: topic, put: o}
-	topic.log.putBytes += o.size
+	topic.log.putBytes += storedSize(o.size, 1)
 	j.addPending(o.group, o.size)
 	o.group.logPuts++
 	j.next.logPuts++

@@ -1,12 +1,14 @@
 package journal
 
+import "math"
+
 // No header has the size of a topic's log, because the store alone knows when a message loses its
 // last reference. This file estimates it from the sizes of the subscriptions, which are exact.
 
 // RetainNew is Retain for a message of that size which the subscription is about to get.
 func (r *LogRef) RetainNew(seq uint64, size int64) {
 	r.Retain(seq)
-	r.addWeight(size)
+	r.addWeight(storedSize(size, 1))
 }
 
 func (r *LogRef) addWeight(size int64) {
@@ -19,20 +21,24 @@ func (r *LogRef) addWeight(size int64) {
 // Only reading its references could tell which topics they belong to.
 func (d *State) weighRestored() {
 	for _, r := range d.retained {
-		share := d.bytes / int64(len(d.retained))
+		share := d.StoredBytes() / int64(len(d.retained))
 		r.addWeight(share)
 		// Restored subscriptions are assumed to share their messages.
 		r.topic.log.putBytes = max(r.topic.log.putBytes, share)
 	}
 }
 
-// share estimates the part of the subscription's stored bytes that is in the topic's log.
-func (r *LogRef) share() int64 {
+// Part estimates how much of an amount that belongs to the subscription, such as its bytes or its
+// messages, is from the topic.
+func (r *LogRef) Part(amount int64) int64 {
 	sub := r.sub
-	if len(sub.retained) == 1 || sub.weights == 0 {
-		return sub.bytes / int64(len(sub.retained))
+	switch {
+	case r.last == 0:
+		return 0
+	case len(sub.retained) == 1 || sub.weights == 0:
+		return amount / int64(len(sub.retained))
 	}
-	return scale(sub.bytes, r.weight, sub.weights)
+	return scale(amount, r.weight, sub.weights)
 }
 
 // logBytes estimates the size of a topic's log. Subscriptions that take the same messages consume
@@ -42,7 +48,7 @@ func (d *State) logBytes() int64 {
 	log := &d.log
 	var largest, sum int64
 	for _, r := range log.retainers {
-		share := r.share()
+		share := r.Part(r.sub.StoredBytes())
 		largest = max(largest, share)
 		sum += share
 	}
@@ -54,5 +60,5 @@ func (d *State) logBytes() int64 {
 
 // scale returns n * part / whole without overflow.
 func scale(n, part, whole int64) int64 {
-	return int64(float64(n) * float64(part) / float64(whole))
+	return int64(math.Round(float64(n) * float64(part) / float64(whole)))
 }

@@ -432,6 +432,7 @@ func (q *Queue) MayDeliverLater(c *Cursor) bool {
 // countPagedOut updates the counters for an entry that leaves memory.
 func (q *Queue) countPagedOut(e *Entry) {
 	q.uncountEvictable(e)
+	q.dateEvicted(e)
 	q.pagedOutCount++
 	if e.Spilled {
 		q.spilledCount++
@@ -442,6 +443,7 @@ func (q *Queue) countPagedOut(e *Entry) {
 // uncountPagedOut updates the counters for an entry that is no longer paged out.
 func (q *Queue) uncountPagedOut(spilled bool) {
 	q.pagedOutCount--
+	q.forgetPagedOutDate()
 	if spilled {
 		q.spilledCount--
 	}

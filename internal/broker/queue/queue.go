@@ -45,6 +45,7 @@ type Queue struct {
 	pagedOut      seqRanges       // sequences of the main lists that are not in memory
 	pagedOutCount int64
 	spilledCount  int64 // the part of pagedOutCount that is in the temp store
+	pagedOutDate  pagedOutDate
 	withheld      withheld
 	damage        damage
 	reading       bool        // a page read is in progress

@@ -62,6 +62,9 @@ func (m *Meter) Resume(now time.Duration) {
 	m.latest.at = now
 }
 
+// Total returns the number of all events.
+func (m *Meter) Total() int64 { return m.latest.total }
+
 // Silence returns the time since the last event or Resume.
 func (m *Meter) Silence(now time.Duration) time.Duration { return now - m.latest.at }
 

@@ -73,6 +73,9 @@ var flagHelp = map[string]string{
 	"property": "Set a property, or JMSCorrelationID, JMSType or JMSReplyTo. For a number, write" +
 		" NAME:int=5; the other types are long, double and boolean. Repeatable.",
 
+	"listKind": "queues, topics, durables, connections, consumers, producers or jobs.",
+	"listSort": "Sort by name, messages, in, out, oldest or stored; connections also by protocol," +
+		" sent or delivered. The largest come first.",
 	"listDest": "Only those that use this queue or topic://NAME. Wildcards are allowed.",
 
 	"filterGrep":  "Only the messages whose body contains this text. It is not a pattern.",

@@ -25,6 +25,10 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 	"GET /clients": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
 		return ops.Clients(ctx)
 	},
+	"GET /destinations": serveDestinations,
+	"GET /durables": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
+		return ops.Durables(ctx)
+	},
 	"GET /jobs": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.Jobs(ctx, q.Get("destination"))
 	},

@@ -78,8 +78,18 @@ type Destination struct {
 	MemoryBytes      int64  `json:"memoryBytes"`
 	MemoryLimitBytes int64  `json:"memoryLimitBytes"` // its own or else the broker's; 0 is none
 	Durables         int    `json:"durables"`         // a topic's durable subscriptions
-	// OldestMs is how long the oldest message in memory, waiting or in flight, has been here.
-	OldestMs int64 `json:"oldestMs"`
+	// Backlog is Size for a queue. A topic's message counts once for each subscriber that has it in
+	// its backlog.
+	Backlog int64 `json:"backlog"`
+	// OldestMs is how long the oldest message of the backlog has been here. OldestAtLeast says that
+	// the store may have an older one, which the broker then reads for the next request.
+	OldestMs      int64 `json:"oldestMs"`
+	OldestAtLeast bool  `json:"oldestAtLeast,omitempty"`
+	// StoredBytes is the size of its messages in the store. That of a topic is an estimate, in which
+	// a message counts once however many durable subscriptions keep it.
+	StoredBytes  int64   `json:"storedBytes"`
+	InPerSecond  float64 `json:"inPerSecond"`  // enqueued in the last seconds
+	OutPerSecond float64 `json:"outPerSecond"` // dequeued in the last seconds
 	// Subscriptions is ActiveMQ's ConsumerCount, which includes bridges, browsers and offline durable
 	// subscriptions.
 	Subscriptions int `json:"subscriptions"`
@@ -103,7 +113,7 @@ type Policy struct {
 	MaxBrowsePageSize   int  `json:"maxBrowsePageSize"` // 0 is no limit
 }
 
-// SortKey is a column by which destinations can be sorted.
+// SortKey is a column by which a list can be sorted.
 type SortKey string
 
 // The sort keys. Equal values are ordered by name.
@@ -117,6 +127,18 @@ const (
 	ByDequeued  SortKey = "dequeued"
 	ByForwarded SortKey = "forwarded"
 	ByMemory    SortKey = "memoryBytes"
+	ByBacklog   SortKey = "backlog"
+	ByOldest    SortKey = "oldestMs"
+	ByStored    SortKey = "storedBytes"
+	ByRateIn    SortKey = "inPerSecond"
+	ByRateOut   SortKey = "outPerSecond"
+
+	// These are for connections only, except that BySince is also for durable subscriptions.
+	BySince          SortKey = "sinceMs"
+	ByProtocol       SortKey = "protocol"
+	BySent           SortKey = "sent"
+	ByDelivered      SortKey = "delivered"
+	ByUnacknowledged SortKey = "unacknowledged"
 )
 
 // Filter selects destinations by their state.
@@ -155,7 +177,9 @@ func FromDetail(d *inspect.DestinationDetail) Destination {
 		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
 		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Sizes.Sum, MemoryBytes: d.MemoryBytes,
 		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables,
-		OldestMs: d.Oldest.Milliseconds(), Subscriptions: d.Subscriptions,
+		Backlog: d.Messages, OldestMs: d.Oldest.Milliseconds(), OldestAtLeast: d.OldestAtLeast,
+		StoredBytes: d.StoredBytes, InPerSecond: d.InPerSecond, OutPerSecond: d.OutPerSecond,
+		Subscriptions:  d.Subscriptions,
 		Unacknowledged: d.Unacknowledged, Resident: d.Resident, MessageBytes: Summary(d.Counts.Sizes),
 		EnqueueMs: Summary(d.Counts.EnqueueMs), BlockedSends: d.Counts.BlockedSends,
 		BlockedMs: d.Counts.BlockedMs,

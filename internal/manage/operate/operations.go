@@ -76,6 +76,12 @@ type Connection struct {
 	Consumers      int    `json:"consumers"`
 	Producers      int    `json:"producers"`
 	Unacknowledged int64  `json:"unacknowledged"`
+	// Sent counts the messages from the client, and Delivered those to it. InPerSecond and
+	// OutPerSecond are their rates in the last seconds.
+	Sent         int64   `json:"sent"`
+	Delivered    int64   `json:"delivered"`
+	InPerSecond  float64 `json:"inPerSecond"`
+	OutPerSecond float64 `json:"outPerSecond"`
 }
 
 // Consumer is a consumer or a queue browser.
@@ -115,7 +121,8 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 		who := Client{ClientID: c.ClientID, User: c.User, Address: c.Remote.Address}
 		x := Connection{ID: string(c.ID), Client: who, Connector: c.Remote.Connector,
 			Protocol: string(c.Remote.Protocol), TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer,
-			SinceMs:   c.Since.Milliseconds(),
+			SinceMs: c.Since.Milliseconds(), Sent: c.Sent, Delivered: c.Delivered,
+			InPerSecond: c.InPerSecond, OutPerSecond: c.OutPerSecond,
 			Consumers: len(c.Consumers), Producers: len(c.Producers)}
 		for j := range c.Consumers {
 			k := &c.Consumers[j]

@@ -41,7 +41,15 @@ var sortValues = map[SortKey]func(inspect.Gauges) int64{
 	ByDequeued:  func(g inspect.Gauges) int64 { return g.Counts().Dequeued },
 	ByForwarded: func(g inspect.Gauges) int64 { return g.Counts().Forwarded },
 	ByMemory:    inspect.Gauges.MemoryBytes,
+	ByBacklog:   func(g inspect.Gauges) int64 { return g.Waiting().Messages },
+	ByOldest:    func(g inspect.Gauges) int64 { return int64(g.Waiting().Oldest) },
+	ByStored:    inspect.Gauges.StoredBytes,
+	ByRateIn:    func(g inspect.Gauges) int64 { return rateOrder(g.Flow().InPerSecond) },
+	ByRateOut:   func(g inspect.Gauges) int64 { return rateOrder(g.Flow().OutPerSecond) },
 }
+
+// rateOrder turns a rate into a whole number that keeps even the slowest rates apart.
+func rateOrder(perSecond float64) int64 { return int64(perSecond * 1e6) }
 
 var filters = map[Filter]func(inspect.Gauges) bool{
 	"":         func(inspect.Gauges) bool { return true },

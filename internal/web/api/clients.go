@@ -66,6 +66,21 @@ type destinationQuery struct {
 	Destination string `query:"destination"`
 }
 
+type connectionsQuery struct {
+	Paging
+	Descending bool `query:"descending"`
+
+	Sort string `query:"sort" enum:"name,protocol,sinceMs,consumers,producers,unacknowledged,sent,delivered,inPerSecond,outPerSecond" doc:"The default is the order of the logins."` //nolint:lll // a tag cannot be wrapped
+}
+
+type durablesQuery struct {
+	Paging
+	Destination string `query:"destination"`
+	Descending  bool   `query:"descending"`
+
+	Sort string `query:"sort" enum:"name,sinceMs,size,oldestMs,storedBytes,inPerSecond,outPerSecond" doc:"The default is the order of creation."` //nolint:lll // a tag cannot be wrapped
+}
+
 // DurableKey identifies a durable subscription.
 type DurableKey struct {
 	ClientID string `json:"clientId" maxLength:"65535"`
@@ -102,14 +117,17 @@ func (s *service) addClients() {
 		})
 }
 
-func listConnections(ctx context.Context, ops operations, p *Paging,
+func listConnections(ctx context.Context, ops operations, q *connectionsQuery,
 ) (*Page[operate.Connection], error) {
 	all, err := ops.Clients(ctx)
+	if err == nil {
+		err = operate.SortConnections(all.Connections, operate.SortKey(q.Sort), q.Descending)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return pageOf(all.Connections, *p, func(c *operate.Connection) []string {
-		return []string{c.ID, c.ClientID, c.User, c.Address, c.Connector, c.Peer}
+	return pageOf(all.Connections, q.Paging, func(c *operate.Connection) []string {
+		return []string{c.ID, c.ClientID, c.User, c.Address, c.Connector, c.Peer, c.Protocol}
 	}), nil
 }
 
@@ -135,9 +153,12 @@ func listProducers(ctx context.Context, ops operations, q *clientsQuery,
 	}), nil
 }
 
-func listDurables(ctx context.Context, ops operations, q *destinationQuery,
+func listDurables(ctx context.Context, ops operations, q *durablesQuery,
 ) (*Page[manage.Subscription], error) {
 	all, err := ops.Durables(ctx)
+	if err == nil {
+		err = operate.SortDurables(all, operate.SortKey(q.Sort), q.Descending)
+	}
 	return pageOf(all, q.Paging, func(d *manage.Subscription) []string {
 		if !covers(d.Destination, q.Destination) {
 			return nil

@@ -21,7 +21,7 @@ type destinationsQuery struct {
 	Advisories bool     `query:"advisories" doc:"Include the advisory topics."`
 	Descending bool     `query:"descending"`
 
-	Sort string `query:"sort" enum:"name,size,inFlight,consumers,producers,enqueued,dequeued,forwarded,memoryBytes"` //nolint:lll // a tag cannot be wrapped
+	Sort string `query:"sort" enum:"name,size,inFlight,consumers,producers,enqueued,dequeued,forwarded,memoryBytes,backlog,oldestMs,storedBytes,inPerSecond,outPerSecond"` //nolint:lll // a tag cannot be wrapped
 }
 
 func (q *destinationsQuery) model() operate.DestinationQuery {

@@ -62,7 +62,7 @@ var exporterQueueColumns = []column[destination]{
 }
 
 var queueColumns = []column[destination]{
-	{"oldest_message_seconds", gauge, "Age of the oldest message in memory, waiting or in flight.",
+	{"oldest_message_seconds", gauge, "Age of the oldest message, waiting or in flight.",
 		func(d *destination) float64 { return seconds(d.OldestMs) }},
 }
 
