@@ -9,6 +9,7 @@ import { WrongBroker } from "./map/consoles";
 import { BridgePage } from "./pages/bridge";
 import { BrokerPage } from "./pages/broker";
 import { ConnectionPage, ConnectionsPage } from "./pages/clients";
+import { JobPage, SubscriptionPage } from "./pages/contents";
 import { DestinationPage } from "./pages/destination";
 import { QueuesPage, TopicsPage } from "./pages/destinations";
 import { DurablesPage } from "./pages/durables";
@@ -57,13 +58,13 @@ const sections: Section[] = [
   {
     label: "Subscribers",
     icon: "bookmark",
-    pages: { durables: DurablesPage },
+    pages: { durables: DurablesPage, subscription: SubscriptionPage },
     count: (of) => of.counts.durables,
   },
   {
     label: "Scheduled",
     icon: "clock",
-    pages: { jobs: JobsPage },
+    pages: { jobs: JobsPage, job: JobPage },
     count: (of) => of.counts.scheduled,
   },
   {

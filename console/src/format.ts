@@ -1,5 +1,7 @@
 // Numbers, times and names as the console shows them.
 
+import type { Body } from "./api/schema";
+
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 
@@ -93,6 +95,19 @@ export function hexDump(base64: string): string {
     lines.push(`${at.toString(16).padStart(6, "0")}  ${hex.padEnd(47)}  ${ascii}`);
   }
   return lines.join("\n");
+}
+
+/** textOf returns a body as text, if it is one. Most from MQTT, STOMP and AMQP are bytes in UTF-8. */
+export function textOf(body: Body): string | undefined {
+  if (body.type !== "bytes" || !body.bytes) return body.text;
+  const data = Uint8Array.from(atob(body.bytes), (c) => c.charCodeAt(0));
+  if (data.includes(0)) return undefined;
+  try {
+    // A truncated body may end within a character.
+    return new TextDecoder("utf-8", { fatal: true }).decode(data, { stream: !!body.truncated });
+  } catch {
+    return undefined;
+  }
 }
 
 /**

@@ -187,7 +187,7 @@ step("clients, subscriptions, jobs, transactions and bridges are managed", async
   await visit(page, "durables");
   await press(row(page, "nightly"), "Delete");
   await confirm(page, "Delete subscription", "Deleted nightly");
-  await rows(page, 1);
+  await rows(page, 2);
 
   await visit(page, "jobs");
   await press(row(page, "reports"), "Delete");

@@ -5,6 +5,7 @@ import { after } from "node:test";
 import { browser } from "./step.js";
 import "./map.js";
 import "./pages.js";
+import "./topics.js";
 import "./actions.js";
 import "./history.js";
 import "./outages.js";

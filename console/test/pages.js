@@ -103,8 +103,8 @@ step("the lists show what is busy and what is stored, and fit a laptop", async (
   const lists = [
     ["queues", "In", /^orders.*[1-9][\d.]*\/s/],
     ["queues", "Stored", /^work.* KiB/],
-    ["topics", "Backlog", /^prices.* (B|KiB)/],
-    ["durables", "Stored", /^nightly.* (B|KiB)/],
+    ["topics", "Backlog", /^weather.* (B|KiB)/],
+    ["durables", "Stored", /^archive.* (B|KiB)/],
     ["connections", "Sent", /OpenWire/],
   ];
   for (const [route, column, first] of lists) {

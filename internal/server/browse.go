@@ -7,8 +7,11 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/store"
 )
 
 // maxReadWait is how long an operator's request waits for the memory of a page.
@@ -39,26 +42,70 @@ func (b *Broker) Browse(ctx context.Context, r operate.BrowseRequest) (*operate.
 			bytes += size
 			x.Message = x.Message.Clone()
 			listed = append(listed, x)
-			for _, id := range x.Message.BrokerPath {
-				names[id] = b.core.BrokerName(id)
-			}
+			b.nameBrokers(x.Message, names)
 		}
 		return !page.More && r.ID == ""
 	}
-	result, err := b.scan(ctx, request, nil, nil)
+	total, err := b.list(ctx, r, request)
 	if err != nil {
 		share.resize(0)
 		return nil, err
 	}
-	page.Total = result.Total
+	page.Total = total
 	inflateBytes := operate.MaxBrowseBytes
 	for i := range listed {
 		page.Items = append(page.Items, operate.FromListed(listed[i], r.BodyBytes, names, &inflateBytes))
+		if r.RetainedOf != "" || r.Job != "" {
+			page.Items[i].State = ""
+		}
 		listed[i].Message = nil // its text has been copied
 	}
 	share.resize(bytes + int64(operate.MaxBrowseBytes-inflateBytes))
 	context.AfterFunc(ctx, func() { share.resize(0) })
 	return &page, nil
+}
+
+// nameBrokers adds the names of the brokers that have forwarded a message. It runs on the loop.
+func (b *Broker) nameBrokers(m *message.Message, names map[message.BrokerID]string) {
+	for _, id := range m.BrokerPath {
+		names[id] = b.core.BrokerName(id)
+	}
+}
+
+// list passes the messages of a request to its Visit, on the loop. It returns how many their source
+// has.
+func (b *Broker) list(ctx context.Context, r operate.BrowseRequest, request admin.Request,
+) (total int64, err error) {
+	visit := func(m *message.Message) int64 {
+		if m == nil {
+			return 0
+		}
+		request.Visit(admin.Listed{Message: m, Redelivery: m.RedeliveryCounter})
+		return 1
+	}
+	switch {
+	case r.RetainedOf != "":
+		topic, err := parseSingleName(r.RetainedOf)
+		if err != nil {
+			return 0, err
+		}
+		return readLoop(ctx, b, func() int64 { return visit(b.core.Retained(topic)) })
+	case r.Job != "":
+		return askLoop(ctx, b, func(done func(int64, error)) {
+			b.core.Job(scheduler.ParseJobID(r.Job), func(job *store.Job, err error) {
+				if job == nil || scheduler.JobID(job) != r.Job { // the store knows only the id's number
+					done(0, err)
+					return
+				}
+				done(visit(job.Message), nil)
+			})
+		})
+	}
+	result, err := b.scan(ctx, request, nil, nil)
+	if err != nil {
+		return 0, err
+	}
+	return result.Total, nil
 }
 
 func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
@@ -73,7 +120,13 @@ func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
 		out.IDs = map[string]bool{r.ID: true}
 	}
 	out.Action, out.Skip = admin.List, r.Offset
-	if out.Queue, err = parseSingleName(r.Queue); err == nil {
+	switch {
+	case r.Subscription != "":
+		out.Durable = &network.DurableKey{ClientID: r.ClientID, Name: r.Subscription}
+	case r.RetainedOf == "" && r.Job == "":
+		out.Queue, err = parseSingleName(r.Queue)
+	}
+	if err == nil {
 		out.Selector, err = parseSelector(r.Selector)
 	}
 	return out, err

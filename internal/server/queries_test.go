@@ -40,7 +40,8 @@ func lastEvent(b controlSubject) string {
 func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 	reads := []string{"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
 		"Explain", "History", "Jobs", "Locate", "Map", "Operations", "Overview", "Presence", "Settings",
-		"Export", "Search", "Status", "Trace", "Stop"} // Stop has no context; its callers check
+		"Export", "Search", "Status", "Trace", "Watch",
+		"Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)
 	ctx := reflect.ValueOf(manage.ReadOnly(t.Context()))
 	for _, model := range []reflect.Type{reflect.TypeFor[operate.Subject](),

@@ -24,6 +24,7 @@ const (
 	maxQueries  = 8  // GET requests for the broker's state
 	maxBrowses  = 8  // GET requests for messages, which may wait for memory
 	maxSearches = 4  // searches and exports, which read a whole queue
+	maxWatches  = 16 // each may hold 8 MiB of messages
 	maxCommands = 16 // other methods
 	maxScrapes  = 4
 	maxJolokia  = 8
@@ -67,6 +68,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{api.Prefix + "/messages/search", jsonAPI, searches},
 		{api.Prefix + "/messages/export", jsonAPI, searches},
 		{control.Prefix + "/dead-letters", commands, searches},
+		{api.Prefix + "/messages/watch", jsonAPI, make(slots, maxWatches)},
 		{api.Prefix + "/stream", jsonAPI, make(slots, maxStreams)},
 		{api.Prefix, jsonAPI, nil},
 		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
@@ -113,7 +115,7 @@ func (s *site) admit(ctx context.Context, m mount, r *http.Request) (release fun
 		return s.sends.take(ctx, r.URL.Path+"?"+r.URL.Query().Get("destination"))
 	case m.slots != nil:
 		return takeSlot(ctx, m.slots, nil)
-	case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
+	case r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, api.Prefix+"/messages"):
 		return takeSlot(ctx, s.browses, nil)
 	case r.Method == http.MethodGet:
 		return takeSlot(ctx, s.queries, nil)

@@ -52,6 +52,7 @@ func (n *network) populate(t *testing.T) {
 	must.OK(t, prices.Send(t.Context(), client.NewText("9.99")))
 	connect(t, n.hub, "unwanted")
 	n.prepareBranches(t)
+	n.fillTopic(t)
 }
 
 // startOrders keeps messages flowing from edge over the hub to a consumer on ActiveMQ.

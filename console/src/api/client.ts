@@ -95,13 +95,18 @@ async function* serverEvents(response: Response) {
 }
 
 /** follow reports the progress of a long operation, and returns its result. */
-async function follow<Sofar>(response: Response, progress: (sofar: Sofar) => void, lost: string) {
+async function follow<Sofar>(
+  response: Response,
+  progress: (sofar: Sofar) => void,
+  lost: string,
+  step = "progress",
+) {
   for await (const { name, data } of serverEvents(response)) {
     if (name === "error") {
       const problem: { detail: string; status: number } = JSON.parse(data);
       throw new ApiError(problem.detail, problem.status);
     }
-    if (name !== "progress" && name !== "done") continue;
+    if (name !== step && name !== "done") continue;
     const sofar: Sofar = JSON.parse(data);
     if (name === "done") return sofar;
     progress(sofar);
@@ -127,4 +132,14 @@ export async function search(
 ): Promise<T.SearchResult> {
   const init = { headers: { Accept: "text/event-stream" }, signal };
   return follow(await request(apiUrl("messages/search", params), init), progress, "Search again.");
+}
+
+/** watch reports a destination's new messages until the broker or the signal ends the stream. */
+export async function watch(
+  params: { destination: string; bodyBytes: number },
+  show: (traffic: T.Traffic) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const response = await request(apiUrl("messages/watch", params), { signal });
+  await follow(response, show, "Messages are missed until it is back.", "traffic");
 }

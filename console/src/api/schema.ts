@@ -6,7 +6,7 @@ export interface Queries {
     response: PageConnection;
   };
   "consumers": {
-    request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    request: { backlogs?: boolean; clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
     response: PageConsumer;
   };
   "destination": {
@@ -43,6 +43,18 @@ export interface Queries {
   };
   "messages": {
     request: { bodyBytes?: number; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    response: MessagePage;
+  };
+  "messages/durable": {
+    request: { bodyBytes?: number; clientId: string; limit?: number; name: string; offset?: number; selector?: string; };
+    response: MessagePage;
+  };
+  "messages/retained": {
+    request: { bodyBytes?: number; topic: string; };
+    response: MessagePage;
+  };
+  "messages/scheduled": {
+    request: { bodyBytes?: number; id: string; };
     response: MessagePage;
   };
   "messages/search": {
@@ -996,6 +1008,11 @@ export interface TraceStep {
 export interface Tracing {
   broker: string;
   oneIn: number;
+}
+
+export interface Traffic {
+  items: Message[];
+  skipped: number;
 }
 
 export interface Transaction {

@@ -12,6 +12,7 @@ import { BriefDiagnosis, Diagnosis, type Findings, ReasonCounts, useFindings } f
 import { Choice } from "../ui/table";
 import { Browser } from "./browser";
 import { Consumers, Producers } from "./clients";
+import { TopicMessages } from "./contents";
 
 function Figures({ of: d }: { of: Destination }) {
   const age = oldest(d);
@@ -90,7 +91,6 @@ function Tabs({ of: d }: { of: Destination }) {
     ["reasons", "Reasons"],
     ["history", "History"],
   ];
-  if (isTopic(d.name)) tabs.shift();
   const tab = param("tab") || tabs[0]?.[0];
   return (
     <>
@@ -100,7 +100,8 @@ function Tabs({ of: d }: { of: Destination }) {
       <div class="tabs">
         <Choice label="Details" name="tab" options={tabs} />
       </div>
-      {tab === "messages" && (
+      {tab === "messages" && isTopic(d.name) && <TopicMessages topic={d.name} />}
+      {tab === "messages" && !isTopic(d.name) && (
         <Card>
           <Browser queue={d.name} />
         </Card>

@@ -4,7 +4,7 @@ import { post } from "../api/client";
 import { useQuery } from "../api/query";
 import type { Subscription } from "../api/schema";
 import { duration, plural } from "../format";
-import { param } from "../route";
+import { href, param } from "../route";
 import { Action, Badge, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
 import { loadColumns } from "../ui/load";
@@ -31,7 +31,9 @@ const columns: Column<Subscription>[] = [
     sort: "name",
     cell: (row) => (
       <>
-        <Name text={row.name} />
+        <a href={href("subscription", { clientId: row.clientId, name: row.name })}>
+          <Name text={row.name} />
+        </a>
         <small>
           <Name text={row.peer ? `for the bridge to ${row.peer}` : row.clientId} />
         </small>

@@ -5,7 +5,7 @@ import { overview } from "../api/live";
 import { useQuery } from "../api/query";
 import type { Job } from "../api/schema";
 import { dateTime, duration, plural, shortName } from "../format";
-import { param } from "../route";
+import { href, param } from "../route";
 import { Action, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
 import { type Column, PagedTable, paging, SearchField } from "../ui/table";
@@ -44,7 +44,9 @@ const columns: Column<Job>[] = [
       <>
         <DestinationLink name={row.destination} />
         <small>
-          <Name mono text={row.id} />
+          <a href={href("job", { id: row.id })}>
+            <Name mono text={row.id} />
+          </a>
         </small>
       </>
     ),

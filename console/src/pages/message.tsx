@@ -12,12 +12,14 @@ import {
   indentJson,
   isDeadLetterQueue,
   shortName,
+  textOf,
   words,
 } from "../format";
 import { destinationHref, go, href, param } from "../route";
 import {
   Badge,
   Card,
+  type Children,
   DestinationLink,
   Empty,
   Facts,
@@ -30,7 +32,7 @@ import { Causes } from "../ui/reasons";
 import { Table } from "../ui/table";
 import { TraceSteps } from "./trace";
 
-const bodyBytes = 256 << 10;
+export const bodyBytes = 256 << 10;
 
 function Properties({ list }: { list: Property[] }) {
   return (
@@ -54,9 +56,10 @@ function Properties({ list }: { list: Property[] }) {
   );
 }
 
-function BodyCard({ body }: { body: Body }) {
+function BodyCard({ body, limit }: { body: Body; limit: number }) {
   const [indent, setIndent] = useState(true);
-  const text = useMemo(() => (body.bytes ? hexDump(body.bytes) : (body.text ?? "")), [body]);
+  const readable = useMemo(() => textOf(body), [body]);
+  const text = useMemo(() => readable ?? hexDump(body.bytes ?? ""), [body, readable]);
   const indented = useMemo(() => indentJson(text), [text]);
   const tools = (
     <span class="inline muted">
@@ -74,10 +77,10 @@ function BodyCard({ body }: { body: Body }) {
   return (
     <Card title="Body" tools={tools}>
       {body.error && <Notice tone="warn">{body.error}</Notice>}
-      {body.truncated && <Notice tone="plain">Only the first {bytes(bodyBytes)} are shown.</Notice>}
+      {body.truncated && <Notice tone="plain">Only the first {bytes(limit)} are shown.</Notice>}
       {body.entries && <Properties list={body.entries} />}
       {text && (
-        <pre class={body.bytes ? "hex" : undefined} tabIndex={0}>
+        <pre class={readable === undefined ? "hex" : undefined} tabIndex={0}>
           {indent && indented ? indented : text}
         </pre>
       )}
@@ -86,12 +89,13 @@ function BodyCard({ body }: { body: Body }) {
   );
 }
 
-function Headers({ of: m }: { of: Message }) {
+function Headers({ of: m, withId }: { of: Message; withId?: boolean }) {
   const link = (name?: string) => name && <DestinationLink name={name} />;
   const { correlationId } = m;
   return (
     <Facts
       of={{
+        Id: withId && m.id,
         State: words(m.state),
         Destination: link(m.destination),
         "Original destination": link(m.originalDestination),
@@ -136,11 +140,19 @@ function Route({ message, queue }: { message: Message; queue: string }) {
   );
 }
 
-function Details({ message, queue }: { message: Message; queue: string }) {
+interface ViewProps extends Children {
+  message: Message;
+  /** limit is how much of the body was asked for. */
+  limit: number;
+  withId?: boolean;
+}
+
+/** MessageView shows a message's body, properties and headers. Its children follow the headers. */
+export function MessageView({ message, limit, withId, children }: ViewProps) {
   return (
     <div class="columns">
       <div class="stack">
-        <BodyCard body={message.body} />
+        <BodyCard body={message.body} limit={limit} />
         <Card title="Properties">
           {message.properties.length ? (
             <Properties list={message.properties} />
@@ -151,9 +163,9 @@ function Details({ message, queue }: { message: Message; queue: string }) {
       </div>
       <div class="stack">
         <Card title="Headers">
-          <Headers of={message} />
+          <Headers of={message} withId={withId} />
         </Card>
-        <Route message={message} queue={queue} />
+        {children}
       </div>
     </div>
   );
@@ -183,7 +195,9 @@ export function MessagePage() {
       <Loaded result={result}>
         {() =>
           message ? (
-            <Details message={message} queue={queue} />
+            <MessageView message={message} limit={bodyBytes}>
+              <Route message={message} queue={queue} />
+            </MessageView>
           ) : (
             <Card>
               <Empty icon="queue" title="This message is not in the queue">

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/selector"
 )
 
@@ -27,6 +28,8 @@ type Request struct {
 	Action Action
 	Queue  message.Destination
 	To     message.Destination
+	// Durable, if not nil, names a durable subscription in place of Queue. It can only be listed.
+	Durable *network.DurableKey
 
 	// A message is selected if it matches Selector, has one of IDs and passes Screen. Each may be nil.
 	Selector *selector.Selector
@@ -107,12 +110,28 @@ func (r *Request) selects(e *queue.Entry) bool {
 		r.Selector.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()}))
 }
 
+// source returns the queue that the request is for, or nil.
+func (r *Request) source(dests *dest.Registry) *dest.Destination {
+	if r.Durable == nil {
+		return dests.Find(r.Queue)
+	}
+	if s := dests.FindDurable(r.Durable.ClientID, r.Durable.Name); s != nil {
+		return s.Dest
+	}
+	return nil
+}
+
 // check returns why the request cannot start.
 func (r *Request) check(dests *dest.Registry) error {
 	refuse := func(format string, args ...any) error {
 		return message.Errorf(message.IllegalState, format, args...)
 	}
-	switch d := dests.Find(r.Queue); {
+	switch d := r.source(dests); {
+	case r.Durable != nil && d == nil:
+		return message.Errorf(message.NotFound, "there is no durable subscription %s of client %s",
+			r.Durable.Name, r.Durable.ClientID)
+	case r.Durable != nil && r.Action != List:
+		return refuse("the messages of a durable subscription can only be listed")
 	case r.Queue.IsTopic():
 		return refuse("%s is a topic, and only a queue's messages can be selected", r.Queue)
 	case d == nil || d.Queue == nil:

@@ -61,7 +61,7 @@ func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
 		done(Result{}, err)
 		return nil
 	}
-	d := a.dests.Find(r.Queue)
+	d := r.source(a.dests)
 	s := &Scan{Request: r, a: a, d: d, view: d.Queue.Browse(), done: done,
 		screened: map[uint64]bool{}}
 	s.wholeQueue = r.selectsAll()

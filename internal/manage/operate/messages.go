@@ -10,7 +10,13 @@ const (
 
 // BrowseRequest selects one page of a queue's messages, in the order of delivery.
 type BrowseRequest struct {
-	Queue    string
+	Queue string
+	// In place of Queue, a request may name a durable subscription, a topic for its retained message,
+	// or a job for its scheduled message. The page of the last two has at most one message.
+	ClientID, Subscription string
+	RetainedOf             string
+	Job                    string
+
 	Selector string
 	ID       string // a JMSMessageID
 	Offset   int64
@@ -30,7 +36,7 @@ type MessagePage struct {
 type Message struct {
 	ID string `json:"id"`
 	// State is "pending", "inFlight", "transacted" or "inDoubt". Only a pending message can be moved
-	// or deleted.
+	// or deleted. It is "" for a retained, a scheduled or a watched message.
 	State               string `json:"state"`
 	Destination         string `json:"destination"`
 	OriginalDestination string `json:"originalDestination,omitempty"`

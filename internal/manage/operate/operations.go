@@ -27,6 +27,7 @@ type Subject interface {
 type Operations interface {
 	Queries
 	Searches
+	Watching
 	Changes
 	Tuning
 	Network

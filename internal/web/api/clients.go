@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -34,14 +35,20 @@ func pageOf[T any](items []T, p Paging, texts func(*T) []string) *Page[T] {
 	return page
 }
 
-type clientsQuery struct {
+// ClientsQuery selects consumers or producers. It is exported so that huma sees its fields.
+type ClientsQuery struct {
 	Paging
 	Destination string `query:"destination" doc:"Also matches wildcards and lists that cover it."`
 	ClientID    string `query:"clientId"`
 }
 
+type consumersQuery struct {
+	ClientsQuery
+	Backlogs bool `query:"backlogs" doc:"Only those that are not durable, the furthest behind first."`
+}
+
 // texts returns the searchable texts of a consumer or producer, or nil if q does not select it.
-func (q *clientsQuery) texts(c operate.Client, destination string, more ...string) []string {
+func (q *ClientsQuery) texts(c operate.Client, destination string, more ...string) []string {
 	if q.ClientID != "" && q.ClientID != c.ClientID || !covers(destination, q.Destination) {
 		return nil
 	}
@@ -131,18 +138,25 @@ func listConnections(ctx context.Context, ops operations, q *connectionsQuery,
 	}), nil
 }
 
-func listConsumers(ctx context.Context, ops operations, q *clientsQuery,
+func listConsumers(ctx context.Context, ops operations, q *consumersQuery,
 ) (*Page[operate.Consumer], error) {
 	all, err := ops.Clients(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if q.Backlogs {
+		all.Consumers = slices.DeleteFunc(all.Consumers,
+			func(c operate.Consumer) bool { return c.Subscription != "" })
+		slices.SortStableFunc(all.Consumers, func(x, y operate.Consumer) int {
+			return cmp.Compare(y.Pending+y.Unacknowledged, x.Pending+x.Unacknowledged)
+		})
 	}
 	return pageOf(all.Consumers, q.Paging, func(c *operate.Consumer) []string {
 		return q.texts(c.Client, c.Destination, c.ID, c.Selector, c.Subscription)
 	}), nil
 }
 
-func listProducers(ctx context.Context, ops operations, q *clientsQuery,
+func listProducers(ctx context.Context, ops operations, q *ClientsQuery,
 ) (*Page[operate.Producer], error) {
 	all, err := ops.Clients(ctx)
 	if err != nil {

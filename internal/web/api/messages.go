@@ -62,6 +62,7 @@ func (s *service) addMessages() {
 		Schema: s.schema(reflect.TypeFor[operate.Applied]())}
 	huma.Register(s.api, op, s.apply)
 	s.addSearch()
+	s.addContents()
 }
 
 // marshal encodes a response. A page of messages is written in pieces, because it can be large.

@@ -192,7 +192,7 @@ func (s *Scheduler) manageRound() {
 // removeOne executes a REMOVE. A job that does not exist is no error: it may just have fired.
 // removed has the jobs that this round has deleted, which its reads may still return.
 func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
-	id := parseJobID(r.jobID)
+	id := ParseJobID(r.jobID)
 	if id == 0 {
 		s.finish(r, nil)
 		return

@@ -133,8 +133,8 @@ func JobID(job *store.Job) string {
 	return job.Message.ID.Producer.String() + ":" + strconv.FormatUint(uint64(job.ID), 10)
 }
 
-// parseJobID returns the number in a scheduledJobId, or 0.
-func parseJobID(text string) store.JobID {
+// ParseJobID returns the number in a scheduledJobId, or 0.
+func ParseJobID(text string) store.JobID {
 	n, err := strconv.ParseUint(text[strings.LastIndexByte(text, ':')+1:], 10, 64)
 	if err != nil {
 		return 0
