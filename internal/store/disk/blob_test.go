@@ -149,6 +149,38 @@ func TestBlobFilesFromBeforeARestartCountAsUsed(t *testing.T) {
 	}
 }
 
+// beforeBlobFS calls a function before it looks at a blob file.
+type beforeBlobFS struct {
+	vfs.FS
+	before func()
+}
+
+func (fs beforeBlobFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if strings.HasSuffix(name, ".blob") {
+		fs.before()
+	}
+	return fs.FS.Open(name, opts...)
+}
+
+func TestABlobFileThatIsFreedWhileTheStoreOpensIsNoDamage(t *testing.T) {
+	fs := vfs.NewMem()
+	b := newBacklog(t, openMem(t, fs), 1, 500_000)
+	defer b.s.Close()
+	b.apply(store.PutMessage, 1)
+	must.OK(t, CompactAll(b.s))
+	freed := false
+	free := func() {
+		b.apply(store.DeleteMessage, 1)
+		must.OK(t, CompactAll(b.s))
+		AwaitBackground(t, b.s)
+		freed = true
+	}
+	must.OK(t, b.s.checkTables(t.Context(), beforeBlobFS{fs, free}, b.s.databaseDir(fs)))
+	if !freed {
+		t.Error("no blob file was checked")
+	}
+}
+
 func TestTheLastBodyOfABlobFileIsRewrittenToo(t *testing.T) {
 	b := newBacklog(t, openMem(t, vfs.NewMem()), 1, 2000)
 	defer b.s.Close()

@@ -79,12 +79,21 @@ func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
 	}
 	for _, name := range integrity.BlobNames(tables) {
 		err := integrity.CheckBlobEnd(fs, fs.PathJoin(dir, name))
+		// Pebble drops the tables below a range deletion without asking the scheduler, so a blob file
+		// may have been deleted with its last table since they were listed.
+		if err == nil || !s.refersToBlob(name) {
+			continue
+		}
 		if bad := new(integrity.BlobError); errors.As(err, &bad) {
 			return damagedStore(s.opts.Dir, fs.PathBase(dir)+"/"+bad.Error())
 		}
-		if err != nil {
-			return s.openError(err)
-		}
+		return s.openError(err)
 	}
 	return nil
+}
+
+// refersToBlob reports whether a current table may refer to a blob file.
+func (s *Store) refersToBlob(name string) bool {
+	levels, err := s.db.SSTables()
+	return err != nil || slices.Contains(integrity.BlobNames(slices.Concat(levels...)), name)
 }
