@@ -19,6 +19,14 @@ groups:
           summary: "{{ $labels.instance }} has a problem with its {{ $labels.part }}"
           description: "hopwire health says what is wrong."
 
+      - alert: HopwireNeedsAttention
+        expr: hopwire_findings{severity!="notice"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Something on {{ $labels.instance }} has needed attention for 15 minutes"
+          description: "hopwire explain lists each finding with its cause and fix."
+
       - alert: HopwireBridgeDown
         expr: >
           hopwire_bridge_up == 0

@@ -67,7 +67,9 @@ step("a broker and a queue on the map open in that broker's own console", async 
 
 step("a click on a stuck queue of another broker shows cause and fix", async (page) => {
   await openMap(page);
-  await follow(page.getByLabel("Queues that need attention"), /refunds/);
+  const findings = page.getByLabel("Needs attention");
+  await see(findings, "refunds on edge", /the consumers are on hub, but/, /To fix:/);
+  await follow(findings, /^refunds on edge/);
   await page.getByRole("button", { name: /^edge, .*7 messages, 0 consumers, stuck/ }).waitFor();
   await page.getByRole("button", { name: /^hub, .*0 messages, 1 consumer$/ }).waitFor();
   await see(page.getByLabel("Details", { exact: true }), "EXCLUDED", /To fix:/, "refunding");
@@ -163,8 +165,9 @@ function hubOf(spokes, report) {
   const bridge = { to: "hub", duplex: true, forwarded: 1, returned: 1, out: flow };
   /** @param {number} i */
   const reportOf = (i) => {
-    const counts = { ...report.counts, messages: 2, unconsumed: Number(i === 9) };
-    return i === 8 ? undefined : { ...report, counts, problems: [], busiest: [] };
+    const counts = { ...report.counts, messages: 2 };
+    const attention = { critical: 0, warnings: Number(i === 9), notices: 0, findings: [] };
+    return i === 8 ? undefined : { ...report, counts, attention, problems: [], busiest: [] };
   };
   return {
     brokers: ["hub", ...names].map((name, i) => ({
@@ -202,7 +205,7 @@ step("a hub's spokes are grouped, except the few with a problem", async (page) =
   await card(/^897 healthy, .* 1794 messages/).waitFor();
   await card(/^store-7, .*Bridge blocked/).waitFor();
   await card(/^store-8, .*No answer/).waitFor();
-  await card(/^store-9, .*Stuck messages/).waitFor();
+  await card(/^store-9, .*Needs attention/).waitFor();
   await see(page, "900 of 1,000", "without figures from 1 broker");
   await see(page.getByLabel("Brokers that need attention"), "store-900", "and 91 more");
   const before = await places(page);

@@ -35,7 +35,7 @@ step("a hidden tab sends no requests", async (page) => {
   await page.clock.install();
   const streamed = page.waitForRequest("**/stream");
   await visit(page, "");
-  await see(page, "Queues that need attention");
+  await see(page, "Needs attention");
   const stream = await streamed;
   const closed = page.waitForEvent("requestfailed", (request) => request === stream);
   await setHidden(true);

@@ -241,6 +241,7 @@ func (c *Connector) failed(d *dial, err error, lived bool) {
 	awaited := d == c.awaited
 	c.forget(d)
 	c.addresses[d.index].err = err.Error()
+	c.addresses[d.index].denied = message.KindOf(err) == message.Denied
 	c.addresses[d.index].failures++
 	if c.tokens != nil && message.KindOf(err) == message.Denied {
 		c.tokens.refused = c.opts.RemotePassword
@@ -291,6 +292,7 @@ func (c *Connector) clearFailures() {
 func (c *Connector) clearErrors() {
 	for i := range c.addresses {
 		c.addresses[i].err = ""
+		c.addresses[i].denied = false
 	}
 }
 
@@ -348,6 +350,7 @@ func (c *Connector) Status() Status {
 	s := Status{Name: c.opts.Name, URI: c.uri(), Addresses: len(c.opts.URIs), State: c.state,
 		Error: c.lastErrors(), Since: c.since, Attempt: c.attempt, Duplex: c.opts.Duplex,
 		History: c.history}
+	s.LoginRefused = slices.ContainsFunc(c.addresses, func(a address) bool { return a.denied })
 	if c.state == Backoff {
 		s.NextTry = c.next
 	}

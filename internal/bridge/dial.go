@@ -20,6 +20,7 @@ const (
 type address struct {
 	dial     *dial  // under way, or that of the current link; nil if there is neither
 	err      string // its last failure; cleared when a link runs
+	denied   bool   // that failure was a refused login
 	failures int    // those that count toward MaxReconnectAttempts
 }
 

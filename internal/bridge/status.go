@@ -58,6 +58,7 @@ type Status struct {
 	Demands   []DemandRow
 	Suspended []Suspended
 
+	LoginRefused bool    // Error includes a refused login
 	ClockAheadMs int64   // skew of the peer's clock; 0 if below a second or unknown
 	Traffic      Traffic // zero unless the link is compressed or limited
 

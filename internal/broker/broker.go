@@ -284,6 +284,11 @@ func (b *Broker) Explain(name message.Destination, id *message.MessageID,
 	b.inspector.Explain(name, id, done)
 }
 
+// Attention says which destinations need attention; see inspect.Inspector.Attention.
+func (b *Broker) Attention(limit int, done func(*inspect.Attention)) {
+	b.inspector.Attention(limit, done)
+}
+
 // ForceXA commits or rolls back a prepared XA branch for an operator; see txn.Manager.Force.
 func (b *Broker) ForceXA(xid string, commit bool, by string, done func(error)) {
 	b.transactions.Force(xid, commit, by, done)

@@ -23,18 +23,23 @@ import (
 // explainCommand is hopwire explain.
 type explainCommand struct {
 	brokerFlag
-	Queue   string `arg:"" name:"destination" help:"@explainDest"`
+	Queue   string `arg:"" optional:"" name:"destination" help:"@explainDest"`
 	Message string `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
-	JSON    bool   `help:"Print a JSON array of explanations."`
+	JSON    bool   `help:"Print a JSON array of explanations, or an object of findings."`
 	All     bool   `short:"a" help:"Show the limits and every subscription and destination."`
 	Local   bool   `help:"Do not ask the other brokers of the network."`
 
 	collected manage.List[explained] // for JSON
-	hasCause  bool                   // it has been printed
+	// staysLocal means that the network has been asked, and no other broker wants the messages.
+	staysLocal bool
+	hasCause   bool // it has been printed
 }
 
-// Run prints why the messages of a queue or topic are waiting.
+// Run prints why the messages of a queue or topic are waiting, or what needs attention.
 func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.Queue == "" {
+		return c.listAttention(ctx, s.Out)
+	}
 	name, err := command.ParseName(c.Queue)
 	if err != nil {
 		return err
@@ -98,6 +103,7 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 		l = c.locate(ctx, brokers, found)
 	}
 	for _, cause := range l.causes {
+		c.staysLocal = cause.Reason == string(message.NoConsumer)
 		c.hasCause = true
 		explanation.PrintCause(out, cause)
 	}
@@ -323,6 +329,13 @@ func (c *explainCommand) printIdleBridges(out io.Writer, x *manage.Explanation) 
 		strings.HasPrefix(d.Name, "topic://") && d.Enqueued > d.Received
 	isGeneral := func(w manage.ExplanationOfWay) bool {
 		return w.Reason == string(message.NoDemand) || w.Reason == string(message.OneWay)
+	}
+	// Most queues are meant to stay outside a connector's lists. The cause says if this one is not.
+	isListed := func(w manage.ExplanationOfWay) bool {
+		return w.Reason == string(message.NotIncluded) || w.Reason == string(message.Excluded)
+	}
+	if c.staysLocal && !c.All {
+		ways = slices.DeleteFunc(slices.Clone(ways), isListed)
 	}
 	if !needed && !c.All {
 		ways = slices.DeleteFunc(slices.Clone(ways), isGeneral)

@@ -66,8 +66,13 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 		"in.orders": `Note: queue://in.Orders has a consumer on another broker, but names are case-`,
 		"back":      `bridge from a is not forwarding: ONE_WAY\n.*duplex="true"`,
 	} {
-		eventually(t, want, "explain", queue)
+		eventually(t, want, "explain", queue, "--all")
 	}
+	// No broker has a consumer, so nothing says that the queue should leave a.
+	wait.For(t, wait.Timeout, "no advice on the lists", func() (string, bool) {
+		out, _ := play(t, "explain", "other")
+		return out, strings.Contains(out, "(NO_CONSUMER)") && !strings.Contains(out, "NOT_INCLUDED")
+	})
 	subscribe(t, b.URL(), client.Queue("other"), "")
 	eventually(t, `\ACause: 1 message on a waits because the consumers are on b, .*NOT_INCLUDED`,
 		"explain", "other", "-b", "b")

@@ -109,6 +109,8 @@ func brokerKind(b operate.MapBroker) string {
 		return "with problems"
 	case r.Counts.Unconsumed > 0:
 		return "with messages that have no consumer"
+	case r.Attention != nil && r.Attention.Critical+r.Attention.Warnings > 0:
+		return "that need attention"
 	case r.Counts.Messages > 0:
 		return "with messages"
 	}
@@ -137,6 +139,9 @@ func describeReport(r *operate.MapReport) string {
 		q := r.Busiest[0]
 		text += fmt.Sprintf(", most in %s (%s)", q.Name,
 			notes(strconv.FormatInt(q.Size, 10), strings.Join(q.Waits, ", ")))
+	}
+	if a := r.Attention; a != nil && a.Total() > 0 {
+		text += "; " + explanation.CountFindings(a)
 	}
 	return text
 }

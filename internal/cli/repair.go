@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
@@ -113,12 +114,5 @@ func shellQuote(path string) string {
 	if strings.HasPrefix(path, "-") {
 		path = "./" + path
 	}
-	plain := func(c rune) bool {
-		return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' ||
-			strings.ContainsRune("/._-+:,@%", c)
-	}
-	if path != "" && !strings.ContainsFunc(path, func(c rune) bool { return !plain(c) }) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	return advice.Argument(path)
 }

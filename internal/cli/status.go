@@ -15,10 +15,12 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/explanation"
 	"hopwire/internal/cli/members"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 )
 
 // statusCommand is hopwire status.
@@ -75,11 +77,37 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 			terminal.Fprintln(s.Out)
 		}
 		printStatus(s.Out, status, c.statusView)
+		printFindings(ctx, s.Out, brokers, status)
 	}
 	if same := sameNames(all, control.Others(ctx)); len(same) > 0 {
 		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
 	}
 	return err
+}
+
+// maxStatusFindings limits the findings of one broker in a status.
+const maxStatusFindings = 5
+
+// printFindings prints the worst findings of the broker that has a status. A broker that waits to
+// start, or whose version has none, prints nothing.
+func printFindings(ctx context.Context, out io.Writer, brokers []*localBroker, st *manage.Status) {
+	i := slices.IndexFunc(brokers,
+		func(a *localBroker) bool { return a.Name == st.Broker && a.PID == st.PID })
+	if i < 0 || st.Waits != "" {
+		return
+	}
+	a, err := brokers[i].Attention(ctx, operate.AttentionQuery{Local: true})
+	if err != nil || a.Total() == 0 {
+		return
+	}
+	terminal.Fprintf(out, "  needs attention: %s; hopwire explain has the fixes\n",
+		explanation.CountFindings(&a.Attention))
+	shown, _ := firstFew(false, a.Findings, maxStatusFindings)
+	for i := range shown {
+		f := &shown[i]
+		terminal.Fprintf(out, "    %-8s  %s: %s\n", f.Severity, shorten(explanation.Subject(f)),
+			explanation.Cause(f))
+	}
 }
 
 // sortBrokers sorts processes by the name of their first broker, and the brokers of a process in
@@ -488,7 +516,8 @@ const maxWaitReasons = 3
 func waiting(d *manage.Destination) string {
 	var why []string
 	for _, r := range d.Waits {
-		if message.Reason(r) == message.Committing {
+		// A connector's lists are meant to leave out most queues, and only a survey can tell otherwise.
+		if r := message.Reason(r); r == message.Committing || r == message.NotIncluded {
 			continue
 		}
 		if text := cmp.Or(message.Reason(r).Words(), r); !slices.Contains(why, text) {

@@ -50,7 +50,8 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 			InFlight: x.InFlight, Enqueued: x.Counts.Enqueued, Dequeued: x.Counts.Dequeued,
 			Reasons: reasons(x.Reasons), StoredBytes: x.Load.StoredBytes,
 			InPerSecond: x.Load.InPerSecond, OutPerSecond: x.Load.OutPerSecond,
-			OldestMs: x.Load.Oldest.Milliseconds(), OldestAtLeast: x.Load.OldestAtLeast})
+			OldestMs: x.Load.Oldest.Milliseconds(), OldestAtLeast: x.Load.OldestAtLeast,
+			Attention: SeverityName(x.Attention)})
 	}
 }
 
@@ -64,7 +65,12 @@ func FromDestination(d *inspect.DestinationStatus) Destination {
 		Consumers: d.Consumers, Networks: d.Networks, Producers: d.Producers, Parked: d.Parked,
 		Enqueued: d.Counts.Enqueued, Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded,
 		Received: d.Counts.Received, Duplicates: d.Counts.Duplicates, Reasons: reasons(d.Reasons),
-		Scheduled: d.Scheduled, Paused: d.Paused}
+		Scheduled: d.Scheduled, Paused: d.Paused, Attention: SeverityName(d.Attention)}
+}
+
+// SeverityName returns the name of a severity, or "" for inspect.Fine.
+func SeverityName(s inspect.Severity) string {
+	return [...]string{inspect.Notice: Notice, inspect.Warning: Warning, inspect.Critical: Critical}[s]
 }
 
 // FromBridge converts a bridge's status. now is the loop's monotonic time.
@@ -77,7 +83,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 		Compressed: b.Traffic.Compressed, MaxBytesPerSecond: b.Traffic.MaxBytesPerSecond,
 		LinkBytes:  b.Traffic.Sent + b.Traffic.Received,
 		WireBytes:  b.Traffic.SentOnWire + b.Traffic.ReceivedOnWire,
-		Reconnects: max(0, b.Links-1)}
+		Reconnects: max(0, b.Links-1), LoginRefused: b.LoginRefused}
 	if out.Peer == "" {
 		out.LastPeer, out.LastHopwire = b.LastPeerName, b.LastPeerHopwire
 	}
@@ -113,7 +119,7 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
-			Address: r.Address, Selector: r.Selector, Count: r.Count,
+			Address: r.Address, Selector: r.Selector, Protocol: string(r.Protocol), Count: r.Count,
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,
 			FlowControl: r.FlowControl, Working: r.Working, Rates: fromRates(r.Rates)})

@@ -142,7 +142,17 @@ type Destination struct {
 	// Waits are the reasons why the oldest messages wait, the most frequent first. With NO_CONSUMER it
 	// also has the reasons why bridges forward nothing. An Explanation covers every message.
 	Waits List[string] `json:"waits"`
+	// Attention is the severity of the worst finding about it or its durable subscriptions, if any:
+	// "notice", "warning" or "critical". hopwire explain lists the findings.
+	Attention string `json:"attention,omitempty"`
 }
+
+// The severities of findings, in rising order.
+const (
+	Notice   = "notice"
+	Warning  = "warning"
+	Critical = "critical"
+)
 
 // Subscription is a durable subscription.
 type Subscription struct {
@@ -160,6 +170,7 @@ type Subscription struct {
 	Enqueued    int64             `json:"enqueued"`
 	Dequeued    int64             `json:"dequeued"`
 	Reasons     List[ReasonCount] `json:"reasons"`
+	Attention   string            `json:"attention,omitempty"` // as for a Destination
 
 	InPerSecond   float64 `json:"inPerSecond"`             // enqueued in the last seconds
 	OutPerSecond  float64 `json:"outPerSecond"`            // dequeued in the last seconds
@@ -224,6 +235,8 @@ type Bridge struct {
 	// LastPeer names the peer of the latest link while there is none, and LastHopwire is its Hopwire.
 	LastPeer    string `json:"lastPeer,omitempty"`
 	LastHopwire bool   `json:"lastHopwire,omitempty"`
+	// LoginRefused means that Error includes a refusal of the bridge's login.
+	LoginRefused bool `json:"loginRefused,omitempty"`
 }
 
 // Incoming is a one-way bridge from a peer to this broker.
@@ -354,6 +367,7 @@ type ExplanationRow struct {
 	Who      string `json:"who,omitempty"`
 	Address  string `json:"address,omitempty"`  // of a client's consumer
 	Selector string `json:"selector,omitempty"` // of a client's consumer
+	Protocol string `json:"protocol,omitempty"` // of the client in Who
 	Count    int64  `json:"count"`
 	SinceMs  int64  `json:"sinceMs"`
 	Releases string `json:"releases"`
@@ -393,6 +407,8 @@ type ExplanationOfWay struct {
 	Error     string `json:"error,omitempty"`
 	Attempt   int    `json:"attempt,omitempty"`
 	NextTryMs int64  `json:"nextTryMs,omitempty"`
+	// LoginRefused means that Error includes a refusal of the bridge's login.
+	LoginRefused bool `json:"loginRefused,omitempty"`
 }
 
 // List is a slice that is [] rather than null in JSON when it is empty.

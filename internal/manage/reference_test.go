@@ -151,10 +151,11 @@ var statusKeys = map[string]map[string]string{
 		"found":             "In 'DISCOVERING', the number of other brokers that it has bridges for.",
 		"backlog": "Messages that wait for the bridge or for the peer's confirmation, also while the" +
 			" bridge is down.",
-		"lagMs":       "How long the oldest of them has been on this broker.",
-		"reconnects":  "Links after the first.",
-		"lastPeer":    "While there is no link, the name of the last peer.",
-		"lastHopwire": "Whether that was a Hopwire broker.",
+		"lagMs":        "How long the oldest of them has been on this broker.",
+		"reconnects":   "Links after the first.",
+		"lastPeer":     "While there is no link, the name of the last peer.",
+		"lastHopwire":  "Whether that was a Hopwire broker.",
+		"loginRefused": "Whether 'error' includes a refusal of the bridge's login.",
 	},
 	"Demand": {
 		"destination": "The destination that is forwarded.",
@@ -202,8 +203,11 @@ var statusKeys = map[string]map[string]string{
 		"duplicates": "As in [Totals](#totals).",
 		"reasons":    "Refusals, discards and suppressions on this destination.",
 		"waits":      "The reason codes that keep the oldest messages waiting, most frequent first.",
+		"attention": "'critical', 'warning' or 'notice' if 'hopwire explain' lists it, or one of its" +
+			" durable subscriptions.",
 	},
 	"Subscription": {
+		"attention":   "'critical', 'warning' or 'notice' if 'hopwire explain' lists it.",
 		"clientId":    "The subscriber's client id.",
 		"name":        "The subscription's name.",
 		"destination": "A topic, a wildcard or a list.",

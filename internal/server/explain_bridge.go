@@ -71,10 +71,13 @@ func (b *Broker) wayOf(which string, r message.Reason, detail advice.Advice, st 
 	case message.AccessDenied, message.RemoteDenied, message.DemandUnseen, message.TTLConsumer:
 		describeWay(&w, detail)
 	}
-	if r == message.BridgeDown || st.State == bridge.Backoff {
+	// A connector that has failed is between two attempts, or in the next one.
+	failing := st.State == bridge.Backoff || (st.Error != "" && st.State == bridge.Connecting)
+	if r == message.BridgeDown || failing {
 		x := manage.FromBridge(st, b.loop.Mono())
 		w.State, w.Error, w.Attempt, w.NextTryMs = x.State, x.Error, x.Attempt, x.NextTryMs
 		w.SinceMs = x.SinceMs
+		w.LoginRefused = x.LoginRefused
 	}
 	if st.Accepted && isFixedInConnector(r) {
 		w.Apply = "the connector is " + st.Name + " in the file of " + w.Peer + "; unless that broker" +

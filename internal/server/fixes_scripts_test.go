@@ -1,6 +1,10 @@
 package server
 
-import "hopwire/internal/domain/message"
+import (
+	"strings"
+
+	"hopwire/internal/domain/message"
+)
 
 // These cases of TestFollowingTheFixOfEachReasonCodeMakesMessagesFlow run in simulated time. Where
 // a fix changes a file, "reconfigure" and "restart" stand for the restart.
@@ -14,6 +18,8 @@ const (
 	// relink replaces the connector of a. The options of the new one follow.
 	relink = "stop a; run 1s; unlink a; link a->b "
 	again  = "; start a; run 10s"
+	// crashOfX is a consumer that dies of the first message.
+	crashOfX = "sub a Q as X prefetch=1 ack=manual; run 1s; kill X; run 1s"
 	// cameFromA leaves three messages on b, which came from a.
 	cameFromA = "link a=b; sub b Q as X ack=manual; " + threeMessages + "; "
 )
@@ -66,6 +72,14 @@ var consumerFixes = []fixCase{
 		"broker a; sub a Q as C credit; " + threeMessages, "credit C n=3; run 1s", 3}},
 	{message.InFlight, "if it hangs, restart it", played{"",
 		"broker a; sub a Q as X ack=manual; " + threeMessages, "close X; sub a Q as C; run 1s", 3}},
+	{message.RedeliveryLoop, "maxDeliveryAttempts in the policyEntry", played{"",
+		"broker a; " + threeMessages + strings.Repeat("; "+crashOfX, 5),
+		"reconfigure a policy.maxDeliveryAttempts=2; restart a" + strings.Repeat("; "+crashOfX, 2) +
+			"; sub a Q as C; run 1s", 2}},
+	{message.SimilarName, "use the same destination", played{"queue://q",
+		"broker a; sub a q as C; " + threeMessages, "close C; sub a Q as C; run 1s", 3}},
+	{message.Uncommitted, "make the producer commit", played{"",
+		"broker a; sub a Q as C; send a Q n=3 begin; run 1m", "send a Q commit; run 1s", 4}},
 	{message.Isolated, "wait until the consumer has acknowledged", played{"",
 		"broker a policy.maxDeliveryAttempts=3; sub a Q as X ack=manual; " + threeMessages +
 			"; kill X; sub a Q as C ack=manual; run 1s", "ack C; run 1s; ack C; run 1s", 3}},

@@ -13,11 +13,13 @@ import (
 
 // networkView is the state behind operate.Network.
 type networkView struct {
-	surveyor *survey.Surveyor
-	maps     shared[*operate.Map]
-	views    shared[survey.Report]
-	rates    rates // used only by the running computation of views
-	file     fileChanges
+	surveyor  *survey.Surveyor
+	maps      shared[*operate.Map]
+	views     shared[survey.Report]
+	findings  shared[*operate.Attention] // for views
+	attention shared[*operate.NetworkAttention]
+	rates     rates // used only by the running computation of views
+	file      fileChanges
 
 	spokes        spokes.Record // belongs to the loop, like spokesChanged
 	spokesChanged bool          // since the record was stored
@@ -31,6 +33,8 @@ func (b *Broker) onSurvey(from *network.Channel, text string) {
 // setUpSurveys is called when the core exists.
 func (b *Broker) setUpSurveys() {
 	self := b.core.Info()
+	b.network.findings.costly = true
+	b.network.attention.costly = true
 	b.network.surveyor = survey.New(surveyHost{b}, survey.Broker{ID: self.ID, Name: self.Name},
 		b.options.NoSharing)
 }

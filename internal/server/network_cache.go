@@ -9,22 +9,30 @@ import (
 // sharedFor is how long a shared result is reused. Consoles ask every second.
 const sharedFor = 500 * time.Millisecond
 
+// A costly result is reused for costFactor times as long as it took, up to maxSharedFor, so that an
+// open console takes little of a large broker's time.
+const (
+	costFactor   = 10
+	maxSharedFor = 5 * time.Second
+)
+
 // shared is a result that is computed once for all callers at about the same time.
 type shared[T any] struct {
+	costly bool
 	mu     sync.Mutex
 	latest *computation[T]
 }
 
 type computation[T any] struct {
 	outcome[T]
-	ended time.Time
+	until time.Time // when it becomes stale
 	done  chan struct{}
 }
 
 func (c *computation[T]) stale() bool {
 	select {
 	case <-c.done:
-		return time.Since(c.ended) > sharedFor
+		return time.Now().After(c.until)
 	default:
 		return false
 	}
@@ -40,11 +48,16 @@ func (s *shared[T]) get(ctx context.Context, b *Broker, compute func(context.Con
 		c = &computation[T]{done: make(chan struct{})}
 		s.latest = c
 		surveyHost{b}.Go(func(ctx context.Context) {
+			began := time.Now()
 			c.value, c.err = compute(ctx)
 			if ctx.Err() != nil {
 				c.err = b.errStopped()
 			}
-			c.ended = time.Now()
+			reuse := sharedFor
+			if s.costly {
+				reuse = min(max(reuse, costFactor*time.Since(began)), maxSharedFor)
+			}
+			c.until = time.Now().Add(reuse)
 			close(c.done)
 		})
 	}

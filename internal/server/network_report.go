@@ -25,6 +25,7 @@ const (
 	maxConsumersOfOthers = 1000
 	maxSharedRows        = 100
 	maxSharedSelector    = 1000 // bytes
+	maxSharedText        = 1000 // bytes of a finding's text, and of its fix
 )
 
 // Report implements survey.Host.
@@ -100,15 +101,20 @@ func (b *Broker) view(ctx context.Context) (survey.Report, error) {
 	if err != nil {
 		return survey.Report{}, err
 	}
+	attention, err := b.sharedAttention(ctx)
+	if err != nil {
+		return survey.Report{}, err
+	}
 	s := &o.Status
 	r.View = new(operate.ViewOf(s))
 	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
-		Console: b.consoleURL()}
+		Attention: attention, Console: b.consoleURL()}
 	for i := range queues {
 		q := &queues[i]
 		r.View.Report.Busiest = append(r.View.Report.Busiest,
-			operate.MapQueue{Name: q.Name, Size: q.Size, Consumers: q.Consumers, Waits: q.Waits})
+			operate.MapQueue{Name: q.Name, Size: q.Size, Consumers: q.Consumers, Waits: q.Waits,
+				Attention: q.Attention})
 	}
 	return r, nil
 }
@@ -171,7 +177,9 @@ func shorten(x *manage.Explanation) {
 	}
 }
 
-func cutSelector(text string) string { return text[:min(len(text), maxSharedSelector)] }
+func cutSelector(text string) string { return firstBytes(text, maxSharedSelector) }
+
+func firstBytes(text string, n int) string { return text[:min(len(text), n)] }
 
 // consumersOfOthers returns the consumers on the brokers that answer no surveys, by broker. It runs
 // on the loop.

@@ -68,6 +68,10 @@ func (m linked) shows(want string, ask func(context.Context) (any, error)) (text
 
 func (m linked) network(ctx context.Context) (any, error) { return m.Map(ctx) }
 
+func (m linked) attention(ctx context.Context) (any, error) {
+	return m.Attention(ctx, operate.AttentionQuery{})
+}
+
 func (m linked) locate(name string) func(context.Context) (any, error) {
 	return func(ctx context.Context) (any, error) { return m.Locate(ctx, name, "") }
 }
@@ -239,6 +243,7 @@ func TestAPeerLearnsOnlyWhatTheUserOfEachBridgeMayRead(t *testing.T) {
 				}
 			}
 			lacks(t, x.shows(`"name":"queue://open.q"`, x.network), "secret")
+			lacks(t, x.shows(`"subject":"queue://open.q"`, x.attention), "secret", "OPEN.q")
 			lacks(t, x.shows(`"broker":"far","size":1`, x.locate("open.q")), "OPEN.q", "policyEntry")
 			lacks(t, x.shows(`"broker":"far","messageId"`,
 				x.trace(operate.TraceQuery{CorrelationID: "c"})), "secret")

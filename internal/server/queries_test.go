@@ -38,7 +38,8 @@ func lastEvent(b controlSubject) string {
 
 // A new method must be added to one of the two lists, so that none can forget the check.
 func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
-	reads := []string{"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
+	reads := []string{"Attention",
+		"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
 		"Explain", "History", "Jobs", "Locate", "Map", "Operations", "Overview", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
 		"Stop"} // Stop has no context; its callers check

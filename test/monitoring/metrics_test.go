@@ -127,6 +127,7 @@ func busyBroker(t *testing.T) scrape {
 		`hopwire_queue_waiting{destination="FULL", reason="NO_CONSUMER"}`:                    1,
 		`hopwire_destination_blocked_sends{destination="FULL", kind="queue"}`:                1,
 		`hopwire_durable_messages{client_id="p", destination="topic://T", subscription="d"}`: 4,
+		`hopwire_destination_attention{destination="T", kind="topic", severity="notice"}`:    1,
 		`hopwire_reasons_total{reason="PURGED"}`:                                             1,
 		`hopwire_problems{part="store"}`:                                                     1,
 	})

@@ -115,9 +115,10 @@
 //	failover CB1 a [noticed=5s]
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]
-//	    [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover] [user=u]
+//	    [group=g] [groupSeq=-1] [expires=5s] [begin|commit|rollback] [as P1] [failover] [user=u]
 //	    [password=p]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
+//	    With begin, the transaction stays open until a later send commits it.
 //	    type is the JMSType, and any unknown option becomes a property.
 //	ask a q.requests as CA [n=3] [volatile]
 //	    Sends requests. got then lists the replies, which are named like other messages.
@@ -168,6 +169,7 @@
 //	browse a q.orders
 //	tailed T                   what a watcher has seen, and how many messages it has skipped
 //	explain a q.orders
+//	attention a                the destinations that need attention
 //	departures a q.orders      where its messages have gone
 //	trace a on|off · trace a m0
 //	                           switches tracing; the steps that a has recorded for a message

@@ -30,7 +30,7 @@ export function refresh() {
  * everySurvey is the pause after a query that asks every broker of the network. Its cost grows with
  * their number, so the pause does too.
  */
-export function everySurvey(answer: { brokers: object[]; unanswered: object[] }): number {
+export function everySurvey(answer: { brokers: { length: number }; unanswered: object[] }): number {
   // The answer about a destination leaves out the brokers that do not have it.
   const answered = answer.brokers.length + answer.unanswered.length;
   return Math.max(2000, 10 * answered, 10 * (network.peek()?.brokers.length ?? 0));

@@ -1,6 +1,10 @@
 // Generated from the OpenAPI document: go test ./internal/web/console -update
 
 export interface Queries {
+  "attention": {
+    request: { local?: boolean; };
+    response: NetworkAttention;
+  };
   "connections": {
     request: { descending?: boolean; limit?: number; offset?: number; search?: string; sort?: string; };
     response: PageConnection;
@@ -174,6 +178,13 @@ export interface Applied {
   unreadable?: number;
 }
 
+export interface Attention {
+  critical: number;
+  findings: Finding[];
+  notices: number;
+  warnings: number;
+}
+
 export interface Body {
   bytes?: string;
   entries?: Property[];
@@ -203,6 +214,7 @@ export interface Bridge {
   lastHopwire?: boolean;
   lastPeer?: string;
   linkBytes?: number;
+  loginRefused?: boolean;
   maxBytesPerSecond?: number;
   name: string;
   nextTryMs?: number;
@@ -347,6 +359,7 @@ export interface Departure {
 }
 
 export interface Destination {
+  attention?: string;
   consumers: number;
   dequeued: number;
   duplicates: number;
@@ -366,6 +379,7 @@ export interface Destination {
 }
 
 export interface DestinationDetail {
+  attention?: string;
   backlog: number;
   blockedMs: number;
   blockedSends: number;
@@ -464,6 +478,7 @@ export interface ExplanationOfWay {
   attempt?: number;
   bridge: string;
   error?: string;
+  loginRefused?: boolean;
   nextTryMs?: number;
   peer?: string;
   reason: string;
@@ -478,6 +493,7 @@ export interface ExplanationRow {
   example: string;
   fix?: string;
   flowControl?: boolean;
+  protocol?: string;
   rates?: Rates;
   reason: string;
   releases: string;
@@ -492,6 +508,18 @@ export interface ExplanationRow {
 export interface Field {
   name: string;
   value: string;
+}
+
+export interface Finding {
+  broker: string;
+  count: number;
+  fix: string;
+  part: string;
+  reason?: string;
+  severity: string;
+  subject?: string;
+  text: string;
+  unconsumed?: boolean;
 }
 
 export interface Flow {
@@ -612,6 +640,7 @@ export interface MapBroker {
 }
 
 export interface MapQueue {
+  attention?: string;
   consumers: number;
   name: string;
   size: number;
@@ -619,6 +648,7 @@ export interface MapQueue {
 }
 
 export interface MapReport {
+  attention?: Attention;
   busiest: MapQueue[];
   connections: number;
   console?: string;
@@ -699,6 +729,15 @@ export interface MessageRequest {
 
 export interface Named {
   name: string;
+}
+
+export interface NetworkAttention {
+  brokers: string[];
+  critical: number;
+  findings: Finding[];
+  notices: number;
+  unanswered: Unanswered[];
+  warnings: number;
 }
 
 export interface Oldest {
@@ -944,6 +983,7 @@ export interface Status {
 }
 
 export interface Subscription {
+  attention?: string;
   clientId: string;
   consumer?: string;
   dequeued: number;

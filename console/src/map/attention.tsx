@@ -1,21 +1,21 @@
 // The panel beside the map while nothing is selected: what needs attention, and a search.
 
 import { brokerName } from "../api/live";
-import { useQuery } from "../api/query";
-import { plural, shortName } from "../format";
+import { everySurvey, useQuery } from "../api/query";
+import { count, plural, shortName } from "../format";
 import { href, param } from "../route";
-import { Notice } from "../ui/basics";
+import { loading, Notice } from "../ui/basics";
 import { SearchField } from "../ui/table";
 import { brokerRow } from "./details";
-import { type Graph, inTrouble } from "./graph";
+import type { Graph } from "./graph";
 import { isProblem, type Member } from "./groups";
-import { isStuck, laneRow, type PlacedQueue, queueRow, Row, Section } from "./panel";
+import { findingRow, type PlacedQueue, queueRow, Row, Section } from "./panel";
 
 /** useQueues adds this broker's matching queues to the few that each broker reports. */
 function useQueues(graph: Graph, search: string): PlacedQueue[] {
-  const filter = search ? undefined : "unconsumed";
-  const params = { kind: ["queue"], search, filter, sort: "size", descending: true, limit: 20 };
-  const local = useQuery("destinations", params, 5000).data?.items ?? [];
+  const params = { kind: ["queue"], search, sort: "size", descending: true, limit: 20 };
+  const found = useQuery("destinations", search ? params : null, 5000).data?.items;
+  const local = (search && found) || [];
   const all = [
     ...local.map((queue) => ({ ...queue, broker: brokerName.value })),
     ...graph.brokers.flatMap(({ name, report }) =>
@@ -65,45 +65,31 @@ function oneRowEach(queues: PlacedQueue[]): PlacedQueue[] {
     .toSorted((x, y) => x.name.localeCompare(y.name));
 }
 
-function Summary({ graph, members, queues }: Props & { queues: PlacedQueue[] }) {
-  const stuck = queues.filter(isStuck).toSorted((x, y) => y.size - x.size);
-  // One of many brokers gets a single row, whatever its problems.
-  const troubled = members.filter(({ condition }) => isProblem(condition));
-  const listed = new Set(troubled.map(({ name }) => name));
-  const lanes = graph.links
-    .filter(({ a, b }) => !listed.has(a) && !listed.has(b))
-    .flatMap((link) => link.lanes.filter(inTrouble));
-  // A bridge's problem is already in the list as its lane.
-  const problems = graph.brokers.flatMap(({ name, report }) =>
-    (report?.problems ?? [])
-      .filter(({ part }) => part !== "bridge" && !listed.has(name))
-      .map(({ part, text }) => (
-        <Row
-          key={name + text}
-          to={href("", { broker: name })}
-          tone="bad"
-          title={name}
-          note={`${part}: ${text}`}
-        />
-      )),
-  );
-
-  const stuckNames = new Set(stuck.map(({ name }) => name));
-  const active = oneRowEach(queues.filter(({ name }) => !stuckNames.has(name)));
-  // Of thousands of queues, the first few by name would say nothing.
-  if (members.length > 0) active.sort((x, y) => y.size - x.size);
-
+function Findings() {
+  const attention = useQuery("attention", {}, everySurvey).data;
+  if (!attention) return loading;
+  const { findings, critical, warnings, notices } = attention;
+  const unlisted = critical + warnings + notices - findings.length;
+  if (findings.length === 0) return <Notice tone="good">Nothing needs attention.</Notice>;
   return (
     <>
-      {stuck.length + lanes.length + problems.length + troubled.length === 0 && (
-        <Notice tone="good">No stuck queue or blocked bridge is reported.</Notice>
-      )}
-      <Section
-        title="Brokers that need attention"
-        rows={[...problems, ...troubled.map(brokerRow)]}
-      />
-      <Section title="Queues that need attention" rows={stuck.map(queueRow)} />
-      <Section title="Bridges that need attention" rows={lanes.map(laneRow)} />
+      <Section title="Needs attention" rows={findings.map(findingRow)} />
+      {unlisted > 0 && <p class="muted">The lists of each broker have {count(unlisted)} more.</p>}
+    </>
+  );
+}
+
+function Summary({ members, queues }: Props & { queues: PlacedQueue[] }) {
+  // One of many brokers also gets a row, because the map has no card for each.
+  const troubled = members.filter(({ condition }) => isProblem(condition));
+  const flagged = new Set(queues.filter(({ attention }) => attention).map(({ name }) => name));
+  const active = oneRowEach(queues.filter(({ name }) => !flagged.has(name)));
+  // Of thousands of queues, the first few by name would say nothing.
+  if (members.length > 0) active.sort((x, y) => y.size - x.size);
+  return (
+    <>
+      <Findings />
+      <Section title="Brokers that need attention" rows={troubled.map(brokerRow)} />
       <Section title="Busiest queues" rows={active.map(queueRow)} />
     </>
   );

@@ -3,6 +3,7 @@
 import type { MapBroker, Whereabouts } from "../api/schema";
 import { compact, printable } from "../format";
 import type { Tone } from "../ui/basics";
+import { toneOf, worstOf } from "../ui/findings";
 import { isHeldUp } from "../ui/reasons";
 import { kindText } from "./graph";
 import { isProblem, type Shown, titleOf } from "./groups";
@@ -23,7 +24,7 @@ export interface Face {
 export function faceOf({ kind, report }: MapBroker): Face {
   if (!report) return { tone: kind === "unknown" ? "bad" : "plain" };
   const { messages, consumers } = report.counts;
-  return { tone: report.problems.length ? "warn" : "good", messages, consumers };
+  return { tone: toneOf(worstOf(report.attention)), messages, consumers };
 }
 
 /** faceAt describes a broker's part in the selected queue. */

@@ -23,7 +23,7 @@ import { faceOf } from "./broker";
 import { ConsoleLink } from "./consoles";
 import { type Graph, inTrouble, isUp, kindText, lanesOf, type Link } from "./graph";
 import { type Shown, titleOf } from "./groups";
-import { laneRow, Panel, queueRow, Row, Section } from "./panel";
+import { findingRow, laneRow, Panel, queueRow, Row, Section } from "./panel";
 
 const maxConsumers = 5;
 const maxBrokers = 30;
@@ -160,11 +160,6 @@ export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph
   const why = graph.unanswered.get(name);
   return (
     <Panel kind={`${kindText(broker)} ${report?.version ?? ""}`} title={name}>
-      {report?.problems.slice(0, 3).map(({ part, text }) => (
-        <Notice key={text} tone="warn">
-          <Name text={sentence(`${part} ${text}`)} />
-        </Notice>
-      ))}
       {report ? (
         <Facts
           of={{
@@ -189,6 +184,7 @@ export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph
       {!broker.local && report && (
         <ConsoleLink broker={name} page="broker" label="Open its console" />
       )}
+      <Section title="Needs attention" rows={report?.attention?.findings.map(findingRow) ?? []} />
       <Section title="Bridges" rows={lanes.map(laneRow)} />
       <Section
         title="Busiest queues"

@@ -4,9 +4,9 @@
 import type { Location, MapBroker, Whereabouts } from "../api/schema";
 import { count } from "../format";
 import type { Tone } from "../ui/basics";
+import { worstOf } from "../ui/findings";
 import { isHeldUp } from "../ui/reasons";
 import { addLane, type Graph, type Lane, type Link, linkKey, neighboursOf } from "./graph";
-import { isStuck } from "./panel";
 
 /** Up to this many brokers with the same neighbours are drawn one by one. */
 const maxUngrouped = 24;
@@ -28,6 +28,7 @@ const conditions = {
   blocked: { word: "blocked", text: "Bridge blocked", tone: "warn" },
   silent: { word: "silent", text: "No answer", tone: "warn" },
   unhealthy: { word: "unhealthy", text: "Not healthy", tone: "warn" },
+  flagged: { word: "flagged", text: "Needs attention", tone: "warn" },
   stuck: { word: "stuck", text: "Stuck messages", tone: "warn" },
   behind: { word: "behind", text: "Backlog on a bridge", tone: "warn" },
   involved: { word: "using it", text: "Messages or clients", tone: "good" },
@@ -68,8 +69,7 @@ function conditionOf({ kind, report }: MapBroker, lanes: Lane[]): Condition {
   if (lanes.every(({ state }) => state === "stopped")) return conditions.stopped;
   if (!report && kind === "hopwire") return conditions.silent;
   if (report?.problems.length) return conditions.unhealthy;
-  // A report names only the queues that the bridge carries, but counts all.
-  if (report?.counts.unconsumed || report?.busiest.some(isStuck)) return conditions.stuck;
+  if (worstOf(report?.attention)) return conditions.flagged;
   if (lanes.some(({ flow }) => flow.lagMs >= backlogLagMs)) return conditions.behind;
   return report ? conditions.healthy : conditions.activemq;
 }

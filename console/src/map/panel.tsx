@@ -2,11 +2,12 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { MapQueue } from "../api/schema";
-import { compact, count, isDeadLetterQueue, shortName } from "../format";
+import type { Finding, MapQueue } from "../api/schema";
+import { compact, count, sentence, shortName } from "../format";
 import { go, href } from "../route";
 import { Button, type Children, Name, type Tone } from "../ui/basics";
-import { isObstacle, meaning } from "../ui/reasons";
+import { toneOf } from "../ui/findings";
+import { meaning } from "../ui/reasons";
 import { inTrouble, type Lane, laneText, linkKey } from "./graph";
 
 /** A section lists this many rows at first, and moreRows more with each click. */
@@ -52,10 +53,11 @@ interface RowProps {
   tone: Tone;
   title: string;
   note: string;
+  fix?: string;
   figure?: string;
 }
 
-export function Row({ to, tone, title, note, figure }: RowProps) {
+export function Row({ to, tone, title, note, fix, figure }: RowProps) {
   return (
     <a class={`row ${tone}`} href={to}>
       <i class="light" />
@@ -64,6 +66,11 @@ export function Row({ to, tone, title, note, figure }: RowProps) {
         <small>
           <Name text={note} />
         </small>
+        {fix && (
+          <small>
+            <strong>To fix:</strong> <Name text={fix} />
+          </small>
+        )}
       </span>
       <b>{figure}</b>
     </a>
@@ -71,26 +78,41 @@ export function Row({ to, tone, title, note, figure }: RowProps) {
 }
 
 /** PlacedQueue is a queue on one broker. */
-export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "waits"> {
+export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "attention"> {
   broker: string;
 }
 
-export const isStuck = (queue: Pick<MapQueue, "size" | "waits">) =>
-  queue.size > 0 && queue.waits.some(isObstacle);
-
-export function queueRow(queue: PlacedQueue) {
-  const { name, size, broker } = queue;
-  // The last reason is the most specific: a bridge's reasons follow NO_CONSUMER.
-  const code = queue.waits.filter(isObstacle).find((wait) => wait !== "NO_DEMAND");
-  const why = isDeadLetterQueue(name) ? "Dead letters." : meaning(code ?? "NO_DEMAND");
+export function queueRow({ name, size, broker, attention }: PlacedQueue) {
   return (
     <Row
       key={`${broker} ${name}`}
       to={href("", { queue: name })}
-      tone={isStuck(queue) ? "warn" : "good"}
+      tone={toneOf(attention)}
       title={shortName(name)}
-      note={isStuck(queue) ? `on ${broker} · ${why}` : `on ${broker}`}
+      note={attention ? `on ${broker} · needs attention` : `on ${broker}`}
       figure={compact(size)}
+    />
+  );
+}
+
+function targetOf({ broker, part, subject }: Finding): string {
+  // A wildcard is that of a durable subscription, which cannot be located.
+  if (part === "destination" && subject && !/[*>,]/.test(subject))
+    return href("", { queue: subject });
+  return href("", { broker });
+}
+
+export function findingRow(finding: Finding, index: number) {
+  const { broker, part, subject = "", severity, text, fix } = finding;
+  const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
+  return (
+    <Row
+      key={`${index} ${broker} ${part} ${subject}`}
+      to={targetOf(finding)}
+      tone={toneOf(severity)}
+      title={`${what} on ${broker}`}
+      note={sentence(text)}
+      fix={fix && sentence(fix)}
     />
   );
 }

@@ -2,11 +2,13 @@
 
 import { ConnectorSwitch } from "../actions/connectors";
 import { overview } from "../api/live";
+import { useQuery } from "../api/query";
 import type { Bridge, Certificate, Overview, Status } from "../api/schema";
-import { bytes, compact, count, dateTime, duration, plural, sentence, words } from "../format";
+import { bytes, compact, count, dateTime, duration, plural, words } from "../format";
 import { isUp } from "../map/graph";
 import { param } from "../route";
 import { Badge, Card, Count, Empty, Facts, Name, Notice, PageHeader, Stat } from "../ui/basics";
+import { toneOf, worstOf } from "../ui/findings";
 import { HistoryOf } from "../ui/history";
 import { BridgeLink } from "../ui/incidents";
 import { ReasonCounts } from "../ui/reasons";
@@ -206,28 +208,26 @@ function Lists({ status: s }: { status: Status }) {
   );
 }
 
-const maxWarnings = 8;
+const maxWarnings = 5;
 
 export function BrokerPage() {
+  const attention = useQuery("attention", { local: true }, 5000).data;
   if (!overview.value) return null;
-  const { status, health } = overview.value;
-  const problems = health.problems.map(({ part, text }) => `${part}: ${text}`);
-  const warnings = [...status.warnings, ...problems, ...(health.warnings ?? [])];
+  const { status } = overview.value;
+  const worst = worstOf(attention);
+  const urgent = attention?.findings.filter(({ severity }) => severity !== "notice") ?? [];
+  const unlisted = (attention?.critical ?? 0) + (attention?.warnings ?? 0) - maxWarnings;
   return (
     <>
       <PageHeader title={status.broker} about={`Running for ${duration(status.uptimeMs)}`}>
-        <Badge tone={health.healthy ? "good" : "warn"}>
-          {health.healthy ? "Healthy" : "Needs attention"}
-        </Badge>
+        {attention && <Badge tone={toneOf(worst)}>{worst ? "Needs attention" : "Healthy"}</Badge>}
       </PageHeader>
-      {warnings.slice(0, maxWarnings).map((line) => (
-        <Notice key={line} tone="warn">
-          <Name text={sentence(line)} />
+      {urgent.slice(0, maxWarnings).map(({ severity, part, subject, text }, i) => (
+        <Notice key={i} tone={toneOf(severity)}>
+          <Name text={`${subject ?? part}: ${text}.`} />
         </Notice>
       ))}
-      {warnings.length > maxWarnings && (
-        <p class="muted">and {count(warnings.length - maxWarnings)} more</p>
-      )}
+      {unlisted > 0 && <p class="muted">and {count(unlisted)} more</p>}
       <Figures of={overview.value} />
       {status.group && <Members group={status.group} />}
       <HistoryOf />

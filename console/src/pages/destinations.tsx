@@ -7,8 +7,9 @@ import type { DestinationDetail as Destination } from "../api/schema";
 import { plural } from "../format";
 import { destinationHref, param, setParams } from "../route";
 import { Action, Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
+import { AttentionBadge } from "../ui/findings";
 import { loadColumns } from "../ui/load";
-import { isObstacle, ReasonCode } from "../ui/reasons";
+import { ReasonCode } from "../ui/reasons";
 import { Choice, type Column, order, PagedTable, paging, SearchField } from "../ui/table";
 
 type Figure = {
@@ -39,12 +40,7 @@ const nameColumn: Column<Destination> = {
       </a>
       {row.kind.startsWith("temp") && <Badge>temporary</Badge>}
       {row.paused && !row.waits.includes("PAUSED") && <ReasonCode code="PAUSED" />}
-      {row.waits
-        .filter(isObstacle)
-        .slice(0, 1)
-        .map((code) => (
-          <ReasonCode key={code} code={code} />
-        ))}
+      <AttentionBadge severity={row.attention} code={row.waits[0]} />
     </span>
   ),
 };

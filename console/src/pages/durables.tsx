@@ -7,6 +7,7 @@ import { duration, plural } from "../format";
 import { href, param } from "../route";
 import { Action, Badge, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
 import { ask } from "../ui/dialog";
+import { toneOf } from "../ui/findings";
 import { loadColumns } from "../ui/load";
 import { ReasonCode } from "../ui/reasons";
 import { type Column, order, PagedTable, paging, SearchField } from "../ui/table";
@@ -55,7 +56,9 @@ const columns: Column<Subscription>[] = [
     kind: "wide",
     cell: (row) => (
       <span class="inline">
-        <Badge tone={row.consumer ? "good" : "plain"}>{row.consumer ? "online" : "offline"}</Badge>
+        <Badge tone={row.consumer || row.attention ? toneOf(row.attention) : "plain"}>
+          {row.consumer ? "online" : "offline"}
+        </Badge>
         <span class="muted">for {duration(row.sinceMs)}</span>
         {row.orphaned && <ReasonCode code="ORPHANED" />}
       </span>

@@ -13,13 +13,13 @@ import type {
 } from "../api/schema";
 import { count, duration, isDeadLetterQueue, plural, sentence, words } from "../format";
 import { href } from "../route";
-import { Button, Card, type Children, Name, Notice } from "./basics";
+import { Button, Card, type Children, Name, Notice, type Tone } from "./basics";
 import { Table } from "./table";
 
 /** Messages that wait for these reasons are on their way, or were meant to wait. */
 const routine = new Set(["IN_FLIGHT", "COMMITTING", "IN_TRANSACTION", "SCHEDULED", "OTHER_ROUTE"]);
 
-export const isObstacle = (code: string) => !routine.has(code);
+const isObstacle = (code: string) => !routine.has(code);
 
 /** overdueMs is the time after which a message is stuck, even for a routine reason. */
 const overdueMs = 10_000;
@@ -30,10 +30,10 @@ export const isHeldUp = (row: ExplanationRow) =>
 
 export const meaning = (code: string) => sentence(reasons.value.get(code)?.meaning ?? words(code));
 
-export function ReasonCode({ code }: { code: string }) {
+export function ReasonCode({ code, tone }: { code: string; tone?: Tone }) {
   return (
     <a
-      class={`badge code ${isObstacle(code) ? "warn" : "plain"}`}
+      class={`badge code ${tone ?? (isObstacle(code) ? "warn" : "plain")}`}
       href={href("reasons", { search: code })}
       title={meaning(code)}
     >

@@ -23,6 +23,18 @@ func (a Advice) String() string {
 	return a.Text + separator + a.Fix
 }
 
+// Argument quotes a text for a command in a fix, so that a POSIX shell passes it on unchanged.
+func Argument(text string) string {
+	isSpecial := func(c rune) bool {
+		isLetter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+		return !isLetter && !strings.ContainsRune("0123456789/._-+:,@%", c)
+	}
+	if text != "" && !strings.ContainsFunc(text, isSpecial) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
 type fixableError struct {
 	error
 	fix string

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
@@ -22,8 +23,10 @@ import (
 func (x *explainer) fix(reason message.Reason) string {
 	switch {
 	case reason == message.NoConsumer && x.d.Durable != nil:
-		return "reconnect the durable subscriber, or remove the subscription"
-	case reason == message.WindowFull && x.named != nil && x.named.Queue == nil:
+		return offlineFix(x.d.Durable)
+	case reason == message.Paused && x.named != nil:
+		return "run hopwire resume " + advice.Argument(ShortName(x.named.Name))
+	case reason == message.WindowFull && x.named != nil && !x.named.Name.IsQueue():
 		return message.InFlight.Releases() // further subscribers would not share its messages
 	case reason == message.MemoryFull:
 		return x.memoryFix(x.Ingress.Bottleneck(x.named, false))
@@ -77,28 +80,30 @@ func (in *Inspector) tempFix() string {
 		return "consume messages from any destination, or raise tempUsage " +
 			usageText(limit, space.UsedBytes)
 	}
-	return diskFix(space, message.TempFull)
+	return diskFix(space, message.TempFull, "")
 }
 
-func (in *Inspector) storeFix(d *dest.Destination) string {
-	space := in.Journal.Storage().Space()
-	if !in.Ingress.OverStoreLimit(d) {
-		return diskFix(space, message.StoreFull)
+func (j *judge) storeFix(d *dest.Destination) string {
+	space, free := j.Journal.Storage().Space(), j.storeUsers().Fix
+	if !j.Ingress.OverStoreLimit(d) {
+		return diskFix(space, message.StoreFull, free)
 	}
 	mark := ""
 	if p := d.Policy.Memory.StoreHighWaterPercent; p < 100 {
 		mark = fmt.Sprintf(", or raise the storeUsageHighWaterMark of its policyEntry (%d%%)", p)
 	}
-	return "consume messages from any destination, or raise storeUsage " +
-		usageText(in.Ingress.StoreLimitBytes(), space.UsedBytes+in.Journal.PendingBytes()) + mark
+	return cmp.Or(free, "consume messages from any destination") + ", or raise storeUsage " +
+		usageText(j.Ingress.StoreLimitBytes(), space.UsedBytes+j.Journal.PendingBytes()) + mark
 }
 
-func diskFix(space store.Space, reason message.Reason) string {
+// diskFix takes the fix that frees most of the store, or "".
+func diskFix(space store.Space, reason message.Reason, free string) string {
 	if space.FreeBytes < 0 {
 		return reason.Releases()
 	}
-	return "consume messages, or free disk space (" + plural.Bytes(space.FreeBytes) + " are free," +
-		" and " + plural.Bytes(space.ReserveBytes) + " must stay free)"
+	return cmp.Or(free, "consume messages") + ", or free disk space (" +
+		plural.Bytes(space.FreeBytes) + " are free, and " + plural.Bytes(space.ReserveBytes) +
+		" must stay free)"
 }
 
 // memoryUsers names this many destinations, and this many subscribers of each. It leaves out those

@@ -107,13 +107,13 @@ type DestinationDetail struct {
 // Details returns the snapshots of those of the named destinations that exist, in the same order.
 // It samples the reasons for waiting as Status does, and begins to read the ages that it lacks.
 func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
-	out, budget := make([]DestinationDetail, 0, len(names)), sampleOverall
+	out, sample := make([]DestinationDetail, 0, len(names)), in.newSample()
 	for _, name := range names {
 		d := in.Dests.Find(name)
 		if d == nil {
 			continue
 		}
-		x := DestinationDetail{DestinationStatus: in.statusWithWaits(d, &budget),
+		x := DestinationDetail{DestinationStatus: sample.statusOf(d),
 			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Bindings),
 			Subscriptions: d.SubscriptionCount(), Unacknowledged: d.Unacknowledged(), Policy: d.Policy}
 		x.MemoryLimitBytes = cmp.Or(x.MemoryLimitBytes, in.Dests.Memory.Limit())

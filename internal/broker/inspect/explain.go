@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
@@ -38,9 +39,10 @@ type Explanation struct {
 // ExplainRow is one reason that applies to a number of messages.
 type ExplainRow struct {
 	Reason   message.Reason
-	Who      string // the subscriber that refuses the messages, or their holder
-	Address  string // only for a client's consumer
-	Selector string // only for a client's consumer
+	Who      string        // the subscriber that refuses the messages, or their holder
+	Address  string        // only for a client's consumer
+	Selector string        // only for a client's consumer
+	Protocol conn.Protocol // of the client in Who
 	Count    int64
 	Oldest   Oldest // without an ID, Age is a lower bound
 	Remedy   string // what to do about it
@@ -83,7 +85,7 @@ func (in *Inspector) Explain(name message.Destination, id *message.MessageID,
 		done(in.explainAbsent(name, id, replies))
 		return
 	}
-	x := &explainer{Inspector: in, now: in.Runtime.Mono(), named: d, id: id, done: done,
+	x := &explainer{judge: in.newJudge(), named: d, id: id, done: done,
 		rows: map[rowKey]*ExplainRow{}}
 	if d.Queue != nil {
 		x.queues = []*dest.Destination{d}
@@ -128,8 +130,7 @@ type rowKey struct {
 // explainer is one explanation in progress. It examines the queues (explain_queue.go), then the
 // waiting sends, then the backlogs of a topic's subscribers (explain_topic.go).
 type explainer struct {
-	*Inspector
-	now   time.Duration      // one time for all ages, so that they can be compared
+	*judge
 	named *dest.Destination  // the destination asked about
 	id    *message.MessageID // the message asked about, or nil
 	done  func(*Explanation)
@@ -173,13 +174,33 @@ func (x *explainer) explainWaitingSends() {
 			if row.Remark == "" && (w.Reason == message.MemoryFull || w.Reason == message.TempFull) {
 				row.Remark = x.memoryUsers(x.named)
 			}
+			if w.Reason == message.StoreFull {
+				row.Remark = x.storeUsers().Text
+			}
 		}
 		row.Count += int64(w.Count)
 		row.Oldest.merge(Oldest{ID: w.Oldest, Age: x.now - w.Since})
 	}
 }
 
+// explainElsewhere adds the rows of messages that have not reached the destination.
+func (x *explainer) explainElsewhere() {
+	for _, u := range x.Transactions.Uncommitted(0)[x.named.Name] {
+		x.addUncommitted(u)
+	}
+	if other := x.meantInstead(x.named); other != nil {
+		x.addSimilarName(other)
+	}
+}
+
+// compareRows puts the largest row first.
+func compareRows(a, b ExplainRow) int {
+	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),
+		cmp.Compare(a.Who, b.Who))
+}
+
 func (x *explainer) answer() {
+	x.now = x.Runtime.Mono() // the slices have taken time
 	out := &Explanation{Status: x.destinationStatus(x.named), Stored: x.stored, StoredOldest: x.oldest,
 		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named),
 		Policy: x.policyText(x.named)}
@@ -191,16 +212,17 @@ func (x *explainer) answer() {
 		out.Remark = plural.Of(x.unreadable, "message") + " here cannot be read (CORRUPT), so the" +
 			" message may be here after all"
 	}
+	if x.id == nil {
+		x.explainElsewhere()
+	}
+	out.Status.Attention = x.worstVerdictOn(x.named).severity
 	x.judgeConsumers()
 	for _, row := range x.rows {
 		out.Rows = append(out.Rows, *row)
 	}
 	out.Hints = append(x.similarWithConsumers(x.named), x.oneHopHint(x.named)...)
 	x.explainJobs(out, x.id, x.fix)
-	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),
-			cmp.Compare(a.Who, b.Who))
-	})
+	slices.SortFunc(out.Rows, compareRows)
 	if x.id == nil {
 		out.Refused, out.Departures = x.Access.Refusals(x.named.Name), x.departures(x.named)
 	}

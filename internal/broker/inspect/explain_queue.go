@@ -94,10 +94,9 @@ func (x *explainer) scanMemory() {
 	case x.next > 0:
 		x.Runtime.Soon(x.scanMemory)
 	case x.id == nil:
-		for _, w := range x.Transactions.WithheldOf(x.d) {
-			row := x.row(message.InTransaction, w.Tx.String())
-			row.Count++
-			row.Oldest.Age = max(row.Oldest.Age, w.Tx.Age())
+		x.explainWithheld()
+		if e := loopingEntry(x.d); e != nil {
+			x.addLoop(e)
 		}
 		x.finishQueue()
 	case x.found:
@@ -105,6 +104,14 @@ func (x *explainer) scanMemory() {
 	default:
 		x.view, x.withheld = x.d.Queue.Browse(), x.Transactions.WithheldOf(x.d)
 		x.readPage(queue.PageEntries, x.searchPage, x.searchWithheld)
+	}
+}
+
+func (x *explainer) explainWithheld() {
+	for _, w := range x.Transactions.WithheldOf(x.d) {
+		row := x.row(message.InTransaction, w.Tx.String())
+		row.Count++
+		row.Oldest.Age = max(row.Oldest.Age, w.Tx.Age())
 	}
 }
 
@@ -153,9 +160,7 @@ func (x *explainer) finishQueue() {
 	damage := q.Damage()
 	switch {
 	case x.id == nil && damage.Ranges > 0:
-		row := x.row(message.Unreadable, x.durableLabel())
-		row.Count += damage.Count
-		row.Oldest.Unknown, row.Remark = true, damageText(damage)
+		x.addDamage()
 	case x.id != nil && !x.found:
 		x.unreadable += damage.Count
 	}
@@ -166,7 +171,7 @@ func (x *explainer) finishQueue() {
 			oldest = Oldest{ID: e.Message.ID, Age: x.now - e.Arrived, Unknown: x.readErr}
 		}
 		if len(q.Cursors()) == 0 {
-			row := x.row(x.reasonWithoutSubscriber(), x.durableLabel())
+			row := x.row(x.reasonWithoutSubscriber(x.d), x.durableLabel())
 			row.Count += n
 			row.Oldest.merge(oldest)
 		} else {
@@ -180,6 +185,15 @@ func (x *explainer) finishQueue() {
 	x.nextQueue()
 }
 
+func (x *explainer) addDamage() *ExplainRow {
+	damage := x.d.Queue.Damage()
+	row := x.row(message.Unreadable, x.durableLabel())
+	row.Count += damage.Count
+	row.Oldest.Unknown = true
+	row.Remark = damageText(damage)
+	return row
+}
+
 func damageText(d queue.Damage) string {
 	text := "at " + dest.SequenceRange(d.From, d.To)
 	if d.Ranges > 1 {
@@ -191,9 +205,9 @@ func damageText(d queue.Damage) string {
 	return text
 }
 
-func (x *explainer) reasonWithoutSubscriber() message.Reason {
-	s := x.d.Durable
-	if s == nil || !s.Key.IsProxy() || slices.ContainsFunc(x.Peers.Links(),
+func (in *Inspector) reasonWithoutSubscriber(d *dest.Destination) message.Reason {
+	s := d.Durable
+	if s == nil || !s.Key.IsProxy() || slices.ContainsFunc(in.Peers.Links(),
 		func(l peers.Link) bool { return l.Peer.ID == s.Metadata.Peer }) {
 		return message.NoConsumer
 	}
@@ -220,15 +234,22 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 	case e.Message.Expired(x.Runtime.Wall()):
 		x.add(message.Expired, "", e)
 	case len(x.d.Queue.Cursors()) == 0:
-		x.add(x.reasonWithoutSubscriber(), x.durableLabel(), e)
+		x.add(x.reasonWithoutSubscriber(x.d), x.durableLabel(), e)
 	default:
 		x.d.Queue.Explain(e, func(c *queue.Cursor, v message.Decision) {
-			if v.Outcome == message.Refuse {
-				x.describe(x.add(v.Reason, c.Sub.(interface{ Label() string }).Label(), e), c.Sub)
+			if v.Outcome != message.Refuse {
+				return
+			}
+			row := x.add(v.Reason, labelOf(c.Sub), e)
+			x.describe(row, c.Sub)
+			if v.Reason == message.SelectorNoMatch && row.Count == 1 && x.named != nil {
+				explainStringProperty(row, e.Message)
 			}
 		})
 	}
 }
+
+func labelOf(s queue.Subscriber) string { return s.(interface{ Label() string }).Label() }
 
 func (x *explainer) holderOf(e *queue.Entry) (reason message.Reason, who string) {
 	if e.InDoubt() {
@@ -258,7 +279,8 @@ func (x *explainer) holderOf(e *queue.Entry) (reason message.Reason, who string)
 func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
 	switch s := s.(type) {
 	case *consumer.Consumer:
-		row.Address, row.Selector, row.consumer = s.Conn().Remote.Address, s.Info().Selector, s
+		row.setConsumer(s)
+		row.Selector = s.Info().Selector
 	case dest.Bridge:
 		if row.Reason == message.InFlight {
 			row.Remedy = "wait for the peer to confirm the message, or for the link to close"
@@ -267,6 +289,16 @@ func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
 			row.Remark, row.Fix = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
 		}
 	}
+}
+
+func (row *ExplainRow) setConsumer(c *consumer.Consumer) {
+	if row.consumer != nil {
+		return
+	}
+	row.consumer = c
+	row.Address = c.Conn().Remote.Address
+	row.Protocol = c.Conn().Remote.Protocol
+	row.Remedy = inTermsOf(row.Protocol, row.Remedy)
 }
 
 func (x *explainer) add(reason message.Reason, who string, e *queue.Entry) *ExplainRow {

@@ -45,7 +45,7 @@ func (x *explainer) backlogRow(s dest.Subscriber) *ExplainRow {
 	x.found = true
 	if c, ok := s.(*consumer.Consumer); ok {
 		row := x.row(c.CapacityReason(), c.Label())
-		row.Address, row.consumer = c.Conn().Remote.Address, c
+		row.setConsumer(c)
 		return row
 	}
 	reason := message.RemoteWindowFull

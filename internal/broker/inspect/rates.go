@@ -207,8 +207,8 @@ const subscriberRemedy = "speed up the subscriber, or share its work among sever
 // queueRemedy advises only what lets the current queue's messages leave sooner.
 func (x *explainer) queueRemedy(r *Rates) string {
 	first := &r.Consumers[0]
-	lower := fmt.Sprintf("reconnect %s with a prefetch of 1 instead of %d"+
-		" (jms.prefetchPolicy.queuePrefetch=1)", first.Who, first.Prefetch)
+	lower := fmt.Sprintf("reconnect %s with a prefetch of 1 instead of %d (%s)", first.Who,
+		first.Prefetch, PrefetchOfOne(first.of.Conn().Remote.Protocol))
 	switch {
 	case x.d.IsExclusive(first.of.Info()):
 		return "speed up the consumer; it is exclusive, so further consumers would get nothing"

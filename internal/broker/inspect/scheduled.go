@@ -50,6 +50,12 @@ func (in *Inspector) explainJobs(out *Explanation, id *message.MessageID,
 		}
 		return
 	}
+	out.Rows = append(out.Rows, in.jobRow(out.Status.Name, fix))
+}
+
+// jobRow returns the row of a destination that has scheduled messages.
+func (in *Inspector) jobRow(name message.Destination, fix func(message.Reason) string) ExplainRow {
+	l := in.Journal.JobsOf(name)
 	row := ExplainRow{Reason: message.Scheduled, Who: "the scheduler", Count: l.Count}
 	switch left := time.Duration(l.Due-in.Runtime.Wall()) * time.Millisecond; {
 	case l.Delayed == message.SchedulerOff:
@@ -61,5 +67,5 @@ func (in *Inspector) explainJobs(out *Explanation, id *message.MessageID,
 		row.Remark = "the next is due in " + left.Round(time.Second).String()
 	}
 	row.Remedy = fix(row.Reason)
-	out.Rows = append(out.Rows, row)
+	return row
 }

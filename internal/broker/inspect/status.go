@@ -82,6 +82,7 @@ type SubscriptionStatus struct {
 	Counts      dest.Counts
 	Reasons     map[message.Reason]int64
 	Load        Load
+	Attention   Severity
 }
 
 // DestinationStatus is a snapshot of a destination.
@@ -99,7 +100,8 @@ type DestinationStatus struct {
 	Reasons   map[message.Reason]int64
 	// Waits are the reasons for which the oldest messages wait, most frequent first. It is empty in
 	// an Explanation.
-	Waits []message.Reason
+	Waits     []message.Reason
+	Attention Severity
 }
 
 // Status samples this many pending entries of one queue, and of all queues together, so that it
@@ -128,12 +130,12 @@ func (in *Inspector) brokerStatus() Status {
 func (in *Inspector) Status() Status {
 	s := in.brokerStatus()
 	s.Destinations = make([]DestinationStatus, 0, len(in.Dests.All()))
-	budget := sampleOverall
+	sample := in.newSample()
 	for d := range in.Dests.Named() {
 		if d.Temp.AwaitsSubscriber && len(in.Ingress.WaitingReplies(d.Name)) > 0 {
 			continue // listed below
 		}
-		s.Destinations = append(s.Destinations, in.statusWithWaits(d, &budget))
+		s.Destinations = append(s.Destinations, sample.statusOf(d))
 	}
 	s.Destinations = in.appendOnlyScheduled(s.Destinations)
 	for _, name := range in.Ingress.AwaitedTemps() {
@@ -146,23 +148,38 @@ func (in *Inspector) Status() Status {
 
 // Subscriptions returns the durable subscriptions, oldest first.
 func (in *Inspector) Subscriptions() (out []SubscriptionStatus) {
+	j := in.newJudge()
 	for _, sub := range in.Dests.Durables() {
 		d := sub.Dest
 		out = append(out, SubscriptionStatus{ClientID: sub.Key.ClientID,
 			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
 			NoLocal: d.Record.NoLocal, Since: in.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
 			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(sub.Reasons()),
-			Consumer: sub.User(), Peer: sub.Metadata.PeerName, Load: in.loadOf(d)})
+			Consumer: sub.User(), Peer: sub.Metadata.PeerName, Load: in.loadOf(d),
+			Attention: j.verdictOn(d).severity})
 	}
 	return out
 }
 
-// statusWithWaits adds the reasons for waiting. It examines at most budget entries, and deducts
-// those that it has examined.
-func (in *Inspector) statusWithWaits(d *dest.Destination, budget *int) DestinationStatus {
+// sample finds the reasons for waiting in one list of destinations.
+type sample struct {
+	*judge
+	budget int // entries that may still be examined
+}
+
+func (in *Inspector) newSample() *sample { return &sample{in.newJudge(), sampleOverall} }
+
+// statusOf returns a destination's status with its reasons for waiting, and its severity.
+func (in *sample) statusOf(d *dest.Destination) DestinationStatus {
 	s := in.destinationStatus(d)
-	s.Waits = in.Ingress.AppendWaitReasons(in.sampleReasons(d, budget), d)
+	s.Waits = in.Ingress.AppendWaitReasons(in.reasonsOf(d), d)
 	s.Waits = in.appendJobDelay(s.Waits, d.Name)
+	v := in.worstVerdictOn(d)
+	s.Attention = v.severity
+	switch v.reason {
+	case message.InFlight, message.RedeliveryLoop, message.Uncommitted, message.SimilarName:
+		s.Waits = slices.Insert(s.Waits, 0, v.reason) // the pending messages do not show these
+	}
 	return s
 }
 
@@ -188,17 +205,17 @@ func cloneReasons(m map[message.Reason]int64) map[message.Reason]int64 {
 	return maps.Clone(m)
 }
 
-// sampleReasons returns why a queue's oldest messages wait, most frequent reason first.
-func (in *Inspector) sampleReasons(d *dest.Destination, budget *int) []message.Reason {
+// reasonsOf returns why a queue's oldest messages wait, most frequent reason first.
+func (in *sample) reasonsOf(d *dest.Destination) []message.Reason {
 	q := d.Queue
 	if q == nil || q.Len()+q.Withheld() == 0 && q.Damage().Ranges == 0 {
 		return nil
 	}
 	counts := map[message.Reason]int{}
-	if n := min(SamplePerQueue, *budget); n > 0 {
-		x := &explainer{Inspector: in, now: in.Runtime.Mono(), d: d, rows: map[rowKey]*ExplainRow{}}
+	if n := min(SamplePerQueue, in.budget); n > 0 {
+		x := &explainer{judge: in.judge, d: d, rows: map[rowKey]*ExplainRow{}}
 		q.Oldest(n, func(e *queue.Entry) {
-			*budget -= max(1, len(q.Cursors()))
+			in.budget -= max(1, len(q.Cursors()))
 			x.explainEntry(e)
 		})
 		for k, row := range x.rows {

@@ -41,6 +41,7 @@ type Manager struct {
 
 	begun     uint64 // transactions since the start
 	branches  map[message.TransactionID]*Tx
+	sending   map[*Set]bool // the connections that have ever sent in a transaction
 	preparing []*Tx
 	prepared  []*Tx // in order, until their outcome is durable
 	knownIDs  int   // the sum of len(branch.sent)
@@ -56,7 +57,7 @@ type Manager struct {
 func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, in *ingress.Ingress,
 	c Config) *Manager {
 	return &Manager{rt: rt, cfg: c, journal: j, dests: dests, ingress: in,
-		branches: map[message.TransactionID]*Tx{}}
+		branches: map[message.TransactionID]*Tx{}, sending: map[*Set]bool{}}
 }
 
 func (m *Manager) newTx(owner *Set, id message.TransactionID) *Tx {

@@ -181,6 +181,7 @@ func (s *Set) ClientLeft() {
 // Close rolls back the connection's open transactions and leaves its XA branches.
 func (s *Set) Close() {
 	s.rollbackAll()
+	delete(s.m.sending, s)
 	for tx := range s.branches {
 		delete(tx.branch.participants, s.conn)
 	}

@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -35,6 +36,11 @@ type Tx struct {
 	adding      bool            // Add is working through waiting
 	consumers   []*consumer.Consumer
 	topicAcks   bool
+
+	// For explanations; see noteSend.
+	hasSent             bool
+	firstSend, lastSend time.Duration
+	lastName            message.Destination
 
 	// failure is the first error that the application has not seen. It makes the transaction
 	// rollback-only.
@@ -149,6 +155,7 @@ func (tx *Tx) keepWaiting(sends []*ingress.Send, admitted *ingress.Send) {
 func (tx *Tx) take(s *ingress.Send) {
 	s.Message.SetOriginalTransaction(s.Message.Transaction)
 	tx.noteContributor(s.Conn)
+	tx.noteSend(s)
 	if w := tx.work(); w != nil {
 		w.add(&w.Sends, s.Name)
 	}

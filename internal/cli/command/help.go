@@ -68,7 +68,8 @@ var flagHelp = map[string]string{
 	"historyDest": "A queue or topic://NAME; MQTT's a/b works too. Default: the whole broker.",
 	"explainDest": "A queue name, topic://NAME (for its durable subscriptions) or temp-queue://NAME." +
 		" MQTT's a/b works too." +
-		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages.",
+		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages." +
+		" Without a name, it lists what needs attention in the network, worst first.",
 
 	"property": "Set a property, or JMSCorrelationID, JMSType or JMSReplyTo. For a number, write" +
 		" NAME:int=5; the other types are long, double and boolean. Repeatable.",

@@ -19,16 +19,7 @@ import (
 
 // PrintCause prints the main cause and its fix, and an empty line.
 func PrintCause(out io.Writer, c *operate.Cause) {
-	because := " because" // unless that would repeat the word; nothing else depends on this
-	if strings.Contains(c.Text, " because ") {
-		because = ":"
-	}
-	subject := plural.Of(c.Count, "message") + " on " + c.Broker + " " +
-		plural.Form(c.Count, "waits", "wait")
-	if c.Unseen {
-		subject = "any messages on " + c.Broker + " stay there"
-	}
-	terminal.Fprintf(out, "Cause: %s%s %s (%s).\n", subject, because, c.Text, c.Reason)
+	terminal.Fprintf(out, "Cause: %s (%s).\n", c.Sentence(" on "+c.Broker), c.Reason)
 	if c.Fix != "" {
 		terminal.Fprintf(out, "To fix: %s.\n", c.Fix)
 	}

@@ -97,6 +97,9 @@ const (
 	Isolated             Reason = "ISOLATED"
 	DeliveryLimit        Reason = "DELIVERY_LIMIT"
 	PendingLimit         Reason = "PENDING_LIMIT"
+	RedeliveryLoop       Reason = "REDELIVERY_LOOP"
+	Uncommitted          Reason = "UNCOMMITTED"
+	SimilarName          Reason = "SIMILAR_NAME"
 )
 
 // Class returns the exception class that carries the reason between Hopwire brokers. ActiveMQ peers

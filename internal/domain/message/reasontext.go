@@ -84,6 +84,19 @@ var consumerReasons = []ReasonText{
 		"make the consumer acknowledge its messages; if it hangs, restart it",
 		"A consumer counts as stalled when it has acknowledged nothing for 10 s, or for three times its" +
 			" usual pause if that is longer."},
+	{RedeliveryLoop, "a message keeps being redelivered, and may crash its consumer",
+		"correct the consumer, or set maxDeliveryAttempts in the policyEntry, which makes such a" +
+			" message a dead letter",
+		"The oldest message has come back five times, and its consumer has finished no other. For a" +
+			" queue, `explain` gives the commands that set it aside. Another row counts it too."},
+	{SimilarName, "sent to a destination with a similar name",
+		"use the same destination in producers and consumers",
+		"This destination has a consumer and has had no message since the start, while the other one" +
+			" has messages and no consumer. The names differ in case, punctuation, a prefix or a typing" +
+			" error, or one is a queue and the other a topic."},
+	{Uncommitted, "part of a transaction that has not been committed", "make the producer commit",
+		"The messages are not in the destination yet, so its size does not include them. The" +
+			" transaction needs attention once it has sent nothing for 10 s."},
 	{Isolated, "after a lost connection, the consumer gets the affected messages one at a time",
 		"wait until the consumer has acknowledged what it holds",
 		"The policy has [`maxDeliveryAttempts`](../messaging/destinations.md#messages-that-crash-their-" +

@@ -13,6 +13,13 @@ func (c *Client) Map(ctx context.Context) (*operate.Map, error) {
 	return get[operate.Map](ctx, c, queryTimeout, "/network", tooBusy)
 }
 
+// Attention implements operate.Network, except that it ignores OnlyCounts.
+func (c *Client) Attention(ctx context.Context, q operate.AttentionQuery,
+) (*operate.NetworkAttention, error) {
+	path := "/attention?local=" + strconv.FormatBool(q.Local)
+	return get[operate.NetworkAttention](ctx, c, queryTimeout, path, tooBusy)
+}
+
 // Locate implements operate.Network.
 func (c *Client) Locate(ctx context.Context, destination, id string) (*operate.Location, error) {
 	q := url.Values{"destination": {destination}, "message": {id}}

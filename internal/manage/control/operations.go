@@ -39,6 +39,9 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 	"GET /network": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
 		return ops.Map(ctx)
 	},
+	"GET /attention": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Attention(ctx, operate.AttentionQuery{Local: q.Get("local") == "true"})
+	},
 	"GET /locate": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.Locate(ctx, q.Get("destination"), q.Get("message"))
 	},

@@ -8,6 +8,8 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -24,6 +26,7 @@ const (
 	tooSlow     // consumers work on them
 	held        // a consumer has them, and makes no progress
 	stuck
+	looping  // one message is the cause of the others' wait
 	blocking // producers cannot send
 )
 
@@ -41,6 +44,10 @@ func weightOf(r *manage.ExplanationRow) int {
 		return blocking
 	case message.Scheduled, message.Expired:
 		return byDesign
+	case message.RedeliveryLoop:
+		return looping
+	case message.SimilarName:
+		return consequence // a guess, which any message that does wait for these consumers outweighs
 	case message.RemoteWindowFull, message.OtherRoute, message.Committing, message.WindowFull,
 		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent,
 		message.RemoteBusy, message.Isolated:
@@ -90,12 +97,17 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	if weight == normal {
 		return nil
 	}
+	return d.cause()
+}
+
+// cause describes the chosen row.
+func (d *diagnosis) cause() *Cause {
 	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases}
-	summary := cmp.Or(message.Reason(d.row.Reason).Words(), d.row.Reason) + holderOf(d.row)
+	summary := clauseOf(d.row) + holderOf(d.row)
 	switch reason := message.Reason(d.row.Reason); {
 	case reason == message.NoConsumer && d.row.Who == "":
 		d.withoutSubscriber(c)
-	case reason == message.InFlight && weight == held:
+	case reason == message.InFlight && d.row.Address != "":
 		d.unacknowledged(c, summary)
 	case reason == message.ReplayOff && d.row.Remark != "":
 		c.summarize(d.consumersAre() + "the messages came from there and may not go back")
@@ -110,6 +122,41 @@ func Diagnose(brokers []Whereabouts) *Cause {
 		c.addStep("a change in the file takes effect when you " + manage.RestartAdvice(c.Broker))
 	}
 	return c
+}
+
+// clauseOf returns the reason of a row in words that can follow "because".
+func clauseOf(row *manage.ExplanationRow) string {
+	reason := message.Reason(row.Reason)
+	switch reason {
+	case message.NoConsumer:
+		return "there is no consumer"
+	case message.RedeliveryLoop:
+		return "it keeps being redelivered, and may crash its consumer"
+	case message.InDoubt:
+		return "the peer has not confirmed what was forwarded, which is in doubt"
+	case message.SimilarName, message.BeforeSubscription:
+		return plural.Form(row.Count, "it was ", "they were ") + reason.Words()
+	case message.InFlight, message.InTransaction, message.Uncommitted, message.Scheduled,
+		message.Committing, message.NotTarget:
+		return plural.Form(row.Count, "it is ", "they are ") + reason.Words()
+	}
+	return cmp.Or(reason.Words(), row.Reason)
+}
+
+// Sentence says how many messages wait and why, without a full stop. where follows "messages".
+func (c *Cause) Sentence(where string) string {
+	subject, verb := plural.Of(c.Count, "message"), plural.Form(c.Count, "waits", "wait")
+	switch reason := message.Reason(c.Reason); {
+	case c.Unseen:
+		subject, verb = "any messages", "stay there"
+	case reason == message.SimilarName, reason == message.Uncommitted:
+		verb = plural.Form(c.Count, "does", "do") + " not arrive"
+	}
+	because := " because " // unless that would repeat the word; nothing else depends on this
+	if strings.Contains(c.Text, " because ") {
+		because = ": "
+	}
+	return subject + where + " " + verb + because + c.Text
 }
 
 // addStep appends a clause to the fix, unless it is empty.
@@ -236,7 +283,8 @@ func (d *diagnosis) unacknowledged(c *Cause, summary string) {
 	})
 	if idle >= 0 && d.row.Count > 1 && strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:") {
 		summary += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
-		c.Fix += "; to share the messages, lower its prefetch (jms.prefetchPolicy.queuePrefetch=1)"
+		c.Fix += "; to share the messages, lower its prefetch (" +
+			inspect.PrefetchOfOne(conn.Protocol(d.row.Protocol)) + ")"
 	}
 	c.summarize(summary)
 	c.addDetails("; ", d.row.Remark)
@@ -265,6 +313,11 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	case way != nil:
 		summary, why, fix := describeWay(at, way)
 		c.Reason, c.Fix = way.Reason, fix
+		if len(d.consuming) == 0 && isListed(way) {
+			// The queue may be meant to stay here, and the change would open it to the peer.
+			c.Fix = "connect a consumer; only if the consumers are meant to be on " +
+				cmp.Or(way.Peer, "the peer") + ", " + fix
+		}
 		c.addStep(way.Apply)
 		c.summarize(d.consumersAre() + summary)
 		c.addDetails(": ", why)
@@ -295,10 +348,9 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	}
 }
 
-// isDeadLetterQueue recognises the names that ActiveMQ's strategies give by default.
 func isDeadLetterQueue(name string) bool {
-	name, isQueue := strings.CutPrefix(name, "queue://")
-	return isQueue && strings.Contains("."+name+".", ".DLQ.")
+	d, _ := message.ParseDestination(name, message.Queue)
+	return inspect.IsDeadLetterQueue(d)
 }
 
 // obstacle follows the bridges that would forward the messages if they saw demand. It returns the
@@ -350,6 +402,11 @@ func (d *diagnosis) othersLike(at string, chosen *manage.ExplanationOfWay) int {
 	return others
 }
 
+// isListed reports whether a connector's lists keep the destination from its bridge.
+func isListed(w *manage.ExplanationOfWay) bool {
+	return w.Reason == string(message.NotIncluded) || w.Reason == string(message.Excluded)
+}
+
 // likelihood says how likely it is that a bridge stands between the messages and consumers. It is 0
 // if the bridge certainly does not.
 func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
@@ -365,9 +422,11 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 		return 4
 	case peer != nil && len(d.consuming) == 0:
 		return 0
+	case isListed(w) && w.State != "" && len(d.consuming) == 0:
+		return 0 // the bridge is down, which is all that keeps the peer from saying it has no consumer
 	case reason == message.OneWay:
 		return 1
-	case reason == message.NotIncluded, reason == message.Excluded:
+	case isListed(w):
 		return 2 // a hub's other bridges are not meant to carry the queue of a spoke that is down
 	}
 	return 3
@@ -390,6 +449,9 @@ func describeWay(at string, w *manage.ExplanationOfWay) (text, why, fix string) 
 		return text + " is stopped", "", "run hopwire connector start on " + at
 	case reason == message.BridgeDown && w.State == bridge.Gone.String():
 		return text + " is down", w.Error, restoreBridge(w.Peer)
+	case reason == message.BridgeDown && w.LoginRefused:
+		return text + " is down (" + w.Error + ")", "",
+			"correct the login of the network connector, or that user on the peer"
 	case reason == message.BridgeDown && w.Error != "":
 		return text + " is down (" + w.Error + ")", "", fix
 	case reason == message.BridgeDown:

@@ -47,7 +47,7 @@ func HealthOf(s *manage.Status) Health {
 		add("broker", "it has not started: %s", s.Waits)
 		return h
 	}
-	if s.StoreFull || s.StoreLimitBytes > 0 && s.StoreBytes >= s.StoreLimitBytes {
+	if isStoreFull(s) {
 		add("store", "it is full; %s", message.StoreFull.Releases())
 	}
 	if s.StoreUnavailable != "" && s.Group == nil {
@@ -91,6 +91,11 @@ func HealthOf(s *manage.Status) Health {
 	}
 	h.Healthy = len(h.Problems) == 0
 	return h
+}
+
+func isStoreFull(s *manage.Status) bool {
+	atLimit := s.StoreLimitBytes > 0 && s.StoreBytes >= s.StoreLimitBytes
+	return s.StoreFull || atLimit
 }
 
 // slowStoreWarning names what makes the broker's writes slow, or returns "".

@@ -8,6 +8,8 @@ type Map struct {
 	Bridges manage.List[MapBridge] `json:"bridges"`
 	// Unanswered has the Hopwire brokers whose own report is missing.
 	Unanswered manage.List[Unanswered] `json:"unanswered"`
+	// Silent has those of Unanswered that were asked, and have not refused.
+	Silent []Unanswered `json:"-"`
 }
 
 // MapBroker is a broker, or the address of one that has never been reached.
@@ -32,6 +34,8 @@ type MapReport struct {
 	Problems    manage.List[Problem] `json:"problems"`
 	// Busiest has its few largest queues, and then those with the most traffic.
 	Busiest manage.List[MapQueue] `json:"busiest"`
+	// Attention has at most MaxSharedFindings findings. It is set in each report of a Map.
+	Attention *Attention `json:"attention,omitempty"`
 	// Console is "" if the broker has no HTTP port, withholds it, or is older than 0.3.0.
 	Console ConsoleURL `json:"console,omitempty"`
 }
@@ -41,7 +45,8 @@ type MapQueue struct {
 	Name      string              `json:"name"`
 	Size      int64               `json:"size"`
 	Consumers int                 `json:"consumers"`
-	Waits     manage.List[string] `json:"waits"` // reason codes
+	Waits     manage.List[string] `json:"waits"`               // reason codes
+	Attention string              `json:"attention,omitempty"` // as for a Destination
 }
 
 // MapBridge is a bridge. From has the network connector, and forwards to To.

@@ -11,6 +11,8 @@ import (
 type Network interface {
 	// Map returns the brokers and bridges.
 	Map(ctx context.Context) (*Map, error)
+	// Attention lists what needs attention, worst first.
+	Attention(ctx context.Context, q AttentionQuery) (*NetworkAttention, error)
 	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
 	// A JMSMessageID in id selects one message.
 	Locate(ctx context.Context, destination, id string) (*Location, error)

@@ -67,7 +67,8 @@ func TestTheCauseComesFromValuesAndForReleasedBrokersFromTheirWording(t *testing
 			Cause{Reason: "NO_CONSUMER", Details: "why", Fix: "do"}},
 		{idle + `"ways":[{"reason":"EXCLUDED","text":"x; y","advice":{"text":"a; b","fix":"do"}}]`,
 			idle + `"ways":[{"reason":"EXCLUDED","text":"a; b; do"}]`,
-			Cause{Reason: "EXCLUDED", Details: "a; b", Fix: "do"}},
+			Cause{Reason: "EXCLUDED", Details: "a; b",
+				Fix: "connect a consumer; only if the consumers are meant to be on the peer, do"}},
 		{idle + `"refused":[{"right":"write"},{"right":"read","isBridge":true},` +
 			`{"right":"read","releases":"do"}]`,
 			idle + `"refused":[{"what":"write to Q"},{"what":"read from Q","who":"bridge to b"},` +

@@ -104,6 +104,10 @@ func JoinViews(views []View) Map {
 	j := joiner{brokers: map[string]MapBroker{}, names: uniqueNames(views), back: map[[3]string]Flow{}}
 	for i, v := range views {
 		name := j.name(v.ID, v.Name)
+		if r := v.Report; r != nil && r.Attention == nil {
+			v.Report = new(*r)
+			v.Report.Attention = attentionOfReleased(name, r)
+		}
 		j.brokers[name] = MapBroker{Name: name, Kind: "hopwire", Asked: true, Local: i == 0,
 			Report: v.Report}
 		for _, e := range v.Ends {

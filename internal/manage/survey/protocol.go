@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// Limits of a survey. docs/networks/bridges.md lists them for operators.
+// Limits of a survey. docs/reference/network-rules.md lists them for operators.
 const (
 	// Timeout is how long a broker waits for the reports of its peers.
 	Timeout = 3 * time.Second

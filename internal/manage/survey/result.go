@@ -38,12 +38,17 @@ func (r *Result) answers() []*Report {
 	return out
 }
 
+// whyMissing says why a broker that was asked has no report.
+func (r *Result) whyMissing() string {
+	if r.cut {
+		return "the network has more reports than one question may collect"
+	}
+	return "no answer within " + Timeout.String()
+}
+
 // unanswered returns the brokers that have refused, and the peers that have sent no report.
 func (r *Result) unanswered() (out []operate.Unanswered) {
-	missing := "no answer within " + Timeout.String()
-	if r.cut {
-		missing = "the network has more reports than one question may collect"
-	}
+	missing := r.whyMissing()
 	answered, why := map[string]bool{}, map[string]string{}
 	for _, x := range r.reports {
 		if x.Refused != "" {
@@ -78,6 +83,9 @@ func (r *Result) Map() *operate.Map {
 	}
 	m := operate.JoinViews(views)
 	m.Unanswered = r.unanswered()
+	missing := r.whyMissing()
+	m.Silent = slices.DeleteFunc(slices.Clone(m.Unanswered),
+		func(u operate.Unanswered) bool { return u.Why != missing })
 	return &m
 }
 

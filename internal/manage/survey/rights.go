@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -125,6 +126,13 @@ func namesIn(r *Report) (names []string) {
 		for _, q := range r.View.Report.Busiest {
 			names = append(names, q.Name)
 		}
+		if a := r.View.Report.Attention; a != nil {
+			for i := range a.Findings {
+				if f := &a.Findings[i]; f.Part == operate.DestinationPart {
+					names = append(names, f.Subject)
+				}
+			}
+		}
 	}
 	if r.Steps != nil {
 		for i := range r.Steps.Steps {
@@ -159,6 +167,9 @@ func redactView(v *operate.View, permitted map[string]bool) {
 		for i := range m.Problems {
 			m.Problems[i].Text = "hopwire health on that broker has the details"
 		}
+		if m.Attention != nil {
+			redactFindings(m.Attention, permitted)
+		}
 	}
 	for i := range v.Ends {
 		e := &v.Ends[i]
@@ -169,12 +180,35 @@ func redactView(v *operate.View, permitted map[string]bool) {
 	}
 }
 
+func redactFindings(a *operate.Attention, permitted map[string]bool) {
+	for i := range a.Findings {
+		f := &a.Findings[i]
+		if f.Part != operate.DestinationPart || !permitted[f.Subject] {
+			f.Subject = ""
+			f.Unconsumed = false
+		}
+		f.Text = cmp.Or(message.Reason(f.Reason).Words(), "this broker may not learn the cause")
+		f.Fix = "hopwire explain on that broker has the details"
+	}
+}
+
 func redactExplanation(x *manage.Explanation) {
+	// That row is about another destination.
+	x.Rows = slices.DeleteFunc(x.Rows,
+		func(r manage.ExplanationRow) bool { return r.Reason == string(message.SimilarName) })
 	x.Remark, x.Hints, x.Advice, x.Refused, x.Policy = "", nil, nil, nil, ""
 	for i := range x.Rows {
 		if row := &x.Rows[i]; row.Reason != string(message.SelectorNoMatch) &&
 			row.Reason != string(message.ReplayOff) && row.Rates == nil {
 			row.Remark, row.Fix = "", ""
+		}
+		switch row := &x.Rows[i]; message.Reason(row.Reason) {
+		case message.StoreFull: // its fix names what fills the store
+			row.Releases = message.StoreFull.Releases()
+		case message.SelectorNoMatch: // its remark may quote a property
+			if row.Address != "" {
+				row.Remark = ""
+			}
 		}
 	}
 	for i := range x.Departures {

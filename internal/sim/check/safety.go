@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
@@ -25,6 +26,25 @@ func (c stuckChecker) poll() {
 		c.asked[n] = n.Iterations()
 		if err := n.Core().Check(); err != nil {
 			c.violate(Stuck, "%v", err)
+		}
+		if n.Iterations()%attentionEvery == 0 {
+			n.Core().Attention(attentionLimit, func(a *inspect.Attention) { c.checkFindings(n, a) })
+		}
+	}
+}
+
+// A broker's findings are checked after one iteration in attentionEvery.
+const (
+	attentionEvery = 32
+	attentionLimit = 10
+)
+
+// checkFindings requires each finding to have a reason, and messages that it applies to.
+func (c stuckChecker) checkFindings(n *sim.Node, a *inspect.Attention) {
+	for i := range a.Worst {
+		if f := &a.Worst[i]; f.Row.Reason == "" || f.Row.Count <= 0 {
+			c.violate(Stuck, "%s on %s needs attention for %d messages with the reason %q", f.Name,
+				n.Name(), f.Row.Count, f.Row.Reason)
 		}
 	}
 }

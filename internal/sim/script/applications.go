@@ -197,7 +197,7 @@ func (s *Script) send(l line) error {
 		return err
 	}
 	commits, rollsBack := l.has("commit"), l.has("rollback")
-	if commits || rollsBack {
+	if l.has("begin") || commits || rollsBack {
 		c.Begin()
 	}
 	s.sendNext(c, spec, count, every)

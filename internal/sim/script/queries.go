@@ -234,6 +234,32 @@ func (s *Script) explain(l line) error {
 	return nil
 }
 
+// attention prints the destinations of a broker that need attention.
+func (s *Script) attention(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	const limit = 20
+	severities := [...]string{inspect.Notice: "notice", inspect.Warning: "warning",
+		inspect.Critical: "critical"}
+	n.Core().Attention(limit, func(a *inspect.Attention) {
+		if len(a.Worst) == 0 {
+			s.printf("nothing needs attention on %s", n.Name())
+		}
+		for i := range a.Worst {
+			f := &a.Worst[i]
+			s.printf("%s", strings.TrimSpace(fmt.Sprintf("%s %s: %d %s %s", severities[f.Severity], f.Name,
+				f.Row.Count, f.Row.Reason, withoutIDPrefix(f.Row.Who))))
+			if f.Row.Remark != "" {
+				s.printf("  %s", f.Row.Remark)
+			}
+		}
+	})
+	s.w.Run(10 * time.Millisecond)
+	return nil
+}
+
 // departures prints where the messages of a destination have gone.
 func (s *Script) departures(l line) error {
 	n, err := s.running(l.word(0))

@@ -24,6 +24,7 @@ var verbs = map[string]func(*Script, line) error{
 	"ack":             (*Script).ack,
 	"adopt":           (*Script).orphan,
 	"ask":             (*Script).ask,
+	"attention":       (*Script).attention,
 	"broker":          (*Script).broker,
 	"browse":          (*Script).browse,
 	"captured":        (*Script).capturedBetween,

@@ -11,6 +11,10 @@ type locateQuery struct {
 	Destination string `query:"destination" required:"true"`
 }
 
+type attentionQuery struct {
+	Local bool `query:"local" doc:"Do not ask the other brokers."`
+}
+
 type traceQuery struct {
 	MessageID     string `query:"messageId"`
 	CorrelationID string `query:"correlationId"`
@@ -25,6 +29,10 @@ func (s *service) addNetwork() {
 	query(s, route{"/network", "getNetwork", "The brokers and bridges of the network"},
 		func(ctx context.Context, ops operations, _ *struct{}) (*operate.Map, error) {
 			return ops.Map(ctx)
+		})
+	query(s, route{"/attention", "getAttention", "What needs attention in the network, worst first"},
+		func(ctx context.Context, ops operations, q *attentionQuery) (*operate.NetworkAttention, error) {
+			return ops.Attention(ctx, operate.AttentionQuery{Local: q.Local})
 		})
 	query(s, route{"/locate", "locate", "Where a destination has messages and consumers"},
 		func(ctx context.Context, ops operations, q *locateQuery) (*operate.Location, error) {

@@ -46,6 +46,10 @@ func writeBroker(t *text, s *snapshot) {
 	t.single("hopwire_prepared_transaction_oldest_seconds", gauge,
 		"Age of the oldest prepared XA branch.", seconds(oldest))
 	writeProblems(t, s.Health.Problems)
+	t.family("hopwire_findings", gauge, "Things that need attention, which hopwire explain lists.")
+	t.sample(labels("severity", manage.Critical), float64(s.attention.Critical))
+	t.sample(labels("severity", manage.Warning), float64(s.attention.Warnings))
+	t.sample(labels("severity", manage.Notice), float64(s.attention.Notices))
 	t.family("hopwire_reasons_total", counter,
 		"Messages and commands that were refused, dropped or suppressed, by reason code.")
 	for _, r := range b.Reasons {

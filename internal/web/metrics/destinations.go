@@ -90,6 +90,13 @@ func writeDestinations(t *text, page *operate.DestinationPage) {
 			t.sample(labels("destination", r.of.PhysicalName, "reason", reason), 1)
 		}
 	}
+	t.family("hopwire_destination_attention", gauge, "1 for a destination that needs attention.")
+	for i := range page.Items {
+		if d := &page.Items[i]; d.Attention != "" {
+			t.sample(labels("destination", d.PhysicalName, "kind", string(d.Kind), "severity",
+				d.Attention), 1)
+		}
+	}
 	t.family("hopwire_destination_blocked_sends", gauge, "Sends that flow control is blocking now.")
 	for i := range page.Items {
 		if d := &page.Items[i]; d.Parked > 0 {

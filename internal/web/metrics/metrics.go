@@ -58,6 +58,7 @@ type snapshot struct {
 	slave        bool // it waits to start, so Overview has only its name, version and group
 	settings     *operate.Settings
 	destinations *operate.DestinationPage
+	attention    *operate.NetworkAttention
 	durables     []manage.Subscription
 }
 
@@ -74,6 +75,10 @@ func (h *handler) read(ctx context.Context) (s snapshot, err error) {
 		return s, err
 	}
 	if s.settings, err = ops.Settings(ctx); err != nil {
+		return s, err
+	}
+	s.attention, err = ops.Attention(ctx, operate.AttentionQuery{Local: true, OnlyCounts: true})
+	if err != nil {
 		return s, err
 	}
 	s.destinations, err = ops.Destinations(ctx, operate.DestinationQuery{Limit: MaxDestinations,

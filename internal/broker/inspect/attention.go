@@ -1,0 +1,144 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+
+	"hopwire/internal/base/advice"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
+)
+
+// Attention has the destinations and durable subscriptions that need attention.
+type Attention struct {
+	Counts [Critical + 1]int // by severity, including those that Worst leaves out
+	Worst  []Finding         // worst first
+	// StoreUsers names what fills the store, and how to free it. It is empty if nothing stands out.
+	StoreUsers advice.Advice
+}
+
+// Finding is the main fault of one destination or durable subscription.
+type Finding struct {
+	Severity Severity
+	Name     message.Destination
+	Durable  network.DurableKey // zero for a queue or topic
+	Row      ExplainRow
+	Refused  []access.Refusal
+}
+
+// IsUnconsumed reports whether the finding is a queue that should have a consumer, and has none.
+func (f *Finding) IsUnconsumed() bool {
+	return f.Row.Reason == message.NoConsumer && f.Row.Who == "" && !IsDeadLetterQueue(f.Name)
+}
+
+// Attention judges all destinations in slices, and describes at most limit of them.
+func (in *Inspector) Attention(limit int, done func(*Attention)) {
+	s := &scan{judge: in.newJudge(), limit: limit, done: done, stalled: map[queue.Subscriber]bool{}}
+	s.slice()
+}
+
+// scan is one call of Attention in progress.
+type scan struct {
+	*judge
+	limit int
+	done  func(*Attention)
+
+	next    store.DestID
+	out     Attention
+	worst   []verdict
+	stalled map[queue.Subscriber]bool // topic consumers that have been counted
+}
+
+func (s *scan) slice() {
+	s.now = s.Runtime.Mono()
+	work := 0
+	for _, d := range s.Dests.From(s.next) {
+		if work >= walkSlice {
+			s.keepWorst()
+			s.Runtime.Soon(s.slice)
+			return
+		}
+		s.next = d.ID + 1
+		work += 1 + len(d.Consumers) + len(d.Bridges)
+		s.count(s.verdictOn(d))
+	}
+	s.keepWorst()
+	s.finish()
+}
+
+func (s *scan) count(v verdict) {
+	if v.severity == Fine {
+		return
+	}
+	// A consumer of a wildcard would otherwise count once for each topic.
+	if v.d.Queue == nil && v.by != nil {
+		if s.stalled[v.by] {
+			return
+		}
+		s.stalled[v.by] = true
+	}
+	s.out.Counts[v.severity]++
+	s.worst = append(s.worst, v)
+}
+
+func (s *scan) keepWorst() {
+	slices.SortStableFunc(s.worst, func(x, y verdict) int {
+		return cmp.Or(cmp.Compare(y.severity, x.severity), cmp.Compare(y.count, x.count))
+	})
+	s.worst = s.worst[:min(len(s.worst), s.limit)]
+}
+
+func (s *scan) finish() {
+	for _, earlier := range s.worst {
+		// The destination may have changed since its slice.
+		s.out.Counts[earlier.severity]--
+		if earlier.d.Gone {
+			continue
+		}
+		if v := s.verdictOn(earlier.d); v.severity != Fine {
+			s.out.Counts[v.severity]++
+			s.out.Worst = append(s.out.Worst, s.findingOf(v))
+		}
+	}
+	for _, name := range s.Journal.JobDestinations() {
+		if s.Dests.Exists(name) || s.Journal.JobsOf(name).Delayed == "" {
+			continue
+		}
+		s.out.Counts[Warning]++
+		if len(s.out.Worst) < s.limit {
+			s.out.Worst = append(s.out.Worst, Finding{Severity: Warning, Name: name,
+				Row: s.jobRow(name, message.Reason.Releases)})
+		}
+	}
+	s.out.StoreUsers = s.storeUsers()
+	s.done(&s.out)
+}
+
+// findingOf puts a verdict into the words that an explanation uses.
+func (j *judge) findingOf(v verdict) Finding {
+	x := &explainer{judge: j, named: v.d, d: v.d, rows: map[rowKey]*ExplainRow{}}
+	row := v.describe(x, v)
+	x.judgeConsumers()
+	f := Finding{Severity: v.severity, Name: v.d.Name, Row: *row}
+	if sub := v.d.Durable; sub != nil {
+		f.Durable = sub.Key
+	} else if v.reason == message.NoConsumer {
+		f.Refused = j.Access.Refusals(v.d.Name)
+	}
+	return f
+}
+
+// worstVerdictOn is verdictOn, except that a topic includes its durable subscriptions.
+func (j *judge) worstVerdictOn(d *dest.Destination) verdict {
+	worst := j.verdictOn(d)
+	for _, h := range d.Bindings {
+		if v := j.verdictOn(h.Sub.Dest); v.severity > worst.severity {
+			worst = v
+		}
+	}
+	return worst
+}

@@ -1,0 +1,77 @@
+package txn
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/domain/message"
+)
+
+// Uncommitted counts the messages that an open transaction has sent to one destination.
+type Uncommitted struct {
+	ID    message.TransactionID
+	Conn  *conn.Conn
+	Count int64
+	Age   time.Duration // since the transaction's first send
+	Idle  time.Duration // since its last send
+}
+
+// Uncommitted returns the sends of the open transactions that have sent nothing for minIdle, by
+// destination, oldest transaction first.
+func (m *Manager) Uncommitted(minIdle time.Duration) map[message.Destination][]Uncommitted {
+	var idle []*Tx
+	now := m.rt.Mono()
+	for s := range m.sending {
+		for tx := range maps.Values(s.open) {
+			if tx.hasSent && !tx.committing && now-tx.lastSend >= minIdle {
+				idle = append(idle, tx)
+			}
+		}
+	}
+	if len(idle) == 0 {
+		return nil
+	}
+	slices.SortFunc(idle, func(x, y *Tx) int { return cmp.Compare(x.number, y.number) })
+	all := map[message.Destination][]Uncommitted{}
+	for _, tx := range idle {
+		for name, n := range tx.sendsByName() {
+			all[name] = append(all[name], Uncommitted{ID: tx.id, Conn: tx.owner.conn, Count: n,
+				Age: now - tx.firstSend, Idle: now - tx.lastSend})
+		}
+	}
+	return all
+}
+
+// noteSend remembers what Uncommitted reports of a send.
+func (tx *Tx) noteSend(s *ingress.Send) {
+	tx.lastSend = tx.m.rt.Mono()
+	tx.lastName = s.Name
+	if tx.hasSent || tx.owner == nil {
+		return
+	}
+	tx.hasSent = true
+	tx.firstSend = tx.lastSend
+	tx.m.sending[tx.owner] = true
+}
+
+// sendsByName counts the transaction's sends. Those that a large transaction has written to the
+// store are not read again, and count for the destination of its last send.
+func (tx *Tx) sendsByName() map[message.Destination]int64 {
+	counts := map[message.Destination]int64{}
+	add := func(name message.Destination, n int64) {
+		for _, member := range name.Split() {
+			counts[member] += n
+		}
+	}
+	for _, s := range tx.sends {
+		add(s.Name, 1)
+	}
+	if n := tx.spill.len(); n > 0 {
+		add(tx.lastName, n)
+	}
+	return counts
+}

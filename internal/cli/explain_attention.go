@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"hopwire/internal/base/advice"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/base/terminal"
+	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/explanation"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+// This file is hopwire explain without a name.
+
+// listAttention prints what needs attention in the networks of the selected brokers.
+func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error {
+	if c.Message != "" {
+		return command.UsageError("--message needs the name of the message's destination")
+	}
+	brokers, missing, err := c.find(ctx)
+	if err != nil {
+		return err
+	}
+	answers, err := askAll(ctx, brokers,
+		func(ctx context.Context, a *localBroker) (*operate.NetworkAttention, error) {
+			return fetchAttention(ctx, a, c.Local)
+		})
+	all := operate.MergeAttention(answers)
+	switch {
+	case c.JSON:
+		writeJSON(out, all)
+	case len(all.Brokers) > 0:
+		c.printAttention(out, all)
+	}
+	return errors.Join(err, missing)
+}
+
+// fetchAttention also answers for a broker that waits to start, or whose version has no such list.
+func fetchAttention(ctx context.Context, a *localBroker, local bool,
+) (*operate.NetworkAttention, error) {
+	if !a.isStarting() {
+		x, err := a.Attention(ctx, operate.AttentionQuery{Local: local})
+		if !errors.Is(err, errors.ErrUnsupported) {
+			return x, err
+		}
+	}
+	s, err := a.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
+	x.Add(operate.FindingsOf(s, advice.Advice{})...)
+	if s.Waits == "" {
+		x.Add(operate.Finding{Severity: manage.Notice, Broker: s.Broker, Part: "broker",
+			Text: "version " + s.Version + " does not say which destinations need attention",
+			Fix:  "see hopwire status, and hopwire explain DESTINATION"})
+	}
+	return x, nil
+}
+
+// maxNamedBrokers limits the brokers that a line names.
+const maxNamedBrokers = 5
+
+func (c *explainCommand) printAttention(out io.Writer, all *operate.NetworkAttention) {
+	where := plural.Of(len(all.Brokers), "broker")
+	if len(all.Brokers) <= maxNamedBrokers {
+		where = plural.Form(len(all.Brokers), "broker ", "brokers ") + strings.Join(all.Brokers, ", ")
+	}
+	if all.Total() == 0 {
+		terminal.Fprintf(out, "Nothing needs attention on %s.\n", where)
+	} else {
+		terminal.Fprintf(out, "On %s: %s.\n", where, explanation.CountFindings(&all.Attention))
+	}
+	shown, _ := firstFew(c.All, all.Findings, maxListed)
+	for i := range shown {
+		explanation.PrintFinding(out, &shown[i])
+	}
+	how := "hopwire explain --all"
+	if len(shown) == len(all.Findings) {
+		how = "hopwire explain --local --all on each broker, or the console's lists"
+	}
+	andMore(out, all.Total()-len(shown), "finding", "", how)
+	if len(all.Unanswered) > 0 {
+		terminal.Fprintln(out, "")
+		printUnanswered(out, all.Unanswered)
+	}
+}

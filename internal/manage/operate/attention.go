@@ -1,0 +1,221 @@
+package operate
+
+import (
+	"cmp"
+	"slices"
+
+	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
+)
+
+// Limits of the findings that an Attention lists.
+const (
+	MaxFindings       = 100
+	MaxSharedFindings = 10 // of one broker, for its peers
+)
+
+// Attention lists what needs attention on one broker, or in a network.
+type Attention struct {
+	// Critical, Warnings and Notices count the findings, including those that Findings leaves out.
+	Critical int `json:"critical"`
+	Warnings int `json:"warnings"`
+	Notices  int `json:"notices"`
+	// Findings has the worst, worst first.
+	Findings manage.List[Finding] `json:"findings"`
+}
+
+// NetworkAttention is the Attention of the brokers that have answered.
+type NetworkAttention struct {
+	Attention
+	Brokers    manage.List[string]     `json:"brokers"` // the one that was asked first
+	Unanswered manage.List[Unanswered] `json:"unanswered"`
+}
+
+// Finding is one thing that needs attention.
+type Finding struct {
+	// Severity is "critical" if producers cannot send or a part of the broker is down, "warning" if
+	// messages are stuck or go astray, and "notice" if that may be intended or is past.
+	Severity string `json:"severity"`
+	Broker   string `json:"broker"`
+	// Part is "destination", or a Part of a Problem.
+	Part string `json:"part"`
+	// Subject is the destination, or the peer of the bridge. It is "" for the other parts.
+	Subject string `json:"subject,omitempty"`
+	Reason  string `json:"reason,omitempty"` // the reason code, if there is one
+	Count   int64  `json:"count"`            // of the messages concerned
+	Text    string `json:"text"`             // the cause, without a full stop
+	Fix     string `json:"fix"`              // likewise; "" if Text has it, or none is known
+	// Unconsumed means that this broker knows no consumer, so the cause may lie on another.
+	Unconsumed bool `json:"unconsumed,omitempty"`
+}
+
+// DestinationPart is the Part of a Finding about a destination or a durable subscription.
+const DestinationPart = "destination"
+
+// AttentionQuery says whom to ask.
+type AttentionQuery struct {
+	Local bool // only this broker
+	// OnlyCounts leaves out the findings about destinations, which cost most. It needs Local.
+	OnlyCounts bool
+}
+
+// Total returns the number of findings.
+func (a *Attention) Total() int { return a.Critical + a.Warnings + a.Notices }
+
+// Add counts and appends findings. Call Cut afterwards.
+func (a *Attention) Add(findings ...Finding) {
+	for i := range findings {
+		switch findings[i].Severity {
+		case manage.Critical:
+			a.Critical++
+		case manage.Warning:
+			a.Warnings++
+		default:
+			a.Notices++
+		}
+	}
+	a.Findings = append(a.Findings, findings...)
+}
+
+// Merge adds the counts and findings of another broker. Call Cut afterwards.
+func (a *Attention) Merge(other *Attention) {
+	a.Critical += other.Critical
+	a.Warnings += other.Warnings
+	a.Notices += other.Notices
+	a.Findings = append(a.Findings, other.Findings...)
+}
+
+// Cut sorts the findings, and keeps the worst. Among equals a broker's parts come before its
+// destinations, because they tend to be the cause.
+func (a *Attention) Cut(limit int) {
+	rank := func(f *Finding) int {
+		n := 2 * slices.Index([]string{manage.Notice, manage.Warning, manage.Critical}, f.Severity)
+		if f.Part != DestinationPart {
+			n++
+		}
+		return n
+	}
+	slices.SortStableFunc(a.Findings, func(x, y Finding) int {
+		return cmp.Or(rank(&y)-rank(&x), cmp.Compare(y.Count, x.Count), cmp.Compare(x.Broker, y.Broker),
+			cmp.Compare(x.Subject, y.Subject))
+	})
+	a.Findings = a.Findings[:min(len(a.Findings), limit)]
+}
+
+// FromCounts returns an Attention with the core's counts, and no findings.
+func FromCounts(a *inspect.Attention) Attention {
+	return Attention{Critical: a.Counts[inspect.Critical], Warnings: a.Counts[inspect.Warning],
+		Notices: a.Counts[inspect.Notice]}
+}
+
+// FromFinding describes a destination's fault as its explanation would. ways are the bridges that
+// may be the cause, and consumers are those of the destination.
+func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfWay,
+	consumers []Consumer) Finding {
+	x := manage.FromExplanation(broker, &inspect.Explanation{Rows: []inspect.ExplainRow{f.Row},
+		Status: inspect.DestinationStatus{Name: f.Name}, Refused: f.Refused})
+	x.Ways = ways
+	at := &Whereabouts{Broker: broker, Explanation: x, Consumers: consumers}
+	d := diagnosis{byName: map[string]*Whereabouts{broker: at}, at: at, row: &x.Rows[0]}
+	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
+		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
+	out.SetCause(d.cause())
+	return out
+}
+
+// SetCause replaces the description of a finding about a destination.
+func (f *Finding) SetCause(c *Cause) {
+	f.Reason = c.Reason
+	f.Count = c.Count
+	f.Text = c.Sentence("")
+	f.Fix = c.Fix
+}
+
+// AttentionOf joins the findings of the brokers on a map. own replaces those of its local broker.
+func AttentionOf(m *Map, own *Attention) *NetworkAttention {
+	out := &NetworkAttention{Unanswered: m.Unanswered}
+	for _, b := range m.Brokers {
+		if b.Report == nil {
+			continue
+		}
+		from := len(out.Findings)
+		if b.Local {
+			out.Brokers = slices.Insert(out.Brokers, 0, b.Name)
+			out.Merge(own)
+		} else {
+			out.Brokers = append(out.Brokers, b.Name)
+			out.Merge(b.Report.Attention)
+		}
+		for i := from; i < len(out.Findings); i++ {
+			out.Findings[i].Broker = b.Name // a peer may not speak for another
+		}
+	}
+	for _, u := range m.Silent {
+		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker",
+			Text: "its state is unknown: " + u.Why,
+			Fix:  "run hopwire explain on that broker, and check the network to it"})
+	}
+	out.Cut(MaxFindings)
+	return out
+}
+
+// MergeAttention joins the answers of several brokers, which may be in one network. A broker's
+// findings are taken from its own answer, or else from the first that has them.
+func MergeAttention(all []*NetworkAttention) *NetworkAttention {
+	out := &NetworkAttention{}
+	source := map[string]*NetworkAttention{}
+	for _, x := range all {
+		for i, name := range x.Brokers {
+			if isOwn := i == 0; isOwn || source[name] == nil {
+				source[name] = x
+			}
+		}
+	}
+	for _, x := range all {
+		for _, f := range x.Findings {
+			if source[f.Broker] == nil { // it has not answered
+				source[f.Broker] = x
+			}
+			// Two brokers that are not linked may have the same name.
+			if source[f.Broker] == x || slices.Index(x.Brokers, f.Broker) == 0 {
+				out.Add(f)
+			}
+		}
+		out.Brokers = append(out.Brokers, x.Brokers...)
+		out.Unanswered = append(out.Unanswered, x.Unanswered...)
+	}
+	for _, x := range all {
+		if x.Total() > len(x.Findings) { // it counts more than it lists
+			out.Critical = max(out.Critical, x.Critical)
+			out.Warnings = max(out.Warnings, x.Warnings)
+			out.Notices = max(out.Notices, x.Notices)
+		}
+	}
+	out.Cut(MaxFindings)
+	slices.Sort(out.Brokers)
+	out.Brokers = slices.Compact(out.Brokers)
+	out.Unanswered = slices.DeleteFunc(out.Unanswered,
+		func(u Unanswered) bool { return slices.Contains(out.Brokers, u.Broker) })
+	slices.SortStableFunc(out.Unanswered,
+		func(x, y Unanswered) int { return cmp.Compare(x.Broker, y.Broker) })
+	out.Unanswered = slices.CompactFunc(out.Unanswered,
+		func(x, y Unanswered) bool { return x.Broker == y.Broker })
+	return out
+}
+
+// attentionOfReleased derives what it can from the report of Hopwire 0.3.0 or earlier.
+func attentionOfReleased(broker string, r *MapReport) *Attention {
+	a := &Attention{}
+	for _, p := range firstOf(r.Problems, MaxSharedFindings) {
+		a.Add(Finding{Severity: manage.Critical, Broker: broker, Part: p.Part, Text: p.Text})
+	}
+	if n := r.Counts.Unconsumed; n > 0 {
+		a.Add(Finding{Severity: manage.Warning, Broker: broker, Part: "broker",
+			Text: plural.Of(n, "queue") + plural.Form(n, " has", " have") + " messages and no consumer",
+			Fix:  "see hopwire status on that broker; from version 0.4.0 on it names them here"})
+	}
+	return a
+}
+
+func firstOf[S ~[]E, E any](list S, n int) S { return list[:min(len(list), n)] }

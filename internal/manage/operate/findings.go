@@ -1,0 +1,237 @@
+package operate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"hopwire/internal/base/advice"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
+)
+
+// This file has the findings that are not about one destination's state.
+
+const (
+	// nearlyFullPercent is the use of a store from which it needs attention.
+	nearlyFullPercent = 85
+	// slowBridgeMs is the lag from which a running bridge needs attention.
+	slowBridgeMs = 60_000
+	// undecidedMs is how long an XA branch may stay prepared.
+	undecidedMs = 60_000
+	// A warning in the log is a notice for recentMs. It is a warning if it has come repeatedEvents
+	// times, the last within ongoingMs.
+	recentMs       = 10 * 60_000
+	ongoingMs      = 2 * 60_000
+	repeatedEvents = 3
+)
+
+// FindingsOf returns what needs attention in a broker's own parts and its bridges. storeUsers says
+// what fills its store.
+func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
+	if s.Waits != "" && WaitsForMaster(s) && s.Group == nil {
+		return nil // a slave does what it should
+	}
+	add := func(severity, part, text string) {
+		all = append(all, Finding{Severity: severity, Part: part, Text: text})
+	}
+	rest := *s // without the store's space and the bridges, which have more exact findings
+	rest.StoreFull = false
+	rest.StoreLimitBytes = 0
+	rest.Bridges = nil
+	health := HealthOf(&rest)
+	for _, p := range health.Problems {
+		add(manage.Critical, p.Part, p.Text)
+	}
+	for _, line := range health.Warnings {
+		add(manage.Warning, "store", line)
+	}
+	for _, line := range s.Warnings {
+		add(manage.Warning, "listener", line)
+	}
+	all = slices.Concat(all, storeFindings(s, storeUsers), bridgeFindings(s), branchFindings(s))
+	for i := range all {
+		all[i].Broker = s.Broker
+	}
+	return all
+}
+
+func storeFindings(s *manage.Status, users advice.Advice) []Finding {
+	capacity := s.StoreLimitBytes
+	if onDisk := s.StoreBytes + s.StoreFreeBytes; s.StoreFreeBytes >= 0 {
+		capacity = min(onDisk, cmp.Or(capacity, onDisk))
+	}
+	f := Finding{Part: "store", Fix: cmp.Or(users.Fix, "consume messages") + ", or free disk space"}
+	if capacity == s.StoreLimitBytes {
+		f.Fix = cmp.Or(users.Fix, "consume messages") + ", or raise storeUsage"
+	}
+	switch percent := Percent(s.StoreBytes, capacity); {
+	case !s.Persistent:
+		return nil
+	case isStoreFull(s):
+		f.Severity = manage.Critical
+		f.Reason = string(message.StoreFull)
+		f.Text = "the store is full"
+	case percent >= nearlyFullPercent:
+		f.Severity = manage.Warning
+		f.Text = fmt.Sprintf("the store has %d %% of the %s that it can hold", percent,
+			plural.Bytes(capacity))
+	default:
+		return nil
+	}
+	if users.Text != "" {
+		f.Text += "; " + users.Text
+	}
+	return []Finding{f}
+}
+
+func bridgeFindings(s *manage.Status) (all []Finding) {
+	for i := range s.Bridges {
+		if f := bridgeFinding(s.Broker, &s.Bridges[i]); f.Severity != "" {
+			all = append(all, f)
+		}
+	}
+	for _, x := range s.Incoming {
+		if x.Away {
+			all = append(all, Finding{Severity: manage.Warning, Part: "bridge", Subject: x.Peer,
+				Reason: string(message.BridgeDown), Text: "the bridge from " + x.Peer + " is down",
+				Fix: restoreBridge(x.Peer)})
+		}
+	}
+	return all
+}
+
+// bridgeFinding has no Severity if the bridge is fine.
+func bridgeFinding(broker string, b *manage.Bridge) Finding {
+	peer := cmp.Or(b.Peer, b.LastPeer)
+	flow := flowOf(b)
+	f := Finding{Severity: manage.Warning, Part: "bridge", Subject: cmp.Or(peer, b.Name),
+		Reason: flow.Blocked, Count: b.Backlog}
+	switch {
+	case b.State == manage.Discovering:
+		return Finding{}
+	case flow.Blocked == string(message.BridgeDown):
+		text, why, fix := describeWay(broker, &manage.ExplanationOfWay{Bridge: b.Name, Peer: peer,
+			Reason: flow.Blocked, State: b.State, Error: b.Error, LoginRefused: b.LoginRefused})
+		f.Text = joinClauses(text, ": ", why)
+		f.Fix = fix
+		if b.Backlog > 0 {
+			f.Severity = manage.Critical
+		}
+	case flow.Blocked != "":
+		reason := message.Reason(flow.Blocked)
+		f.Text = joinClauses(reason.Words(), ": ", flow.BlockedText)
+		f.Fix = reason.Releases()
+	case b.LagMs >= slowBridgeMs:
+		f.Severity = manage.Notice
+		f.Text = "the oldest message for this bridge has waited for " + roughly(b.LagMs)
+		f.Fix = "check the consumers behind the bridge, and the speed of the link"
+	default:
+		return Finding{}
+	}
+	if b.Backlog > 0 {
+		f.Text += "; " + plural.Of(b.Backlog, "message") + plural.Form(b.Backlog, " waits", " wait") +
+			" for it"
+	}
+	return f
+}
+
+func joinClauses(first, separator, second string) string {
+	if second == "" {
+		return first
+	}
+	return first + separator + second
+}
+
+func roughly(ms int64) string { return (time.Duration(ms/1000) * time.Second).String() }
+
+// branchFindings has one finding for all XA branches that have been prepared for long.
+func branchFindings(s *manage.Status) []Finding {
+	f := Finding{Severity: manage.Warning, Part: "broker", Reason: string(message.InTransaction),
+		Fix: "start their transaction manager, which completes them; hopwire transactions lists them"}
+	branches, oldestMs := 0, int64(0)
+	for _, x := range s.Transactions {
+		if x.SinceMs >= undecidedMs {
+			branches++
+			f.Count += x.Sends + int64(x.Acks)
+			oldestMs = max(oldestMs, x.SinceMs)
+		}
+	}
+	if branches == 0 {
+		return nil
+	}
+	f.Text = plural.Of(branches, "prepared XA transaction") + plural.Form(branches, " has", " have") +
+		" had no outcome for up to " + roughly(oldestMs)
+	return []Finding{f}
+}
+
+// pastReasons are about single events, which leave no state to look at. They have the part that
+// they concern unless they name a destination.
+var pastReasons = map[message.Reason]string{
+	message.LoginRefused: "login", message.AccessDenied: "login", message.LinkStolen: "login",
+	message.ConnectionLimit: "listener", message.ConnectionQuota: "listener",
+	message.FrameTooBig: "listener", message.FrameSlow: "listener",
+	message.MaxDestinations: "broker", message.TransactionLimit: "broker",
+	message.NotReloaded: "broker", message.NotScheduled: "broker", message.SlowConsumer: "broker",
+	message.PendingLimit: "broker", message.Poisoned: "broker", message.Expired: "broker",
+	message.OfflineTimeout: "broker", message.AdvisoryTopic: "broker", message.SameName: "broker",
+	message.ClockSkew: "broker", message.DiscoveryFailed: "broker",
+}
+
+func (e *Event) field(name string) string {
+	if i := slices.IndexFunc(e.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
+		return e.Fields[i].Value
+	}
+	return ""
+}
+
+// FindingsOfEvents returns what the log has lately said was refused or discarded, with one finding
+// for each reason and destination. quote adds the log's details, which name users and hosts.
+func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (all []Finding) {
+	type key struct{ reason, destination string }
+	type series struct {
+		latest *Event
+		times  int64
+	}
+	found := map[key]*series{}
+	var order []key
+	for i := range events {
+		e := &events[i]
+		k := key{e.field("reason"), e.field("destination")}
+		if e.Level == "INFO" || nowMs-e.TimeMs > recentMs || pastReasons[message.Reason(k.reason)] == "" {
+			continue
+		}
+		if found[k] == nil {
+			found[k] = &series{}
+			order = append(order, k)
+		}
+		heldBack, _ := strconv.ParseInt(e.field("sinceLastLine"), 10, 64) // absent if none was
+		found[k].latest = e
+		found[k].times += 1 + heldBack
+	}
+	for _, k := range order {
+		e, times, reason := found[k].latest, found[k].times, message.Reason(k.reason)
+		agoMs := max(0, nowMs-e.TimeMs)
+		when := roughly(agoMs) + " ago"
+		if times > 1 {
+			when = fmt.Sprintf("%d times, last %s", times, when)
+		}
+		f := Finding{Severity: manage.Notice, Broker: broker, Part: pastReasons[reason],
+			Reason: k.reason, Text: reason.Words() + ", " + when, Fix: reason.Releases()}
+		if quote {
+			f.Text = joinClauses(f.Text, ": ", e.field("what"))
+		}
+		if k.destination != "" {
+			f.Part = DestinationPart
+			f.Subject = k.destination
+		}
+		if times >= repeatedEvents && agoMs <= ongoingMs {
+			f.Severity = manage.Warning
+		}
+		all = append(all, f)
+	}
+	return all
+}
