@@ -156,7 +156,7 @@ func TestLinkStealingIsReported(t *testing.T) {
 		t.Errorf("the stolen link is counted %d times", n)
 	}
 	if !slices.ContainsFunc(h.events, func(e event.Event) bool {
-		return e.Kind == event.ConnectionStolen && strings.Contains(e.Text, "client same at at 2") &&
+		return e.Kind == event.ConnectionDropped && strings.Contains(e.Text, "client same at at 2") &&
 			strings.Contains(e.Text, "client same at at 1")
 	}) {
 		t.Errorf("the stolen link is not logged: %v", h.events)

@@ -29,6 +29,7 @@ type Connection struct {
 	barred      error         // why it may not log in
 	loginNumber uint64        // the position of its last ConnectionInfo among those of all connections
 	expiry      loop.Timer    // set while it is logged in by token
+	refused     bool          // a login has been refused, and that is logged
 	renewing    bool          // a new token is being checked
 	lastActive  time.Duration // monotonic
 	// lastDelivered is the field of the connection's RemoveInfo; it applies to all its consumers.
@@ -307,33 +308,4 @@ func (c *Connection) release() {
 	b.rt.Emit(event.Event{Kind: event.ConnectionClosed,
 		Text: cn.Remote.Address + " as " + cn.ClientID})
 	c.inbound.Closed()
-}
-
-// close closes the connection from the broker's side. why is "" if the client has asked for it.
-func (c *Connection) close(why string) {
-	if c.conn.Closed {
-		return
-	}
-	inOrder := why == ""
-	c.sender.Disconnected(inOrder)
-	c.conn.Out.Cut()
-	c.release()
-	c.conn.Closed = true
-	c.sender.UpdatePause()
-	c.conn.Out.Close(why)
-}
-
-// Gone must be called when the connection's socket has closed.
-func (c *Connection) Gone() {
-	if c.conn.Closed {
-		return
-	}
-	if c.conn.Opened {
-		c.sender.Disconnected(false)
-	}
-	c.conn.Closed, c.conn.Lost = true, true
-	c.conn.Out.Cut()
-	c.inbound.Lost()
-	c.release()
-	c.sender.UpdatePause()
 }

@@ -27,16 +27,8 @@ func (c *Connection) watchExpiry() {
 			c.watchExpiry()
 			return
 		}
-		c.endLogin("its token has expired")
+		c.close("its token has expired")
 	})
-}
-
-// endLogin closes the connection without an error, so that the client logs in again.
-func (c *Connection) endLogin(why string) {
-	cn := c.conn
-	c.b.rt.Emit(event.Event{Kind: event.LoginEnded, Text: "client " + cn.ClientID + " of user " +
-		cn.Principal.User + " at " + cn.Remote.Address + " is disconnected: " + why})
-	c.close(why)
 }
 
 // IsRenewal reports whether a command repeats the login of a connection that has logged in by
@@ -84,7 +76,7 @@ func (c *Connection) finishRenewal(info *message.ConnectionInfo, as message.Prin
 				cn.Remote.Address + ": " + access.Explain(err)})
 	case as.Expires.IsZero() || as.User != old.User || !slices.Equal(as.Names, old.Names) ||
 		!slices.Equal(as.Groups, old.Groups):
-		c.endLogin("its new token has another user or other groups")
+		c.close("its new token has another user or other groups")
 		return
 	default:
 		old.Expires = as.Expires

@@ -159,7 +159,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 		if message.KindOf(err) == message.InvalidClientID {
 			of += ", client " + info.ClientID
 		}
-		c.reject(of, err)
+		c.reject(of, c.identity(info.ClientID, info.UserName), err)
 		cn.Refuse(&info.Header, err)
 		return
 	}
@@ -179,7 +179,8 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 }
 
 // reject counts and logs a refused connection, and closes it after refusedDelay.
-func (c *Connection) reject(of string, err error) {
+func (c *Connection) reject(of string, client *event.Client, err error) {
+	c.refused = true
 	rt, cn := c.b.rt, c.conn
 	who := cn.Remote.Address
 	if cn.IsBridge {
@@ -190,7 +191,7 @@ func (c *Connection) reject(of string, err error) {
 		who = "bridge " + who
 	}
 	rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
-		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + access.Explain(err)})
+		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + access.Explain(err), Client: client})
 	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
 }
 
@@ -212,10 +213,10 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 			c.reportSameName(old)
 		}
 		if !cn.IsBridge && old.ID != info.ID {
-			c.reportStolen(old, info.ClientID)
-			old.Lost = true
+			c.steal(old, info.ClientID)
+		} else {
+			old.Close("replaced by a new connection of the same client")
 		}
-		old.Close("replaced by a new connection of the same client")
 	}
 	if cn.IsBridge && cn.Peer.Name == b.rt.Name {
 		c.warnOfName("the broker at " + cn.Remote.Address + " (" + string(cn.Peer.ID) + ") is also" +
@@ -270,20 +271,20 @@ func (b *Broker) idleTime(c *conn.Conn) time.Duration {
 	return (b.rt.Mono() - b.connections[c].lastActive).Round(time.Second)
 }
 
-// reportStolen informs the log and the losing client. Two applications with the same client id
-// would otherwise disconnect each other forever without a trace.
-func (c *Connection) reportStolen(old *conn.Conn, clientID string) {
+// steal closes the connection that has the client id, and tells it who has taken that. Two
+// applications with the same client id would otherwise disconnect each other forever unnoticed.
+func (c *Connection) steal(old *conn.Conn, clientID string) {
 	rt := c.b.rt
 	text := "client " + clientID + " at " + c.conn.Remote.Address + " replaces the connection of" +
 		" client " + clientID + " at " + old.Remote.Address + ", last active " +
 		c.b.idleTime(old).String() + " ago (allowLinkStealing)"
-	rt.Report(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: clientID,
-		Text: text})
 	old.Out.Send(&message.ConnectionError{Exception: message.Exception(
 		message.Errorf(message.InvalidClientID, "Broker: %s - %s", rt.Name, text))})
+	old.Lost = true
+	old.CloseFor(message.LinkStolen, text)
 }
 
-// reportSameName does the same for a bridge that replaces that of another broker with its name.
+// reportSameName informs the log and a bridge that is replaced by another broker with its name.
 func (c *Connection) reportSameName(old *conn.Conn) {
 	cn := c.conn
 	text := "two brokers are named " + cn.Peer.Name + ", or one has lost its data directory: " +
@@ -312,7 +313,7 @@ func (c *Connection) introduce(info *message.BrokerInfo) error {
 	if info.ID == "" || info.ID == c.b.rt.ID {
 		c.barred = message.Errorf(message.Protocol,
 			"the broker id %q of peer %q is empty or the same as this broker's", info.ID, info.Name)
-		c.reject("peer "+info.Name, c.barred)
+		c.reject("peer "+info.Name, c.identity("", ""), c.barred)
 		return c.barred
 	}
 	c.inbound.Introduce(info)

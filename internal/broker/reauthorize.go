@@ -3,8 +3,6 @@ package broker
 import (
 	"slices"
 
-	"hopwire/internal/broker/conn"
-	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 )
 
@@ -21,7 +19,7 @@ func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 	}
 	for _, c := range slices.Clone(b.conns.All()) {
 		if lost := c.Rights.Refresh(); narrowed && (lost || c.IsBridge) {
-			b.revoke(c, "rights to read were withdrawn")
+			c.CloseFor(message.AccessDenied, "rights to read were withdrawn")
 		}
 	}
 }
@@ -30,18 +28,7 @@ func (b *Broker) ReplaceAuthorizer(a Authorizer, narrowed bool) {
 func (b *Broker) CloseOutdatedLogins() {
 	for _, c := range slices.Clone(b.conns.All()) {
 		if c.Principal.IsOutdated() {
-			b.revoke(c, "the user was removed, or has left a group")
+			c.CloseFor(message.AccessDenied, "the user was removed, or has left a group")
 		}
 	}
-}
-
-// revoke closes a connection without an error, so that a failover client logs in again.
-func (b *Broker) revoke(c *conn.Conn, why string) {
-	if c.Closed {
-		return
-	}
-	b.rt.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Count: 1,
-		Of: "user " + c.Principal.User + " revoked", Text: "client " + c.ClientID + " of user " +
-			c.Principal.User + " at " + c.Remote.Address + " is disconnected: " + why})
-	c.Close(why)
 }

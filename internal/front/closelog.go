@@ -28,9 +28,9 @@ const (
 	maxSources = 1000
 )
 
-// closeLog logs why connections ended. For those that never logged in it writes one line per
-// source, reason and hour, so that port scanners and health checks do not fill the log. It is safe
-// for concurrent use.
+// closeLog logs why connections ended that never tried to log in; the core reports the others. It
+// writes one line per source, reason and hour, so that port scanners and health checks do not fill
+// the log. A source's next line counts those left out. It is safe for concurrent use.
 type closeLog struct {
 	connector string
 	log       *slog.Logger
@@ -38,17 +38,19 @@ type closeLog struct {
 	mu         sync.Mutex
 	seen       map[string]reportedSource
 	overflowAt time.Time // when the line for sources beyond maxSources was written
+	overflowed int64     // lines of such sources left out since then
 }
 
 // reportedSource is a host that has been logged.
 type reportedSource struct {
 	since   time.Time
 	reasons []string // at most maxWarnings
+	leftOut int64    // lines since its last one
 }
 
 // beforeHandshake logs a connection that ended before the handshake was complete.
 func (s *closeLog) beforeHandshake(protocol, remote string, err error) {
-	if err == nil || peerClosed(err) || errors.Is(err, session.ErrStopping) {
+	if isRoutineEnd(err) {
 		s.log.Debug("connection closed before the "+protocol+" handshake",
 			slog.String("connector", s.connector), slog.String("remote", remote))
 		return
@@ -73,66 +75,84 @@ func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
 	s.report(slog.LevelWarn, "TLS handshake failed", remote, errors.New(f.Reason))
 }
 
+// isRoutineEnd reports whether a connection was ended by its peer or by the broker's stop.
+func isRoutineEnd(err error) bool {
+	return err == nil || peerClosed(err) || errors.Is(err, session.ErrStopping)
+}
+
 // peerClosed reports whether the peer simply closed or reset the connection.
 func peerClosed(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, platform.ConnectionReset) || errors.Is(err, platform.BrokenPipe) ||
-		errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
+		errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) ||
+		errors.Is(err, platform.ConnectionAborted)
 }
 
 // beforeLogin logs a peer that completed the handshake and did not log in.
-func (s *closeLog) beforeLogin(remote string, err error) {
-	s.report(slog.LevelInfo, "unauthenticated connection closed", remote, err)
-}
-
-// afterHandshake logs any other lost connection. Orderly closes by either side are left to the
-// broker's events.
-func (s *closeLog) afterHandshake(remote string, err error) {
-	if err == nil || peerClosed(err) {
-		return
-	}
-	s.log.Debug("connection lost", slog.String("connector", s.connector),
-		slog.String("remote", remote), slog.String("reason", err.Error()))
+func (s *closeLog) beforeLogin(protocol, remote string, err error) {
+	s.report(slog.LevelInfo, "unauthenticated "+protocol+" connection closed", remote, err)
 }
 
 func (s *closeLog) report(level slog.Level, what, remote string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := time.Now()
 	host := remote
 	if h, _, e := net.SplitHostPort(strings.TrimPrefix(remote, "tcp://")); e == nil {
 		host = h
-	}
-	known, ok := s.seen[host]
-	if ok = ok && now.Sub(known.since) < reportPeriod; !ok {
-		known = reportedSource{since: now}
 	}
 	most := maxReasons
 	if level == slog.LevelWarn {
 		most = maxWarnings
 	}
-	if slices.Contains(known.reasons, err.Error()) || len(known.reasons) >= most {
+	source, leftOut := s.admit(host, err.Error(), most, time.Now())
+	if source == "" {
 		return
 	}
-	known.reasons = append(known.reasons, err.Error())
+	attrs := []slog.Attr{slog.String("connector", s.connector), slog.String("source", source),
+		slog.String("reason", err.Error())}
+	if leftOut > 0 {
+		attrs = append(attrs, slog.Int64("sinceLastLine", leftOut))
+	}
+	s.log.LogAttrs(context.Background(), level, what, attrs...)
+}
+
+// admit decides whether a host gets a line for a reason. It returns the name of the source for that
+// line and the number of its lines that were left out, or "" if this one is left out too.
+func (s *closeLog) admit(host, reason string, most int, now time.Time) (string, int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known, ok := s.seen[host]
+	if !ok && !s.makeRoom(now) {
+		if now.Sub(s.overflowAt) < reportPeriod {
+			s.overflowed++
+			return "", 0
+		}
+		leftOut := s.overflowed
+		s.overflowAt = now
+		s.overflowed = 0
+		return "other addresses", leftOut
+	}
+	if now.Sub(known.since) >= reportPeriod {
+		known = reportedSource{since: now, leftOut: known.leftOut}
+	}
+	if slices.Contains(known.reasons, reason) || len(known.reasons) >= most {
+		known.leftOut++
+		s.seen[host] = known
+		return "", 0
+	}
+	s.seen[host] = reportedSource{since: known.since, reasons: append(known.reasons, reason)}
+	return host, known.leftOut
+}
+
+// makeRoom reports whether one more source can be remembered. It forgets old ones for that.
+func (s *closeLog) makeRoom(now time.Time) bool {
+	if s.seen == nil {
+		s.seen = map[string]reportedSource{}
+	}
 	if len(s.seen) >= maxSources {
 		maps.DeleteFunc(s.seen, func(_ string, other reportedSource) bool {
 			return now.Sub(other.since) >= reportPeriod
 		})
 	}
-	if !ok && len(s.seen) >= maxSources {
-		if now.Sub(s.overflowAt) < reportPeriod {
-			return
-		}
-		s.overflowAt, host = now, "other addresses"
-	} else {
-		if s.seen == nil {
-			s.seen = map[string]reportedSource{}
-		}
-		s.seen[host] = known
-	}
-	s.log.Log(context.Background(), level, what, slog.String("connector", s.connector),
-		slog.String("source", host), slog.String("reason", err.Error()))
+	return len(s.seen) < maxSources
 }
 
 // article puts "a" or "an" before a protocol's name.

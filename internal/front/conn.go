@@ -1,7 +1,7 @@
 package front
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"log/slog"
 
@@ -27,6 +27,7 @@ type Conn struct {
 	socket   *transport.Conn
 	protocol string
 	remote   string
+	cause    error // see Refuse
 }
 
 // Simulated returns a Conn that has no socket, no Session and no log, for the simulation.
@@ -82,10 +83,7 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 	}
 	d, ok := cmd.(*message.MessageDispatch)
 	if !ok || d.Message == nil {
-		c.Options.Log.Error("cannot send a command; closing the connection",
-			slog.String("remote", c.remote), slog.String("command", fmt.Sprintf("%T", cmd)),
-			slog.String("error", err.Error()))
-		c.Session.Close(err.Error())
+		c.Session.Close(fmt.Sprintf("a %T cannot be sent to it: %v", cmd, err))
 		return
 	}
 	c.Options.Log.Warn("cannot send a message to its consumer; skipping it for that consumer",
@@ -98,9 +96,9 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 	})
 }
 
-// Refuse logs why the connection of a client that has broken its protocol is closed. Repetitions
-// are held back.
-func (c *Conn) Refuse(err error) { c.closeLog.refused(c.protocol, c.remote, err) }
+// Refuse records why the connection of a client that has broken its protocol is about to be closed.
+// Down logs that, even if the client closes first.
+func (c *Conn) Refuse(err error) { c.cause = cmp.Or(c.cause, err) }
 
 // Warn logs why something that a client has sent is refused while its connection goes on.
 // Repetitions are held back.
@@ -108,16 +106,23 @@ func (c *Conn) Warn(err error) {
 	c.refusals.report(slog.LevelWarn, c.protocol+" frame refused", c.remote, err)
 }
 
-// Down implements session.Handler. It releases the connection in the broker.
+// Down implements session.Handler. It releases the connection in the broker. Every connection ends
+// here, and unless the client or a stop has ended it, the log says why.
 func (c *Conn) Down(err error) {
 	if c.Core == nil {
 		c.closeLog.beforeHandshake(c.protocol, c.remote, err)
 		return
 	}
-	c.Core.Gone()
-	if errors.Is(err, session.ErrNoLogin) {
-		c.closeLog.beforeLogin(c.remote, err)
-		return
+	why := c.cause
+	if why == nil && !isRoutineEnd(err) {
+		why = err
 	}
-	c.closeLog.afterHandshake(c.remote, err)
+	switch {
+	case why == nil || c.Core.Dropped(why.Error()):
+	case c.cause != nil:
+		c.closeLog.refused(c.protocol, c.remote, why)
+	default:
+		c.closeLog.beforeLogin(c.protocol, c.remote, why)
+	}
+	c.Core.Gone()
 }

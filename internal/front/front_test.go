@@ -125,3 +125,19 @@ func TestOneSourceIsLoggedForAFewReasonsOnly(t *testing.T) {
 		t.Errorf("100 reasons of one source are %d lines:\n%s", n, &log)
 	}
 }
+
+func TestASourcesNextLineCountsThoseLeftOut(t *testing.T) {
+	var s closeLog
+	began := time.Now()
+	for _, c := range []struct {
+		after   time.Duration
+		source  string
+		leftOut int64
+	}{{0, "lb", 0}, {time.Second, "", 0}, {reportPeriod - 1, "", 0}, {reportPeriod, "lb", 2},
+		{2 * reportPeriod, "lb", 0}} {
+		source, leftOut := s.admit("lb", "no handshake", maxReasons, began.Add(c.after))
+		if source != c.source || leftOut != c.leftOut {
+			t.Errorf("%+v: a line of %q with %d left out", c, source, leftOut)
+		}
+	}
+}

@@ -104,6 +104,6 @@ func TestAConnectionEndsWithItsTokenAndNotWithTheProvider(t *testing.T) {
 	for _, c := range long {
 		must.OK(t, c.publish("own.ann"))
 	}
-	n.awaitLog(t, "of user ann at tcp://127.0.0.1")
-	n.awaitLog(t, "is disconnected: its token has expired")
+	n.awaitLog(t, "user=ann remote=tcp://127.0.0.1")
+	n.awaitLog(t, `what="its token has expired"`)
 }

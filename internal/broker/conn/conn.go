@@ -142,8 +142,10 @@ type Conn struct {
 	Number   uint64        // in login order
 
 	// Close releases everything that the connection holds and closes it. why is "" if the client
-	// asked for it.
+	// asked for it. Otherwise the log and, where its protocol allows, the client get that text.
 	Close func(why string)
+	// ClosedFor is the reason code of CloseFor.
+	ClosedFor message.Reason
 
 	// Sends measures the messages from the client, and Deliveries those to it.
 	Sends, Deliveries traffic.Meter
@@ -155,6 +157,15 @@ type Conn struct {
 // New creates a connection that has not logged in.
 func New(rt *core.Runtime, out Outbox, r Remote, closer func(why string)) *Conn {
 	return &Conn{rt: rt, Out: out, Remote: r, Close: closer, sessions: map[int64]bool{}}
+}
+
+// CloseFor is Close for a fault that has a reason code, which it counts.
+func (c *Conn) CloseFor(r message.Reason, why string) {
+	if !c.Closed {
+		c.rt.Count(r)
+		c.ClosedFor = r
+		c.Close(why)
+	}
 }
 
 // IsHopwire reports whether the connection is the bridge of a Hopwire broker.

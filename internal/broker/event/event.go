@@ -13,7 +13,8 @@ const (
 	ConnectionOpened Kind = iota
 	ConnectionClosed
 	ConnectionRefused
-	ConnectionStolen // replaced by a connection with the same client id
+	ConnectionEnded   // by the broker, in the normal course of things; Text says why
+	ConnectionDropped // the same, because of a fault
 	DestinationAdded
 	DestinationRemoved
 	DestinationInactive // removed by gcInactiveDestinations
@@ -39,7 +40,6 @@ const (
 	DemandWithheld     // a consumer is not advertised to an ActiveMQ peer
 	DestinationRefused // a client may not create it because of maxDestinations
 	Logged             // by the loggingBrokerPlugin
-	LoginEnded         // the token of a connection has expired or changed
 )
 
 // Event is one occurrence that deserves a log line.
@@ -57,4 +57,10 @@ type Event struct {
 	Count int64
 	// Surveyed is the id of Peer if its one-way bridge carries the questions of hopwire explain.
 	Surveyed message.BrokerID
+	Client   *Client // whose connection is refused or ended
+}
+
+// Client identifies a connection in the log.
+type Client struct {
+	Protocol, ID, User, Address string
 }

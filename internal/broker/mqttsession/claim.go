@@ -233,11 +233,9 @@ func (s *Session) closeForSuccessor() {
 	}
 	text := "client " + c.ClientID + " has connected to another broker, which replaces its" +
 		" connection at " + c.Remote.Address + " (followDevices)"
-	s.t.rt.Report(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: c.ClientID,
-		Text: text})
 	c.Out.Send(&message.ConnectionError{Exception: message.Exception(
 		message.Errorf(message.InvalidClientID, "Broker: %s - %s", s.t.rt.Name, text))})
-	c.Close("replaced by a new connection of the same client")
+	c.CloseFor(message.LinkStolen, text)
 }
 
 // announceEnd ends what an expiring session has left behind on other brokers.

@@ -263,6 +263,9 @@ func TestIdleTimeoutsWorkInBothDirections(t *testing.T) {
 	if f := p.read(); f != nil {
 		t.Errorf("got %+v, want an empty frame", f)
 	}
+	if e := skipTo[*codec.Close](p).Error; e == nil || e.Condition != codec.ConnectionForced {
+		t.Errorf("the silent client was told %v", e)
+	}
 	if _, err := p.in.WriteTo(new(bytes.Buffer)); err != nil {
 		t.Errorf("the silent client was not disconnected: %v", err)
 	}

@@ -109,7 +109,7 @@ func (s *amqpSession) link(handle uint32) *link {
 }
 
 func (s *amqpSession) refuse(err *codec.Error) {
-	s.c.client.Refuse(err)
+	s.c.client.Warn(err)
 	s.end(err)
 }
 

@@ -104,7 +104,17 @@ func (c *Client) Receive(f message.Command) {
 }
 
 // Unsent implements session.Handler. An Encoder that cannot encode a frame ends the connection.
-func (c *Client) Unsent(_ message.Command, err error) { c.Session.Close(err.Error()) }
+func (c *Client) Unsent(_ message.Command, err error) { outbox{c.Session, c}.Close(err.Error()) }
+
+// Part implements session.Parting.
+func (c *Client) Part(why error) bool {
+	if c.Core == nil {
+		return false
+	}
+	c.Session.Cut() // a silent client does not read either
+	outbox{c.Session, c}.Close(why.Error())
+	return true
+}
 
 // Down implements session.Handler.
 func (c *Client) Down(err error) {

@@ -111,12 +111,16 @@ func (h *handler) Unsent(c message.Command, err error) {
 	h.Conn.Unsent(c, err)
 }
 
+// Part implements session.Parting.
+func (h *handler) Part(why error) bool { return h.Core != nil && h.Core.Explain(why.Error()) }
+
 // Down implements session.Handler.
 func (h *handler) Down(err error) {
 	down := h.bridgeDown
 	h.bridgeReceive, h.bridgeDown = nil, nil
 	if down != nil {
 		down(err)
+		err = nil // the bridge has logged it
 	}
 	h.Conn.Down(err)
 }

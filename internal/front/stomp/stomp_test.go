@@ -349,7 +349,9 @@ func TestHeartBeatsAreSentAndDemanded(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	connect(t, b, "1.2", "heart-beat:150,0").closed()
+	silent := connect(t, b, "1.2", "heart-beat:150,0")
+	silent.expect("ERROR", "no data received for 300ms")
+	silent.closed()
 	if took := time.Since(began); took < 300*time.Millisecond {
 		t.Errorf("closed after %v, before a second beat was missed", took)
 	}

@@ -17,8 +17,8 @@ var brokerEvents = map[event.Kind]struct {
 	event.ConnectionOpened:    {slog.LevelDebug, "connection opened"},
 	event.ConnectionClosed:    {slog.LevelDebug, "connection closed"},
 	event.ConnectionRefused:   {slog.LevelWarn, "connection refused"},
-	event.ConnectionStolen:    {slog.LevelWarn, "connection replaced by one with the same client id"},
-	event.LoginEnded:          {slog.LevelInfo, "login ended"},
+	event.ConnectionEnded:     {slog.LevelInfo, "client disconnected by the broker"},
+	event.ConnectionDropped:   {slog.LevelWarn, "client disconnected by the broker"},
 	event.DestinationAdded:    {slog.LevelDebug, "destination added"},
 	event.DestinationRemoved:  {slog.LevelDebug, "destination removed"},
 	event.DestinationInactive: {slog.LevelInfo, "inactive destination removed"},
@@ -62,6 +62,9 @@ func (l *Log) Broker(e event.Event) {
 	}
 	if e.Text != "" {
 		attrs = append(attrs, "what", e.Text)
+	}
+	if c := e.Client; c != nil {
+		attrs = append(attrs, "protocol", c.Protocol, "client", c.ID, "user", c.User, "remote", c.Address)
 	}
 	key := eventKey{kind: int(e.Kind), reason: e.Reason, dest: e.Dest, subject: e.Of}
 	x := line{level: w.level, text: w.text}

@@ -12,7 +12,7 @@ import (
 // either off. Call it at most once.
 func (s *Session) Watch(silence, keepAlive time.Duration) {
 	s.conn.Watch(silence, 0, nil, func(error) {
-		s.peerLost(message.Errorf(message.Unavailable, "no data received for %v, although the %s"+
+		s.peerSilent(message.Errorf(message.Unavailable, "no data received for %v, although the %s"+
 			" client has promised heartbeats", silence, s.cfg.Codec.Name()))
 	})
 	if keepAlive <= 0 {

@@ -291,7 +291,7 @@ func (s *Session) Close(why string) {
 	s.Finish()
 	s.closed = true
 	why = cmp.Or(why, "closed")
-	s.reportDown(message.Errorf(message.Unavailable, "%s", why))
+	s.reportDown(s.causeOr(message.Errorf(message.Unavailable, "%s", why)))
 }
 
 // handOver passes the output of this loop iteration to the writer. If inline is set and the output

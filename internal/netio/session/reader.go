@@ -71,7 +71,7 @@ func (s *Session) handshake() error {
 		return errLoopGone
 	}
 	s.conn.WatchWithTimeout(a.Inactivity, a.ReadTimeout, a.InitialDelay, s.requestKeepAlive,
-		s.peerLost)
+		s.peerSilent)
 	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {

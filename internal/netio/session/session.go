@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -192,8 +193,8 @@ func (s *Session) Trust() {
 
 func (s *Session) loginExpired() {
 	if !s.trusted.Load() {
-		s.fail(message.Errorf(message.Unavailable, "%w within %v after the %s handshake", ErrNoLogin,
-			s.cfg.HandshakeTimeout, s.cfg.Codec.Name()))
+		s.part(message.Errorf(message.Unavailable, "%w within %v after the %s handshake", ErrNoLogin,
+			s.cfg.HandshakeTimeout, s.cfg.Codec.Name()), s.fail)
 	}
 }
 
@@ -206,11 +207,7 @@ func (s *Session) end(err error) {
 	if s.loginTimer != nil {
 		s.loginTimer.Stop()
 	}
-	s.mu.Lock()
-	if s.cause != nil {
-		err = s.cause
-	}
-	s.mu.Unlock()
+	err = s.causeOr(err)
 	s.closeConn()
 	s.reportDown(err)
 	s.stopWriter()
@@ -234,6 +231,13 @@ func (s *Session) setCause(err error) {
 	if s.cause == nil {
 		s.cause = err
 	}
+}
+
+// causeOr returns the first reason for the end, or err if there is none yet.
+func (s *Session) causeOr(err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.cause, err)
 }
 
 // peerLost is fail for a peer that can send nothing more. What it has sent is handled first, also

@@ -39,6 +39,7 @@ type Listener struct {
 	files                    func() uint64 // returns the limit of open files; 0 is none
 	refused                  atomic.Int64
 	lastFailure, lastRefusal time.Time // when each was last logged
+	refusalsLogged           int64     // refused at lastRefusal
 }
 
 // Listen opens the port of a connector's URI. Port 0 selects a free one. log may be nil.
@@ -175,9 +176,13 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 // refuse closes a connection that exceeds a limit.
 func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 	l.open.Add(-1)
-	l.refused.Add(1)
+	refused := l.refused.Add(1)
 	if time.Since(l.lastRefusal) >= reportEvery {
 		l.lastRefusal = time.Now()
+		if leftOut := refused - l.refusalsLogged - 1; leftOut > 0 {
+			limits = append(limits, slog.Int64("sinceLastLine", leftOut))
+		}
+		l.refusalsLogged = refused
 		l.log.Warn(why, append(limits, slog.String("connector", l.uri.String()),
 			slog.String("remote", c.RemoteAddr().String()))...)
 	}
