@@ -36,6 +36,7 @@ type purgeCommand struct {
 // Run deletes the pending messages of a queue. For a topic it deletes only the unreadable messages
 // of its durable subscriptions.
 func (c *purgeCommand) Run(ctx context.Context, s *command.Streams) error {
+	c.Queue = c.existingName(ctx, c.Queue)
 	if c.given() {
 		r, err := c.request(operate.Delete, c.Queue)
 		if err != nil {
@@ -79,7 +80,7 @@ type deleteCommand struct {
 
 // Run deletes an unused queue or topic.
 func (c *deleteCommand) Run(ctx context.Context, s *command.Streams) error {
-	name, err := command.ParseSingleName(c.Destination)
+	name, err := command.ParseSingleName(c.existingName(ctx, c.Destination))
 	if err != nil {
 		return err
 	}

@@ -23,12 +23,14 @@ import (
 // explainCommand is hopwire explain.
 type explainCommand struct {
 	brokerFlag
-	Queue   string `arg:"" optional:"" name:"destination" help:"@explainDest"`
-	Message string `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
-	JSON    bool   `help:"Print a JSON array of explanations, or an object of findings."`
-	All     bool   `short:"a" help:"Show the limits and every subscription and destination."`
-	Local   bool   `help:"Do not ask the other brokers of the network."`
+	// Name is a pointer, so that an empty name, as from an unset variable, is an error.
+	Name    *string `arg:"" optional:"" name:"destination" help:"@explainDest"`
+	Message string  `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
+	JSON    bool    `help:"Print a JSON array of explanations, or an object of findings."`
+	All     bool    `short:"a" help:"Show the limits and every subscription and destination."`
+	Local   bool    `help:"Do not ask the other brokers of the network."`
 
+	name      string                 // as it is asked for
 	collected manage.List[explained] // for JSON
 	// staysLocal means that the network has been asked, and no other broker wants the messages.
 	staysLocal bool
@@ -37,14 +39,15 @@ type explainCommand struct {
 
 // Run prints why the messages of a queue or topic are waiting, or what needs attention.
 func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
-	if c.Queue == "" {
+	if c.Name == nil {
 		return c.listAttention(ctx, s.Out)
 	}
-	name, err := command.ParseName(c.Queue)
+	c.name = c.existingName(ctx, *c.Name)
+	name, err := command.ParseName(c.name)
 	if err != nil {
 		return err
 	}
-	c.Queue = command.Respell(c.Queue)
+	c.name = command.Respell(c.name)
 	several := name.IsPattern() || name.IsComposite()
 	if several && c.Message != "" {
 		return command.UsageError(fmt.Sprintf("--message needs a single destination, not %s", name))
@@ -67,12 +70,12 @@ func (c *explainCommand) explainBestSpelling(ctx context.Context, out io.Writer,
 ) error {
 	var text strings.Builder
 	err := c.explain(ctx, &text, brokers, name)
-	for _, other := range explanation.Spellings(c.Queue) {
+	for _, other := range explanation.Spellings(c.name) {
 		if c.hasFound() || len(c.collected) == 0 && message.KindOf(err) != message.NotFound {
 			break
 		}
 		try := *c
-		try.Queue, try.collected, try.hasCause = other.String(), nil, false
+		try.name, try.collected, try.hasCause = other.String(), nil, false
 		var otherText strings.Builder
 		if try.explain(ctx, &otherText, brokers, other) == nil && (try.hasFound() || err != nil) {
 			text.Reset()
@@ -96,7 +99,7 @@ func (c *explainCommand) explain(ctx context.Context, out io.Writer, brokers []*
 	if name.IsPattern() || name.IsComposite() {
 		return c.explainAll(ctx, out, brokers, name)
 	}
-	found, err := fetchExplanations(ctx, brokers, c.Queue, c.Message)
+	found, err := fetchExplanations(ctx, brokers, c.name, c.Message)
 	sortByBacklog(found)
 	var l located
 	if !c.Local {
@@ -189,7 +192,7 @@ func (c *explainCommand) explainAll(ctx context.Context, out io.Writer, brokers 
 				c.print(out, x)
 			}
 		}
-		andMore(out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.Queue,
+		andMore(out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.name,
 			"hopwire explain --all")
 		if quiet := t.all - len(t.dests); quiet > 0 {
 			terminal.Fprintf(out, "broker %s  %s matches %s without messages\n", t.of.among(brokers), name,
@@ -216,8 +219,8 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 	name message.Destination,
 ) error {
 	what := name.String()
-	if !strings.Contains(c.Queue, "://") {
-		what = "queue " + c.Queue
+	if !strings.Contains(c.name, "://") {
+		what = "queue " + c.name
 	}
 	if c.Message != "" {
 		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s);"+
@@ -240,7 +243,7 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 			have = append(have, st.Broker)
 		}
 		for i := range st.Subscriptions {
-			if x := &st.Subscriptions[i]; x.Name == c.Queue || x.ClientID == c.Queue {
+			if x := &st.Subscriptions[i]; x.Name == c.name || x.ClientID == c.name {
 				topic = x.Destination
 				subs = append(subs, fmt.Sprintf("%s of %s", x.Name, x.ClientID))
 			}

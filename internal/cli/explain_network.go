@@ -51,7 +51,7 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 		if a.err != nil || covered[a.among(brokers)] {
 			continue
 		}
-		x, err := a.Locate(ctx, c.Queue, c.Message)
+		x, err := a.Locate(ctx, c.name, c.Message)
 		if err != nil {
 			continue
 		}
@@ -91,7 +91,7 @@ func (c *explainCommand) askDirectly(ctx context.Context, asked *localBroker, x 
 	if err != nil {
 		return x
 	}
-	y, err := other.Locate(ctx, c.Queue, c.Message)
+	y, err := other.Locate(ctx, c.name, c.Message)
 	if err != nil {
 		return x
 	}

@@ -86,7 +86,7 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 
 	eventually(t, `a -> b +ab +RUNNING +forwarded 0\n  a -> c +ac +RUNNING`, "map")
 	eventually(t, `^brokers\n  a +Hopwire, .*\n  b +Hopwire, 1 message, most in`+
-		` queue://back \(1, NO_CONSUMER\)\n  c +Hopwire, .*\nbridges\n  a -> b +ab +RUNNING`,
+		` queue://back \(1, NO_CONSUMER\); 1 warning\n  c +Hopwire, .*\nbridges\n  a -> b +ab +RUNNING`,
 		"map", "-b", "b")
 	expect(t, exitDone, `^digraph network \{\n.*  "a" -> "b" \[label="ab"\];\n`, "map", "--dot")
 	expect(t, exitDone, `"from": "a",\s+"to": "c"`, "map", "--json")

@@ -61,7 +61,7 @@ type transferArgs struct {
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action) error {
-	r, err := c.request(action, c.From)
+	r, err := c.request(action, c.existingName(ctx, c.From))
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ type retryCommand struct {
 
 // Run moves dead letters back.
 func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
-	r, err := c.request(operate.Retry, c.Queue)
+	r, err := c.request(operate.Retry, c.existingName(ctx, c.Queue))
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ type deadLettersCommand struct {
 
 // Run lists the groups of a dead letter queue.
 func (c *deadLettersCommand) Run(ctx context.Context, s *command.Streams) error {
-	name, err := command.ParseSingleName(c.Queue)
+	name, err := command.ParseSingleName(c.existingName(ctx, c.Queue))
 	if err != nil {
 		return err
 	}

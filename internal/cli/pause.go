@@ -13,7 +13,7 @@ type pauseArgs struct {
 }
 
 func (c *pauseArgs) run(ctx context.Context, s *command.Streams, paused bool, result string) error {
-	name, err := command.ParseSingleName(c.Queue)
+	name, err := command.ParseSingleName(c.existingName(ctx, c.Queue))
 	if err != nil {
 		return err
 	}

@@ -146,7 +146,7 @@ var symptoms = []struct {
 		n.close(subscribe(n.t, n.z.URL(), client.Topic("news"), "", client.WithDurable("mail")))
 		n.send(n.z, "topic://news")
 	}, "explain topic://news -b z", `^Cause: 3 messages on z .*durable subscription mail of .*\nTo` +
-		` fix: reconnect the durable subscriber, or remove the subscription`},
+		` fix: reconnect the durable subscriber .*hopwire remove-durable \S+ mail deletes`},
 	{"a bridge is down", func(n *troubled) { n.send(n.x, "export") }, "map -b x",
 		`x -> tcp://\S+ +to-gone +\w+ +forwarded 0 \(3 waiting, lag \S+\), .*refused\n.*` +
 			`is blocked: BRIDGE_DOWN\n.*To fix: check the peer`},

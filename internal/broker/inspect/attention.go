@@ -32,7 +32,8 @@ type Finding struct {
 
 // IsUnconsumed reports whether the finding is a queue that should have a consumer, and has none.
 func (f *Finding) IsUnconsumed() bool {
-	return f.Row.Reason == message.NoConsumer && f.Row.Who == "" && !IsDeadLetterQueue(f.Name)
+	byDesign := IsDeadLetterQueue(f.Name) || isSessionQueue(f.Name)
+	return f.Row.Reason == message.NoConsumer && f.Row.Who == "" && !byDesign
 }
 
 // Attention judges all destinations in slices, and describes at most limit of them.

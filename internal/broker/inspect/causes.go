@@ -31,7 +31,7 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 		name := x.d.Name.Name
 		from, to := advice.Argument(ShortName(x.d.Name)), advice.Argument("queue://"+name+".held")
 		row.Remedy = "set the message aside with hopwire pause " + from + ", hopwire move " + from +
-			" " + to + " --id " + advice.Argument(id) + " and hopwire resume " + from +
+			" " + to + " --id=" + advice.Argument(id) + " and hopwire resume " + from +
 			"; with maxDeliveryAttempts in the policyEntry, the broker does so itself"
 	}
 	return row
@@ -195,7 +195,10 @@ func freeingFix(d *dest.Destination) string {
 }
 
 func offlineFix(sub *dest.Durable) string {
+	arguments := advice.Argument(sub.Key.ClientID) + " " + advice.Argument(sub.Key.Name)
+	if strings.HasPrefix(sub.Key.ClientID, "-") || strings.HasPrefix(sub.Key.Name, "-") {
+		arguments = "-- " + arguments // they are no flags
+	}
 	return "reconnect the durable subscriber (if it is gone for good, hopwire remove-durable " +
-		advice.Argument(sub.Key.ClientID) + " " + advice.Argument(sub.Key.Name) +
-		" deletes the subscription with its messages)"
+		arguments + " deletes the subscription with its messages)"
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
@@ -25,6 +26,11 @@ const (
 	// recentPublish is how long a topic counts as used after a message.
 	recentPublish = 10 * time.Minute
 
+	// A broker with more than manyDestinations uses a nameIndex for indexLifetime.
+	manyDestinations = 2000
+	indexLifetime    = 2 * time.Second
+
+	punctuation = ".-_/: "
 	sameNameFix = "use the same destination in producers and consumers"
 )
 
@@ -63,7 +69,7 @@ func looseName(name string) string {
 	afterDigit := false
 	for _, c := range name {
 		switch {
-		case !strings.ContainsRune(".-_/: ", c):
+		case !strings.ContainsRune(punctuation, c):
 			out.WriteRune(unicode.ToLower(c))
 		case afterDigit:
 			out.WriteByte('.')
@@ -103,6 +109,26 @@ func isTypo(long, short string) bool {
 		long[at+2:] == short[at+2:]
 }
 
+// mayResemble is a quick test that all similar names pass. Apart from a typing error, they end
+// alike.
+func mayResemble(a, b string) bool {
+	const compared = 4
+	x, y := a, b
+	for range compared {
+		x, y = strings.TrimRight(x, punctuation), strings.TrimRight(y, punctuation)
+		if x == "" || y == "" {
+			break
+		}
+		c, n := utf8.DecodeLastRuneInString(x)
+		d, m := utf8.DecodeLastRuneInString(y)
+		if unicode.ToLower(c) != unicode.ToLower(d) {
+			return isTypo(a, b)
+		}
+		x, y = x[:len(x)-n], y[:len(y)-m]
+	}
+	return true
+}
+
 // difference says why the consumers of one destination get nothing from another, or returns "" if
 // they have probably not meant it.
 func (in *Inspector) difference(consumed, sent *dest.Destination) string {
@@ -140,7 +166,7 @@ func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []advice.A
 	for other := range in.Dests.Named() {
 		// A name that differs in more than case may be right, if messages arrive there too.
 		isNear := other.Counts.Enqueued == 0 || strings.EqualFold(other.Name.Name, d.Name.Name)
-		if !isNear || !other.HasSubscribers() {
+		if !isNear || !other.HasSubscribers() || !mayResemble(other.Name.Name, d.Name.Name) {
 			continue
 		}
 		why := in.difference(other, d)
@@ -164,11 +190,19 @@ func (in *Inspector) similarWithConsumers(d *dest.Destination) (hints []advice.A
 type nameIndex struct {
 	byLooseName map[string][]*dest.Destination
 	first       []*dest.Destination // at most maxTypoChecks
+	built       time.Duration
 }
 
 func (in *Inspector) indexUnconsumed() *nameIndex {
-	x := &nameIndex{byLooseName: map[string][]*dest.Destination{}}
 	now, indexed := in.Runtime.Mono(), 0
+	if x := in.names; x != nil && now-x.built < indexLifetime {
+		return x // a long list is described in many parts, and each would walk all destinations
+	}
+	x := &nameIndex{byLooseName: map[string][]*dest.Destination{}, built: now}
+	in.names = nil
+	if len(in.Dests.All()) > manyDestinations {
+		in.names = x
+	}
 	for d := range in.Dests.Named() {
 		used := hasMessages(d)
 		if d.Queue == nil && d.Counts.Enqueued > 0 && !d.Name.IsAdvisory() {
@@ -205,17 +239,22 @@ func (j *judge) meantInstead(d *dest.Destination) *dest.Destination {
 	rest, _ := topicPart(d.Name)
 	for _, name := range [...]string{d.Name.Name, rest} {
 		for _, other := range j.unconsumed.byLooseName[looseName(name)] {
-			if !other.Gone && j.difference(d, other) != "" {
+			if isUnconsumed(other) && j.difference(d, other) != "" {
 				return other
 			}
 		}
 	}
 	for _, other := range j.unconsumed.first {
-		if !other.Gone && isTypo(d.Name.Name, other.Name.Name) && j.difference(d, other) != "" {
+		if isTypo(d.Name.Name, other.Name.Name) && isUnconsumed(other) && j.difference(d, other) != "" {
 			return other
 		}
 	}
 	return nil
+}
+
+// isUnconsumed reports whether a destination still belongs in a nameIndex.
+func isUnconsumed(d *dest.Destination) bool {
+	return !d.Gone && !d.HasSubscribers() && unconsumedCount(d) > 0
 }
 
 // unconsumedCount returns the messages that wait in a queue, or that a topic has had.

@@ -1,5 +1,5 @@
 // Package inspect answers hopwire status and hopwire explain. It reads the state of the other
-// packages and has none of its own.
+// packages, and keeps only an index of names.
 //
 // An explanation asks the same subscribers for the same dispatch decisions that a dispatch pass
 // obeys, so it cannot disagree with what the broker does. It works in slices and sees each entry as
@@ -42,6 +42,8 @@ type Inspector struct {
 
 	OneHopPeers     func() []string // see retained.Table.OneHopPeers
 	HasMQTTSessions func() bool
+
+	names *nameIndex // see indexUnconsumed
 }
 
 // Status is a snapshot of a broker.

@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
@@ -137,7 +139,7 @@ func (j *judge) redeliveryLoop(d *dest.Destination) verdict {
 		describe: func(x *explainer, v verdict) *ExplainRow { return x.addLoop(v.entry) }}
 }
 
-func (j *judge) stalledConsumer(d *dest.Destination) verdict {
+func (j *judge) stalledConsumer(d *dest.Destination) (found verdict) {
 	if d.Queue == nil {
 		return j.stalledSubscriber(d)
 	}
@@ -150,12 +152,25 @@ func (j *judge) stalledConsumer(d *dest.Destination) verdict {
 			continue
 		}
 		// A consumer of several queues may hold nothing of this one.
-		if c.QueueCount() == 1 || len(d.Queue.HeldBy(c)) > 0 {
-			return verdict{severity: Warning, reason: message.InFlight, count: d.Queue.Len(), by: c,
-				describe: (*explainer).describeHeldBy}
+		if c.QueueCount() > 1 && len(d.Queue.HeldBy(c)) == 0 {
+			continue
 		}
+		found = verdict{severity: Warning, reason: message.InFlight, count: d.Queue.Len(), by: c,
+			describe: (*explainer).describeHeldBy}
+		if !mayAwaitBatch(c) {
+			return found
+		}
+		found.severity = Notice
 	}
-	return verdict{}
+	return found
+}
+
+// mayAwaitBatch reports whether a JMS client may have finished its messages, and acknowledges them
+// only when it has had enough: with optimizeAcknowledge, or DUPS_OK on a topic.
+func mayAwaitBatch(c *consumer.Consumer) bool {
+	lazy := c.Info().OptimizedAcknowledge ||
+		(c.Durable() != nil && c.Conn().Remote.Protocol == conn.OpenWire)
+	return lazy && c.Stats().InFlight < int64(c.Prefetch())
 }
 
 // stalledSubscriber finds a topic's consumer for which messages pile up. Clients acknowledge those
@@ -247,7 +262,7 @@ func (j *judge) stuckPending(d *dest.Destination) verdict {
 func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 	v := verdict{severity: Warning, reason: j.reasonWithoutSubscriber(d), count: d.Queue.Pending(),
 		describe: (*explainer).describeWhole}
-	offline := d.Durable != nil && !d.Durable.Key.IsProxy()
+	offline := isSessionQueue(d.Name) || (d.Durable != nil && !d.Durable.Key.IsProxy())
 	switch {
 	case v.count == 0:
 		return verdict{}
@@ -256,6 +271,11 @@ func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 		v.severity = Notice
 	}
 	return v
+}
+
+// isSessionQueue reports whether a queue stands for the durable subscription of an MQTT device.
+func isSessionQueue(d message.Destination) bool {
+	return d.Kind == message.Queue && mqttsession.IsSessionQueue(d.Name)
 }
 
 // refusal judges why the subscribers of a queue do not take its first pending message.

@@ -81,6 +81,12 @@ func parseDurable(name string, topic message.Destination) (s Subscription, ok bo
 	return s, false
 }
 
+// IsSessionQueue reports whether a queue's name is one that VirtualQueue gives for QoS 1 or 2.
+func IsSessionQueue(name string) bool {
+	const qosSuffix = "_ONCE." + VirtualPrefix
+	return strings.HasPrefix(name, queuePrefix) && strings.Contains(name, qosSuffix)
+}
+
 // parseQueue is the inverse of VirtualQueue for QoS 1 and 2.
 func parseQueue(name string) (clientID string, s Subscription, ok bool) {
 	rest, ok := strings.CutPrefix(name, queuePrefix)

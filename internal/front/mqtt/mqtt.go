@@ -11,7 +11,7 @@
 // Clients rely on that, so those versions are read as leniently, and MQTT 5 is read strictly.
 //
 // State that outlives a connection belongs to the broker, in package mqttsession.
-// docs/protocols/mqtt.md lists the limits, and the differences from ActiveMQ.
+// docs/reference/mqtt-rules.md lists the limits, and the differences from ActiveMQ.
 package mqtt
 
 import (

@@ -86,6 +86,14 @@ func (a *Attention) Merge(other *Attention) {
 	a.Findings = append(a.Findings, other.Findings...)
 }
 
+// plausible returns a peer's findings within their limits, so that they cannot hide all others.
+func (a *Attention) plausible() *Attention {
+	const most = 1 << 20
+	clamp := func(n int) int { return min(max(n, 0), most) }
+	return &Attention{Critical: clamp(a.Critical), Warnings: clamp(a.Warnings),
+		Notices: clamp(a.Notices), Findings: firstOf(a.Findings, MaxSharedFindings)}
+}
+
 // Cut sorts the findings, and keeps the worst. Among equals a broker's parts come before its
 // destinations, because they tend to be the cause.
 func (a *Attention) Cut(limit int) {
@@ -145,7 +153,7 @@ func AttentionOf(m *Map, own *Attention) *NetworkAttention {
 			out.Merge(own)
 		} else {
 			out.Brokers = append(out.Brokers, b.Name)
-			out.Merge(b.Report.Attention)
+			out.Merge(b.Report.Attention.plausible())
 		}
 		for i := from; i < len(out.Findings); i++ {
 			out.Findings[i].Broker = b.Name // a peer may not speak for another

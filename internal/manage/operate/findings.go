@@ -181,6 +181,12 @@ var pastReasons = map[message.Reason]string{
 	message.ClockSkew: "broker", message.DiscoveryFailed: "broker",
 }
 
+// mayBeRoutine reports whether a healthy system can have an event all the time: devices reconnect,
+// messages have a time to live, and an operator has limited a backlog.
+func mayBeRoutine(r message.Reason) bool {
+	return r == message.LinkStolen || r == message.Expired || r == message.PendingLimit
+}
+
 func (e *Event) field(name string) string {
 	if i := slices.IndexFunc(e.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
 		return e.Fields[i].Value
@@ -228,7 +234,7 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 			f.Part = DestinationPart
 			f.Subject = k.destination
 		}
-		if times >= repeatedEvents && agoMs <= ongoingMs {
+		if times >= repeatedEvents && agoMs <= ongoingMs && !mayBeRoutine(reason) {
 			f.Severity = manage.Warning
 		}
 		all = append(all, f)
