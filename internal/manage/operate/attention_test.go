@@ -1,0 +1,72 @@
+package operate
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"hopwire/internal/base/advice"
+	"hopwire/internal/manage"
+)
+
+func TestAnEventIsAWarningOnlyWhileItKeepsComingAndIsNotRoutine(t *testing.T) {
+	const nowMs = 1_000_000
+	for _, c := range []struct {
+		reason string
+		times  int
+		agoMs  int64
+		want   string
+	}{
+		{"DENIED", repeatedEvents - 1, 0, manage.Notice},
+		{"DENIED", repeatedEvents, ongoingMs, manage.Warning},
+		{"DENIED", repeatedEvents, ongoingMs + 1, manage.Notice},
+		{"DENIED", repeatedEvents, recentMs, manage.Notice},
+		{"DENIED", repeatedEvents, recentMs + 1, ""},
+		{"LINK_STOLEN", 100, 0, manage.Notice},
+		{"STORE_FULL", 100, 0, ""}, // the store's state says whether it still holds
+	} {
+		e := Event{TimeMs: nowMs - c.agoMs, Level: "WARN",
+			Fields: []Field{{"reason", c.reason}, {"sinceLastLine", fmt.Sprint(c.times - 1)}}}
+		got := ""
+		for _, f := range FindingsOfEvents("a", []Event{e}, nowMs, false) {
+			got += f.Severity
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestAStoreNeedsAttentionBeforeItIsFull(t *testing.T) {
+	for used, want := range map[int64]string{84: "", 85: manage.Warning, 100: manage.Critical} {
+		s := &manage.Status{Persistent: true, StoreBytes: used, StoreLimitBytes: 100,
+			StoreFreeBytes: 1000, Connectors: []manage.Connector{{}}}
+		got := ""
+		for _, f := range FindingsOf(s, advice.Advice{}) {
+			got += f.Severity
+		}
+		if got != want {
+			t.Errorf("%d of 100 bytes: got %q, want %q", used, got, want)
+		}
+	}
+}
+
+func TestAPeerCanNeitherHideFindingsNorSpeakForAnotherBroker(t *testing.T) {
+	loud := &Attention{Critical: 500, Warnings: -1, Findings: slices.Repeat(
+		[]Finding{{Severity: manage.Critical, Broker: "a", Count: 1000}}, 500)}
+	own := &Attention{}
+	own.Add(Finding{Severity: manage.Warning, Text: "own"})
+	all := AttentionOf(&Map{Brokers: []MapBroker{{Name: "a", Local: true, Report: &MapReport{}},
+		{Name: "b", Report: &MapReport{Attention: loud}}}}, own)
+	first, last := all.Findings[0], all.Findings[len(all.Findings)-1]
+	if all.Warnings != 1 || first.Broker != "b" || last.Text != "own" {
+		t.Errorf("%d warnings, from %+v to %+v", all.Warnings, first, last)
+	}
+}
+
+func TestAReleasedBrokerWithUnconsumedQueuesIsNotShownAsHealthy(t *testing.T) {
+	m := JoinViews([]View{{ID: "1", Name: "old", Report: &MapReport{Counts: Counts{Unconsumed: 2}}}})
+	if a := m.Brokers[0].Report.Attention; a.Warnings != 1 {
+		t.Errorf("got %+v", a)
+	}
+}
