@@ -122,7 +122,8 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 			Address: r.Address, Selector: r.Selector, Protocol: string(r.Protocol), Count: r.Count,
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,
-			FlowControl: r.FlowControl, Working: r.Working, Rates: fromRates(r.Rates)})
+			FlowControl: r.FlowControl, Working: r.Working, Group: r.Group,
+			Rates: fromRates(r.Rates)})
 	}
 	for _, d := range e.Departures {
 		x.Departures = append(x.Departures, Departure{How: string(d.How), Reason: string(d.Reason),

@@ -378,6 +378,8 @@ type ExplanationRow struct {
 	Fix string `json:"fix,omitempty"`
 	// FlowControl means that the row counts sends which flow control blocks, not accepted messages.
 	FlowControl bool `json:"flowControl,omitempty"`
+	// Group is the message group of the first of the messages that a consumer holds.
+	Group string `json:"group,omitempty"`
 	// Working means that the messages wait for a consumer that makes progress.
 	Working bool `json:"working,omitempty"`
 	// Rates has the figures of Remark for CONSUMERS_TOO_SLOW. Other rows count its messages too.

@@ -493,6 +493,7 @@ export interface ExplanationRow {
   example: string;
   fix?: string;
   flowControl?: boolean;
+  group?: string;
   protocol?: string;
   rates?: Rates;
   reason: string;

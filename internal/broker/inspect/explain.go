@@ -52,7 +52,11 @@ type ExplainRow struct {
 	FlowControl bool
 	// Working means that the messages wait for a consumer that makes progress.
 	Working bool
-	Rates   *Rates // set for message.ConsumersTooSlow
+	// Group is the message group of the first message, if a consumer holds it.
+	Group string
+	// Behind counts the pending messages of the queue. Only a Finding about a consumer has it.
+	Behind int64
+	Rates  *Rates // set for message.ConsumersTooSlow
 
 	consumer *consumer.Consumer // if Who is one
 	last     *queue.Entry       // so that a bridge with several subscriptions counts it once

@@ -230,6 +230,9 @@ func (x *explainer) explainEntry(e *queue.Entry) {
 		if row := x.add(reason, who, e); !e.InDoubt() {
 			holder, _ := e.Owner.(queue.Subscriber)
 			x.describe(row, holder)
+			if row.Count == 1 && row.consumer != nil {
+				row.Group = e.Message.GroupID
+			}
 		}
 	case e.Message.Expired(x.Runtime.Wall()):
 		x.add(message.Expired, "", e)

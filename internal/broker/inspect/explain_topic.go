@@ -32,6 +32,9 @@ func (x *explainer) explainBacklogs(subscribers []dest.Subscriber) {
 		}
 		if c, ok := s.(*consumer.Consumer); ok && x.id == nil && c.Durable() == nil {
 			x.explainSubscriberRates(c)
+			if x.named.Counts.Enqueued > 0 && hasHung(c) {
+				x.addHungSubscriber(c)
+			}
 		}
 	}
 	if x.named.Gone {
@@ -39,6 +42,16 @@ func (x *explainer) explainBacklogs(subscribers []dest.Subscriber) {
 		return
 	}
 	x.answer()
+}
+
+// addHungSubscriber adds the row of the messages that a topic's consumer holds. They are only
+// counted, for all its topics together.
+func (x *explainer) addHungSubscriber(c *consumer.Consumer) *ExplainRow {
+	row := x.row(message.InFlight, c.Label())
+	row.setConsumer(c)
+	row.Count = c.Stats().InFlight
+	row.Oldest.Age = c.Progress().Silence
+	return row
 }
 
 func (x *explainer) backlogRow(s dest.Subscriber) *ExplainRow {

@@ -141,7 +141,7 @@ func (j *judge) redeliveryLoop(d *dest.Destination) verdict {
 
 func (j *judge) stalledConsumer(d *dest.Destination) (found verdict) {
 	if d.Queue == nil {
-		return j.stalledSubscriber(d)
+		return j.troubledSubscriber(d)
 	}
 	if d.Queue.HeldCount() == 0 {
 		return verdict{}
@@ -173,27 +173,60 @@ func mayAwaitBatch(c *consumer.Consumer) bool {
 	return lazy && c.Stats().InFlight < int64(c.Prefetch())
 }
 
-// stalledSubscriber finds a topic's consumer for which messages pile up. Clients acknowledge those
-// of a topic in batches, so holding some is normal.
-func (j *judge) stalledSubscriber(d *dest.Destination) verdict {
+// troubledSubscriber finds a topic's non-durable consumer that has hung, or else one that is slow.
+func (j *judge) troubledSubscriber(d *dest.Destination) (found verdict) {
 	if d.Counts.Enqueued == 0 {
 		return verdict{}
 	}
 	for _, k := range d.Consumers {
 		c, ok := k.(*consumer.Consumer)
-		if !ok || c.Durable() != nil || c.Backlog().Len() == 0 {
+		if !ok || c.Durable() != nil {
 			continue
 		}
-		if p := c.Progress(); p.Stalled {
-			return verdict{severity: Warning, reason: c.CapacityReason(), by: c,
-				count: int64(c.Backlog().Len()), describe: func(x *explainer, v verdict) *ExplainRow {
-					row := x.backlogRow(v.by.(*consumer.Consumer))
-					row.Count = v.count
-					return row
-				}}
+		p, stats := c.Progress(), c.Stats()
+		if hasHung(c) {
+			return verdict{severity: Warning, reason: message.InFlight, by: c,
+				count: stats.InFlight + stats.Pending, describe: (*explainer).describeHungSubscriber}
+		}
+		if p.PerSecond == 0 || stats.Pending == 0 {
+			continue
+		}
+		if work := timeFor(float64(stats.Pending), p.PerSecond); work >= patience+p.Pause {
+			found = verdict{severity: Notice, reason: message.ConsumersTooSlow, by: c,
+				count: stats.Pending, describe: (*explainer).describeSlowSubscriber}
+			if work >= longBacklog {
+				found.severity = Warning
+				return found
+			}
 		}
 	}
-	return verdict{}
+	return found
+}
+
+// hasHung reports whether a topic's non-durable consumer has stopped acknowledging. JMS clients
+// acknowledge those messages in batches, so for them it takes a backlog to tell.
+func hasHung(c *consumer.Consumer) bool {
+	if !c.Progress().Stalled {
+		return false
+	}
+	switch c.Conn().Remote.Protocol {
+	case conn.STOMP, conn.MQTT, conn.AMQP:
+		return true
+	}
+	return c.Backlog().Len() > 0
+}
+
+func (x *explainer) describeHungSubscriber(v verdict) *ExplainRow {
+	row := x.addHungSubscriber(v.by.(*consumer.Consumer))
+	row.Count = v.count
+	return row
+}
+
+func (x *explainer) describeSlowSubscriber(v verdict) *ExplainRow {
+	c := v.by.(*consumer.Consumer)
+	x.backlogRow(c)
+	x.explainSubscriberRates(c)
+	return x.largestRow(v.reason)
 }
 
 // moves reports whether messages have left a queue lately.
@@ -415,7 +448,9 @@ func (x *explainer) describeHeldBy(v verdict) *ExplainRow {
 	if len(x.rows) == 0 {
 		return x.describeWhole(v)
 	}
-	return x.largestRow("")
+	row := x.largestRow("")
+	row.Behind = v.d.Queue.Pending()
+	return row
 }
 
 // describeHeldLike describes the messages that are held like the verdict's.

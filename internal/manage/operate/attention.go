@@ -129,6 +129,9 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
 		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
 	out.SetCause(d.cause())
+	if n := f.Row.Behind; n > 0 {
+		out.Text += "; the queue has " + plural.Of(n, "more message")
+	}
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/conn"
@@ -281,7 +282,11 @@ func (d *diagnosis) unacknowledged(c *Cause, summary string) {
 	idle := slices.IndexFunc(d.at.Consumers, func(k Consumer) bool {
 		return k.Unacknowledged == 0 && takesAll(k)
 	})
-	if idle >= 0 && d.row.Count > 1 && strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:") {
+	isQueue := strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:")
+	switch {
+	case d.row.Group != "": // no prefetch would give these messages to another consumer
+		summary += fmt.Sprintf(", and it owns the message group %.200q", d.row.Group)
+	case idle >= 0 && d.row.Count > 1 && isQueue:
 		summary += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
 		c.Fix += "; to share the messages, lower its prefetch (" +
 			inspect.PrefetchOfOne(conn.Protocol(d.row.Protocol)) + ")"
@@ -300,8 +305,10 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	switch name := x.Destination.Name; {
 	case len(d.consuming) == 0 && isDeadLetterQueue(name):
 		c.summarize("they are dead letters, and there is no consumer")
-		c.Fix = "their property dlqDeliveryFailureCause says why they failed; hopwire retry sends them" +
-			" back, and hopwire purge deletes them"
+		queue, _ := message.ParseDestination(name, message.Queue)
+		argument := advice.Argument(inspect.ShortName(queue))
+		c.Fix = "hopwire dead-letters " + argument + " says where they came from and why they failed;" +
+			" hopwire retry " + argument + " sends them back, and hopwire purge deletes them"
 	case way != nil && way.Reason == string(message.NotIncluded) && len(d.consuming) == 0 &&
 		d.othersLike(at, way) > 0:
 		// The lists divide the destinations among the peers, so this one may belong to an absent peer.
@@ -319,6 +326,9 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 				cmp.Or(way.Peer, "the peer") + ", " + fix
 		}
 		c.addStep(way.Apply)
+		if way.Reason == string(message.TTLConsumer) {
+			c.addStep("do the same on each other broker whose file you change")
+		}
 		c.summarize(d.consumersAre() + summary)
 		c.addDetails(": ", why)
 		c.addDetails("; ", d.equallyLikely(at, way))

@@ -187,6 +187,10 @@ func mayBeRoutine(r message.Reason) bool {
 	return r == message.LinkStolen || r == message.Expired || r == message.PendingLimit
 }
 
+func isFixedInFile(r message.Reason) bool {
+	return r == message.AccessDenied || r == message.NotScheduled || r == message.FrameTooBig
+}
+
 func (e *Event) field(name string) string {
 	if i := slices.IndexFunc(e.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
 		return e.Fields[i].Value
@@ -227,6 +231,9 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 		}
 		f := Finding{Severity: manage.Notice, Broker: broker, Part: pastReasons[reason],
 			Reason: k.reason, Text: reason.Words() + ", " + when, Fix: reason.Releases()}
+		if isFixedInFile(reason) {
+			f.Fix += "; unless the broker reloads its file, then " + manage.RestartAdvice(broker)
+		}
 		if quote {
 			f.Text = joinClauses(f.Text, ": ", e.field("what"))
 		}
