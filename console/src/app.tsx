@@ -3,6 +3,7 @@
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { leave, outage, overview, session } from "./api/live";
+import { useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
 import { WrongBroker } from "./map/consoles";
@@ -25,6 +26,7 @@ import { href, param, route } from "./route";
 import { theme, toggleTheme } from "./theme";
 import { Badge, Button, Empty, loading, Name, Notice } from "./ui/basics";
 import { Overlays } from "./ui/dialog";
+import { worstOf } from "./ui/findings";
 import { Icon, type IconName } from "./ui/icon";
 
 interface Section {
@@ -100,7 +102,10 @@ const isCalm = (health: Health) => health.healthy && !health.warnings?.length;
 function Sidebar() {
   const [open, setOpen] = useState(false);
   const health = overview.value?.health;
-  const tone = outage.value ? "bad" : !health ? "plain" : isCalm(health) ? "good" : "warn";
+  const running = health && !outage.value && !overview.value?.status.waits;
+  const counts = useQuery("attention", running ? { local: true, onlyCounts: true } : null, 10_000);
+  const calm = health && isCalm(health) && !worstOf(counts.data);
+  const tone = outage.value ? "bad" : !health ? "plain" : calm ? "good" : "warn";
   return (
     <header class={open ? "sidebar open" : "sidebar"}>
       <div class="brand">

@@ -2,7 +2,7 @@
 
 export interface Queries {
   "attention": {
-    request: { local?: boolean; };
+    request: { local?: boolean; onlyCounts?: boolean; };
     response: NetworkAttention;
   };
   "connections": {

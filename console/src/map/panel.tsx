@@ -112,7 +112,7 @@ export function findingRow(finding: Finding, index: number) {
       tone={toneOf(severity)}
       title={`${what} on ${broker}`}
       note={sentence(text)}
-      fix={fix && sentence(fix)}
+      fix={fix && `${fix}.`}
     />
   );
 }

@@ -12,7 +12,8 @@ type locateQuery struct {
 }
 
 type attentionQuery struct {
-	Local bool `query:"local" doc:"Do not ask the other brokers."`
+	Local      bool `query:"local" doc:"Do not ask the other brokers."`
+	OnlyCounts bool `query:"onlyCounts" doc:"With local, count destinations but do not list them."`
 }
 
 type traceQuery struct {
@@ -32,7 +33,7 @@ func (s *service) addNetwork() {
 		})
 	query(s, route{"/attention", "getAttention", "What needs attention in the network, worst first"},
 		func(ctx context.Context, ops operations, q *attentionQuery) (*operate.NetworkAttention, error) {
-			return ops.Attention(ctx, operate.AttentionQuery{Local: q.Local})
+			return ops.Attention(ctx, operate.AttentionQuery{Local: q.Local, OnlyCounts: q.OnlyCounts})
 		})
 	query(s, route{"/locate", "locate", "Where a destination has messages and consumers"},
 		func(ctx context.Context, ops operations, q *locateQuery) (*operate.Location, error) {
