@@ -43,7 +43,7 @@ type grammar struct {
 	Check   checkCommand   `cmd:"" help:"Check activemq.xml files, alone or as a network."`
 	Demo    demoCommand    `cmd:"" help:"Run three scenarios on two bridged brokers."`
 	Status  statusCommand  `cmd:"" help:"Show running brokers, their bridges and destinations."`
-	Explain explainCommand `cmd:"" help:"Show what needs attention, or why messages wait, and the fix."`
+	Explain explainCommand `cmd:"" help:"Show what needs attention or why messages wait, with fixes."`
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
 	Health     healthCommand     `cmd:"" help:"Fail if a store, a listener or a bridge is down."`

@@ -166,7 +166,8 @@ func TestABridgeThatIsDownIsNotBlamedForAQueueThatItNeverCarries(t *testing.T) {
 		`To fix: correct the login of the network connector`, "explain", "wh.picks", "-b", "a")
 	eventually(t, `\ACause: 1 message on a waits because there is no consumer \(NO_CONSUMER\)\.\n`,
 		"explain", "invoices", "-b", "a")
-	eventually(t, `WARNING  bridge \S+ on a\n[^\n]*\n  To fix: correct the login`, "explain", "-b", "a")
+	eventually(t, `WARNING  bridge \S+ on a\n[^\n]*\n  To fix: correct the login`,
+		"explain", "-b", "a")
 	for _, args := range [][]string{{"explain"}, {"status"}} {
 		out, _ := play(t, append(args, "-b", "a")...)
 		if strings.Contains(out, "include") {

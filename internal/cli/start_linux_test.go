@@ -77,7 +77,8 @@ func wantWebPagesRefused(t *testing.T) {
 		"http://127.0.0.1:8161/api/v1/network", nil))(t)
 	request.Header.Set("Origin", "https://example.com")
 	request.Close = true
-	response := must.Get(http.DefaultClient.Do(request))(t)
+	response, err := http.DefaultClient.Do(request)
+	must.OK(t, err)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusForbidden {
 		t.Errorf("the console answers another site with %s", response.Status)

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/domain/selector"
 )
 
-// WatchOption, after the "?" in the destination of an OpenWire browser, asks for a Watcher. Only
+// WatchOption asks for a Watcher, after the "?" in the destination of an OpenWire browser. Only
 // Hopwire's client sends it. A broker that does not know it would browse, which consumes nothing.
 //
 // The client acknowledges by count. A dispatch without a message has the number of skipped messages

@@ -205,7 +205,7 @@ func (c *Send) printAnswer(out io.Writer, m *client.Message) error {
 	case command.IsDevice(out):
 		_, err = terminal.Fprintf(out, "%s\n", body.forTerminal(""))
 	default:
-		_, err = io.WriteString(out, body.data)
+		_, err = terminal.Fprintf(out, "%s", terminal.Text(body.data)) // no terminal reads it
 	}
 	return err
 }
