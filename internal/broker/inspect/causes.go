@@ -52,7 +52,7 @@ func (x *explainer) addUncommitted(u txn.Uncommitted) *ExplainRow {
 	row.Count = u.Count
 	row.Address = u.Conn.Remote.Address
 	row.Protocol = u.Conn.Remote.Protocol
-	row.Working = u.Idle < patience
+	row.Working = u.Idle < maxWait
 	row.Remark = "its first message was sent " + roughly(u.Age) + " ago"
 	row.Remedy = "make the producer commit, " + termsOf(row.Protocol).commit +
 		"; closing its connection would discard the messages"

@@ -216,7 +216,8 @@ func (in *Inspector) indexUnconsumed() *nameIndex {
 		if indexed < maxTypoChecks {
 			x.first = append(x.first, d)
 		}
-		if indexed++; indexed == maxUnconsumed {
+		indexed++
+		if indexed == maxUnconsumed {
 			break
 		}
 	}

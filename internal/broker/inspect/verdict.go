@@ -32,8 +32,8 @@ const (
 const (
 	// briefBlock is how long flow control blocks a send in a queue that is only busy.
 	briefBlock = time.Second
-	// patience is how long a message may wait in a queue that moves, and a transaction may rest.
-	patience = 10 * time.Second
+	// maxWait is how long a message may wait in a queue that moves, and a transaction may rest.
+	maxWait = 10 * time.Second
 	// longBacklog is the wait from which consumers that fall further behind are a warning.
 	longBacklog = time.Minute
 	// loopRedeliveries is the number of redeliveries from which a message is thought to be the cause.
@@ -66,7 +66,7 @@ type judge struct {
 
 func (in *Inspector) newJudge() *judge {
 	return &judge{Inspector: in, now: in.Runtime.Mono(),
-		resting: in.Transactions.Uncommitted(patience)}
+		resting: in.Transactions.Uncommitted(maxWait)}
 }
 
 // verdictOn returns the first critical fault or warning, or else the first notice.
@@ -191,7 +191,7 @@ func (j *judge) troubledSubscriber(d *dest.Destination) (found verdict) {
 		if p.PerSecond == 0 || stats.Pending == 0 {
 			continue
 		}
-		if work := timeFor(float64(stats.Pending), p.PerSecond); work >= patience+p.Pause {
+		if work := timeFor(float64(stats.Pending), p.PerSecond); work >= maxWait+p.Pause {
 			found = verdict{severity: Notice, reason: message.ConsumersTooSlow, by: c,
 				count: stats.Pending, describe: (*explainer).describeSlowSubscriber}
 			if work >= longBacklog {
@@ -249,14 +249,14 @@ func (j *judge) stuckHeld(d *dest.Destination) verdict {
 		return verdict{}
 	}
 	e := q.OldestInMemory()
-	if e == nil || !e.Held() || j.now-e.Arrived < patience {
+	if e == nil || !e.Held() || j.now-e.Arrived < maxWait {
 		return verdict{}
 	}
 	tx, _ := e.Tx.(*txn.Tx)
 	if owner, ok := e.Owner.(*txn.Tx); ok {
 		tx = owner
 	}
-	undecided := tx != nil && tx.IsPrepared() && tx.Age() >= patience
+	undecided := tx != nil && tx.IsPrepared() && tx.Age() >= maxWait
 	_, forwarded := e.Owner.(dest.Bridge)
 	if !e.InDoubt() && !undecided && (!forwarded || j.moves(d)) {
 		return verdict{}
@@ -276,7 +276,7 @@ func (j *judge) stuckPending(d *dest.Destination) verdict {
 			describe: (*explainer).describeWhole}
 	}
 	oldest := q.OldestInMemory()
-	if oldest != nil && j.now-oldest.Arrived < patience && j.moves(d) {
+	if oldest != nil && j.now-oldest.Arrived < maxWait && j.moves(d) {
 		return verdict{} // as between the consumers of a client that opens one for each message
 	}
 	if len(q.Cursors()) == 0 {
@@ -337,7 +337,7 @@ func (j *judge) refusal(d *dest.Destination, e *queue.Entry) verdict {
 		return verdict{}
 	case busy.by == nil:
 		return lasting
-	case j.now-e.Arrived < patience || j.moves(d):
+	case j.now-e.Arrived < maxWait || j.moves(d):
 		return verdict{}
 	case busy.reason == message.RemoteBusy:
 		busy.severity = Notice // the broker of those consumers judges them
