@@ -124,8 +124,8 @@ func (d *delivery) auditKey() auditKey {
 // recognized. For topics that matters only to durable subscriptions.
 func (k *Consumer) rememberLocked(d *delivery) {
 	c := k.session.conn
-	if c.target.failover == nil || k.info.Browser ||
-		isTopic(d.destination) && k.info.SubscriptionName == "" {
+	isNonDurable := isTopic(d.destination) && k.info.SubscriptionName == ""
+	if c.target.failover == nil || !c.settings.hideDuplicates || k.info.Browser || isNonDurable {
 		return
 	}
 	c.audit.add(d.auditKey(), d.epoch)

@@ -22,7 +22,8 @@
 //
 // The broker resends the messages that were delivered but not acknowledged, and the program sees
 // none of them twice. If it has acknowledged one in the meantime, the client acknowledges the
-// resend. If it still holds one, its later acknowledgement applies to the resend.
+// resend. If it still holds one, its later acknowledgement applies to the resend. With
+// jms.checkForDuplicates=false, the program gets the resend of an acknowledged message.
 //
 // A commit whose response was lost returns ErrInDoubt: it may have happened. A transaction whose
 // received messages are not resent is rolled back with ErrRolledBack.

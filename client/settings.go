@@ -87,6 +87,7 @@ type settings struct {
 	compress       bool
 	dispatchAsync  bool
 	exclusive      bool
+	hideDuplicates bool          // with failover, a resend of an acknowledged message is not delivered
 	sendTimeout    time.Duration // 0 is none
 	dial           DialFunc
 	tls            *tls.Config
@@ -97,9 +98,10 @@ type settings struct {
 
 func defaultSettings() settings {
 	return settings{
-		prefetch:      Prefetch{Queue: 1000, Topic: 32767, Browser: 500, Durable: 100},
-		redelivery:    DefaultRedelivery(),
-		dispatchAsync: true,
+		prefetch:       Prefetch{Queue: 1000, Topic: 32767, Browser: 500, Durable: 100},
+		redelivery:     DefaultRedelivery(),
+		dispatchAsync:  true,
+		hideDuplicates: true,
 	}
 }
 

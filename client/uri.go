@@ -200,6 +200,7 @@ func (t *target) jmsOptions() map[string]setter {
 		"jms.useCompression":              setBool(&s.compress),
 		"jms.dispatchAsync":               setBool(&s.dispatchAsync),
 		"jms.exclusiveConsumer":           setBool(&s.exclusive),
+		"jms.checkForDuplicates":          setBool(&s.hideDuplicates),
 		"jms.sendTimeout":                 setMillis(&s.sendTimeout),
 		prefetch + "queuePrefetch":        setInt(&p.Queue),
 		prefetch + "topicPrefetch":        setInt(&p.Topic),
