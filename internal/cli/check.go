@@ -48,7 +48,7 @@ func (q *pathQuestion) Decode(ctx *kong.DecodeContext) error {
 }
 
 // verdictCodes are the exit codes of the verdicts.
-var verdictCodes = map[configcheck.Verdict]exitStatus{
+var verdictCodes = map[configcheck.Verdict]command.ExitStatus{
 	configcheck.Served: 0, configcheck.PartlyServed: 1, configcheck.Refused: 2,
 }
 
@@ -72,7 +72,7 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 		if err := checkreport.Path(s.Out, report, path, o); err != nil || path.Found {
 			return err
 		}
-		return exitStatus(exitFailed)
+		return command.ExitStatus(exitFailed)
 	}
 	if err := checkreport.Report(s.Out, report, o); err != nil {
 		return err

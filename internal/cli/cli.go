@@ -83,6 +83,8 @@ type grammar struct {
 	Backup  backupCommand  `cmd:"" help:"Write a backup of a running or a stopped broker."`
 	Restore restoreCommand `cmd:"" help:"Restore a backup into an empty store, or verify it."`
 
+	Verify messaging.Verify `cmd:"" help:"Prove that brokers keep messages while you break them."`
+
 	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`
 
 	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`
@@ -204,7 +206,7 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 	}
 	err = runnerOf(parsed.Selected()).Run(ctx, &lines)
 	if err := errors.Join(err, stdout.writeError()); err != nil {
-		if code, ok := errors.AsType[exitStatus](err); ok && stdout.writeError() == nil {
+		if code, ok := errors.AsType[command.ExitStatus](err); ok && stdout.writeError() == nil {
 			return int(code)
 		}
 		// Errors caused by the signal are not worth reporting.
@@ -330,11 +332,6 @@ func (e caughtError) Error() string {
 	}
 	return "SIGTERM"
 }
-
-// exitStatus is the exit code of a command that has already printed its result.
-type exitStatus int
-
-func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // exitCode maps an error to an exit code.
 func exitCode(err error) int {

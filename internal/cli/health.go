@@ -29,7 +29,7 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	for _, h := range all {
 		if !h.Healthy && err == nil {
-			err = exitStatus(exitFailed)
+			err = command.ExitStatus(exitFailed)
 		}
 		if c.JSON {
 			continue

@@ -26,7 +26,7 @@ func (c *recoverCommand) Run(ctx context.Context, s *command.Streams) error {
 		err = printRecovery(s.Out, setup, r, c.AcceptLoss, c.JSON)
 	}
 	if err == nil && !c.AcceptLoss {
-		return exitStatus(exitFailed)
+		return command.ExitStatus(exitFailed)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ package command
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 )
@@ -25,6 +26,11 @@ type FileError struct{ Err error }
 func (e FileError) Error() string { return e.Err.Error() }
 
 func (e FileError) Unwrap() error { return e.Err }
+
+// ExitStatus is the exit code of a command that has already printed its result.
+type ExitStatus int
+
+func (e ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // InterruptedError reports the progress of a command that a signal has stopped.
 type InterruptedError string

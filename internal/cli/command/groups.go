@@ -21,7 +21,7 @@ var groups = []struct {
 		"transactions", "connector"}},
 	{"Manage stores", []string{"backup", "restore", "repair", "members", "recover"}},
 	{"Migrate", []string{"import", "drain", "hand-over"}},
-	{"Test", []string{"producer", "consumer", "sim"}},
+	{"Test", []string{"verify", "producer", "consumer", "sim"}},
 	{"About this program", []string{"help", "version", "completion"}},
 }
 

@@ -31,6 +31,13 @@ var flagHelp = map[string]string{
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
 
+	"verifyURLs": "The address of each broker, as tcp://host:port or ssl://host:port, or your" +
+		" clients' failover: URL. Default: tcp://localhost:61616.",
+	"verifyRedeploy": "The mean time after which a client closes and connects anew; 0 is never.",
+	"verifyWait":     "At the end, give up on missing messages when none has arrived for this long.",
+	"verifyOnly": "Run only these: queue, transactions, groups, requests, durable, virtual-topic," +
+		" scheduled.",
+
 	"tlsTrust": "For ssl://, the trusted certificates: JKS, PKCS#12 or PEM. Default: the system's." +
 		" Alias: --ca.",
 	"tlsKeys": "For ssl://, the client's certificate and key: JKS, PKCS#12 or PEM." +
@@ -352,6 +359,13 @@ subscribe to the topic with hopwire consumer. ActiveMQ and older Hopwire brokers
 
 Exit codes: 0 ended by Ctrl-C, or at --count if that is given; 1 refused, or interrupted before
 --count; 2 invalid command line; 3 the broker is unreachable.`,
+	"verify": `Runs typical applications against Hopwire or ActiveMQ brokers, while you restart, kill
+or cut whatever you like. Each connection picks one of the addresses at random, and fails over. At
+the end, or after Ctrl-C, it reports what was lost, stuck, doubled or out of order, and deletes its
+destinations. It causes no fault itself.
+
+Exit codes: 0 no promise was broken, 1 a promise was broken or no application can run, 2 invalid
+command line, 3 no broker answers, or not all messages are accounted for because one is away.`,
 	"trace": `Shows what each Hopwire broker of the network has done with a message, by its
 JMSMessageID or JMSCorrelationID. A broker records messages only after hopwire trace --on or
 --sample on that broker, or if it was started with --trace. It keeps the latest 50,000 steps in

@@ -1,4 +1,4 @@
 // Package messaging has the commands that connect to a broker as OpenWire clients: producer,
-// consumer, browse and drain. They work with ActiveMQ too. Package cli parses their options and
-// calls their Run methods.
+// consumer, browse, drain and verify. They work with ActiveMQ too. Package cli parses their options
+// and calls their Run methods.
 package messaging

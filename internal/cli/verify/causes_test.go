@@ -1,0 +1,65 @@
+package verify
+
+import (
+	"testing"
+	"time"
+
+	"hopwire/internal/cli/verify/ledger"
+)
+
+func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
+	type anomaly = ledger.Anomaly
+	const marked, unmarked = ledger.DoubledMarked, ledger.DoubledUnmarked
+	for _, c := range []struct {
+		application           string
+		anomaly               anomaly
+		oneBroker, inANetwork *Cause
+	}{
+		{Queue, anomaly{Kind: ledger.Lost, Missing: true, Resent: true}, lost, lost},
+		{Durable, anomaly{Kind: ledger.Lost, Missing: true}, lost, lost},
+		{Queue, anomaly{Kind: ledger.Stuck}, stuck, stuck},
+		{Durable, anomaly{Kind: ledger.Stuck}, stuck, subscriberMoved},
+		{Queue, anomaly{Kind: marked}, redelivered, redelivered},
+		{Queue, anomaly{Kind: unmarked}, unmarkedRepeat, unmarkedRepeat},
+		{Queue, anomaly{Kind: unmarked, Resent: true}, resentAfterCrash, resentElsewhere},
+		{Durable, anomaly{Kind: unmarked}, unmarkedRepeat, subscriberMoved},
+		{VirtualTopic, anomaly{Kind: unmarked}, unmarkedRepeat, copiedTwice},
+		{Transactions, anomaly{Kind: marked, AfterCommit: true}, commitUndone, commitUndone},
+		{Transactions, anomaly{Kind: unmarked, AfterCommit: true, Resent: true},
+			unmarkedRepeat, resentElsewhere},
+		{Transactions, anomaly{Kind: ledger.Torn}, rollbackIgnored, rollbackIgnored},
+		{Groups, anomaly{Kind: ledger.OutOfOrder}, overtaken, routeChanged},
+		{Groups, anomaly{Kind: ledger.OutOfOrder, Redelivered: true}, redelivered, redelivered},
+	} {
+		for isNetwork, want := range map[bool]*Cause{false: c.oneBroker, true: c.inANetwork} {
+			in := circumstances{application: c.application, isNetwork: isNetwork}
+			if got := in.causeOf(c.anomaly); got != want {
+				t.Errorf("%#v in %+v: cause = %s, want %s", c.anomaly, in, got.Code, want.Code)
+			}
+		}
+	}
+}
+
+func TestAnOutageExcusesOnlyTheRepliesThatItCouldHaveTaken(t *testing.T) {
+	sent := time.Now()
+	answered := sent.Add(time.Second)
+	for _, c := range []struct {
+		refused         bool
+		outage, aliveAt time.Time
+		want            *Cause
+	}{
+		{false, sent.Add(-1), sent, replyLost},
+		{false, sent, sent, replyInOutage},
+		{false, answered.Add(holdTime), sent, replyInOutage},
+		{false, answered.Add(holdTime + 1), sent, replyLost},
+		{true, answered, answered, replyInOutage},
+		{true, answered, answered.Add(1), replyRefused},
+	} {
+		rs := &replies{brokers: &brokers{outages: []time.Time{c.outage}}}
+		r := &request{link: new(link), sent: sent, answered: answered, refused: c.refused}
+		r.link.aliveAt.Store(&c.aliveAt)
+		if got := rs.causeOf(r); got != c.want {
+			t.Errorf("%+v: cause = %s, want %s", c, got.Code, c.want.Code)
+		}
+	}
+}

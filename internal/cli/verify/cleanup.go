@@ -1,0 +1,146 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"hopwire/client"
+	"hopwire/internal/cli/verify/ledger"
+)
+
+// stop ends the applications, looks on each broker for their missing messages, and deletes their
+// destinations. It returns the brokers that it could not reach, and what it could not delete.
+func (r *Run) stop(ctx context.Context) (unreachable, leftBehind []string) {
+	each(r.applications, (*application).stop)
+	r.brokers.watchers.Stop()
+	_ = r.brokers.watchers.Wait() // they return no error
+
+	c := &cleanup{run: r, conns: r.brokers.connectAll(ctx, ""), left: []string{}}
+	each(r.applications, func(a *application) { c.clean(ctx, a) })
+	each(slices.Collect(maps.Values(c.conns)), disconnect)
+	unreachable = []string{}
+	for _, name := range r.brokers.names() {
+		if c.conns[name] == nil {
+			unreachable = append(unreachable, name)
+			c.leave("the destinations with "+r.prefix+" in their names", name,
+				errors.New("it cannot be reached"))
+		}
+	}
+	slices.Sort(c.left)
+	return unreachable, c.left
+}
+
+// cleanup removes what a run has created.
+type cleanup struct {
+	run   *Run
+	conns map[string]*client.Conn // by broker
+
+	mu   sync.Mutex
+	left []string
+}
+
+func (c *cleanup) leave(what, broker string, why error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left = append(c.left, fmt.Sprintf("%s on broker %s: %v", what, broker, why))
+}
+
+func (c *cleanup) clean(ctx context.Context, a *application) {
+	search := a.progress().Missing > 0 || a.awaitsEffects()
+	destinations := map[client.Destination]bool{}
+	for _, s := range a.sources {
+		conns := c.conns
+		if s.clientID != "" {
+			conns = c.run.brokers.connectAll(ctx, s.clientID)
+		}
+		if search {
+			each(slices.Collect(maps.Values(conns)), func(conn *client.Conn) { c.search(ctx, conn, s) })
+		}
+		if s.clientID != "" {
+			c.unsubscribe(ctx, conns)
+		}
+		destinations[*s.sendTo] = true
+		destinations[*s.receiveFrom] = true
+	}
+	each(slices.Collect(maps.Keys(destinations)), func(d client.Destination) { c.remove(ctx, a, &d) })
+}
+
+// search consumes what a broker still has for a source, which tells stuck messages from lost ones.
+func (c *cleanup) search(ctx context.Context, conn *client.Conn, s *source) {
+	opening, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
+	defer cancel()
+	session, err := conn.Session(opening, client.AutoAck)
+	if err != nil {
+		return
+	}
+	consumer, err := s.subscribe(opening, session)
+	if err != nil {
+		return
+	}
+	for {
+		quiet, cancel := context.WithTimeout(ctx, quietTime)
+		m, err := consumer.Receive(quiet)
+		cancel()
+		if err != nil {
+			_ = consumer.Close() // remove reports a consumer that has stayed
+			return
+		}
+		if number := numberOf(m); number != unknownNumber {
+			s.recorder.Recover(number, ledger.Delivery{ID: m.ID, Broker: conn.BrokerName()})
+		}
+	}
+}
+
+// unsubscribe deletes the durable subscription on each broker, and closes the connections.
+func (c *cleanup) unsubscribe(ctx context.Context, conns map[string]*client.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
+	defer cancel()
+	for _, conn := range conns {
+		// Not every broker has the subscription. One that stays goes with its topic, or keeps that
+		// from being removed, which is reported.
+		_ = conn.Unsubscribe(ctx, subscriptionName)
+		disconnect(conn)
+	}
+}
+
+// remove deletes a destination on all brokers. A broker refuses that until it has learned that the
+// consumers behind its bridges are gone, and what is still on a link can create the destination
+// again. So remove goes on until two rounds in a row have succeeded.
+func (c *cleanup) remove(ctx context.Context, a *application, d *client.Destination) {
+	ctx, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
+	defer cancel()
+	failures := map[string]error{}
+	for clean := 0; clean < 2 && sleep(ctx, pollInterval); {
+		clean++
+		for broker, conn := range c.conns {
+			err := conn.RemoveDestination(ctx, d)
+			switch {
+			case err == nil:
+				delete(failures, broker)
+			case isDenial(err) && a.skipped != "":
+				// Without that right, the application could not create the destination either.
+			case isDenial(err):
+				failures[broker] = err
+			default:
+				clean = 0
+				if isRefusal(err) || len(failures) == 0 { // the timeout must not replace the reason
+					failures[broker] = err
+				}
+			}
+		}
+	}
+	for broker, err := range failures {
+		c.leave(client.FormatDestination(d), broker, err)
+	}
+}
+
+// isDenial reports whether a broker has refused something for lack of a right.
+func isDenial(err error) bool {
+	refusal, is := errors.AsType[*client.BrokerError](err)
+	return is && strings.Contains(refusal.Class, "Security")
+}
