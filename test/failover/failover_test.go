@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/postgres"
@@ -210,27 +211,23 @@ func (s *site) stop(flows []*flow) {
 func (s *site) finish(flows []*flow) {
 	s.stop(flows)
 	for _, f := range flows {
-		confirmed, _, err := f.counts()
-		if err != nil {
-			s.t.Fatalf("%s: %v", f.queue, err)
+		if err := f.err.Load(); err != nil {
+			s.t.Fatalf("%s: %v", f.queue, *err)
 		}
 		if f.kept {
-			s.browse(f, confirmed)
+			s.browse(f)
 		}
 		s.until("all of "+f.queue+" to arrive", func() (string, bool) {
-			lost, _ := f.compare(confirmed)
-			return fmt.Sprintf("%d of %d are lost: %v", len(lost), confirmed, lost[:min(len(lost), 20)]),
-				len(lost) == 0
+			lost := f.Anomalies(ledger.Lost)
+			return fmt.Sprintf("%d are lost: %v", len(lost), lost[:min(len(lost), 20)]), len(lost) == 0
 		})
-		_, doubled := f.compare(confirmed)
-		s.t.Logf("%s: %d confirmed, none lost, %d arrived again", f.queue, confirmed, len(doubled))
-		if len(doubled) > 0 && !f.mayRepeat {
-			s.t.Errorf("%s: doubled: %v", f.queue, doubled[:min(len(doubled), 20)])
+		s.t.Logf("%s: %+v", f.queue, f.Counts())
+		wrong := f.Anomalies()
+		if f.mayRepeat {
+			wrong = append(f.undone(), f.Anomalies(ledger.Unexpected)...)
 		}
-		if committed, undone := f.commits(); len(undone) > 0 {
-			s.t.Errorf("%s: back after their commit: %v", f.queue, undone[:min(len(undone), 20)])
-		} else if committed > 0 {
-			s.t.Logf("%s: %d committed, none came back", f.queue, committed)
+		if len(wrong) > 0 {
+			s.t.Errorf("%s: anomalies = %v, want none", f.queue, wrong[:min(len(wrong), 20)])
 		}
 	}
 }

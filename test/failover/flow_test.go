@@ -7,10 +7,11 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/interop/jms"
 	"hopwire/test/wait"
 )
@@ -25,6 +26,7 @@ const (
 
 // flow is one producer's numbered messages to one queue.
 type flow struct {
+	ledger.Ledger
 	queue string
 	// kept is set if the queue is only read at the end, from the hub.
 	kept bool
@@ -34,67 +36,40 @@ type flow struct {
 	stop chan struct{}
 	done chan struct{}
 
-	mu        sync.Mutex
-	confirmed int
-	err       error       // the first failed send
-	arrivals  map[int]int // by number
-	// committed has the numbers whose acknowledgement a master has confirmed, and undone those that
-	// have arrived even so.
-	committed map[int]bool
-	undone    []int
+	err atomic.Pointer[error] // the first failure of a client
 }
 
 func newFlow(queue string) *flow {
-	return &flow{queue: queue, stop: make(chan struct{}), done: make(chan struct{}),
-		arrivals: map[int]int{}, committed: map[int]bool{}}
+	return &flow{queue: queue, stop: make(chan struct{}), done: make(chan struct{})}
 }
 
-// settle notes the outcome of n sends.
-func (f *flow) settle(n int, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if err == nil {
-		f.confirmed += n
-	} else if f.err == nil {
-		f.err = err
-	}
-}
-
-func (f *flow) arrive(body string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	n, err := strconv.Atoi(body)
+// fail notes a client's error, unless it is nil.
+func (f *flow) fail(err error) {
 	if err != nil {
-		f.err = err
+		f.err.CompareAndSwap(nil, &err)
 	}
-	f.arrivals[n]++
-	if f.committed[n] {
-		f.undone = append(f.undone, n)
+}
+
+// settle notes the outcome of a send.
+func (f *flow) settle(number int, err error) {
+	f.fail(err)
+	if err == nil {
+		f.Confirm(number, ledger.Confirmation{})
 	}
 }
 
 // commit notes that a transaction has consumed messages that have arrived.
 func (f *flow) commit(bodies []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for _, body := range bodies {
-		n, _ := strconv.Atoi(body) // arrive has checked it
-		f.committed[n] = true
+		number, err := strconv.Atoi(body)
+		f.fail(err)
+		f.Commit(number)
 	}
 }
 
-// commits returns how many messages transactions have consumed, and which of them have come back.
-func (f *flow) commits() (committed int, undone []int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.committed), slices.Clone(f.undone)
-}
-
-// counts returns how many messages were confirmed, and how many different ones have arrived.
-func (f *flow) counts() (confirmed, arrived int, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.confirmed, len(f.arrivals), f.err
+// undone returns the messages that have come back after their commit.
+func (f *flow) undone() []ledger.Anomaly {
+	return slices.DeleteFunc(f.Anomalies(), func(a ledger.Anomaly) bool { return !a.AfterCommit })
 }
 
 // run calls send with the first number of each burst, until the flow is stopped.
@@ -110,7 +85,10 @@ func (f *flow) run(ctx context.Context, tick time.Duration, send func(first int)
 			flush()
 			return
 		case <-ticker.C:
-			if _, arrived, _ := f.counts(); f.kept || first-arrived < maxBacklog {
+			if f.kept || first-f.Counts().Arrived < maxBacklog {
+				for range burst {
+					f.Send(ledger.Unordered)
+				}
 				send(first)
 				first += burst
 			}
@@ -127,10 +105,10 @@ func (s *site) produce(f *flow, url string) {
 	}
 	go f.run(ctx, s.tick, func(first int) {
 		for n := first; n < first+burst; n++ {
-			f.settle(0, p.SendAsync(ctx, client.NewText(strconv.Itoa(n)),
-				func(err error) { f.settle(1, err) }))
+			f.fail(p.SendAsync(ctx, client.NewText(strconv.Itoa(n)),
+				func(err error) { f.settle(n, err) }))
 		}
-	}, func() { f.settle(0, p.Flush(ctx)) })
+	}, func() { f.fail(p.Flush(ctx)) })
 }
 
 // produceInJava sends a flow with ActiveMQ's own client.
@@ -139,7 +117,9 @@ func (s *site) produceInJava(f *flow, url string) {
 	go f.run(s.t.Context(), s.tick, func(first int) {
 		_, err := session.TrySend(jms.SendOptions{Dest: "queue://" + f.queue, N: burst, From: first,
 			Body: "{}", Blocked: 2 * wait.Timeout})
-		f.settle(burst, err)
+		for n := first; n < first+burst; n++ {
+			f.settle(n, err)
+		}
 	}, func() {})
 }
 
@@ -147,8 +127,8 @@ func (s *site) produceInJava(f *flow, url string) {
 func (s *site) consume(f *flow, url string) {
 	if _, err := s.session(url).Consume(s.t.Context(), client.Queue(f.queue),
 		func(_ context.Context, m *client.Message) error {
-			body, _ := m.Text() // arrive refuses an empty text
-			f.arrive(body)
+			body, _ := m.Text() // the ledger reports an empty text
+			f.ArriveText(body)
 			return nil
 		}); err != nil {
 		s.t.Fatal(err)
@@ -164,7 +144,7 @@ func (s *site) consumeInJava(f *flow, url string) {
 		defer ticker.Stop()
 		for seen := 0; s.t.Context().Err() == nil; <-ticker.C {
 			for _, m := range c.Received()[seen:] {
-				f.arrive(m.Body)
+				f.ArriveText(m.Body)
 				seen++
 			}
 		}
@@ -201,8 +181,8 @@ func transactAt(ctx context.Context, url string, f *flow) error {
 		if m, err = consumer.Receive(ctx); err != nil {
 			break
 		}
-		body, _ := m.Text() // arrive refuses an empty text
-		f.arrive(body)
+		body, _ := m.Text() // the ledger reports an empty text
+		f.ArriveText(body)
 		if bodies = append(bodies, body); len(bodies) < commitEach {
 			continue
 		}
@@ -223,13 +203,13 @@ func (s *site) transactInJava(f *flow, url string) {
 	go func() {
 		for s.t.Context().Err() == nil {
 			messages, err := c.TryReceive(2*commitEach, 10*tick)
-			f.settle(0, err)
+			f.fail(err)
 			if err != nil {
 				return
 			}
 			bodies := jms.Bodies(messages)
 			for _, body := range bodies {
-				f.arrive(body)
+				f.ArriveText(body)
 			}
 			if len(bodies) > 0 && session.Commit() == nil { // a failover rolls it back, or hides its end
 				f.commit(bodies)
@@ -244,49 +224,38 @@ func (s *site) advance(flows []*flow) {
 	s.t.Helper()
 	var before []int
 	for _, f := range flows {
-		confirmed, _, _ := f.counts()
-		before = append(before, confirmed)
+		before = append(before, f.Counts().Confirmed)
 	}
 	for i, f := range flows {
 		s.until(f.queue+" to move", func() (string, bool) {
-			confirmed, arrived, err := f.counts()
-			if err != nil {
-				s.t.Fatalf("%s: a send has failed instead of waiting: %v", f.queue, err)
+			if err := f.err.Load(); err != nil {
+				s.t.Fatalf("%s: a send has failed instead of waiting: %v", f.queue, *err)
 			}
+			c := f.Counts()
 			goal := before[i] + s.progress
-			return fmt.Sprintf("%d confirmed, %d arrived", confirmed, arrived),
-				confirmed >= goal && (f.kept || arrived >= goal)
+			return fmt.Sprintf("%+v", c), c.Confirmed >= goal && (f.kept || c.Arrived >= goal)
 		})
 	}
 }
 
-// compare returns the numbers below n that have not arrived, and those that have arrived again.
-func (f *flow) compare(n int) (lost, doubled []int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for i := range n {
-		switch times := f.arrivals[i]; {
-		case times == 0:
-			lost = append(lost, i)
-		case times > 1:
-			doubled = append(doubled, i)
-		}
-	}
-	return lost, doubled
-}
-
-// browse reads the hub's queue of a flow until it has the last of n messages. Unlike consuming,
-// that can be repeated if the master changes meanwhile.
-func (s *site) browse(f *flow, n int) {
+// browse enters the hub's queue of a stopped flow into its ledger, once the queue has the last
+// message. Unlike consuming, that can be repeated if the master changes meanwhile.
+func (s *site) browse(f *flow) {
 	s.t.Helper()
-	s.until("the last message of "+f.queue, func() (string, bool) {
-		clear(f.arrivals) // the producer has ended
+	last := strconv.Itoa(f.Counts().Confirmed - 1)
+	var bodies []string
+	s.until("message "+last+" of "+f.queue, func() (string, bool) {
+		bodies = nil
 		err := browseEach(s.t.Context(), s.master().URL(), f.queue, func(m *client.Message) {
-			body, _ := m.Text() // arrive refuses an empty text
-			f.arrive(body)
+			body, _ := m.Text() // the ledger reports an empty text
+			bodies = append(bodies, body)
 		})
-		return fmt.Sprintf("%d of %d (%v)", len(f.arrivals), n, err), err == nil && f.arrivals[n-1] > 0
+		return fmt.Sprintf("%d messages (%v)", len(bodies), err),
+			err == nil && slices.Contains(bodies, last)
 	})
+	for _, body := range bodies {
+		f.ArriveText(body)
+	}
 }
 
 func browseEach(ctx context.Context, url, queue string, visit func(*client.Message)) error {

@@ -188,8 +188,7 @@ func TestTheLedgerNoticesAGroupThatHasForgotten(t *testing.T) {
 	s.produce(kept, s.url())
 	s.produce(consumed, s.url())
 	s.until("a backlog", func() (string, bool) {
-		confirmed, _, _ := consumed.counts()
-		return "", confirmed >= commitEach
+		return "", consumed.Counts().Confirmed >= commitEach
 	})
 	s.killAll()
 	for _, h := range s.hubs {
@@ -206,13 +205,11 @@ func TestTheLedgerNoticesAGroupThatHasForgotten(t *testing.T) {
 	s.advance([]*flow{kept, consumed})
 	s.advance([]*flow{kept, consumed})
 	s.stop([]*flow{kept, consumed})
-	confirmed, _, _ := kept.counts()
-	s.browse(kept, confirmed)
-	lost, _ := kept.compare(confirmed)
-	_, undone := consumed.commits()
-	t.Logf("%d of %d messages are lost, and %d acknowledgements undone", len(lost), confirmed,
-		len(undone))
-	if len(lost) == 0 || len(undone) == 0 {
+	s.browse(kept)
+	lost := kept.Counts().Missing
+	undone := len(consumed.undone())
+	t.Logf("%d messages are lost, and %d acknowledgements undone", lost, undone)
+	if lost == 0 || undone == 0 {
 		t.Error("the ledger has missed it")
 	}
 }

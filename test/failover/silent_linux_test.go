@@ -52,12 +52,11 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	}()
 	goals := map[*flow]int{}
 	for _, f := range flows {
-		confirmed, _, _ := f.counts()
-		goals[f] = confirmed + 2*burst // one burst may have been stored already
+		goals[f] = f.Counts().Confirmed + 2*burst // one burst may have been stored already
 	}
 	l.until("all sending again", func() (string, bool) {
 		for f, goal := range goals {
-			if _, arrived, _ := f.counts(); arrived >= goal && took[f.queue] == 0 {
+			if f.Counts().Arrived >= goal && took[f.queue] == 0 {
 				took[f.queue] = time.Since(began)
 			}
 		}
@@ -79,9 +78,10 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	}
 	l.advance(flows)
 	for _, f := range flows {
-		_, arrived, _ := f.counts()
-		if lost, _ := f.compare(arrived); len(lost) > 0 {
-			t.Errorf("%s has lost %v", f.queue, lost)
+		for number := range f.Counts().Arrived {
+			if !f.HasArrived(number) {
+				t.Errorf("%s has lost message %d", f.queue, number)
+			}
 		}
 	}
 }

@@ -65,12 +65,7 @@ func TestAMasterWithASlowDiskHandsOverAndIsNamed(t *testing.T) {
 	}
 	awaitWarning(t, next.Broker, "warning: member "+slow.address()+" has a slow disk")
 	s.advance([]*flow{f})
-	s.stop([]*flow{f})
-	confirmed, _, _ := f.counts()
-	s.browse(f, confirmed)
-	if lost, doubled := f.compare(confirmed); len(lost)+len(doubled) > 0 {
-		t.Errorf("lost %v, doubled %v", lost, doubled)
-	}
+	s.finish([]*flow{f})
 }
 
 // starve lets a process run for a sixteenth of the time, as a CPU quota does, until ctx ends.

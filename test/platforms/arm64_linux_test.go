@@ -26,7 +26,7 @@ func unpackARM64(t *testing.T) (dir string, hopwire func(args ...string) *exec.C
 func TestTheARM64ArchiveSurvivesAKill(t *testing.T) {
 	_, hopwire := unpackARM64(t)
 	broker := startBroker(t, hopwire("start", "conf/activemq.xml"))
-	l := startLedger(t, local, "ledger")
+	l := startSender(t, local, "ledger")
 	broker.Kill()
 	broker = startBroker(t, hopwire("start", "conf/activemq.xml"))
 	l.finish()
@@ -40,12 +40,12 @@ func TestTheARM64ArchiveSurvivesAKill(t *testing.T) {
 func TestTheLedgerFindsTheLossOfAnARM64BrokersDisk(t *testing.T) {
 	dir, hopwire := unpackARM64(t)
 	broker := startBroker(t, hopwire("start", "conf/activemq.xml"))
-	l := startLedger(t, local, "ledger")
+	l := startSender(t, local, "ledger")
 	broker.Kill()
 	must.OK(t, os.RemoveAll(filepath.Join(dir, "data")))
 	startBroker(t, hopwire("start", "conf/activemq.xml"))
 	l.finish()
-	if f := l.audit(local); f.lost < 100 {
+	if f := l.audit(local); f.Missing < 100 {
 		t.Errorf("the ledger finds only %+v", f)
 	}
 }

@@ -157,12 +157,12 @@ func TestTheChartOnAKubelet(t *testing.T) {
 }
 
 func testMesh(t *testing.T, r release) {
-	crossing := startPacedLedger(t, podSendPause, r.address("pod/mesh-1"), "crossing")
+	crossing := startPacedSender(t, podSendPause, r.address("pod/mesh-1"), "crossing")
 	r.kill(1)
 	crossing.finish()
 	crossing.check(r.address("pod/mesh-0"))
 
-	handedOver := startPacedLedger(t, podSendPause, r.address("pod/mesh-1"), "handed-over")
+	handedOver := startPacedSender(t, podSendPause, r.address("pod/mesh-1"), "handed-over")
 	handedOver.finish()
 	r.upgrade("replicas=1")
 	r.awaitVersion("first", 1, 1)
@@ -172,20 +172,20 @@ func testMesh(t *testing.T, r release) {
 func testGroup(t *testing.T, r release) {
 	const members, majority = 3, 2
 	service := r.address("service/group")
-	l := startPacedLedger(t, podSendPause, service, "kill")
+	l := startPacedSender(t, podSendPause, service, "kill")
 	r.kill(r.master())
 	l.finish()
 	l.check(service)
 
 	r.awaitVersion("first", members, 0)
-	l = startPacedLedger(t, podSendPause, service, "update")
+	l = startPacedSender(t, podSendPause, service, "update")
 	r.upgrade("podAnnotations.version=second")
 	r.awaitVersion("second", members, majority)
 	l.finish()
 	l.check(service)
 
 	// A pod with another token runs, but cannot join. The update must go no further.
-	l = startPacedLedger(t, podSendPause, service, "halted")
+	l = startPacedSender(t, podSendPause, service, "halted")
 	before := r.pods()
 	r.createSecret("wrong", "the-token-of-another-group")
 	r.upgrade("podAnnotations.version=wrong,auth.existingSecret=wrong")

@@ -13,7 +13,7 @@ func TestSystemdRestartsTheDebianPackageAfterAKill(t *testing.T) {
 	expectText(t, g.run("dpkg --install "+deb), "installed but not started")
 	g.run(`sed -i s/127.0.0.1:61616/0.0.0.0:61616/ /etc/hopwire/activemq.xml
 		systemctl enable --now hopwire`)
-	l := startLedger(t, published, "ledger")
+	l := startSender(t, published, "ledger")
 	g.run("systemctl kill --signal KILL hopwire")
 	l.finish()
 	expectText(t, g.run("systemctl show -p NRestarts hopwire"), "NRestarts=1")
@@ -36,7 +36,7 @@ func TestDockerRunsTheComposeExampleThroughAKill(t *testing.T) {
 	if code := g.run("docker wait compose-app-1"); code != "0" {
 		t.Fatalf("the example's client exits with %s", code)
 	}
-	l := startLedger(t, published, "ledger")
+	l := startSender(t, published, "ledger")
 	// After docker kill, the engine would not restart the container.
 	g.run("kill -KILL $(docker inspect -f '{{.State.Pid}}' compose-mq-1)")
 	l.awaitMore(100)

@@ -73,10 +73,10 @@ func TestAMasterOnNFSStopsBeforeItsSlaveTakesOver(t *testing.T) {
 		g.await("it is a slave", on(master, "grep 'waiting as slave' /tmp/{N}.log"))
 	}
 	// No failed write tells an idle master of its loss.
-	idle := startLedger(t, pair, "idle")
+	idle := startSender(t, pair, "idle")
 	idle.finish()
 	cut(0)
-	busy := startLedger(t, pair, "busy")
+	busy := startSender(t, pair, "busy")
 	cut(1)
 	busy.awaitMore(100)
 	g.run("systemctl kill --signal KILL broker0")

@@ -75,7 +75,7 @@ func TestWindowsUnderWine(t *testing.T) {
 	})
 	t.Run("a kill loses nothing", func(t *testing.T) {
 		broker := startBroker(t, w.hopwire("start", file))
-		l := startLedger(t, local, "ledger")
+		l := startSender(t, local, "ledger")
 		broker.Kill()
 		broker = startBroker(t, w.hopwire("start", file))
 		l.finish()

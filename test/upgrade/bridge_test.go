@@ -12,7 +12,7 @@ import (
 
 // flow is the messages of one destination, from a producer on one broker to a consumer on its peer.
 type flow struct {
-	ledger
+	stream
 	destination *client.Destination
 	from, to    *broker.Broker
 	leave       func() // disconnects the consumer
@@ -32,7 +32,7 @@ func startTraffic(p *pair) *traffic {
 			client.Topic("prices." + from.Name()),
 		} {
 			x.flows = append(x.flows,
-				&flow{ledger: ledger{name: d.PhysicalName}, destination: d, from: from, to: p.peerOf(from)})
+				&flow{stream: stream{name: d.PhysicalName}, destination: d, from: from, to: p.peerOf(from)})
 		}
 	}
 	x.connectConsumers()
@@ -78,11 +78,11 @@ func (x *traffic) loseConfirmations(f *flow) {
 		back = proxy.Down
 	}
 	x.link.Swallow(back)
-	before, _ := f.snapshot(x.t)
+	before := f.Counts().Confirmed
 	f.send(x.t, f.from.URL(), f.destination)
 	wait.For(x.t, wait.Timeout, "in doubt: "+f.name, func() (string, bool) {
-		_, arrivals := f.snapshot(x.t)
-		return fmt.Sprint(arrivals), len(arrivals) > before
+		arrived := f.Counts().Arrived
+		return fmt.Sprint(arrived), arrived > before
 	})
 	x.cut()
 	x.heal()

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -100,33 +100,38 @@ func (g *group) upgrade(b *broker.Broker) {
 }
 
 // load sends messages to a queue until stop is called.
-func (l *ledger) load(t *testing.T, url string) (stop func()) {
+func (s *stream) load(t *testing.T, url string) (stop func()) {
 	session, _ := connect(t, url)
-	producer, err := session.Producer(deadline(t), client.Queue(l.name))
+	producer, err := session.Producer(deadline(t), client.Queue(s.name))
 	must.OK(t, err)
+	send := func(body string) error { return producer.Send(t.Context(), client.NewText(body)) }
 	var stopping, stopped atomic.Bool
-	go func() {
+	var sender sync.WaitGroup
+	t.Cleanup(sender.Wait)
+	sender.Go(func() {
 		defer stopped.Store(true)
-		pace := time.Tick(10 * time.Millisecond) // leaves the CPU to other tests
-		for n := 0; !stopping.Load() && t.Context().Err() == nil; n++ {
-			l.confirm(producer.Send(t.Context(), client.NewText(strconv.Itoa(n))))
-			<-pace
+		// The pace leaves the CPU to other tests.
+		for pace := time.Tick(10 * time.Millisecond); !stopping.Load(); <-pace {
+			if err := s.sendNext(send); err != nil {
+				t.Errorf("%s: %v", s.name, err)
+				return
+			}
 		}
-	}()
+	})
 	return func() {
 		stopping.Store(true)
 		wait.For(t, wait.Timeout, "done with the last send", func() (string, bool) {
-			return l.name, stopped.Load()
+			return s.name, stopped.Load()
 		})
 	}
 }
 
 // advance waits until another batch is confirmed.
-func (l *ledger) advance(t *testing.T) {
+func (s *stream) advance(t *testing.T) {
 	t.Helper()
-	before, _ := l.snapshot(t)
-	wait.For(t, wait.Timeout, "confirming "+l.name, func() (string, bool) {
-		confirmed, _ := l.snapshot(t)
+	before := s.Counts().Confirmed
+	wait.For(t, wait.Timeout, "confirming "+s.name, func() (string, bool) {
+		confirmed := s.Counts().Confirmed
 		return fmt.Sprint(confirmed), confirmed >= before+batch
 	})
 }
@@ -138,9 +143,9 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 		}
 		g := startGroup(t, r)
 		g.promote(g.members[2])
-		kept := &ledger{name: "kept"} // is read only at the end
+		kept := &stream{name: "kept"} // is read only at the end
 		stopKept := kept.load(t, g.url())
-		consumed := &ledger{name: "consumed"}
+		consumed := &stream{name: "consumed"}
 		stopConsumed := consumed.load(t, g.url())
 		consumed.receive(t, g.url(), client.Queue(consumed.name))
 
@@ -187,12 +192,12 @@ func (g *group) passLargeMessage() {
 
 // browse enters the content of a queue into its ledger. Unlike consuming, that can start again if
 // a busy machine makes the group elect another master.
-func (g *group) browse(l *ledger) {
+func (g *group) browse(s *stream) {
 	g.t.Helper()
-	wait.For(g.t, wait.Timeout, "through "+l.name, func() (string, bool) {
-		bodies, err := browse(deadline(g.t), g.master().URL(), l.name)
+	wait.For(g.t, wait.Timeout, "through "+s.name, func() (string, bool) {
+		bodies, err := browse(deadline(g.t), g.master().URL(), s.name)
 		for _, body := range bodies {
-			l.arrive(body)
+			s.ArriveText(body)
 		}
 		return fmt.Sprint(err), err == nil
 	})

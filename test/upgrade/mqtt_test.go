@@ -3,13 +3,13 @@ package upgrade
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/mqttraw"
+	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -36,21 +36,22 @@ func resume(t *testing.T, b *broker.Broker, clientID string) *mqttraw.Client {
 	return c
 }
 
-// publish sends the next batch to the topic of the ledger's name, with QoS 1.
-func (l *ledger) publish(t *testing.T, b *broker.Broker) {
+// publish sends the next batch to the topic of the stream's name, with QoS 1.
+func (s *stream) publish(t *testing.T, b *broker.Broker) {
 	t.Helper()
 	c := mqttraw.Open(t, mqttAddress(b), mqttraw.Login{}, false)
-	first, _ := l.snapshot(t)
-	for n := range batch {
-		c.Publish(mqttraw.QoS1, l.name, strconv.Itoa(first+n))
-		l.confirm(nil)
+	for range batch {
+		must.OK(t, s.sendNext(func(body string) error {
+			c.Publish(mqttraw.QoS1, s.name, body)
+			return nil
+		}))
 	}
 	c.Leave()
 }
 
 // listen acknowledges and records a client's messages. It returns a channel that is closed when the
 // connection has ended.
-func (l *ledger) listen(c *mqttraw.Client) <-chan struct{} {
+func (s *stream) listen(c *mqttraw.Client) <-chan struct{} {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -59,33 +60,33 @@ func (l *ledger) listen(c *mqttraw.Client) <-chan struct{} {
 			if err != nil {
 				return
 			}
-			rest, onTopic := strings.CutPrefix(body, mqttraw.Text(l.name))
+			rest, onTopic := strings.CutPrefix(body, mqttraw.Text(s.name))
 			if first&^mqttraw.Dup != mqttraw.QoS1 || !onTopic {
-				l.arrive(mqttraw.Packet(first, body)) // the ledger reports it
+				s.ArriveText(mqttraw.Packet(first, body)) // the ledger reports it
 				return
 			}
 			const idBytes = 2
 			_, _ = c.Write([]byte(mqttraw.Packet(mqttraw.PubAck, rest[:idBytes]))) // or the read fails
-			l.arrive(rest[idBytes:])
+			s.ArriveText(rest[idBytes:])
 		}
 	}()
 	return ended
 }
 
 // awaitAll waits until every confirmed message has arrived, in any order. QoS 1 allows duplicates.
-func (l *ledger) awaitAll(t *testing.T) {
+func (s *stream) awaitAll(t *testing.T) {
 	t.Helper()
-	wait.For(t, wait.Timeout, "complete: "+l.name, func() (string, bool) {
-		lost, _ := l.audit(t)
+	wait.For(t, wait.Timeout, "complete: "+s.name, func() (string, bool) {
+		lost, _ := s.audit(t)
 		return fmt.Sprint("it lacks ", lost), len(lost) == 0
 	})
 }
 
 // collect receives until the ledger is complete, and then disconnects the client.
-func (l *ledger) collect(t *testing.T, c *mqttraw.Client) {
+func (s *stream) collect(t *testing.T, c *mqttraw.Client) {
 	t.Helper()
-	ended := l.listen(c)
-	l.awaitAll(t)
+	ended := s.listen(c)
+	s.awaitAll(t)
 	c.Send(mqttraw.Packet(mqttraw.Disconnect))
 	<-ended // the connection has a deadline
 }
@@ -108,16 +109,16 @@ func TestAnOfflineSessionGetsWhatWasPublishedOnTheOtherVersion(t *testing.T) {
 		inBothRoles(t, r, func(t *testing.T, p *pair) {
 			for _, home := range p.both() {
 				peer := p.peerOf(home)
-				l := &ledger{name: "to-" + home.Name()}
-				subscribe(t, home, l.name, l.name).Leave()
-				p.awaitSubscription(peer, l.name)
-				l.publish(t, peer)
+				s := &stream{name: "to-" + home.Name()}
+				subscribe(t, home, s.name, s.name).Leave()
+				p.awaitSubscription(peer, s.name)
+				s.publish(t, peer)
 				p.cut()
-				l.publish(t, peer)
+				s.publish(t, peer)
 				home.Restart()
 				p.heal()
-				l.collect(t, resume(t, home, l.name))
-				l.expectEachOnce(t)
+				s.collect(t, resume(t, home, s.name))
+				s.expectEachOnce(t)
 			}
 		})
 	})
@@ -125,31 +126,31 @@ func TestAnOfflineSessionGetsWhatWasPublishedOnTheOtherVersion(t *testing.T) {
 
 func TestASessionFollowsItsDeviceBetweenVersions(t *testing.T) {
 	withDevices(t, func(t *testing.T, p *pair) {
-		var ledgers []*ledger
+		var streams []*stream
 		for _, home := range p.both() {
 			peer := p.peerOf(home)
-			l := &ledger{name: "from-" + home.Name()}
-			ledgers = append(ledgers, l)
+			s := &stream{name: "from-" + home.Name()}
+			streams = append(streams, s)
 
 			t.Log("a device leaves an open connection behind on the", home.Name())
-			stale := subscribe(t, home, l.name, l.name)
-			p.awaitSubscription(peer, l.name)
-			moved := resume(t, peer, l.name)
+			stale := subscribe(t, home, s.name, s.name)
+			p.awaitSubscription(peer, s.name)
+			moved := resume(t, peer, s.name)
 			stale.ExpectClose()
-			l.publish(t, home)
-			l.collect(t, moved)
+			s.publish(t, home)
+			s.collect(t, moved)
 
 			t.Log("it moves back, and its backlog follows")
-			l.publish(t, peer)
-			l.collect(t, resume(t, home, l.name))
+			s.publish(t, peer)
+			s.collect(t, resume(t, home, s.name))
 
 			t.Log("it moves while the link is cut")
 			p.cut()
-			l.publish(t, home)
-			moved = resume(t, peer, l.name)
+			s.publish(t, home)
+			moved = resume(t, peer, s.name)
 			p.heal()
-			l.collect(t, moved)
-			l.publish(t, peer)
+			s.collect(t, moved)
+			s.publish(t, peer)
 		}
 
 		t.Log("both move back after the upgrade")
@@ -157,7 +158,7 @@ func TestASessionFollowsItsDeviceBetweenVersions(t *testing.T) {
 		p.upgrade()
 		p.heal()
 		for i, home := range p.both() {
-			ledgers[i].collect(t, resume(t, home, ledgers[i].name))
+			streams[i].collect(t, resume(t, home, streams[i].name))
 		}
 	})
 }
@@ -213,18 +214,18 @@ func TestASharedSubscriptionIsOneGroupAcrossVersions(t *testing.T) {
 	withDevices(t, func(t *testing.T, p *pair) {
 		for _, from := range p.both() {
 			to := p.peerOf(from)
-			l := &ledger{name: "jobs-" + from.Name()}
-			filter := "$share/workers/" + l.name
-			subscribe(t, from, l.name+"-near", filter).Leave()
-			subscribe(t, to, l.name+"-far", filter).Leave()
+			s := &stream{name: "jobs-" + from.Name()}
+			filter := "$share/workers/" + s.name
+			subscribe(t, from, s.name+"-near", filter).Leave()
+			subscribe(t, to, s.name+"-far", filter).Leave()
 
 			t.Log("the member on the", to.Name(), "works off the other broker's backlog")
 			p.cut()
-			l.publish(t, from)
+			s.publish(t, from)
 			from.Restart()
 			p.heal()
-			l.listen(resume(t, to, l.name+"-far"))
-			l.awaitAll(t)
+			s.listen(resume(t, to, s.name+"-far"))
+			s.awaitAll(t)
 			// A separate group would keep its copy for the member that is away.
 			p.await(from, "without a backlog", func(s *manage.Status) bool {
 				return !slices.ContainsFunc(s.Subscriptions, func(sub manage.Subscription) bool {
@@ -233,11 +234,11 @@ func TestASharedSubscriptionIsOneGroupAcrossVersions(t *testing.T) {
 			})
 
 			t.Log("each broker has a member and a publisher")
-			l.listen(resume(t, from, l.name+"-near"))
-			l.publish(t, from)
-			l.publish(t, to)
-			l.awaitAll(t)
-			if _, doubled := l.audit(t); len(doubled) > 0 {
+			s.listen(resume(t, from, s.name+"-near"))
+			s.publish(t, from)
+			s.publish(t, to)
+			s.awaitAll(t)
+			if _, doubled := s.audit(t); len(doubled) > 0 {
 				t.Errorf("the group got %v more than once", doubled)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/must"
 	"hopwire/test/need"
 	"hopwire/test/wait"
@@ -44,21 +45,15 @@ func TestAllThreeScenariosPass(t *testing.T) {
 	})
 }
 
-func TestTheLedgerFailsForALostOrDuplicatedMessage(t *testing.T) {
-	confirmed := []int{1, 2, 3}
-	for _, c := range []struct {
-		received []int
-		want     counts
-		err      error
-	}{
-		{[]int{1, 3, 2}, counts{3, 3, 0, 0}, nil},
-		{[]int{1, 3}, counts{3, 2, 1, 0}, errFailed},
-		{[]int{1, 2, 3, 2}, counts{3, 4, 0, 1}, errFailed},
-		{[]int{1, 1, 3}, counts{3, 3, 1, 1}, errFailed},
+func TestTheDemoFailsForALostOrDuplicatedMessage(t *testing.T) {
+	for counts, want := range map[ledger.Counts]error{
+		{Confirmed: 3, Arrived: 3, Deliveries: 3}:             nil,
+		{Confirmed: 3, Arrived: 2, Deliveries: 2, Missing: 1}: errFailed,
+		{Confirmed: 3, Arrived: 3, Deliveries: 4}:             errFailed,
+		{Confirmed: 3, Arrived: 2, Deliveries: 3, Missing: 1}: errFailed,
 	} {
-		got := compare(confirmed, c.received)
-		if err := got.report(io.Discard); got != c.want || !errors.Is(err, c.err) {
-			t.Errorf("%v: %+v, %v", c.received, got, err)
+		if err := reportCounts(io.Discard, counts); !errors.Is(err, want) {
+			t.Errorf("%+v: error = %v, want %v", counts, err, want)
 		}
 	}
 }

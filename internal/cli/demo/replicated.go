@@ -43,7 +43,7 @@ type node struct {
 type group struct {
 	out    io.Writer
 	nodes  []*node
-	ledger *ledger
+	sender *sender
 }
 
 func memberFile(dir string, i int) string {
@@ -75,10 +75,10 @@ func loseMaster(ctx context.Context, out io.Writer, dir string) error {
 	url := "failover:(" + strings.Join(urls, ",") + ")?maxReconnectDelay=100"
 	g.say("\n2. A client sends numbered persistent messages to\n   %s", url)
 	var err error
-	if g.ledger, err = openLedger(ctx, url); err != nil {
+	if g.sender, err = openSender(ctx, url); err != nil {
 		return err
 	}
-	defer g.ledger.close(ctx)
+	defer g.sender.close(ctx)
 	return g.play(ctx)
 }
 
@@ -86,7 +86,7 @@ func (g *group) say(format string, args ...any) { terminal.Fprintf(g.out, format
 
 // play runs the steps that happen under load.
 func (g *group) play(ctx context.Context) error {
-	if err := g.ledger.await(ctx, stepMessages); err != nil {
+	if err := g.sender.await(ctx, stepMessages); err != nil {
 		return err
 	}
 	victim, err := g.master(ctx)
@@ -108,15 +108,14 @@ func (g *group) play(ctx context.Context) error {
 	if err := g.transfer(ctx, victim); err != nil {
 		return err
 	}
-	if err := g.ledger.await(ctx, stepMessages); err != nil {
+	if err := g.sender.await(ctx, stepMessages); err != nil {
 		return err
 	}
 	g.say("\n6. The client stops sending, and receives everything.")
-	counts, err := g.ledger.balance(ctx)
-	if err != nil {
+	if err := g.sender.finish(ctx); err != nil {
 		return err
 	}
-	return counts.report(g.out)
+	return reportCounts(g.out, g.sender.ledger.Counts())
 }
 
 // destroy kills the master, deletes its disk, and waits until sends are confirmed again.
@@ -125,7 +124,7 @@ func (g *group) destroy(ctx context.Context, victim *node) error {
 	if err := os.RemoveAll(victim.data); err != nil {
 		return err
 	}
-	if err := g.ledger.await(ctx, stepMessages); err != nil {
+	if err := g.sender.await(ctx, stepMessages); err != nil {
 		return err
 	}
 	next, err := g.master(ctx)
@@ -133,7 +132,7 @@ func (g *group) destroy(ctx context.Context, victim *node) error {
 		return err
 	}
 	g.say("   %s has taken over. The client waited %s for a confirmation.", next.address,
-		g.ledger.longestWait().Round(10*time.Millisecond))
+		g.sender.longestWait().Round(10*time.Millisecond))
 	return g.showWhen(ctx, "the master to miss "+victim.address,
 		func(view *manage.Group) bool { return view.SpareVoters == 0 })
 }
