@@ -96,7 +96,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
-		Reloads: o.Reloads}
+		Access: b.access, Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
 	}

@@ -144,6 +144,41 @@ func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
 	return out
 }
 
+var _ access.Surveyor = (*Map)(nil)
+
+// AllMayCreate implements access.Surveyor, for a destination that is not temporary. Rights only add
+// up, so it is enough to try the users who have a single role.
+func (m *Map) AllMayCreate(right access.Right, d message.Destination) bool {
+	users := m.Default.weakestUsers(right, "")
+	for e := range m.candidates(d) {
+		if e.isPerUser() {
+			for _, name := range e.usersIn(d) {
+				users = append(users, e.weakestUsers(right, name)...)
+			}
+		} else if e.covers(d) {
+			users = append(users, e.weakestUsers(right, "")...)
+		}
+	}
+	return !slices.ContainsFunc(users, func(p *message.Principal) bool {
+		return m.May(p, right, d) && !m.May(p, access.Admin, d)
+	})
+}
+
+// weakestUsers returns, for each role that has a right, a user with only that role. name is that
+// of a group's member. r may be nil.
+func (r *Rights) weakestUsers(right access.Right, name string) (users []*message.Principal) {
+	for ; r != nil; r = r.Users {
+		for _, role := range r.of(right) {
+			if r.OfUsers && role != "*" {
+				users = append(users, &message.Principal{Names: []string{role, name}})
+			} else {
+				users = append(users, &message.Principal{User: name, Groups: []string{role}})
+			}
+		}
+	}
+	return users
+}
+
 // KeepsReaders reports whether m certainly grants every right to read that an older map granted.
 func (m *Map) KeepsReaders(old *Map) bool {
 	kept := m.readGrants()

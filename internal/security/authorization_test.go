@@ -194,3 +194,40 @@ func TestAnIndexChangesNoDecision(t *testing.T) {
 		}
 	}
 }
+
+func TestAllMayCreateOnlyIfNoSenderLacksAdmin(t *testing.T) {
+	entry := func(name, write, admin string) Entry {
+		return Entry{Destination: dest(name),
+			Rights: Rights{Write: strings.Fields(write), Admin: strings.Fields(admin)}}
+	}
+	ofUsers := func(e Entry) Entry {
+		e.OfUsers = true
+		return e
+	}
+	for _, c := range []struct {
+		want    bool
+		entries []Entry
+	}{
+		{true, []Entry{entry("p.>", "g", "g"), entry("other.>", "h", "")}},
+		{false, []Entry{entry("p.>", "g h", "g")}},
+		{true, []Entry{entry("p.>", "g", ""), entry(">", "", "*")}},
+		{false, []Entry{entry("p.>", "*", "g")}},
+		{true, []Entry{entry("p.{user}.x", "g", ""), entry("p.{user}.>", "", "g")}},
+		{false, []Entry{entry("p.>", "g", ""), entry("p.{user}.>", "", "g")}},
+		{false, []Entry{entry("p.{user}.>", "g", ""), entry("p.*.{user}", "", "g")}},
+		{false, []Entry{entry("p.dev-{user}.>", "g", "")}},
+		{true, []Entry{entry("p.dev-{user}.>", "g", "g"), entry("q.{user}.>", "h", "")}},
+		{false, []Entry{entry("q.r.s.{user},p.>", "g", "")}},
+		{true, []Entry{ofUsers(entry("p.>", "amy", "amy"))}},
+		{false, []Entry{ofUsers(entry("p.>", "amy", "")), entry("p.>", "", "amy")}},
+	} {
+		m := &Map{Entries: c.entries}
+		m.Index()
+		if got := m.AllMayCreate(access.Write, dest("p.dev-7.x")); got != c.want {
+			t.Errorf("AllMayCreate = %v for %+v, want %v", got, c.entries, c.want)
+		}
+	}
+	if m := (&Map{Default: &Rights{Write: groups("g")}}); m.AllMayCreate(access.Write, dest("p")) {
+		t.Error("AllMayCreate ignores the default entry")
+	}
+}

@@ -43,6 +43,28 @@ func (e *Entry) destinationsFor(p *message.Principal) (all []message.Destination
 	return all
 }
 
+// usersIn returns at least the user names for which an entry with the placeholder covers d.
+func (e *Entry) usersIn(d message.Destination) (names []string) {
+	elements := strings.Split(d.Name, ".")
+	for _, member := range e.Destination.Split() {
+		if !strings.Contains(member.Name, userPlaceholder) {
+			names = append(names, userPlaceholder) // any valid name will do
+		}
+		for i, pattern := range strings.Split(member.Name, ".") {
+			times := strings.Count(pattern, userPlaceholder)
+			if times == 0 || i >= len(elements) {
+				continue
+			}
+			fixed := len(pattern) - times*len(userPlaceholder)
+			if length := (len(elements[i]) - fixed) / times; length > 0 {
+				start := strings.Index(pattern, userPlaceholder)
+				names = append(names, elements[i][start:start+length])
+			}
+		}
+	}
+	return names
+}
+
 // namesOf prefers the names that the login modules vouch for. User may be what the client claims.
 func namesOf(p *message.Principal) []string {
 	if len(p.Names) == 0 {

@@ -36,6 +36,12 @@ type Authorizer interface {
 	Readable(p *message.Principal) []message.Destination
 }
 
+// Surveyor is an Authorizer that can answer for all possible users at once.
+type Surveyor interface {
+	// AllMayCreate reports whether every user with a right on a destination also has Admin on it.
+	AllMayCreate(r Right, d message.Destination) bool
+}
+
 // Destinations is the part of the destination registry that access checks need.
 type Destinations interface {
 	Exists(name message.Destination) bool
@@ -75,6 +81,16 @@ func New(rt *core.Runtime, dests Destinations, a Authorizer, authenticated bool)
 
 // Enabled reports whether the broker has an authorizer.
 func (c *Control) Enabled() bool { return c.authorizer != nil }
+
+// AllMayCreate reports whether it is certain that every user with a right on a destination could
+// also create it.
+func (c *Control) AllMayCreate(r Right, d message.Destination) bool {
+	if c.authorizer == nil {
+		return true
+	}
+	s, ok := c.authorizer.(Surveyor)
+	return ok && s.AllMayCreate(r, d)
+}
 
 // Replace changes the authorizer of a Control that has one. Cached decisions become invalid.
 func (c *Control) Replace(a Authorizer) {

@@ -40,6 +40,10 @@ type Destination struct {
 
 	ProducerCount int
 	BrowserCount  int
+	// Expected means that the configuration or a subscriber has named it, and not only senders.
+	Expected bool
+	// WildcardUses is like Uses, for the subscribers that it is not KeptBy.
+	WildcardUses uint32
 	// RemovedFor is the reason for the removal, once the destination is Gone.
 	RemovedFor message.Reason
 	// Repeats, if not nil, reports whether a consumer already has a peer's message as a retained one.
@@ -123,6 +127,9 @@ func (d *Destination) MarkUsed() { d.uses++ }
 func (d *Destination) markUsedBy(subscriber *message.ConsumerInfo) {
 	if d.KeptBy(subscriber.Destination) {
 		d.MarkUsed()
+		d.Expected = true
+	} else {
+		d.WildcardUses++
 	}
 }
 

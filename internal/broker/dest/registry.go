@@ -177,7 +177,7 @@ func (r *Registry) Start(predeclared []message.Destination) {
 	r.holdLogsOutOfScope()
 	r.createSubscribedTopics()
 	for _, name := range predeclared {
-		r.Get(name)
+		r.Get(name).Expected = true
 	}
 	r.restoreSelectors()
 	r.scheduleExpiry()

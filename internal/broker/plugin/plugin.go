@@ -19,6 +19,7 @@ package plugin
 import (
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/core"
@@ -40,6 +41,7 @@ type Plugin interface {
 type Host struct {
 	*core.Runtime
 	Journal   *journal.Journal
+	Access    *access.Control
 	Conns     *conn.Table
 	Peers     *peers.Directory
 	Dests     *dest.Registry

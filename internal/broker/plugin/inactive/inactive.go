@@ -1,6 +1,7 @@
 // Package inactive implements gcInactiveDestinations: it periodically removes destinations that
 // nobody has used for a while. A wildcard subscription keeps a topic only while it has messages
 // from it, or one subscriber of a fleet would keep every topic that a device has ever made up.
+// The exception is a topic whose users may lack the right to create it again.
 //
 // Duplicate-detection records are deleted with their destination. A destination is therefore kept
 // while a peer that has forwarded to it may still ask whether a message arrived: while that peer
@@ -11,11 +12,13 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
@@ -44,9 +47,10 @@ type Plugin struct {
 type idleState struct {
 	idle  bool
 	since time.Duration // when a sweep first found it idle; monotonic
-	// uses and messages detect any activity between two sweeps.
-	uses     uint64
-	messages int64
+	// These three detect any activity between two sweeps.
+	uses         uint64
+	messages     int64
+	wildcardUses uint32
 	// forwarders are the peers whose duplicate-detection records the store has. They are valid if
 	// read is set, and used only while the records are not in memory.
 	forwarders []message.BrokerID
@@ -142,6 +146,7 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 		st.since = h.Mono()
 		st.uses = d.Uses()
 		st.messages = messages
+		st.wildcardUses = d.WildcardUses
 		return false
 	}
 	timeout := d.Policy.GC.After
@@ -150,11 +155,38 @@ func (s *sweep) hasExpired(d *dest.Destination) bool {
 	if !d.Name.IsTemp() && s.receivedForwards(d) {
 		timeout = max(timeout, LinkSettleTime)
 	}
+	if h.Mono()-st.since < timeout {
+		return false
+	}
+	// Rights are costly to compare, so that is done once for each timeout, not in each sweep.
+	if wasHeard := isHeard(d) || st.wildcardUses != d.WildcardUses; wasHeard && !s.canReturn(d) {
+		st.idle = false
+		return false
+	}
 	busy := func() bool {
 		return h.Ingress.HasBlocked(d) || h.Ingress.Loading(d) || d.Pinned() ||
 			d.CheckUnheld() != nil || d.OwesSubscribers()
 	}
-	return h.Mono()-st.since >= timeout && (s.maxPerSweep <= 0 || s.removed < s.maxPerSweep) && !busy()
+	return (s.maxPerSweep <= 0 || s.removed < s.maxPerSweep) && !busy()
+}
+
+// isHeard reports whether the messages of a topic that is not inUse would still reach somebody: a
+// wildcard, a bridge, or a destination that it feeds.
+func isHeard(d *dest.Destination) bool {
+	if d.Name.Kind != message.Topic {
+		return false
+	}
+	isOther := func(t virtual.Target) bool { return t.To != d.Name }
+	return d.HasSubscribers() || (d.IsVirtual() && slices.ContainsFunc(d.VirtualTargets(), isOther))
+}
+
+// canReturn reports whether the next user of a topic could create it. A sender that cannot may not
+// even learn of the refusal, as in MQTT 3. Readers do not count for a name that only senders have
+// used, because a wildcard needs no right to create.
+func (p *Plugin) canReturn(d *dest.Destination) bool {
+	rights := p.host.Access
+	return rights.AllMayCreate(access.Write, d.Name) &&
+		(!d.Expected || rights.AllMayCreate(access.Read, d.Name))
 }
 
 // inUse reports whether a destination has users or anything that would be lost with it.
