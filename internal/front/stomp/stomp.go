@@ -30,10 +30,11 @@ var Protocol = front.Protocol{Name: "STOMP", Configure: configure}
 
 // Settings are the options of a connector.
 type Settings struct {
-	limits       limits
-	heartBeat    heartBeat // for a client that sends none
-	grace        float64   // hbGracePeriodMultiplier
-	likeActiveMQ bool      // activeMQMapping
+	limits            limits
+	heartBeat         heartBeat // for a client that sends none
+	grace             float64   // hbGracePeriodMultiplier
+	likeActiveMQ      bool      // activeMQMapping
+	keepsOpenDurables bool      // activeMQUnsubscribe
 }
 
 // limits are the sizes that the body of a client's frame may have, in bytes. ActiveMQ counts the
@@ -61,6 +62,7 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 		return s, err
 	}
 	s.likeActiveMQ = converter.MapsLikeActiveMQ(o)
+	s.keepsOpenDurables = strings.EqualFold(o.Protocol["activeMQUnsubscribe"], "true")
 	if s.heartBeat, err = parseHeartBeat(cmp.Or(o.Protocol["defaultHeartBeat"], "0,0")); err != nil {
 		return s, refuse("option transport.defaultHeartBeat: %w", err)
 	}

@@ -159,14 +159,7 @@ func setConsumerOptions(info *message.ConsumerInfo, f *frame) error {
 // unsubscribe closes a subscription. With activemq.subscriptionName it deletes a durable one.
 func (c *connection) unsubscribe(f *frame) error {
 	if durable := f.get("activemq.subscriptionName"); durable != "" {
-		// ActiveMQ refuses to delete an open subscription. Programs for Hopwire 0.2.0 rely on it.
-		for _, s := range c.consumers {
-			if s.info.SubscriptionName == durable {
-				c.closeSubscription(s, nil)
-			}
-		}
-		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID, ClientID: c.clientID,
-			SubscriptionName: strings.Clone(durable)}, c.receiptOrError(f))
+		c.deleteDurable(strings.Clone(durable), c.receiptOrError(f))
 		return nil
 	}
 	var s *subscription
@@ -189,6 +182,21 @@ func (c *connection) unsubscribe(f *frame) error {
 	}
 	c.closeSubscription(s, c.receipt(f))
 	return nil
+}
+
+// deleteDurable deletes a durable subscription. The broker refuses that while it is open, as
+// ActiveMQ does. Programs for Hopwire 0.2.0 and 0.4.0 expect it to be closed first.
+func (c *connection) deleteDurable(name string, done func(*message.Throwable)) {
+	remove := &message.RemoveSubscriptionInfo{Connection: c.client.ID, ClientID: c.clientID,
+		SubscriptionName: name}
+	for _, s := range c.consumers {
+		if s.info.SubscriptionName == name && !c.keepsOpenDurables {
+			c.closeSubscription(s, nil)
+			remove.Remark = "while it was open (to keep it, leave activemq.subscriptionName out of" +
+				" UNSUBSCRIBE, or set transport.activeMQUnsubscribe=true on the connector)"
+		}
+	}
+	c.client.Execute(remove, done)
 }
 
 // oldestOf returns the oldest subscription of a destination, or nil.

@@ -148,7 +148,8 @@ var inactivityOptions = map[string]bool{
 var protocolOptions = map[string]bool{
 	"maxFrameSize": true, "connectAttemptTimeout": true,
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, "maxDataLength": true, // STOMP
-	"defaultKeepAlive": true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
+	"activeMQUnsubscribe": true,
+	"defaultKeepAlive":    true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
 	"activeMQSubscriptionPrefetch": true, "allowLinkStealing": true, "compositeTopics": true,
 	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
 	"activeMQMapping": true, // STOMP and AMQP

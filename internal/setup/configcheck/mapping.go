@@ -10,14 +10,7 @@ import (
 // noteMapping names the connectors on which the option activeMQMapping would change what consumers
 // get. It is a note and no finding, because a file does not show what its clients rely on.
 func (r *Report) noteMapping() {
-	var names []string
-	for _, n := range r.network.Nodes {
-		for _, t := range Opened(n.Broker) {
-			if hasOwnMapping(t) && !slices.Contains(names, t.Name) {
-				names = append(names, t.Name)
-			}
-		}
-	}
+	names := r.connectorsWithout("activeMQMapping", "stomp", "amqp", "ws", "wss", "auto")
 	if len(names) == 0 {
 		return
 	}
@@ -28,12 +21,31 @@ func (r *Report) noteMapping() {
 		"Connectors that do not set it: " + listOf(names, maxListed) + "."}, "\n"))
 }
 
-// hasOwnMapping reports whether a connector serves STOMP or AMQP, and leaves activeMQMapping unset.
-func hasOwnMapping(t *config.Transport) bool {
-	protocol, _, _ := strings.Cut(t.URI.Scheme, "+")
-	serves := slices.Contains([]string{"stomp", "amqp", "ws", "wss", "auto"}, protocol)
-	isSet := slices.ContainsFunc(t.URI.Options, func(o config.Option) bool {
-		return strings.TrimPrefix(o.Name, "transport.") == "activeMQMapping"
-	})
-	return serves && !t.URI.OnlyOpenWire() && !isSet
+// noteUnsubscribe does the same for the option activeMQUnsubscribe.
+func (r *Report) noteUnsubscribe() {
+	names := r.connectorsWithout("activeMQUnsubscribe", "stomp", "ws", "wss", "auto")
+	if len(names) == 0 {
+		return
+	}
+	r.Notes = append(r.Notes, strings.Join([]string{
+		"A STOMP UNSUBSCRIBE with activemq.subscriptionName deletes an open durable subscription with",
+		"its messages. ActiveMQ refuses it and keeps them; so does transport.activeMQUnsubscribe=true.",
+		"Connectors that do not set it: " + listOf(names, maxListed) + "."}, "\n"))
+}
+
+// connectorsWithout names the connectors that have one of some schemes, and leave an option unset.
+func (r *Report) connectorsWithout(option string, schemes ...string) (names []string) {
+	for _, n := range r.network.Nodes {
+		for _, t := range Opened(n.Broker) {
+			scheme, _, _ := strings.Cut(t.URI.Scheme, "+")
+			serves := slices.Contains(schemes, scheme) && !t.URI.OnlyOpenWire()
+			isSet := slices.ContainsFunc(t.URI.Options, func(o config.Option) bool {
+				return strings.TrimPrefix(o.Name, "transport.") == option
+			})
+			if serves && !isSet && !slices.Contains(names, t.Name) {
+				names = append(names, t.Name)
+			}
+		}
+	}
+	return names
 }

@@ -59,6 +59,7 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 	}
 	r.noteMixedNetwork()
 	r.noteMapping()
+	r.noteUnsubscribe()
 	sortFindings(r.Findings, files)
 	return r, nil
 }
