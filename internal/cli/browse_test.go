@@ -142,15 +142,15 @@ func TestADeadLetterShowsWhereItWasSent(t *testing.T) {
 	})
 }
 
-func TestBrowseShowsRedeliveriesAndStringsThatLookLikeOtherValues(t *testing.T) {
+func TestBrowseShowsRedeliveriesAndQuotesNoStringInAPipe(t *testing.T) {
 	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, exitDone, `sent 1`, "producer", at, "Q", "--messageCount=1", "-p", "amount=150",
 		"-p", "count:int=150", "-p", "city=Lyon", "-p", "paid=true", "-p", "sent:boolean=true",
 		"-p", "note=a ")
-	for _, line := range []string{`amount = "150"`, `count = 150`, `city = Lyon`, `paid = "true"`,
-		`sent = true`, `note = "a "`} {
+	for _, line := range []string{`amount = 150`, `count = 150`, `city = Lyon`, `paid = true`,
+		`sent = true`, `note = a `} {
 		expect(t, exitDone, `^custom  `+line+`$`, "browse", at, "Q")
 	}
 	expect(t, exitDone, `"amount":"150"`, "browse", at, "Q", "--json")

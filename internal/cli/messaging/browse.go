@@ -40,6 +40,7 @@ type Browse struct {
 	tlsFlags
 
 	search *browseSearch
+	quotes bool // the output is for a person; scripts get a string as it is, as from ActiveMQ
 }
 
 var errLimit = errors.New("the limit is reached")
@@ -68,6 +69,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 			return c.browseAll(ctx, s, queues, file)
 		})
 	}
+	c.quotes = command.IsDevice(s.Out)
 	_, err = c.browseAll(ctx, s, queues, s.Out)
 	return err
 }
@@ -296,7 +298,7 @@ func (c *Browse) show(out io.Writer, m *client.Message) error {
 	}
 	for _, p := range properties {
 		text := export.FormatValue(p.Value)
-		if _, isString := p.Value.(string); isString {
+		if _, isString := p.Value.(string); isString && c.quotes {
 			text = quoteIfUnclear(text)
 		}
 		add("custom", p.Key, safeText(text))

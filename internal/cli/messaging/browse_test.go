@@ -1,7 +1,11 @@
 package messaging
 
 import (
+	"strings"
 	"testing"
+
+	"hopwire/client"
+	"hopwire/test/must"
 )
 
 func TestShortSelectors(t *testing.T) {
@@ -16,6 +20,19 @@ func TestShortSelectors(t *testing.T) {
 	} {
 		if got := selector([]string{short}); got != want {
 			t.Errorf("%s becomes %s, want %s", short, got, want)
+		}
+	}
+}
+
+func TestATerminalGetsUnclearStringsInQuotes(t *testing.T) {
+	for value, want := range map[string]string{"150": `"150"`, "true": `"true"`, "": `""`,
+		"a ": `"a "`, "Lyon": "Lyon"} {
+		m := client.NewText("")
+		must.OK(t, m.SetProperty("p", value))
+		var out strings.Builder
+		must.OK(t, (&Browse{View: []string{"p"}, quotes: true}).show(&out, m))
+		if out.String() != "custom  p = "+want+"\n\n" {
+			t.Errorf("%q is shown as %q, want %s", value, &out, want)
 		}
 	}
 }
