@@ -210,6 +210,7 @@ func (b *Broker) EndIteration() {
 	b.advanceStop()
 	b.journal.Flush()
 	b.dests.Evict()
+	b.consumers.ShedExpendable()
 	b.dests.Temp.Flush()
 }
 
@@ -309,6 +310,13 @@ func (b *Broker) Crowded() bool { return b.ingress.Crowded() }
 
 // ReadBudget returns the memory budget of browsers and other readers that do not consume.
 func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
+
+// SetExpendable says whether a client's connection is closed when the memory of its topic backlogs
+// is needed. It reports whether the connection is still there.
+func (b *Broker) SetExpendable(clientID string, on bool) bool {
+	c := b.conns.ByClientID(clientID)
+	return c != nil && b.consumers.SetExpendable(c, on)
+}
 
 // Watch shows an operator the messages that reach some destinations; see consumer.Manager.Watch.
 func (b *Broker) Watch(name message.Destination, sel *selector.Selector, v consumer.Viewer,

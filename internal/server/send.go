@@ -28,6 +28,14 @@ func (m controlSubject) Dial(ctx context.Context) (net.Conn, error) {
 	return m.Broker.Dial(ctx, "")
 }
 
+// SetExpendable implements operate.Changes.
+func (m controlSubject) SetExpendable(ctx context.Context, clientID string, on bool) (bool, error) {
+	if err := manage.MayChange(ctx); err != nil {
+		return false, err
+	}
+	return readLoop(ctx, m.Broker, func() bool { return m.core.SetExpendable(clientID, on) })
+}
+
 // Send implements operate.Changes.
 func (m controlSubject) Send(ctx context.Context, r operate.SendRequest) (string, error) {
 	if err := manage.MayChange(ctx); err != nil {

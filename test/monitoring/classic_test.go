@@ -250,6 +250,45 @@ func TestACookieKeepsATopicsMessagesOnlyWithSessions(t *testing.T) {
 	s.get(path, "Cookie", cookie).expect(t, 200, "m2")
 }
 
+func TestAPollerWithoutCookiesNeitherSpoolsNorBlocks(t *testing.T) {
+	t.Parallel()
+	const usage = `<systemUsage><systemUsage sendFailIfNoSpace="true">
+		<memoryUsage><memoryUsage limit="8 mb"/></memoryUsage></systemUsage></systemUsage>`
+	const ownLimit = `<destinationPolicy><policyMap><policyEntries>
+		<policyEntry topic="T" memoryLimit="3 mb"/></policyEntries></policyMap></destinationPolicy>`
+	const path = "/api/message/T?readTimeout=0"
+	const rounds = 30
+	for name, elements := range map[string]string{"broker": usage, "topic": usage + ownLimit} {
+		t.Run(name, func(t *testing.T) {
+			s := startWith(t, configuration("a", "", elements), server.HTTPOptions{MessageSessions: true})
+			poll := func() string {
+				cookie, _, _ := strings.Cut(s.get(path).expect(t, 204, "").header.Get("Set-Cookie"), ";")
+				return cookie
+			}
+			returned := poll()
+			s.get(path, "Cookie", returned).expect(t, 204, "")
+			late := poll()
+			p := s.connect("p")
+			producer := p.producer(client.Topic("T"))
+			body := strings.Repeat("x", 64<<10)
+			var newest string
+			for range rounds {
+				newest = poll()
+				must.OK(t, producer.Send(t.Context(), client.NewText(body)))
+			}
+			s.get("/api/v1/overview").expect(t, 200, `"spooledTotal":0,`)
+			s.get(path, "Cookie", newest).expect(t, 200, body)
+			for range rounds {
+				s.get(path, "Cookie", returned).expect(t, 200, body)
+			}
+			// A client that returns too late gets a new consumer.
+			s.get(path, "Cookie", late).expect(t, 204, "")
+			p.send(client.Topic("T"), 1)
+			s.get(path, "Cookie", late).expect(t, 200, "m0")
+		})
+	}
+}
+
 func TestAClientThatStopsWaitingKeepsItsSubscription(t *testing.T) {
 	t.Parallel()
 	s := start(t, "")

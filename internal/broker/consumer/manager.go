@@ -88,6 +88,7 @@ type Manager struct {
 	reads    ReadBudget
 	queues   dest.Attachment[queueState]
 
+	expendables  expendables
 	applications map[appKey]*application // nil until the first trial; see isolation.go
 }
 

@@ -237,6 +237,7 @@ func (s *Set) CloseAll(lastDelivered int64) {
 func (s *Set) remove(c *Consumer) {
 	delete(s.byID, c.info.ID)
 	lists.Delete(&s.order, c)
+	lists.Remove(&s.m.expendables.list, c)
 	if len(s.order) == 0 {
 		delete(s.m.sets, s.conn)
 	}

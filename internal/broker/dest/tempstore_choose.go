@@ -47,11 +47,14 @@ func (t *TempStore) unlist(q *Backlog) {
 	q.index = 0
 }
 
+// MemoryShort reports whether the broker's memory is at the level at which spilling begins.
+func (t *TempStore) MemoryShort() bool { return t.target > 0 && t.r.Memory.Used() >= t.target }
+
 // choose selects the messages to spill and marks them as being written. It serves queues near their
 // own limit first, then the largest users of memory if the broker is near its limit.
 func (t *TempStore) choose() (b tempBatch) {
 	used := t.r.Memory.Used()
-	short := t.target > 0 && used >= t.target && used >= t.next
+	short := t.MemoryShort() && used >= t.next
 	if used < t.target {
 		t.next = 0
 	}

@@ -63,4 +63,7 @@ type Changes interface {
 	RemoveJobs(ctx context.Context, fromMs, toMs int64) (int64, error)
 	// Dial opens an OpenWire connection to the broker within the process.
 	Dial(ctx context.Context) (net.Conn, error)
+	// SetExpendable says whether the broker closes such a connection before its topic backlogs are
+	// spilled or block a producer. isOpen is false if the connection has ended.
+	SetExpendable(ctx context.Context, clientID string, on bool) (isOpen bool, err error)
 }

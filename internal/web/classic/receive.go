@@ -43,7 +43,10 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request, ops operate.Op
 		return err
 	}
 	keep := false // closing the consumer returns a message that was not acknowledged
-	defer func() { h.receivers.release(x, keep) }()
+	defer func() {
+		x.setExpendable(r, ops, keep && !resumed)
+		h.receivers.release(x, keep)
+	}()
 	if err := x.open(r, ops, d); err != nil {
 		return err
 	}

@@ -61,9 +61,10 @@ type receiver struct {
 
 	turn chan struct{} // has an element while somebody uses the fields below
 
-	conn     *client.Conn // nil until it is opened
-	consumer *client.Consumer
-	idle     *time.Timer
+	conn       *client.Conn // nil until it is opened
+	consumer   *client.Consumer
+	idle       *time.Timer
+	expendable bool // see setExpendable
 }
 
 // receivers keeps the consumers of topics for requests with a clientId or a session, so that the
@@ -196,9 +197,24 @@ func (l *receivers) unsubscribe(ctx context.Context, o owner) error {
 	return nil
 }
 
+// setExpendable says whether the broker may close the consumer when it needs the memory. It may
+// between a session's first two requests, because a client without cookies never makes the second.
+func (x *receiver) setExpendable(r *http.Request, ops operate.Operations, on bool) {
+	if x.expendable == on {
+		return
+	}
+	isOpen, err := ops.SetExpendable(context.WithoutCancel(r.Context()), x.conn.ClientID(), on)
+	x.expendable = on && isOpen
+	if err != nil || !isOpen {
+		disconnect(x.conn)
+		x.conn = nil
+	}
+}
+
 // open creates the consumer unless it is open. It pulls each message, so that the others stay with
 // the broker.
 func (x *receiver) open(r *http.Request, ops operate.Operations, d *client.Destination) error {
+	x.setExpendable(r, ops, false)
 	if x.conn != nil && x.conn.Err() == nil {
 		return nil
 	}
