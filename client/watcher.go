@@ -23,7 +23,8 @@ const watchAckBatch = 100
 
 // Watcher reads the messages that reach queues and topics on the connected broker, without
 // consuming them. It never slows or changes their delivery, and draws none from other brokers. If
-// the program falls 8 MiB behind, the broker skips messages and says how many.
+// the program falls 8 MiB behind, or the memory that all watchers share is used up, the broker
+// skips messages and says how many.
 type Watcher struct{ consumer *Consumer }
 
 // Watcher starts watching d, which may be a pattern or a list, and need not exist. It needs the

@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/domain/message"
@@ -74,4 +75,34 @@ func TestAWatcherSkipsFromAFullWindowUntilHalfOfItIsRead(t *testing.T) {
 	g.do(&message.RemoveInfo{Object: id})
 	send(1)
 	want("9 [4]")
+}
+
+func TestWatchersShareABudgetThatAClosedWatcherFrees(t *testing.T) {
+	h := startBroker(t, nil, func(o *Options) { o.MemoryLimitBytes = 32 << 20 })
+	topic := topicNamed("T")
+	producer := h.connect("p", "p", "", nil)
+	var all []*testClient
+	for i := range 20 {
+		id := fmt.Sprint("w", i)
+		all = append(all, h.connect(id, id, "", nil))
+		all[i].watch(id, topic)
+	}
+	for i := range int64(3) {
+		m := producer.newMessage("p", topic, i+1)
+		m.Content = make([]byte, 1<<20)
+		producer.do(m)
+	}
+	if got := h.b.consumers.WatchBytes(); got < 12<<20 || got > 16<<20 {
+		t.Errorf("the watchers hold %d bytes, want 12 to 16 MiB", got)
+	}
+	h.advance(time.Second)
+	if got := all[19].watched(); got != "0 [3]" {
+		t.Errorf("shown and gaps: %s, want 0 [3]", got)
+	}
+	for i, g := range all {
+		g.do(&message.RemoveInfo{Object: g.cid(fmt.Sprint("w", i))})
+	}
+	if got := h.b.consumers.WatchBytes(); got != 0 {
+		t.Errorf("closed watchers hold %d bytes", got)
+	}
 }

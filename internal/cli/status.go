@@ -135,7 +135,8 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	}
 	terminal.Fprintf(out, "broker %s  %s  pid %d  up %s  %s  memory %s%s  store %s%s%s\n",
 		st.Broker, st.Version, st.PID, age(st.UptimeMs), plural.Of(st.Connections, "connection"),
-		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st)+readUsage(st),
+		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st)+readUsage(st)+
+			command.TextIf(st.WatchBytes > 0, "  watching "+plural.Bytes(st.WatchBytes)),
 		storeUsage(st),
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	members.PrintRole(out, st)

@@ -18,6 +18,7 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 	s.Broker, s.ID, s.Connections = b.Name, string(b.ID), b.Connections
 	s.MemoryBytes, s.MemoryLimitBytes = b.MemoryBytes, b.MemoryLimitBytes
 	s.ReadBytes, s.ReadersWaiting = b.ReadBytes, b.ReadersWaiting
+	s.WatchBytes = b.WatchBytes
 	s.Persistent = b.Persistent
 	s.StoreBytes, s.StoreLimitBytes, s.StoreFull = b.StoreBytes, b.StoreLimitBytes, b.StoreFull
 	s.StoreUnavailable = b.StoreUnavailable

@@ -48,6 +48,8 @@ type Status struct {
 	// MemoryBytes. ReadersWaiting counts those that wait because it is at its limit.
 	ReadBytes      int64 `json:"readBytes,omitempty"`
 	ReadersWaiting int   `json:"readersWaiting,omitempty"`
+	// WatchBytes is the size of the messages that watchers have yet to read, apart from MemoryBytes.
+	WatchBytes int64 `json:"watchBytes,omitempty"`
 	// FrameBytes is the memory of large frames that are still being read; MemoryBytes counts them once
 	// they are complete. Above FrameLimitBytes their connections pause, and FramesWaiting counts
 	// those.

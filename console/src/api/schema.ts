@@ -982,6 +982,7 @@ export interface Status {
   waitKind?: string;
   waits?: string;
   warnings: string[];
+  watchBytes?: number;
 }
 
 export interface Subscription {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
@@ -14,6 +15,18 @@ import (
 // WatchWindowBytes is how far a watcher's reader may fall behind, by message.Message.Size, before
 // messages are skipped. The last message may exceed it, so that one of any size can be shown.
 const WatchWindowBytes = 8 << 20
+
+const (
+	// The windows of all watchers share a budget of memoryUsage / watchDivisor, and at least
+	// minWatchBudget. One message may exceed it.
+	watchDivisor   = 8
+	minWatchBudget = 2 * WatchWindowBytes
+	// The last quarter of the budget is for windows up to smallWindowBytes, so that readers that keep
+	// up still see small messages beside readers that have stalled.
+	smallWindowBytes = 64 << 10
+	// gapDelay is how long a watcher with an empty window counts skipped messages for one report.
+	gapDelay = time.Second
+)
 
 // Viewer is the reader of a Watcher. Its methods must neither block nor change the broker.
 type Viewer interface {
@@ -28,9 +41,9 @@ type Viewer interface {
 // Watcher shows the messages that reach some queues and topics of this broker, for hopwire tail and
 // the console. It sees a message when consumers could, so that of a transaction at the commit.
 //
-// A watcher is not a subscriber. No destination, advisory or bridge knows of it, and no memory
-// limit counts its messages, so it cannot change what becomes of any. For the same reason it draws
-// nothing from other brokers.
+// A watcher is not a subscriber. No destination, advisory or bridge knows of it, and memoryUsage
+// does not count its messages, so it cannot change what becomes of any. For the same reason it
+// attracts nothing from other brokers.
 type Watcher struct {
 	all      *watchers
 	number   uint64
@@ -41,10 +54,13 @@ type Watcher struct {
 	sizes   lists.FIFO[int64] // of the messages in the window
 	bytes   int64             // their sum
 	skipped int64             // and not yet reported
+	gapDue  bool              // a timer will report them
 }
 
 // watchers are the watchers of one broker.
 type watchers struct {
+	m      *Manager
+	bytes  int64 // of all windows
 	index  nameindex.Index[*Watcher]
 	open   int
 	opened uint64 // the latest Watcher.number
@@ -62,7 +78,7 @@ func (m *Manager) Watch(name message.Destination, sel *selector.Selector, v View
 			" advisories are made only for subscribers; use hopwire consumer --json", name)
 	}
 	if m.watchers == nil { // until now, messages have not paid for a listener
-		m.watchers = &watchers{}
+		m.watchers = &watchers{m: m}
 		m.dests.Events.Enqueued.Add(m.watchers.enqueued)
 	}
 	all := m.watchers
@@ -87,6 +103,23 @@ func (all *watchers) enqueued(e dest.Enqueued) {
 	}
 }
 
+// WatchBytes returns the size of the messages in the windows of all watchers.
+func (m *Manager) WatchBytes() int64 {
+	if m.watchers == nil {
+		return 0
+	}
+	return m.watchers.bytes
+}
+
+// allows reports whether the budget lets a window grow to some size.
+func (all *watchers) allows(windowBytes int64) bool {
+	budget := max(all.m.dests.Memory.Limit()/watchDivisor, minWatchBudget)
+	if windowBytes > smallWindowBytes {
+		budget -= budget / 4
+	}
+	return all.bytes < budget
+}
+
 // Number implements lists.Numbered.
 func (w *Watcher) Number() uint64 { return w.number }
 
@@ -99,27 +132,49 @@ func (w *Watcher) selects(t dest.Target) bool {
 }
 
 func (w *Watcher) offer(t dest.Target) {
-	// A gap lasts until Done has reported it, so that the report is at its place in the stream.
-	if w.skipped > 0 || w.bytes >= WatchWindowBytes {
-		w.skipped++
+	size := t.Message.Size()
+	// Waiting for half of the window gives a slow reader runs of messages, not a gap after each.
+	inGap := w.skipped > 0 && w.bytes > WatchWindowBytes/2
+	if inGap || w.bytes >= WatchWindowBytes || !w.all.allows(w.bytes+size) {
+		w.skip()
 		return
 	}
-	size := t.Message.Size()
+	w.reportGap()
 	w.sizes.Push(size)
 	w.bytes += size
+	w.all.bytes += size
 	w.viewer.Show(t)
+}
+
+func (w *Watcher) skip() {
+	w.skipped++
+	if w.bytes > 0 || w.gapDue {
+		return
+	}
+	// Other watchers hold the budget, and this reader has no reason to call Done.
+	w.gapDue = true
+	w.all.m.rt.After(gapDelay, func() {
+		w.gapDue = false
+		w.reportGap()
+	})
+}
+
+// reportGap ends a gap, unless the reader is still far behind.
+func (w *Watcher) reportGap() {
+	if w.skipped > 0 && w.bytes <= WatchWindowBytes/2 {
+		w.viewer.Skipped(w.skipped)
+		w.skipped = 0
+	}
 }
 
 // Done says that the reader has finished the oldest n messages in the window.
 func (w *Watcher) Done(n int) {
 	for range min(n, w.sizes.Len()) {
-		w.bytes -= w.sizes.Pop()
+		size := w.sizes.Pop()
+		w.bytes -= size
+		w.all.bytes -= size
 	}
-	// Waiting for half of the window gives a slow reader runs of messages, not a gap after each.
-	if w.skipped > 0 && w.bytes <= WatchWindowBytes/2 {
-		w.viewer.Skipped(w.skipped)
-		w.skipped = 0
-	}
+	w.reportGap()
 }
 
 // Close ends the watcher. It must be called once.
@@ -128,5 +183,8 @@ func (w *Watcher) Close() {
 		w.all.index.Remove(member, w)
 	}
 	w.all.open--
+	w.all.bytes -= w.bytes
+	w.bytes = 0
+	w.sizes = lists.FIFO[int64]{}
 	w.skipped = 0
 }

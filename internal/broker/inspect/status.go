@@ -56,6 +56,7 @@ type Status struct {
 	MemoryLimitBytes int64
 	ReadBytes        int64 // see consumer.ReadBudget
 	ReadersWaiting   int
+	WatchBytes       int64
 	StoreBytes       int64
 	StoreLimitBytes  int64 // 0 for no limit
 	StoreFreeBytes   int64 // on its disk; -1 if unknown
@@ -124,6 +125,7 @@ func (in *Inspector) brokerStatus() Status {
 		MemoryBytes: in.Dests.Memory.Used(), MemoryLimitBytes: in.Dests.Memory.Limit(),
 		ReadBytes:      in.Consumers.ReadBudget().Used(),
 		ReadersWaiting: in.Consumers.ReadBudget().Waiting(),
+		WatchBytes:     in.Consumers.WatchBytes(),
 		Persistent:     rt.Persistent, StoreBytes: space.UsedBytes,
 		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
 		StoreFull: space.Full, StoreUnavailable: space.Unavailable, Spool: in.Dests.Temp.Status(),

@@ -82,7 +82,8 @@ func (c *Tail) follow(ctx context.Context, s *command.Streams, watcher *client.W
 		}
 		if m == nil {
 			c.skipped += skipped
-			terminal.Fprintf(s.Err, "skipped %s that came faster than tail could print\n",
+			terminal.Fprintf(s.Err, "skipped %s that came faster than tail could print, or while other"+
+				" watchers were behind\n",
 				plural.Of(skipped, "message"))
 			continue
 		}
