@@ -75,6 +75,17 @@ step("a topic's page shows new messages, and is no consumer", async (page) => {
   await watching;
 });
 
+step("a watcher is listed with a topic's consumers", async (page) => {
+  await visit(page, "topic", { name: "topic://alerts", tab: "consumers" });
+  await page.evaluate(() => {
+    // The stream stays open until the page is left.
+    void fetch("api/v1/messages/watch?destination=topic://alerts&selector=audited")
+      .then((response) => response.text())
+      .catch(() => "");
+  });
+  await see(page.locator("tr", { hasText: "audited" }), "watcher");
+});
+
 step(
   "a scheduled message's body can be read",
   async (page) => {

@@ -319,10 +319,13 @@ func (b *Broker) SetExpendable(clientID string, on bool) bool {
 }
 
 // Watch shows an operator the messages that reach some destinations; see consumer.Manager.Watch.
-func (b *Broker) Watch(name message.Destination, sel *selector.Selector, v consumer.Viewer,
+func (b *Broker) Watch(info consumer.WatchInfo, sel *selector.Selector, v consumer.Viewer,
 ) (*consumer.Watcher, error) {
-	return b.consumers.Watch(name, sel, v)
+	return b.consumers.Watch(info, sel, v)
 }
+
+// Watchers returns the watchers of clients and operators.
+func (b *Broker) Watchers() []inspect.Watcher { return b.inspector.Watchers() }
 
 // ConsumersOf returns at most limit of the clients' consumers of a destination.
 func (b *Broker) ConsumersOf(name message.Destination, limit int) []inspect.Client {

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 )
 
 // watch opens a watcher on the connection with that id.
@@ -104,5 +105,27 @@ func TestWatchersShareABudgetThatAClosedWatcherFrees(t *testing.T) {
 	}
 	if got := h.b.consumers.WatchBytes(); got != 0 {
 		t.Errorf("closed watchers hold %d bytes", got)
+	}
+}
+
+func TestOnlyThePolicyOpensATemporaryDestinationToOtherWatchers(t *testing.T) {
+	temp := message.Destination{Kind: message.TempQueue, Name: "ID:o:1"}
+	for _, allowed := range []bool{false, true} {
+		h := startBroker(t, nil, nil)
+		owner := h.connect("ID:o", "o", "", nil)
+		owner.do(&message.DestinationInfo{Connection: "ID:o", Destination: temp})
+		owner.watch("ID:o", temp)
+		d := h.b.dests.Find(temp)
+		d.Policy = policy.NewEntry()
+		d.Policy.AllowTempDestinationStealing = allowed
+		g := h.connect("g", "g", "", nil)
+		g.watch("g", message.Destination{Kind: temp.Kind, Name: ">"})
+		g.produce("g", temp, 1)
+		if len(owner.delivered) != 1 || (len(g.delivered) == 1) != allowed {
+			t.Errorf("allowed %v: the owner saw %s, the other %s", allowed, owner.watched(), g.watched())
+		}
+		if _, err := h.b.Watch(consumer.WatchInfo{Destination: temp}, nil, nil); (err == nil) != allowed {
+			t.Errorf("allowed %v: an operator's watch returns %v", allowed, err)
+		}
 	}
 }

@@ -2,10 +2,8 @@ package broker
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
-	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
@@ -88,7 +86,7 @@ func (c *Connection) reportEnd(why string, isFault bool) {
 		return
 	}
 	e := event.Event{Kind: event.ConnectionEnded, Reason: cn.ClosedFor, Text: why, Of: cn.ClientID,
-		Client: c.identity(cn.ClientID, cn.Principal.User)}
+		Client: c.conn.Identity(cn.ClientID, cn.Principal.User)}
 	if isFault {
 		e.Kind = event.ConnectionDropped
 	}
@@ -97,12 +95,4 @@ func (c *Connection) reportEnd(why string, isFault bool) {
 		e.Of = cn.Principal.User + " at " + cn.Remote.Host()
 	}
 	c.b.rt.Emit(e)
-}
-
-func (c *Connection) identity(clientID, user string) *event.Client {
-	from := c.conn.Remote
-	// The client chooses both names, and an MQTT client may put its token into either.
-	shown := func(name string) string { return fmt.Sprintf("%.200s", access.ShownName(name)) }
-	return &event.Client{Protocol: string(from.Protocol), ID: shown(clientID), User: shown(user),
-		Address: from.Address}
 }

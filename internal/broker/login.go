@@ -159,7 +159,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 		if message.KindOf(err) == message.InvalidClientID {
 			of += ", client " + info.ClientID
 		}
-		c.reject(of, c.identity(info.ClientID, info.UserName), err)
+		c.reject(of, c.conn.Identity(info.ClientID, info.UserName), err)
 		cn.Refuse(&info.Header, err)
 		return
 	}
@@ -313,7 +313,7 @@ func (c *Connection) introduce(info *message.BrokerInfo) error {
 	if info.ID == "" || info.ID == c.b.rt.ID {
 		c.barred = message.Errorf(message.Protocol,
 			"the broker id %q of peer %q is empty or the same as this broker's", info.ID, info.Name)
-		c.reject("peer "+info.Name, c.identity("", ""), c.barred)
+		c.reject("peer "+info.Name, c.conn.Identity("", ""), c.barred)
 		return c.barred
 	}
 	c.inbound.Introduce(info)

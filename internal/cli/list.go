@@ -277,6 +277,7 @@ func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operat
 	if err := operate.SortConnections(all.Connections, c.key, c.descending); err != nil {
 		return nil, err
 	}
+	all.Consumers = append(all.Consumers, all.Watchers...)
 	uses := map[string]bool{} // the client ids that use the destination
 	for i := range all.Consumers {
 		x := &all.Consumers[i]
@@ -299,7 +300,8 @@ func connectionRow(x *operate.Connection) []string {
 		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), fmt.Sprint(x.Unacknowledged),
 		rateCell(x.InPerSecond), rateCell(x.OutPerSecond), fmt.Sprint(x.Sent), fmt.Sprint(x.Delivered),
 		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
-			command.TextIf(x.Failover, "failover"))}
+			command.TextIf(x.Failover, "failover"),
+			command.TextIf(x.Watchers > 0, plural.Of(x.Watchers, "watcher")))}
 }
 
 func notes(all ...string) string {
@@ -311,7 +313,7 @@ func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]operate.
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all.Consumers, func(x operate.Consumer) bool {
+	return slices.DeleteFunc(append(all.Consumers, all.Watchers...), func(x operate.Consumer) bool {
 		return c.hides(x.ClientID, x.Destination)
 	}), nil
 }
@@ -323,7 +325,7 @@ func consumerRow(x *operate.Consumer) []string {
 	return []string{x.Destination, x.ClientID, x.User, x.Address, fmt.Sprint(x.Prefetch),
 		fmt.Sprint(x.Unacknowledged), fmt.Sprint(x.Acknowledged),
 		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"),
-			command.TextIf(x.Exclusive, "exclusive"),
+			command.TextIf(x.Watcher, "watcher"), command.TextIf(x.Exclusive, "exclusive"),
 			command.TextIf(x.Subscription != "", "durable "+x.Subscription),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }

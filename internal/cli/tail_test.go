@@ -240,3 +240,19 @@ func TestTailGoesOnAfterAFailoverAndSaysWhatItMissed(t *testing.T) {
 	piped(t, "", "send", "--brokerUrl="+b.URL(), "q", "x")
 	tail.wantEnd(t, exitDone, "showed 1 message, skipped 0")
 }
+
+func TestAWatcherIsListedAndLogged(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
+	tail := startTail(t, io.Discard, "--brokerUrl="+b.URL(), "payroll.*", "--selector", "n > 1")
+	expect(t, exitDone, `queue://payroll\.\* .* watcher, selector n > 1$`, "list", "consumers")
+	expect(t, exitDone, `1 watcher$`, "list", "connections", "-d", "payroll.*")
+	wait.For(t, wait.Timeout, "the log's line", func() (string, bool) {
+		return b.Log(20), b.LogHas("watcher started", "queue://payroll.*", "remote=")
+	})
+	tail.interrupt()
+	wait.For(t, wait.Timeout, "the watcher's end", func() (string, bool) {
+		out, _ := play(t, "list", "consumers")
+		return out, !strings.Contains(out, "watcher")
+	})
+}

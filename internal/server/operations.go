@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/selector"
 	"hopwire/internal/manage"
@@ -20,11 +21,19 @@ func (m controlSubject) Operations() (operate.Operations, error) { return m, nil
 
 // Clients implements operate.Operations.
 func (mg *management) Clients(ctx context.Context) (*operate.Clients, error) {
-	clients, err := readLoop(ctx, mg.b, mg.b.core.Clients)
+	type snapshot struct {
+		clients  []inspect.Client
+		watchers []inspect.Watcher
+	}
+	x, err := readLoop(ctx, mg.b, func() snapshot {
+		return snapshot{mg.b.core.Clients(), mg.b.core.Watchers()}
+	})
 	if err != nil {
 		return nil, err
 	}
-	return operate.FromClients(mg.b.config.Name, clients), nil
+	all := operate.FromClients(mg.b.config.Name, x.clients)
+	all.AddWatchers(x.watchers)
+	return all, nil
 }
 
 // CloseConnection implements operate.Operations.

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -27,7 +28,7 @@ type operatorWatch struct {
 	showing int // messages that the caller has collected last
 }
 
-// MaySee implements consumer.Viewer. An operator may read every destination, as in Browse.
+// MaySee implements consumer.Viewer. An operator needs no right to read, as in Browse.
 func (*operatorWatch) MaySee(dest.Target) bool { return true }
 
 // Show implements consumer.Viewer.
@@ -86,6 +87,7 @@ func (mg *management) Watch(ctx context.Context, r operate.WatchRequest,
 	if err != nil {
 		return err
 	}
+	info := consumer.WatchInfo{Destination: name, Selector: r.Selector, Operator: manage.Operator(ctx)}
 	w := &operatorWatch{}
 	defer mg.b.loop.Post(func() { // also if ctx ends before the loop has answered
 		if w.watcher != nil {
@@ -93,7 +95,7 @@ func (mg *management) Watch(ctx context.Context, r operate.WatchRequest,
 		}
 	})
 	_, err = askLoop(ctx, mg.b, func(done func(struct{}, error)) {
-		watcher, err := mg.b.core.Watch(name, sel, w)
+		watcher, err := mg.b.core.Watch(info, sel, w)
 		w.watcher = watcher
 		done(struct{}{}, err)
 	})

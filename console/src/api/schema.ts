@@ -271,6 +271,7 @@ export interface Connection {
   tls: boolean;
   unacknowledged: number;
   user: string;
+  watchers?: number;
 }
 
 export interface Connector {
@@ -297,6 +298,7 @@ export interface Consumer {
   subscription?: string;
   unacknowledged: number;
   user: string;
+  watcher?: boolean;
 }
 
 export interface ConsumerRate {

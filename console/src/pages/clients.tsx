@@ -42,7 +42,7 @@ function ownerColumn(owner: Owner): Column<Consumer | Producer> {
       <>
         <ClientLink clientId={row.clientId} />
         <small>
-          <Name text={row.user ? `${row.user} at ${row.address}` : row.address} />
+          <Name text={[row.user, row.address].filter(Boolean).join(" at ")} />
         </small>
       </>
     ),
@@ -59,6 +59,7 @@ const consumerColumns: Column<Consumer>[] = [
         {row.subscription && <Badge>durable</Badge>}
         {row.exclusive && <Badge>exclusive</Badge>}
         {row.browser && <Badge>browser</Badge>}
+        {row.watcher && <Badge>watcher</Badge>}
         {row.slow && <Badge tone="warn">slow</Badge>}
       </span>
     ),
@@ -150,6 +151,7 @@ const connectionColumns: Column<Connection>[] = [
         <span class="inline">
           <ClientLink clientId={row.clientId} />
           {row.peer && <Badge>bridge</Badge>}
+          {row.watchers ? <Badge>{plural(row.watchers, "watcher")}</Badge> : null}
           {row.tls && <Badge tone="good">TLS</Badge>}
         </span>
         <small>

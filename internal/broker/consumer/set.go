@@ -189,8 +189,7 @@ func (c *Consumer) createDestinations() error {
 			return err
 		}
 		if dests.Steals(c.conn, m) {
-			return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
-				" and its policy does not set allowTempDestinationStealing", m)
+			return errForeignTemp(m)
 		}
 		named = append(named, m)
 	}
@@ -200,6 +199,11 @@ func (c *Consumer) createDestinations() error {
 		}
 	}
 	return nil
+}
+
+func errForeignTemp(name message.Destination) error {
+	return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
+		" and its policy does not set allowTempDestinationStealing", name)
 }
 
 // Close closes one consumer. lastDelivered is the field of the client's RemoveInfo.

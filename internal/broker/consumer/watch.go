@@ -1,10 +1,13 @@
 package consumer
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
@@ -38,6 +41,14 @@ type Viewer interface {
 	Skipped(n int64)
 }
 
+// WatchInfo says who watches what.
+type WatchInfo struct {
+	Destination message.Destination // a name, a wildcard or a list, which need not exist
+	Selector    string
+	Conn        *conn.Conn // nil for an operator
+	Operator    string
+}
+
 // Watcher shows the messages that reach some queues and topics of this broker, for hopwire tail and
 // the console. It sees a message when consumers could, so that of a transaction at the commit.
 //
@@ -45,6 +56,7 @@ type Viewer interface {
 // does not count its messages, so it cannot change what becomes of any. For the same reason it
 // attracts nothing from other brokers.
 type Watcher struct {
+	WatchInfo
 	all      *watchers
 	number   uint64
 	members  []message.Destination
@@ -54,7 +66,8 @@ type Watcher struct {
 	sizes   lists.FIFO[int64] // of the messages in the window
 	bytes   int64             // their sum
 	skipped int64             // and not yet reported
-	gapDue  bool              // a timer will report them
+	shown   int64
+	gapDue  bool // a timer will report them
 }
 
 // watchers are the watchers of one broker.
@@ -62,13 +75,13 @@ type watchers struct {
 	m      *Manager
 	bytes  int64 // of all windows
 	index  nameindex.Index[*Watcher]
-	open   int
-	opened uint64 // the latest Watcher.number
+	open   []*Watcher // by number
+	opened uint64     // the latest Watcher.number
 }
 
-// Watch starts a watcher of a name, a wildcard or a list, which need not exist. sel may be nil.
-func (m *Manager) Watch(name message.Destination, sel *selector.Selector, v Viewer,
-) (*Watcher, error) {
+// Watch starts a watcher, and logs that. sel is the parsed selector, or nil.
+func (m *Manager) Watch(info WatchInfo, sel *selector.Selector, v Viewer) (*Watcher, error) {
+	name := info.Destination
 	if err := dest.CheckName(name); err != nil {
 		return nil, err
 	}
@@ -77,27 +90,56 @@ func (m *Manager) Watch(name message.Destination, sel *selector.Selector, v View
 		return nil, message.Errorf(message.InvalidDestination, "%s cannot be watched, because"+
 			" advisories are made only for subscribers; use hopwire consumer --json", name)
 	}
+	for _, member := range members {
+		if d := m.dests.Find(member); d != nil && d.IsPrivateFrom(info.Conn) {
+			return nil, errForeignTemp(member)
+		}
+	}
 	if m.watchers == nil { // until now, messages have not paid for a listener
 		m.watchers = &watchers{m: m}
 		m.dests.Events.Enqueued.Add(m.watchers.enqueued)
 	}
 	all := m.watchers
-	all.open++
 	all.opened++
-	w := &Watcher{all: all, number: all.opened, members: members, selector: sel, viewer: v}
+	w := &Watcher{WatchInfo: info, all: all, number: all.opened, members: members, selector: sel,
+		viewer: v}
+	all.open = append(all.open, w)
 	for _, member := range members {
 		all.index.Add(member, w)
 	}
+	w.logStart()
 	return w, nil
 }
 
+func (w *Watcher) logStart() {
+	e := event.Event{Kind: event.WatchStarted, Dest: w.Destination, Of: w.ID(), By: w.Operator}
+	if w.Conn != nil {
+		e.Client = w.Conn.Identity(w.Conn.ClientID, w.Conn.Principal.User)
+	}
+	w.all.m.rt.Emit(e)
+}
+
+// Watchers returns the open watchers, oldest first.
+func (m *Manager) Watchers() []*Watcher {
+	if m.watchers == nil {
+		return nil
+	}
+	return m.watchers.open
+}
+
+// ID identifies the watcher within one run of its broker.
+func (w *Watcher) ID() string { return fmt.Sprint("watcher:", w.number) }
+
+// Counts returns how many messages were shown, and how many of those are still in the window.
+func (w *Watcher) Counts() (shown, unread int64) { return w.shown, int64(w.sizes.Len()) }
+
 func (all *watchers) enqueued(e dest.Enqueued) {
-	if all.open == 0 {
+	if len(all.open) == 0 {
 		return
 	}
 	var few [8]*Watcher
 	for _, w := range all.index.Into(few[:], e.Dest.Name) {
-		if w.selects(e.Target) && w.viewer.MaySee(e.Target) {
+		if w.selects(e.Target) && !e.Dest.IsPrivateFrom(w.Conn) && w.viewer.MaySee(e.Target) {
 			w.offer(e.Target)
 		}
 	}
@@ -143,6 +185,7 @@ func (w *Watcher) offer(t dest.Target) {
 	w.sizes.Push(size)
 	w.bytes += size
 	w.all.bytes += size
+	w.shown++
 	w.viewer.Show(t)
 }
 
@@ -182,7 +225,7 @@ func (w *Watcher) Close() {
 	for _, member := range w.members {
 		w.all.index.Remove(member, w)
 	}
-	w.all.open--
+	lists.Delete(&w.all.open, w)
 	w.all.bytes -= w.bytes
 	w.bytes = 0
 	w.sizes = lists.FIFO[int64]{}

@@ -25,7 +25,6 @@ func asksToWatch(info *message.ConsumerInfo) bool {
 // clientWatch is the Viewer for a client's connection.
 type clientWatch struct {
 	watcher    *Watcher
-	dests      *dest.Registry
 	conn       *conn.Conn
 	id         message.ConsumerID
 	deliveries lists.FIFO[uint64] // the connection's numbers of the messages in the window
@@ -43,8 +42,9 @@ func (s *Set) watch(info *message.ConsumerInfo) error {
 	if err != nil {
 		return message.Errorf(message.InvalidSelector, "%w", err)
 	}
-	w := &clientWatch{dests: s.m.dests, conn: s.conn, id: info.ID}
-	if w.watcher, err = s.m.Watch(info.Destination, sel, w); err != nil {
+	w := &clientWatch{conn: s.conn, id: info.ID}
+	what := WatchInfo{Destination: info.Destination, Selector: info.Selector, Conn: s.conn}
+	if w.watcher, err = s.m.Watch(what, sel, w); err != nil {
 		return err
 	}
 	if s.watches == nil {
@@ -67,7 +67,7 @@ func (w *clientWatch) MaySee(t dest.Target) bool {
 	name := t.Dest.Name
 	forOneConsumer := t.Message.Extras().TargetConsumer != message.ConsumerID{}
 	forOtherClient := name.IsTopic() && t.Dest.Withholds(t.Message, w.conn.ClientID)
-	if forOneConsumer || forOtherClient || w.dests.Steals(w.conn, name) {
+	if forOneConsumer || forOtherClient {
 		return false
 	}
 	return w.conn.Rights.Has(access.Read, name)

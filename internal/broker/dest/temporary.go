@@ -69,11 +69,20 @@ func (r *Registry) dropUnreachable(name message.Destination, m *message.Message)
 // Steals reports whether a connection must not consume from a temporary destination because the
 // destination belongs to another connection.
 func (r *Registry) Steals(c *conn.Conn, name message.Destination) bool {
-	if !r.cfg.GuardTemps || !name.IsTemp() || c.IsBridge || name.TempOwner() == c.ID {
+	if !r.cfg.GuardTemps || !name.IsTemp() || c.IsBridge {
 		return false
 	}
 	d := r.Find(name)
-	return d != nil && d.Temp.Owner != c && !d.Policy.AllowTempDestinationStealing
+	return d != nil && d.IsPrivateFrom(c)
+}
+
+// IsPrivateFrom reports whether d is the temporary destination of another connection than c, and
+// its policy does not open it to others. c may be nil.
+func (d *Destination) IsPrivateFrom(c *conn.Conn) bool {
+	if !d.Name.IsTemp() || d.Policy.AllowTempDestinationStealing {
+		return false
+	}
+	return c == nil || (d.Temp.Owner != c && d.Name.TempOwner() != c.ID)
 }
 
 // SetOwnerPath records through which brokers the owner is reached. nil means through none.

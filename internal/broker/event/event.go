@@ -40,6 +40,7 @@ const (
 	DemandWithheld     // a consumer is not advertised to an ActiveMQ peer
 	DestinationRefused // a client may not create it because of maxDestinations
 	Logged             // by the loggingBrokerPlugin
+	WatchStarted       // by a Client, or By an operator
 )
 
 // Event is one occurrence that deserves a log line.
@@ -57,7 +58,7 @@ type Event struct {
 	Count int64
 	// Surveyed is the id of Peer if its one-way bridge carries the questions of hopwire explain.
 	Surveyed message.BrokerID
-	Client   *Client // whose connection is refused or ended
+	Client   *Client // whose connection is concerned
 }
 
 // Client identifies a connection in the log.

@@ -82,3 +82,26 @@ func (in *Inspector) ConsumersOf(name message.Destination, limit int) (out []Cli
 	}
 	return out
 }
+
+// Watcher is a snapshot of a watcher.
+type Watcher struct {
+	ID            string
+	Client        Client // an operator has only a User
+	Destination   message.Destination
+	Selector      string
+	Shown, Unread int64
+}
+
+// Watchers returns the watchers, oldest first.
+func (in *Inspector) Watchers() (out []Watcher) {
+	for _, w := range in.Consumers.Watchers() {
+		x := Watcher{ID: w.ID(), Client: Client{User: w.Operator}, Destination: w.Destination,
+			Selector: w.Selector}
+		if w.Conn != nil {
+			x.Client = in.client(w.Conn)
+		}
+		x.Shown, x.Unread = w.Counts()
+		out = append(out, x)
+	}
+	return out
+}

@@ -317,7 +317,8 @@ var policyAttributes = []Attribute{
 		"messages that cross bridges are always counted").since(600),
 	attr("advancedMessageStatisticsEnabled", Bool, "false", NoEffect, "").since(600),
 	attr("allowTempDestinationStealing", Bool, "false", Supported, "other connections may consume "+
-		"from a temporary destination. With --compat=5 they always may").since(518),
+		"from a temporary destination. With --compat=5 they always may. Watchers always "+
+		"need it").since(518),
 }
 
 var policyProperties = []Property{

@@ -44,6 +44,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.AdminAction:         {slog.LevelWarn, "operator action"},
 	event.DemandWithheld:      {slog.LevelWarn, "consumer is not advertised to ActiveMQ peers"},
 	event.DestinationRefused:  {slog.LevelWarn, "destination not created"},
+	event.WatchStarted:        {slog.LevelInfo, "watcher started"},
 	event.Logged:              {slog.LevelInfo, "event"},
 }
 

@@ -55,6 +55,8 @@ type Clients struct {
 	Connections manage.List[Connection] `json:"connections"`
 	Consumers   manage.List[Consumer]   `json:"consumers"`
 	Producers   manage.List[Producer]   `json:"producers"`
+	// Watchers are apart from Consumers, because the views that imitate ActiveMQ leave them out.
+	Watchers []Consumer `json:"watchers,omitempty"`
 }
 
 // Client identifies a connection.
@@ -75,6 +77,7 @@ type Connection struct {
 	Peer           string `json:"peer,omitempty"` // the broker whose bridge it is
 	SinceMs        int64  `json:"sinceMs"`
 	Consumers      int    `json:"consumers"`
+	Watchers       int    `json:"watchers,omitempty"`
 	Producers      int    `json:"producers"`
 	Unacknowledged int64  `json:"unacknowledged"`
 	// Sent counts the messages from the client, and Delivered those to it. InPerSecond and
@@ -85,7 +88,7 @@ type Connection struct {
 	OutPerSecond float64 `json:"outPerSecond"`
 }
 
-// Consumer is a consumer or a queue browser.
+// Consumer is a consumer, a queue browser or a watcher.
 type Consumer struct {
 	ID string `json:"id"`
 	Client
@@ -93,6 +96,7 @@ type Consumer struct {
 	Selector       string `json:"selector,omitempty"`
 	Subscription   string `json:"subscription,omitempty"` // the name of its durable subscription
 	Browser        bool   `json:"browser"`
+	Watcher        bool   `json:"watcher,omitempty"`
 	Exclusive      bool   `json:"exclusive"`
 	Slow           bool   `json:"slow"`
 	NoLocal        bool   `json:"noLocal,omitempty"`
@@ -112,6 +116,22 @@ type Producer struct {
 	Destination string `json:"destination"` // "" if each message names its own
 	WindowBytes int64  `json:"windowBytes"` // producerWindowSize; 0 is none
 	Sent        int64  `json:"sent"`
+}
+
+// AddWatchers converts the core's list of watchers, and counts them for their connections.
+func (all *Clients) AddWatchers(watchers []inspect.Watcher) {
+	byConnection := map[string]int{}
+	for i := range watchers {
+		w := &watchers[i]
+		byConnection[string(w.Client.ID)]++
+		who := Client{ClientID: w.Client.ClientID, User: w.Client.User, Address: w.Client.Remote.Address}
+		all.Watchers = append(all.Watchers, Consumer{ID: w.ID, Client: who, Watcher: true,
+			Destination: w.Destination.String(), Selector: w.Selector, Dispatched: w.Shown,
+			Unacknowledged: w.Unread, Acknowledged: w.Shown - w.Unread})
+	}
+	for i := range all.Connections {
+		all.Connections[i].Watchers = byConnection[all.Connections[i].ID]
+	}
 }
 
 // FromClients converts the core's list of connections. broker is the broker's name.

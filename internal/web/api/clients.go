@@ -102,7 +102,8 @@ type Decision struct {
 
 func (s *service) addClients() {
 	query(s, route{"/connections", "listConnections", "The connections"}, listConnections)
-	query(s, route{"/consumers", "listConsumers", "The consumers and browsers"}, listConsumers)
+	query(s, route{"/consumers", "listConsumers", "The consumers, browsers and watchers"},
+		listConsumers)
 	query(s, route{"/producers", "listProducers", "The producers"}, listProducers)
 	query(s, route{"/durables", "listDurables", "The durable subscriptions"}, listDurables)
 	query(s, route{"/jobs", "listJobs", "The first 10,000 scheduled messages"}, listJobs)
@@ -150,6 +151,8 @@ func listConsumers(ctx context.Context, ops operations, q *consumersQuery,
 		slices.SortStableFunc(all.Consumers, func(x, y operate.Consumer) int {
 			return cmp.Compare(y.Pending+y.Unacknowledged, x.Pending+x.Unacknowledged)
 		})
+	} else {
+		all.Consumers = append(all.Consumers, all.Watchers...)
 	}
 	return pageOf(all.Consumers, q.Paging, func(c *operate.Consumer) []string {
 		return q.texts(c.Client, c.Destination, c.ID, c.Selector, c.Subscription)
