@@ -144,6 +144,9 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		terminal.Fprintf(out, "  warning: the database is unavailable (%s): %s\n",
 			message.StoreUnavailable, st.StoreUnavailable)
 	}
+	if damage := operate.StoreDamage(st); damage != "" {
+		terminal.Fprintf(out, "  warning: %s\n", damage)
+	}
 	for _, line := range slices.Concat(st.ConnectorErrors, st.LoginErrors, st.Warnings) {
 		terminal.Fprintf(out, "  warning: %s\n", line)
 	}

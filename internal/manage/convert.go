@@ -22,6 +22,7 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 	s.Persistent = b.Persistent
 	s.StoreBytes, s.StoreLimitBytes, s.StoreFull = b.StoreBytes, b.StoreLimitBytes, b.StoreFull
 	s.StoreUnavailable = b.StoreUnavailable
+	s.StoreDamaged = b.StoreDamaged
 	s.StoreFreeBytes = b.StoreFreeBytes
 	s.Spooled, s.SpooledBytes, s.SpooledTotal = b.Spool.Count, b.Spool.Bytes, b.Spool.Total
 	s.TempBytes, s.TempLimitBytes, s.TempFull = b.Spool.DiskBytes, b.Spool.LimitBytes,

@@ -61,6 +61,8 @@ type Status struct {
 	StoreLimitBytes int64 `json:"storeLimitBytes"` // 0 is no limit
 	StoreFreeBytes  int64 `json:"storeFreeBytes"`  // on its disk; -1 if unknown
 	StoreFull       bool  `json:"storeFull"`
+	// StoreDamaged means that the store has met damage in a file that it still has.
+	StoreDamaged bool `json:"storeDamaged,omitempty"`
 	// LockedAt is when the lock of DataFolder was taken. A master and its slaves report the same.
 	LockedAt string `json:"lockedAt,omitempty"`
 	// Database names the store's database, if it has one. StoreUnavailable says why that, or a

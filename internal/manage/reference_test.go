@@ -52,6 +52,7 @@ var statusKeys = map[string]map[string]string{
 		"memoryBytes":      "Size of the messages in memory.",
 		"memoryLimitBytes": "The memory limit; 0 means none.",
 		"watchBytes":       "The size of the messages that watchers have yet to read.",
+		"storeDamaged":     "The store has met damage in a file that it still has.",
 		"readBytes":        "Memory held by queue browsers and by pages of messages for operators.",
 		"readersWaiting":   "Browsers and requests that wait for such memory.",
 		"frameBytes":       "Memory held by large frames that are still being read.",

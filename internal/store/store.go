@@ -298,6 +298,8 @@ type Space struct {
 	// Unavailable says why a store on another machine cannot be reached, or is "". Its reads and
 	// writes wait meanwhile, and the broker should stop putting messages.
 	Unavailable string
+	// Damaged means that the store has met damage in a file that it still has.
+	Damaged bool
 }
 
 // Store is the storage of one broker. One goroutine calls Apply, and another may read at the same

@@ -969,6 +969,7 @@ export interface Status {
   spooledBytes: number;
   spooledTotal: number;
   storeBytes: number;
+  storeDamaged?: boolean;
   storeFreeBytes: number;
   storeFull: boolean;
   storeLimitBytes: number;

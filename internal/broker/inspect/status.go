@@ -61,6 +61,7 @@ type Status struct {
 	StoreLimitBytes  int64 // 0 for no limit
 	StoreFreeBytes   int64 // on its disk; -1 if unknown
 	StoreFull        bool
+	StoreDamaged     bool
 	StoreUnavailable string          // why, or ""
 	Persistent       bool            // the broker has a store
 	Spool            dest.TempStatus // the temp store; this name and Parked are in the released API
@@ -129,6 +130,7 @@ func (in *Inspector) brokerStatus() Status {
 		Persistent:     rt.Persistent, StoreBytes: space.UsedBytes,
 		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
 		StoreFull: space.Full, StoreUnavailable: space.Unavailable, Spool: in.Dests.Temp.Status(),
+		StoreDamaged: space.Damaged,
 		Transactions: in.Transactions.Prepared(), Incoming: in.Peering.Incoming()}
 	s.Counts.Reasons = cloneReasons(rt.Counts.Reasons)
 	return s

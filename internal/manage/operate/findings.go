@@ -38,8 +38,9 @@ func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
 	add := func(severity, part, text string) {
 		all = append(all, Finding{Severity: severity, Part: part, Text: text})
 	}
-	rest := *s // without the store's space and the bridges, which have more exact findings
+	rest := *s // without the parts that have more exact findings
 	rest.StoreFull = false
+	rest.StoreDamaged = false
 	rest.StoreLimitBytes = 0
 	rest.Bridges = nil
 	health := HealthOf(&rest)
@@ -51,6 +52,10 @@ func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
 	}
 	for _, line := range s.Warnings {
 		add(manage.Warning, "listener", line)
+	}
+	if StoreDamage(s) != "" {
+		all = append(all, Finding{Severity: manage.Critical, Part: "store",
+			Reason: string(message.Unreadable), Text: damageText, Fix: damageFix})
 	}
 	all = slices.Concat(all, storeFindings(s, storeUsers), bridgeFindings(s), branchFindings(s))
 	for i := range all {

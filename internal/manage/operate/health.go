@@ -53,6 +53,9 @@ func HealthOf(s *manage.Status) Health {
 	if s.StoreUnavailable != "" && s.Group == nil {
 		add("store", "the database is unavailable: %s", s.StoreUnavailable)
 	}
+	if damage := StoreDamage(s); damage != "" {
+		add("store", "%s", damage)
+	}
 	if line := slowStoreWarning(s); line != "" {
 		h.Warnings = append(h.Warnings, line)
 	}
@@ -91,6 +94,21 @@ func HealthOf(s *manage.Status) Health {
 	}
 	h.Healthy = len(h.Problems) == 0
 	return h
+}
+
+const (
+	damageText = "a file of the store is damaged, so messages may be unreadable and disk space may" +
+		" not be freed"
+	damageFix = "stop the broker when convenient and run hopwire repair FILE"
+)
+
+// StoreDamage describes the known damage to a broker's store with its fix, or returns "". A member
+// of a replicated store needs no repair, because it gets a new copy.
+func StoreDamage(s *manage.Status) string {
+	if !s.StoreDamaged || s.Group != nil {
+		return ""
+	}
+	return damageText + "; " + damageFix
 }
 
 func isStoreFull(s *manage.Status) bool {

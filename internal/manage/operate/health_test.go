@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/manage"
 )
 
@@ -26,5 +27,15 @@ func TestHealthNamesWhatIsSlowOnEachStore(t *testing.T) {
 		if got != want || len(h.Warnings) > 1 || !h.Healthy {
 			t.Errorf("%+v, want the warning %q", h, want)
 		}
+	}
+}
+
+func TestKnownDamageIsAProblemAndOneFinding(t *testing.T) {
+	s := &manage.Status{StoreDamaged: true, Connectors: []manage.Connector{{}}}
+	if h := HealthOf(s); h.Healthy || !strings.Contains(h.Problems[0].Text, "hopwire repair") {
+		t.Errorf("health = %+v, want a problem that advises a repair", h)
+	}
+	if all := FindingsOf(s, advice.Advice{}); len(all) != 1 || all[0].Reason != "CORRUPT" {
+		t.Errorf("findings = %+v, want one with CORRUPT", all)
 	}
 }

@@ -122,7 +122,7 @@ func (s *Store) onBlobDamage(err error) error {
 	errors.As(err, &bad)
 	err = fmt.Errorf("%s: %w", bad.Error(), pebble.ErrCorruption)
 	s.fs.Damaged.Add(bad.Name)
-	s.warnThrottled("data is damaged", text(bad.Error()))
+	s.warnThrottled(damageWarning, text(bad.Error()))
 	if s.opts.OnDamage != nil {
 		s.opts.OnDamage(s.corrupt("the blob file "+bad.Name, err))
 	}

@@ -152,6 +152,9 @@ func TestARewriteThatMeetsADamagedBodyKeepsTheOthersAndEndsWithTheirFile(t *test
 	if err := disk.RewriteBlobs(s); err == nil {
 		t.Error("the damaged body was copied")
 	}
+	if !s.Space().Damaged {
+		t.Error("the store does not report the damage that a rewrite has met")
+	}
 	must.OK(t, disk.CompactAll(s)) // which reads no body now
 	if read, damaged := f.all(1, 100); len(read) != 19 || len(damaged) != 1 {
 		t.Errorf("%d are read and %d damaged", len(read), len(damaged))
@@ -162,6 +165,9 @@ func TestARewriteThatMeetsADamagedBodyKeepsTheOthersAndEndsWithTheirFile(t *test
 	disk.AwaitBackground(t, s)
 	must.OK(t, disk.RewriteBlobs(s))
 	disk.AwaitBackground(t, s)
+	if s.Space().Damaged {
+		t.Error("the store reports the damage of a deleted file")
+	}
 	left := allInDB(t, dir, "*.blob")
 	if read, _ := f.all(1, 100); len(read) != 5 || len(left) != 1 || slices.Contains(blobs, left[0]) {
 		t.Errorf("%d messages are left, in %d files from %s on", len(read), len(left),

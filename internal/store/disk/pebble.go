@@ -91,7 +91,7 @@ func (s *Store) listener() *pebble.EventListener {
 		// read returns the error.
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			s.fs.Damaged.Add(i.Path)
-			s.warnThrottled("data is damaged", i)
+			s.warnThrottled(damageWarning, i)
 			if s.opts.OnDamage != nil {
 				s.opts.OnDamage(s.corrupt("the table "+i.Path, oneLine{i.Details}))
 			}
@@ -104,6 +104,9 @@ func (s *Store) listener() *pebble.EventListener {
 		},
 	}
 }
+
+const damageWarning = "data is damaged: it cannot be read, and disk space may not be freed until" +
+	" the store is repaired; stop the broker when convenient and run hopwire repair FILE"
 
 // warnDamaged reports a table that cannot be compacted.
 func (s *Store) warnDamaged(err error) {

@@ -355,7 +355,7 @@ func (s *Store) unlockUnlessFailed() {
 func (s *Store) Space() store.Space {
 	free, need := s.space.Free(), s.space.Needs()
 	return store.Space{UsedBytes: s.space.Used(), FreeBytes: free, ReserveBytes: need,
-		Full: retryfs.Full(free, need)}
+		Full: retryfs.Full(free, need), Damaged: s.fs.Damaged.Found()}
 }
 
 // flush starts a flush, which frees the write-ahead logs. It can only fail on a closed store.

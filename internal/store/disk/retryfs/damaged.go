@@ -23,6 +23,7 @@ import (
 type DamagedTables struct {
 	sync.Mutex
 	flags   map[string]*atomic.Bool // by file name, for each table that has been opened
+	found   atomic.Bool             // see Found
 	all     bool                    // treat every table as damaged
 	stop    <-chan struct{}         // ends the stalled compactions; may be nil
 	warn    func(error)             // reports a stalled compaction
@@ -121,12 +122,34 @@ func (s *DamagedTables) flag(path string) *atomic.Bool {
 }
 
 // Add records that damage was found in a table or a blob file.
-func (s *DamagedTables) Add(path string) { s.flag(path).Store(true) }
+func (s *DamagedTables) Add(path string) {
+	if known := s.flag(path).Swap(true); known {
+		return
+	}
+	s.Lock()
+	defer s.Unlock()
+	s.updateFound()
+}
+
+// Found reports whether damage was found in any file that still exists. It takes no lock.
+func (s *DamagedTables) Found() bool { return s.found.Load() }
+
+// updateFound needs the lock.
+func (s *DamagedTables) updateFound() {
+	found := false
+	for _, flag := range s.flags {
+		found = found || flag.Load()
+	}
+	s.found.Store(found)
+}
 
 func (s *DamagedTables) forget(path string) {
 	s.Lock()
 	defer s.Unlock()
 	delete(s.flags, filepath.Base(path))
+	if s.Found() {
+		s.updateFound()
+	}
 }
 
 // tableFile is a table that is open for reading.
@@ -149,7 +172,7 @@ func (f *tableFile) ReadAt(b []byte, at int64) (int, error) {
 	}
 	err = integrity.Check(f.File, f.path, b[:n], at)
 	if err != nil && f.compacts {
-		f.damaged.Store(true)
+		f.tables.Add(f.path)
 		err = f.tables.stall(err)
 	}
 	return n, err
