@@ -6,37 +6,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
+
+	"hopwire/internal/base/rungroup"
 )
 
 // A failed request is repeated after a pause that doubles, until the timeout of its batch.
 const (
 	firstPause = 250 * time.Millisecond
 	lastPause  = 30 * time.Second
-	// maxResponseBytes is how much of a response is read, so that its connection can be used again.
+	// maxResponseBytes is how much of a response is read.
 	maxResponseBytes = 64 << 10
 )
 
 // client sends requests of OTLP over HTTP.
 type client struct {
 	*Config
-	http *http.Client
+	http      *http.Client
+	userAgent string
+	// notBefore is the end of the collector's Retry-After, which holds for later batches too. whyWait
+	// is the answer that had it.
+	notBefore time.Time
+	whyWait   error
 }
 
-func newClient(c *Config) *client {
+func newClient(c *Config, version string) *client {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: c.tls,
 		IdleConnTimeout: time.Minute}
 	// A redirect could lead the headers, which may have a key, to another host.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &client{Config: c,
+	return &client{Config: c, userAgent: "hopwire/" + version,
 		http: &http.Client{Transport: transport, Timeout: c.timeout, CheckRedirect: stay}}
 }
 
-// upload sends an encoded batch, and repeats the request while the collector is down or busy.
+// upload sends an encoded batch, and repeats the request while the collector is down or busy. The
+// error is a *partialSuccess if the collector has taken the request with reservations.
 func (c *client) upload(ctx context.Context, body []byte) (err error) {
 	if c.exportTimeout > 0 {
 		var cancel context.CancelFunc
@@ -49,13 +56,12 @@ func (c *client) upload(ctx context.Context, body []byte) (err error) {
 		}
 	}
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		retryAfter, err := c.post(ctx, body)
-		if err == nil || retryAfter == never {
-			return err
+		if wait := time.Until(c.notBefore); wait > 0 && rungroup.Sleep(ctx, wait) != nil {
+			return c.whyWait
 		}
-		select {
-		case <-time.After(max(pause, retryAfter)):
-		case <-ctx.Done():
+		retry, err := c.post(ctx, body)
+		// OTLP asks for jitter, so that the clients of a collector do not all return at once.
+		if !retry || rungroup.Sleep(ctx, pause/2+rand.N(pause)) != nil {
 			return err
 		}
 	}
@@ -69,17 +75,18 @@ func compress(body []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// never is the time after which to repeat a request that cannot succeed.
-const never time.Duration = -1
-
-func (c *client) post(ctx context.Context, body []byte) (retryAfter time.Duration, err error) {
+// post sends one request. retry says that it has failed, and may succeed later.
+func (c *client) post(ctx context.Context, body []byte) (retry bool, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint.String(),
 		bytes.NewReader(body))
 	if err != nil {
-		return never, errors.New("the collector's URL is not valid")
+		return false, errors.New("the collector's URL is not valid")
 	}
 	r.Header = c.headers.Clone()
 	r.Header.Set("Content-Type", "application/x-protobuf")
+	if r.UserAgent() == "" {
+		r.Header.Set("User-Agent", c.userAgent)
+	}
 	if c.gzip {
 		r.Header.Set("Content-Encoding", "gzip")
 	}
@@ -88,23 +95,24 @@ func (c *client) post(ctx context.Context, body []byte) (retryAfter time.Duratio
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err // without the URL, whose query may have a key
 		}
-		return 0, err
+		return true, err
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // the status says all
+	answer := readAnswer(response)
 	if response.StatusCode/100 == 2 {
-		return 0, nil
+		return false, c.partialSuccessOf(answer)
 	}
-	err = fmt.Errorf("the collector answers %d %s", response.StatusCode,
-		http.StatusText(response.StatusCode))
+	err = fmt.Errorf("the collector answers %d %s%s", response.StatusCode,
+		http.StatusText(response.StatusCode), c.quote(answer.bytes(statusMessage)))
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,
 		http.StatusGatewayTimeout:
-		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 if it is a date
-		return time.Duration(seconds) * time.Second, err
+		c.notBefore = retryAfter(response.Header, time.Now())
+		c.whyWait = err
+		return true, err
 	case http.StatusNotFound:
 		err = fmt.Errorf("%w; Hopwire adds /v1/traces to OTEL_EXPORTER_OTLP_ENDPOINT, and nothing to"+
 			" OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", err)
 	}
-	return never, err
+	return false, err
 }

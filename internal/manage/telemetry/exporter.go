@@ -39,12 +39,14 @@ type Exporter struct {
 	lost    int64 // since the last warning
 	whyLost error
 	warned  time.Time
+	advised time.Time // when a collector's warning was last logged
 }
 
 // New returns an exporter that sends nothing before Run.
 func New(c *Config, broker, version string, log *slog.Logger) *Exporter {
-	return &Exporter{config: c, broker: broker, version: version, log: log, client: newClient(c),
-		spans: make(chan *trace.Span, c.queueSize), batchFull: make(chan struct{}, 1)}
+	return &Exporter{config: c, broker: broker, version: version, log: log,
+		client: newClient(c, version),
+		spans:  make(chan *trace.Span, c.queueSize), batchFull: make(chan struct{}, 1)}
 }
 
 // Add queues a span, or drops it. It never blocks.
@@ -112,15 +114,31 @@ func (e *Exporter) sendBatch(ctx context.Context) {
 		if err == nil {
 			err = e.client.upload(ctx, body)
 		}
-		if err != nil {
-			e.lost += int64(e.batch.size)
-			e.whyLost = err
-		}
+		e.countLoss(err)
 		e.batch.reset()
 	}
 	// Once ctx has ended, the losses are only counted. Run then logs their sum in one warning.
 	if ctx.Err() == nil && time.Since(e.warned) >= warnEvery {
 		e.warnOfLoss()
+	}
+}
+
+// countLoss records the result of sending the batch.
+func (e *Exporter) countLoss(err error) {
+	if err == nil {
+		return
+	}
+	lost := int64(e.batch.size)
+	if part, ok := errors.AsType[*partialSuccess](err); ok {
+		lost = min(lost, part.rejected)
+	}
+	if lost > 0 {
+		e.lost += lost
+		e.whyLost = err
+	} else if time.Since(e.advised) >= warnEvery {
+		e.advised = time.Now()
+		e.log.Warn("the collector of spans has a warning", "collector", e.config.Collector(),
+			"what", err.Error())
 	}
 }
 
