@@ -20,6 +20,9 @@ func (b *Broker) setUpSpans(o *broker.Options) {
 	if config == nil {
 		return
 	}
+	for _, why := range config.Ignored {
+		b.log.Warn("a variable of OpenTelemetry is ignored", "why", why)
+	}
 	b.log.Info("sending spans to OpenTelemetry", "collector", config.Collector())
 	b.spans = telemetry.New(config, b.config.Name, Version, b.log)
 	o.Spans = b.spans.Add

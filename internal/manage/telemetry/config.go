@@ -46,6 +46,9 @@ const (
 
 // Config says where and how spans are sent.
 type Config struct {
+	// Ignored describes each variable that has a wrong value, and counts as not set.
+	Ignored []string
+
 	endpoint *url.URL
 	headers  http.Header
 	timeout  time.Duration // of one request
@@ -76,33 +79,79 @@ func (get variables) option(suffix string) (value, name string) {
 
 // ReadConfig reads the OTEL_* variables. It returns nil and no error if they ask for no spans. An
 // error never quotes a value that may be secret.
+//
+// A wrong value is ignored, as the specification demands, unless it says where spans go or how the
+// collector is trusted. A default could then send them, and a key, to somebody else.
 func ReadConfig(getenv func(string) string) (*Config, error) {
 	get := variables(getenv)
 	endpoint, _ := get.option("ENDPOINT")
 	exporters := strings.FieldsFunc(strings.ToLower(get("OTEL_TRACES_EXPORTER")),
 		func(r rune) bool { return r == ',' || r == ' ' })
-	wanted := slices.Contains(exporters, "otlp") || (len(exporters) == 0 && endpoint != "")
 	if strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") || slices.Contains(exporters, "none") {
 		return nil, nil
 	}
-	if !wanted && len(exporters) > 0 {
-		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER is %.40q; set it to otlp", exporters[0])
+	c := &Config{timeout: defaultTimeout, delay: defaultDelay, exportTimeout: defaultExportTimeout,
+		batchSize: defaultBatchSize, queueSize: defaultQueueSize}
+	if !slices.Contains(exporters, "otlp") {
+		if len(exporters) > 0 {
+			err := fmt.Errorf("OTEL_TRACES_EXPORTER is %.40q; set it to otlp", exporters[0])
+			if endpoint == "" || slices.Contains(otherExporters, exporters[0]) {
+				return nil, err
+			}
+			c.Ignored = append(c.Ignored, err.Error())
+		}
+		if endpoint == "" {
+			return nil, nil
+		}
 	}
-	if !wanted {
-		return nil, nil
-	}
-	// A receiver for HTTP accepts both encodings on one port.
-	if protocol, name := get.option("PROTOCOL"); strings.EqualFold(protocol, "grpc") {
-		return nil, fmt.Errorf("%s is grpc; set it to http/protobuf, and use the collector's port for"+
-			" HTTP, usually 4318", name)
-	}
-	c := &Config{}
-	err := errors.Join(c.readEndpoint(get), c.readHeaders(get), c.readTransfer(get), c.readTLS(get),
-		c.readSampler(get), c.readBatching(get))
-	if err != nil {
+	if err := errors.Join(c.readProtocol(get), c.readEndpoint(get), c.readTLS(get)); err != nil {
 		return nil, err
 	}
+	c.readHeaders(get)
+	c.readTransfer(get)
+	c.readSampler(get)
+	c.readBatching(get)
 	return c, nil
+}
+
+// otherExporters are valid in the specification, and ask for spans to go elsewhere.
+var otherExporters = []string{"zipkin", "jaeger", "console", "logging", "otlp/stdout"}
+
+// optionNames returns the two variables of an exporter's option, in the order of precedence.
+func optionNames(suffix string) []string {
+	return []string{"OTEL_EXPORTER_OTLP_TRACES_" + suffix, "OTEL_EXPORTER_OTLP_" + suffix}
+}
+
+// parser stores a variable's value, or else changes nothing and says what is wrong. The error
+// continues a sentence that begins with the variable's name.
+type parser func(text string) error
+
+// read parses the first of some variables that is set and valid, and returns its name.
+func (c *Config) read(get variables, parse parser, names ...string) string {
+	for _, name := range names {
+		text := strings.TrimSpace(get(name))
+		if text == "" {
+			continue
+		}
+		err := parse(text)
+		if err == nil {
+			return name
+		}
+		c.Ignored = append(c.Ignored, name+" "+err.Error())
+	}
+	return ""
+}
+
+func (c *Config) readProtocol(get variables) error {
+	var protocol string
+	name := c.read(get, oneOf(&protocol, "http/protobuf", "http/json", "grpc"),
+		optionNames("PROTOCOL")...)
+	// A receiver for HTTP accepts both encodings on one port.
+	if protocol == "grpc" {
+		return fmt.Errorf("%s is grpc; set it to http/protobuf, and use the collector's port for"+
+			" HTTP, usually 4318", name)
+	}
+	return nil
 }
 
 func (c *Config) readEndpoint(get variables) error {
@@ -119,9 +168,13 @@ func (c *Config) readEndpoint(get variables) error {
 	return nil
 }
 
-func (c *Config) readHeaders(get variables) error {
-	text, name := get.option("HEADERS")
+func (c *Config) readHeaders(get variables) {
 	c.headers = http.Header{}
+	c.read(get, c.parseHeaders, optionNames("HEADERS")...)
+}
+
+func (c *Config) parseHeaders(text string) error {
+	headers := http.Header{}
 	for i, pair := range strings.Split(text, ",") {
 		if strings.TrimSpace(pair) == "" {
 			continue
@@ -131,82 +184,86 @@ func (c *Config) readHeaders(get variables) error {
 		value, err := url.PathUnescape(strings.TrimSpace(escaped))
 		if !found || err != nil || !httpguts.ValidHeaderFieldName(key) ||
 			!httpguts.ValidHeaderFieldValue(value) {
-			return fmt.Errorf("%s: entry %d is not NAME=VALUE with a percent-encoded value", name, i+1)
+			return fmt.Errorf("has a wrong entry %d; write NAME=VALUE with a percent-encoded value", i+1)
 		}
-		c.headers.Set(key, value)
+		headers.Set(key, value)
 	}
+	c.headers = headers
 	return nil
 }
 
-// duration reads a variable in milliseconds.
-func (get variables) duration(name string, unset time.Duration) (time.Duration, error) {
-	text := strings.TrimSpace(get(name))
-	if text == "" {
-		return unset, nil
+func oneOf(to *string, words ...string) parser {
+	return func(text string) error {
+		if !slices.Contains(words, strings.ToLower(text)) {
+			return fmt.Errorf("is %.40q; give a value such as %s", text, words[0])
+		}
+		*to = strings.ToLower(text)
+		return nil
 	}
-	ms, err := strconv.ParseUint(text, 10, 31)
-	if err != nil {
-		return 0, fmt.Errorf("%s is %.40q; give milliseconds, such as %d", name, text,
-			unset.Milliseconds())
-	}
-	return time.Duration(ms) * time.Millisecond, nil
 }
 
-// size reads a variable that counts spans.
-func (get variables) size(name string, unset int) (int, error) {
-	text := strings.TrimSpace(get(name))
-	if text == "" {
-		return unset, nil
+func milliseconds(to *time.Duration) parser {
+	return func(text string) error {
+		ms, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return fmt.Errorf("is %.40q; give milliseconds, such as %d", text, to.Milliseconds())
+		}
+		*to = time.Duration(ms) * time.Millisecond
+		return nil
 	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 || n > maxQueueSize {
-		return 0, fmt.Errorf("%s is %.40q; give a number from 1 to %d", name, text, maxQueueSize)
-	}
-	return n, nil
 }
 
-func (c *Config) readBatching(get variables) error {
-	var errs [4]error
-	c.delay, errs[0] = get.duration("OTEL_BSP_SCHEDULE_DELAY", defaultDelay)
-	c.exportTimeout, errs[1] = get.duration("OTEL_BSP_EXPORT_TIMEOUT", defaultExportTimeout)
-	c.batchSize, errs[2] = get.size("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", defaultBatchSize)
-	c.queueSize, errs[3] = get.size("OTEL_BSP_MAX_QUEUE_SIZE", defaultQueueSize)
+func spanCount(to *int) parser {
+	return func(text string) error {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 || n > maxQueueSize {
+			return fmt.Errorf("is %.40q; give a number from 1 to %d", text, maxQueueSize)
+		}
+		*to = n
+		return nil
+	}
+}
+
+func (c *Config) readBatching(get variables) {
+	c.read(get, milliseconds(&c.delay), "OTEL_BSP_SCHEDULE_DELAY")
+	c.read(get, milliseconds(&c.exportTimeout), "OTEL_BSP_EXPORT_TIMEOUT")
+	c.read(get, spanCount(&c.batchSize), "OTEL_BSP_MAX_EXPORT_BATCH_SIZE")
+	c.read(get, spanCount(&c.queueSize), "OTEL_BSP_MAX_QUEUE_SIZE")
 	c.delay = max(c.delay, time.Millisecond)
 	c.batchSize = min(c.batchSize, c.queueSize)
-	return errors.Join(errs[:]...)
 }
 
 // readSampler reads the sampler. Each span of a broker has a sampled parent, so a sampler that is
-// based on the parent keeps all of them, as do the vendors' samplers that are not known here.
-func (c *Config) readSampler(get variables) error {
-	switch strings.ToLower(strings.TrimSpace(get("OTEL_TRACES_SAMPLER"))) {
+// based on the parent keeps all of them, as do the vendors' samplers.
+func (c *Config) readSampler(get variables) {
+	var sampler string
+	c.read(get, oneOf(&sampler, "traceidratio", "always_on", "always_off", "parentbased_always_on",
+		"parentbased_always_off", "parentbased_traceidratio", "parentbased_jaeger_remote",
+		"jaeger_remote", "xray"), "OTEL_TRACES_SAMPLER")
+	c.sampler = sdktrace.AlwaysSample()
+	switch sampler {
 	case "always_off":
 		c.sampler = sdktrace.NeverSample()
 	case "traceidratio":
-		text := cmp.Or(strings.TrimSpace(get("OTEL_TRACES_SAMPLER_ARG")), "1")
-		ratio, err := strconv.ParseFloat(text, 64)
-		inRange := ratio >= 0 && ratio <= 1 // false for NaN
-		if err != nil || !inRange {
-			return fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %.40q; give a number from 0 to 1", text)
-		}
-		c.sampler = sdktrace.TraceIDRatioBased(ratio)
-	default:
-		c.sampler = sdktrace.AlwaysSample()
+		c.read(get, c.parseRatio, "OTEL_TRACES_SAMPLER_ARG")
 	}
+}
+
+func (c *Config) parseRatio(text string) error {
+	ratio, err := strconv.ParseFloat(text, 64)
+	inRange := ratio >= 0 && ratio <= 1 // false for NaN
+	if err != nil || !inRange {
+		return fmt.Errorf("is %.40q; give a number from 0 to 1", text)
+	}
+	c.sampler = sdktrace.TraceIDRatioBased(ratio)
 	return nil
 }
 
-func (c *Config) readTransfer(get variables) (err error) {
-	_, name := get.option("TIMEOUT")
-	if c.timeout, err = get.duration(name, defaultTimeout); err != nil {
-		return err
-	}
-	text, name := get.option("COMPRESSION")
-	c.gzip = strings.EqualFold(text, "gzip")
-	if !c.gzip && text != "" && !strings.EqualFold(text, "none") {
-		return fmt.Errorf("%s is %.40q; set it to gzip or none", name, text)
-	}
-	return nil
+func (c *Config) readTransfer(get variables) {
+	c.read(get, milliseconds(&c.timeout), optionNames("TIMEOUT")...)
+	var compression string
+	c.read(get, oneOf(&compression, "gzip", "none"), optionNames("COMPRESSION")...)
+	c.gzip = compression == "gzip"
 }
 
 func (c *Config) readTLS(get variables) error {

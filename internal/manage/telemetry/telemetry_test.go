@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -65,12 +66,29 @@ func TestTheVariablesChooseTheEndpoint(t *testing.T) {
 	}
 }
 
-func TestAWrongVariableIsNamedWithoutItsSecret(t *testing.T) {
-	for _, variable := range []string{"TRACES_ENDPOINT=user:secret@c:4318", "HEADERS=Bearer secret",
-		"HEADERS=key=secret%0a", "PROTOCOL=grpc", "TIMEOUT=10s", "COMPRESSION=zstd",
-		"TRACES_EXPORTER=zipkin", "CERTIFICATE=missing.pem", "CLIENT_CERTIFICATE=missing.pem",
-		"TRACES_SAMPLER_ARG=10%", "TRACES_SAMPLER_ARG=2", "TRACES_SAMPLER_ARG=NaN",
+func TestAWrongSettingIsNamedAndCountsAsNotSet(t *testing.T) {
+	others := []string{"ENDPOINT=http://c", "TRACES_SAMPLER=traceidratio", "TIMEOUT=7"}
+	want := must.Get(read(others...))(t)
+	for _, variable := range []string{"HEADERS=a=b,Bearer secret", "HEADERS=key=secret%0a",
+		"TRACES_TIMEOUT=10s", "COMPRESSION=zstd", "PROTOCOL=http", "TRACES_EXPORTER=oltp",
+		"TRACES_SAMPLER=some", "TRACES_SAMPLER_ARG=10%", "TRACES_SAMPLER_ARG=2", "TRACES_SAMPLER_ARG=NaN",
 		"BSP_SCHEDULE_DELAY=1s", "BSP_MAX_QUEUE_SIZE=0", "BSP_MAX_EXPORT_BATCH_SIZE=1000001"} {
+		c := must.Get(read(append([]string{variable}, others...)...))(t)
+		name, _, _ := strings.Cut(variable, "=")
+		if len(c.Ignored) != 1 || !strings.Contains(c.Ignored[0], name) ||
+			strings.Contains(c.Ignored[0], "secret") {
+			t.Errorf("%s: Ignored = %q, want its name and no secret", variable, c.Ignored)
+		}
+		c.Ignored = nil
+		if !reflect.DeepEqual(c, want) {
+			t.Errorf("%s: config = %+v, want %+v", variable, c, want)
+		}
+	}
+}
+
+func TestNoSpansGoToACollectorThatWasNotMeant(t *testing.T) {
+	for _, variable := range []string{"TRACES_ENDPOINT=user:secret@c:4318", "PROTOCOL=grpc",
+		"TRACES_EXPORTER=zipkin", "CERTIFICATE=missing.pem", "CLIENT_CERTIFICATE=missing.pem"} {
 		c, err := read(variable, "ENDPOINT=http://c", "TRACES_SAMPLER=traceidratio")
 		name, _, _ := strings.Cut(variable, "=")
 		if c != nil || err == nil || !strings.Contains(err.Error(), name) ||
