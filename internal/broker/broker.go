@@ -96,7 +96,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
-		Reloads: o.Reloads}
+		Access: b.access, Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
 	}
@@ -210,6 +210,7 @@ func (b *Broker) EndIteration() {
 	b.advanceStop()
 	b.journal.Flush()
 	b.dests.Evict()
+	b.consumers.ShedExpendable()
 	b.dests.Temp.Flush()
 }
 
@@ -310,11 +311,21 @@ func (b *Broker) Crowded() bool { return b.ingress.Crowded() }
 // ReadBudget returns the memory budget of browsers and other readers that do not consume.
 func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
 
-// Watch shows an operator the messages that reach some destinations; see consumer.Manager.Watch.
-func (b *Broker) Watch(name message.Destination, sel *selector.Selector, v consumer.Viewer,
-) (*consumer.Watcher, error) {
-	return b.consumers.Watch(name, sel, v)
+// SetExpendable says whether a client's connection is closed when the memory of its topic backlogs
+// is needed. It reports whether the connection is still there.
+func (b *Broker) SetExpendable(clientID string, on bool) bool {
+	c := b.conns.ByClientID(clientID)
+	return c != nil && b.consumers.SetExpendable(c, on)
 }
+
+// Watch shows an operator the messages that reach some destinations; see consumer.Manager.Watch.
+func (b *Broker) Watch(info consumer.WatchInfo, sel *selector.Selector, v consumer.Viewer,
+) (*consumer.Watcher, error) {
+	return b.consumers.Watch(info, sel, v)
+}
+
+// Watchers returns the watchers of clients and operators.
+func (b *Broker) Watchers() []inspect.Watcher { return b.inspector.Watchers() }
 
 // ConsumersOf returns at most limit of the clients' consumers of a destination.
 func (b *Broker) ConsumersOf(name message.Destination, limit int) []inspect.Client {

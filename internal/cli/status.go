@@ -135,13 +135,17 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	}
 	terminal.Fprintf(out, "broker %s  %s  pid %d  up %s  %s  memory %s%s  store %s%s%s\n",
 		st.Broker, st.Version, st.PID, age(st.UptimeMs), plural.Of(st.Connections, "connection"),
-		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st)+readUsage(st),
+		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st)+readUsage(st)+
+			command.TextIf(st.WatchBytes > 0, "  watching "+plural.Bytes(st.WatchBytes)),
 		storeUsage(st),
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	members.PrintRole(out, st)
 	if st.StoreUnavailable != "" && st.Group == nil {
 		terminal.Fprintf(out, "  warning: the database is unavailable (%s): %s\n",
 			message.StoreUnavailable, st.StoreUnavailable)
+	}
+	if damage := operate.StoreDamage(st); damage != "" {
+		terminal.Fprintf(out, "  warning: %s\n", damage)
 	}
 	for _, line := range slices.Concat(st.ConnectorErrors, st.LoginErrors, st.Warnings) {
 		terminal.Fprintf(out, "  warning: %s\n", line)

@@ -271,6 +271,7 @@ export interface Connection {
   tls: boolean;
   unacknowledged: number;
   user: string;
+  watchers?: number;
 }
 
 export interface Connector {
@@ -297,6 +298,7 @@ export interface Consumer {
   subscription?: string;
   unacknowledged: number;
   user: string;
+  watcher?: boolean;
 }
 
 export interface ConsumerRate {
@@ -967,6 +969,7 @@ export interface Status {
   spooledBytes: number;
   spooledTotal: number;
   storeBytes: number;
+  storeDamaged?: boolean;
   storeFreeBytes: number;
   storeFull: boolean;
   storeLimitBytes: number;
@@ -982,6 +985,7 @@ export interface Status {
   waitKind?: string;
   waits?: string;
   warnings: string[];
+  watchBytes?: number;
 }
 
 export interface Subscription {

@@ -189,8 +189,7 @@ func (c *Consumer) createDestinations() error {
 			return err
 		}
 		if dests.Steals(c.conn, m) {
-			return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
-				" and its policy does not set allowTempDestinationStealing", m)
+			return errForeignTemp(m)
 		}
 		named = append(named, m)
 	}
@@ -200,6 +199,11 @@ func (c *Consumer) createDestinations() error {
 		}
 	}
 	return nil
+}
+
+func errForeignTemp(name message.Destination) error {
+	return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
+		" and its policy does not set allowTempDestinationStealing", name)
 }
 
 // Close closes one consumer. lastDelivered is the field of the client's RemoveInfo.
@@ -237,6 +241,7 @@ func (s *Set) CloseAll(lastDelivered int64) {
 func (s *Set) remove(c *Consumer) {
 	delete(s.byID, c.info.ID)
 	lists.Delete(&s.order, c)
+	lists.Remove(&s.m.expendables.list, c)
 	if len(s.order) == 0 {
 		delete(s.m.sets, s.conn)
 	}
@@ -244,14 +249,14 @@ func (s *Set) remove(c *Consumer) {
 
 // Unsubscribe executes a RemoveSubscriptionInfo and answers when the removal is durable.
 func (s *Set) Unsubscribe(cmd *message.RemoveSubscriptionInfo) {
-	if err := s.unsubscribe(cmd.SubscriptionName); err != nil {
+	if err := s.unsubscribe(cmd.SubscriptionName, cmd.Remark); err != nil {
 		s.conn.Answer(cmd, err)
 		return
 	}
 	s.m.journal.WhenDurable(func() { s.conn.Answer(cmd, nil) })
 }
 
-func (s *Set) unsubscribe(name string) error {
+func (s *Set) unsubscribe(name, remark string) error {
 	if err := s.conn.CheckOpen(s.conn.ID); err != nil {
 		return err
 	}
@@ -270,7 +275,7 @@ func (s *Set) unsubscribe(name string) error {
 	if sub.InUse() {
 		return message.Errorf(message.NotFound, "Durable consumer is in use")
 	}
-	sub.Remove(message.Unsubscribed, "was unsubscribed by its client")
+	sub.Remove(message.Unsubscribed, strings.TrimSpace("was unsubscribed by its client "+remark))
 	return nil
 }
 

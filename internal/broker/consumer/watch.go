@@ -1,9 +1,13 @@
 package consumer
 
 import (
+	"fmt"
 	"slices"
+	"time"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
@@ -15,6 +19,18 @@ import (
 // messages are skipped. The last message may exceed it, so that one of any size can be shown.
 const WatchWindowBytes = 8 << 20
 
+const (
+	// The windows of all watchers share a budget of memoryUsage / watchDivisor, and at least
+	// minWatchBudget. One message may exceed it.
+	watchDivisor   = 8
+	minWatchBudget = 2 * WatchWindowBytes
+	// The last quarter of the budget is for windows up to smallWindowBytes, so that readers that keep
+	// up still see small messages beside readers that have stalled.
+	smallWindowBytes = 64 << 10
+	// gapDelay is how long a watcher with an empty window counts skipped messages for one report.
+	gapDelay = time.Second
+)
+
 // Viewer is the reader of a Watcher. Its methods must neither block nor change the broker.
 type Viewer interface {
 	// MaySee reports whether the reader may know of a message that the watcher selects.
@@ -25,13 +41,22 @@ type Viewer interface {
 	Skipped(n int64)
 }
 
+// WatchInfo says who watches what.
+type WatchInfo struct {
+	Destination message.Destination // a name, a wildcard or a list, which need not exist
+	Selector    string
+	Conn        *conn.Conn // nil for an operator
+	Operator    string
+}
+
 // Watcher shows the messages that reach some queues and topics of this broker, for hopwire tail and
 // the console. It sees a message when consumers could, so that of a transaction at the commit.
 //
-// A watcher is not a subscriber. No destination, advisory or bridge knows of it, and no memory
-// limit counts its messages, so it cannot change what becomes of any. For the same reason it draws
-// nothing from other brokers.
+// A watcher is not a subscriber. No destination, advisory or bridge knows of it, and memoryUsage
+// does not count its messages, so it cannot change what becomes of any. For the same reason it
+// attracts nothing from other brokers.
 type Watcher struct {
+	WatchInfo
 	all      *watchers
 	number   uint64
 	members  []message.Destination
@@ -41,18 +66,22 @@ type Watcher struct {
 	sizes   lists.FIFO[int64] // of the messages in the window
 	bytes   int64             // their sum
 	skipped int64             // and not yet reported
+	shown   int64
+	gapDue  bool // a timer will report them
 }
 
 // watchers are the watchers of one broker.
 type watchers struct {
+	m      *Manager
+	bytes  int64 // of all windows
 	index  nameindex.Index[*Watcher]
-	open   int
-	opened uint64 // the latest Watcher.number
+	open   []*Watcher // by number
+	opened uint64     // the latest Watcher.number
 }
 
-// Watch starts a watcher of a name, a wildcard or a list, which need not exist. sel may be nil.
-func (m *Manager) Watch(name message.Destination, sel *selector.Selector, v Viewer,
-) (*Watcher, error) {
+// Watch starts a watcher, and logs that. sel is the parsed selector, or nil.
+func (m *Manager) Watch(info WatchInfo, sel *selector.Selector, v Viewer) (*Watcher, error) {
+	name := info.Destination
 	if err := dest.CheckName(name); err != nil {
 		return nil, err
 	}
@@ -61,30 +90,76 @@ func (m *Manager) Watch(name message.Destination, sel *selector.Selector, v View
 		return nil, message.Errorf(message.InvalidDestination, "%s cannot be watched, because"+
 			" advisories are made only for subscribers; use hopwire consumer --json", name)
 	}
+	for _, member := range members {
+		if d := m.dests.Find(member); d != nil && d.IsPrivateFrom(info.Conn) {
+			return nil, errForeignTemp(member)
+		}
+	}
 	if m.watchers == nil { // until now, messages have not paid for a listener
-		m.watchers = &watchers{}
+		m.watchers = &watchers{m: m}
 		m.dests.Events.Enqueued.Add(m.watchers.enqueued)
 	}
 	all := m.watchers
-	all.open++
 	all.opened++
-	w := &Watcher{all: all, number: all.opened, members: members, selector: sel, viewer: v}
+	w := &Watcher{WatchInfo: info, all: all, number: all.opened, members: members, selector: sel,
+		viewer: v}
+	all.open = append(all.open, w)
 	for _, member := range members {
 		all.index.Add(member, w)
 	}
+	w.logStart()
 	return w, nil
 }
 
+func (w *Watcher) logStart() {
+	e := event.Event{Kind: event.WatchStarted, Dest: w.Destination, Of: w.ID(), By: w.Operator}
+	if w.Conn != nil {
+		e.Client = w.Conn.Identity(w.Conn.ClientID, w.Conn.Principal.User)
+	}
+	w.all.m.rt.Emit(e)
+}
+
+// Watchers returns the open watchers, oldest first.
+func (m *Manager) Watchers() []*Watcher {
+	if m.watchers == nil {
+		return nil
+	}
+	return m.watchers.open
+}
+
+// ID identifies the watcher within one run of its broker.
+func (w *Watcher) ID() string { return fmt.Sprint("watcher:", w.number) }
+
+// Counts returns how many messages were shown, and how many of those are still in the window.
+func (w *Watcher) Counts() (shown, unread int64) { return w.shown, int64(w.sizes.Len()) }
+
 func (all *watchers) enqueued(e dest.Enqueued) {
-	if all.open == 0 {
+	if len(all.open) == 0 {
 		return
 	}
 	var few [8]*Watcher
 	for _, w := range all.index.Into(few[:], e.Dest.Name) {
-		if w.selects(e.Target) && w.viewer.MaySee(e.Target) {
+		if w.selects(e.Target) && !e.Dest.IsPrivateFrom(w.Conn) && w.viewer.MaySee(e.Target) {
 			w.offer(e.Target)
 		}
 	}
+}
+
+// WatchBytes returns the size of the messages in the windows of all watchers.
+func (m *Manager) WatchBytes() int64 {
+	if m.watchers == nil {
+		return 0
+	}
+	return m.watchers.bytes
+}
+
+// allows reports whether the budget lets a window grow to some size.
+func (all *watchers) allows(windowBytes int64) bool {
+	budget := max(all.m.dests.Memory.Limit()/watchDivisor, minWatchBudget)
+	if windowBytes > smallWindowBytes {
+		budget -= budget / 4
+	}
+	return all.bytes < budget
 }
 
 // Number implements lists.Numbered.
@@ -99,27 +174,50 @@ func (w *Watcher) selects(t dest.Target) bool {
 }
 
 func (w *Watcher) offer(t dest.Target) {
-	// A gap lasts until Done has reported it, so that the report is at its place in the stream.
-	if w.skipped > 0 || w.bytes >= WatchWindowBytes {
-		w.skipped++
+	size := t.Message.Size()
+	// Waiting for half of the window gives a slow reader runs of messages, not a gap after each.
+	inGap := w.skipped > 0 && w.bytes > WatchWindowBytes/2
+	if inGap || w.bytes >= WatchWindowBytes || !w.all.allows(w.bytes+size) {
+		w.skip()
 		return
 	}
-	size := t.Message.Size()
+	w.reportGap()
 	w.sizes.Push(size)
 	w.bytes += size
+	w.all.bytes += size
+	w.shown++
 	w.viewer.Show(t)
+}
+
+func (w *Watcher) skip() {
+	w.skipped++
+	if w.bytes > 0 || w.gapDue {
+		return
+	}
+	// Other watchers hold the budget, and this reader has no reason to call Done.
+	w.gapDue = true
+	w.all.m.rt.After(gapDelay, func() {
+		w.gapDue = false
+		w.reportGap()
+	})
+}
+
+// reportGap ends a gap, unless the reader is still far behind.
+func (w *Watcher) reportGap() {
+	if w.skipped > 0 && w.bytes <= WatchWindowBytes/2 {
+		w.viewer.Skipped(w.skipped)
+		w.skipped = 0
+	}
 }
 
 // Done says that the reader has finished the oldest n messages in the window.
 func (w *Watcher) Done(n int) {
 	for range min(n, w.sizes.Len()) {
-		w.bytes -= w.sizes.Pop()
+		size := w.sizes.Pop()
+		w.bytes -= size
+		w.all.bytes -= size
 	}
-	// Waiting for half of the window gives a slow reader runs of messages, not a gap after each.
-	if w.skipped > 0 && w.bytes <= WatchWindowBytes/2 {
-		w.viewer.Skipped(w.skipped)
-		w.skipped = 0
-	}
+	w.reportGap()
 }
 
 // Close ends the watcher. It must be called once.
@@ -127,6 +225,9 @@ func (w *Watcher) Close() {
 	for _, member := range w.members {
 		w.all.index.Remove(member, w)
 	}
-	w.all.open--
+	lists.Delete(&w.all.open, w)
+	w.all.bytes -= w.bytes
+	w.bytes = 0
+	w.sizes = lists.FIFO[int64]{}
 	w.skipped = 0
 }

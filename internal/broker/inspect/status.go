@@ -56,10 +56,12 @@ type Status struct {
 	MemoryLimitBytes int64
 	ReadBytes        int64 // see consumer.ReadBudget
 	ReadersWaiting   int
+	WatchBytes       int64
 	StoreBytes       int64
 	StoreLimitBytes  int64 // 0 for no limit
 	StoreFreeBytes   int64 // on its disk; -1 if unknown
 	StoreFull        bool
+	StoreDamaged     bool
 	StoreUnavailable string          // why, or ""
 	Persistent       bool            // the broker has a store
 	Spool            dest.TempStatus // the temp store; this name and Parked are in the released API
@@ -124,9 +126,11 @@ func (in *Inspector) brokerStatus() Status {
 		MemoryBytes: in.Dests.Memory.Used(), MemoryLimitBytes: in.Dests.Memory.Limit(),
 		ReadBytes:      in.Consumers.ReadBudget().Used(),
 		ReadersWaiting: in.Consumers.ReadBudget().Waiting(),
+		WatchBytes:     in.Consumers.WatchBytes(),
 		Persistent:     rt.Persistent, StoreBytes: space.UsedBytes,
 		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
 		StoreFull: space.Full, StoreUnavailable: space.Unavailable, Spool: in.Dests.Temp.Status(),
+		StoreDamaged: space.Damaged,
 		Transactions: in.Transactions.Prepared(), Incoming: in.Peering.Incoming()}
 	s.Counts.Reasons = cloneReasons(rt.Counts.Reasons)
 	return s
