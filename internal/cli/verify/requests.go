@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"hopwire/client"
@@ -11,9 +10,6 @@ import (
 
 const (
 	requesters = 2
-	// holdTime is how long a broker keeps a reply for a peer that is away. An outage that begins
-	// later cannot be why a reply is missing.
-	holdTime = time.Minute
 	// leaveTime is how long a requester pauses for its last replies before it is redeployed.
 	leaveTime = time.Second
 )
@@ -66,6 +62,7 @@ type requester struct {
 	turn     func(context.Context) bool
 	producer *client.Producer
 	replyTo  *client.Destination
+	toItself *client.Producer // sends to replyTo
 }
 
 func (r *requester) open(ctx context.Context, to *client.Destination) (err error) {
@@ -73,7 +70,7 @@ func (r *requester) open(ctx context.Context, to *client.Destination) (err error
 		return err
 	}
 	// The responders have the same login, so this shows whether they have the right to reply.
-	if _, err = r.session.Producer(ctx, r.replyTo); err != nil {
+	if r.toItself, err = r.session.Producer(ctx, r.replyTo); err != nil {
 		return err
 	}
 	if r.producer, err = r.session.Producer(ctx, to); err != nil {
@@ -119,121 +116,4 @@ func (r *requester) ask(ctx context.Context) error {
 	}
 	r.ledger.Confirm(number, confirmation)
 	return nil
-}
-
-// request is one whose reply has not arrived.
-type request struct {
-	by     *requester
-	link   *link // on which it was sent
-	broker string
-	sent   time.Time
-
-	answered time.Time       // when a broker accepted or refused the reply; zero before that
-	delivery ledger.Delivery // to the responder
-	refused  bool
-}
-
-// replies records the requests that have no reply yet.
-type replies struct {
-	brokers *brokers
-
-	mu      sync.Mutex
-	open    map[int]*request // by number
-	longest time.Duration
-}
-
-func (rs *replies) expect(number int, r *request) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	rs.open[number] = r
-}
-
-// abandon forgets the requests that a requester still awaits, because it ends with an error.
-func (rs *replies) abandon(by *requester) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for number, r := range rs.open {
-		if r.by == by && rs.isAwaited(r) {
-			delete(rs.open, number)
-		}
-	}
-}
-
-func (rs *replies) answer(number int, d ledger.Delivery, refused bool) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if r := rs.open[number]; r != nil {
-		r.answered = time.Now()
-		r.delivery = d
-		r.refused = refused
-	}
-}
-
-// arrive ignores a second reply, which a redelivered request causes.
-func (rs *replies) arrive(number int) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if r := rs.open[number]; r != nil {
-		rs.longest = max(rs.longest, time.Since(r.sent))
-		delete(rs.open, number)
-	}
-}
-
-// awaited reports whether a reply must still come for a requester, or with nil for any.
-func (rs *replies) awaited(by *requester) bool {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for _, r := range rs.open {
-		if (by == nil || r.by == by) && rs.isAwaited(r) {
-			return true
-		}
-	}
-	return false
-}
-
-func (rs *replies) isAwaited(r *request) bool {
-	return r.answered.IsZero() || rs.causeOf(r) == replyLost
-}
-
-// causeOf says why an answered request has no reply.
-func (rs *replies) causeOf(r *request) *Cause {
-	switch {
-	case r.refused && r.link.outlived(r.answered):
-		// The temporary queue existed from before the request until after the refusal.
-		return replyRefused
-	case r.refused, rs.brokers.hadOutage(r.sent, r.answered.Add(holdTime)):
-		return replyInOutage
-	}
-	return replyLost
-}
-
-// refused counts the replies that were refused although their requester was there.
-func (rs *replies) refused() (n int) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for _, r := range rs.open {
-		if r.refused && rs.causeOf(r) == replyRefused {
-			n++
-		}
-	}
-	return n
-}
-
-func (rs *replies) longestWait() time.Duration {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	return rs.longest
-}
-
-// eachMissing calls f for each missing reply. A request that has reached no responder is an anomaly
-// of the ledger instead.
-func (rs *replies) eachMissing(f func(ledger.Anomaly, *Cause)) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for number, r := range rs.open {
-		if !r.answered.IsZero() {
-			f(ledger.Anomaly{Kind: ledger.MissingReply, Number: number, Time: r.sent, ID: r.delivery.ID,
-				SentTo: r.broker, ReceivedFrom: r.delivery.Broker}, rs.causeOf(r))
-		}
-	}
 }

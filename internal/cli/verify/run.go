@@ -117,6 +117,11 @@ func (r *Run) Finish(ctx context.Context) *Report {
 	close(r.draining)
 	r.drain(ctx)
 	report.Unanswered = int(r.unanswered.Load())
+	for _, a := range r.running() {
+		if a.replies != nil {
+			a.replies.checkRequesters(ctx)
+		}
+	}
 	report.Unreachable, report.LeftBehind = r.stop(ctx)
 	report.Brokers = r.brokers.names()
 	report.Events = r.brokers.timeline()
