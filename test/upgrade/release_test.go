@@ -24,6 +24,8 @@ type release struct {
 
 // releases has the last release first.
 var releases = []release{
+	{version: "0.4.0", commit: "5bbdd2ec3223355efa00d82c886e1adc0cf144a9",
+		mqtt: true, devices: true, replication: true},
 	{version: "0.3.0", commit: "559ae769c4b68408b7245220119f5bc91c555cf5",
 		mqtt: true, devices: true, replication: true},
 	{version: "0.2.0", commit: "425b178a5e257f9b19e128d0514e37f779bc32ba", mqtt: true},
