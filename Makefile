@@ -33,6 +33,7 @@ raced      = $(filter-out $(sequential),$(unit))
 
 slowmark = need.Slow[(]
 idlemark = need.Idle[(]
+soakmark = need.(Soak|Soaks|SoakTime|Reference)[(]
 # The signs of a test that race skips, shortens or allows more time.
 unraced  = (need.Long|need.NoRace|testing.Short|wait.CPULimit)[(]|^//go:build .*race
 
@@ -44,15 +45,16 @@ gotest = HOPWIRE_STEP=$@ go test -toolexec 'env GOGC=400' \
 # order switches the cache off too.
 order = $(if $(CI),-shuffle on,-p $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 assertions = -ldflags=-X=hopwire/internal/store/disk.assertions=on
-# $(call marked,PATTERN,PACKAGES,FLAGS) runs the tests of these packages that have a matching line.
-marked = set -f; tests=$$(scripts/marked-tests.sh '$(1)' $(2)) && $(gotest) $(3) $$tests
+# $(call marked,PATTERN,PACKAGES,FLAGS,OPTIONS) runs the tests of these packages that have a matching
+# line. FLAGS are for go test, and OPTIONS for the script.
+marked = set -f; tests=$$(scripts/marked-tests.sh $(4) '$(1)' $(2)) && $(gotest) $(3) $$tests
 
 slowflags  = $(assertions) -timeout 30m -count 1 $(order)
 slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted)),-timeout 20m -count 1)
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
-# The profile that guides the compiler in releases. Benchmarks and soak tests use it too.
+# The profile that guides the compiler in releases. Benchmarks and the full soak use it too.
 pgo = cmd/hopwire/release.pgo
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
@@ -61,7 +63,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-peers bench-tail bench-stored bench-chart bench-micro soak failover devices platforms scale shops fleet sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-peers bench-tail bench-stored bench-chart bench-micro soak soak-short failover devices platforms scale shops fleet sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -74,8 +76,8 @@ dist:
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
 busy = test test-core test-slow test-unraced test-system
-$(busy) test-timed interop sim fuzz lint api: export CGO_ENABLED = 0
-$(busy) test-timed race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
+$(busy) test-timed soak-short interop sim fuzz lint api: export CGO_ENABLED = 0
+$(busy) test-timed soak-short race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
 $(busy) race: export HOPWIRE_BUSY = 1
 test test-core: export HOPWIRE_QUICK = 1
 
@@ -285,6 +287,21 @@ soak: export HOPWIRE_SOAK_TIME = $(or $(TIME),30m)
 soak:
 	HOPWIRE_BUSY=1 go test -count 1 -timeout 0 ./...
 	@$(call marked,$(idlemark),$(tested),-count 1 -p 1 -timeout 0)
+
+# The longest packages come first. test/devices waits ten minutes for a default timeout.
+soaked    = $(call first,./test/interop ./test/devices ./test/failover,$(tested))
+soakflags = -count 1 -timeout 2h $(FLAGS)
+
+# Some tests of the simulation take the value of HOPWIRE_SOAK as their number of seeds.
+soak-short: export HOPWIRE_SOAK = 100
+soak-short: export HOPWIRE_SOAK_SHORT = 1
+soak-short: export HOPWIRE_SOAK_TIME = $(or $(TIME),1m)
+soak-short: export HOPWIRE_PGO = off
+soak-short: export HOPWIRE_TOOLCHAIN = local
+soak-short:
+	@status=0; \
+	(export HOPWIRE_BUSY=1; $(call marked,$(soakmark),$(soaked),-p 4 -parallel 4 $(soakflags),-users)) || status=1; \
+	$(call marked,$(soakmark),$(tested),-p 1 $(soakflags),-users -and '$(idlemark)') && exit $$status
 
 deps:
 	scripts/deps.sh

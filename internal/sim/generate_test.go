@@ -33,6 +33,8 @@ func seeds(t *testing.T) (first, count uint64) {
 			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
 		}
 		return first, last - first + 1
+	case need.ShortSoak():
+		return 1001, 1000 // the seeds after those of CI
 	case need.Soaks():
 		return 1, 100_000
 	case sim.Few():

@@ -144,7 +144,9 @@ func TestTheProgramAndItsLibrariesTypeCheckForEveryTarget(t *testing.T) {
 
 func TestEveryTargetIsBuiltAndPacked(t *testing.T) {
 	need.Soak(t)
-	out, targets := t.TempDir(), otherTargets(t)
+	out := t.TempDir()
+	// Windows differs most from the target that the other tests pack.
+	targets := need.Shorten(otherTargets(t), []string{"windows/amd64"})
 	if text, err := exec.Command("../../scripts/dist.sh", append([]string{out}, targets...)...).
 		CombinedOutput(); err != nil {
 		t.Fatalf("dist.sh: %v\n%s", err, text)

@@ -155,7 +155,7 @@ func TestNoConfirmedMessageIsLostOrDoubledAndThereIsOneMaster(t *testing.T) {
 			s, rounds := newSite(t, d), len(chosen)
 			flows := append(s.clients("go", s.produce, s.consume), s.edge(broker.Hopwire)...)
 			if need.Soaks() {
-				rounds = cmp.Or(*roundsFlag, 100)
+				rounds = cmp.Or(*roundsFlag, need.Shorten(100, len(chosen)))
 				flows = append(flows, s.clients("java", s.produceInJava, s.consumeInJava)...)
 				flows = append(flows, s.edge(broker.ActiveMQ)...)
 			}

@@ -165,9 +165,10 @@ func testGroups(t *testing.T) {
 			flows := append(s.clients("java", s.produceInJava, s.consumeInJava),
 				s.transactions("go", s.produce, s.transact))
 			flows = append(flows, s.edge(broker.Hopwire)...)
-			if !need.Soaks() {
+			if !need.FullSoak() {
 				share = len(chosen)
-			} else if size == 3 {
+			}
+			if need.Soaks() && size == 3 {
 				flows = append(flows, s.clients("go", s.produce, s.consume)...)
 				flows = append(flows, s.transactions("java", s.produceInJava, s.transactInJava))
 				flows = append(flows, s.edge(broker.ActiveMQ)...)

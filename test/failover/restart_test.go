@@ -16,6 +16,7 @@ import (
 func TestAChangeOfMasterIsNoDeliveryAndEndsNoPause(t *testing.T) {
 	t.Parallel()
 	t.Run("replicated", func(t *testing.T) {
+		need.NoRepeat(t)
 		t.Parallel()
 		s := newGroup(t, 3, "tcp://", broker.Options{})
 		handOver := func() { s.promote(s.others(s.whole())[0]) }

@@ -15,7 +15,7 @@ import (
 
 // killRounds returns the minimum number of kills. A soak run continues until its time is up.
 func killRounds() int {
-	if need.Soaks() {
+	if need.FullSoak() {
 		return 200
 	}
 	return 25

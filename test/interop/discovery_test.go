@@ -24,10 +24,11 @@ const balancing = `updateClusterClients="true" rebalanceClusterClients="true"` +
 // onePair runs a scenario with the usual pair of brokers, and with all pairs in soak runs.
 func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
 	t.Helper()
-	eachPair(t, func(t *testing.T, p pair) {
+	pairSubtests(t, func(t *testing.T, p pair) {
 		if p != usual {
 			need.Soak(t)
 		}
+		need.NoRepeat(t)
 		play(t, p)
 	})
 }

@@ -97,6 +97,7 @@ func TestPoliciesTellOfDispatchesAsThoseOfActiveMQ6(t *testing.T) {
 			if k.Real() {
 				need.Reference(t)
 			}
+			need.NoRepeat(t)
 			b := broker.Start(t, k, broker.Options{Persistent: true, Policy: sentPolicies, Compat: 6})
 			playAll(t, b, func(p *program, s scenario) {
 				p.model = broker.ActiveMQ6

@@ -31,6 +31,7 @@ func TestWhatAClientHadBeforeAKillComesAsRedelivered(t *testing.T) {
 			if c.kind.Real() {
 				need.Reference(t)
 			}
+			need.NoRepeat(t)
 			b := broker.Start(t, c.kind, broker.Options{Persistent: true, Policy: c.policy})
 			d := jms.Start(t, jms.V5)
 			conn := d.Connect(b.URL())

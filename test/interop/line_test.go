@@ -39,6 +39,7 @@ func TestSelectorsAtTheEndOfALine(t *testing.T) {
 					(l.brokers[1] != broker.ActiveMQ6 || !conduit) {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				var on [3]*broker.Broker
 				for i := 2; i >= 0; i-- {
 					o := broker.Options{Name: string(rune('a' + i)), Persistent: true}

@@ -42,6 +42,7 @@ func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
 
 func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 	need.Soak(t)
+	idle := need.Shorten(time.Minute, 10*time.Second)
 	eachPair(t, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		link, o := proxy.Start(t, b.Addr()), broker.Options{Name: "a"}
@@ -51,7 +52,7 @@ func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 				Attributes: fmt.Sprintf(`duplex="%t"`, duplex)})
 		}
 		a := broker.Start(t, p.a, o)
-		jms.Start(t, jms.V5).Connect(b.URL()).Consumer("queue://Q").Silent(time.Minute)
+		jms.Start(t, jms.V5).Connect(b.URL()).Consumer("queue://Q").Silent(idle)
 		a.WaitConsumers("Q", 2, wait.Timeout)
 		if link.Connections() != 2 {
 			t.Errorf("two bridges have made %d connections", link.Connections())

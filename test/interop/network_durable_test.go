@@ -26,6 +26,7 @@ func eachMixedWay(t *testing.T, usual string, o broker.Connector,
 				if name != usual {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				kinds, names, c := []broker.Kind{p.a, p.b}, []string{"a", "b"}, o
 				if way != "one-way" {
 					c.Attributes += ` duplex="true"`

@@ -72,12 +72,13 @@ func joined(t *testing.T, p pair, w way, oa, ob broker.Options,
 // ActiveMQ 6 gets only duplexA, in which it opens the bridge as a and accepts it as b.
 func eachWay(t *testing.T, ways []way, play func(t *testing.T, p pair, w way)) {
 	t.Helper()
-	eachPair(t, func(t *testing.T, p pair) {
+	pairSubtests(t, func(t *testing.T, p pair) {
 		for _, w := range ways {
 			t.Run(w.String(), func(t *testing.T) {
 				if p.newer() && w != duplexA {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				play(t, p, w)
 			})
 		}
@@ -107,14 +108,17 @@ func TestN030MessagesFollowTheirConsumerBack(t *testing.T) {
 const replayDelay = 3 * time.Second
 
 func TestN033ReplayDelayEndsByItself(t *testing.T) {
-	eachWay(t, []way{duplexA, duplexB}, func(t *testing.T, p pair, w way) {
+	pairSubtests(t, func(t *testing.T, p pair) {
 		if p.b.Real() {
 			need.NotApplicable(t, "ActiveMQ looks at a refused message only when something else happens")
 		}
 		if p.newer() {
 			need.Soak(t)
 		}
-		replayLate(t, p, w)
+		need.NoRepeat(t)
+		for _, w := range []way{duplexA, duplexB} {
+			t.Run(w.String(), func(t *testing.T) { replayLate(t, p, w) })
+		}
 	})
 }
 

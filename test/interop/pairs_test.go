@@ -33,6 +33,7 @@ func oneBroker(play func(t *testing.T, k broker.Kind)) func(t *testing.T, k brok
 		if k.Real() {
 			need.Reference(t)
 		}
+		need.NoRepeat(t)
 		play(t, k)
 	}
 }
@@ -69,6 +70,15 @@ var pairs = []pair{
 // eachPair runs a scenario with every pair.
 func eachPair(t *testing.T, play func(t *testing.T, p pair)) {
 	t.Helper()
+	pairSubtests(t, func(t *testing.T, p pair) {
+		need.NoRepeat(t)
+		play(t, p)
+	})
+}
+
+// pairSubtests is like eachPair, for a caller that leaves further cases to soak runs.
+func pairSubtests(t *testing.T, play func(t *testing.T, p pair)) {
+	t.Helper()
 	for _, p := range pairs {
 		t.Run(p.String(), func(t *testing.T) {
 			if p.a.Real() && p.b.Real() {
@@ -82,10 +92,11 @@ func eachPair(t *testing.T, play func(t *testing.T, p pair)) {
 // mostPairs is like eachPair, but includes ActiveMQ 6 only in soak runs.
 func mostPairs(t *testing.T, play func(t *testing.T, p pair)) {
 	t.Helper()
-	eachPair(t, func(t *testing.T, p pair) {
+	pairSubtests(t, func(t *testing.T, p pair) {
 		if p.newer() {
 			need.Soak(t)
 		}
+		need.NoRepeat(t)
 		play(t, p)
 	})
 }

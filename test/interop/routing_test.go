@@ -18,6 +18,7 @@ func TestRoutesEndAtActiveMQ(t *testing.T) {
 			if kind == broker.ActiveMQ6 {
 				need.Soak(t)
 			}
+			need.NoRepeat(t)
 			before := func(name string, next *broker.Broker) *broker.Broker {
 				return broker.Start(t, broker.Hopwire, broker.Options{Name: name, Persistent: true,
 					Connectors: []broker.Connector{{Name: name, URI: broker.Static(next) + quick,

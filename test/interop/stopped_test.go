@@ -27,6 +27,7 @@ func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 			if x.kind.Real() {
 				need.Soak(t) // its result is only logged
 			}
+			need.NoRepeat(t)
 			b := broker.Start(t, x.kind, broker.Options{Persistent: true})
 			d := jms.Start(t, x.client)
 			const n = (stops + 1) * each

@@ -58,6 +58,7 @@ func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
 				if !isUsualStorm(p, w) {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				faults(t, p, w)
 			})
 		}

@@ -14,12 +14,13 @@ import (
 
 func TestN021ConsumersBehindVirtualDestinationsAreDemand(t *testing.T) {
 	t.Parallel()
-	mostPairs(t, func(t *testing.T, p pair) {
+	pairSubtests(t, func(t *testing.T, p pair) {
 		for _, w := range []way{oneWay, duplexB} {
 			t.Run(w.String(), func(t *testing.T) {
-				if p.a == p.b || w != oneWay {
+				if p.a == p.b || p.newer() || w != oneWay {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				virtualDemand(t, p, w)
 			})
 		}

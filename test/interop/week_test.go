@@ -16,7 +16,8 @@ import (
 // crossed.
 func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 	need.Soak(t)
-	const cuts, each, queue = 10_000, 5, "Q.WEEK"
+	const each, queue = 5, "Q.WEEK"
+	cuts := need.Shorten(10_000, 100)
 	eachPair(t, func(t *testing.T, p pair) {
 		if p.a.Real() && p.b.Real() {
 			need.NotApplicable(t, "what two real brokers do to each other is not ours to promise")

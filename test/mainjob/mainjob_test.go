@@ -26,6 +26,7 @@ func TestJMSMessagesCrossABridgeInBothDirections(t *testing.T) {
 
 // exchange opens a duplex bridge from one broker to the other, and sends messages each way.
 func exchange(t *testing.T, from, to broker.Kind) {
+	need.NoRepeat(t)
 	const n = 50
 	o, version := broker.Options{Name: "b", Persistent: true}, jms.V5
 	if from == broker.ActiveMQ6 || to == broker.ActiveMQ6 {

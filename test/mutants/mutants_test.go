@@ -153,7 +153,7 @@ func TestEachFaultQuotesALineOfTheSource(t *testing.T) {
 
 func TestEachFaultIsFound(t *testing.T) {
 	need.Soak(t)
-	faults := readFaults(t)
+	faults := need.Sample(readFaults(t), 8)
 	binaries := build(t, faults)
 	rows := make([]string, len(faults))
 	generate.Sweep(t.Context(), 0, uint64(len(faults)), func(i uint64) {
@@ -167,7 +167,7 @@ func TestEachFaultIsFound(t *testing.T) {
 		})
 	})
 	fmt.Print(strings.Join(rows, ""))
-	if *update && !slices.Contains(rows, "") {
+	if *update && !need.ShortSoak() && !slices.Contains(rows, "") {
 		rewrite(t, strings.Join(rows, ""))
 	}
 }

@@ -3,7 +3,6 @@ package need
 import (
 	"os"
 	"testing"
-	"time"
 )
 
 // Quick reports whether slow tests are left out: HOPWIRE_QUICK is set, as `make test` does.
@@ -43,41 +42,6 @@ func Idle(t testing.TB) {
 	if os.Getenv("HOPWIRE_BUSY") != "" {
 		t.Skipf("need.Idle: a timed test; to run it: make test-timed")
 	}
-}
-
-// Reference marks the run of a scenario on ActiveMQ alone. It checks the expected result, and no
-// code of Hopwire. `make test-system` skips it; `make interop` and `make soak` run it.
-func Reference(t testing.TB) {
-	t.Helper()
-	if os.Getenv("HOPWIRE_BUSY") != "" && !Soaks() {
-		t.Skipf("need.Reference: it runs ActiveMQ alone; to run it: make interop")
-	}
-}
-
-// Soaks reports whether this is a long run: HOPWIRE_SOAK is set, as `make soak` does.
-func Soaks() bool { return os.Getenv("HOPWIRE_SOAK") != "" }
-
-// Soak skips the test, even in CI, unless HOPWIRE_SOAK is set, as by `make soak`.
-func Soak(t testing.TB) {
-	t.Helper()
-	if !Soaks() {
-		t.Skipf("need.Soak: a long test; to run it: make soak")
-	}
-}
-
-// SoakTime returns how long an open-ended test should run: 0, or in a soak run HOPWIRE_SOAK_TIME,
-// as set by `make soak TIME=8h`.
-func SoakTime(t testing.TB) time.Duration {
-	t.Helper()
-	text := os.Getenv("HOPWIRE_SOAK_TIME")
-	if text == "" {
-		return 0
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		t.Fatalf("HOPWIRE_SOAK_TIME: %v", err)
-	}
-	return d
 }
 
 // Request marks a measurement or a tool in the form of a test. It is skipped, even in CI, unless

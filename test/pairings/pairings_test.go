@@ -80,7 +80,7 @@ func playScripts(t *testing.T, pairings []string) {
 	files, err := filepath.Glob("../network/n[0-3]*.txt")
 	must.OK(t, err)
 	h := startHost(t)
-	for _, file := range files {
+	for _, file := range need.Sample(files, 10) {
 		text, err := os.ReadFile(file)
 		must.OK(t, err)
 		commands, err := script.Commands(string(text))

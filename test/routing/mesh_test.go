@@ -25,9 +25,9 @@ var (
 	topic = message.Destination{Kind: message.Topic, Name: "T.x"}
 )
 
-// usualSeeds returns the default of -seeds, which is larger in a soak run.
+// usualSeeds returns the default of -seeds, which is larger in a full soak run.
 func usualSeeds() uint64 {
-	if need.Soaks() {
+	if need.FullSoak() {
 		return 30
 	}
 	return 15

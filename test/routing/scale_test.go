@@ -132,7 +132,7 @@ func TestN248SixBrokersWith25ConsumersEach(t *testing.T) {
 
 func TestN289SelectiveSubscribersOfManyProducers(t *testing.T) {
 	rounds, colors := 1, []string{"RED", "BLUE"}
-	if need.Soaks() {
+	if need.FullSoak() {
 		rounds = 100
 	}
 	for _, conduit := range []string{"true", "false"} {

@@ -120,7 +120,10 @@ func TestMeasureOneBroker(t *testing.T) {
 	for _, load := range []struct {
 		name     string
 		messages int
-	}{{"non-persistent", 600_000}, {"persistent", 200_000}} {
+	}{
+		{"non-persistent", need.Shorten(600_000, 120_000)},
+		{"persistent", need.Shorten(200_000, 40_000)},
+	} {
 		saveProfile(t, b, dir, "before")
 		before := usageOf(t, b.PID())
 		pump(t, b, load.messages, load.name == "persistent")

@@ -19,7 +19,7 @@ import (
 	"hopwire/test/wait"
 )
 
-var devices = flag.Int("devices", 15_000, "the number of MQTT devices")
+var devices = flag.Int("devices", need.Shorten(15_000, 500), "the number of MQTT devices")
 
 // The targets of a fleet. A missed one is printed, and fails nothing.
 const (

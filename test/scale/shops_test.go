@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	spokes    = flag.Int("spokes", 1000, "the number of shops")
+	spokes    = flag.Int("spokes", need.Shorten(1000, 50), "the number of shops")
 	connector = flag.String("connector", "routed", "the shops' connector: listed, one-hop or routed")
 	outage    = flag.Duration("outage", 2*time.Second, "how long the hub stays down")
 	settle    = flag.Duration("settle", 15*time.Second, "the wait before the idle hub is measured")

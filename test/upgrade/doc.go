@@ -2,5 +2,5 @@
 // tree's broker with a released one, and replaces the members of a replicated group under load.
 //
 // A release is built from its commit on first use, and kept in the folder releases of need.Cache.
-// An ordinary run tests the last release, and `make soak` tests every release.
+// An ordinary run tests the last release, and a soak run tests every release.
 package upgrade

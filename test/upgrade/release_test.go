@@ -40,6 +40,7 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 			if i > 0 {
 				need.Soak(t)
 			}
+			need.NoRepeat(t)
 			test(t, r)
 		})
 	}

@@ -86,7 +86,7 @@ func TestAGroupKeepsTheContract(t *testing.T) {
 	need.Slow(t)
 	need.Long(t)
 	checks := flag.Lookup("rapid.checks")
-	if checks.Value.String() == checks.DefValue && !need.Soaks() {
+	if checks.Value.String() == checks.DefValue && !need.FullSoak() {
 		_ = checks.Value.Set("5") // each Open opens six databases
 	}
 	formed := roomyFS()

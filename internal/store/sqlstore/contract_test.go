@@ -72,7 +72,7 @@ func (w *world) SetFull(full bool) { w.store.SetFull(full) }
 func TestStoreKeepsTheContract(t *testing.T) {
 	need.Slow(t)
 	checks := flag.Lookup("rapid.checks")
-	if checks.Value.String() == checks.DefValue && !need.Soaks() {
+	if checks.Value.String() == checks.DefValue && !need.FullSoak() {
 		_ = checks.Value.Set("10") // each creates tables and sessions
 	}
 	t.Run("postgresql", func(t *testing.T) {

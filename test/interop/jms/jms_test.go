@@ -25,6 +25,7 @@ func eachVersion(t *testing.T, o broker.Options, test versionTest) {
 			if k.Real() {
 				need.Reference(t)
 			}
+			need.NoRepeat(t)
 			bothVersions(t, k, o, test)
 		})
 	}

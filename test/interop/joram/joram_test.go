@@ -40,6 +40,7 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 			if k.Real() {
 				need.Reference(t)
 			}
+			need.NoRepeat(t)
 			t.Parallel()
 			b := broker.Start(t, k, broker.Options{Persistent: true})
 			conform(t, classpath(classes, openWire), b.URL(), jars[0])
@@ -51,6 +52,7 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 				if k.Real() || transformer != "native" {
 					need.Soak(t)
 				}
+				need.NoRepeat(t)
 				t.Parallel()
 				b := broker.Start(t, k, broker.Options{Persistent: true,
 					Protocols: []string{"amqp?transport.transformer=" + transformer}})
