@@ -7,8 +7,20 @@ permissions:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+  soak-short:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # test/upgrade builds the releases from their commits
+      - uses: ./.github/actions/setup
+      - run: make deps soak-short
   release:
-    needs: ci
+    needs: [ci, soak-short]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
