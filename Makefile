@@ -104,10 +104,11 @@ test-timed:
 
 test-all: test test-slow test-system test-timed
 
-# Only a debugger reads DWARF, which takes an eighth of the compiler's time.
+# Only a debugger reads DWARF, which takes an eighth of the compiler's time. The tag spares
+# compiling Pebble's zstd in C, which no store selects.
 race:
-	@GORACE=atexit_sleep_ms=0 $(gotest) -race -gcflags=hopwire/...=-dwarf=false $(assertions) \
-		-short -shuffle on -timeout 30m $(raced)
+	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags pebblegozstd -gcflags=hopwire/...=-dwarf=false \
+		$(assertions) -short -shuffle on -timeout 30m $(raced)
 
 # This is test-slow without the tests that race has run in full.
 test-unraced:
