@@ -37,7 +37,9 @@ func TestTheStoredSampleOfAGroupOpensWhole(t *testing.T) {
 
 func TestTheSampleOfAGroupThatTheReleaseWroteOpensWhole(t *testing.T) {
 	t.Parallel()
-	checkSample(t, "testdata/format10-group-0.3.0.zip")
+	for _, name := range []string{"format10-group-0.3.0.zip", "format12-group-0.4.0.zip"} {
+		t.Run(name, func(t *testing.T) { checkSample(t, "testdata/"+name) })
+	}
 }
 
 func TestTheFirstSampleOfAGroupOpensWhole(t *testing.T) {
