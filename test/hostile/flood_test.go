@@ -57,7 +57,7 @@ func (f flood) start(t *testing.T) (p *process, webSocketURL string) {
 	// no heartbeats.
 	const patient = "?connectionTimeout=600000"
 	p = newProcess(t, setup{shell: "exec " + wrapper + ` "$0" "$@"`, scheme: "auto",
-		uri:    patient + "&useInactivityMonitor=false",
+		uri:    patient + "&transport.useInactivityMonitor=false",
 		beside: `<transportConnector name="ws" uri="` + webSocketURL + patient + `"/>`})
 	if !strings.Contains(p.log.since(0), fmt.Sprintf("of the cgroup's %d.0 MiB", f.memoryMiB)) {
 		t.Fatal("the broker has not found its memory limit")
