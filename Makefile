@@ -301,7 +301,7 @@ soak-short: export HOPWIRE_PGO = off
 soak-short: export HOPWIRE_TOOLCHAIN = local
 soak-short:
 	@status=0; \
-	(export HOPWIRE_BUSY=1; $(call marked,$(soakmark),$(soaked),-p 4 -parallel 4 $(soakflags),-users)) || status=1; \
+	(export HOPWIRE_BUSY=1; $(call marked,$(soakmark),$(soaked),-p 3 $(soakflags),-users)) || status=1; \
 	$(call marked,$(soakmark),$(tested),-p 1 $(soakflags),-users -and '$(idlemark)') && exit $$status
 
 deps:
