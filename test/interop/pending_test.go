@@ -48,6 +48,7 @@ func (p *program) buried(dest string) {
 	got := p.takeBetween(c, p.dueLines("java.lang.Throwable"), 50, 700*time.Millisecond)
 	for _, m := range got {
 		cause, _, _ := strings.Cut(m.Prop("dlqDeliveryFailureCause"), "ID:")
+		cause, _, _ = strings.Cut(cause, "Expiration:") // a time follows
 		p.say("buried: %s %q", m.Body, cause)
 	}
 	if len(got) == 0 {
