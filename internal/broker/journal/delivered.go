@@ -272,9 +272,11 @@ func (j *Journal) SettleDelivered(d *State) {
 func (j *Journal) handOverDelivered(d *State) {
 	for band := range d.marks {
 		m := &d.marks[band]
-		if j.retry.holdsDelete(d, band) {
+		for _, held := range j.retry.heldDeletes(d) {
 			// A consumed message stays in the store, and a review no longer sees it in the queue.
-			m.current = queue.NewCover(max(m.current.Below(), m.durable.Below()))
+			if seq := uint64(held); held.Band() == band && m.durable.Has(seq) && !m.current.Has(seq) {
+				m.current = d.Queue.Widen(m.current, queue.Range{From: seq, To: seq + 1})
+			}
 		}
 		j.storeGaps(d, band)
 		m.handedOver = m.current

@@ -39,6 +39,7 @@ type retry struct {
 type delta struct {
 	count, bytes int64
 	firstDelete  [message.Bands]uint64 // the lowest sequence of a held delete in each band, or 0
+	deletes      []store.Seq           // of all held deletes; some may have been released since
 }
 
 // Holding reports whether any changes are held because the store is full.
@@ -47,10 +48,12 @@ func (j *Journal) Holding() bool { return !j.held.empty() }
 // HoldsMessagesOf reports whether puts or deletes of a destination are held.
 func (j *Journal) HoldsMessagesOf(d *State) bool { return j.retry.deltas[d] != nil }
 
-// holdsDelete reports whether the deletion of a message in a queue's band is held.
-func (r *retry) holdsDelete(d *State, band int) bool {
-	x := r.deltas[d]
-	return x != nil && x.firstDelete[band] > 0
+// heldDeletes returns the sequences of a queue's messages whose deletion is held.
+func (r *retry) heldDeletes(d *State) []store.Seq {
+	if x := r.deltas[d]; x != nil {
+		return x.deletes
+	}
+	return nil
 }
 
 func (r *retry) holdsAny(dests []store.DestID) bool {
@@ -71,6 +74,9 @@ func (r *retry) count(o *op, sign int64) {
 		r.deltas[o.dest] = x
 	}
 	if o.Kind == store.DeleteMessage {
+		if sign > 0 {
+			x.deletes = append(x.deletes, o.Seq)
+		}
 		sign = -sign
 		if first := &x.firstDelete[o.Seq.Band()]; *first == 0 || uint64(o.Seq) < *first {
 			*first = uint64(o.Seq)
