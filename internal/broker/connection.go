@@ -43,7 +43,9 @@ func (b *Broker) Connect(out Outbox, r Remote, startDuplex func(*message.BrokerI
 	b.rt.Counts.Connections++
 	c := &Connection{b: b, lastDelivered: message.LastDeliveredUnknown}
 	c.conn = conn.New(b.rt, out, r, c.close)
-	c.transactions = b.transactions.NewSet(c.conn)
+	c.transactions = b.transactions.NewSet(c.conn, func(id message.SessionID) bool {
+		return c.consumers.AnyInSession(id)
+	})
 	c.consumers = b.consumers.NewSet(c.conn, c.transactions)
 	c.sender = b.ingress.NewSender(c.conn, c.transactions, func() bool {
 		return c.transactions.MayFreeSpace() || c.consumers.MayFreeSpace()
@@ -114,7 +116,7 @@ func (b *Broker) willSender(clientID string, as message.Principal) mqttsession.W
 	if isOutdated := b.logins.isOutdated; isOutdated != nil {
 		c.Principal.Outdated = func() bool { return isOutdated(as) }
 	}
-	return b.ingress.NewSender(c, b.transactions.NewSet(c), func() bool { return false }).SendWill
+	return b.ingress.NewSender(c, b.transactions.NewSet(c, nil), func() bool { return false }).SendWill
 }
 
 // AwaitRetained fetches the retained messages for a subscription that is about to be made; see

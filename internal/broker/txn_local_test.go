@@ -447,6 +447,44 @@ func TestTransactionWhoseAcksWereLostInFailoverRollsBack(t *testing.T) {
 	}
 }
 
+func TestReplayedSendsRollBackOnlyIfAcksMayHaveBeenLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		lostBefore, lostAfter                   int32 // command ids, around the send
+		noConsumer, closesProducer, afterReplay bool
+		commits                                 bool
+	}{
+		"nothing is lost":             {commits: true},
+		"an ack is lost":              {lostAfter: 1},
+		"the loss precedes the send":  {lostBefore: 1, commits: true},
+		"the session only sends":      {lostAfter: 1, noConsumer: true, commits: true},
+		"a producer's close is lost":  {lostAfter: 1, closesProducer: true, commits: true},
+		"a close and an ack are lost": {lostAfter: 2, closesProducer: true},
+		"it began after the failover": {lostAfter: 1, afterReplay: true, commits: true},
+	} {
+		g := startBroker(t, nil, nil).connectFailover("c", true)
+		if !c.noConsumer {
+			g.consume("c", queueQ)
+		}
+		if c.afterReplay {
+			if e := g.finish(g.begin("c", 1), message.CommitOnePhase); e != nil {
+				t.Fatal(e)
+			}
+		}
+		m := g.newLargeMessage("c", queueNamed("out"), 7, 10, true)
+		tx := g.begin("c", 2)
+		m.Transaction = tx
+		g.lastCommand += c.lostBefore
+		g.do(m)
+		if c.closesProducer {
+			g.Handle(&message.RemoveInfo{Object: m.Producer})
+		}
+		g.lastCommand += c.lostAfter
+		if e := g.finish(tx, message.CommitOnePhase); (e == nil) != c.commits {
+			t.Errorf("%s: commit = %v, want success: %v", name, e, c.commits)
+		}
+	}
+}
+
 // If a consumer is closed before it acknowledges, its messages go to other consumers. The sends
 // that the transaction made for them must then be rolled back.
 func TestTransactionOfAbortedConsumerRollsBack(t *testing.T) {

@@ -210,6 +210,11 @@ func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
 	s.closeWatch(id)
 }
 
+// AnyInSession reports whether a session has a consumer.
+func (s *Set) AnyInSession(id message.SessionID) bool {
+	return slices.ContainsFunc(s.order, func(c *Consumer) bool { return c.info.ID.SessionID() == id })
+}
+
 // CloseSession closes the consumers of a session.
 func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
 	for _, c := range slices.Clone(s.order) {

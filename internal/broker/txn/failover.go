@@ -6,8 +6,9 @@ import (
 
 // After a failover the client begins its open transactions again and resends their messages, but
 // their acknowledgements are lost. A transaction that only consumed would commit as an empty one,
-// and the application would believe that it had consumed its messages. The replayed commands keep
-// their original ids, so ids that are missing between BEGIN and COMMIT reveal the loss.
+// and one that also sent would commit only its sends. The application would believe that it had
+// consumed its messages. The replayed commands keep their original ids, so ids that are missing
+// between BEGIN and COMMIT reveal the loss.
 
 // txStart identifies the BEGIN command of a transaction. The number of later commands with higher
 // ids is commandCount.newer - newerBefore + outOfOrder.
@@ -15,12 +16,21 @@ type txStart struct {
 	id          int32
 	newerBefore int32
 	outOfOrder  int32
+
+	// mayBeReplayed is false if the transaction surely began on this connection. Ids can be missing
+	// then too, because a client's threads overtake each other.
+	mayBeReplayed bool
+	lastProducer  message.ProducerID // of its last send, if mayBeReplayed
+	// harmless counts the missing ids that were not its acknowledgements. The JMS client sends those
+	// directly before the commit, and so after the last send.
+	harmless int32
 }
 
 // commandCount counts a connection's commands for all its open transactions at once.
 type commandCount struct {
-	newer     int32 // commands with an id above every open transaction's BEGIN
-	low, high int32 // bounds of the BEGIN ids of the open transactions
+	newer      int32 // commands with an id above every open transaction's BEGIN
+	low, high  int32 // bounds of the BEGIN ids of the open transactions
+	pastReplay bool  // a command has arrived that a client never replays
 }
 
 // CountsCommands reports whether CountCommand has any effect now.
@@ -43,6 +53,35 @@ func (s *Set) CountCommand(cmd message.Command) {
 			}
 		}
 	}
+	s.followReplay(cmd)
+}
+
+// followReplay notes the end of a client's replay, and the missing ids that are harmless.
+func (s *Set) followReplay(cmd message.Command) {
+	switch cmd := cmd.(type) {
+	case *message.MessageAck:
+		s.commands.pastReplay = true
+	case *message.TransactionInfo:
+		if cmd.Type == message.CommitOnePhase {
+			s.commands.pastReplay = true
+		}
+	case *message.Message:
+		if tx := s.open[cmd.Transaction]; tx != nil && tx.start.mayBeReplayed {
+			tx.start.lastProducer = cmd.Producer
+			tx.start.harmless = s.missingIDs(tx, cmd.CommandID)
+		}
+	case *message.RemoveInfo:
+		// A producer that was closed in a transaction is closed again in the replay, without an id.
+		producer, isProducer := cmd.Object.(message.ProducerID)
+		if !isProducer || cmd.CommandID != 0 || s.commands.pastReplay {
+			return
+		}
+		for _, tx := range s.open {
+			if tx.start.lastProducer == producer {
+				tx.start.harmless++
+			}
+		}
+	}
 }
 
 func (s *Set) noteBegin(cmd *message.TransactionInfo) {
@@ -52,6 +91,7 @@ func (s *Set) noteBegin(cmd *message.TransactionInfo) {
 	}
 	id, c := cmd.CommandID, &s.commands
 	tx.start.id, tx.start.newerBefore = id, c.newer
+	tx.start.mayBeReplayed = !c.pastReplay
 	if len(s.open) == 1 {
 		c.low, c.high = id, id
 		return
@@ -64,12 +104,26 @@ func (s *Set) commandsSince(tx *Tx) int32 {
 	return s.commands.newer - tx.start.newerBefore + tx.start.outOfOrder
 }
 
-// checkComplete marks an empty transaction rollback-only if commands of it were lost. cmd is its
-// commit or prepare.
+// missingIDs returns how many ids between a transaction's BEGIN and the latest command are unused.
+func (s *Set) missingIDs(tx *Tx, latest int32) int32 {
+	return latest - tx.start.id - s.commandsSince(tx)
+}
+
+// checkComplete marks a transaction rollback-only if it has no acknowledgements, and may have lost
+// them. cmd is its commit or prepare.
 func (s *Set) checkComplete(tx *Tx, cmd *message.TransactionInfo) {
-	if s.conn.Info.FailoverReconnect && tx.owner == s && tx.start.id > 0 && tx.failure == nil &&
-		!tx.topicAcks && len(tx.sends)+len(tx.waiting)+len(tx.consumers) == 0 &&
-		cmd.CommandID-tx.start.id > s.commandsSince(tx) {
+	isCounted := s.conn.Info.FailoverReconnect && tx.owner == s && tx.start.id > 0
+	hasAcks := tx.topicAcks || len(tx.consumers) > 0
+	if !isCounted || hasAcks || tx.failure != nil {
+		return
+	}
+	if s.missingIDs(tx, cmd.CommandID) <= tx.start.harmless {
+		return
+	}
+	// The missing commands may be those of other sessions. A session without a consumer has
+	// acknowledged nothing, so its sends survive the failover.
+	isEmpty := len(tx.sends)+len(tx.waiting) == 0
+	if isEmpty || (tx.start.mayBeReplayed && s.consumes(tx.start.lastProducer.SessionID())) {
 		tx.failure = message.Errorf(message.RolledBack, "its acknowledgements were lost in a failover")
 	}
 }

@@ -25,7 +25,7 @@ func newReconnected() reconnected {
 	in := ingress.New(ingress.Deps{Runtime: rt, Journal: j, Dests: dests, Conns: conn.NewTable()},
 		ingress.Config{})
 	c := &conn.Conn{ID: "c", Opened: true, Info: &message.ConnectionInfo{FailoverReconnect: true}}
-	return reconnected{New(rt, j, dests, in, Config{}).NewSet(c)}
+	return reconnected{New(rt, j, dests, in, Config{}).NewSet(c, nil)}
 }
 
 func (r reconnected) transact(how message.TransactionType, tx int64, commandID int32) {

@@ -19,11 +19,13 @@ type Set struct {
 	open     map[message.TransactionID]*Tx // begun by this connection and not prepared
 	branches map[*Tx]bool                  // XA branches that it has begun, joined or prepared
 	commands commandCount
+	consumes func(message.SessionID) bool
 }
 
-// NewSet creates the empty set of a new connection.
-func (m *Manager) NewSet(c *conn.Conn) *Set {
-	return &Set{m: m, conn: c, open: map[message.TransactionID]*Tx{}}
+// NewSet creates the empty set of a new connection. consumes reports whether one of its sessions
+// has a consumer; it is called only for a client that has failed over.
+func (m *Manager) NewSet(c *conn.Conn, consumes func(message.SessionID) bool) *Set {
+	return &Set{m: m, conn: c, open: map[message.TransactionID]*Tx{}, consumes: consumes}
 }
 
 // find returns a local transaction of this connection, or any XA branch that its user may use.
