@@ -109,7 +109,7 @@ func (m *Member) checkDisk() {
 	logStalls := count(&l.logStall, busy && written == l.logWrites, stallTimeouts)
 	// A sync of the store also waits for a proposal.
 	storeStalls := count(&l.storeStall, m.writes.syncing && m.proposal == nil, stallTimeouts)
-	full := count(&l.fullTicks, m.host.Space().Full && m.majorityHasRoom(), fullTimeouts)
+	full := count(&l.fullTicks, m.host.Space().Full && m.othersHaveRoom(), fullTimeouts)
 	l.logWrites = written
 	switch {
 	case m.successor() == 0:

@@ -42,6 +42,8 @@ type report struct {
 	// Starting is set from the start of the member until it first stands by or becomes master.
 	// Hopwire 0.3.0 does not send this field.
 	Starting bool `json:"starting,omitempty"`
+	// SeesRoom says that it hears a majority whose disks are not full. Hopwire 0.4.0 does not send it.
+	SeesRoom bool `json:"seesRoom,omitempty"`
 
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"` // the time of a write, if its disk is slow
 	// SlowHandOver is set while it hands over because of its disk. It counts such hand-overs.
@@ -112,6 +114,7 @@ func (m *Member) sendReports() {
 	})
 	r := m.ownReport()
 	r.Unheard = m.unheard()
+	r.SeesRoom = m.group() != nil && m.majorityHasRoom()
 	for _, address := range m.addresses() {
 		r.Seated = m.group().seat(address) != nil
 		text, _ := json.Marshal(&r) // it has only numbers and strings
@@ -159,6 +162,13 @@ func (m *Member) countVoters(g *Group, test func(*report) bool) (passed, all int
 func (m *Member) majorityHasRoom() bool {
 	n, all := m.countVoters(m.group(), func(r *report) bool { return !r.Full })
 	return 2*n > all
+}
+
+// othersHaveRoom reports whether a majority has room, as this member or a possible successor sees
+// it. The successor may hear a voter whose link to this member is broken.
+func (m *Member) othersHaveRoom() bool {
+	witnesses, _ := m.countVoters(m.group(), func(r *report) bool { return r.SeesRoom && !r.Full })
+	return witnesses > 0 || m.majorityHasRoom()
 }
 
 // Receive takes a packet from the member at an address. The host has authenticated that member.
