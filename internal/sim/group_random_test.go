@@ -154,6 +154,9 @@ func playGroup(seed uint64, o group.Options) (c *cluster) {
 	for ; s.round < 3 && c.broken == nil; s.round++ {
 		s.playRound()
 	}
+	if c.broken == nil {
+		s.playLastingRound()
+	}
 	if c.broken == nil && preloaded {
 		if page, _ := c.Master().Store().Page(store.PageRequest{Dest: 2, To: 2}); len(page) != 1 {
 			c.broken = append(c.broken, "the content of the first store is lost")

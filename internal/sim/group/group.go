@@ -123,7 +123,16 @@ func (g *Group) Start() {
 // EndFaults heals the network, and makes all machines run on disks that are fast and have room.
 func (g *Group) EndFaults() {
 	g.Heal()
-	for _, m := range g.machines {
+	g.Repair(g.machines...)
+}
+
+// Repair is EndFaults for some machines and the links between them.
+func (g *Group) Repair(machines ...*Machine) {
+	for _, m := range machines {
+		m.trace("is repaired")
+		for _, other := range machines {
+			*m.Link(other) = Link{}
+		}
 		m.Slow, m.LogStalls, m.StoreStalls = 0, false, false
 		m.SetCapacity(0, 0)
 		m.Resume()
