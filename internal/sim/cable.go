@@ -19,6 +19,7 @@ type cable struct {
 	a, b    string
 	sockets []*socket
 	cut     bool
+	keptCut bool          // see KeepCut
 	healed  time.Duration // when it was last healed
 	delay   time.Duration // added to the world's latency
 	clogged [2]bool       // in the direction from a, and from b
@@ -335,6 +336,9 @@ func (w *World) Clog(from, to string) {
 // Heal ends cuts and clogs between two brokers.
 func (w *World) Heal(a, b string) {
 	c := w.cable(a, b)
+	if c.keptCut {
+		return
+	}
 	w.trace("heal %s-%s", a, b)
 	c.cut, c.clogged = false, [2]bool{}
 	c.healed = w.now

@@ -31,7 +31,7 @@ type Client struct {
 	order       []*Consumer // oldest first
 	numbers     int64       // the last id given to a consumer, transaction or destination
 	sequence    int64
-	tx          *clientTx
+	tx          *Transaction
 	prepared    []message.TransactionID // the result of the last XA recovery
 	onDown      func()
 	fixedID     bool          // every connection uses the same client id
@@ -270,7 +270,7 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 	history := c.w.ledger.sent(msg, c.node)
 	if c.tx != nil {
 		msg.Transaction = c.tx.id
-		c.tx.sends = append(c.tx.sends, history)
+		c.tx.Sends = append(c.tx.Sends, history)
 	}
 	if c.tx != nil || answer == nil {
 		c.send(msg)
@@ -290,71 +290,6 @@ func (c *Client) submit(u pendingSend) {
 		}
 		u.answer(err)
 	})
-}
-
-// clientTx is an open transaction with its sends and acknowledgements.
-type clientTx struct {
-	id    message.TransactionID
-	sends []*History
-	acks  []*Delivery
-}
-
-// Begin opens a transaction for the following sends and acknowledgements.
-func (c *Client) Begin() {
-	if c.node == nil || c.tx != nil {
-		return
-	}
-	c.numbers++
-	c.tx = &clientTx{id: message.TransactionID{Connection: c.id, Value: c.numbers}}
-	if m := c.w.txManager; m != nil {
-		c.tx.id = message.TransactionID{XA: true, FormatID: 1,
-			Global: fmt.Sprintf("%s/%d/%d", c.id, c.commands, c.numbers)}
-		m.busy[c.tx.id] = c
-	}
-	c.send(&message.TransactionInfo{Connection: c.id, ID: c.tx.id, Type: message.Begin})
-}
-
-// Commit commits the transaction and calls answer with the result.
-func (c *Client) Commit(answer func(error)) {
-	tx := c.tx
-	if c.node == nil || tx == nil {
-		answer(errNotConnected)
-		return
-	}
-	c.tx = nil
-	if m := c.w.txManager; m != nil {
-		m.commit(c, tx, answer)
-		return
-	}
-	id := c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id,
-		Type: message.CommitOnePhase}, func(err error) {
-		if err == nil {
-			for _, h := range tx.sends {
-				c.w.ledger.confirmed(h)
-			}
-		}
-		answer(err)
-	})
-	c.end.onExecuted[id] = func(p *process) {
-		for _, d := range tx.acks {
-			c.w.ledger.acked(d, p)
-		}
-	}
-}
-
-// Rollback rolls the transaction back. The application keeps the messages that it had acknowledged
-// in it.
-func (c *Client) Rollback() {
-	tx := c.tx
-	if c.node == nil || tx == nil {
-		return
-	}
-	c.tx = nil
-	tx.markRolledBack()
-	if m := c.w.txManager; m != nil {
-		delete(m.busy, tx.id)
-	}
-	c.send(&message.TransactionInfo{Connection: c.id, ID: tx.id, Type: message.Rollback})
 }
 
 // CreateDestination creates a destination as applications do, by opening and closing a producer.

@@ -260,14 +260,20 @@ func (s *Consumer) ackOf(acks []*Delivery) *message.MessageAck {
 func (s *Consumer) ackInTransaction(x *Delivery) {
 	c := s.c
 	c.Begin()
-	a := s.ackOf(s.open)
-	a.Transaction = c.tx.id
-	c.tx.acks = append(c.tx.acks, x)
 	s.open = nil
-	c.send(a)
-	if len(c.tx.acks) >= s.spec.Batch {
+	s.enlist(x)
+	if len(c.tx.Acks) >= s.spec.Batch {
 		c.Commit(func(error) { s.closeIfDone() })
 	}
+}
+
+// enlist acknowledges one message in the client's open transaction.
+func (s *Consumer) enlist(x *Delivery) {
+	tx := s.c.tx
+	tx.Acks = append(tx.Acks, x)
+	a := s.ackOf([]*Delivery{x})
+	a.Transaction = tx.id
+	s.c.send(a)
 }
 
 // Close closes the consumer. Prefetched messages return to the broker.

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
@@ -205,6 +207,44 @@ func lateAcks(l *FaultContext, f *faultyLocal) {
 	}
 }
 
+// deletionsApart writes the changes of queues with deletions after those of the other queues. It
+// confirms only when both parts are durable, so nothing but an unanswered commit is harmed.
+func deletionsApart(s broker.Storage, b *store.Batch, done func(error)) {
+	deletes := map[store.DestID]bool{}
+	for _, op := range b.Ops {
+		if op.Kind == store.DeleteMessage {
+			deletes[op.Dest] = true
+		}
+	}
+	first, second := &store.Batch{Bytes: b.Bytes}, &store.Batch{}
+	for _, op := range b.Ops {
+		if deletes[op.Dest] {
+			second.Ops = append(second.Ops, op)
+		} else {
+			first.Ops = append(first.Ops, op)
+		}
+	}
+	s.Commit(first, func(error) {})
+	s.Commit(second, done)
+}
+
+// arrivalsAwaitDoubts holds back the messages of all peers while any peer has to answer for one.
+// The messages still arrive if every fault heals.
+func arrivalsAwaitDoubts(l *FaultContext, f *faultyLocal) {
+	hasDoubt := func(d inspect.DestinationStatus) bool {
+		return slices.Contains(d.Waits, message.InDoubt)
+	}
+	f.receive = func(m *message.Message, from network.Peer, done func(error)) {
+		if !slices.ContainsFunc(f.Status().Destinations, hasDoubt) {
+			f.Broker.Receive(m, from, done)
+			return
+		}
+		l.Node.w.After(time.Second, func() {
+			l.Post(func() { f.receive(m, from, done) })
+		})
+	}
+}
+
 // recorder remembers the message id of each forwarded entry.
 type recorder struct {
 	network.Sink
@@ -366,6 +406,8 @@ var Planted = map[string]*PlantedFault{
 			return true
 		}
 	})),
+	"deletions are stored after the rest of a batch": commitPlant(deletionsApart),
+	"arrivals wait while a message is in doubt":      localPlant(arrivalsAwaitDoubts),
 	"sequences are used again after a crash": {
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {

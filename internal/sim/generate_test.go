@@ -72,6 +72,24 @@ func TestGuaranteesHoldThroughLongOutages(t *testing.T) {
 	search(t, s)
 }
 
+func TestTransactionsHaveAllOfTheirEffectsOrNone(t *testing.T) {
+	s := generate.Search{Relays: true}
+	s.First, s.Seeds = share(t, 10)
+	search(t, s)
+}
+
+func TestTransactionsStayWholeWhenAStoreFailsOver(t *testing.T) {
+	s := generate.Search{Relays: true, Replicated: true}
+	s.First, s.Seeds = share(t, 100)
+	search(t, s)
+}
+
+func TestHealthyBrokersMakeProgressWhileAFaultLasts(t *testing.T) {
+	s := generate.Search{Lasting: true}
+	s.First, s.Seeds = share(t, 20)
+	search(t, s)
+}
+
 func search(t *testing.T, s generate.Search) {
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
@@ -135,7 +153,10 @@ var shown = map[string]struct {
 	"the delivered mark is lost in a crash":           {check.Unmarked, crashing},
 	"a crash marks all stored messages":               {check.Overcounted, crashing},
 	"a peer hides that it was killed":                 {check.Unmarked, crashing | generate.Duplex},
-	"sequences are used again after a crash":          {check.Misbehave, crashing},
+	"deletions are stored after the rest of a batch":  {check.Torn, crashing},
+	"arrivals wait while a message is in doubt": {check.Stalled,
+		generate.Routed | generate.Duplex},
+	"sequences are used again after a crash": {check.Misbehave, crashing},
 }
 
 // hideSeeds is the number of seeds within which a planted fault must show. It leaves a wide margin.
@@ -146,6 +167,10 @@ func find(t *testing.T, name string) (generate.Script, check.Violation) {
 	for seed := uint64(1); seed <= hideSeeds; seed++ {
 		p := generate.Draw(seed)
 		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
+		p.Relays = shown[name].as == check.Torn
+		if p.Lasting = shown[name].as == check.Stalled; p.Lasting {
+			p.Brokers = 3
+		}
 		for _, v := range generate.Play(p.Script(), script.Options{Fault: sim.Planted[name]}).Violations {
 			if v.Kind == shown[name].as {
 				t.Logf("seed %d: %.100s", seed, v)
@@ -185,5 +210,37 @@ func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
 		if got, err := script.New(o).Play(short.String()); err != nil || !strings.HasPrefix(got, want) {
 			t.Errorf("it prints %q, %v; want %q", got, err, want)
 		}
+	}
+}
+
+func TestRandomRunsCrashBrokersTogetherAndAsTheyStart(t *testing.T) {
+	const runs, atLeast = 100, 5
+	together, atStart := map[uint64]bool{}, map[uint64]bool{}
+	for seed := uint64(1); seed <= runs; seed++ {
+		down, starting := map[string]bool{}, map[string]bool{}
+		for _, command := range (generate.Search{Relays: true}).Script(seed) {
+			switch words := strings.Fields(command); words[0] {
+			case "run":
+				clear(starting)
+			case "start":
+				starting[words[1]] = down[words[1]]
+				delete(down, words[1])
+			case "restart":
+				delete(down, words[1])
+				if starting[words[1]] {
+					atStart[seed] = true
+				}
+			case "crash":
+				down[words[1]] = true
+				if len(down) > 1 {
+					together[seed] = true
+				}
+			}
+		}
+	}
+	t.Logf("of %d runs, %d have two brokers down, and %d a crash at a start", runs, len(together),
+		len(atStart))
+	if min(len(together), len(atStart)) < atLeast {
+		t.Errorf("want at least %d of each", atLeast)
 	}
 }

@@ -79,6 +79,9 @@ type Ledger struct {
 	reached   int
 	requests  map[message.Destination]int // see RequestsSince; the zero key is for all wildcards
 
+	// Transactions holds those of all applications, oldest first.
+	Transactions []*Transaction
+
 	subscriptions []*Subscription
 	nonDurable    policy.List // the topics that other consumers have subscribed to
 
@@ -232,6 +235,9 @@ func (l *Ledger) acked(d *Delivery, at *process) {
 
 // final records that an acknowledgement is durable.
 func (l *Ledger) final(d *Delivery) {
+	if d.Final { // both the disk and the answer to a commit report it
+		return
+	}
 	d.Handled, d.Final = true, true
 	d.History.Finals++
 	for _, f := range l.onFinal {

@@ -66,6 +66,7 @@ type Node struct {
 	disturbed  time.Duration // when a fault of its disk last began or ended
 	limited    bool          // its disk has a capacity
 	stopping   bool
+	keptDown   bool                   // see KeepDown
 	locked     bool                   // it refuses the login of bridges
 	options    broker.Options         // the options that are the same at every start
 	acks       map[historyKey]lateAck // used with AckLag
@@ -227,6 +228,7 @@ func (n *Node) Authenticate(l access.Login) (message.Principal, error) {
 // members that are down, and the broker is up when one of them has become master.
 func (n *Node) Start() {
 	switch {
+	case n.keptDown:
 	case n.group != nil:
 		n.group.Start()
 	case n.process == nil:

@@ -233,8 +233,8 @@ func (w *World) Links() []Link {
 	return all
 }
 
-// CleanCopy returns a new world with the same brokers and connectors, and without planted faults
-// and replication.
+// CleanCopy returns a new world with the same brokers, connectors and lasting faults, and without
+// planted faults and replication.
 func (w *World) CleanCopy() *World {
 	t := New(w.seed, Options{Trusted: w.opt.Trusted})
 	for _, n := range w.nodes {
@@ -245,10 +245,12 @@ func (w *World) CleanCopy() *World {
 			twin.Connect(o)
 		}
 	}
+	w.copyLastingFaults(t)
 	return t
 }
 
-// EndFaults heals all links, repairs all disks and starts all brokers. Clocks keep their skew.
+// EndFaults heals all links, repairs all disks and starts all brokers. Clocks keep their skew,
+// and the faults of KeepDown and KeepCut last.
 func (w *World) EndFaults() {
 	w.trace("the faults are over")
 	for _, c := range w.cables {

@@ -21,7 +21,7 @@ type txManager struct {
 
 // decision is a prepared branch that must be committed.
 type decision struct {
-	tx   *clientTx
+	tx   *Transaction
 	node *Node
 }
 
@@ -36,7 +36,7 @@ func (w *World) EnableXA() {
 }
 
 // commit prepares a client's branch and then commits it.
-func (m *txManager) commit(c *Client, tx *clientTx, answer func(error)) {
+func (m *txManager) commit(c *Client, tx *Transaction, answer func(error)) {
 	node := c.node
 	c.send(&message.TransactionInfo{Connection: c.id, ID: tx.id, Type: message.End})
 	c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id, Type: message.Prepare},
@@ -56,7 +56,7 @@ func (m *txManager) commit(c *Client, tx *clientTx, answer func(error)) {
 
 // finish commits a decided branch. If the broker does not know the branch, an earlier commit
 // succeeded.
-func (m *txManager) finish(c *Client, tx *clientTx, answer func(error)) {
+func (m *txManager) finish(c *Client, tx *Transaction, answer func(error)) {
 	m.busy[tx.id] = c
 	c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id, Type: message.CommitTwoPhase},
 		func(err error) {
@@ -67,21 +67,9 @@ func (m *txManager) finish(c *Client, tx *clientTx, answer func(error)) {
 			}
 			m.w.trace("%s: %s is committed", c.name, tx.id)
 			delete(m.decided, tx.id)
-			for _, h := range tx.sends {
-				m.w.ledger.confirmed(h)
-			}
-			for _, d := range tx.acks {
-				m.w.ledger.final(d)
-			}
+			m.w.ledger.committed(tx)
 			answer(nil)
 		})
-}
-
-// markRolledBack records that no message of the transaction may be delivered.
-func (tx *clientTx) markRolledBack() {
-	for _, h := range tx.sends {
-		h.RolledBack = true
-	}
 }
 
 // onDisconnect releases the branches of a client that has lost its connection.

@@ -71,6 +71,9 @@
 //	    cut breaks the connections and loses commands in transit; each side notices within the
 //	    given time, by default at once. mute breaks one direction only. clog holds one direction
 //	    back without loss. All three last until heal.
+//	crash a forever · cut a-b forever · mute a->b forever
+//	    start and heal do not end such a fault. settle ends it, but first requires that old and new
+//	    queue messages reach a consumer wherever the healthy brokers have a route.
 //	reset a-b [noticed=30s]
 //	    Is cut followed at once by heal.
 //	delay a-b [by=50ms]
@@ -108,6 +111,13 @@
 //	    [selector=(color='red')]
 //	    Opens a consumer for each message, as Spring does: receives one, works, commits, closes and
 //	    pauses. It uses the brokers in turn, and ends after n messages or with close.
+//	relay a,b IN OUT,LOG as R [n=2] [batch=3] [body=100] [work=5ms] [prefetch=1] [failover]
+//	    [ends=(commit,rollback,cut,late,replay)]
+//	    In each transaction, receives up to batch messages from IN, and for each sends n to OUT and
+//	    n to LOG. It reconnects to the brokers in turn, with failover under the same ids. ends says
+//	    how its first transactions end. cut breaks the connection during the commit. late lets the
+//	    commit arrive after the reconnect. replay breaks the connection just before the commit; with
+//	    failover, the sends and the commit follow on the next connection.
 //	ack CB1 [n=5] · close CB1 · kill CB1 [noticed=5s]
 //	sub b q.orders as CB1 credit [refill] · credit CB1 [n=5] [drain] · release CB1 [failed]
 //	    Opens a consumer with link credit, as AMQP has it; replaces its credit; gives back its
@@ -190,7 +200,8 @@
 //	    Starts the checkers: no message may be stuck, lost, duplicated or circling. ordered also
 //	    requires each producer's order, or with prioritizedMessages that of priorities. kept
 //	    requires that a durable subscription, or a queue behind a virtual destination, which has
-//	    received a message from a broker misses no later one from there.
+//	    received a message from a broker misses no later one from there. Each transaction must have
+//	    all of its effects or none.
 //	guarantees thrifty=2
 //	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
 //	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.

@@ -22,6 +22,7 @@ type Kind string
 // The kinds of violation.
 const (
 	Stuck       Kind = "stuck"        // a message could be delivered but is not
+	Stalled     Kind = "stalled"      // a fault that lasts holds up the healthy brokers
 	Stranded    Kind = "stranded"     // the configuration let a message go to a dead end
 	NoRoute     Kind = "no route"     // no route leads to a consumer, even without faults
 	Lost        Kind = "lost"         // a confirmed message is nowhere
@@ -29,6 +30,7 @@ const (
 	Unmarked    Kind = "unmarked"     // a message arrived again without the redelivered flag
 	Overcounted Kind = "overcounted"  // a message has a higher redelivery count than it had failures
 	Invented    Kind = "invented"     // a message was never sent, or was rolled back
+	Torn        Kind = "torn"         // a transaction had only some of its effects
 	Circling    Kind = "circling"     // a message returned to a broker too often
 	Disorder    Kind = "out of order" // a message overtook an earlier one of its producer
 	Early       Kind = "early"        // a scheduled message arrived before its time
@@ -102,7 +104,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
-		newDurableChecker(x), tailChecker{x}}
+		newDurableChecker(x), tailChecker{x}, transactionChecker{x}}
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})

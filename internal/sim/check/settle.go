@@ -25,6 +25,8 @@ type SettleOptions struct {
 const (
 	// reconnectTime is how long bridges take to reconnect with the usual settings.
 	reconnectTime = 45 * time.Second
+	// demandTime is how long a new consumer is given to become known to all brokers.
+	demandTime = 10 * time.Second
 	// progressTimeout is how long brokers may hold messages without delivering any, in addition to
 	// their configured delays.
 	progressTimeout = 10 * time.Minute
@@ -44,13 +46,16 @@ type backlog struct {
 }
 
 // Settle runs the second phase, after the faults have ended. All messages must arrive, first at
-// o.At and then wherever they are, and none may be missing afterwards.
+// o.At and then wherever they are, and none may be missing afterwards. If some faults last, the
+// healthy brokers must first make progress beside them.
 func (m *Monitor) Settle(o SettleOptions) {
 	m.settling = true
+	if m.w.HasLastingFaults() {
+		m.requireProgress(o.At)
+		m.w.EndLastingFaults() // to see that nothing is lost behind them
+	}
 	if o.At != nil {
-		g := gathering{Monitor: m, SettleOptions: o, since: m.w.Now(),
-			reachable: map[message.Destination]Reachable{}}
-		m.await(g.complaint)
+		m.await(m.newGathering(o).complaint)
 	}
 	for done := false; !done; done = m.undrained() == nil { // a slow disk admits sends late
 		m.await(m.undrained)
@@ -213,6 +218,19 @@ type gathering struct {
 	reachable map[message.Destination]Reachable
 }
 
+func (m *Monitor) newGathering(o SettleOptions) gathering {
+	return gathering{Monitor: m, SettleOptions: o, since: m.w.Now(),
+		reachable: map[message.Destination]Reachable{}}
+}
+
+// survey returns the brokers from which a queue's messages can reach those consumers.
+func (g gathering) survey(queue message.Destination) Reachable {
+	if g.reachable[queue] == nil {
+		g.reachable[queue] = Survey(g.w, queue, g.At.Name())
+	}
+	return g.reachable[queue]
+}
+
 // complaint opens those consumers, and describes a backlog that has yet to reach them, if any.
 func (g gathering) complaint() *Violation {
 	backlogs, _ := g.remaining()
@@ -238,10 +256,7 @@ func (g gathering) classify(b backlog) Kind {
 	case g.w.Now()-g.since < reconnectTime:
 		return Stuck // keep waiting; it is too early for the costly survey
 	}
-	if g.reachable[b.dest] == nil {
-		g.reachable[b.dest] = Survey(g.w, b.dest, g.At.Name())
-	}
-	reachable := g.reachable[b.dest]
+	reachable := g.survey(b.dest)
 	switch {
 	case reachable[b.node.Name()] && !barred:
 		return Stuck
@@ -270,10 +285,10 @@ func Survey(of *sim.World, queue message.Destination, consumerAt string) Reachab
 	c := w.Client("consumer")
 	c.Connect(w.Node(consumerAt))
 	consume(c, queue)
-	w.Run(10 * time.Second)
+	w.Run(demandTime)
 	reachable := Reachable{}
 	for _, n := range w.Nodes() {
-		reachable[n.Name()] = true
+		reachable[n.Name()] = n.Up()
 		p := w.Client("producer-" + n.Name())
 		p.Connect(n)
 		for range surveyMessages {

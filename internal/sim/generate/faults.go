@@ -101,3 +101,21 @@ func (g *generator) resetAll(name string, at, noticed time.Duration) {
 		}
 	}
 }
+
+// relapses makes some brokers crash again as they start: before their first event, during their
+// first reads and writes, or in their bridges' handshakes. Another broker may crash with them.
+func (g *generator) relapses() {
+	if !g.Relapses {
+		return
+	}
+	for _, s := range slices.Clone(g.steps) {
+		name, starts := strings.CutPrefix(s.command, "start ")
+		for at := s.at; starts && g.some(40); {
+			at += g.within(g.millis(0, 5, 20, 150))
+			g.at(at, "restart %s", name)
+			if g.some(20) {
+				g.at(at, "restart %s", g.anyBroker())
+			}
+		}
+	}
+}

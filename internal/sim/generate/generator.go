@@ -50,12 +50,15 @@ func (p Plan) Script() Script {
 	}
 	g.add("run 2s")
 	g.applications()
+	g.relays()
+	g.lastingFaults()
 	g.faults()
+	g.relapses()
 	g.memberFaults()
 	g.outages()
 	g.tails()
 	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && !p.Outages &&
-		p.Consumers == 1 && g.tree()
+		!p.Lasting && p.Consumers == 1 && g.tree()
 	g.add("guarantees%s%s", when(ordered, "ordered"),
 		when(len(g.kept) > 0, "kept=(%s)", strings.Join(g.kept, ",")))
 	slices.SortStableFunc(g.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
@@ -66,7 +69,8 @@ func (p Plan) Script() Script {
 		}
 		g.lines, now = append(g.lines, s.command), s.at
 	}
-	g.add("settle%s", when(g.ending != "" || g.some(30), "at=%s%s", g.anyBroker(), g.ending))
+	gathers := g.ending != "" || p.Lasting || g.some(30)
+	g.add("settle%s", when(gathers, "at=%s%s", g.anyBroker(), g.ending))
 	return g.lines
 }
 

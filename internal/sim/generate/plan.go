@@ -116,6 +116,13 @@ type Plan struct {
 	// Replicated gives some brokers a replicated store, and adds faults of its members. Draw never
 	// sets it, because such a run costs several others.
 	Replicated bool
+	// Relays adds applications whose transactions receive and send. Draw never sets it; see
+	// withRelays.
+	Relays bool
+	// Lasting adds faults that do not heal. Draw never sets it; see withLastingFaults.
+	Lasting bool
+	// Relapses makes brokers crash again as they start. Without it, they do so only by chance.
+	Relapses bool
 
 	Queues, Producers, Consumers int
 	Messages                     int           // per producer

@@ -19,6 +19,8 @@ type Search struct {
 	Hubs         bool      // see Plan
 	Outages      bool      // see Plan
 	Replicated   bool      // see Plan
+	Relays       bool      // see Plan
+	Lasting      bool      // see Plan
 	Workers      bool      // runs without faults, which check for waste
 	Options      script.Options
 }
@@ -54,6 +56,12 @@ func (s Search) Script(seed uint64) Script {
 	}
 	if s.Outages {
 		p.withOutages()
+	}
+	if s.Relays {
+		p.withRelays()
+	}
+	if s.Lasting {
+		p.withLastingFaults()
 	}
 	return p.Script()
 }

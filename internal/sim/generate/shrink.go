@@ -120,7 +120,7 @@ func simpler(command string) (list []string) {
 	with := func(i int, instead ...string) string {
 		return strings.Join(slices.Concat(words[:i], instead, words[i+1:]), " ") + command[len(head):]
 	}
-	options := cmp.Or(map[string]int{"world": 1, "sub": 3, "send": 3}[words[0]], 2)
+	options := cmp.Or(map[string]int{"world": 1, "sub": 3, "send": 3, "relay": 4}[words[0]], 2)
 	for i := options; i < len(words); i++ {
 		name, value, _ := strings.Cut(words[i], "=")
 		if slices.Contains(needed, name) || words[i-1] == "as" {

@@ -17,6 +17,18 @@ func (s *Script) node(name string) (*sim.Node, error) {
 	return nil, fmt.Errorf("no broker %q", name)
 }
 
+// nodes returns the brokers of a list such as a,b.
+func (s *Script) nodes(names string) (list []*sim.Node, err error) {
+	for name := range strings.SplitSeq(names, ",") {
+		n, err := s.node(name)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, n)
+	}
+	return list, nil
+}
+
 // running returns the named broker, or an error if it is down.
 func (s *Script) running(name string) (*sim.Node, error) {
 	n, err := s.node(name)

@@ -32,7 +32,19 @@ func (s *Script) between(l line, f func(a, b string)) error {
 
 func (s *Script) crash(l line) error {
 	noticed := l.time("noticed", -1)
-	return s.at(l, func(n *sim.Node) { n.Crash(noticed >= 0, noticed) })
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	forever := l.cmd == "crash" && l.has("forever")
+	if forever && n.Group() != nil {
+		return fmt.Errorf("another member would take over from %s; cut its links instead", n.Name())
+	}
+	n.Crash(noticed >= 0, noticed)
+	if forever {
+		n.KeepDown()
+	}
+	return nil
 }
 
 func (s *Script) start(l line) error { return s.at(l, (*sim.Node).Start) }
@@ -83,11 +95,22 @@ func (s *Script) disk(l line) error {
 }
 
 func (s *Script) cut(l line) error {
-	return s.between(l, func(a, b string) { s.w.Cut(a, b, l.time("noticed", 0)) })
+	return s.breakLink(l, s.w.Cut, 0)
 }
 
 func (s *Script) mute(l line) error {
-	return s.between(l, func(a, b string) { s.w.Mute(a, b, l.time("noticed", 30*time.Second)) })
+	return s.breakLink(l, s.w.Mute, 30*time.Second)
+}
+
+// breakLink cuts or mutes a link. noticed is the default of that option.
+func (s *Script) breakLink(l line, fault func(a, b string, detect time.Duration),
+	noticed time.Duration) error {
+	return s.between(l, func(a, b string) {
+		fault(a, b, l.time("noticed", noticed))
+		if l.has("forever") {
+			s.w.KeepCut(a, b)
+		}
+	})
 }
 
 func (s *Script) reset(l line) error {

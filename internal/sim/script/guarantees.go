@@ -109,4 +109,9 @@ func (s *Script) stay(x *client) {
 	try()
 }
 
-func (c *client) leave() { c.visit++ }
+func (c *client) leave() {
+	c.visit++
+	if c.relay != nil {
+		c.relay.Stop()
+	}
+}

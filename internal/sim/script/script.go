@@ -74,6 +74,7 @@ var verbs = map[string]func(*Script, line) error{
 	"receive":         (*Script).receive,
 	"reconfigure":     (*Script).reconfigure,
 	"redelivered":     (*Script).redelivered,
+	"relay":           (*Script).relay,
 	"release":         (*Script).release,
 	"reset":           (*Script).reset,
 	"restart":         (*Script).restart,
@@ -125,7 +126,8 @@ type client struct {
 	// refused counts the replies that the broker refused.
 	refused int
 
-	at    *sim.Node // where it subscribed last
+	relay *sim.Relay // nil unless it is one
+	at    *sim.Node  // where it subscribed last
 	spec  sim.ConsumerSpec
 	visit int // incremented each time it leaves, to cancel reconnects
 }

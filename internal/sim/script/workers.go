@@ -2,7 +2,6 @@ package script
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	"hopwire/internal/domain/message"
@@ -25,12 +24,9 @@ type receiver struct {
 func (s *Script) receive(l line) error {
 	r := &receiver{w: s.w, left: l.amount("n", maxMessages, maxMessages),
 		timeout: max(time.Millisecond, l.time("timeout", time.Second)), pause: l.time("pause", 0)}
-	for name := range strings.SplitSeq(l.word(0), ",") {
-		n, err := s.node(name)
-		if err != nil {
-			return err
-		}
-		r.brokers = append(r.brokers, n)
+	var err error
+	if r.brokers, err = s.nodes(l.word(0)); err != nil {
+		return err
 	}
 	mode, known := ackModes[l.option("ack", "transacted")]
 	if !known || mode == sim.Manual {
