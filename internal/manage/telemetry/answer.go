@@ -100,13 +100,19 @@ func (c *Config) quote(remark []byte) string {
 	return fmt.Sprintf(": %.300s", text)
 }
 
+// maxRetryAfter keeps one wrong answer from ending all spans until a restart.
+const maxRetryAfter = time.Hour
+
 // retryAfter returns the time that the header Retry-After names, in seconds or as a date (RFC 9110,
 // 10.2.3), or else the zero time.
 func retryAfter(h http.Header, now time.Time) time.Time {
 	text := h.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return now.Add(time.Duration(seconds) * time.Second)
-	}
 	date, _ := http.ParseTime(text)
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		date = now.Add(time.Duration(seconds) * time.Second)
+	}
+	if date.Sub(now) > maxRetryAfter {
+		return now.Add(maxRetryAfter)
+	}
 	return date
 }

@@ -79,3 +79,16 @@ func TestNoBatchIsSentBeforeRetryAfter(t *testing.T) {
 		})
 	}
 }
+
+func TestRetryAfterIsObeyedForAtMostAnHour(t *testing.T) {
+	now := time.Now()
+	for header, want := range map[string]time.Duration{
+		"3599":                          time.Hour - time.Second,
+		"3601":                          time.Hour,
+		"Fri, 31 Dec 9999 00:00:00 GMT": time.Hour,
+	} {
+		if got := retryAfter(http.Header{"Retry-After": {header}}, now).Sub(now); got != want {
+			t.Errorf("%s: pause = %v, want %v", header, got, want)
+		}
+	}
+}

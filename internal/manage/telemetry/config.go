@@ -170,7 +170,9 @@ func (c *Config) readEndpoint(get variables) error {
 
 func (c *Config) readHeaders(get variables) {
 	c.headers = http.Header{}
-	c.read(get, c.parseHeaders, optionNames("HEADERS")...)
+	// The general variable does not stand in for a wrong one: it may have another collector's key.
+	_, name := get.option("HEADERS")
+	c.read(get, c.parseHeaders, name)
 }
 
 func (c *Config) parseHeaders(text string) error {
