@@ -44,6 +44,7 @@ packages() {
   command -v mvn >/dev/null || need+=(maven)
   command -v strace >/dev/null || need+=(strace)
   command -v ip >/dev/null || need+=(iproute2)
+  [ -x /usr/sbin/mkfs.ext4 ] || need+=(e2fsprogs)
   command -v rpm >/dev/null || need+=(rpm)
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)

@@ -87,13 +87,29 @@ func TestAnInterruptDrainsAndReportsAfterAKill(t *testing.T) {
 func TestABrokerThatLosesItsDiskFails(t *testing.T) {
 	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Attributes: withScheduler})
-	p := launch(t, b.URL(), "--duration=1h", "--wait=5s", "--only=scheduled", "--json")
+	p := launch(t, b.URL(), "--duration=1h", "--wait=10s", "--only=scheduled", "--json")
 	p.awaitLine("under way")
 	b.Kill9()
 	must.OK(t, os.RemoveAll(filepath.Join(b.Dir(), "data")))
 	b.Restart()
+	p.awaitLine("is back")
 	must.OK(t, p.Signal(syscall.SIGINT))
 	expectFinding(t, p.report(1), "lost", "LOST")
+}
+
+func TestABrokerThatRefusesTheApplicationsAfterARestartDoesNotPass(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Plugins: rights})
+	p := launch(t, b.URL(), "--user=app", "--password=second-secret", "--prefix=team", "--only=queue",
+		"--duration=1h", "--wait=5s", "--json")
+	p.awaitLine("under way")
+	file := filepath.Join(b.Dir(), "activemq.xml")
+	readOnly := bytes.ReplaceAll(must.Get(os.ReadFile(file))(t), []byte(`write="apps"`), nil)
+	must.OK(t, os.WriteFile(file, readOnly, 0o644))
+	b.Restart()
+	p.awaitLine("starts again after an error")
+	must.OK(t, p.Signal(syscall.SIGINT))
+	expectVerdict(t, p.report(3), verify.Incomplete)
 }
 
 // rights lets admin do everything, and app use only the queues below team.
@@ -167,6 +183,7 @@ func TestABadCommandLineGetsOneLine(t *testing.T) {
 		{"--rate=10001", "use 1 to 10000", 2},
 		{"--rate=10000 --duration=201s", "lower --rate or --duration", 2},
 		{"--rate=10000 --duration=200s", "connection refused", 3},
+		{closed + "?jms.password=a,b)", "connection refused", 3},
 		{"127.0.0.1:1", "the scheme is missing", 2},
 		{"failover:(" + closed, "not closed", 2},
 	} {

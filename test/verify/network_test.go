@@ -64,6 +64,10 @@ func steadyTriangle(t *testing.T, attributes string) (s *site, a, b, c *node) {
 	t.Parallel()
 	s = triangle(t, attributes)
 	s.options.Redeploy = 0
+	s.recover()
+	for _, n := range s.nodes {
+		n.awaitBridges(t, 2)
+	}
 	return s, s.nodes[0], s.nodes[1], s.nodes[2]
 }
 
@@ -73,6 +77,9 @@ func TestATriangleWithoutFaultsPasses(t *testing.T) {
 	s.advance()
 	report := s.finish()
 	expectVerdict(t, report, verify.Passed)
+	if len(report.Findings) > 0 {
+		t.Errorf("findings = %+v, want none", report.Findings)
+	}
 	for _, n := range s.nodes {
 		expectNothingLeft(t, report, n.URL())
 	}
@@ -97,10 +104,6 @@ func TestItReportsRepliesThatFailAfterTheRequestersOldBrokerReturns(t *testing.T
 	s, a, b, c := steadyTriangle(t, "")
 	s.pin("requester", c, b)
 	s.pin("responder", a)
-	s.recover()
-	for _, n := range s.nodes {
-		n.awaitBridges(t, 2)
-	}
 	s.start(verify.Requests)
 	s.repeatUntilAnomalies(30, func() {
 		b.front.Break() // a second attempt begins on c too

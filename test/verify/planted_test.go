@@ -23,7 +23,7 @@ func newMeddler(t *testing.T, application string) *meddler {
 	t.Parallel()
 	s := oneBroker(t)
 	s.options.Redeploy = 0
-	s.options.DrainWait = 5 * time.Second
+	s.options.DrainWait = 10 * time.Second
 	s.start(application)
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -26,6 +27,13 @@ type application struct {
 
 	group   *rungroup.Group
 	skipped string // why it does not run
+
+	mu sync.Mutex
+	// doubt says why the run proves nothing about the application. It is void once more messages are
+	// confirmed than confirmedAtDoubt.
+	doubt            string
+	confirmedAtDoubt int
+	instances        map[*instance]bool // those that are open
 }
 
 // recorder takes the deliveries of a source.
@@ -40,8 +48,9 @@ type source struct {
 	clientID            string // only of a durable subscription
 	recorder            recorder
 
-	mu     sync.Mutex
-	probes map[string]*client.Message // by the broker that they were sent to
+	mu      sync.Mutex
+	probes  map[string]*client.Message // by the broker that they were sent to
+	brokers map[string]bool            // those that its consumers have used
 }
 
 // subscriptionName is that of the durable subscription.
@@ -71,6 +80,14 @@ func (s *source) probeFrom(broker string) *client.Message {
 	return s.probes[broker]
 }
 
+func (s *source) noteBroker(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if name != "" {
+		s.brokers[name] = true
+	}
+}
+
 // start deploys the roles, and stops them again if the application cannot work on these brokers.
 func (a *application) start(ctx context.Context, conns []*client.Conn) {
 	err := a.openRoles(ctx)
@@ -85,6 +102,45 @@ func (a *application) start(ctx context.Context, conns []*client.Conn) {
 		a.skipped = err.Error()
 		a.stop()
 	}
+	// Silence may be a fault of the broker, unlike a refusal or a feature that is switched off.
+	if err != nil && !isRefusal(err) && !errors.As(err, new(notOfferedError)) {
+		a.setDoubt("could not start; leave it out with --only if that is intended")
+	}
+}
+
+// notOfferedError means that the brokers are not set up for an application.
+type notOfferedError string
+
+func (e notOfferedError) Error() string { return string(e) }
+
+func (a *application) setDoubt(why string) {
+	confirmed := a.progress().Confirmed
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.doubt = why
+	a.confirmedAtDoubt = confirmed
+}
+
+func (a *application) setOpen(in *instance, isOpen bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if isOpen {
+		a.instances[in] = true
+	} else {
+		delete(a.instances, in)
+	}
+}
+
+// isConnected reports whether each role has a broker at the moment.
+func (a *application) isConnected() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for in := range a.instances {
+		if in.conn.Addr() == "" {
+			return false
+		}
+	}
+	return len(a.instances) == len(a.roles)
 }
 
 func (a *application) openRoles(ctx context.Context) error {
@@ -128,18 +184,19 @@ func (a *application) probe(ctx context.Context, conn *client.Conn, s *source) e
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
-		fix := "check that the bridges are up and carry it"
-		if *s.sendTo != *s.receiveFrom {
-			fix = "it needs the default virtual topic, and bridges that carry its queues"
+		silence := fmt.Sprintf("no message from broker %s reached the consumer of %s within %s", broker,
+			client.FormatDestination(s.receiveFrom), a.run.o.ProbeWait)
+		if a.name == VirtualTopic {
+			return notOfferedError(silence + "; it needs the default virtual topic, and bridges that" +
+				" carry its queues")
 		}
-		return fmt.Errorf("no message from broker %s reached the consumer of %s within %s; %s", broker,
-			client.FormatDestination(s.receiveFrom), a.run.o.ProbeWait, fix)
+		return errors.New(silence + "; check that the bridges are up and carry it")
 	case err != nil:
 		return err
 	}
 	_, wasScheduled := s.probeFrom(broker).Property("scheduledJobId")
 	if a.delay > 0 && !wasScheduled {
-		return fmt.Errorf(`broker %s has no scheduler; schedulerSupport="true" gives it one`, broker)
+		return notOfferedError("broker " + broker + ` has no scheduler; set schedulerSupport="true"`)
 	}
 	return nil
 }
@@ -164,9 +221,11 @@ func (a *application) progress() Progress {
 	return p
 }
 
-// awaitsEffects reports whether a reply or the rest of a transaction is under way.
-func (a *application) awaitsEffects() bool {
+// missesMessages reports whether a confirmed message, a reply or the rest of a transaction is due.
+func (a *application) missesMessages() bool {
 	switch {
+	case a.progress().Missing > 0:
+		return true
 	case a.replies != nil:
 		return a.replies.awaited(nil)
 	case a.transactions != nil:

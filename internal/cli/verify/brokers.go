@@ -60,10 +60,12 @@ func newBrokers(o Options, prefix string) (*brokers, error) {
 	b := &brokers{o: o, prefix: prefix, query: defaultOptions, known: map[string]bool{},
 		watchers: rungroup.New(context.Background())}
 	for _, url := range o.URLs {
-		members, tail, err := address.Members(strings.TrimPrefix(url, "failover:"))
-		if !strings.HasPrefix(url, "failover:") {
-			members, tail, err = address.Members("(" + url + ")")
+		list, isFailover := strings.CutPrefix(url, "failover:")
+		if plain, query, hasQuery := strings.Cut(url, "?"); hasQuery && !isFailover {
+			// Inside a list, these characters would end the address.
+			list = plain + "?" + strings.NewReplacer(",", "%2C", "(", "%28", ")", "%29").Replace(query)
 		}
+		members, tail, err := address.Members(list)
 		if err != nil {
 			return nil, command.UsageError(fmt.Sprintf("%s: %v", address.Shown(url), err))
 		}
@@ -260,10 +262,13 @@ func (b *brokers) timeline() []Event {
 	return append([]Event{}, b.events...)
 }
 
-func disconnect(conn *client.Conn) {
+func disconnect(conn *client.Conn) { closeInOrder(conn) }
+
+// closeInOrder closes a connection, and reports whether that met no error.
+func closeInOrder(conn *client.Conn) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = conn.Close(ctx) // without an answer the socket is closed, as when an application is killed
+	return conn.Close(ctx) == nil
 }
 
 // isRefusal reports whether an error is a broker's answer.

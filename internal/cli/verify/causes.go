@@ -1,6 +1,10 @@
 package verify
 
-import "hopwire/internal/cli/verify/ledger"
+import (
+	"time"
+
+	"hopwire/internal/cli/verify/ledger"
+)
 
 // Cause explains some anomalies, and says whether the guarantees allow them.
 type Cause struct {
@@ -11,7 +15,10 @@ type Cause struct {
 	Fix     string `json:"fix,omitempty"`
 }
 
-const keepOnOneBroker = "Let such a client fail over only between the brokers of one store."
+const (
+	keepOnOneBroker = "Let such a client fail over only between the brokers of one store."
+	outlastOutages  = "Between Hopwire brokers, make inDoubtTimeout longer than an outage."
+)
 
 // The causes that break a promise.
 var (
@@ -26,7 +33,9 @@ var (
 	unmarkedRepeat = &Cause{Code: "UNMARKED_REPEAT", Promise: "no duplicates",
 		Text: "A message arrived again without the redelivered mark.",
 		Fix: `Set persistJMSRedelivered="true", without which ActiveMQ forgets the mark in a restart.` +
-			` Between ActiveMQ brokers, set auditNetworkProducers="true".`}
+			` Between ActiveMQ brokers, set auditNetworkProducers="true". ` + outlastOutages}
+	ackIgnored = &Cause{Code: "ACK_IGNORED", Promise: "no duplicates",
+		Text: "An acknowledged message came again, although no connection had broken."}
 	overtaken = &Cause{Code: "OVERTAKEN", Promise: "order",
 		Text: "On one broker, a message arrived after a later one of its producer or group."}
 	neverSent = &Cause{Code: "NEVER_SENT", Promise: "no loss",
@@ -37,7 +46,8 @@ var (
 	rollbackIgnored = &Cause{Code: "ROLLBACK_IGNORED", Promise: "all or none",
 		Text: "A message arrived although its transaction was rolled back."}
 	commitUndone = &Cause{Code: "COMMIT_UNDONE", Promise: "all or none",
-		Text: "A transaction's sends took effect, but a message that it had consumed came again."}
+		Text: "A transaction's sends took effect, but a message that it had consumed came again.",
+		Fix:  outlastOutages}
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
 		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
 			" a backlog or gets messages again.",
@@ -79,26 +89,33 @@ var (
 
 // brokerAway makes the result incomplete.
 var brokerAway = &Cause{Code: "BROKER_AWAY",
-	Text: "A message is missing, but it may wait on a broker that was away at the end.",
+	Text: "A message did not arrive, but a broker that may have it was away at the end.",
 	Fix:  "Start all brokers again before the run ends."}
 
 // circumstances are the facts of a run on which an anomaly's cause depends.
 type circumstances struct {
 	application string
 	// isNetwork is set if the brokers have several names. A master and its slaves share one.
-	isNetwork  bool
-	brokerAway bool
+	isNetwork       bool
+	brokerAway      bool // a broker could not be searched for missing messages
+	wasCutOff       bool // a client had no broker when the drain ended
+	subscriberMoved bool // the application's durable subscriber has used several brokers
+	hadOutage       func(from, to time.Time) bool
 }
 
+// noticeTime is how long a client may need to notice that its connection is dead.
+const noticeTime = time.Minute
+
 func (c circumstances) causeOf(a ledger.Anomaly) *Cause {
-	if a.Missing && c.brokerAway {
+	isUndelivered := a.Missing || a.Kind == ledger.Stuck
+	if (a.Missing && c.brokerAway) || (isUndelivered && c.wasCutOff) {
 		return brokerAway
 	}
 	switch a.Kind {
 	case ledger.Lost:
 		return lost
 	case ledger.Stuck:
-		if c.isNetwork && c.application == Durable {
+		if c.subscriberMoved {
 			return subscriberMoved
 		}
 		return stuck
@@ -119,7 +136,11 @@ func (c circumstances) causeOfRepeat(a ledger.Anomaly) *Cause {
 	isMarked := a.Kind == ledger.DoubledMarked
 	switch {
 	case isMarked && !a.AfterCommit:
-		return redelivered
+		// In a network, a link can break without any client noticing.
+		if c.isNetwork || c.hadOutage(a.Sent, a.Time.Add(noticeTime)) {
+			return redelivered
+		}
+		return ackIgnored
 	case a.Resent && c.isNetwork:
 		return resentElsewhere
 	case a.Resent && !a.AfterCommit:
@@ -127,7 +148,7 @@ func (c circumstances) causeOfRepeat(a ledger.Anomaly) *Cause {
 		return resentAfterCrash
 	case isMarked:
 		return commitUndone
-	case c.isNetwork && c.application == Durable:
+	case c.subscriberMoved:
 		return subscriberMoved
 	case c.isNetwork && c.application == VirtualTopic:
 		return copiedTwice

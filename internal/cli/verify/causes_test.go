@@ -9,6 +9,9 @@ import (
 
 func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
 	type anomaly = ledger.Anomaly
+	outage := time.Now()
+	later := outage.Add(1)
+	brokers := &brokers{outages: []time.Time{outage}}
 	const marked, unmarked = ledger.DoubledMarked, ledger.DoubledUnmarked
 	for _, c := range []struct {
 		application           string
@@ -19,7 +22,8 @@ func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
 		{Durable, anomaly{Kind: ledger.Lost, Missing: true}, lost, lost},
 		{Queue, anomaly{Kind: ledger.Stuck}, stuck, stuck},
 		{Durable, anomaly{Kind: ledger.Stuck}, stuck, subscriberMoved},
-		{Queue, anomaly{Kind: marked}, redelivered, redelivered},
+		{Queue, anomaly{Kind: marked, Sent: outage, Time: later}, redelivered, redelivered},
+		{Queue, anomaly{Kind: marked, Sent: later, Time: later}, ackIgnored, redelivered},
 		{Queue, anomaly{Kind: unmarked}, unmarkedRepeat, unmarkedRepeat},
 		{Queue, anomaly{Kind: unmarked, Resent: true}, resentAfterCrash, resentElsewhere},
 		{Durable, anomaly{Kind: unmarked}, unmarkedRepeat, subscriberMoved},
@@ -32,7 +36,8 @@ func TestOnlyTheExceptionsOfTheGuaranteesAreAllowed(t *testing.T) {
 		{Groups, anomaly{Kind: ledger.OutOfOrder, Redelivered: true}, redelivered, redelivered},
 	} {
 		for isNetwork, want := range map[bool]*Cause{false: c.oneBroker, true: c.inANetwork} {
-			in := circumstances{application: c.application, isNetwork: isNetwork}
+			in := circumstances{application: c.application, isNetwork: isNetwork,
+				subscriberMoved: isNetwork && c.application == Durable, hadOutage: brokers.hadOutage}
 			if got := in.causeOf(c.anomaly); got != want {
 				t.Errorf("%#v in %+v: cause = %s, want %s", c.anomaly, in, got.Code, want.Code)
 			}
@@ -52,10 +57,13 @@ func TestAnOutageExcusesOnlyTheRepliesThatItCouldHaveTaken(t *testing.T) {
 		{false, sent, sent, replyInOutage},
 		{false, answered.Add(holdTime), sent, replyInOutage},
 		{false, answered.Add(holdTime + 1), sent, replyLost},
+		{false, answered.Add(holdTime), answered.Add(dispatchTime), replyInOutage},
+		{false, answered.Add(holdTime), answered.Add(dispatchTime + 1), replyLost},
 		{true, answered, answered, replyInOutage},
 		{true, answered, answered.Add(1), replyRefused},
 	} {
-		rs := &replies{brokers: &brokers{outages: []time.Time{c.outage}}}
+		rs := &replies{brokers: &brokers{outages: []time.Time{c.outage},
+			known: map[string]bool{"a": true}}}
 		r := &request{link: new(link), sent: sent, answered: answered, refused: c.refused}
 		r.link.aliveAt.Store(&c.aliveAt)
 		if got := rs.causeOf(r); got != c.want {

@@ -8,14 +8,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"hopwire/client"
 	"hopwire/internal/cli/verify/ledger"
 )
 
 // stop ends the applications, looks on each broker for their missing messages, and deletes their
-// destinations. It returns the brokers that it could not reach, and what it could not delete.
-func (r *Run) stop(ctx context.Context) (unreachable, leftBehind []string) {
+// destinations. It returns what it could not do.
+func (r *Run) stop(ctx context.Context) *cleanup {
 	each(r.applications, (*application).stop)
 	r.brokers.watchers.Stop()
 	_ = r.brokers.watchers.Wait() // they return no error
@@ -23,22 +25,25 @@ func (r *Run) stop(ctx context.Context) (unreachable, leftBehind []string) {
 	c := &cleanup{run: r, conns: r.brokers.connectAll(ctx, ""), left: []string{}}
 	each(r.applications, func(a *application) { c.clean(ctx, a) })
 	each(slices.Collect(maps.Values(c.conns)), disconnect)
-	unreachable = []string{}
+	c.unreachable = []string{}
 	for _, name := range r.brokers.names() {
 		if c.conns[name] == nil {
-			unreachable = append(unreachable, name)
+			c.unreachable = append(c.unreachable, name)
 			c.leave("the destinations with "+r.prefix+" in their names", name,
 				errors.New("it cannot be reached"))
 		}
 	}
 	slices.Sort(c.left)
-	return unreachable, c.left
+	return c
 }
 
 // cleanup removes what a run has created.
 type cleanup struct {
 	run   *Run
 	conns map[string]*client.Conn // by broker
+
+	unreachable []string
+	unsearched  atomic.Bool // a broker may still have missing messages
 
 	mu   sync.Mutex
 	left []string
@@ -51,47 +56,58 @@ func (c *cleanup) leave(what, broker string, why error) {
 }
 
 func (c *cleanup) clean(ctx context.Context, a *application) {
-	search := a.progress().Missing > 0 || a.awaitsEffects()
+	search := a.missesMessages()
 	destinations := map[client.Destination]bool{}
 	for _, s := range a.sources {
+		destinations[*s.sendTo] = true
+		destinations[*s.receiveFrom] = true
+	}
+	each(a.sources, func(s *source) {
 		conns := c.conns
 		if s.clientID != "" {
 			conns = c.run.brokers.connectAll(ctx, s.clientID)
 		}
 		if search {
-			each(slices.Collect(maps.Values(conns)), func(conn *client.Conn) { c.search(ctx, conn, s) })
+			each(c.run.brokers.names(), func(broker string) {
+				if conn := conns[broker]; conn == nil || c.search(ctx, conn, a, s) != nil {
+					c.unsearched.Store(true)
+				}
+			})
 		}
 		if s.clientID != "" {
 			c.unsubscribe(ctx, conns)
 		}
-		destinations[*s.sendTo] = true
-		destinations[*s.receiveFrom] = true
-	}
+	})
 	each(slices.Collect(maps.Keys(destinations)), func(d client.Destination) { c.remove(ctx, a, &d) })
 }
 
+// searchTime is how long a broker may take to offer the next message that it has.
+const searchTime = 5 * time.Second
+
 // search consumes what a broker still has for a source, which tells stuck messages from lost ones.
-func (c *cleanup) search(ctx context.Context, conn *client.Conn, s *source) {
+func (c *cleanup) search(ctx context.Context, conn *client.Conn, a *application, s *source) error {
 	opening, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
 	defer cancel()
 	session, err := conn.Session(opening, client.AutoAck)
 	if err != nil {
-		return
+		return err
 	}
 	consumer, err := s.subscribe(opening, session)
 	if err != nil {
-		return
+		return err
 	}
-	for {
-		quiet, cancel := context.WithTimeout(ctx, quietTime)
-		m, err := consumer.Receive(quiet)
-		cancel()
-		if err != nil {
-			_ = consumer.Close() // remove reports a consumer that has stayed
-			return
-		}
-		if number := numberOf(m); number != unknownNumber {
-			s.recorder.Recover(number, ledger.Delivery{ID: m.ID, Broker: conn.BrokerName()})
+	for last := time.Now(); ; {
+		m, err := consumer.ReceiveNoWait(ctx)
+		switch {
+		case err != nil:
+			return err
+		case m != nil:
+			last = time.Now()
+			if number := numberOf(m); number != unknownNumber {
+				s.recorder.Recover(number, ledger.Delivery{ID: m.ID, Broker: conn.BrokerName()})
+			}
+		case !a.missesMessages(), time.Since(last) > searchTime, !sleep(ctx, pollInterval):
+			return consumer.Close()
 		}
 	}
 }

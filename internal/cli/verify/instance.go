@@ -64,7 +64,14 @@ func (a *application) deploy(ctx context.Context, ro role, opened chan<- error) 
 			continue
 		}
 		report(err)
-		if isClosed(a.run.started) && time.Since(lastError) > time.Minute {
+		if !isClosed(a.run.started) {
+			continue
+		}
+		a.run.brokers.noteOutage() // the instance may have left messages unacknowledged
+		if !isClosed(a.run.draining) {
+			a.setDoubt("sent nothing after this error: " + err.Error())
+		}
+		if time.Since(lastError) > time.Minute {
 			lastError = time.Now()
 			a.run.brokers.event("%s: the %s starts again after an error: %v", a.name, ro.name, err)
 		}
@@ -89,7 +96,12 @@ func (a *application) runInstance(ctx context.Context, ro role, opened func()) (
 	if err != nil {
 		return err
 	}
-	defer disconnect(in.conn)
+	defer func() {
+		a.setOpen(in, false)
+		if !closeInOrder(in.conn) {
+			r.brokers.noteOutage()
+		}
+	}()
 	if in.session, err = in.conn.Session(ctx, ro.mode); err != nil {
 		return err
 	}
@@ -98,6 +110,7 @@ func (a *application) runInstance(ctx context.Context, ro role, opened func()) (
 		return err
 	}
 	in.broker() // it now has something to clean up
+	a.setOpen(in, true)
 	opened()
 
 	life, end := context.WithCancel(ctx)

@@ -47,7 +47,8 @@ func Applications() (names []string) {
 func (r *Run) newApplications() (all []*application) {
 	for _, p := range patterns {
 		if len(r.o.Only) == 0 || slices.Contains(r.o.Only, p.name) {
-			a := &application{run: r, name: p.name, group: rungroup.New(context.Background())}
+			a := &application{run: r, name: p.name, group: rungroup.New(context.Background()),
+				instances: map[*instance]bool{}}
 			p.build(a)
 			all = append(all, a)
 		}
@@ -133,7 +134,7 @@ func (a *application) destinationName(suffix string) string {
 
 func (a *application) addSource(sendTo, receiveFrom *client.Destination, r recorder) *source {
 	s := &source{sendTo: sendTo, receiveFrom: receiveFrom, recorder: r,
-		probes: map[string]*client.Message{}}
+		probes: map[string]*client.Message{}, brokers: map[string]bool{}}
 	a.sources = append(a.sources, s)
 	return s
 }
@@ -187,6 +188,7 @@ func (in *instance) consume(ctx context.Context, s *source, handle func(*client.
 	return func(life context.Context) error {
 		for {
 			m, err := consumer.Receive(life)
+			s.noteBroker(in.broker())
 			if err != nil {
 				return err
 			}

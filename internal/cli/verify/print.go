@@ -92,7 +92,7 @@ func (r *Report) summary() string {
 		return "FAILED. Broken " + plural.Form(len(promises), "promise", "promises") + ": " +
 			strings.Join(promises, ", ") + "."
 	case r.Verdict == Incomplete:
-		return "INCOMPLETE: " + r.whyIncomplete() + "."
+		return "INCOMPLETE: " + r.WhyIncomplete + "."
 	case anomalies > 0:
 		return "PASSED. No promise was broken: the guarantees allow the anomalies above."
 	}

@@ -13,6 +13,9 @@ import (
 // cannot be why a reply is missing.
 const holdTime = time.Minute
 
+// dispatchTime is ample for a broker to pass a reply to a requester that is its own client.
+const dispatchTime = 10 * time.Second
+
 // request is one whose reply has not arrived.
 type request struct {
 	by     *requester
@@ -93,6 +96,8 @@ func (rs *replies) causeOf(r *request) *Cause {
 	case r.refused && r.link.outlived(r.answered):
 		// The temporary queue existed from before the request until after the refusal.
 		return replyRefused
+	case r.link.outlived(r.answered.Add(dispatchTime)) && len(rs.brokers.names()) == 1:
+		return replyLost
 	case r.refused, rs.brokers.hadOutage(r.sent, r.answered.Add(holdTime)):
 		return replyInOutage
 	}

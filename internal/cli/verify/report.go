@@ -20,18 +20,19 @@ const (
 
 // Report is the result of a run. Its JSON keys stay in later releases.
 type Report struct {
-	Verdict      Verdict   `json:"verdict"`
-	Prefix       string    `json:"prefix"`
-	Began        time.Time `json:"began"`
-	DurationMs   int64     `json:"durationMs"` // of the sending
-	Brokers      []string  `json:"brokers"`
-	Unreachable  []string  `json:"unreachable"` // the brokers that were away at the end
-	Unanswered   int       `json:"unanswered"`  // the sends and commits that still waited then
-	Applications []Row     `json:"applications"`
-	Total        Counts    `json:"total"`
-	Findings     []Finding `json:"findings"`
-	Events       []Event   `json:"events"`
-	LeftBehind   []string  `json:"leftBehind"`
+	Verdict       Verdict   `json:"verdict"`
+	WhyIncomplete string    `json:"whyIncomplete,omitempty"`
+	Prefix        string    `json:"prefix"`
+	Began         time.Time `json:"began"`
+	DurationMs    int64     `json:"durationMs"` // of the sending
+	Brokers       []string  `json:"brokers"`
+	Unreachable   []string  `json:"unreachable"` // the brokers that were away at the end
+	Unanswered    int       `json:"unanswered"`  // the sends and commits that still waited then
+	Applications  []Row     `json:"applications"`
+	Total         Counts    `json:"total"`
+	Findings      []Finding `json:"findings"`
+	Events        []Event   `json:"events"`
+	LeftBehind    []string  `json:"leftBehind"`
 }
 
 // Row is the result of one application.
@@ -92,10 +93,10 @@ type Anomaly struct {
 }
 
 // judge fills in the rows, the findings and the verdict.
-func (r *Report) judge(applications []*application) {
+func (r *Report) judge(applications []*application, c circumstances) {
 	r.Findings = []Finding{}
 	for _, a := range applications {
-		r.addRow(a)
+		r.addRow(a, c)
 	}
 	var broken, allowed []Finding
 	for _, f := range r.Findings {
@@ -107,17 +108,18 @@ func (r *Report) judge(applications []*application) {
 		}
 	}
 	copy(r.Findings, slices.Concat(broken, allowed))
+	r.WhyIncomplete = r.whyIncomplete(applications)
 	switch {
 	case len(broken) > 0:
 		r.Verdict = Failed
-	case r.whyIncomplete() != "":
+	case r.WhyIncomplete != "":
 		r.Verdict = Incomplete
 	default:
 		r.Verdict = Passed
 	}
 }
 
-func (r *Report) whyIncomplete() string {
+func (r *Report) whyIncomplete(applications []*application) string {
 	for _, f := range r.Findings {
 		if f.Code == brokerAway.Code {
 			return "messages may wait on a broker that was away at the end"
@@ -126,15 +128,21 @@ func (r *Report) whyIncomplete() string {
 	if r.Unanswered > 0 {
 		return "sends or commits still waited for a broker at the end"
 	}
-	for _, row := range r.Applications {
-		if row.Skipped == "" && row.Confirmed == 0 {
-			return "no message of the application " + row.Name + " was confirmed"
+	if len(r.Unreachable) == len(r.Brokers) {
+		return "no broker could be reached at the end"
+	}
+	for _, a := range applications {
+		switch confirmed := a.progress().Confirmed; {
+		case a.doubt != "" && confirmed == a.confirmedAtDoubt:
+			return "the application " + a.name + " " + a.doubt
+		case a.skipped == "" && confirmed == 0:
+			return "no message of the application " + a.name + " was confirmed"
 		}
 	}
 	return ""
 }
 
-func (r *Report) addRow(a *application) {
+func (r *Report) addRow(a *application, c circumstances) {
 	row := Row{Name: a.name, Skipped: a.skipped}
 	row.Confirmed = a.progress().Confirmed
 	row.LongestWaitMs = a.longestWait().Milliseconds()
@@ -145,8 +153,8 @@ func (r *Report) addRow(a *application) {
 	if a.transactions != nil {
 		anomalies = append(anomalies, a.transactions.Torn()...)
 	}
-	c := circumstances{application: a.name, isNetwork: len(r.Brokers) > 1,
-		brokerAway: len(r.Unreachable) > 0}
+	c.application = a.name
+	c.subscriberMoved = a.name == Durable && len(a.sources[0].brokers) > 1
 	for _, anomaly := range anomalies {
 		r.addAnomaly(&row, anomaly, c.causeOf(anomaly))
 	}

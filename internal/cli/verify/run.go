@@ -117,15 +117,20 @@ func (r *Run) Finish(ctx context.Context) *Report {
 	close(r.draining)
 	r.drain(ctx)
 	report.Unanswered = int(r.unanswered.Load())
+	wasCutOff := report.Unanswered > 0
 	for _, a := range r.running() {
+		wasCutOff = wasCutOff || !a.isConnected()
 		if a.replies != nil {
 			a.replies.checkRequesters(ctx)
 		}
 	}
-	report.Unreachable, report.LeftBehind = r.stop(ctx)
+	cleaned := r.stop(ctx)
+	report.Unreachable = cleaned.unreachable
+	report.LeftBehind = cleaned.left
 	report.Brokers = r.brokers.names()
 	report.Events = r.brokers.timeline()
-	report.judge(r.applications)
+	report.judge(r.applications, circumstances{isNetwork: len(report.Brokers) > 1,
+		brokerAway: cleaned.unsearched.Load(), wasCutOff: wasCutOff, hadOutage: r.brokers.hadOutage})
 	return report
 }
 
@@ -147,7 +152,7 @@ func (r *Run) drain(ctx context.Context) {
 			p := a.progress()
 			arrived += p.Arrived
 			anomalies += p.Anomalies
-			busy = busy || p.Missing > 0 || a.awaitsEffects()
+			busy = busy || a.missesMessages()
 		}
 		if arrived != arrivedBefore {
 			lastArrival = time.Now()

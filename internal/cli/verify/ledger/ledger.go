@@ -59,6 +59,7 @@ type Anomaly struct {
 	Kind   Kind
 	Number int
 	Time   time.Time // of the arrival, or of the send if the message is missing
+	Sent   time.Time
 	ID     string
 
 	SentTo, ReceivedFrom string // the names of brokers, where known
@@ -255,6 +256,7 @@ func (l *Ledger) Anomalies(kinds ...Kind) []Anomaly {
 			if a.Kind == OutOfOrder && !e.confirmed {
 				continue // its sender went on without it
 			}
+			a.Sent = e.sent
 			a.SentTo = e.broker
 			a.Resent = e.resent || !e.confirmed
 			if a.Kind == Stuck {
@@ -265,7 +267,7 @@ func (l *Ledger) Anomalies(kinds ...Kind) []Anomaly {
 	}
 	for number, e := range l.entries {
 		if e.confirmed && !e.arrived {
-			all = append(all, Anomaly{Kind: Lost, Number: number, Time: e.sent, ID: e.id,
+			all = append(all, Anomaly{Kind: Lost, Number: number, Time: e.sent, Sent: e.sent, ID: e.id,
 				SentTo: e.broker, Resent: e.resent, Missing: true})
 		}
 	}
