@@ -283,3 +283,15 @@ func TestAFullBatchIsSentAtOnceAndTheRestAtTheStop(t *testing.T) {
 		t.Errorf("the batches have %s spans", got)
 	}
 }
+
+func TestWrongHeadersForTracesAreNotReplacedByTheGeneralOnes(t *testing.T) {
+	env := map[string]string{
+		"OTEL_EXPORTER_OTLP_HEADERS":         "key=of-another-collector",
+		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "http://c",
+		"OTEL_EXPORTER_OTLP_TRACES_HEADERS":  "key: wrong",
+	}
+	c, err := ReadConfig(func(name string) string { return env[name] })
+	if err != nil || len(c.headers) > 0 || len(c.Ignored) != 1 {
+		t.Errorf("config = %+v, %v; want no header and one warning", c, err)
+	}
+}
