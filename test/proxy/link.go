@@ -36,7 +36,7 @@ func (l *link) end(orderly ...*net.TCPConn) {
 }
 
 // openingBytes limits link.opening.
-const openingBytes = 1 << 10
+const openingBytes = 96
 
 // chunk is data with the time at which it may be forwarded. Empty data means end of stream.
 type chunk struct {

@@ -110,7 +110,8 @@ func (p *Proxy) Stall(d Direction) { p.set(func(f *faults) { f.stall |= d }) }
 func (p *Proxy) Swallow(d Direction) { p.set(func(f *faults) { f.swallow |= d }) }
 
 // SwallowFrom is Swallow(Up) for only those connections on which the client has sent a text, such
-// as its name, in its first kilobyte.
+// as its name, in its first 96 bytes. Those hold the handshake of a member of a replicated store,
+// but none of its messages, which name other members too.
 func (p *Proxy) SwallowFrom(text string) {
 	p.set(func(f *faults) { f.senders = append(f.senders, text) })
 }
