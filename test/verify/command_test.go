@@ -86,8 +86,8 @@ func TestAnInterruptDrainsAndReportsAfterAKill(t *testing.T) {
 
 func TestABrokerThatLosesItsDiskFails(t *testing.T) {
 	t.Parallel()
-	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Attributes: withScheduler})
-	p := launch(t, b.URL(), "--duration=1h", "--wait=10s", "--only=scheduled", "--json")
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
+	p := launch(t, b.URL(), "--duration=1h", "--wait=10s", "--only=queue", "--json")
 	p.awaitLine("under way")
 	b.Kill9()
 	must.OK(t, os.RemoveAll(filepath.Join(b.Dir(), "data")))
@@ -176,8 +176,8 @@ func TestABadCommandLineGetsOneLine(t *testing.T) {
 		args, want string
 		code       int
 	}{
-		{"--prefix=orders,x", "no plain name", 2},
-		{"--prefix=>", "no plain name", 2},
+		{"--prefix=orders,x", "is not valid", 2},
+		{"--prefix=>", "is not valid", 2},
 		{"--only=queues", "use queue, transactions", 2},
 		{"--rate=0", "use 1 to 10000", 2},
 		{"--rate=10001", "use 1 to 10000", 2},

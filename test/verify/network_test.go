@@ -105,7 +105,8 @@ func TestItReportsRepliesThatFailAfterTheRequestersOldBrokerReturns(t *testing.T
 	s.pin("requester", c, b)
 	s.pin("responder", a)
 	s.start(verify.Requests)
-	s.repeatUntilAnomalies(30, func() {
+	// The anomalies come slowly, because a responder waits 3 s for each refusal.
+	s.repeatUntilAnomalies(1, func() {
 		b.front.Break() // a second attempt begins on c too
 		s.advance()
 		// Broker b misses c before a does, and before the requesters come.
@@ -120,7 +121,7 @@ func TestItReportsRepliesThatFailAfterTheRequestersOldBrokerReturns(t *testing.T
 		s.awaitConfirmed(10)
 		s.heal(c)
 		b.awaitBridges(t, 2)
-		s.awaitConfirmed(5 * s.options.Rate) // a reply waits 3 s for its destination
+		s.awaitConfirmed(5 * s.options.Rate)
 	})
 	report := s.finish()
 	expectVerdict(t, report, verify.Failed)

@@ -26,7 +26,7 @@ func TestShortSelectors(t *testing.T) {
 
 func TestATerminalGetsUnclearStringsInQuotes(t *testing.T) {
 	for value, want := range map[string]string{"150": `"150"`, "true": `"true"`, "": `""`,
-		"a ": `"a "`, "Lyon": "Lyon"} {
+		" a ": `" a "`, "Lyon": "Lyon"} {
 		m := client.NewText("")
 		must.OK(t, m.SetProperty("p", value))
 		var out strings.Builder

@@ -29,7 +29,7 @@ type Verify struct {
 	Wait      time.Duration `default:"1m" help:"@verifyWait"`
 	Only      []string      `placeholder:"APPLICATION" help:"@verifyOnly"`
 	Prefix    string        `default:"hopwire.verify" help:"The start of the destinations' names."`
-	All       bool          `help:"List each anomaly, not only the first of each cause."`
+	All       bool          `help:"List each anomaly, not only three of each cause."`
 	JSON      bool          `help:"Print the report as JSON, with each anomaly."`
 	User      string        `name:"user" placeholder:"NAME" help:"User name."`
 	Password  string        `name:"password" placeholder:"PASSWORD" help:"Password."`
@@ -63,7 +63,7 @@ func (c *Verify) validate() error {
 	case c.Wait < minVerifyWait:
 		return fmt.Errorf("--wait is too short; use at least %s", minVerifyWait)
 	case len(c.Prefix) > 100 || !plainName.MatchString(c.Prefix):
-		return errors.New("--prefix is no plain name; use up to 100 letters, digits, _ and -, with" +
+		return errors.New("--prefix is not valid; use up to 100 letters, digits, _ and -, with" +
 			" dots between the elements")
 	}
 	for _, name := range c.Only {
@@ -104,7 +104,8 @@ func (c *Verify) Run(ctx context.Context, s *command.Streams) error {
 	case <-time.After(c.Duration):
 	case <-ctx.Done():
 	}
-	view.say(fmt.Sprintf("Waiting for the last messages, until none has come for %s.", c.Wait))
+	view.say(fmt.Sprintf("Waiting for the last messages. It gives up after %s without one (--wait).",
+		c.Wait))
 	report := run.Finish(context.WithoutCancel(ctx))
 	showing.Stop()
 	_ = showing.Wait() // it returns no error

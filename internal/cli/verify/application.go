@@ -47,6 +47,7 @@ type source struct {
 	sendTo, receiveFrom *client.Destination
 	clientID            string // only of a durable subscription
 	recorder            recorder
+	lag                 time.Duration // by which its consumers stay behind the producers
 
 	mu      sync.Mutex
 	probes  map[string]*client.Message // by the broker that they were sent to
@@ -237,7 +238,7 @@ func (a *application) missesMessages() bool {
 
 func (a *application) longestWait() (longest time.Duration) {
 	for _, l := range a.ledgers {
-		longest = max(longest, l.Counts().LongestWait-a.delay)
+		longest = max(longest, l.Counts().LongestWait-a.delay-a.sources[0].lag)
 	}
 	if a.replies != nil {
 		longest = max(longest, a.replies.longestWait())

@@ -60,6 +60,7 @@ func (r *Run) newApplications() (all []*application) {
 func buildQueue(a *application) {
 	l := a.newLedger()
 	s := a.addQueue("", l)
+	s.lag = time.Second // so each fault meets a backlog, which only the store can save
 	a.addConsumers(1, s)
 	a.addProducers(2, s.sendTo, func(producer int) *client.Message {
 		return a.numbered(l.Send(ledger.Sequence(producer + 1)))
@@ -193,6 +194,9 @@ func (in *instance) consume(ctx context.Context, s *source, handle func(*client.
 				return err
 			}
 			if !s.takeProbe(m) {
+				if s.lag > 0 && !sleep(life, min(s.lag, s.lag-time.Since(m.Timestamp))) {
+					return nil
+				}
 				s.recorder.Arrive(numberOf(m), in.delivery(m))
 				if err := handle(m); err != nil {
 					return err

@@ -33,8 +33,8 @@ func (r *Report) Print(out io.Writer, all bool) {
 	for _, f := range r.Findings {
 		f.print(out, all)
 	}
-	const line = "%-13v %9v %5v %5v %8v %9v %7v %5v %8v %8v\n"
-	terminal.Fprintf(out, "\n"+line, "", "", "", "", "doubled,", "doubled,", "out of", "", "missing",
+	const line = "%-13v %9v %5v %5v %7v %8v %6v %4v %7v %7v\n"
+	terminal.Fprintf(out, "\n"+line, "", "", "", "", "doubled", "doubled", "out of", "", "missing",
 		"longest")
 	terminal.Fprintf(out, line, "application", "confirmed", "lost", "stuck", "marked", "unmarked",
 		"order", "torn", "replies", "wait")
@@ -67,6 +67,10 @@ func (f *Finding) print(out io.Writer, all bool) {
 	if f.Fix != "" {
 		terminal.Fprintf(out, "  fix: %s\n", f.Fix)
 	}
+	source := ", received from "
+	if f.Kind == ledger.Stuck {
+		source = ", found on "
+	}
 	for i, a := range f.Anomalies {
 		if i == examples && !all {
 			terminal.Fprintf(out, "    and %d more; --all and --json list each\n", len(f.Anomalies)-i)
@@ -74,7 +78,7 @@ func (f *Finding) print(out io.Writer, all bool) {
 		}
 		terminal.Fprintf(out, "    %s %s %s%s%s\n", a.Time.Format(TimeFormat), a.Application, a.MessageID,
 			command.TextIf(a.SentTo != "", ", sent to "+a.SentTo),
-			command.TextIf(a.ReceivedFrom != "", ", received from "+a.ReceivedFrom))
+			command.TextIf(a.ReceivedFrom != "", source+a.ReceivedFrom))
 	}
 }
 
