@@ -128,7 +128,11 @@ func (c *cleanup) unsubscribe(ctx context.Context, conns map[string]*client.Conn
 // consumers behind its bridges are gone, and what is still on a link can create the destination
 // again. So remove goes on until two rounds in a row have succeeded.
 func (c *cleanup) remove(ctx context.Context, a *application, d *client.Destination) {
-	ctx, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
+	limit := c.run.o.ProbeWait
+	if len(c.conns) < len(c.run.brokers.names()) {
+		limit = closeTimeout // an absent broker's durable subscriber keeps the topic in any case
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	failures := map[string]error{}
 	for clean := 0; clean < 2 && sleep(ctx, pollInterval); {
