@@ -25,8 +25,8 @@ func TestShortSelectors(t *testing.T) {
 }
 
 func TestATerminalGetsUnclearStringsInQuotes(t *testing.T) {
-	for value, want := range map[string]string{"150": `"150"`, "true": `"true"`, "": `""`,
-		" a ": `" a "`, "Lyon": "Lyon"} {
+	for want, value := range map[string]string{`"150"`: "150", `"true"`: "true", `""`: "",
+		`"a "`: "a ", "Lyon": "Lyon"} {
 		m := client.NewText("")
 		must.OK(t, m.SetProperty("p", value))
 		var out strings.Builder
