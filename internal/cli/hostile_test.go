@@ -116,6 +116,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"connector", "stop", hostile}, {"connector", "add", hostile},
 		{"adopt-durable", hostile, hostile}, {"drain", hostile},
 		{"members", hostile}, {"members", "add", hostile},
+		{"verify", hostile}, {"verify", at, "--only", hostile}, {"verify", at, "--prefix", hostile},
 		{"remove-job", hostile}, {"status", "--url", hostile},
 		{"sim", file + hostile}, {"sim", "--topology", file + hostile},
 		{"stop", "no" + hostile}, {"status", "--data-dir", file + hostile},
