@@ -71,7 +71,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	o = o.withDefaults(env)
 	b := &Broker{
 		rt: &core.Runtime{Env: env, ID: o.ID, Name: o.Name, URL: o.URL, Persistent: o.Persistent,
-			Shrink: o.Shrink, Observe: o.Observe, Started: env.Mono(),
+			Roaming: o.RoamingClients, Shrink: o.Shrink, Observe: o.Observe, Started: env.Mono(),
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,

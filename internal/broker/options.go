@@ -70,6 +70,7 @@ type Options struct {
 	// MissingRereads is dest.Config.MissingRereads.
 	MissingRereads int
 	FollowDurable  time.Duration // followDurableTimeout
+	RoamingClients bool          // see core.Runtime.Roaming
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string

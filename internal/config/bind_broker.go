@@ -14,7 +14,9 @@ import (
 
 // broker binds <broker>.
 func (b *builder) broker(n *bean) *Broker {
+	b.roaming = n.bool("roamingClients")
 	out := &Broker{
+		RoamingClients:             b.roaming,
 		Pos:                        n.pos,
 		Name:                       b.name(n),
 		ID:                         n.text("brokerId"),

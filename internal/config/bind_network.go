@@ -356,7 +356,8 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 	return []Peer{{URI: u}}
 }
 
-// routing decides whether a connector routes. Like a TTL, its attribute overrides Options.OneHop.
+// routing decides whether a connector routes. Like a TTL, its attribute overrides Options.OneHop,
+// and so does the broker's roamingClients.
 func (b *builder) routing(n *bean, out *Network) {
 	out.AlwaysRouted = n.bool("routing")
 	routes := !b.opts.OneHop
@@ -367,5 +368,9 @@ func (b *builder) routing(n *bean, out *Network) {
 	if out.AlwaysRouted && !out.NoTTL {
 		b.Problem(n.at("routing"), `routing="true" contradicts the TTL of this network connector`).
 			Fix("remove the TTL to reach any distance, or remove routing")
+	}
+	if b.roaming && out.NoTTL && !n.has("routing") {
+		out.AlwaysRouted = true
+		out.Routed = true
 	}
 }

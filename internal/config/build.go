@@ -29,6 +29,7 @@ type builder struct {
 	newer   []setting       // attributes that 5.17 does not have
 	hints   int
 	bare    bool // the root element is <broker>, with a namespace
+	roaming bool // the broker that is being read has roamingClients
 
 	directories map[string]string // activemq.base and the others
 

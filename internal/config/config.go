@@ -149,6 +149,7 @@ type Broker struct {
 	OfflineDurableCheck    time.Duration
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 without followDurable
+	RoamingClients         bool          // clients may use any broker of the network
 	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID
 	MaxUncommitted         int           // sends per transaction; 0 is no limit

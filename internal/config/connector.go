@@ -68,7 +68,7 @@ type Network struct {
 	ConsumerTTL, MessageTTL  int  // hops; -1 is no limit
 	NoTTL                    bool // none of the three TTLs is given
 	Routed                   bool // no TTL is given, and routing or else Options.OneHop allows it
-	AlwaysRouted             bool // routing="true"
+	AlwaysRouted             bool // routing="true", or roamingClients in its place
 	WeighConsumers           bool // conduitWeight="consumers"
 	Unbalanced               bool // balanceQueues="false"
 

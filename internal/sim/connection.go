@@ -74,7 +74,7 @@ func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(p.node.cfg.Name, peer.cfg.Name)
-	level := network.AgeLevel
+	level := network.RoamingLevel
 	if p.node.cfg.Older || peer.cfg.Older {
 		level = network.BalanceLevel
 	}

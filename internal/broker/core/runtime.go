@@ -20,6 +20,9 @@ type Runtime struct {
 	Name       string
 	URL        string // advertised to clients and peers
 	Persistent bool   // persistent messages go to the store
+	// Roaming is roamingClients: a client may use any broker of the network, and its id, its
+	// subscriptions and its message groups are the same on all of them.
+	Roaming bool
 	// Shrink halves the large byte limits of flow control this many times, so that tests can reach
 	// them with little data.
 	Shrink  uint

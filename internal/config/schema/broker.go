@@ -120,6 +120,8 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"deletes durable subscriptions that have been offline this long. -1 means never").from(-1),
 	attr("offlineDurableSubscriberTaskSchedule", Millis, "300000", Supported,
 		"how often offlineDurableSubscriberTimeout is checked").from(1),
+	attr("roamingClients", Bool, "false", Supported, "clients may use any broker of the network, "+
+		"and get what one broker would give. Set it on all brokers").own(),
 	attr("followDurable", Bool, "false", Supported,
 		"a durable subscription follows its subscriber to a neighbouring broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+

@@ -13,6 +13,10 @@ import (
 // retained messages, MQTT sessions and waiting jobs, and a hub sums up its routes for its spokes.
 const DeviceLevel = 4
 
+// RoamingLevel is the protocol level from which brokers have what roamingClients needs. Its
+// commands are those of the earlier levels, with further kinds and fields.
+const RoamingLevel = 6
+
 const (
 	level4Prefix = controlPrefix + "4 "
 	termsKind    = "terms"
