@@ -20,7 +20,7 @@ large    = "github.com/cockroachdb/pebble/v2" "github.com/jackc/pgx/v5" "hopwire
 linkers  = $(patsubst hopwire%.test,.%,$(shell go list -test \
 	-f '{{range .Deps}}{{if eq . $(large)}}{{$$.ImportPath}} {{end}}{{end}}' ./...))
 core     = $(call first,./internal/broker,$(filter-out $(linkers),$(unit) $(scripted)))
-quick    = $(core) ./internal/sim ./test/network
+quick    = $(core) ./internal/sim ./internal/sim/compare ./test/network
 slow     = $(filter-out $(core) ./test/network ./test/mainjob,$(unit) $(scripted))
 
 # The tests of these packages call the code from one goroutine, so the race detector could find

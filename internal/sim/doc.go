@@ -10,5 +10,6 @@
 // records what happened to each message, independently of the brokers. Tests drive a world
 // directly, or through the subpackages: script plays the network scripts of test/network, generate
 // writes random scripts and shrinks failing ones, and check verifies the delivery guarantees.
+// Package compare plays programs of clients on one broker and on a network, and compares the two.
 // Package group simulates the members of a replicated store, alone or as the store of a Node.
 package sim

@@ -1,0 +1,246 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/sim"
+)
+
+const (
+	// answerTimeout is the longest that a client may have to wait for a broker.
+	answerTimeout = 6 * time.Second
+
+	confirmed  = "ok"
+	unanswered = "no answer"
+)
+
+// side is one of the two worlds in which a program runs.
+type side struct {
+	w           *sim.World
+	isSingle    bool
+	connections map[string]*connection // by application
+	receivers   map[string]*receiver   // by consumer
+}
+
+// until runs the world until a condition holds, for at most a time.
+func (s *side) until(limit time.Duration, holds func() bool) bool {
+	for start := s.w.Now(); !holds(); {
+		waited := s.w.Now() - start
+		if waited >= limit {
+			return false
+		}
+		s.w.Run(max(time.Millisecond/2, waited/16))
+	}
+	return true
+}
+
+// connection is a JMS connection with one session, and speaks as ActiveMQ's Java client does.
+type connection struct {
+	side     *side
+	name     string
+	id       message.ConnectionID
+	clientID string
+	socket   *sim.Socket
+	lost     bool // the broker has closed the socket
+
+	commands  int32
+	response  *message.Response // the latest one
+	numbers   int64             // the last id given to a consumer or a destination
+	sequence  int64             // of the last message
+	temps     []message.Destination
+	receivers []*receiver
+}
+
+// connect logs in on a broker, and restores what the connection had before.
+func (c *connection) connect(broker string) (answer string) {
+	node := c.side.w.Nodes()[0]
+	if !c.side.isSingle {
+		node = c.side.w.Node(broker)
+	}
+	again := c.socket != nil
+	c.lost = false
+	c.socket = c.side.w.Dial(c.name, node, c.receive, func() { c.lost = true })
+	answer = c.request(&message.ConnectionInfo{ID: c.id, ClientID: c.clientID, FaultTolerant: true,
+		FailoverReconnect: again})
+	if answer != confirmed {
+		c.socket.Close()
+		return answer
+	}
+	var restore []message.Command
+	for _, temp := range c.temps {
+		restore = append(restore, &message.DestinationInfo{Connection: c.id, Destination: temp})
+	}
+	c.send(&message.SessionInfo{ID: message.SessionID{Connection: c.id, Value: 1}})
+	c.send(&message.ProducerInfo{ID: c.producer()})
+	for _, r := range c.receivers {
+		r.prefetched = nil
+		restore = append(restore, new(r.info))
+	}
+	for _, cmd := range restore {
+		if answer = c.request(cmd); answer != confirmed {
+			return answer
+		}
+	}
+	return confirmed
+}
+
+func (c *connection) disconnect() (answer string) {
+	for len(c.receivers) > 0 {
+		c.send(c.receivers[0].remove())
+	}
+	answer = c.request(&message.RemoveInfo{Object: c.id, LastDelivered: message.LastDeliveredUnknown})
+	c.send(&message.ShutdownInfo{})
+	c.socket.Close()
+	return answer
+}
+
+func (c *connection) producer() message.ProducerID {
+	return message.ProducerID{Connection: c.id, Session: 1, Value: 1}
+}
+
+func (c *connection) send(cmd message.Command) {
+	c.commands++
+	cmd.Head().CommandID = c.commands
+	c.socket.Send(cmd)
+}
+
+// request sends a command and waits for the answer. That of a refusal is the exception's class.
+func (c *connection) request(cmd message.Command) (answer string) {
+	cmd.Head().ResponseRequired = true
+	c.send(cmd)
+	id := c.commands
+	isAnswered := func() bool { return c.response != nil && c.response.Correlation == id }
+	c.side.until(answerTimeout, func() bool { return c.lost || isAnswered() })
+	switch {
+	case isAnswered() && c.response.Exception != nil:
+		return c.response.Exception.Class
+	case isAnswered():
+		return confirmed
+	case c.lost:
+		return "connection closed"
+	}
+	return unanswered
+}
+
+func (c *connection) receive(cmd message.Command) {
+	switch cmd := cmd.(type) {
+	case *message.Response:
+		c.response = cmd
+	case *message.MessageDispatch:
+		for _, r := range c.receivers {
+			if r.info.ID == cmd.Consumer {
+				r.onDispatch(cmd)
+			}
+		}
+	}
+}
+
+// publish sends a persistent message synchronously.
+func (c *connection) publish(m message.Message, properties ...message.Property) (answer string) {
+	c.sequence++
+	m.Producer = c.producer()
+	m.ID = message.MessageID{Producer: m.Producer, Sequence: c.sequence}
+	m.Persistent = true
+	m.Priority = 4
+	m.Body = message.TextBody
+	m.Timestamp = c.side.w.Wall()
+	if err := m.SetProperties(properties...); err != nil {
+		return err.Error()
+	}
+	return c.request(&m)
+}
+
+func (c *connection) createTemp() (temp message.Destination, answer string) {
+	c.numbers++
+	temp = message.Destination{Kind: message.TempQueue, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
+	c.temps = append(c.temps, temp)
+	return temp, c.request(&message.DestinationInfo{Connection: c.id, Destination: temp,
+		Op: message.AddDestination})
+}
+
+func (c *connection) deleteTemp(temp message.Destination) (answer string) {
+	c.temps = slices.DeleteFunc(c.temps, func(d message.Destination) bool { return d == temp })
+	return c.request(&message.DestinationInfo{Connection: c.id, Destination: temp,
+		Op: message.RemoveDestination})
+}
+
+// receiver is a consumer as the client library sees it.
+type receiver struct {
+	c          *connection
+	info       message.ConsumerInfo
+	listens    bool
+	handle     func(*message.MessageDispatch)
+	prefetched []*message.MessageDispatch
+	pulling    bool
+	last       int64 // the broker's sequence of the last message taken
+}
+
+// consume opens a consumer. It returns nil if the broker does not confirm that.
+func (c *connection) consume(info message.ConsumerInfo, listens bool,
+	handle func(*message.MessageDispatch)) (r *receiver, answer string) {
+	c.numbers++
+	info.ID = message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}
+	info.DispatchAsync = true
+	r = &receiver{c: c, info: info, listens: listens, handle: handle,
+		last: message.LastDeliveredUnset}
+	c.receivers = append(c.receivers, r)
+	if answer = c.request(&info); answer != confirmed {
+		r.remove()
+		return nil, answer
+	}
+	return r, confirmed
+}
+
+// remove forgets the consumer, and returns the command that closes it.
+func (r *receiver) remove() message.Command {
+	r.c.receivers = slices.DeleteFunc(r.c.receivers, func(x *receiver) bool { return x == r })
+	return &message.RemoveInfo{Object: r.info.ID, LastDelivered: r.last}
+}
+
+func (r *receiver) close() (answer string) { return r.c.request(r.remove()) }
+
+func (r *receiver) onDispatch(d *message.MessageDispatch) {
+	r.pulling = false
+	if d.Message == nil {
+		return
+	}
+	r.prefetched = append(r.prefetched, d)
+	if r.listens {
+		r.take()
+	}
+}
+
+// take hands the oldest prefetched message to the application, and acknowledges it.
+func (r *receiver) take() {
+	d := r.prefetched[0]
+	r.prefetched = r.prefetched[1:]
+	r.last = d.Message.BrokerSequence
+	r.handle(d)
+	r.c.send(&message.MessageAck{Consumer: r.info.ID, Destination: d.Destination,
+		Type: message.StandardAck, First: d.Message.ID, Last: d.Message.ID, HasFirst: true,
+		HasLast: true, Count: 1})
+}
+
+// receive is JMS's receive, or receiveNoWait if the timeout is 0. It reports whether it has taken a
+// message.
+func (r *receiver) receive(timeout time.Duration) bool {
+	if r.info.PrefetchSize > 0 {
+		r.c.side.until(timeout, func() bool { return len(r.prefetched) > 0 })
+	} else if len(r.prefetched) == 0 {
+		pull := &message.MessagePull{Consumer: r.info.ID, Destination: r.info.Destination, Timeout: -1}
+		if timeout > 0 {
+			pull.Timeout = timeout.Milliseconds()
+		}
+		r.pulling = true
+		r.c.send(pull)
+		r.c.side.until(timeout+answerTimeout, func() bool { return !r.pulling })
+	}
+	if len(r.prefetched) == 0 {
+		return false
+	}
+	r.take()
+	return true
+}

@@ -1,0 +1,147 @@
+package compare
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/internal/sim/generate"
+	"hopwire/internal/sim/script"
+	"hopwire/test/must"
+	"hopwire/test/need"
+)
+
+var (
+	featuresFlag = flag.String("features", "", "the features of the programs, with commas;"+
+		" +name adds one to the default")
+	programFlag = flag.String("program", "", "a file with a program to play in place of the seeds")
+	traceFlag   = flag.Bool("trace", false, "with -program, print the network's events")
+)
+
+// pending lists the features in which a network still differs from one broker.
+var pending = []Feature{Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs, Polling,
+	Silence, Cuts}
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(generate.GCPercent)
+	m.Run()
+}
+
+func features(t *testing.T) []Feature {
+	var chosen []Feature
+	if *featuresFlag == "" || strings.HasPrefix(*featuresFlag, "+") {
+		chosen = slices.DeleteFunc(slices.Clone(Features), func(f Feature) bool {
+			return slices.Contains(pending, f)
+		})
+	}
+	for name := range strings.FieldsFuncSeq(*featuresFlag, func(r rune) bool { return r == ',' }) {
+		switch f := Feature(strings.TrimPrefix(name, "+")); {
+		case f == "all":
+			chosen = Features
+		case slices.Contains(Features, f):
+			chosen = append(chosen, f)
+		default:
+			t.Fatalf("%q is none of the features %v", f, Features)
+		}
+	}
+	return chosen
+}
+
+// seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a
+// range.
+func seeds(t *testing.T) (first, count uint64) {
+	switch text := os.Getenv("HOPWIRE_SEEDS"); {
+	case text != "":
+		if !strings.Contains(text, "-") {
+			text = "1-" + text
+		}
+		var last uint64
+		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
+			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
+		}
+		return first, last - first + 1
+	case need.ShortSoak():
+		return 501, 2000 // the seeds after those of CI
+	case need.Soaks():
+		return 1, 20_000
+	case testing.Short() || need.Quick():
+		return 1, 100
+	}
+	return 1, 500
+}
+
+func TestANetworkDoesWhatOneBrokerDoes(t *testing.T) {
+	if *programFlag != "" {
+		playFile(t, *programFlag)
+		return
+	}
+	s := Search{Features: features(t)}
+	s.First, s.Seeds = seeds(t)
+	r := s.Run(t.Context())
+	t.Logf("%d programs, %d steps, %d messages delivered", r.Played, r.Steps, r.Delivered)
+	for _, f := range r.Findings {
+		t.Errorf("%s in %d programs, of the seeds %v; the first, shrunk:\n%s", f.Kind, len(f.Seeds),
+			f.Seeds[:min(8, len(f.Seeds))], f.Transcript)
+	}
+}
+
+func playFile(t *testing.T, path string) {
+	var o script.Options
+	if *traceFlag {
+		o.Trace = func(line string) { fmt.Println(line) }
+	}
+	out := Play(Parse(string(must.Get(os.ReadFile(path))(t))), o)
+	t.Log("\n" + out.Transcript)
+	if out.Difference != nil {
+		t.Fail()
+	}
+}
+
+func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
+	for kind, features := range map[string][]Feature{
+		"answer to connect":                  {ClientIDs},
+		"answer to jobs":                     {Scheduled},
+		"answer to unsubscribe":              {Durables, Unsubscribe},
+		"missing in a durable subscription":  {Durables},
+		"missing in a subscription":          {Topics},
+		"missing in a virtual topic's queue": {Virtual},
+		"repeat in a durable subscription":   {Durables},
+		"split group":                        {Groups},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			const seeds, shortProgram = 200, 14
+			for seed := range uint64(seeds) {
+				p := Search{Features: features, NoRoaming: true}.Program(seed)
+				if d := Play(p, script.Options{}).Difference; d == nil || d.Kind != kind {
+					continue
+				}
+				short := Shrink(t.Context(), p)
+				if len(short.Played) > shortProgram {
+					t.Errorf("seed %d shrinks only to\n%s", seed, short.Transcript)
+				}
+				if again := Play(Parse(short.Transcript), script.Options{}); again.Transcript !=
+					short.Transcript {
+					t.Errorf("the transcript\n%splays as\n%s", short.Transcript, again.Transcript)
+				}
+				return
+			}
+			t.Errorf("%d seeds do not show it", seeds)
+		})
+	}
+}
+
+func TestTheManualShowsTheKnownDifferences(t *testing.T) {
+	const page = "../../../docs/networks/simulation.md"
+	table := "| name | difference |\n|---|---|\n"
+	for _, d := range KnownDifferences {
+		table += fmt.Sprintf("| %s | %s |\n", d.Name, d.Text)
+	}
+	if !strings.Contains(string(must.Get(os.ReadFile(page))(t)), table) {
+		t.Errorf("%s lacks this table:\n%s", page, table)
+	}
+}

@@ -1,0 +1,46 @@
+// Package compare lets one broker be the judge of a network. It plays a program of JMS clients
+// twice, step by step: on one broker, and on a network with roamingClients in which each connection
+// has its own broker. The answers must be equal, and so must the messages that each queue and
+// subscription delivers, apart from the [KnownDifferences].
+//
+// [Generate] writes the program of a seed, [Play] plays it, [Shrink] shortens one that differs,
+// and [Search] does all three for a range of seeds.
+//
+// # Programs
+//
+// A program has one step on each line, and each step is awaited before the next. A step that is not
+// possible, such as the use of a closed consumer, is skipped. So any part of a program is one too.
+//
+//	network pair|line|triangle [delays=5ms,0s,20ms] [ttl] [roaming=false] [seed=7] [jitter=2ms]
+//	    Must come first. The brokers are a, b and c, and delays are those of a-b, b-c and c-a. The
+//	    connectors are duplex, or with ttl there is one in each direction, with a consumerTTL.
+//	connect A on=b [id=ledger] · disconnect A
+//	failover A on=b [silent] [late]
+//	    Breaks the connection and restores it under the same ids. With silent, the old broker
+//	    notices only after 30 s. With late, the client waits 200 ms before it reconnects.
+//	consume A queue://Q as=C1 [durable=d] [color=red] [prefetch=0] [listen] · close C1
+//	    color is a selector. A listener takes each message at once, and so does each non-durable
+//	    subscriber. Other consumers take messages only in receive and drain.
+//	receive C1 [n=2]
+//	    Takes up to n messages, and waits a second for each. Which those are is not compared.
+//	drain C1
+//	    Polls without waiting until the network has delivered all that one broker has.
+//	unsubscribe A d
+//	temporary A as=T1 · delete T1
+//	    Creates a temporary queue with a listener; deletes it.
+//	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled]
+//	    Sends persistent messages, which are named m0, m1 and so on. With groups, they belong to
+//	    that many message groups in turn. Scheduled messages are due when the program has ended.
+//	jobs A · cancel A [all]
+//	    Lists the scheduled messages; removes the oldest, or all.
+//	wait 2s
+//	stop b [kill] [late] [on=c] · start b · restart b [kill] [late] [on=c]
+//	    The broker's clients fail over. On one broker, they only reconnect. A connection to a
+//	    broker that is down reaches the next one.
+//	cut a-b · heal a-b · reset a-b
+//	    reset is a cut that heals at once. A cut or a stop may last only while no other does, and
+//	    only if the other brokers still reach each other.
+//	end [on=b]
+//	    Must come last. It ends the faults, drains and closes all consumers, and then drains each
+//	    queue and durable subscription on that broker.
+package compare

@@ -1,0 +1,313 @@
+package compare
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// Feature is something that programs may use.
+type Feature string
+
+// The subjects of a program.
+const (
+	Queues    Feature = "queues"
+	Groups    Feature = "groups"
+	Topics    Feature = "topics"   // non-durable subscriptions
+	Durables  Feature = "durables" // durable subscriptions
+	Virtual   Feature = "virtual"  // the queues of a virtual topic
+	Temps     Feature = "temps"
+	Scheduled Feature = "scheduled"
+	ClientIDs Feature = "ids" // connects with an id that may be in use
+)
+
+// The variations.
+const (
+	Polling     Feature = "polling" // prefetch 0
+	Selectors   Feature = "selectors"
+	Unsubscribe Feature = "unsubscribe" // also by a change of the selector
+	TTLs        Feature = "ttls"
+	Failover    Feature = "failover" // a client loses its connection, and restores it anywhere
+	Silence     Feature = "silence"  // the old broker may not notice a failover
+	Resets      Feature = "resets"   // a link breaks and returns between two steps
+	Cuts        Feature = "cuts"     // a link stays broken for some steps
+	Restarts    Feature = "restarts"
+	Outages     Feature = "outages" // a broker stays down for some steps
+	Kills       Feature = "kills"   // restarts and outages may begin with a crash
+)
+
+var (
+	subjects   = []Feature{Queues, Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs}
+	variations = []Feature{Polling, Selectors, Unsubscribe, TTLs, Silence, Kills}
+	faults     = []Feature{Failover, Resets, Cuts, Restarts, Outages}
+
+	// Features lists them all.
+	Features = slices.Concat(subjects, variations, faults)
+)
+
+// generator writes one program. It follows what is open, so that few steps are skipped.
+type generator struct {
+	topology
+	rnd      *rand.Rand
+	subjects []Feature
+	uses     map[Feature]bool
+	program  Program
+
+	clientIDs map[string]string // of the connected applications; "" if the library chooses it
+	consumers map[string]string // the application of each open consumer
+	temps     []string
+	colors    map[string]string // the selector of each durable subscription
+	absent    string
+	names     int // given so far
+}
+
+// Generate returns the program of a seed, which uses some of the given features. Those must include
+// a subject.
+func Generate(seed uint64, allowed []Feature) Program {
+	g := &generator{rnd: rand.New(rand.NewPCG(seed, 0xc0_4a7e)), uses: map[Feature]bool{},
+		clientIDs: map[string]string{}, consumers: map[string]string{}, colors: map[string]string{}}
+	possible := slices.DeleteFunc(slices.Clone(subjects), func(f Feature) bool {
+		return !slices.Contains(allowed, f)
+	})
+	for range 1 + g.rnd.IntN(3) {
+		g.subjects = append(g.subjects, pick(g, possible...))
+	}
+	for _, f := range variations {
+		g.uses[f] = g.oneIn(2) && slices.Contains(allowed, f)
+	}
+	var chosen []Feature
+	hasFaults := g.oneIn(2)
+	for _, f := range faults {
+		if g.oneIn(2) && hasFaults && slices.Contains(allowed, f) {
+			chosen = append(chosen, f)
+		}
+	}
+	g.network(seed)
+	for range 8 + g.rnd.IntN(25) {
+		if len(chosen) > 0 && g.oneIn(7) {
+			g.fault(pick(g, chosen...))
+		} else {
+			g.action()
+		}
+	}
+	g.add("end", "on="+pick(g, g.brokers...))
+	return g.program
+}
+
+func pick[T any](g *generator, from ...T) T { return from[g.rnd.IntN(len(from))] }
+
+func (g *generator) oneIn(n int) bool { return g.rnd.IntN(n) == 0 }
+
+// maybe returns a word half of the time, if the program uses a feature.
+func (g *generator) maybe(f Feature, word string) string {
+	if g.oneIn(2) && g.uses[f] {
+		return word
+	}
+	return ""
+}
+
+// add appends a step, without its empty words.
+func (g *generator) add(words ...string) {
+	g.program = append(g.program, strings.Join(strings.Fields(strings.Join(words, " ")), " "))
+}
+
+func (g *generator) name(prefix string) string {
+	g.names++
+	return fmt.Sprint(prefix, g.names)
+}
+
+func (g *generator) network(seed uint64) {
+	s := step{"network", pick(g, "pair", "line", "triangle", "triangle"), g.maybe(TTLs, "ttl")}
+	g.topology = topologyOf(s)
+	var delays []string
+	for range g.links {
+		delays = append(delays, pick(g, "0s", "1ms", "5ms", "20ms", "60ms"))
+	}
+	g.add(append(s, "delays="+strings.Join(delays, ","), pick(g, "", "jitter=2ms"),
+		fmt.Sprint("seed=", seed))...)
+}
+
+func (g *generator) fault(f Feature) {
+	broker, link := pick(g, g.brokers...), pick(g, g.links...)
+	late, other := pick(g, "", "late"), "on="+pick(g, g.brokers...)
+	switch {
+	case f == Failover:
+		g.add("failover", g.application(), other, g.maybe(Silence, "silent"), late)
+	case slices.Contains(g.links, g.absent):
+		g.add("heal", g.absent)
+		g.absent = ""
+	case g.absent != "":
+		g.add("start", g.absent)
+		g.absent = ""
+	case f == Resets:
+		g.add("reset", link)
+	case f == Restarts:
+		g.add("restart", broker, g.maybe(Kills, "kill"), late, other)
+	case f == Cuts && g.survives(link):
+		g.add("cut", link)
+		g.absent = link
+	case f == Outages && g.survives(broker):
+		g.add("stop", broker, g.maybe(Kills, "kill"), late, other)
+		g.absent = broker
+	}
+}
+
+// connect connects a new application. If the id is in use, that application is refused.
+func (g *generator) connect(id string) (name string) {
+	name = g.name("A")
+	if id == "" {
+		g.add("connect", name, "on="+pick(g, g.brokers...))
+	} else {
+		g.add("connect", name, "on="+pick(g, g.brokers...), "id="+id)
+	}
+	if id == "" || g.holder(id) == "" {
+		g.clientIDs[name] = id
+	}
+	return name
+}
+
+// holder returns the application that is connected with a client id, or "".
+func (g *generator) holder(id string) string {
+	for name, its := range g.clientIDs {
+		if its == id {
+			return name
+		}
+	}
+	return ""
+}
+
+// application returns a connected application, which may be a new one.
+func (g *generator) application() string {
+	if len(g.clientIDs) == 0 || g.oneIn(1+len(g.clientIDs)) {
+		return g.connect("")
+	}
+	return pick(g, slices.Sorted(maps.Keys(g.clientIDs))...)
+}
+
+func (g *generator) disconnect(name string) {
+	g.add("disconnect", name)
+	delete(g.clientIDs, name)
+	maps.DeleteFunc(g.consumers, func(_, of string) bool { return of == name })
+}
+
+func (g *generator) action() {
+	open := slices.Sorted(maps.Keys(g.consumers))
+	switch n := g.rnd.IntN(20); {
+	case n < 2 && len(open) > 0:
+		g.add("drain", pick(g, open...))
+	case n < 4 && len(open) > 0:
+		g.add("receive", pick(g, open...), pick(g, "", "n=2", "n=5"))
+	case n < 6 && len(open) > 0:
+		name := pick(g, open...)
+		g.add("close", name)
+		delete(g.consumers, name)
+	case n == 6 && len(g.clientIDs) > 0:
+		g.disconnect(pick(g, slices.Sorted(maps.Keys(g.clientIDs))...))
+	case n == 7:
+		g.add("wait", pick(g, "10ms", "100ms", "2s"))
+	case n%2 == 0:
+		g.produce(pick(g, g.subjects...))
+	default:
+		g.consume(pick(g, g.subjects...))
+	}
+}
+
+// topic returns the topic of the subscriptions. With a virtual topic, they share it.
+func (g *generator) topic() string {
+	if slices.Contains(g.subjects, Virtual) {
+		return "topic://VirtualTopic.V"
+	}
+	return "topic://T"
+}
+
+func (g *generator) color() string { return g.maybe(Selectors, pick(g, "color=red", "color=blue")) }
+
+func (g *generator) produce(subject Feature) {
+	count := pick(g, "", "n=2", "n=3", "n=8")
+	switch subject {
+	case Queues:
+		g.add("send", g.application(), "queue://Q", count, g.color())
+	case Groups:
+		g.add("send", g.application(), "queue://G",
+			pick(g, "n=2 groups=1", "n=4 groups=2", "n=6 groups=3", "n=40 groups=20"))
+	case Topics, Durables, Virtual:
+		g.add("send", g.application(), g.topic(), count, g.color())
+	case Temps:
+		if len(g.temps) > 0 {
+			g.add("send", g.application(), pick(g, g.temps...), count)
+		}
+	case Scheduled:
+		g.add("send", g.application(), "queue://S", pick(g, "", "n=3"), "scheduled")
+	case ClientIDs:
+		g.connect(pick(g, "x", "y"))
+	}
+}
+
+func (g *generator) consume(subject Feature) {
+	switch subject {
+	case Queues:
+		g.open(g.application(), "queue://Q", g.color(), g.manner())
+	case Groups:
+		g.open(g.application(), "queue://G", g.manner())
+	case Topics:
+		g.open(g.application(), g.topic(), g.color())
+	case Virtual:
+		g.open(g.application(), "queue://Consumer."+pick(g, "X", "X", "Y")+".VirtualTopic.V", g.manner())
+	case Durables:
+		g.durable()
+	case Temps:
+		if len(g.temps) > 0 && g.oneIn(3) {
+			g.add("delete", pick(g, g.temps...))
+			return
+		}
+		g.temps = append(g.temps, g.name("T"))
+		g.add("temporary", g.application(), "as="+g.temps[len(g.temps)-1])
+	case Scheduled:
+		verb, option, _ := strings.Cut(pick(g, "jobs", "cancel", "cancel", "cancel all"), " ")
+		g.add(verb, g.application(), option)
+	case ClientIDs:
+		if name := g.holder(pick(g, "x", "y")); name != "" {
+			g.disconnect(name)
+		}
+	}
+}
+
+// manner returns the options that say how a consumer takes its messages.
+func (g *generator) manner() string {
+	if polls := g.maybe(Polling, "prefetch=0"); polls != "" {
+		return polls
+	}
+	return pick(g, "listen", "listen", "listen prefetch=1", "", "prefetch=2")
+}
+
+func (g *generator) open(application string, words ...string) {
+	name := g.name("C")
+	g.consumers[name] = application
+	g.add("consume", application, words[0], "as="+name, strings.Join(words[1:], " "))
+}
+
+// durable redeploys a durable subscriber, or uses its connection again.
+func (g *generator) durable() {
+	id, name := pick(g, "x", "x", "y"), pick(g, "d", "d", "d", "e")
+	application := g.holder(id)
+	if application != "" && !g.oneIn(4) {
+		g.disconnect(application)
+		application = ""
+	}
+	if application == "" {
+		application = g.connect(id)
+	}
+	color, exists := g.colors[id+name]
+	mayEnd := g.uses[Unsubscribe] && g.oneIn(3)
+	if mayEnd && g.oneIn(2) {
+		g.add("unsubscribe", application, name)
+		return
+	}
+	if !exists || mayEnd {
+		color = g.color()
+		g.colors[id+name] = color
+	}
+	g.open(application, g.topic(), "durable="+name, color, g.manner())
+}

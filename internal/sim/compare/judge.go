@@ -1,0 +1,256 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/domain/message"
+)
+
+const (
+	// pollPause is the time between two calls of receiveNoWait that find nothing.
+	pollPause = 250 * time.Millisecond
+	// deliveryTimeout is how much later than one broker the network may deliver a message.
+	deliveryTimeout = 15 * time.Second
+)
+
+// sent is a message of the program.
+type sent struct {
+	number      int
+	color       string
+	group       string
+	isScheduled bool
+	producer    [2]int // the number of its connection, and that connection's moves until then
+	// underWayUntil is the network's time by which it has reached all brokers that want it.
+	underWayUntil time.Duration
+	mayBeHeld     bool // a broker has gone down since it was sent
+}
+
+func (m *sent) String() string { return "m" + strconv.Itoa(m.number) }
+
+// names formats messages as in "m0-m3 m7".
+func names(all []*sent) string {
+	if len(all) == 0 {
+		return "none"
+	}
+	var parts []string
+	for i := 0; i < len(all); i++ {
+		first := all[i]
+		for i+1 < len(all) && all[i+1].number == all[i].number+1 {
+			i++
+		}
+		if all[i] == first {
+			parts = append(parts, first.String())
+		} else {
+			parts = append(parts, fmt.Sprintf("%s-%s", first, all[i]))
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+func (g *game) messageOf(d *message.MessageDispatch) *sent {
+	number, _ := strconv.Atoi(strings.TrimPrefix(d.Message.CorrelationID, "m")) // see sent.String
+	return g.messages[number]
+}
+
+// underWay returns the messages that may still travel between brokers.
+func (g *game) underWay() []*sent {
+	return slices.DeleteFunc(slices.Clone(g.messages), func(m *sent) bool {
+		return m.underWayUntil <= g.network.w.Now()
+	})
+}
+
+// source is a queue or a subscription. Which of its consumers gets a message is not compared,
+// because that is open on one broker too.
+type source struct {
+	name        string
+	destination message.Destination
+	// The next three are set for a durable subscription.
+	clientID, durable, color string
+	isFleeting               bool // it ends with its consumer
+	hasEnded                 bool
+
+	single, network []*sent              // what it has delivered on each side, without repeats
+	mayGet          []*sent              // on the network, although one broker does not deliver them
+	mayMiss         []*sent              // the opposite
+	owners          map[string]*consumer // on the network, by message group
+}
+
+func (g *game) source(name string) *source {
+	i := slices.IndexFunc(g.sources, func(s *source) bool { return s.name == name })
+	if i < 0 {
+		return nil
+	}
+	return g.sources[i]
+}
+
+func (s *source) kind() string {
+	switch {
+	case s.durable != "":
+		return "a durable subscription"
+	case s.destination.IsTemp():
+		return "a temporary queue"
+	case s.isFleeting:
+		return "a subscription"
+	case strings.HasPrefix(s.destination.Name, "Consumer."):
+		return "a virtual topic's queue"
+	}
+	return "a queue"
+}
+
+// begin starts the source, or starts it again with other settings.
+func (s *source) begin(settings *source, underWay []*sent) {
+	s.destination = settings.destination
+	s.color = settings.color
+	s.hasEnded = false
+	if isPlainQueue := s.kind() == "a queue"; !isPlainQueue {
+		s.mayGet = append(s.mayGet, underWay...) // see earlyMessage
+	}
+}
+
+// progress is what a source has delivered up to some moment.
+type progress struct{ single, network []*sent }
+
+func (s *source) progress() progress { return progress{s.single, s.network} }
+
+// end records that a durable subscription has dropped its backlog. Its consumer may have taken
+// other messages from it on each side, unless it was drained.
+func (s *source) end(at progress) {
+	s.mayGet = append(s.mayGet, without(at.network, at.single)...)
+	s.mayMiss = append(s.mayMiss, without(at.single, at.network)...)
+}
+
+// disown frees the message groups of a consumer.
+func (s *source) disown(c *consumer) {
+	for group, owner := range s.owners {
+		if owner == c {
+			delete(s.owners, group)
+		}
+	}
+}
+
+func without(all []*sent, excluded ...[]*sent) []*sent {
+	others := slices.Concat(excluded...)
+	return slices.DeleteFunc(slices.Clone(all), func(m *sent) bool {
+		return slices.Contains(others, m)
+	})
+}
+
+// delivered records that a consumer has taken a message.
+func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
+	m, from := g.messageOf(d), c.source
+	if side.isSingle {
+		if !slices.Contains(from.single, m) {
+			from.single = append(from.single, m)
+		}
+		return
+	}
+	if slices.Contains(from.network, m) {
+		if isMarked := d.RedeliveryCounter > 0; !isMarked || !g.mayRepeat { // see markedRepeat
+			g.differs("repeat in "+from.kind(), "%s has delivered %s again, to %s, with %d redeliveries",
+				from.name, m, c.name, d.RedeliveryCounter)
+		}
+		return
+	}
+	g.checkOrder(from, m)
+	from.network = append(from.network, m)
+	if m.group != "" && from.destination.IsQueue() {
+		g.checkOwner(c, m)
+	}
+}
+
+// checkOrder checks that no later message of the same producer has overtaken m.
+func (g *game) checkOrder(from *source, m *sent) {
+	isSharedQueue := from.destination.IsQueue() && !from.isFleeting
+	if (isSharedQueue && m.group == "") || m.mayBeHeld { // see producerOrder and outage
+		return
+	}
+	if slices.Contains(from.mayGet, m) && !slices.Contains(from.single, m) { // see earlyMessage
+		return
+	}
+	for _, earlier := range from.network {
+		sameLane := earlier.producer == m.producer && (earlier.group == m.group || !isSharedQueue)
+		if sameLane && earlier.number > m.number {
+			g.differs("order in "+from.kind(), "%s has delivered %s before %s", from.name, earlier, m)
+		}
+	}
+}
+
+// checkOwner checks that a group stays with its consumer while that is open.
+func (g *game) checkOwner(c *consumer, m *sent) {
+	from := c.source
+	if owner := from.owners[m.group]; owner != nil && owner != c {
+		g.differs("split group", "%s has delivered %s to %s, although its group %s is with %s",
+			from.name, m, c.name, m.group, owner.name)
+	}
+	if from.owners == nil {
+		from.owners = map[string]*consumer{}
+	}
+	if slices.Contains(g.consumers, c) { // else it is just opening or closing
+		from.owners[m.group] = c
+	}
+}
+
+// catchUp lets a consumer take all that it can on one broker, and waits for the same on the
+// network. Consumers that may hold a part of that take theirs too. A consumer without a prefetch
+// that asks for nothing holds no message, unless it owns a group.
+func (g *game) catchUp(c *consumer) {
+	from := c.source
+	hasGroups := slices.ContainsFunc(g.messages, func(m *sent) bool { return m.group != "" })
+	takeAll := func(s *side) (tookAny bool) {
+		for _, other := range g.consumers {
+			takesPart := other == c || other.prefetch > 0 || hasGroups
+			for other.source == from && takesPart && s.receivers[other.name].receive(0) {
+				tookAny = true
+			}
+		}
+		return tookAny
+	}
+	const roundTrip = 20 * time.Millisecond // of a client, with a write and the largest jitter
+	for before := -1; before < len(from.single); {
+		before = len(from.single)
+		g.single.w.Run(roundTrip)
+		for takeAll(g.single) {
+			g.single.w.Run(roundTrip)
+		}
+	}
+	missing := func() []*sent {
+		return slices.DeleteFunc(without(from.single, from.network, from.mayMiss), func(m *sent) bool {
+			isHeld := g.isOutage() && !from.isFleeting // see outage
+			return isHeld || (c.color != "" && c.color != m.color)
+		})
+	}
+	w := g.network.w
+	for deadline := w.Now() + deliveryTimeout; g.difference == nil; {
+		if takeAll(g.network) {
+			deadline = w.Now() + deliveryTimeout
+		}
+		r := g.network.receivers[c.name]
+		g.network.until(pollPause, func() bool { return len(r.prefetched) > 0 || len(missing()) == 0 })
+		if len(missing()) == 0 {
+			return
+		}
+		if w.Now() > deadline {
+			g.reportMissing(from, missing())
+		}
+	}
+}
+
+func (g *game) reportMissing(from *source, missing []*sent) {
+	g.differs("missing in "+from.kind(), "%s has not delivered %s; one broker: %s; the network: %s",
+		from.name, names(missing), names(from.single), names(from.network))
+}
+
+// compareAll compares what a source has delivered, once it is empty.
+func (g *game) compareAll(from *source) {
+	if missing := without(from.single, from.network, from.mayMiss); len(missing) > 0 {
+		g.reportMissing(from, missing)
+	}
+	if extra := without(from.network, from.single, from.mayGet); len(extra) > 0 {
+		g.differs("extra in "+from.kind(), "%s has delivered %s; one broker: %s; the network: %s",
+			from.name, names(extra), names(from.single), names(from.network))
+	}
+}

@@ -1,0 +1,34 @@
+package compare
+
+// KnownDifference is a way in which a network with roamingClients is not one broker.
+type KnownDifference struct {
+	Name string
+	Text string // as the manual shows it
+}
+
+// The known differences. The comparison makes an exception for each, where it names it.
+var (
+	producerOrder = KnownDifference{"order",
+		"Messages of different connections may overtake each other. So may a queue's messages that" +
+			" have no group."}
+	earlyMessage = KnownDifference{"early message",
+		"A new subscription may get a message that was still on its way between brokers."}
+	tempNews = KnownDifference{"temporary queue",
+		"Other brokers learn of a new or deleted temporary queue after the delay of the links. A" +
+			" request that names it is never faster."}
+	outage = KnownDifference{"outage",
+		"A broker that is down keeps its messages and jobs until it returns. Later messages overtake" +
+			" them, and its jobs and durable subscriptions cannot be changed meanwhile."}
+	rerouting = KnownDifference{"rerouting",
+		"Non-durable subscribers and temporary queues can miss the messages that are under way when a" +
+			" link or a broker fails."}
+	markedRepeat = KnownDifference{"marked repeat",
+		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
+			" that too, but with other messages."}
+	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
+	xa      = KnownDifference{"XA", "An XA branch stays on the broker that has prepared it."}
+)
+
+// KnownDifferences lists them all. Programs have neither browsers nor XA branches.
+var KnownDifferences = []KnownDifference{producerOrder, earlyMessage, tempNews, outage, rerouting,
+	markedRepeat, browser, xa}

@@ -1,0 +1,253 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/sim/script"
+)
+
+const (
+	// newsTime is enough for anything to cross a network whose links are up.
+	newsTime = time.Second
+	// relinkTimeout is the longest that brokers may take to find each other again.
+	relinkTimeout = 2 * time.Minute
+	// reconnectDelay lets the other brokers hear of a lost connection before its client returns.
+	reconnectDelay = 200 * time.Millisecond
+	// silentTime is how long a broker takes to notice a connection that has fallen silent.
+	silentTime = 30 * time.Second
+)
+
+// topology is what the step network says.
+type topology struct {
+	brokers []string
+	links   []string // such as a-b
+	hasTTL  bool
+}
+
+func topologyOf(s step) topology {
+	t := topology{brokers: []string{"a", "b", "c"}, links: []string{"a-b", "b-c", "c-a"},
+		hasTTL: s.has("ttl")}
+	switch s.word(1) {
+	case "pair":
+		t.brokers = t.brokers[:2]
+		t.links = t.links[:1]
+	case "line":
+		t.links = t.links[:2]
+	}
+	return t
+}
+
+func (t *topology) isLine() bool { return len(t.links) == 2 }
+
+// survives reports whether the running brokers reach each other without a broker or a link.
+func (t *topology) survives(without string) bool {
+	if slices.Contains(t.links, without) {
+		return len(t.links) == 3 && !t.hasTTL
+	}
+	return without != "b" || !t.isLine()
+}
+
+// after returns the broker to which the clients of another one fail over.
+func (t *topology) after(broker string) string {
+	return t.brokers[(slices.Index(t.brokers, broker)+1)%len(t.brokers)]
+}
+
+// scripts returns the scripts that set up one broker and the network.
+func (t *topology) scripts(s step) (single, network string) {
+	world := fmt.Sprintf("world seed=%d jitter=%v\n", s.number("seed", 1),
+		duration(s.option("jitter")))
+	single = world + "broker a schedulerSupport=true\n"
+	network = world
+	for _, name := range t.brokers {
+		network += fmt.Sprintf("broker %s schedulerSupport=true roamingClients=%s\n", name,
+			cmp.Or(s.option("roaming"), "true"))
+	}
+	delays := step(strings.Split(s.option("delays"), ","))
+	for i, link := range t.links {
+		network += fmt.Sprintf("delay %s by=%v\n", link, duration(delays.word(i)))
+		from, to, _ := strings.Cut(link, "-")
+		if !t.hasTTL {
+			network += fmt.Sprintf("link %s=%s name=%s\n", from, to, to)
+			continue
+		}
+		hops := 1 // as in the sample of Amazon MQ
+		if t.isLine() {
+			hops = 2
+		}
+		const oneWay = "link %s->%s name=%[2]s consumerTTL=%d messageTTL=-1\n"
+		network += fmt.Sprintf(oneWay, from, to, hops) + fmt.Sprintf(oneWay, to, from, hops)
+	}
+	return single, network
+}
+
+func newSide(setup string, o script.Options) (*side, error) {
+	s := script.New(o)
+	_, err := s.Play(setup)
+	return &side{w: s.World(), isSingle: len(s.World().Nodes()) == 1,
+		connections: map[string]*connection{}, receivers: map[string]*receiver{}}, err
+}
+
+// awaitLinks runs the network until all of its links are up, and have been for a while.
+func (g *game) awaitLinks() {
+	w := g.network.w
+	sockets := 1
+	if g.hasTTL {
+		sockets = 2
+	}
+	isDown := func(link string) bool {
+		from, to, _ := strings.Cut(link, "-")
+		since, isUp := w.CalmSince(w.Node(from), w.Node(to), sockets)
+		return !isUp || w.Now()-since < newsTime
+	}
+	if !g.network.until(relinkTimeout, func() bool { return !slices.ContainsFunc(g.links, isDown) }) {
+		g.differs("no link", "the brokers are not linked after %v", relinkTimeout)
+	}
+}
+
+// flushFleeting lets the messages arrive that no broker would keep through a fault.
+func (g *game) flushFleeting() {
+	if slices.ContainsFunc(g.consumers, func(c *consumer) bool { return c.source.isFleeting }) {
+		g.pause(newsTime) // see rerouting
+	}
+}
+
+func (g *game) failover(s step) (played bool) {
+	a := g.application(s.word(1))
+	if a == nil {
+		return false
+	}
+	g.flushFleeting()
+	g.breakConnection(a, s.has("silent"))
+	g.reconnect(a, g.place(s.option("on")), s)
+	return true
+}
+
+func (g *game) breakConnection(a *application, silently bool) {
+	for _, side := range g.sides() {
+		if socket := side.connections[a.name].socket; silently {
+			socket.Abandon(silentTime)
+		} else {
+			socket.Close()
+		}
+	}
+	g.mayRepeat = true
+	for _, c := range g.consumers {
+		if c.application == a {
+			c.source.disown(c)
+		}
+	}
+}
+
+func (g *game) reconnect(a *application, broker string, s step) {
+	if s.has("late") {
+		g.pause(reconnectDelay)
+	}
+	a.broker = broker
+	a.moves++
+	g.both(func(s *side) string { return s.connections[a.name].connect(broker) })
+}
+
+// place returns the broker that a connection reaches if it asks for the given one.
+func (g *game) place(broker string) string {
+	if !slices.Contains(g.brokers, broker) {
+		broker = g.brokers[0]
+	}
+	if broker == g.absent {
+		return g.after(broker)
+	}
+	return broker
+}
+
+func (g *game) stop(s step) (played bool) {
+	return g.survives(s.word(1)) && g.takeDown(s)
+}
+
+func (g *game) restart(s step) (played bool) { return g.takeDown(s) && g.start(s) }
+
+func (g *game) takeDown(s step) (played bool) {
+	broker := s.word(1)
+	if g.absent != "" || !slices.Contains(g.brokers, broker) {
+		return false
+	}
+	g.flushFleeting()
+	g.absent = broker
+	g.mayRepeat = true
+	for _, m := range g.messages {
+		m.mayBeHeld = true
+		if m.underWayUntil > g.network.w.Now() {
+			m.underWayUntil = forever
+		}
+	}
+	node := g.network.w.Node(broker)
+	if s.has("kill") {
+		node.Crash(false, 0)
+	} else {
+		node.Stop(func() {})
+	}
+	// A failover client moves as soon as the broker closes its connection, and is not left waiting
+	// for the end of the stop.
+	for _, a := range g.applications {
+		if a.broker != broker {
+			continue
+		}
+		c := g.network.connections[a.name]
+		g.network.until(relinkTimeout, func() bool { return c.lost })
+		g.breakConnection(a, false)
+		g.reconnect(a, g.place(s.option("on")), s)
+	}
+	if !g.network.until(relinkTimeout, func() bool { return !node.Up() }) {
+		g.differs("no stop", "%s has not stopped after %v", broker, relinkTimeout)
+	}
+	g.flushFleeting()
+	return true
+}
+
+func (g *game) start(s step) (played bool) {
+	if !g.isOutage() || s.word(1) != g.absent {
+		return false
+	}
+	g.network.w.Node(g.absent).Start()
+	g.absent = ""
+	g.awaitLinks()
+	for _, m := range g.messages {
+		if m.underWayUntil == forever {
+			m.underWayUntil = g.network.w.Now() + newsTime
+		}
+	}
+	return true
+}
+
+// isOutage reports whether a broker is down.
+func (g *game) isOutage() bool { return slices.Contains(g.brokers, g.absent) }
+
+func (g *game) cut(s step) (played bool) { return g.survives(s.word(1)) && g.sever(s) }
+
+func (g *game) reset(s step) (played bool) { return g.sever(s) && g.heal(s) }
+
+func (g *game) sever(s step) (played bool) {
+	if g.absent != "" || !slices.Contains(g.links, s.word(1)) {
+		return false
+	}
+	g.flushFleeting()
+	g.absent = s.word(1)
+	from, to, _ := strings.Cut(g.absent, "-")
+	g.network.w.Cut(from, to, 0)
+	g.flushFleeting()
+	return true
+}
+
+func (g *game) heal(s step) (played bool) {
+	from, to, isLink := strings.Cut(g.absent, "-")
+	if !isLink || s.word(1) != g.absent {
+		return false
+	}
+	g.flushFleeting()
+	g.network.w.Heal(from, to)
+	g.absent = ""
+	g.awaitLinks()
+	return true
+}
