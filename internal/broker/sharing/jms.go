@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
@@ -21,6 +22,10 @@ const (
 	maxDefinitionBytes = maxOfferBytes - 10_000
 	// maxEndsSeen limits Table.endsSeen. The copies of one command arrive within moments.
 	maxEndsSeen = 10_000
+	// leaveWait is how long an unsubscribe waits for the news that the members on other brokers have
+	// left, and leavePoll how often it looks. Their client may have closed them just before.
+	leaveWait = 2 * time.Second
+	leavePoll = 10 * time.Millisecond
 )
 
 // endCommand says that a client has unsubscribed a group.
@@ -118,11 +123,27 @@ func (t *Table) Find(id network.JMSSubscription) *dest.Durable {
 // Unsubscribe executes a message.SharedUnsubscribe, and answers when the removal from this broker
 // is durable.
 func (t *Table) Unsubscribe(c *conn.Conn, cmd *message.RemoveSubscriptionInfo) {
-	if err := t.unsubscribe(c, network.JMSSubscriptionOf(cmd.SubscriptionName)); err != nil {
+	t.unsubscribeBy(t.Runtime.Mono()+leaveWait, c, cmd)
+}
+
+// unsubscribeBy tries again until the deadline, while only remote members are in the way.
+func (t *Table) unsubscribeBy(deadline time.Duration, c *conn.Conn,
+	cmd *message.RemoveSubscriptionInfo) {
+	id := network.JMSSubscriptionOf(cmd.SubscriptionName)
+	err := t.unsubscribe(c, id)
+	isInUse := message.KindOf(err) == message.NotFound
+	switch {
+	case err == nil:
+		t.Journal.WhenDurable(func() { c.Answer(cmd, nil) })
+	case isInUse && !t.hasLocalMembers(id) && t.Runtime.Mono() < deadline:
+		t.Runtime.After(leavePoll, func() { t.unsubscribeBy(deadline, c, cmd) })
+	default:
 		c.Answer(cmd, err)
-		return
 	}
-	t.Journal.WhenDurable(func() { c.Answer(cmd, nil) })
+}
+
+func (t *Table) hasLocalMembers(id network.JMSSubscription) bool {
+	return slices.ContainsFunc(t.byJMS[id], func(g *group) bool { return len(g.members.all) > 0 })
 }
 
 func (t *Table) unsubscribe(c *conn.Conn, id network.JMSSubscription) error {
