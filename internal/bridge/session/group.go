@@ -41,6 +41,7 @@ type Group struct {
 	onSurvey      network.SurveyReceiver
 
 	sessions     []*Session // those that are set up and have not ended, oldest first
+	ended        []*Session // see rememberEnded
 	byPeer       sessionIndex[message.BrokerID]
 	byDemand     sessionIndex[message.Destination] // by the destinations of their demands
 	farReaching  int                               // how many have a consumerTTL other than 1
@@ -139,6 +140,7 @@ func (g *Group) leave(s *Session) {
 		// A new slice, because callers may be iterating over the old one.
 		g.sessions = append(g.sessions[:i:i], g.sessions[i+1:]...)
 		g.index(s, false)
+		g.rememberEnded(s)
 		g.orphans.LinkEnded()
 	}
 }

@@ -47,17 +47,75 @@ func (s *Session) filterFedQueues(m *message.Message) {
 			}
 			continue
 		}
-		for _, link := range s.group.byPeer[s.peer.ID] {
-			if s.hello.HopwireLevel == 0 {
-				continue
-			}
-			if r := link.reach(f, m); r != network.Nowhere {
-				left = append(left, network.FedQueue{Queue: f.Queue, Reach: r, Detour: f.Detour})
-				break
-			}
+		if s.hello.HopwireLevel == 0 {
+			continue
+		}
+		if next := s.passOnFed(f, m); next.Reach != network.Nowhere {
+			left = append(left, next)
 		}
 	}
 	network.SetFedQueues(m, left)
+}
+
+// passOnFed returns a fed queue as the peer is to see it.
+func (s *Session) passOnFed(f network.FedQueue, m *message.Message) network.FedQueue {
+	next := f
+	for _, link := range s.group.byPeer[s.peer.ID] {
+		if next.Reach = link.reach(f, m); next.Reach != network.Nowhere {
+			break
+		}
+	}
+	// An entry is limited by the first link that it crosses, unless that has no TTL.
+	if f.Reach == network.Anywhere && s.outrunsDemand() {
+		next.Linked = s.group.carriersOf(f, m)
+	}
+	if next.Reach == network.Nowhere && next.Linked.Has(network.HashOf(s.peer.ID)) {
+		next.Reach = 0 // the copy comes by another way
+	}
+	if s.hello.HopwireLevel < network.RoamingLevel {
+		next.Linked = ""
+	}
+	return next
+}
+
+// outrunsDemand reports whether messages may travel further than advisories do. The peer can then
+// know consumers, and forward to them, that seem out of this broker's reach.
+func (s *Session) outrunsDemand() bool {
+	o := s.opts
+	if s.table.Routed || o.ConsumerTTL == -1 {
+		return false
+	}
+	return o.MessageTTL == -1 || o.MessageTTL > o.ConsumerTTL
+}
+
+// carriersOf returns the peers to which a link carries a fed queue's copy of m. Those of links that
+// are down count, because the copy waits for them. A hub names none, because its spokes do not
+// reach each other.
+func (g *Group) carriersOf(f network.FedQueue, m *message.Message) (set network.BrokerSet) {
+	if g.hasManyLinks() {
+		return ""
+	}
+	for _, link := range slices.Concat(g.sessions, g.ended) {
+		hash := network.HashOf(link.peer.ID)
+		if !set.Has(hash) && link.reach(f, m) != network.Nowhere {
+			set += network.BrokerSet(hash[:])
+		}
+	}
+	return set
+}
+
+// rememberEnded keeps the last session of a connector to a peer for carriersOf.
+func (g *Group) rememberEnded(s *Session) {
+	if !s.outrunsDemand() {
+		return
+	}
+	g.ended = slices.DeleteFunc(g.ended, func(x *Session) bool {
+		return x.peer.Name == s.peer.Name && x.opts.Name == s.opts.Name
+	})
+	g.ended = append(g.ended, s)
+	if len(g.ended) > network.HubLinks {
+		g.ended = slices.Delete(g.ended, 0, 1)
+	}
 }
 
 // reach returns how far beyond the peer this link carries a fed queue's copy of m, now or when a
@@ -70,7 +128,7 @@ func (s *Session) reach(f network.FedQueue, m *message.Message) network.Reach {
 	spent := o.MessageTTL > -1 && message.Hops(m.BrokerPath, s.self.ID)+f.Detour >= int(o.MessageTTL)
 	switch {
 	case !slices.Contains(carried, q), t.Rules.Refuses(q) != "",
-		s.group.guarded && s.principal != nil && !served: // local rights may keep the copy here
+		!served && s.group.guarded && !s.group.local.Reader(s.principal)(q): // the copy stays here
 		return network.Nowhere
 	case t.Rules.Static.Covers(q) && !spent && f.Reach != network.ByRoutes:
 		return f.Reach.Over(network.Anywhere)

@@ -232,15 +232,20 @@ func (r *Registry) skipReason(c virtual.Target, m *message.Message) message.Reas
 
 // hasSubscriberFor reports whether a consumer of the queue, local or remote, wants a message.
 func (d *Destination) hasSubscriberFor(m *message.Message) bool {
-	if slices.ContainsFunc(d.Consumers, func(c Consumer) bool {
-		return c.Decide(m, 0).Outcome == message.Deliver
-	}) {
+	if d.hasConsumerFor(m) {
 		return true
 	}
 	return slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
 		own, now := m.Clone(), d.r.rt.Mono()
 		own.Destination = d.Name
 		return !IsFinalRefusal(b.Decide(d, own, 0, now, now))
+	})
+}
+
+// hasConsumerFor reports whether a local consumer of the queue wants a message.
+func (d *Destination) hasConsumerFor(m *message.Message) bool {
+	return slices.ContainsFunc(d.Consumers, func(c Consumer) bool {
+		return c.Decide(m, 0).Outcome == message.Deliver
 	})
 }
 

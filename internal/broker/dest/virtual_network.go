@@ -66,21 +66,29 @@ func (f *feeding) admits(c virtual.Target) bool {
 func (f *feeding) fedElsewhere(c virtual.Target) (listed, arrived bool) {
 	q, own := f.r.Find(c.To), f.m.Clone()
 	own.Destination, own.OriginalDestination = c.To, c.Original
-	if i, ok := f.byQueue[c.To]; ok && !q.leadsBeyond(f.fed[i].Reach, own) {
+	if i, ok := f.byQueue[c.To]; ok && !q.leadsBeyond(f.fed[i], own) {
 		return true, false
 	}
 	return false, q.Dedup != nil &&
 		q.Dedup.Lookup(message.NewDedupKey(own, c.To, own.BrokerPath, f.r.rt.ID)) != audit.Unknown
 }
 
-// leadsBeyond reports whether a copy in this queue could reach consumers that a copy with the given
-// reach cannot.
-func (d *Destination) leadsBeyond(reach network.Reach, m *message.Message) bool {
-	return slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
-		sub, now := b.Subscription(), d.r.rt.Mono()
-		return !reach.Covers(sub) && !message.Visited(m.BrokerPath, sub.Peer) &&
-			!IsFinalRefusal(b.Decide(d, m, 0, now, now))
-	})
+// leadsBeyond reports whether a copy in this queue could reach consumers, while the earlier copy
+// reaches none that this broker knows. If it reaches any, a second copy would be a duplicate.
+func (d *Destination) leadsBeyond(earlier network.FedQueue, m *message.Message) bool {
+	now := d.r.rt.Mono()
+	beyond := false
+	for _, b := range d.Bridges {
+		sub := b.Subscription()
+		if message.Visited(m.BrokerPath, sub.Peer) || IsFinalRefusal(b.Decide(d, m, 0, now, now)) {
+			continue
+		}
+		if earlier.Covers(sub) {
+			return false
+		}
+		beyond = true
+	}
+	return beyond && !d.hasConsumerFor(m)
 }
 
 // annotate lists the fed queues in a topic message that may cross a bridge.

@@ -122,3 +122,13 @@ func (s BrokerSet) All(yield func(BrokerHash) bool) {
 		}
 	}
 }
+
+// Has reports whether a broker is in the set.
+func (s BrokerSet) Has(hash BrokerHash) bool {
+	for ; len(s) >= brokerHashBytes; s = s[brokerHashBytes:] {
+		if string(s[:brokerHashBytes]) == string(hash[:]) {
+			return true
+		}
+	}
+	return false
+}

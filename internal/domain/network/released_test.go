@@ -111,7 +111,8 @@ func TestAdvisoriesKeepTheirProperties(t *testing.T) {
 func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 	m := &message.Message{}
 	SetStoredTargets(m, []message.BrokerID{Shortcut(2), Beyond("hub"), AllBrokers, TransitOnly})
-	SetFedQueues(m, []FedQueue{{ordersQueue, 2, 1}, {ordersQueue, ByRoutes, 0}})
+	SetFedQueues(m, []FedQueue{{Queue: ordersQueue, Reach: 2, Detour: 1},
+		{Queue: ordersQueue, Reach: ByRoutes}})
 	SetFedGroups(m, []string{"$share/g/t"})
 	for _, c := range []struct{ got, want string }{
 		{fmt.Sprintf("%q", m.Extra.Cluster), `["<consigned" "<shortcut 2" "<brokers beyond hub>" ` +
@@ -124,6 +125,19 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 		if c.got != c.want {
 			t.Errorf("got %s, want %s", c.got, c.want)
 		}
+	}
+}
+
+func TestTheLinkedBrokersOfAFedQueueKeepTheirBytes(t *testing.T) {
+	b := HashOf("ID:b")
+	want := FedQueue{Queue: ordersQueue, Linked: BrokerSet(b[:])}
+	m := &message.Message{}
+	SetFedQueues(m, []FedQueue{want})
+	if got, text := string(m.Extra.Cluster[0]), "fed 0+0@"+string(b[:])+" orders"; got != text {
+		t.Errorf("marker = %q, want %q", got, text)
+	}
+	if got := FedQueues(m); len(got) != 1 || got[0] != want {
+		t.Errorf("fed queues = %v, want %v", got, want)
 	}
 }
 

@@ -112,6 +112,14 @@ type FedQueue struct {
 	Reach Reach
 	// Detour is how many more hops that copy has made than this message, which is its Shortcut.
 	Detour int
+	// Linked has the brokers to which the one that made the copy has links of its own that carry it.
+	// The copy reaches their consumers, whatever Reach says. It is sent from RoamingLevel on.
+	Linked BrokerSet
+}
+
+// Covers reports whether the copy reaches the consumers behind a subscription.
+func (f FedQueue) Covers(s *Subscription) bool {
+	return f.Reach.Covers(s) || f.Linked.Has(HashOf(s.Info.BrokerPath[0]))
 }
 
 // Reach is the number of hops beyond a broker within which a copy reaches consumers.
@@ -144,8 +152,9 @@ func (r Reach) Covers(s *Subscription) bool {
 	return r == Anywhere || r == ByRoutes && s.Routed || len(s.Info.BrokerPath) <= int(r)
 }
 
-// A FedQueue is sent after the Targets as "fed REACH QUEUE" or "fed REACH+DETOUR QUEUE". An older
-// broker reads that as an unknown target. fedBytes limits the total size per message.
+// A FedQueue is sent after the Targets as "fed REACH QUEUE", "fed REACH+DETOUR QUEUE" or
+// "fed REACH+DETOUR@LINKED QUEUE". An older broker reads that as an unknown target. fedBytes limits
+// the total size per message.
 const (
 	fedPrefix = "fed "
 	fedBytes  = 64 << 10
@@ -188,10 +197,14 @@ func FedQueues(m *message.Message) (all []FedQueue) {
 	for _, text := range fed {
 		number, name, _ := strings.Cut(strings.TrimPrefix(string(text), fedPrefix), " ")
 		number, more, _ := strings.Cut(number, "+")
+		more, linked, _ := strings.Cut(more, "@")
+		if len(linked)%brokerHashBytes != 0 {
+			linked = ""
+		}
 		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
 		if n, err := strconv.Atoi(number); err == nil && name != "" {
-			all = append(all, FedQueue{message.Destination{Kind: message.Queue, Name: name}, Reach(n),
-				int(detour)})
+			all = append(all, FedQueue{Queue: message.Destination{Kind: message.Queue, Name: name},
+				Reach: Reach(n), Detour: int(detour), Linked: BrokerSet(linked)})
 		}
 	}
 	return all
@@ -210,8 +223,11 @@ func SetFedQueues(m *message.Message, all []FedQueue) {
 			continue
 		}
 		text := fedPrefix + strconv.Itoa(int(f.Reach))
-		if f.Detour > 0 {
+		if f.Detour > 0 || f.Linked != "" {
 			text += "+" + strconv.Itoa(f.Detour)
+		}
+		if f.Linked != "" {
+			text += "@" + string(f.Linked)
 		}
 		text += " " + f.Queue.Name
 		if size += len(text); size > fedBytes {
