@@ -38,6 +38,9 @@ type ConsumerSpec struct {
 	Shared network.JMSSubscription
 	// Refused, if not nil, is called if the broker refuses the consumer.
 	Refused func(error)
+	// Poll, if positive, makes a consumer that pulls, or that has link credit, ask for a message
+	// without waiting. When it finds none, it asks again after this time.
+	Poll time.Duration
 	// Handle, if not nil, is called for each message that the application receives.
 	Handle func(*message.Message)
 	// Once, if not nil, makes the consumer close when it has acknowledged or committed one message.
@@ -90,7 +93,7 @@ func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 		PrefetchSize: int32(max(0, spec.Prefetch)), Exclusive: spec.Exclusive, Priority: spec.Priority,
 		Retroactive: spec.Retroactive, SubscriptionName: spec.Durable, DispatchAsync: true})
 	c.w.trace("%s: consumes %s at %s", c.name, spec.From, c.node.cfg.Name)
-	if spec.Prefetch < 0 {
+	if s.asksForEach() {
 		s.pull()
 	} else if spec.Credit {
 		s.Grant(0, false)
@@ -115,8 +118,19 @@ func (s *Consumer) sendInfo(info *message.ConsumerInfo) {
 	})
 }
 
+// asksForEach reports whether the consumer requests each message by itself.
+func (s *Consumer) asksForEach() bool { return s.spec.Prefetch < 0 || s.spec.Poll > 0 }
+
 func (s *Consumer) pull() {
-	s.c.send(&message.MessagePull{Consumer: s.id, Destination: s.spec.From})
+	switch {
+	case s.closed:
+	case s.spec.Poll == 0:
+		s.c.send(&message.MessagePull{Consumer: s.id, Destination: s.spec.From})
+	case s.spec.Credit:
+		s.Grant(1, true)
+	default:
+		s.c.send(&message.MessagePull{Consumer: s.id, Destination: s.spec.From, Timeout: -1})
+	}
 }
 
 func (s *Consumer) onDispatch(d *message.MessageDispatch) {
@@ -129,6 +143,9 @@ func (s *Consumer) onDispatch(d *message.MessageDispatch) {
 		return
 	}
 	if d.Message == nil {
+		if s.spec.Poll > 0 {
+			s.c.w.After(s.spec.Poll, s.pull)
+		}
 		return
 	}
 	s.buffer = append(s.buffer, d)
@@ -185,7 +202,7 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 	if s.spec.Mode != Transacted {
 		s.closeIfDone()
 	}
-	if s.spec.Prefetch < 0 && !s.closed && !s.isDone() {
+	if s.asksForEach() && !s.closed && !s.isDone() {
 		s.pull()
 	}
 }

@@ -107,6 +107,9 @@
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection.
+//	sub b q.orders as CB1 poll=250ms [credit]
+//	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
+//	    time when it has found none. With credit, it asks by a drain, as AMQP has it.
 //	receive a,b q.orders as R [n=5] [work=10ms] [pause=5ms] [timeout=1s] [ack=auto] [prefetch=1]
 //	    [selector=(color='red')]
 //	    Opens a consumer for each message, as Spring does: receives one, works, commits, closes and

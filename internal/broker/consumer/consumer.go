@@ -47,6 +47,7 @@ type Consumer struct {
 	durable   *dest.Durable
 	browser   *browser
 	pull      *pull
+	request   request
 	isolation *isolation      // nil unless it deals with a suspect; see isolation.go
 	credit    *credit         // nil unless it is under link credit
 	groups    network.Buckets // the message groups that it has taken, with networkGroupLease
@@ -355,6 +356,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	now := c.m.rt.Mono()
 	c.speed.start(now, d.Queue.OfferedAt(now))
 	c.dispatched++
+	c.request = noRequest
 	c.countTrialMessage()
 	d.CountDispatched()
 	if m.GroupID != "" && d.LeasesGroups() {

@@ -21,6 +21,35 @@ type pull struct {
 	awaitsRead  bool
 }
 
+// request is what a consumer's empty pulls say about it. One that polls has no open pull at most
+// instants, so a pull that finds nothing counts as a request for work until a message is taken.
+type request uint8
+
+const (
+	noRequest request = iota
+	requested
+	// passedOver means that a message for the consumer has left for another broker before its next
+	// pull. It must then pull twice to ask again. Otherwise two consumers that poll in turn would draw
+	// one message to and fro, and neither would ever find it.
+	passedOver
+)
+
+// foundNothing records a pull, or a drain, that has ended without a message.
+func (r *request) foundNothing() {
+	if *r == passedOver {
+		*r = noRequest
+	} else {
+		*r = requested
+	}
+}
+
+// PassOver implements dest.Consumer.
+func (c *Consumer) PassOver(m *message.Message, redelivery int32) {
+	if c.window.Prefetch() == 0 && c.Decide(m, redelivery).Outcome == message.Deliver {
+		c.request = passedOver
+	}
+}
+
 // Pull executes a MessagePull.
 func (s *Set) Pull(cmd *message.MessagePull) {
 	c := s.byID[cmd.Consumer]
@@ -83,6 +112,7 @@ func (p *pull) answerEmpty() {
 		c.setCredit(0)
 	}
 	p.cancel()
+	c.request.foundNothing()
 	c.conn.Out.Send(&message.MessageDispatch{Consumer: c.info.ID})
 }
 

@@ -73,6 +73,7 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	now := c.m.rt.Mono()
 	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(now), Trial: c.OnTrial()}
 	k.Room = k.Free + 1
+	k.Asked = c.request == requested
 	if k.Trial {
 		allowed := int(c.trial.allowance(now) - c.dispatched)
 		k.Excess = max(0, -allowed)

@@ -131,6 +131,9 @@ type Consumer interface {
 	Missed(id message.MessageID, sequence int64) bool
 	// Capacity returns what the consumer can work off from one of its queues.
 	Capacity(queue *Destination) Capacity
+	// PassOver is called when a message of its queue goes to the consumers of another broker, because
+	// they have asked for work.
+	PassOver(m *message.Message, redelivery int32)
 }
 
 // Capacity is what a consumer can work off.
@@ -141,6 +144,7 @@ type Capacity struct {
 	Excess  int   // the messages that it has had beyond what its trial allows
 	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
 	Dry     bool  // it takes none of the pending messages
+	Asked   bool  // its last pull has found nothing, so it wants a message even if it is not Free
 	Starved bool  // it is Dry, and would take a message
 }
 

@@ -262,6 +262,9 @@ func lowestOf(a, b uint64) uint64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 func (s *creditPool) useOffer(e *queue.Entry) {
 	h := s.offer
 	h.left--
+	for _, c := range s.dest.Consumers {
+		c.PassOver(e.Message, e.RedeliveryCount())
+	}
 	h.lastSent = s.p.rt.Mono()
 	forwarded := len(e.Message.BrokerPath) > 0
 	h.spent = h.left == 0 && forwarded && s.dest.Queue.Pending() > deepBacklog
@@ -418,6 +421,9 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 		k := c.Capacity(d)
 		free := min(k.Free, 1)
 		room := min(k.Room, free+1)
+		if k.Asked {
+			free = 1
+		}
 		r.Room += room
 		r.PerHour += k.PerHour
 		if k.Dry {

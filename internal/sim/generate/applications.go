@@ -113,8 +113,10 @@ func (g *generator) consumerOptions() string {
 	if g.has(Transactions) && g.some(50) {
 		ack = "transacted"
 	}
-	return fmt.Sprintf(" prefetch=%d ack=%s batch=%d work=%v", pick(g.dice, -1, 1, 5, 100, 1000), ack,
-		1+g.IntN(5), g.within(20*time.Millisecond))
+	prefetch := pick(g.dice, -1, 1, 5, 100, 1000)
+	polls := prefetch < 0 && g.Seed%4 == 1
+	return fmt.Sprintf(" prefetch=%d ack=%s batch=%d work=%v", prefetch, ack, 1+g.IntN(5),
+		g.within(20*time.Millisecond)) + when(polls, "poll=250ms")
 }
 
 // visits connects a consumer and, with the feature Hop, makes it leave and return repeatedly.

@@ -14,9 +14,12 @@ func workersScript(seed uint64) Script {
 	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 79))}}
 	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 5, 20),
 		g.millis(0, 5, 20), pick(g.dice, 3, 50, 1000))
-	if g.some(50) {
+	switch {
+	case seed%5 == 0:
+		g.workersThatPoll()
+	case g.some(50):
 		g.oneMessageWorkers()
-	} else {
+	default:
 		g.workersBehindAHub()
 	}
 	g.add("settle")
@@ -100,6 +103,28 @@ func (g *generator) workersBehindAHub() {
 		g.add("run %v", g.within(apart))
 	}
 	g.add("run 20s")
+}
+
+// workersThatPoll generates consumers without a prefetch that do not wait for a message, beside one
+// that is in a long job.
+func (g *generator) workersThatPoll() {
+	g.Features = pick(g.dice, 0, Duplex, Duplex)
+	spokes := pick(g.dice, 1, 1, 2)
+	g.star(spokes, "", when(g.some(50), "decrease=%t", g.some(50)))
+	g.add("guarantees thrifty=%d", 3*spokes)
+	order := g.Perm(len(g.brokers))
+	g.add("sub %s Q as Busy prefetch=-1 work=1h", g.brokers[order[0]])
+	g.add("send %s Q", g.brokers[order[0]])
+	for _, i := range order[1:] {
+		g.add("run %v", g.within(time.Second))
+		g.add("sub %s Q as P%[1]s poll=%v work=%v%s", g.brokers[i], g.millis(5, 50, 100),
+			g.millis(0, 10, 100), when(g.some(40), "credit"))
+	}
+	for range 1 + g.IntN(3) {
+		g.add("run %v", g.within(2*time.Second))
+		g.add("send %s Q n=%d", g.anyBroker(), pick(g.dice, 1, 8, 20))
+	}
+	g.add("run 10s")
 }
 
 // receiver returns the command for an application of an ordinary run that opens a consumer for each

@@ -92,6 +92,9 @@ func (s *Script) sub(l line) error {
 	if spec.Credit = l.has("credit"); spec.Credit {
 		spec.Prefetch = 0
 	}
+	if spec.Poll = l.time("poll", 0); spec.Poll > 0 && !spec.Credit {
+		spec.Prefetch = -1
+	}
 	spec.Handle = func(m *message.Message) {
 		count++
 		if most == 0 || count <= most {
