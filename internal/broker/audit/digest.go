@@ -8,9 +8,11 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// Digest is a bounded set of recent messages, like Recent. It holds 64-bit hashes in place of ids,
-// so that it is small enough to keep for each device and to send to another broker. The zero value
-// is empty.
+// recentRuns is how many messages a Succession remembers at least.
+const recentRuns = 4096
+
+// Digest is a bounded set of recent messages. It holds 64-bit hashes in place of ids, so that it is
+// small enough to keep for each device and to send to another broker. The zero value is empty.
 type Digest struct{ young, old map[uint64]uint64 }
 
 // digestKey returns the FNV-1a hash of a message's run, and its bit in the run.

@@ -11,5 +11,5 @@
 // Producers holds a window of sequence numbers for each local producer. The windows of failover
 // clients, which may resend, are stored too.
 //
-// Recent is a small in-memory set of recent message ids.
+// Digest is a small set of recent message ids.
 package audit

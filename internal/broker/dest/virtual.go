@@ -24,7 +24,7 @@ type virtualState struct {
 	unsaved   bool
 	// fedByPeers remembers which queues got a copy of which peer's message, and fedFromAfar the same
 	// for messages that crossed several bridges. See virtual_network.go.
-	fedByPeers, fedFromAfar audit.Recent
+	fedByPeers, fedFromAfar audit.Digest
 }
 
 // fanOut caches the targets of a virtual destination.

@@ -49,9 +49,9 @@ func (f *feeding) admits(c virtual.Target) bool {
 		q.warnFedTwice()
 	case r.Feeds(c, m):
 		q.fedByPeer = true
-		r.virtual.fedByPeers.AddFrom(m.BrokerPath[len(m.BrokerPath)-1], m.ID, c.To)
+		r.virtual.fedByPeers.Add(&m.ID, fedKey(m.BrokerPath[len(m.BrokerPath)-1], c.To), fedMessages)
 		if len(m.BrokerPath) > 1 {
-			r.virtual.fedFromAfar.AddFrom("", m.ID, c.To)
+			r.virtual.fedFromAfar.Add(&m.ID, fedKey("", c.To), fedMessages)
 		}
 		return true
 	default:
@@ -129,7 +129,7 @@ func (d *Destination) RestoreFed(m *message.Message, detour int) {
 	}
 	all := network.FedQueues(m)
 	for _, c := range d.VirtualTargets() {
-		if d.r.virtual.fedFromAfar.Has(&message.Message{ID: m.ID, Destination: c.To}) {
+		if d.r.virtual.fedFromAfar.HasID(&m.ID, fedKey("", c.To)) {
 			all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere, Detour: detour})
 		}
 	}
@@ -141,7 +141,7 @@ func (d *Destination) RestoreFed(m *message.Message, detour int) {
 // copy and leave none.
 func (d *Destination) WasFed(peer message.BrokerID, m *message.Message) bool {
 	if !d.fedByPeer || message.Visited(m.BrokerPath, d.r.rt.ID) ||
-		!d.r.virtual.fedByPeers.HasFrom(peer, m) {
+		!d.r.virtual.fedByPeers.HasID(&m.ID, fedKey(peer, m.Destination)) {
 		return false
 	}
 	d.warnFedTwice()
@@ -191,4 +191,12 @@ func (t Target) Readdress(sole bool) {
 		}
 	}
 	network.SetTargets(t.Message, to)
+}
+
+// fedMessages is how many copies of peers' messages are remembered at least.
+const fedMessages = 4096
+
+// fedKey names the copies that a peer's messages have put into a destination.
+func fedKey(peer message.BrokerID, to message.Destination) string {
+	return string(peer) + " " + to.String()
 }

@@ -104,7 +104,7 @@ func (c *Cursor) Ready() {
 		return
 	}
 	c.block = message.Decision{}
-	stopTimer(&c.gateTimer)
+	loop.Stop(&c.gateTimer)
 	c.queue.insertReady(c)
 	c.queue.wake()
 }

@@ -50,7 +50,7 @@ func (q *Queue) changeStart(consumers int, wait time.Duration) {
 		return
 	}
 	dispatches := s.gate().Outcome == message.Deliver
-	stopTimer(&s.timer)
+	loop.Stop(&s.timer)
 	*s = delayedStart{consumers: consumers, time: wait}
 	switch {
 	case len(q.cursors) == 0:
@@ -62,7 +62,7 @@ func (q *Queue) changeStart(consumers int, wait time.Duration) {
 }
 
 func (q *Queue) startDispatch() {
-	stopTimer(&q.start.timer)
+	loop.Stop(&q.start.timer)
 	q.start.started = true
 	for _, s := range q.cursors {
 		s.Ready()
@@ -74,7 +74,7 @@ func (q *Queue) resetStartIfIdle() {
 	if len(q.cursors) > 0 {
 		return
 	}
-	stopTimer(&q.start.timer)
+	loop.Stop(&q.start.timer)
 	q.start = delayedStart{consumers: q.start.consumers, time: q.start.time}
 }
 

@@ -434,7 +434,7 @@ func (q *Queue) Detach(c *Cursor) {
 	q.Unclaim(c)
 	q.removeReady(c)
 	q.cancelCursorRetries(c)
-	stopTimer(&c.gateTimer)
+	loop.Stop(&c.gateTimer)
 	lists.Remove(&q.cursors, c)
 	c.queue, c.inPass = nil, false
 	q.passOwnership(c)

@@ -99,20 +99,12 @@ func (q *Queue) cancelCursorRetries(c *Cursor) {
 	q.armTimer()
 }
 
-// stopTimer stops the timer in a variable, if there is one, and clears the variable.
-func stopTimer(t *loop.Timer) {
-	if *t != nil {
-		(*t).Stop()
-		*t = nil
-	}
-}
-
 // armTimer keeps a single timer set for the earliest retry.
 func (q *Queue) armTimer() {
 	if q.timer != nil && len(q.timedRetries) > 0 && q.timerAt <= q.timedRetries[0].at {
 		return
 	}
-	stopTimer(&q.timer)
+	loop.Stop(&q.timer)
 	if len(q.timedRetries) == 0 {
 		return
 	}
