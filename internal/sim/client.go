@@ -307,8 +307,13 @@ func (c *Client) Temp() message.Destination { return c.TempOf(message.TempQueue)
 func (c *Client) TempOf(k message.Kind) message.Destination {
 	c.numbers++
 	d := message.Destination{Kind: k, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
-	c.send(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.AddDestination})
+	c.RestoreTemp(d)
 	return d
+}
+
+// RestoreTemp creates a temporary destination again, as the failover transport does.
+func (c *Client) RestoreTemp(d message.Destination) {
+	c.send(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.AddDestination})
 }
 
 // DeleteDestination removes a destination.

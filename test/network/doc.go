@@ -135,6 +135,9 @@
 //	    type is the JMSType, and any unknown option becomes a property.
 //	ask a q.requests as CA [n=3] [volatile]
 //	    Sends requests. got then lists the replies, which are named like other messages.
+//	request a,b,c q.requests as CA [n=3] [every=100ms] · move CA [noticed=5s]
+//	    Sends requests while it is connected, and fails over to the next broker with its temporary
+//	    queue. move breaks its connection. settle requires that replies still reach that queue.
 //	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries]
 //	    Sends requests one at a time, each with a new temporary queue or topic that it deletes
 //	    afterwards. With tries, the command is skipped while the broker is down.

@@ -12,7 +12,7 @@ import (
 
 // TestNetworkScripts plays every script and compares its transcript.
 func TestNetworkScripts(t *testing.T) {
-	files, err := filepath.Glob("[nb][0-9]*.txt")
+	files, err := filepath.Glob("*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts here: %v", err)
 	}

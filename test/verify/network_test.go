@@ -15,7 +15,7 @@ import (
 
 // expectedFailures are the promises that a network breaks when its clients use any broker. Each has
 // a test below that stages it, and that fails once the broker is corrected.
-var expectedFailures = []string{"REPLY_REFUSED", "SUBSCRIBER_MOVED"}
+var expectedFailures = []string{"SUBSCRIBER_MOVED"}
 
 func expectOnlyKnownFailures(t *testing.T, report *verify.Report, alsoExpected ...string) {
 	t.Helper()
@@ -100,32 +100,26 @@ func TestATriangleGoesOnWithoutABrokerThatNeverReturns(t *testing.T) {
 	}
 }
 
-func TestItReportsRepliesThatFailAfterTheRequestersOldBrokerReturns(t *testing.T) {
+func TestRepliesGoOnAfterTheRequestersOldBrokerReturns(t *testing.T) {
 	s, a, b, c := steadyTriangle(t, "")
 	s.pin("requester", c, b)
 	s.pin("responder", a)
 	s.start(verify.Requests)
-	// The anomalies come slowly, because a responder waits 3 s for each refusal.
-	s.repeatUntilAnomalies(1, func() {
-		b.front.Break() // a second attempt begins on c too
-		s.advance()
-		// Broker b misses c before a does, and before the requesters come.
-		c.inbound.Cut()
-		b.awaitBridges(t, 1)
-		s.advance()
-		c.Kill9()
-		s.advance()
-		// Broker c hears of their temporary queues first from a.
-		c.Restart()
-		c.awaitBridges(t, 1)
-		s.awaitConfirmed(10)
-		s.heal(c)
-		b.awaitBridges(t, 2)
-		s.awaitConfirmed(5 * s.options.Rate)
-	})
-	report := s.finish()
-	expectVerdict(t, report, verify.Failed)
-	expectFinding(t, report, "missingReply", "REPLY_REFUSED")
+	s.advance()
+	// Broker b misses c before a does, and before the requesters come.
+	c.inbound.Cut()
+	b.awaitBridges(t, 1)
+	s.advance()
+	c.Kill9()
+	s.advance()
+	// Broker c hears of their temporary queues first from a.
+	c.Restart()
+	c.awaitBridges(t, 1)
+	s.advance()
+	s.heal(c)
+	b.awaitBridges(t, 2)
+	s.advance()
+	expectOnlyKnownFailures(t, s.finish())
 }
 
 func TestItReportsTheBacklogThatADurableSubscriberLeavesBehind(t *testing.T) {

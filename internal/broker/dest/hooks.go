@@ -172,6 +172,9 @@ type Events struct {
 	Created, Removed core.Listeners[*Destination]
 	// OwnerChanged is notified when the path to the owner of a temporary destination changes.
 	OwnerChanged core.Listeners[*Destination]
+	// OwnerLeaving is notified before a temporary destination ends with its connection. It stays if a
+	// listener sets a path to its owner.
+	OwnerLeaving core.Listeners[*Destination]
 	// DispatchEnded is notified after a queue's dispatch pass.
 	DispatchEnded core.Listeners[*Destination]
 	// Unsubscribed is notified after a durable subscription has been removed.

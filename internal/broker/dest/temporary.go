@@ -19,6 +19,9 @@ type Ownership struct {
 	Unconfirmed bool
 	// Routed is set if a route to its consumer has existed since the last sweep.
 	Routed bool
+	// Withdrawn is set if a peer has advertised the removal while another still had the owner's
+	// consumer. That peer may only be late, so the destination ends with its last subscription.
+	Withdrawn bool
 	// AwaitsSubscriber is set for a remote temporary topic until its first subscriber is advertised.
 	// Replies wait meanwhile.
 	AwaitsSubscriber bool
@@ -88,7 +91,11 @@ func (d *Destination) IsPrivateFrom(c *conn.Conn) bool {
 // SetOwnerPath records through which brokers the owner is reached. nil means through none.
 func (d *Destination) SetOwnerPath(path []message.BrokerID) {
 	t := &d.Temp
-	t.Path, t.Peer, t.Unconfirmed, t.CreatedBySend = path, "", false, false
+	t.Path = path
+	t.Peer = ""
+	t.Unconfirmed = false
+	t.Withdrawn = false
+	t.CreatedBySend = false
 	if len(path) > 0 {
 		t.Peer = path[len(path)-1]
 	}
@@ -98,6 +105,7 @@ func (d *Destination) SetOwnerPath(path []message.BrokerID) {
 // its name contains the connection's id.
 func (d *Destination) Own(c *conn.Conn) {
 	t := &d.Temp
+	wasRemote := t.Peer != ""
 	switch named := d.Name.TempOwner() == c.ID; {
 	case t.Owner == c, !named && (t.Owner != nil || t.Peer != ""):
 		return
@@ -108,7 +116,7 @@ func (d *Destination) Own(c *conn.Conn) {
 	}
 	t.Owner, t.CreatedBySend = c, false
 	d.r.temps.owned[c] = append(d.r.temps.owned[c], d)
-	if t.Peer != "" { // other brokers still believe that the owner is behind that peer
+	if wasRemote { // other brokers still believe that the owner is on its last broker
 		d.r.Events.OwnerChanged.Notify(d)
 	}
 }
@@ -133,6 +141,7 @@ func (d *Destination) leaveOwner() {
 func (r *Registry) ReleaseTemps(c *conn.Conn) {
 	for len(r.temps.owned[c]) > 0 {
 		d := r.temps.owned[c][0]
+		r.Events.OwnerLeaving.Notify(d)
 		if d.Temp.Peer == "" {
 			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
 			continue

@@ -134,7 +134,8 @@ type destState struct {
 func New(d Deps, c Config) *Ingress {
 	in := &Ingress{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
-		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{}, replies: newReplies()}
+		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{},
+		replies: newReplies(d.Peers.Count() > 0)}
 	d.Dests.Events.Removed.Add(in.forgetResenders)
 	return in
 }

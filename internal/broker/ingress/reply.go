@@ -16,7 +16,8 @@ import (
 
 // A request from a peer may arrive before the advisory of its temporary ReplyTo destination, if the
 // two take different connections. Instead of being refused, the reply then waits for the advisory
-// and, for a topic, also for that of the subscriber.
+// and, for a topic, also for that of the subscriber. So does the reply to a request that was stored
+// before a restart, while the links come up.
 
 const (
 	// ReplyTimeout is how long after the request its reply may wait.
@@ -29,6 +30,11 @@ type replies struct {
 	expected map[message.Destination]time.Duration // the deadline; monotonic
 	order    []expectation                         // oldest first; includes obsolete ones
 	waiting  map[message.Destination][]*Send       // in arrival order
+	// missed has the destinations that replies have waited for in vain. Each further request of a
+	// requester that is gone would otherwise hold its responder up again.
+	missed map[message.Destination]bool
+	// hadPeers means that an earlier run has exchanged messages with another broker.
+	hadPeers bool
 }
 
 type expectation struct {
@@ -36,9 +42,9 @@ type expectation struct {
 	deadline time.Duration
 }
 
-func newReplies() replies {
-	return replies{expected: map[message.Destination]time.Duration{},
-		waiting: map[message.Destination][]*Send{}}
+func newReplies(hadPeers bool) replies {
+	return replies{hadPeers: hadPeers, expected: map[message.Destination]time.Duration{},
+		waiting: map[message.Destination][]*Send{}, missed: map[message.Destination]bool{}}
 }
 
 func (r *replies) obsolete(e expectation, now time.Duration) bool {
@@ -51,7 +57,7 @@ func (in *Ingress) expectReply(to message.Destination) {
 	if !to.IsTemp() || in.conns.ByID(to.TempOwner()) != nil || r.expected[to] != 0 {
 		return
 	}
-	if d := in.dests.Find(to); d != nil && !d.Temp.AwaitsSubscriber {
+	if d := in.dests.Find(to); r.missed[to] || (d != nil && !d.Temp.AwaitsSubscriber) {
 		return
 	}
 	now := in.rt.Mono()
@@ -69,15 +75,25 @@ func (in *Ingress) expectReply(to message.Destination) {
 	r.order = append(r.order, e)
 }
 
-// expectedFor returns how much longer a temporary destination is expected. It is 0 if no bridge is
-// connected that could advertise it.
+// expectedFor returns how much longer a temporary destination is expected. After the first
+// seconds of a run, it is 0 if no bridge is connected that could advertise it.
 func (in *Ingress) expectedFor(to message.Destination) time.Duration {
+	if left := in.rt.Started + ReplyTimeout - in.rt.Mono(); left > 0 && in.mayBeOnPeer(to) {
+		return left
+	}
 	left := in.replies.expected[to] - in.rt.Mono()
 	if left <= 0 || !slices.ContainsFunc(in.peers.Links(),
 		func(l peers.Link) bool { return l.Temps }) {
 		return 0
 	}
 	return left
+}
+
+// mayBeOnPeer reports whether a peer of an earlier run may have a temporary destination that is
+// unknown here. With allowTempAutoCreationOnSend, a reply need not wait for it.
+func (in *Ingress) mayBeOnPeer(to message.Destination) bool {
+	return to.IsTemp() && !to.IsComposite() && in.replies.hadPeers && !in.cfg.CreateTemps &&
+		in.conns.ByID(to.TempOwner()) == nil && !in.dests.Exists(to)
 }
 
 // awaitTemp makes a client's reply wait if its destination is expected, and reports whether it did.
@@ -88,7 +104,7 @@ func (in *Ingress) awaitTemp(s *Send) bool {
 		return false
 	}
 	s.wait = &wait{size: s.Message.Size(), since: in.rt.Mono()}
-	s.wait.timer = in.rt.After(left, func() { in.GiveUpReplies(to) })
+	s.wait.timer = in.rt.After(left, func() { in.timeOutReplies(to) })
 	if len(r.waiting[to]) == 0 {
 		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: message.TempUnseen, Dest: to,
 			Text: s.Message.ID.String() + " waits for a peer to advertise the temporary destination"})
@@ -124,11 +140,21 @@ func (in *Ingress) TempReady(to message.Destination) {
 	}
 	r := &in.replies
 	delete(r.expected, to)
+	delete(r.missed, to)
 	for len(r.waiting[to]) > 0 {
 		s := r.waiting[to][0]
 		in.removeReply(s)
 		in.retryStep(s)
 	}
+}
+
+func (in *Ingress) timeOutReplies(to message.Destination) {
+	r := &in.replies
+	if len(r.missed) == MaxExpected {
+		clear(r.missed)
+	}
+	r.missed[to] = true
+	in.GiveUpReplies(to)
 }
 
 // GiveUpReplies stops expecting a temporary destination and refuses the replies that wait for it.

@@ -139,6 +139,7 @@ func New(d Deps, c Config) *Peering {
 		state:   dest.NewAttachment[destState](d.Dests)}
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
+	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)

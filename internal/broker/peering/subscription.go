@@ -252,6 +252,7 @@ func (p *Peering) Wake(id message.ConsumerID) {
 		return
 	}
 	n.createWildcardQueue()
+	n.restoreTemp()
 	for _, c := range n.cursors {
 		c.Rescan()
 		if c.Exclusive.On {
@@ -291,6 +292,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	n.cursors, n.topics, n.delayed = nil, nil, nil
 	p.dests.UncacheSelectors(n.sub.Info)
 	p.advisories.SubscriptionClosed(n.sub)
+	p.removeWithdrawn(n.members)
 	p.ingress.SpaceFreed()
 }
 

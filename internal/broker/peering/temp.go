@@ -116,6 +116,8 @@ func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
 		case d == nil:
 		case d.Temp.Owner != nil: // its owner has failed over to this broker
 			d.SetOwnerPath(nil)
+		case p.followConsumer(d, from.ID):
+			p.dests.Events.OwnerChanged.Notify(d)
 		default:
 			return d.RemoveTemp()
 		}
@@ -134,6 +136,70 @@ func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
 		p.tempAdvertised(name, path)
 	}
 	return nil
+}
+
+// followConsumer keeps a temporary destination that a peer, or its local owner, has given up, if
+// another peer leads to a consumer of the owner. It reports whether there is such a peer. The owner
+// may have failed over to a broker whose advisories do not come this far.
+func (p *Peering) followConsumer(d *dest.Destination, gaveUp message.BrokerID) bool {
+	for _, b := range d.Bridges {
+		s := b.Subscription()
+		peer := p.tempPeers[s.Peer]
+		if s.Peer == gaveUp || peer == nil || !leadsToOwner(s, d.Name) {
+			continue
+		}
+		path := s.Info.BrokerPath
+		hasMoved := len(d.Temp.Path) == 0 || d.Temp.Path[0] != path[0]
+		d.SetOwnerPath(path)
+		d.Temp.Unconfirmed = true
+		d.Temp.Routed = s.Routed
+		d.Temp.Withdrawn = !hasMoved
+		p.scheduleSweep(s.Peer, peer)
+		return true
+	}
+	return false
+}
+
+// leadsToOwner reports whether a subscription stands for a consumer of the connection that has
+// created a temporary destination. Another connection's consumer does not keep it alive.
+func leadsToOwner(s *network.Subscription, temp message.Destination) bool {
+	consumers := s.Info.NetworkConsumerPath
+	return s.Info.Destination == temp && len(s.Info.BrokerPath) > 0 &&
+		len(consumers) > 0 && consumers[0].Connection == temp.TempOwner()
+}
+
+func (p *Peering) followLeavingOwner(d *dest.Destination) {
+	if d.Temp.Peer == "" {
+		p.followConsumer(d, "")
+	}
+}
+
+// removeWithdrawn is called when a subscription has left some destinations.
+func (p *Peering) removeWithdrawn(names []message.Destination) {
+	for _, name := range names {
+		if !name.IsTemp() {
+			continue
+		}
+		if d := p.dests.Find(name); d != nil && d.Temp.Withdrawn && !hasOwnersConsumer(d) {
+			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
+		}
+	}
+}
+
+func hasOwnersConsumer(d *dest.Destination) bool {
+	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
+		return leadsToOwner(b.Subscription(), d.Name)
+	})
+}
+
+// restoreTemp creates the stand-in for a subscription that has outlived its temporary destination
+// and is needed again: the owner has reconnected to the same broker.
+func (n *subscription) restoreTemp() {
+	name := n.sub.Info.Destination
+	if name.IsTemp() && leadsToOwner(n.sub, name) && !n.p.dests.Exists(name) &&
+		n.rights.Check(access.Create, name) == nil {
+		n.p.remoteTempFor(name, n.sub) // destinationCreated attaches the subscription
+	}
 }
 
 // isEcho reports whether a peer advertises a destination that it knows only from this broker. If a

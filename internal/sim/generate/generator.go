@@ -57,6 +57,7 @@ func (p Plan) Script() Script {
 	g.memberFaults()
 	g.outages()
 	g.tails()
+	g.requesters()
 	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && !p.Outages &&
 		!p.Lasting && p.Consumers == 1 && g.tree()
 	g.add("guarantees%s%s", when(ordered, "ordered"),

@@ -51,6 +51,7 @@ func (s *Script) settle(l line) (err error) {
 	}
 	s.w.EndFaults()
 	s.w.Run(time.Second)
+	s.checkRequesters()
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		x := s.clients[name]
 		x.leave()

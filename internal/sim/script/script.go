@@ -66,6 +66,7 @@ var verbs = map[string]func(*Script, line) error{
 	"make":            (*Script).make,
 	"member":          (*Script).member,
 	"members":         (*Script).members,
+	"move":            (*Script).move,
 	"mute":            (*Script).mute,
 	"networkDurables": (*Script).networkDurables,
 	"ordered":         (*Script).ordered,
@@ -76,6 +77,7 @@ var verbs = map[string]func(*Script, line) error{
 	"redelivered":     (*Script).redelivered,
 	"relay":           (*Script).relay,
 	"release":         (*Script).release,
+	"request":         (*Script).request,
 	"reset":           (*Script).reset,
 	"restart":         (*Script).restart,
 	"run":             (*Script).run,
@@ -117,6 +119,8 @@ type Script struct {
 	numbers  map[message.MessageID]int // in the order of sending; number 3 is printed as m3
 	captured []capture
 	rights   map[string]sim.Rights // by broker
+
+	requesters map[string]*requester // each is among the clients too
 }
 
 type client struct {
@@ -170,6 +174,7 @@ func New(o Options) *Script {
 	s := &Script{opt: o, clients: map[string]*client{}, devices: map[string]*sim.Device{},
 		sender: map[string]*sim.Client{}, numbers: map[message.MessageID]int{},
 		rights: map[string]sim.Rights{}, tails: map[string]*sim.Tail{}}
+	s.requesters = map[string]*requester{}
 	s.begin(1, sim.Options{})
 	return s
 }
