@@ -45,6 +45,7 @@ type Broker struct {
 	conns        *conn.Table
 	peers        *peers.Directory
 	channels     *channels.Table
+	network      *roaming.Network
 	sharing      *sharing.Table
 	dests        *dest.Registry
 	consumers    *consumer.Manager
@@ -96,7 +97,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.sharing.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
-		Access: b.access, Reloads: o.Reloads}
+		Access: b.access, Network: b.network, Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
 	}
@@ -145,6 +146,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
 	devices := roaming.New(rt, b.channels)
+	b.network = devices
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
 		Advisories: b.advisories, Channels: b.channels, Roaming: devices},
@@ -173,6 +175,8 @@ func (b *Broker) connectParts() {
 		Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing})
 	b.Borrow = b.sharing.Borrow
 	b.consumers.SetGroupOwners(hooks)
+	b.consumers.SetNetwork(b.network)
+	b.network.SetAdvisories(b.advisories)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()
 	b.LinkChanged.Add(b.cluster.LinkChanged)

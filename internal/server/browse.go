@@ -93,7 +93,7 @@ func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request
 	case r.Job != "":
 		return askLoop(ctx, mg.b, func(done func(int64, error)) {
 			mg.b.core.Job(scheduler.ParseJobID(r.Job), func(job *store.Job, err error) {
-				if job == nil || scheduler.JobID(job) != r.Job { // the store knows only the id's number
+				if job == nil || !scheduler.HasID(job, r.Job) { // the store knows only the id's number
 					done(0, err)
 					return
 				}

@@ -70,8 +70,29 @@ func (s *Session) describeChanges() {
 			s.group.env.Soon(update)
 		} else {
 			s.group.env.After(wait, update)
+			s.describedBy = max(s.describedBy, s.group.env.Mono()+wait)
 		}
 	}
+}
+
+// afterDemand is network.Channel.AfterDemand. A hold-down may keep a new route back. The route may
+// then schedule an update of the durable routes, and that a description.
+func (s *Session) afterDemand(origin message.BrokerID, f func()) {
+	env := s.group.env
+	afterDescriptions := func() {
+		env.Soon(func() {
+			if wait := s.describedBy - env.Mono(); wait >= 0 {
+				env.After(wait+time.Millisecond, f)
+			} else {
+				env.Soon(f)
+			}
+		})
+	}
+	if r := s.group.heldBack[origin]; r != nil && origin != s.peer.ID {
+		r.afterHold = append(r.afterHold, afterDescriptions)
+		return
+	}
+	afterDescriptions()
 }
 
 func (s *Session) updateDescription(d *demandSub) {

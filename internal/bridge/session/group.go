@@ -47,6 +47,7 @@ type Group struct {
 	farReaching  int                               // how many have a consumerTTL other than 1
 	sessionCount int                               // how many were ever named
 	routes       map[routeKey]*route
+	heldBack     map[message.BrokerID]*route // by origin: the latest whose hold-down keeps a path back
 	routeUpdates routeUpdates
 	toReconsider []message.Destination // see reconsider
 	toClose      []*demandSub          // of ended sessions; see closeSubscriptions
@@ -59,6 +60,7 @@ func NewGroup(c GroupConfig) *Group {
 		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded, onSurvey: c.OnSurvey,
 		byPeer: sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
 		routes:       map[routeKey]*route{},
+		heldBack:     map[message.BrokerID]*route{},
 		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}
 }
 

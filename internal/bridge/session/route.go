@@ -54,6 +54,7 @@ type route struct {
 	candidates []*demandSub
 	limit      rank
 	hold       loop.Timer
+	afterHold  []func() // see Session.afterDemand
 }
 
 // target returns the broker where the consumers of a routed subscription are.
@@ -88,7 +89,13 @@ func (g *Group) offer(d *demandSub) bool {
 		d.route = g.routeTo(d)
 		d.route.candidates = append(d.route.candidates, d)
 	}
-	return !d.Far() || d.rank().compare(d.route.limit) <= 0
+	if !d.Far() || d.rank().compare(d.route.limit) <= 0 {
+		return true
+	}
+	if d.route.hold != nil {
+		g.heldBack[d.Origin] = d.route
+	}
+	return false
 }
 
 func (g *Group) routeTo(d *demandSub) *route {
@@ -134,7 +141,7 @@ func (r *route) review() {
 	}
 	switch {
 	case served:
-		loop.Stop(&r.hold)
+		r.endHold()
 	case r.hold == nil:
 		r.hold = r.group.env.After(r.group.holdDown(), r.choose)
 	}
@@ -146,9 +153,21 @@ func (r *route) review() {
 	}
 }
 
+func (r *route) endHold() {
+	loop.Stop(&r.hold)
+	if r.group.heldBack[r.key.origin] == r {
+		delete(r.group.heldBack, r.key.origin)
+	}
+	for _, f := range r.afterHold {
+		r.group.env.Soon(f)
+	}
+	r.afterHold = nil
+}
+
 // choose opens the best remaining candidate when the hold-down ends.
 func (r *route) choose() {
-	r.hold, r.limit = nil, anyRank
+	r.endHold()
+	r.limit = anyRank
 	if len(r.candidates) == 0 {
 		delete(r.group.routes, r.key)
 	}

@@ -62,6 +62,8 @@ type Session struct {
 	onPhase   func()
 	channel   *network.Channel // nil unless the peer is a Hopwire broker
 
+	describedBy time.Duration // when the last delayed update of a description is due
+
 	// Life cycle.
 	phase          Phase
 	number         int        // its place among the sessions of the group

@@ -42,6 +42,14 @@ type Rights struct {
 	forgotRead bool // a granted right to read may be missing from the cache
 }
 
+// Principal returns the user, or nil if everything is allowed.
+func (r *Rights) Principal() *message.Principal {
+	if r == nil {
+		return nil
+	}
+	return &r.user
+}
+
 // cached has one bit for each Right.
 type cached struct{ asked, granted uint8 }
 

@@ -44,6 +44,8 @@ type spoke struct {
 	number uint64
 	links  []spokeLink
 
+	advisories uint64 // sent to it so far
+
 	filtered bool // advisories are left out for it
 	guarded  bool // see roleGuarded
 	queues   map[string]bool
@@ -248,18 +250,10 @@ func (p *Publisher) onSync(l *channels.Link, number string) (valid bool) {
 		return len(number) <= maxSyncBytes
 	}
 	s.syncs++
-	until := p.rt.Mono() + routeWait
-	var answer func()
-	answer = func() {
-		if p.rt.Mono() < until && (p.Backlogged(s.id) ||
-			p.AnyBridgeTo(s.id, func(b Bridge) bool { return b.Backlog().Len() > 0 })) {
-			p.rt.After(syncPoll, answer)
-			return
-		}
+	p.WhenAdvertised(s.id, func() {
 		s.syncs--
 		l.Send(syncedCommand, number)
-	}
-	p.rt.Soon(answer)
+	})
 	return true
 }
 

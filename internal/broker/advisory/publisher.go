@@ -158,6 +158,8 @@ func (p *Publisher) deliver(consumers []*consumer.Consumer, bridges []Bridge, m 
 func (p *Publisher) toConsumer(c *consumer.Consumer, m *message.Message) {
 	if x := c.Conn(); x.IsBridge && !x.Peer.Hopwire {
 		m = p.forActiveMQ(m)
+	} else if x.IsBridge {
+		p.countFor(x.Peer.ID)
 	}
 	if m != nil {
 		c.PublishAdvisory(m.Destination, m)
@@ -168,6 +170,7 @@ func (p *Publisher) toBridge(b Bridge, m *message.Message) {
 	if !b.Subscription().Hopwire {
 		m = p.forActiveMQ(m)
 	}
+	p.countFor(b.Subscription().Peer)
 	if m != nil {
 		b.PublishAdvisory(m)
 	}

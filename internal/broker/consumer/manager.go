@@ -75,6 +75,7 @@ type Manager struct {
 	journal       *journal.Journal
 	dests         *dest.Registry
 	groups        GroupOwners
+	network       Network
 	rejectDurable bool
 
 	sets      map[*conn.Conn]*Set // those that have consumers

@@ -32,8 +32,8 @@ func (m *Manager) NewSet(c *conn.Conn, txs Transactions) *Set {
 }
 
 // Open executes a ConsumerInfo. The response precedes the first dispatch, except that a durable
-// subscriber is answered when its subscription is stored, and a temp watch (isTempWatch) after its
-// advisories.
+// subscriber is answered when its subscription is stored, a temp watch (isTempWatch) after its
+// advisories, and some consumers when other brokers know them (awaitsNetwork).
 func (s *Set) Open(info *message.ConsumerInfo) { s.open(info, s.conn.ClientID) }
 
 // OpenShared is Open for a consumer of a shared subscription.
@@ -61,6 +61,9 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	s.order = append(s.order, c)
 	s.m.sets[s.conn] = s
 	switch c.tempWatch = c.isTempWatch(); {
+	case c.awaitsNetwork():
+		c.start()
+		c.confirmWhenKnown()
 	case info.SubscriptionName != "":
 		c.start()
 		s.m.journal.WhenDurable(func() { s.conn.Answer(info, nil) })

@@ -28,6 +28,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 )
 
@@ -48,6 +49,7 @@ type Host struct {
 	Consumers *consumer.Manager
 	Ingress   *ingress.Ingress
 	Peering   *peering.Peering
+	Network   *roaming.Network
 	// Reloads says that the policies may change; see dest.Events.PoliciesChanged. A plugin that a
 	// policy switches on must then register itself in any case.
 	Reloads bool

@@ -35,10 +35,11 @@ type command struct {
 	Echoed  uint64          `json:"echoed,omitempty"`  // the ID of a claim
 	Claim   *Claim          `json:"claim,omitempty"`
 	Note    json.RawMessage `json:"note,omitempty"`
+	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
 
 	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 
-	// The rest is for claims and notes. A claim with an ID is flooded; the others go along To.
+	// The rest is for the last three. A notice or a claim with an ID is flooded; others go along To.
 	ID   uint64             `json:"id,omitempty"`
 	Echo bool               `json:"echo,omitempty"`
 	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
@@ -92,12 +93,16 @@ func (n *neighbour) send(x *command) {
 // pass sends a claim or a note over those of some links that it may cross, and returns their peers.
 func (w *Network) pass(x *command, to []*neighbour) (peers []message.BrokerID) {
 	for _, n := range to {
-		if len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer) {
+		if n.mayCross(x) {
 			n.send(x)
 			peers = append(peers, n.Peer)
 		}
 	}
 	return peers
+}
+
+func (n *neighbour) mayCross(x *command) bool {
+	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer)
 }
 
 // linkTo returns the newest link to a peer, or nil. Answers use it, so that they stay in order.
@@ -185,7 +190,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.onResync(from, &command{Resync: x.Resync})
 	case x.Echoed != 0:
 		w.echoed(x.Echoed, from.Peer, x.Doubt)
-	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil:
+	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil:
 		return w.arrive(from, x)
 	default:
 		return false
@@ -193,7 +198,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	return true
 }
 
-// arrive adds a link to the route of a claim or a note, and then handles it or passes it on.
+// arrive adds a link to the route of a command, and then handles it or passes it on.
 func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	x.Path = slices.Insert(x.Path, 0, from.Peer)
 	x.Hops = min(x.Hops, from.reach)
@@ -206,6 +211,8 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		}
 	}
 	switch {
+	case x.Notice != nil:
+		return w.onNotice(from, x)
 	case x.Claim != nil && x.ID != 0:
 		w.onFlood(from, x)
 	case len(x.To) > 0: // it is for a broker further on

@@ -57,6 +57,7 @@ type neighbour struct {
 	theirs, ours role
 	ids          map[uint64]bool // the hashes of its client ids, if it is listed
 	parts        strings.Builder // of a command that is arriving
+	lastNotice   *spokeNotice    // nil unless it is a spoke that has been sent one
 }
 
 // getsAll reports whether every claim of this broker goes to the neighbour.
@@ -84,6 +85,8 @@ type Network struct {
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
 	echoes map[uint64]*echo
+
+	notices notices
 
 	resync      loop.Timer
 	resyncFlood bool // the timer also asks the other brokers

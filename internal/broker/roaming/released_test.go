@@ -16,6 +16,8 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		"note":{}, "id":7, "echo":true, "to":["b"], "path":["a"], "hops":64, "reads":[["t.*"]]}`)
 	golden.JSON[command](t, `{"echoed":2, "claim":{"clientId":"D", "state":"left",
 		"ending":{"topics":["t.*"], "age":5}}, "doubt":true}`)
+	golden.JSON[command](t, `{"notice":{"key":8, "request":{},
+		"users":[{"user":"u", "groups":["g"], "names":["n"]}]}, "id":7, "echo":true}`)
 	if got := [...]role{listed, relay, hub, none}; got != [...]role{"listed", "relay", "hub", "none"} {
 		t.Errorf("the roles are %q", got)
 	}

@@ -30,8 +30,11 @@ type Channel struct {
 	// Carrier is set if Forwards is.
 	Carrier Carrier
 	Lender  Lender // likewise
-	Out     Output
-	Closed  bool
+	// AfterDemand, which is also set then, calls f in a later event. The local broker has then
+	// advertised all that the peer has advertised so far of the consumers on a broker.
+	AfterDemand func(origin message.BrokerID, f func())
+	Out         Output
+	Closed      bool
 }
 
 // Carrier forwards the messages of a durable subscription that is being handed over.

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -23,8 +24,7 @@ var (
 )
 
 // pending lists the features in which a network still differs from one broker.
-var pending = []Feature{Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs, Polling,
-	Silence, Cuts}
+var pending = []Feature{Groups, Durables, Virtual, Temps, ClientIDs, Silence, Cuts}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(generate.GCPercent)
@@ -143,5 +143,19 @@ func TestTheManualShowsTheKnownDifferences(t *testing.T) {
 	}
 	if !strings.Contains(string(must.Get(os.ReadFile(page))(t)), table) {
 		t.Errorf("%s lacks this table:\n%s", page, table)
+	}
+}
+
+// TestKeptProgramsAgree plays the programs that have once differed.
+func TestKeptProgramsAgree(t *testing.T) {
+	files, _ := filepath.Glob("testdata/*.txt")
+	if len(files) == 0 {
+		t.Fatal("there are no programs")
+	}
+	for _, file := range files {
+		p := Parse(string(must.Get(os.ReadFile(file))(t)))
+		if out := Play(p, script.Options{}); out.Difference != nil || len(out.Played) < len(p) {
+			t.Errorf("%s differs, or has a step that is skipped:\n%s", file, out.Transcript)
+		}
 	}
 }

@@ -102,13 +102,10 @@ func (s *source) kind() string {
 }
 
 // begin starts the source, or starts it again with other settings.
-func (s *source) begin(settings *source, underWay []*sent) {
+func (s *source) begin(settings *source) {
 	s.destination = settings.destination
 	s.color = settings.color
 	s.hasEnded = false
-	if isPlainQueue := s.kind() == "a queue"; !isPlainQueue {
-		s.mayGet = append(s.mayGet, underWay...) // see earlyMessage
-	}
 }
 
 // progress is what a source has delivered up to some moment.

@@ -124,7 +124,9 @@ func (g *game) consume(s step) (played bool) {
 	if c.color != "" {
 		info.Selector = "color='" + c.color + "'"
 	}
-	underWay := g.underWay()
+	if isNew && wanted.kind() != "a queue" {
+		c.source.mayGet = append(c.source.mayGet, g.underWay()...) // see earlyMessage
+	}
 	before := c.source.progress()
 	if !g.both(func(side *side) (answer string) {
 		side.receivers[c.name], answer = side.connections[a.name].consume(info, listens,
@@ -141,7 +143,7 @@ func (g *game) consume(s step) (played bool) {
 		old.end(before)
 	}
 	if isNew {
-		c.source.begin(wanted, underWay)
+		c.source.begin(wanted)
 	}
 	return true
 }

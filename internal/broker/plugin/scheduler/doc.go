@@ -13,6 +13,8 @@
 // round has fired or removed. A round either fires the due jobs of some destinations (fire.go) or
 // serves management requests (manage.go), and the two kinds take turns.
 //
+// With roamingClients, a request is also executed by the other brokers (network.go).
+//
 // # Firing exactly once
 //
 // One write group deletes or advances a job and enqueues its message. As with a transaction, nobody

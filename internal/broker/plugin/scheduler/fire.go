@@ -128,7 +128,7 @@ func (s *Scheduler) messageOf(job *store.Job) *message.Message {
 	m, now := job.Message.Clone(), s.host.Wall()
 	// Properties that cannot be parsed are discarded by SetProperties, and others can be written.
 	_ = removeProperties(m, scheduleProperties...)
-	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: JobID(job)})
+	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: s.shownID(job)})
 	clearTransaction(m)
 	// As in ActiveMQ, the time to live starts with the delivery.
 	if ttl := m.Expiration - m.Timestamp; m.Timestamp > 0 && m.Expiration > 0 && now > m.Timestamp {

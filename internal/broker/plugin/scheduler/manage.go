@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,8 +54,10 @@ type requests struct {
 type request struct {
 	action string
 	m      *message.Message
+	id     string // of the client's message
 	by     *access.Rights
-	done   func(error) // nil once it has been called
+	via    []*access.Rights // in place of by, if another broker has passed the request on
+	done   func(error)      // nil once it has been called
 
 	// For REMOVE:
 	jobID       string
@@ -70,22 +73,42 @@ type request struct {
 
 // Manage implements ingress.Scheduler.
 func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(error)) {
-	r := &request{m: m, by: by, done: done}
+	r := &request{m: m, id: m.ID.String(), by: by, done: done}
 	err := s.parseRequest(r)
-	if err == nil && s.requests.bytes > 0 && s.requests.bytes+m.Size() > MaxRequestBytes {
-		err = message.Errorf(message.Limit, "too many requests to %s are waiting: send them"+
-			" synchronously", ManagementName)
+	if err == nil {
+		err = s.checkSpace(r)
 	}
 	if err == nil && r.action == export {
 		err = s.hold(r)
 	}
 	if err != nil {
-		s.host.Emit(event.Event{Kind: event.SendRefused, Dest: m.Destination, Count: 1,
-			Text: m.ID.String() + ": " + err.Error()})
-		done(err)
+		s.refuse(r, err)
 		return
 	}
+	if s.isForNetwork(r) {
+		r.done = func(err error) {
+			if err != nil {
+				done(err)
+				return
+			}
+			s.passOn(r, done)
+		}
+	}
 	s.enqueue(r)
+}
+
+func (s *Scheduler) checkSpace(r *request) error {
+	if s.requests.bytes > 0 && s.requests.bytes+r.m.Size() > MaxRequestBytes {
+		return message.Errorf(message.Limit, "too many requests to %s are waiting: send them"+
+			" synchronously", ManagementName)
+	}
+	return nil
+}
+
+func (s *Scheduler) refuse(r *request, err error) {
+	s.host.Emit(event.Event{Kind: event.SendRefused, Dest: r.m.Destination, Count: 1,
+		Text: r.id + ": " + err.Error()})
+	r.answer(err)
 }
 
 // Remove implements ingress.Scheduler.
@@ -148,7 +171,10 @@ func (s *Scheduler) parseRequest(r *request) (err error) {
 // may reports whether the sender of a request may apply it to the jobs of a destination. Browsing
 // shows messages, as consuming does. Removing is also for the users that may have sent them.
 func (r *request) may(to message.Destination) bool {
-	return r.by.Has(access.Read, to) || !r.lists() && r.by.Has(access.Write, to)
+	mayNot := func(by *access.Rights) bool {
+		return !by.Has(access.Read, to) && (r.lists() || !by.Has(access.Write, to))
+	}
+	return !mayNot(r.by) && !slices.ContainsFunc(r.via, mayNot)
 }
 
 // lists reports whether a request is answered with copies of the jobs.
@@ -166,7 +192,7 @@ func (s *Scheduler) finish(r *request, err error) {
 	if r.action == removeAll && r.removed > 0 && isManagement(r.m.Destination) { // else admin logs it
 		s.host.Emit(event.Event{Kind: event.AdminAction, Reason: message.Purged, Dest: r.m.Destination,
 			Count: r.removed, Text: plural.Of(r.removed, "scheduled message") + " removed by request " +
-				r.m.ID.String()})
+				r.id})
 	}
 	r.answer(err)
 }
@@ -199,12 +225,14 @@ func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
 	}
 	s.step(store.JobRequest{ID: id}, func(page *store.JobPage) func() {
 		var err error
-		if len(page.Jobs) > 0 && JobID(&page.Jobs[0]) == r.jobID && !removed[id] {
+		if len(page.Jobs) > 0 && HasID(&page.Jobs[0], r.jobID) && !removed[id] {
 			if job := &page.Jobs[0]; r.may(job.Message.Destination) {
 				removed[id], r.removedFrom = true, job.Message.Destination
 				s.host.Journal.DeleteJob(job)
 			} else {
-				err = r.by.Check(access.Send, job.Message.Destination)
+				err = r.checkAll(func(by *access.Rights) error {
+					return by.Check(access.Send, job.Message.Destination)
+				})
 			}
 		}
 		return func() { s.finish(r, err) }
@@ -272,7 +300,7 @@ func (s *Scheduler) canReply(r *request) bool {
 		return true
 	case r.stalled >= BrowseTimeout:
 		h.Emit(event.Event{Kind: event.SendRefused, Reason: reason, Dest: to, Count: 1,
-			Text: "the rest of the answer to " + browse + " request " + r.m.ID.String() +
+			Text: "the rest of the answer to " + browse + " request " + r.id +
 				": nobody has consumed it for a minute"})
 		s.finish(r, nil)
 	default:
@@ -294,6 +322,7 @@ func (s *Scheduler) reply(r *request, job *store.Job) {
 	m.OriginalDestination, m.Destination = m.Destination, r.m.ReplyTo
 	m.Expiration = 0 // its time to live has not begun
 	m.SetExtra(message.Extra{Blob: m.Extras().Blob})
-	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: JobID(job)}) // see messageOf
+	// See messageOf for the error.
+	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: s.shownID(job)})
 	s.host.Ingress.SendInternal(m)
 }

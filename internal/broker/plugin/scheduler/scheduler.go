@@ -46,6 +46,7 @@ func (s *Scheduler) Start(h *plugin.Host) {
 	s.lastID.Producer = message.ProducerID{Connection: h.ConnectionID(), Session: h.Wall(),
 		Value: int64(h.Rand() >> 33)}
 	h.Ingress.SetScheduler(s)
+	h.Network.HandleRequests(s.onPassed)
 	for _, to := range h.Journal.JobDestinations() {
 		s.expect(to, store.JobKey{})
 	}

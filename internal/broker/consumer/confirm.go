@@ -1,0 +1,48 @@
+package consumer
+
+import (
+	"slices"
+
+	"hopwire/internal/domain/message"
+)
+
+// Network is the other brokers. Package roaming implements it.
+type Network interface {
+	// WhenKnown calls done when they know this broker's consumers, or have not answered in time.
+	WhenKnown(done func())
+}
+
+// SetNetwork connects the other brokers.
+func (m *Manager) SetNetwork(n Network) { m.network = n }
+
+// awaitsNetwork reports whether the consumer is confirmed only when the other brokers know it. With
+// roamingClients, what its client does next may happen on any of them, and a message that is
+// published there would be lost to a subscription that they do not know. A queue's message waits.
+// So does a reply, which follows the advisory of its temporary destination.
+func (c *Consumer) awaitsNetwork() bool {
+	if !c.m.rt.Roaming || !c.info.ResponseRequired || c.info.Browser || c.conn.IsBridge {
+		return false
+	}
+	return slices.ContainsFunc(c.members, func(d message.Destination) bool {
+		if d.Kind == message.Queue {
+			return len(c.m.dests.Virtual().Sources(d)) > 0
+		}
+		return d.Kind == message.Topic && !d.IsAdvisory()
+	})
+}
+
+// confirmWhenKnown answers the consumer's client when the other brokers know the consumer, and its
+// durable subscription, if any, is stored.
+func (c *Consumer) confirmWhenKnown() {
+	due := 1
+	arrive := func() {
+		if due--; due == 0 {
+			c.conn.Answer(c.info, nil)
+		}
+	}
+	if c.durable != nil {
+		due++
+		c.m.journal.WhenDurable(arrive)
+	}
+	c.m.network.WhenKnown(arrive)
+}

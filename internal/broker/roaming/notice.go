@@ -1,0 +1,229 @@
+package roaming
+
+import (
+	"encoding/json"
+	"slices"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A notice is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
+// each link it follows the advisories that were published before it. Its echo therefore says that
+// the brokers which can be reached know this broker's consumers. It may also carry a request.
+
+// notice is the JSON of a notice. Each link confirms its own copy, by the ID of the command.
+type notice struct {
+	Key     uint64          `json:"key"` // the same in all copies
+	Request json.RawMessage `json:"request,omitempty"`
+	Users   []user          `json:"users,omitempty"` // see Request.Users
+}
+
+// user is the part of a message.Principal on which rights depend.
+type user struct {
+	User   string   `json:"user"`
+	Groups []string `json:"groups,omitempty"`
+	Names  []string `json:"names,omitempty"`
+}
+
+func userOf(p *message.Principal) user { return user{p.User, p.Groups, p.Names} }
+
+// Request is a client's request that another broker has passed on.
+type Request struct {
+	Text []byte // JSON
+	// Users are the client and the users of the links on the way, as far as their brokers have
+	// authorization. The request may do only what all of them may.
+	Users []message.Principal
+}
+
+// RequestHandler executes a request, and calls done when that is durable or has failed.
+type RequestHandler func(r Request, done func(failed bool))
+
+// Advisories is the publisher of the advisories, which carry demand.
+type Advisories interface {
+	// WhenAdvertised calls f in a later event, when no advisory waits to be sent to a peer.
+	WhenAdvertised(peer message.BrokerID, f func())
+	// SentToSpoke counts the advisories for a peer that has no other peer.
+	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
+}
+
+// notices is the state of a Network for notices.
+type notices struct {
+	advisories Advisories
+	handle     RequestHandler // may be nil
+	waiting    []func()       // for the echo of the next notice
+}
+
+// spokeNotice is the latest notice without a request that has been sent to a spoke.
+type spokeNotice struct {
+	advisories uint64 // how many it follows
+	confirmed  bool
+	waiting    []func(doubt bool)
+}
+
+// SetAdvisories connects the publisher. It must be called before a link opens.
+func (w *Network) SetAdvisories(a Advisories) { w.notices.advisories = a }
+
+// HandleRequests sets the receiver of other brokers' calls of Spread.
+func (w *Network) HandleRequests(h RequestHandler) { w.notices.handle = h }
+
+// WhenKnown calls done when the other brokers know the consumers that this broker has now, or when
+// EchoTimeout is over. The calls of one loop iteration share a notice.
+func (w *Network) WhenKnown(done func()) {
+	if len(w.links) == 0 {
+		done()
+		return
+	}
+	w.notices.waiting = append(w.notices.waiting, done)
+	if len(w.notices.waiting) > 1 {
+		return
+	}
+	w.rt.Soon(func() {
+		waiting := w.notices.waiting
+		w.notices.waiting = nil
+		w.passNotice(w.newNotice(), func(bool) {
+			for _, done := range waiting {
+				done()
+			}
+		})
+	})
+}
+
+// Spread has each other broker execute a client's request, which is JSON, once. as is nil if this
+// broker has no authorization. doubt says that a broker has failed, or not answered in time.
+func (w *Network) Spread(request []byte, as *message.Principal, done func(doubt bool)) {
+	x := w.newNotice()
+	x.Notice.Request = request
+	if as != nil {
+		x.Notice.Users = []user{userOf(as)}
+	}
+	w.passNotice(x, done)
+}
+
+func (w *Network) newNotice() *command {
+	return &command{Notice: &notice{Key: w.newID()}, Echo: true, Hops: maxHops}
+}
+
+// passNotice sends a notice over each link that it may cross, and calls done when all have
+// confirmed it.
+func (w *Network) passNotice(x *command, done func(doubt bool)) {
+	confirm, unanswered := collect(done)
+	for _, n := range w.links {
+		switch {
+		case n.Level < network.RoamingLevel || !n.mayCross(x):
+		case x.Notice.Request != nil:
+			*unanswered++
+			w.sendNotice(n, *x, confirm)
+		case n.Receives: // else no advisories go that way
+			*unanswered++
+			w.followAdvisories(n, x, confirm)
+		}
+	}
+	confirm(false)
+}
+
+// collect returns a function that calls done at its last call. calls counts those to come, from 1.
+func collect(done func(doubt bool)) (confirm func(doubt bool), calls *int) {
+	calls = new(1)
+	anyDoubt := false
+	return func(doubt bool) {
+		anyDoubt = anyDoubt || doubt
+		if *calls--; *calls == 0 {
+			done(anyDoubt)
+		}
+	}, calls
+}
+
+// followAdvisories is sendNotice, but spares a spoke a notice that follows no new advisory. A hub
+// would otherwise send one to every spoke for each subscription on any of them.
+func (w *Network) followAdvisories(n *neighbour, x *command, done func(doubt bool)) {
+	count, isSpoke := w.notices.advisories.SentToSpoke(n.Peer)
+	switch last := n.lastNotice; {
+	case !isSpoke:
+		w.sendNotice(n, *x, done)
+	case last == nil || last.advisories != count:
+		next := &spokeNotice{advisories: count, waiting: []func(bool){done}}
+		n.lastNotice = next
+		w.sendNotice(n, *x, func(doubt bool) {
+			next.confirmed = true // a spoke that is silent delays no further subscription for them
+			for _, done := range next.waiting {
+				done(doubt)
+			}
+			next.waiting = nil
+		})
+	case last.confirmed:
+		done(false)
+	default:
+		last.waiting = append(last.waiting, done)
+	}
+}
+
+func (w *Network) sendNotice(n *neighbour, x command, done func(doubt bool)) {
+	x.ID = w.newID()
+	w.await(&x, []message.BrokerID{n.Peer}, done)
+	w.notices.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
+}
+
+// onNotice handles a neighbour's notice, and confirms it when the brokers behind this one have.
+func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
+	if x.ID == 0 || !x.Echo || len(x.Notice.Users) > maxHops {
+		return false
+	}
+	confirm, unanswered := collect(func(doubt bool) {
+		if n := w.linkTo(from.Peer); n != nil {
+			n.send(&command{Echoed: x.ID, Doubt: doubt})
+		}
+	})
+	defer confirm(false)
+	isFirst, isBest := w.rankNotice(from, x)
+	if x.Notice.Request != nil {
+		if !w.rt.Roaming { // this broker's clients and jobs are its own
+			return true
+		}
+		if as := from.Rights.Principal(); as != nil {
+			x.Notice.Users = append(x.Notice.Users, userOf(as))
+		}
+		if isFirst && w.notices.handle != nil {
+			*unanswered++
+			w.notices.handle(x.Notice.request(), confirm)
+		}
+	}
+	if isBest {
+		*unanswered++
+		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, confirm) })
+	}
+	return true
+}
+
+func (n *notice) request() Request {
+	r := Request{Text: n.Request}
+	for _, u := range n.Users {
+		r.Users = append(r.Users, message.Principal{User: u.User, Groups: u.Groups, Names: u.Names})
+	}
+	return r
+}
+
+// rankNotice reports whether a copy of a notice is the first, and whether it may follow advisories
+// that no earlier copy did. Routes take the shortest path, which need not be the fastest. So a copy
+// counts if none has come by a shorter path, and none by an equal one over the same link.
+func (w *Network) rankNotice(from *neighbour, x *command) (isFirst, isBest bool) {
+	key, length := x.Notice.Key, len(x.Path)
+	keyOnLink := key ^ hashOf(string(from.Peer)) ^ uint64(slices.Index(w.byPeer[from.Peer], from))
+	shortest, seen := w.seen.get(key)
+	shortestOnLink, seenOnLink := w.seen.get(keyOnLink)
+	if (seen && shortest < length) || (seenOnLink && shortestOnLink <= length) {
+		return false, false
+	}
+	w.seen.put(key, length)
+	w.seen.put(keyOnLink, length)
+	return !seen, true
+}
+
+// afterDemand is network.Channel.AfterDemand, also for a link that brings no advisories.
+func (n *neighbour) afterDemand(origin message.BrokerID, f func()) {
+	if n.AfterDemand == nil {
+		f()
+		return
+	}
+	n.AfterDemand(origin, f)
+}

@@ -1,0 +1,89 @@
+package compare
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/sim/script"
+	"hopwire/test/must"
+)
+
+// started returns a network that a script has set up, and whose links are up.
+func started(t *testing.T, setup string) *side {
+	return must.Get(newSide(setup+"\nrun 2s", script.Options{}))(t)
+}
+
+func connected(t *testing.T, s *side, name, broker string) *connection {
+	c := &connection{side: s, name: name, id: message.ConnectionID("ID:" + name), clientID: name}
+	if answer := c.connect(broker); answer != confirmed {
+		t.Fatalf("connect to %s: %s", broker, answer)
+	}
+	return c
+}
+
+// timeToOpen returns how long the confirmation of a consumer takes.
+func timeToOpen(t *testing.T, c *connection, from string) time.Duration {
+	to, _ := message.ParseDestination(from, message.Queue)
+	start := c.side.w.Now()
+	if _, answer := c.consume(message.ConsumerInfo{Destination: to, PrefetchSize: 1}, true,
+		func(*message.MessageDispatch) {}); answer != confirmed {
+		t.Fatalf("consume %s: %s", from, answer)
+	}
+	return c.side.w.Now() - start
+}
+
+func TestOnlySubscriptionsWaitForASilentBrokerAndNotForLong(t *testing.T) {
+	const atOnce = 10 * time.Millisecond
+	for from, waits := range map[string]bool{
+		"topic://T":                           true,
+		"queue://Q,topic://T":                 true,
+		"queue://Consumer.X.VirtualTopic.V":   true,
+		"queue://Q":                           false,
+		"topic://ActiveMQ.Advisory.TempQueue": false,
+	} {
+		s := started(t, "broker a roamingClients=true\nbroker b roamingClients=true\n"+
+			"broker c roamingClients=true\nlink a=b\nlink b=c")
+		c := connected(t, s, "A", "a")
+		s.w.Clog("c", "b")
+		took := timeToOpen(t, c, from)
+		if took > roaming.EchoTimeout*11/10 || (took > atOnce) != waits {
+			t.Errorf("a consumer of %s is confirmed after %v; want a wait: %v", from, took, waits)
+		}
+	}
+}
+
+func TestASubscriptionDoesNotWaitForBrokersThatCannotAnswer(t *testing.T) {
+	for _, peer := range []string{"broker b older", "broker b activemq", "broker b\ncrash b"} {
+		s := started(t, "broker a roamingClients=true\n"+peer+"\nlink a=b")
+		if took := timeToOpen(t, connected(t, s, "A", "a"), "topic://T"); took > 10*time.Millisecond {
+			t.Errorf("beside %q, a subscription is confirmed after %v", peer, took)
+		}
+	}
+}
+
+func TestAHubSendsNoticesOnlyToSpokesThatHaveGotAdvisories(t *testing.T) {
+	const spokes = 40
+	setup := "broker hub roamingClients=true hubLinks=2\n"
+	for i := range spokes {
+		setup += fmt.Sprintf("broker s%d roamingClients=true\nlink s%[1]d=hub\n", i)
+	}
+	s := started(t, setup)
+	notices := 0
+	s.w.Tap(func(_, _ string, cmd any) {
+		if c, ok := cmd.(*message.ControlCommand); ok && strings.Contains(c.Command, `"notice"`) {
+			notices++
+		}
+	})
+	for i := range spokes {
+		name := fmt.Sprint("s", i)
+		timeToOpen(t, connected(t, s, name, name), "topic://T")
+	}
+	// The hub advertises the first three routes, and then a summary.
+	if most := 5 * spokes; notices < spokes || notices > most {
+		t.Errorf("%d subscriptions cost %d notices, want %[1]d to %[3]d", spokes, notices, most)
+	}
+}
