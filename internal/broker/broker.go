@@ -90,6 +90,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
 	b.channels.Restore(o.Stored.Records)
+	b.StartVirtualQueues(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
 	b.mqtt.RestoreWills(o.Stored.Records,

@@ -168,3 +168,8 @@ func (g *generator) messageOptions() string {
 		when(g.has(Transactions) && g.some(40), "%s", pick(g.dice, "commit", "commit", "rollback")) +
 		g.priority() + g.delay()
 }
+
+// roaming gives a third of the plans with virtual topics or message groups roamingClients.
+func (g *generator) roaming() string {
+	return when(g.has(VirtualTopics|Groups) && g.Seed%3 == 1, "roamingClients=true")
+}
