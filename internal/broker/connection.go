@@ -61,6 +61,10 @@ func (c *Connection) Principal() message.Principal { return c.conn.Principal }
 // Opened reports whether the connection has logged in.
 func (c *Connection) Opened() bool { return c.conn.Opened }
 
+// Roams reports whether the broker has roamingClients. Messages may then precede the response to
+// any ConsumerInfo.
+func (c *Connection) Roams() bool { return c.b.rt.Roaming }
+
 // DurableSubscription returns the topic and the filters of one of the client's durable
 // subscriptions, as the ConsumerInfo that would resume it. One that the user may not resume does
 // not exist.
@@ -176,6 +180,8 @@ func (c *Connection) Handle(cmd message.Command) {
 		c.b.sharing.Unsubscribe(c.conn, cmd.RemoveSubscriptionInfo)
 	case *message.RemoveSubscriptionInfo:
 		c.consumers.Unsubscribe(cmd)
+	case *message.DestinationInfo:
+		c.answerDestinationInfo(cmd, c.changeDestination(cmd))
 	case *message.RemoveInfo:
 		c.conn.Answer(cmd, c.remove(cmd))
 		if id, ok := cmd.Object.(message.ConnectionID); ok && id == c.conn.ID {
@@ -227,8 +233,6 @@ func (c *Connection) execute(cmd message.Command) error {
 		c.conn.AddSession(cmd.ID)
 	case *message.ProducerInfo:
 		return c.sender.OpenProducer(cmd)
-	case *message.DestinationInfo:
-		return c.changeDestination(cmd)
 	case *message.MessagePull:
 		c.consumers.Pull(cmd)
 	case *message.SendRetained:
@@ -305,6 +309,17 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 		return nil
 	}
 	return message.Errorf(message.Protocol, "unknown destination operation %d", info.Op)
+}
+
+// answerDestinationInfo answers at once, except for a new temporary destination under
+// roamingClients: its client may pass the name to a connection on another broker.
+func (c *Connection) answerDestinationInfo(info *message.DestinationInfo, err error) {
+	isNewTemp := err == nil && info.Op == message.AddDestination && info.Destination.IsTemp()
+	if isNewTemp && c.b.rt.Roaming && info.ResponseRequired && !c.conn.IsBridge {
+		c.b.network.WhenKnown(func() { c.conn.Answer(info, nil) })
+		return
+	}
+	c.conn.Answer(info, err)
 }
 
 // clientLeft records that the client is closing in order and will resend nothing.

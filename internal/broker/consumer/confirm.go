@@ -17,8 +17,8 @@ func (m *Manager) SetNetwork(n Network) { m.network = n }
 
 // awaitsNetwork reports whether the consumer is confirmed only when the other brokers know it. With
 // roamingClients, what its client does next may happen on any of them, and a message that is
-// published there would be lost to a subscription that they do not know. A queue's message waits.
-// So does a reply, which follows the advisory of its temporary destination.
+// published there would be lost to a subscription that they do not know. Distant brokers know a
+// temporary queue only by its consumer. The message of any other queue waits.
 func (c *Consumer) awaitsNetwork() bool {
 	if !c.m.rt.Roaming || !c.info.ResponseRequired || c.info.Browser || c.conn.IsBridge {
 		return false
@@ -27,7 +27,7 @@ func (c *Consumer) awaitsNetwork() bool {
 		if d.Kind == message.Queue {
 			return len(c.m.dests.Virtual().Sources(d)) > 0
 		}
-		return d.Kind == message.Topic && !d.IsAdvisory()
+		return !d.IsAdvisory()
 	})
 }
 

@@ -30,6 +30,8 @@ type link struct {
 	handle, peerHandle uint32
 	answer             *codec.Attach       // the broker's attach frame; nil once it is sent
 	dynamic            message.Destination // temporary destination that is deleted with the link
+	creating           bool                // the broker has not confirmed that destination yet
+	onCreated          func()              // may be set meanwhile
 	pending            outstanding
 	deliveryCount      uint32
 	credit             uint32
@@ -202,9 +204,15 @@ func (l *link) resolve(t *codec.Terminus) (d message.Destination, options string
 
 // createNode creates a temporary destination, and describes it in the terminus.
 func (l *link) createNode(t *codec.Terminus, kind message.Kind) message.Destination {
+	l.creating = true
 	d := l.s.c.client.CreateTemp(kind, l.await(func(err error) {
+		l.creating = false
 		if err != nil {
 			l.fail(err)
+		}
+		if then := l.onCreated; then != nil {
+			l.onCreated = nil
+			then()
 		}
 	}))
 	properties := codec.BeginMap(nil)

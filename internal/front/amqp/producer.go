@@ -46,7 +46,14 @@ func (p *producer) open(a *codec.Attach) (err error) {
 	}
 	p.answer.Offered = []string{delayedDelivery}
 	p.id = c.client.NewProducerID()
-	c.client.Execute(&message.ProducerInfo{ID: p.id, Destination: p.destination}, p.await(opened))
+	info := &message.ProducerInfo{ID: p.id, Destination: p.destination}
+	c.client.Execute(info, p.await(func(err error) {
+		if p.creating && err == nil { // the attach gives the client a name that other brokers must know
+			p.onCreated = func() { opened(p.failure) }
+			return
+		}
+		opened(err)
+	}))
 	return nil
 }
 

@@ -35,6 +35,7 @@ type connection struct {
 
 	subscriptions map[string][]*subscription // by id, the oldest first
 	consumers     map[int64]*subscription    // by the value of the consumer's id
+	holds         int                        // see holdDeliveriesUntil
 	acks          ackTable
 	transactions  map[string]*transaction
 	temps         map[string]message.Destination // by the client's name

@@ -65,9 +65,12 @@ func (c *connection) subscribe(f *frame) error {
 	}
 	info, done := s.info, c.receiptOrError(f)
 	// The receipt of a durable subscription waits for the store, and no message may overtake it.
-	_, paused := f.lookup("receipt")
-	if paused = paused && info.SubscriptionName != ""; paused {
+	_, hasReceipt := f.lookup("receipt")
+	paused := hasReceipt && info.SubscriptionName != ""
+	if paused {
 		info.PrefetchSize = 0
+	} else if hasReceipt && c.client.Core.Roams() {
+		done = c.holdDeliveriesUntil(done)
 	}
 	c.client.Execute(&info, func(err *message.Throwable) {
 		done(err)
@@ -79,6 +82,18 @@ func (c *connection) subscribe(f *frame) error {
 		}
 	})
 	return nil
+}
+
+// holdDeliveriesUntil keeps messages from overtaking a receipt that waits for other brokers. A
+// prefetch of 0 would do that too, but a topic's limit of pending messages may depend on it.
+func (c *connection) holdDeliveriesUntil(done func(*message.Throwable)) func(*message.Throwable) {
+	c.holds++
+	c.client.HoldDeliveries(true)
+	return func(err *message.Throwable) {
+		done(err)
+		c.holds--
+		c.client.HoldDeliveries(c.holds > 0)
+	}
 }
 
 func (c *connection) parseSubscription(f *frame) (s *subscription, err error) {
