@@ -40,6 +40,7 @@ type game struct {
 	messages     []*sent // by number
 	connections  int     // ever made
 	absent       string  // the broker that is down or the link that is cut, or ""
+	hadFault     bool    // of a broker or a link
 	mayRepeat    bool    // a connection has been lost; see markedRepeat
 
 	verb       string   // of the current step

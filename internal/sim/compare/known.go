@@ -14,8 +14,8 @@ var (
 	earlyMessage = KnownDifference{"early message",
 		"A new subscription may get a message that was still on its way between brokers."}
 	tempNews = KnownDifference{"temporary queue",
-		"Other brokers learn of a new or deleted temporary queue after the delay of the links. A" +
-			" request that names it is never faster."}
+		"Other brokers hear after the delay of the links that a temporary queue has moved or is" +
+			" deleted, and after a fault within two minutes. Until then they confirm and drop sends to it."}
 	outage = KnownDifference{"outage",
 		"A broker that is down keeps its messages and jobs until it returns. Later messages overtake" +
 			" them, and its jobs and durable subscriptions cannot be changed meanwhile."}

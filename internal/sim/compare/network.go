@@ -149,6 +149,7 @@ func (g *game) reconnect(a *application, broker string, s step) {
 	a.broker = broker
 	a.moves++
 	g.both(func(s *side) string { return s.connections[a.name].connect(broker) })
+	g.touchTemps(a)
 }
 
 // place returns the broker that a connection reaches if it asks for the given one.
@@ -175,6 +176,7 @@ func (g *game) takeDown(s step) (played bool) {
 	}
 	g.flushFleeting()
 	g.absent = broker
+	g.hadFault = true
 	g.mayRepeat = true
 	for _, m := range g.messages {
 		m.mayBeHeld = true
@@ -234,6 +236,7 @@ func (g *game) sever(s step) (played bool) {
 	}
 	g.flushFleeting()
 	g.absent = s.word(1)
+	g.hadFault = true
 	from, to, _ := strings.Cut(g.absent, "-")
 	g.network.w.Cut(from, to, 0)
 	g.flushFleeting()

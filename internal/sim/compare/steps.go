@@ -31,8 +31,10 @@ type consumer struct {
 
 // temp is a temporary queue, which may have been deleted.
 type temp struct {
-	name    message.Destination
-	changed time.Duration // when it was created or deleted, on the network
+	name      message.Destination
+	owner     *application
+	isDeleted bool          // by the step delete
+	changed   time.Duration // when it was last moved or deleted, on the network
 }
 
 func (g *game) application(name string) *application {
@@ -80,13 +82,18 @@ func (g *game) disconnect(s step) (played bool) {
 		}
 	}
 	g.both(func(side *side) string { return side.connections[a.name].disconnect() })
+	g.touchTemps(a)
+	g.applications = slices.DeleteFunc(g.applications, func(x *application) bool { return x == a })
+	return true
+}
+
+// touchTemps records that the temporary queues of an application have moved or ended.
+func (g *game) touchTemps(a *application) {
 	for _, t := range g.temps {
 		if slices.Contains(g.network.connections[a.name].temps, t.name) {
 			t.changed = g.network.w.Now()
 		}
 	}
-	g.applications = slices.DeleteFunc(g.applications, func(x *application) bool { return x == a })
-	return true
 }
 
 func (g *game) consume(s step) (played bool) {
@@ -214,14 +221,13 @@ func (g *game) temporary(s step) (played bool) {
 	if a == nil || g.temps[name] != nil {
 		return false
 	}
-	t := &temp{}
+	t := &temp{owner: a}
 	g.temps[name] = t
 	g.both(func(side *side) (answer string) {
 		t.name, answer = side.connections[a.name].createTemp()
 		return answer
 	})
 	g.consume(step{"consume", a.name, t.name.String(), "as=" + name})
-	t.changed = g.network.w.Now()
 	return true
 }
 
@@ -231,6 +237,7 @@ func (g *game) delete(s step) (played bool) {
 		return false
 	}
 	g.close(s)
+	t.isDeleted = true
 	g.both(func(side *side) string { return side.connections[c.application.name].deleteTemp(t.name) })
 	t.changed = g.network.w.Now()
 	return true
@@ -243,6 +250,10 @@ func (g *game) send(s step) (played bool) {
 	}
 	to, _ := message.ParseDestination(s.word(2), message.Queue)
 	if t != nil {
+		if isDeleted := t.isDeleted || !slices.Contains(g.applications, t.owner); isDeleted &&
+			g.hadFault { // see tempNews
+			return false
+		}
 		to = t.name
 		g.pause(max(0, t.changed+newsTime-g.network.w.Now())) // see tempNews
 	}
