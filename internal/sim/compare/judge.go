@@ -87,6 +87,8 @@ func (g *game) source(name string) *source {
 	return g.sources[i]
 }
 
+func (s *source) isVirtual() bool { return strings.HasPrefix(s.destination.Name, "Consumer.") }
+
 func (s *source) kind() string {
 	switch {
 	case s.durable != "":
@@ -95,7 +97,7 @@ func (s *source) kind() string {
 		return "a temporary queue"
 	case s.isFleeting:
 		return "a subscription"
-	case strings.HasPrefix(s.destination.Name, "Consumer."):
+	case s.isVirtual():
 		return "a virtual topic's queue"
 	}
 	return "a queue"
@@ -146,7 +148,9 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 		return
 	}
 	if slices.Contains(from.network, m) {
-		if isMarked := d.RedeliveryCounter > 0; !isMarked || !g.mayRepeat { // see markedRepeat
+		isMarked := d.RedeliveryCounter > 0 && g.mayRepeat                // see markedRepeat
+		isFedTwice := from.isVirtual() && slices.Contains(from.mayGet, m) // see earlyMessage
+		if !isMarked && !isFedTwice {
 			g.differs("repeat in "+from.kind(), "%s has delivered %s again, to %s, with %d redeliveries",
 				from.name, m, c.name, d.RedeliveryCounter)
 		}

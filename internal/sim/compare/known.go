@@ -12,7 +12,8 @@ var (
 		"Messages of different connections may overtake each other. So may a queue's messages that" +
 			" have no group."}
 	earlyMessage = KnownDifference{"early message",
-		"A new subscription may get a message that was still on its way between brokers."}
+		"A new subscription may get a message that was still on its way between brokers. A new" +
+			" queue of a virtual topic may get such a message twice, without a mark."}
 	tempNews = KnownDifference{"temporary queue",
 		"Other brokers hear after the delay of the links that a temporary queue has moved or is" +
 			" deleted, and after a fault within two minutes. Until then they confirm and drop sends to it."}
