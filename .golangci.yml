@@ -113,7 +113,7 @@ linters:
         broker-below-clients:
           list-mode: lax
           files: ["!$test", *broker-base,
-            &broker-dest "${config-path}/internal/broker/{dest,deadletter,roaming}/**"]
+            &broker-dest "${config-path}/internal/broker/{clientids,dest,deadletter,roaming}/**"]
           deny: [{pkg: hopwire/internal/broker/consumer}, {pkg: hopwire/internal/broker/ingress},
             {pkg: hopwire/internal/broker/txn}]
         broker-below-network:

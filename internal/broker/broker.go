@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/advisory"
 	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/clientids"
 	"hopwire/internal/broker/cluster"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -56,6 +57,8 @@ type Broker struct {
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
 	mqtt         *mqttsession.Table
+	subscribers  *mqttsession.Subscribers
+	clientIDs    *clientids.Table
 
 	connections  map[*conn.Conn]*Connection // those in conns
 	logins       logins
@@ -85,6 +88,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.startTracing(&o)
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
+	b.dests.RestoreNames(o.Stored.Records)
 	b.dests.RestoreOwners(o.Stored.Records, b.access)
 	b.journal.RestoreRecords(o.Stored.Records, b.stateOf)
 	b.dests.Start(o.predeclared())
@@ -93,6 +97,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.StartVirtualQueues(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
+	b.subscribers.Restore(o.Stored.Records)
 	b.mqtt.RestoreWills(o.Stored.Records,
 		mqttsession.WillDeps{Channels: b.channels, Sender: b.willSender})
 	b.sharing.Restore(o.Stored.Records)
@@ -128,7 +133,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		channels.Config{PeerGroups: o.PeerGroups != nil, HubLinks: o.HubLinks})
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
-		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps, FollowDurable: o.FollowDurable,
+		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,
 		OfflineTimeout: o.OfflineDurableTimeout, OfflineCheck: o.OfflineDurableCheck,
 		MissingRereads:  o.MissingRereads,
 		CachedSelectors: o.Stored.CachedSelectors, NetworkDurables: o.Stored.NetworkDurables})
@@ -146,16 +151,18 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		advisory.Config{Guarded: b.access.Enabled(),
 			Enabled: o.Advisories, AnonymousProducers: o.AnonymousAdvisories,
 			VirtualDemand: o.Virtual.Demand, DemandOnCreation: o.Virtual.DemandOnCreation})
-	devices := roaming.New(rt, b.channels)
-	b.network = devices
+	devices := roaming.New(rt, b.channels, roaming.Devices)
+	clients := b.newClientNetwork(o)
+	b.network = clients
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
-		Advisories: b.advisories, Channels: b.channels, Roaming: devices},
-		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
+		Advisories: b.advisories, Channels: b.channels, Roaming: devices, Clients: clients},
+		peering.Config{MonitorSplits: o.MonitorSplits,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Network: devices, Handovers: b.Peering},
 		mqttsession.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable})
+	b.followSubscribers(clients, o)
 	b.retained = retained.New(retained.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Peers: b.peers, Channels: b.channels, Consumers: b.consumers, Ingress: b.ingress})
 	b.sharing = sharing.New(sharing.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
@@ -167,6 +174,41 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
 		Consumers: b.consumers, Peering: b.Peering, OneHopPeers: b.retained.OneHopPeers,
 		HasMQTTSessions: b.mqtt.HasSessions}
+}
+
+// newClientNetwork creates the network in which JMS, STOMP and AMQP clients are followed.
+func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
+	scope := roaming.Alone
+	if o.RoamingClients {
+		scope = roaming.Clients
+	} else if o.FollowDurable > 0 {
+		scope = roaming.Durables
+	}
+	for _, other := range []roaming.Scope{roaming.Clients, roaming.Durables} {
+		if other != scope {
+			roaming.Decline(b.channels, other)
+		}
+	}
+	return roaming.New(b.rt, b.channels, scope)
+}
+
+// followSubscribers creates the tables of that network.
+func (b *Broker) followSubscribers(clients *roaming.Network, o *Options) {
+	b.subscribers = mqttsession.NewSubscribers(mqttsession.Deps{Runtime: b.rt, Journal: b.journal,
+		Dests: b.dests, Conns: b.conns, Network: clients, Handovers: b.Peering},
+		mqttsession.Config{FollowTimeout: o.FollowDurable},
+		func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) })
+	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())
+	b.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
+		if d := c.Durable(); d != nil {
+			b.subscribers.Opened(d, c.Conn())
+		}
+	})
+	b.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
+		if d := c.Durable(); d != nil {
+			b.subscribers.Closed(d)
+		}
+	})
 }
 
 // connectParts fills in the interfaces through which packages call those above them.

@@ -35,6 +35,7 @@ type Connection struct {
 	lastActive  time.Duration // monotonic
 	// lastDelivered is the field of the connection's RemoveInfo; it applies to all its consumers.
 	lastDelivered int64
+	waiting       waiting
 }
 
 // Connect creates a connection. startDuplex is called after the login of a peer that asks for a
@@ -144,6 +145,10 @@ func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {
 		return
 	}
+	if c.waiting.count > 0 {
+		c.hold(cmd)
+		return
+	}
 	rt := c.b.rt
 	c.lastActive = rt.Tick
 	c.transactions.CountCommand(cmd)
@@ -171,7 +176,7 @@ func (c *Connection) Handle(cmd message.Command) {
 	case *message.CredentialCheck:
 		c.checkCredentials(cmd)
 	case *message.ConsumerInfo:
-		c.consumers.Open(cmd)
+		c.openConsumer(cmd)
 	case message.ConditionalSend:
 		c.sender.SendIf(cmd.Message, cmd.Accept)
 	case message.SharedConsumerInfo:
@@ -179,7 +184,7 @@ func (c *Connection) Handle(cmd message.Command) {
 	case message.SharedUnsubscribe:
 		c.b.sharing.Unsubscribe(c.conn, cmd.RemoveSubscriptionInfo)
 	case *message.RemoveSubscriptionInfo:
-		c.consumers.Unsubscribe(cmd)
+		c.unsubscribe(cmd)
 	case *message.DestinationInfo:
 		c.answerDestinationInfo(cmd, c.changeDestination(cmd))
 	case *message.RemoveInfo:

@@ -16,7 +16,8 @@
 //	txn                local and XA transactions
 //	ingress            producers, the steps of a send, flow control, duplicate detection
 //	consumer           consumers, browsers, acknowledgements
-//	mqttsession        the sessions and wills of MQTT clients
+//	mqttsession        the sessions and wills of MQTT clients; durable subscriptions that move
+//	clientids          client ids that are unique in a network
 //	deadletter         dead letter queues
 //	dest               queues, topics, durable subscriptions, virtual destinations, the temp store
 //	conn, peers        the tables of connections and of other brokers

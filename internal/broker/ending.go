@@ -65,6 +65,10 @@ func (c *Connection) Gone() {
 	if c.conn.Closed {
 		return
 	}
+	if c.waiting.count > 0 { // the commands that have arrived are executed first
+		c.waiting.gone = true
+		return
+	}
 	if c.conn.Opened {
 		c.sender.Disconnected(false)
 	}

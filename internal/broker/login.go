@@ -47,7 +47,7 @@ func (c *Connection) login(info *message.ConnectionInfo) {
 	}
 	l.arrived++
 	c.loginNumber = l.arrived
-	c.authenticate(info, c.finishLogin)
+	c.authenticate(info, c.awaitClientID)
 }
 
 // checkCredentials executes a CredentialCheck. A failure is logged like that of a login.
@@ -82,7 +82,7 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 			}
 		}
 	}
-	switch gate, canWait := c.conn.Out.(conn.LoginGate); {
+	switch _, canWait := c.conn.Out.(conn.LoginGate); {
 	case err != nil || l.authenticator == nil:
 	case l.background == nil || !canWait:
 		authenticate()
@@ -91,15 +91,11 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 			" later, and check why its authentication is slow", c.b.rt.Name, l.pending)
 	default:
 		l.pending++
-		gate.Suspend()
+		c.suspend()
 		err = message.Errorf(message.Unavailable, "the login was not checked") // fail closed
 		l.background(authenticate, func() {
 			l.pending--
-			// During a stop there is no response, so that a failover client tries the next broker.
-			if !c.conn.Closed && !c.TooLate(info) {
-				finish(info, principal, err)
-			}
-			gate.Resume()
+			c.after(info, func(err error) { finish(info, principal, err) })(err)
 		})
 		return
 	}
@@ -137,6 +133,36 @@ func (l *logins) checkPeer(as message.Principal) error {
 	}
 	return message.Errorf(message.Denied, "user %.100q may not connect as a bridge: it is in none of"+
 		" the broker's peerGroups", as.User)
+}
+
+// awaitClientID continues a login after the authentication. If its client id is in use on this
+// broker, the other connection may have closed already, and gets a moment to show it.
+func (c *Connection) awaitClientID(info *message.ConnectionInfo, as message.Principal, err error) {
+	cn := c.conn
+	if err != nil || cn.IsBridge || cn.Remote.Protocol == conn.MQTT {
+		c.finishLogin(info, as, err)
+		return
+	}
+	_, canWait := cn.Out.(conn.LoginGate)
+	_, inUse := c.findReplaced(info, as)
+	if !canWait || message.KindOf(inUse) != message.InvalidClientID {
+		c.claimClientID(info, as)
+		return
+	}
+	c.suspend()
+	ended := c.after(info, func(error) { c.claimClientID(info, as) })
+	c.b.clientIDs.AwaitEnd(c.b.conns.ByClientID(info.ClientID), func() { ended(nil) })
+}
+
+// claimClientID continues a login by asking the other brokers whether its client id is free.
+func (c *Connection) claimClientID(info *message.ConnectionInfo, as message.Principal) {
+	finish := func(err error) { c.finishLogin(info, as, err) }
+	_, inUse := c.findReplaced(info, as)
+	if inUse == nil && c.b.clientIDs.Claim(c.conn, info, as.User, c.after(info, finish)) {
+		c.suspend()
+		return
+	}
+	finish(nil)
 }
 
 // finishLogin opens or refuses the connection, given the result of the authentication.

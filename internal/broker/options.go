@@ -69,7 +69,7 @@ type Options struct {
 	OfflineDurableTimeout, OfflineDurableCheck time.Duration
 	// MissingRereads is dest.Config.MissingRereads.
 	MissingRereads int
-	FollowDurable  time.Duration // followDurableTimeout
+	FollowDurable  time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients bool          // see core.Runtime.Roaming
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.

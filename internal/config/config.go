@@ -148,7 +148,7 @@ type Broker struct {
 	OfflineDurableTimeout  time.Duration // negative: never
 	OfflineDurableCheck    time.Duration
 	RejectDurableConsumers bool
-	FollowDurable          time.Duration // followDurableTimeout; 0 without followDurable
+	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
 	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID

@@ -82,10 +82,8 @@ func (s *Session) onAdvisory(m *message.Message) {
 		default:
 			s.onConsumer(c, remote)
 		}
-		s.checkHandover(c, m)
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
-			s.durables.handovers.cancel(id)
 			s.onMembersRemoved(s.table.Remove(id))
 		}
 	case *message.RemoveSubscriptionInfo:

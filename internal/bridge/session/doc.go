@@ -120,8 +120,7 @@
 // bridge. The session decides when one begins and ends (durable.go, durable_sync.go). Its stored
 // metadata names the peer and the path, so the broker knows which messages to keep while there is
 // no link. Its messages are never in doubt, because no other consumer can receive them: they are
-// simply resent, and the peer drops duplicates. With followDurable, a session forwards a client's
-// own subscription in the same way to one subscription on the peer (durable_handover.go).
+// simply resent, and the peer drops duplicates.
 //
 // # Balancing
 //

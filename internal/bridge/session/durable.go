@@ -43,7 +43,6 @@ type sessionDurables struct {
 
 	remembered map[network.DurableKey][]*demandSub // by the subscribers that placeholders represent
 	closed     []*demandSub                        // may include reopened and removed ones
-	handovers  handovers
 	advertised advertisedRoutes
 	synced     bool                  // an ActiveMQ peer has listed its subscribers
 	replayed   []message.Destination // advisory topics that a Hopwire peer has replayed completely

@@ -191,10 +191,6 @@ func (p pending) destination() message.Destination {
 // its queue and its destination is suspended. Only a reply to a temporary destination that no
 // longer exists is dead-lettered.
 func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
-	if p.sub.handover != nil {
-		s.onHandoverRefused(p.sub, x)
-		return
-	}
 	dest := p.destination()
 	if dest.IsTemp() && isMissingDestination(x) {
 		s.settle(p.sub, p.ref, network.Poisoned)

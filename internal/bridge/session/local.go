@@ -100,12 +100,6 @@ type Durables interface {
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
 	// durables that lead to that peer.
 	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo
-	// LeftBehind reports whether a durable subscriber on the peer has a subscription here that should
-	// follow it, and whether that subscription is unused now.
-	LeftBehind(c *message.ConsumerInfo) (there, free bool)
-	// EndHandover closes a subscription that has a Successor and removes the durable subscription that
-	// it forwards, provided that this is empty and its waiting time has passed.
-	EndHandover(id message.ConsumerID)
 }
 
 // Link is the sending side of an established connection to a peer. Commands are sent in order;

@@ -468,7 +468,6 @@ func (s *Session) onTick() {
 	s.advisories.ackIfIdle(s)
 	s.ping.send(s)
 	s.durables.removeEmpty()
-	s.durables.handovers.poll()
 	now := s.group.env.Mono()
 	s.denial.retry(s, now)
 	s.clock.request(s, now)
@@ -537,7 +536,6 @@ func (s *Session) End(err error) {
 	inDoubt := s.abandon()
 	s.flush()
 	s.closeSubscriptions()
-	s.durables.handovers.closeAll()
 	s.abandonRequests()
 	if inDoubt || s.resolution.begun {
 		s.group.outages.LinkEnded(s, inDoubt)

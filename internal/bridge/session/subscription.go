@@ -41,10 +41,9 @@ type demandSub struct {
 	drainTimer  loop.Timer
 	skipping    skipping
 
-	route    *route        // that it is a candidate for; nil on a link without routing
-	stored   *durableState // nil unless it has a network durable
-	handover *handover     // set for a handover attempt, which is in no table
-	refusal  refusal       // set in state demand.Refused
+	route   *route        // that it is a candidate for; nil on a link without routing
+	stored  *durableState // nil unless it has a network durable
+	refusal refusal       // set in state demand.Refused
 }
 
 // refusal records that the local broker refused a subscription.

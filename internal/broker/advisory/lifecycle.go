@@ -37,14 +37,14 @@ func (p *Publisher) listenToLifecycle() {
 	p.consumers.Events.AdvisorySubscribed.Add(p.subs.add)
 	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		p.demand.addConsumer(c)
-		p.ConsumerOpened(c.Info(), consumerExtras(c, c.Demand())...)
+		p.ConsumerOpened(c.Info(), c.Demand().Properties()...)
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
 		p.demand.removeConsumer(c)
 		p.publishConsumer(audience{}, c.Info(), true,
-			consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since}))
+			network.RemoteDemand{Since: c.Demand().Since}.Properties())
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
 		p.DemandChanged(c.Info(), c.Demand())
@@ -164,15 +164,6 @@ func (p *Publisher) consumerCount(name message.Destination) []message.Property {
 		n = d.SubscriptionCount()
 	}
 	return []message.Property{{Name: "consumerCount", Value: int32(n)}}
-}
-
-// consumerExtras returns the properties that only Hopwire peers read.
-func consumerExtras(c *consumer.Consumer, demand network.RemoteDemand) []message.Property {
-	props := demand.Properties()
-	if s := c.Durable(); s != nil && s.Successor != nil && !s.Roams {
-		props = append(props, message.Property{Name: network.SuccessorProperty, Value: int64(s.Dest.ID)})
-	}
-	return props
 }
 
 func (p *Publisher) unsubscribed(s *dest.Durable) {

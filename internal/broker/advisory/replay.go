@@ -158,7 +158,7 @@ func (p *Publisher) emitConsumers(emit emitter, topics []message.Destination, on
 func (p *Publisher) emitClients(emit emitter, topics []message.Destination) {
 	for _, a := range p.demand.consumersOf(topics) {
 		c := a.consumer
-		p.emitConsumer(emit, c.Info(), false, consumerExtras(c, c.Demand()))
+		p.emitConsumer(emit, c.Info(), false, c.Demand().Properties())
 	}
 }
 
@@ -196,7 +196,7 @@ func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 			p.emitProducer(emit, x, x.Info)
 		}
 		for _, x := range p.consumers.Of(c) {
-			p.emitConsumer(emit, x.Info(), false, consumerExtras(x, x.Demand()))
+			p.emitConsumer(emit, x.Info(), false, x.Demand().Properties())
 		}
 	}
 	p.emitSubscriptions(emit, []message.Destination{dest.AdvisoryTopic(">")}, r.oneHop)

@@ -102,7 +102,7 @@ func (s *Digest) Merge(encoded [2][]byte, limit int) {
 // other brokers may be handed over. For a while both sides get what is published, so the successor
 // remembers what it has had.
 type Succession struct {
-	// Key must be in each message that is handed over. It is 0 for followDurable.
+	// Key must be in each message that is handed over.
 	Key               int64
 	published, handed Digest
 }

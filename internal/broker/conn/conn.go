@@ -68,10 +68,11 @@ type AmbiguousLogin interface {
 }
 
 // LoginGate is an Outbox that can hold back a connection's commands while its login is checked
-// outside the loop. A connection without it is authenticated on the loop.
+// outside the loop, or while other brokers are asked. A connection without it is authenticated on
+// the loop.
 type LoginGate interface {
-	// Suspend is called during the ConnectionInfo. No further command must be passed to the broker
-	// until Resume.
+	// Suspend is called during a command. No further command must be passed to the broker until
+	// Resume. Calls do not nest.
 	Suspend()
 	Resume()
 	// Trust lifts the limits of an unauthenticated connection. It is called when a login has

@@ -197,7 +197,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 			c.acknowledged(x)
 			if d := c.settle(x); d != nil {
 				d.CountDeparture(traffic.Exit{How: traffic.Consumed}, 1)
-				d.Consume(x.Ref)
+				d.Acknowledge(x.Ref)
 			}
 		})
 	}

@@ -347,6 +347,15 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 		c.m.dests.SpaceFreed()
 		return true
 	}
+	if s := c.durable; s != nil && s.History != nil {
+		if s.History.Repeats(e) {
+			d.CountReason(message.DuplicateMessage, 1)
+			d.Consume(e)
+			c.m.dests.SpaceFreed()
+			return true
+		}
+		s.MarkIfDoubted(e)
+	}
 	source := d.Source(m)
 	more := c.window.Add(e, m, source, c.conn.NextDelivery())
 	if c.window.Len() == 1 {

@@ -77,6 +77,22 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	}
 }
 
+// CheckSubscriber makes the checks of Open for a ConsumerInfo with a subscription's name. It
+// reports whether Open would attach a new consumer to that subscription.
+func (s *Set) CheckSubscriber(info *message.ConsumerInfo) (attaches bool, err error) {
+	info.ClientID = s.conn.ClientID
+	if s.byID[info.ID] != nil || asksToWatch(info) {
+		return false, nil
+	}
+	if err := s.check(info); err != nil {
+		return false, err
+	}
+	if _, err := selector.Parse(info.Selector); err != nil {
+		return false, message.Errorf(message.InvalidSelector, "%w", err)
+	}
+	return !info.Browser, nil
+}
+
 func (s *Set) newConsumer(info *message.ConsumerInfo) (*Consumer, error) {
 	if err := s.check(info); err != nil {
 		return nil, err

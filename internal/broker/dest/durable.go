@@ -38,10 +38,10 @@ type Durable struct {
 
 	Since     time.Duration     // when the consumer or bridge came or left; monotonic
 	Successor *audit.Succession // nil unless it takes messages that are handed over
-	// Roams is set once an MQTT session moves the subscription, which followDurable then leaves alone.
-	// While Frozen is set too, it gets nothing that is published.
-	Roams, Frozen bool
-	Copying       bool // see CopyBacklog
+	History   History           // nil unless it follows its subscriber
+	// Frozen is set while its messages are being put in order. It gets nothing that is published.
+	Frozen  bool
+	Copying bool // see CopyBacklog
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
 	// advertised as demand.
 	Remote bool
@@ -56,6 +56,8 @@ type Durable struct {
 	others   []Consumer    // of a shared subscription, beside Consumer
 	began    instant       // see durable_start.go
 	owner    *access.Owner // may be nil; see durable_owner.go
+	doubt    doubt         // see durable_follow.go
+	renamed  bool
 
 	local message.ConnectionID // whose messages noLocal excludes, or ""
 
@@ -194,9 +196,6 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	if info.NoLocal {
 		s.local = c.Conn().ID
 	}
-	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() && !s.IsShared() {
-		s.BeginSuccession(0)
-	}
 	return s, isNew
 }
 
@@ -256,10 +255,12 @@ func (r *Registry) CreateSelective(name message.Destination, rec store.Subscript
 	return s
 }
 
-// CreateDurableFor is CreateDurable with a user as the owner.
+// CreateDurableFor is CreateDurable with a user as the owner. A selector that cannot be parsed
+// keeps every message.
 func (r *Registry) CreateDurableFor(user *access.Rights, name message.Destination,
 	rec store.Subscription) {
-	s := r.addDurable(name, rec, nil, r.journal.NewID())
+	sel, _ := selector.Parse(rec.Selector)
+	s := r.addDurable(name, rec, sel, r.journal.NewID())
 	r.journal.Touch(&s.Dest.State)
 	s.SetRights(user)
 }
@@ -365,6 +366,7 @@ func (s *Durable) delete() {
 	s.EndDiversion()
 	r.journal.DropDestination(d.ID)
 	s.setOwner(nil)
+	s.forgetName()
 	if s.Metadata.Peer != "" {
 		r.journal.PutMeta(networkDurableMetaName(d.ID), nil)
 	}

@@ -155,6 +155,6 @@ func (i *inheritance) add(entries []*queue.Entry) {
 			s.Dest.Reasons[why]++
 			continue
 		}
-		i.bindings[m.Destination].Put(withoutTargets(m), nil)
+		i.bindings[m.Destination].Put(s.Marked(withoutTargets(m)), nil)
 	}
 }

@@ -86,6 +86,14 @@ func (s *Durable) setOwner(owner *access.Owner) {
 	}
 }
 
+// OwnerName returns the name of the subscription's user, or "" if it has none.
+func (s *Durable) OwnerName() string {
+	if s.hasOwner() {
+		return s.owner.User
+	}
+	return ""
+}
+
 func (s *Durable) hasOwner() bool { return s.owner != nil && !s.owner.Provisional }
 
 // keeps reports whether rights let the subscription keep the messages of one of its topics.

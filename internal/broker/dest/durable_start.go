@@ -55,8 +55,7 @@ func (r *Registry) IsOfEarlierRun(e *queue.Entry) bool {
 func (s *Durable) begin(info *message.ConsumerInfo) {
 	r := s.Dest.r
 	retroactive := (info.Retroactive && !info.RetainedOnly) || s.Dest.Policy.AlwaysRetroactive
-	mayContinueAnother := r.cfg.FollowDurable != 0
-	if !retroactive && !mayContinueAnother && !s.Key.IsProxy() {
+	if !retroactive && !s.Key.IsProxy() {
 		s.began = instant{mono: r.rt.Mono(), wall: r.rt.Wall()}
 	}
 }

@@ -125,6 +125,7 @@ func (d *Destination) RemoveEntry(e *queue.Entry) {
 // DeleteAcked deletes the record of an entry that a committing transaction has acknowledged. The
 // entry itself is removed when the commit is durable.
 func (d *Destination) DeleteAcked(e *queue.Entry) {
+	d.noteAcknowledged(e)
 	d.deleteRecord(e)
 	e.Stored = false
 }

@@ -41,9 +41,6 @@ type Config struct {
 	// MissingRereads is how often, a second apart, a queue reads again before it writes off stored
 	// messages that it cannot find. A database may show them later.
 	MissingRereads int
-	// FollowDurable is how long a durable subscription is forwarded to the neighbour that its
-	// subscriber has moved to. 0 switches that off.
-	FollowDurable time.Duration
 
 	// The results of ReadCachedSelectors and ReadNetworkDurables.
 	CachedSelectors virtual.Cache

@@ -69,7 +69,7 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	s.heard = s.t.rt.Mono()
 	s.probe = nil
 	s.unfinished = nil
-	stopTimer(&s.asking)
+	loop.Stop(&s.asking)
 	if before.left() {
 		s.announceAll()
 	}
@@ -132,6 +132,9 @@ func (s *Session) usableOffers(x *claim) (usable []*offer) {
 
 // accepts reports whether the bridges' users may read all that an offer and the session have.
 func (s *Session) accepts(o *offer) bool {
+	if s.jms != nil && !s.subscriberAccepts(o) {
+		return false
+	}
 	return !slices.ContainsFunc(slices.Concat(o.Subscriptions, s.Subscriptions()),
 		func(sub *Subscription) bool { return !s.isReadable(sub, o.from) })
 }
@@ -264,6 +267,10 @@ func (s *Session) acceptLate(o *offer) {
 		return
 	}
 	s.mergeEnded(o)
+	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
+		s.keepOnly(definitionOf(sub), o)
+		s.endDoubt()
+	}
 	if s.conn == nil && len(s.missing(o)) > 0 {
 		s.unsettle()
 		s.save()
@@ -339,10 +346,9 @@ func (s *Session) successors() map[string]successor {
 			d.BeginSuccession(key)
 			d.Successor.Consumed(s.historyOf(sub.Filter).Encode())
 		}
-		d.Roams = true
-		all[sub.Filter] = successor{d.Dest.ID, d.Successor.Key}
+		all[sub.Filter] = successor{d.Dest.ID, d.Successor.Key, s.definition(sub)}
 	}
-	stopTimer(&a.end)
+	loop.Stop(&a.end)
 	a.end = s.t.rt.After(2*s.t.cfg.FollowTimeout, s.endArrival)
 	return all
 }
@@ -399,7 +405,7 @@ func (s *Session) advance() {
 // awaitProgress takes the first source for unreachable if it stays silent.
 func (s *Session) awaitProgress() {
 	a := s.arrival
-	stopTimer(&a.timer)
+	loop.Stop(&a.timer)
 	a.timer = s.t.rt.After(sourceTimeout, func() {
 		delete(a.holders, s.header.Sources[0].Broker)
 		s.stopSource()
@@ -415,7 +421,7 @@ func (s *Session) onProgress(p *progress) {
 	case a.final:
 		s.nextSource()
 	default: // pull the same source once more, when the overlap is over
-		stopTimer(&a.timer)
+		loop.Stop(&a.timer)
 		a.timer = s.t.rt.After(max(0, a.since+overlap-s.t.rt.Mono()), func() {
 			s.stopSource()
 			s.advance()
@@ -425,7 +431,7 @@ func (s *Session) onProgress(p *progress) {
 
 func (s *Session) stopSource() {
 	a := s.arrival
-	stopTimer(&a.timer)
+	loop.Stop(&a.timer)
 	for _, d := range a.draining {
 		d.EndDiversion()
 	}
@@ -457,7 +463,7 @@ func (s *Session) drain(stamp roaming.Stamp) {
 	s.successors()
 	a.active = true
 	again := func(after time.Duration) {
-		stopTimer(&a.timer)
+		loop.Stop(&a.timer)
 		a.timer = s.t.rt.After(after, func() { s.drain(stamp) })
 	}
 	copying := false

@@ -55,6 +55,9 @@ type claim struct {
 	beaten roaming.Stamp // the highest stamp of an earlier connection
 	lost   bool          // a later connect is under way on another broker
 	doubt  bool          // as in roaming.Network.Flood
+
+	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
+	contested bool          // another broker has said that the session is connected there
 }
 
 func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
@@ -93,19 +96,26 @@ func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
 		return false
 	}
 	t.claims[c.ClientID] = x
+	return t.ask(x, func() {
+		if t.claims[c.ClientID] == x { // else the connection has closed, or another has replaced it
+			ready()
+		}
+	})
+}
+
+// ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
+func (t *Table) ask(x *claim, ready func()) (waits bool) {
+	isCleanStart := x.Born == x.Stamp
 	attempts := 1
 	deadline := t.rt.Mono() + roaming.EchoTimeout
 	var echoed func(doubt bool)
 	echoed = func(doubt bool) {
-		if t.claims[c.ClientID] != x { // the connection has closed, or another has replaced it
-			return
-		}
 		x.doubt = x.doubt || doubt
 		// An earlier connection has a higher stamp, so its broker's clock is ahead (invariant 1). A
 		// connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
-		if x.beaten >= x.Stamp && !x.lost {
+		if x.beaten >= x.Stamp && !x.lost && t.claims[x.ClientID] == x {
 			x.Stamp = t.network.NextStamp(x.beaten)
-			if r.CleanStart {
+			if isCleanStart {
 				x.Born = x.Stamp
 			}
 			attempts++
@@ -181,12 +191,20 @@ func (t *Table) sessionFor(clientID, login string, from roaming.Route) *Session 
 	for _, sub := range s.subscriptions {
 		if !s.isReadable(sub, from) {
 			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: clientID,
-				Text: "the MQTT session of client " + clientID + " does not follow it to another broker," +
-					" because the user of a bridge on the way may not read all that it subscribes to"})
+				Text: s.label() + " does not follow its client to another broker, because the user of a" +
+					" bridge on the way may not read all that it subscribes to"})
 			return nil
 		}
 	}
 	return s
+}
+
+// label names the session in the log.
+func (s *Session) label() string {
+	if s.jms != nil {
+		return "durable subscription " + s.jms.key.String()
+	}
+	return "the MQTT session of client " + s.header.ClientID
 }
 
 func (s *Session) isReadable(sub *Subscription, from roaming.Route) bool {
@@ -203,6 +221,7 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 		// A connect is under way here. It must outbid all that came before it, but not a rival connect.
 		if c.State != roaming.Connecting {
 			x.beaten = max(x.beaten, c.Stamp)
+			x.contested = x.contested || c.State == roaming.Connected
 		} else if c.Stamp > x.Stamp {
 			x.lost = true
 		}
@@ -217,6 +236,8 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 		s.continueFrom(c.Ending.Topics)
 	}
 	switch h := &s.header; {
+	case s.jms != nil && s.conn != nil:
+		s.defend(c, from)
 	case c.State == roaming.Ended:
 		if s.conn == nil && h.latest() <= c.Stamp { // else the client has connected again since
 			s.DropWill()

@@ -24,12 +24,12 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// Handovers moves the messages of a durable subscription to its successor, as for followDurable.
+// Handovers moves the messages of a durable subscription to its successor.
 type Handovers interface {
 	// HandOver forwards them along a path until stop is called. It calls settled for each message,
 	// in an event of its own. After an error the caller must stop.
-	HandOver(from *dest.Durable, path []message.BrokerID, id store.DestID, key int64,
-		settled func(error)) (stop func(), err error)
+	HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID, id store.DestID,
+		key int64, settled func(error)) (stop func(), err error)
 	// HandOverLocally moves them within the broker, until from.EndDiversion. It calls emptied during
 	// the dispatch of from.
 	HandOverLocally(from, to *dest.Durable, emptied func())
@@ -88,7 +88,9 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		}
 		answered()
 	}
-	if len(o.Received) > 0 { // the successor would confirm messages that a crash can still lose
+	// The successor would confirm messages that a crash can still lose, or drop those of a commit
+	// that a crash can still undo.
+	if len(o.Received) > 0 || s.jms != nil {
 		s.WhenStored(send)
 	} else {
 		send()
@@ -98,7 +100,7 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 // depart puts the session into the state "left", in which it takes no handovers itself.
 func (s *Session) depart() {
 	s.departure = &departure{search: firstSearch}
-	stopTimer(&s.asking)
+	loop.Stop(&s.asking)
 	s.stopForwarding()
 	for _, sub := range s.durableSubscriptions() {
 		if d := s.durable(sub.Durable); d != nil {
@@ -119,6 +121,9 @@ func (s *Session) describe(o *offer) {
 	o.Ended = maps.Clone(s.ended)
 	o.Generation = s.header.Generation
 	o.Asks = true
+	if s.jms != nil {
+		o.User = s.header.User
+	}
 	for _, sub := range s.Subscriptions() {
 		o.Subscriptions = append(o.Subscriptions, sub.portable())
 	}
@@ -163,11 +168,12 @@ func byNumber(a, b *dest.Durable) int { return int(a.Number()) - int(b.Number())
 
 func (s *Session) searchLater() {
 	d := s.departure
-	stopTimer(&d.timer)
+	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
 		d.search = min(2*d.search, lastSearch)
 		s.t.network.Flood(s.claim(), nil)
 		s.searchLater()
+		s.endIfUnused()
 	})
 }
 
@@ -196,11 +202,12 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	s.histories = nil
 	s.forgetPacketIDs()
 	s.save()
-	stopTimer(&s.expiry)
+	loop.Stop(&s.expiry)
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
-		if !wanted || sub.Stamp < p.Ended[sub.Filter] {
+		isReplaced := to.Definition != "" && to.Definition != s.definition(sub)
+		if !wanted || isReplaced || sub.Stamp < p.Ended[sub.Filter] {
 			s.remove(sub)
 		} else if sub.ownsDurable() && to.ID != 0 && !s.handOver(sub, to) {
 			s.handoverFailed()
@@ -251,7 +258,7 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 		if running || !requested {
 			continue
 		}
-		stop, err := s.t.handovers.HandOver(durable, d.to.Path, to.ID, to.Key,
+		stop, err := s.t.handovers.HandOver(durable, s.t.network, d.to.Path, to.ID, to.Key,
 			func(err error) { s.settled(durable, err) })
 		if err != nil {
 			return false
@@ -318,7 +325,7 @@ const (
 // feeds only the queues that exist.
 func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 	d := s.departure
-	stopTimer(&d.timer)
+	loop.Stop(&d.timer)
 	if slices.ContainsFunc(s.Subscriptions(), func(x *Subscription) bool { return x.Queue != "" }) {
 		return
 	}
@@ -355,7 +362,7 @@ func (s *Session) endWhenEmpty() {
 			durable.Frozen = true
 		}
 	}
-	if s.t.rt.Stopping() || !s.isEmpty() {
+	if s.t.rt.Stopping() || !s.isEmpty() || s.t.rt.Wall() < s.header.KeepUntil {
 		s.departure.timer = s.t.rt.After(s.t.endGap(), s.endWhenEmpty)
 		return
 	}
@@ -367,13 +374,13 @@ func (s *Session) endWhenEmpty() {
 func (s *Session) endMove() {
 	if d := s.departure; d != nil {
 		s.stopHandovers()
-		stopTimer(&d.timer)
+		loop.Stop(&d.timer)
 	}
 	if a := s.arrival; a != nil {
 		s.stopSource()
-		stopTimer(&a.end)
+		loop.Stop(&a.end)
 	}
-	stopTimer(&s.telling)
+	loop.Stop(&s.telling)
 	s.arrival = nil
 	s.departure = nil
 }

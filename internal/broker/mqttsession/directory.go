@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	directoryPrefix = "mqtt-peer/"
-	recordVersion   = 1
+	recordVersion = 1
 	// maxListings limits the directory. Devices beyond it get their backlog when their broker returns.
 	maxListings = 4 * MaxSessions
 	// A broker lists its sessions in slices, so that its links and its loop stay responsive. All
@@ -60,6 +59,7 @@ type peerEntry struct {
 	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
 	Lost int64 `json:"lost,omitempty"`
 
+	heard    bool              // it has listed its sessions since this broker started
 	listings map[*listing]bool // false for those that the current list has not repeated yet
 }
 
@@ -248,6 +248,7 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 	if !m.Ends {
 		p.Relays = p.Relays || m.Relays
 		p.Lost = 0
+		p.heard = true
 		d.putPeer(peer)
 	}
 	var outdated []*listing
@@ -299,12 +300,12 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
 			peer: peer}
 		d.add(l)
-		d.put(l.recordKey(), directoryRecord{Peer: peer, Listing: l})
+		d.put(d.keyOf(l), directoryRecord{Peer: peer, Listing: l})
 	}
 	d.peer(peer).listings[l] = true
 	if l.holds != *n.Holds {
 		l.holds = *n.Holds
-		d.put(l.recordKey(), directoryRecord{Peer: peer, Listing: l})
+		d.put(d.keyOf(l), directoryRecord{Peer: peer, Listing: l})
 	}
 }
 
@@ -325,7 +326,7 @@ func (d *directory) remove(l *listing) {
 	delete(d.peers[l.peer].listings, l)
 	d.count--
 	if d.t.rt.Persistent {
-		d.t.journal.DeleteRecord(l.recordKey())
+		d.t.journal.DeleteRecord(d.keyOf(l))
 	}
 }
 
@@ -381,19 +382,19 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 	return found
 }
 
-func directoryKey(parts ...string) string {
+func (d *directory) key(parts ...string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
-	return fmt.Sprintf("%s%x", directoryPrefix, sum[:16])
+	return fmt.Sprintf("%s%x", d.t.records.directory, sum[:16])
 }
 
 func (l *listing) key() listingKey { return listingKey{l.peer, l.Topic, l.Group} }
 
-func (l *listing) recordKey() string {
-	return directoryKey(string(l.peer), l.ClientID, l.Topic, l.Group)
+func (d *directory) keyOf(l *listing) string {
+	return d.key(string(l.peer), l.ClientID, l.Topic, l.Group)
 }
 
 func (d *directory) putPeer(id message.BrokerID) {
-	d.put(directoryKey(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})
+	d.put(d.key(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})
 }
 
 func (d *directory) put(key string, r directoryRecord) {
@@ -408,12 +409,13 @@ func (d *directory) put(key string, r directoryRecord) {
 // neighbours list their sessions again.
 func (d *directory) restore(records []store.Record) {
 	for _, stored := range records {
-		if !strings.HasPrefix(stored.Key, directoryPrefix) {
+		if !strings.HasPrefix(stored.Key, d.t.records.directory) {
 			continue
 		}
 		var r directoryRecord
 		switch {
-		case json.Unmarshal(stored.Value, &r) != nil || r.Version != recordVersion:
+		case json.Unmarshal(stored.Value, &r) != nil || r.Version != recordVersion,
+			d.t.network.Scope() == roaming.Alone:
 			d.t.journal.DeleteRecord(stored.Key)
 		case r.Entry != nil:
 			p := d.peer(r.Peer)

@@ -105,6 +105,9 @@ func (s *Session) hasOwnDoubt() bool {
 			return true
 		}
 	}
+	if s.jms != nil { // its filter names no topic
+		return false
+	}
 	for filter := range s.ended { // a copy of the session over there would revive the filter
 		topic := message.Destination{Kind: message.Topic, Name: DestinationName(filter)}
 		if dest.CheckName(topic) == nil && s.t.isCutOffOn(topic.Name) {
@@ -144,6 +147,7 @@ func (s *Session) askLater() {
 			if s.asking == asked && !doubt && !s.hasOwnDoubt() && !s.t.rt.Stopping() {
 				s.settle()
 				s.save()
+				s.endIfUnused()
 			}
 		}
 		if !s.roams() || !s.t.network.Flood(s.claim(), echoed) {

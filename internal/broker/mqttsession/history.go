@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
@@ -272,7 +273,7 @@ func (s *Session) startGeneration() {
 
 // settle deletes the stored history. The caller must save the header.
 func (s *Session) settle() {
-	stopTimer(&s.asking)
+	loop.Stop(&s.asking)
 	s.forgetEnded(math.MaxInt64)
 	for _, filter := range slices.Sorted(maps.Keys(s.histories)) {
 		h := s.histories[filter]

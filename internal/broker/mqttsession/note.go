@@ -61,6 +61,8 @@ type offer struct {
 	Generation roaming.Stamp            `json:"generation,omitempty"` // as in lineage
 	// Asks means that the sender floods a claim with a roaming.Ending before it ends the session.
 	Asks bool `json:"asks,omitempty"`
+	// User is header.User, in Subscribers.
+	User string `json:"user,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 }
@@ -99,6 +101,8 @@ type pull struct {
 type successor struct {
 	ID  store.DestID `json:"id,omitempty"`
 	Key int64        `json:"key,omitempty"`
+	// Definition identifies its topic and selector, in Subscribers.
+	Definition string `json:"definition,omitempty"`
 }
 
 // progress says that a source is still being handed over or, with Done, that the messages which it
@@ -127,6 +131,9 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		return false
 	}
 	if n.Offer != nil && !n.Offer.valid(n.ClientID) {
+		return false
+	}
+	if t.records == jmsRecords && (n.Apart || (n.Offer != nil && !n.Offer.validForSubscriber())) {
 		return false
 	}
 	if n.Fragment != nil {

@@ -37,7 +37,15 @@ func (s *Subscription) part(stamp roaming.Stamp) (name string) {
 
 // durable returns one of the client's durable subscriptions, or nil.
 func (s *Session) durable(name string) *dest.Durable {
-	return s.t.dests.FindDurable(s.header.ClientID, name)
+	return s.t.dests.FindDurable(s.owner(), name)
+}
+
+// owner returns the client id of the session's durable subscriptions.
+func (s *Session) owner() string {
+	if s.jms != nil {
+		return s.jms.key.ClientID
+	}
+	return s.header.ClientID
 }
 
 // durableSubscriptions returns the subscriptions that have a durable subscription of their own.
@@ -65,7 +73,6 @@ func (s *Session) freeze() {
 	for _, sub := range s.durableSubscriptions() {
 		all, stamps := s.durablesOf(sub)
 		for i, d := range all {
-			d.Roams = true
 			d.Frozen = stamps[i] != livePart
 		}
 	}
@@ -73,6 +80,9 @@ func (s *Session) freeze() {
 
 // createDurable creates a durable subscription for a filter, and returns its name.
 func (s *Session) createDurable(sub *Subscription, isPart bool) string {
+	if s.jms != nil {
+		return s.createForSubscriber(sub, isPart)
+	}
 	name := DurableName(sub.Filter, max(1, sub.QoS))
 	unusable := isPart || s.durable(name) != nil
 	for n := 1; unusable; n++ {
@@ -82,6 +92,33 @@ func (s *Session) createDurable(sub *Subscription, isPart bool) string {
 	s.t.dests.CreateDurableFor(s.rights, sub.topic(),
 		store.Subscription{ClientID: s.header.ClientID, Name: name})
 	return name
+}
+
+// createForSubscriber is createDurable in Subscribers. A part's name is never used twice, because
+// the store may still know the subscription by it; see setAside.
+func (s *Session) createForSubscriber(sub *Subscription, isPart bool) string {
+	name := s.jms.key.Name
+	if isPart {
+		name = partPrefix + strconv.FormatUint(uint64(s.t.journal.NextID()), 10) + ":" + name
+	}
+	if s.durable(name) == nil {
+		s.t.dests.CreateDurableFor(s.rights, sub.topic(), store.Subscription{ClientID: s.owner(),
+			Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
+	}
+	return name
+}
+
+// setAside gives a subscription an empty Durable in place of d, and returns the name that d has
+// afterwards. The client of Subscribers knows the name of its Durable, so that name must stay.
+func (s *Session) setAside(sub *Subscription, d *dest.Durable) (name string) {
+	d.Successor = nil
+	if s.jms == nil {
+		sub.Durable = s.createDurable(sub, false)
+	} else {
+		d.History = nil
+		d.SwapNames(s.durable(s.createDurable(sub, true)))
+	}
+	return d.Key.Name
 }
 
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.
@@ -95,9 +132,8 @@ func (s *Session) makeRoom(old *Subscription, before roaming.Stamp) {
 		if sub.part(livePart) == "" { // Durable gets what is published, and goes on doing so
 			before = livePart
 		}
-		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, part{Name: sub.Durable, Stamp: before})
-		sub.Durable = s.createDurable(sub, false)
-		d.Successor = nil
+		older := part{Name: s.setAside(sub, d), Stamp: before}
+		sub.Parts = slices.Insert(slices.Clip(sub.Parts), 0, older)
 	}
 	if sub.part(livePart) == "" {
 		sub.Parts = append(slices.Clip(sub.Parts), part{Name: s.createDurable(sub, true)})
@@ -130,7 +166,7 @@ func (s *Session) deleteParts(sub *Subscription) {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}
 		if d != nil && !d.InUse() {
-			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
+			d.Remove(message.Unsubscribed, s.whyRemoved())
 		}
 	}
 }

@@ -17,10 +17,17 @@ import (
 	"hopwire/internal/store"
 )
 
+// records has the prefixes of a table's keys.
+type records struct{ sessions, directory string }
+
+var (
+	mqttRecords = records{sessions: "mqtt/", directory: "mqtt-peer/"}
+	jmsRecords  = records{sessions: "jms1/", directory: "jms1-peer/"} // 1 is their version
+)
+
 // The parts of the keys; see the package comment.
 const (
-	keyPrefix       = "mqtt/"
-	headerKeyBytes  = len(keyPrefix) + 16
+	numberBytes     = 16
 	subscriptionKey = "/s/"
 	receivedKey     = "/i/"
 	flightKey       = "/o/"
@@ -48,7 +55,7 @@ func (s *Session) delete(key string) {
 // also assigns its key and writes its subscriptions.
 func (s *Session) save() {
 	if !s.Stored() && s.header.Expiry > 0 && s.t.rt.Persistent {
-		s.key = fmt.Sprintf("%s%016x", keyPrefix, s.t.rt.Rand())
+		s.key = fmt.Sprintf("%s%016x", s.t.records.sessions, s.t.rt.Rand())
 		for _, sub := range s.Subscriptions() {
 			s.put(subscriptionKey+sub.Filter, sub)
 		}
@@ -83,9 +90,10 @@ func (s *Session) forgetPacketIDs() {
 // destinations must have been restored first.
 func (t *Table) Restore(records []store.Record) {
 	t.directory.restore(records)
+	headerKeyBytes := len(t.records.sessions) + numberBytes
 	var all []*Session
 	for _, r := range records {
-		if !strings.HasPrefix(r.Key, keyPrefix) {
+		if !strings.HasPrefix(r.Key, t.records.sessions) {
 			continue
 		}
 		err := r.Damage
@@ -174,6 +182,9 @@ func (s *Session) restore(key string, value []byte) error {
 // each to its client's session, and returns the sessions that it had to create. Those sessions are
 // stored when their clients connect.
 func (t *Table) adopt() (created []*Session) {
+	if t.records == jmsRecords {
+		return t.adoptDurables()
+	}
 	for _, d := range t.dests.All() {
 		var clientID string
 		var sub Subscription

@@ -47,6 +47,8 @@ type Session struct {
 	asking     loop.Timer // see askLater
 	telling    loop.Timer // see tellEarlierBrokers
 
+	jms *subscriber // nil for a session of MQTT
+
 	// At most one of these is set.
 	arrival   *arrival
 	departure *departure
@@ -63,6 +65,9 @@ type header struct {
 	Provisional bool `json:"provisional,omitempty"`
 	// HasRepeats means that a subscription may have some messages twice; see repeatCopies.
 	HasRepeats bool `json:"hasRepeats,omitempty"`
+	// KeepUntil is when the last message has returned from the redeliveryPlugin, in ms since the
+	// epoch. A session that has left does not end before.
+	KeepUntil int64 `json:"keepUntil,omitempty"`
 
 	lineage
 }
@@ -75,6 +80,7 @@ type Subscription struct {
 	NoLocal           bool   `json:"noLocal,omitempty"`
 	RetainAsPublished bool   `json:"retainAsPublished,omitempty"`
 	Identifier        uint32 `json:"identifier,omitempty"`
+	Selector          string `json:"selector,omitempty"` // only in Subscribers
 
 	Topic   string `json:"topic"`             // the name of the subscribed destination
 	Durable string `json:"durable,omitempty"` // the name of its durable subscription

@@ -48,6 +48,7 @@ type Table struct {
 	network   *roaming.Network
 	handovers Handovers
 	cfg       Config
+	records   records
 
 	claims     map[string]*claim // by client id
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
@@ -60,12 +61,7 @@ type Table struct {
 
 // New creates an empty table.
 func New(d Deps, cfg Config) *Table {
-	cfg.FollowTimeout = cmp.Or(cfg.FollowTimeout, defaultFollowTimeout)
-	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
-		handovers: d.Handovers, cfg: cfg, claims: map[string]*claim{}, twins: map[string]int64{},
-		byClientID: map[string]*Session{}, groups: map[string]*group{}}
-	t.fragments = fragments{}
-	t.directory = newDirectory(t)
+	t := newTable(d, cfg, mqttRecords)
 	d.Network.SetSessions(t)
 	d.Conns.Closed.Add(t.connectionClosed)
 	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
@@ -78,6 +74,16 @@ func New(d Deps, cfg Config) *Table {
 			t.messagesDeleted(clientID, &sub)
 		}
 	})
+	return t
+}
+
+func newTable(d Deps, cfg Config, r records) *Table {
+	cfg.FollowTimeout = cmp.Or(cfg.FollowTimeout, defaultFollowTimeout)
+	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, network: d.Network,
+		handovers: d.Handovers, cfg: cfg, records: r, claims: map[string]*claim{},
+		twins: map[string]int64{}, byClientID: map[string]*Session{}, groups: map[string]*group{}}
+	t.fragments = fragments{}
+	t.directory = newDirectory(t)
 	return t
 }
 
@@ -128,7 +134,7 @@ func (t *Table) Open(c *conn.Conn, r Request, send WillSender) (
 		s = nil
 	}
 	if present = s != nil; present {
-		stopTimer(&s.expiry)
+		loop.Stop(&s.expiry)
 		s.settleWill(c)
 	} else {
 		if r.Expiry > 0 && len(t.byClientID) >= MaxSessions {
@@ -152,15 +158,11 @@ func (t *Table) Open(c *conn.Conn, r Request, send WillSender) (
 
 func (t *Table) create(clientID string) *Session {
 	s := &Session{t: t, header: header{ClientID: clientID}}
+	if t.records == jmsRecords {
+		s.jms = &subscriber{key: parseSessionID(clientID)}
+	}
 	t.byClientID[clientID] = s
 	return s
-}
-
-func stopTimer(t *loop.Timer) {
-	if *t != nil {
-		(*t).Stop()
-		*t = nil
-	}
 }
 
 func (t *Table) connectionClosed(c *conn.Conn) {
@@ -186,7 +188,7 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 }
 
 func (t *Table) scheduleExpiry(s *Session) {
-	stopTimer(&s.expiry)
+	loop.Stop(&s.expiry)
 	limit := time.Duration(s.header.Expiry) * time.Second
 	if t.cfg.OfflineTimeout > 0 {
 		limit = min(limit, t.cfg.OfflineTimeout)
@@ -204,8 +206,8 @@ func (t *Table) scheduleExpiry(s *Session) {
 
 // end deletes a session that has no connection, and publishes its will.
 func (t *Table) end(s *Session) {
-	stopTimer(&s.expiry)
-	stopTimer(&s.asking)
+	loop.Stop(&s.expiry)
+	loop.Stop(&s.asking)
 	s.endMove()
 	delete(t.byClientID, s.header.ClientID)
 	for _, sub := range s.Subscriptions() {
@@ -224,13 +226,13 @@ func (s *Session) deleteMessages(sub *Subscription) {
 		t.leaveGroup(sub)
 		return
 	}
-	d := t.dests.FindDurable(s.header.ClientID, sub.Durable)
+	d := s.durable(sub.Durable)
 	if d != nil && d.CheckDelete(s.rights) == nil {
 		if d.HandingOver() {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}
 		if !d.InUse() {
-			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
+			d.Remove(message.Unsubscribed, s.whyRemoved())
 		}
 	}
 	q := t.dests.Find(sub.queue())
@@ -252,11 +254,7 @@ func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
 	if sub == nil || sub.Durable != gone.Durable || sub.Queue != gone.Queue {
 		return
 	}
-	delete(s.subscriptions, sub.Filter)
-	s.forgetHistory(sub.Filter)
-	s.announce(sub)
-	s.delete(subscriptionKey + sub.Filter)
-	t.rt.Soon(func() { s.deleteParts(sub) })
+	s.forget(sub)
 	for _, other := range s.subscriptions {
 		if other.KeepsOwn() {
 			return
@@ -266,4 +264,22 @@ func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
 	s.save()
 	// The session ends later, because the caller may be iterating over the destinations.
 	t.scheduleExpiry(s)
+}
+
+// forget removes a subscription whose messages have been deleted. Its parts are deleted later,
+// because the caller may be iterating over the destinations.
+func (s *Session) forget(sub *Subscription) {
+	delete(s.subscriptions, sub.Filter)
+	s.forgetHistory(sub.Filter)
+	s.announce(sub)
+	s.delete(subscriptionKey + sub.Filter)
+	s.t.rt.Soon(func() { s.deleteParts(sub) })
+}
+
+// whyRemoved completes the log's sentence about a durable subscription that the session deletes.
+func (s *Session) whyRemoved() string {
+	if s.jms != nil {
+		return "was unsubscribed or changed by its client, or has moved to another broker"
+	}
+	return "was unsubscribed by its MQTT client, or its session ended"
 }

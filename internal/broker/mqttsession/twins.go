@@ -93,7 +93,7 @@ func (s *Session) startProbe(c *roaming.Claim) {
 }
 
 func (p *probe) end() {
-	stopTimer(&p.timer)
+	loop.Stop(&p.timer)
 	for _, handle := range p.waiting {
 		handle()
 	}
@@ -106,7 +106,7 @@ func (s *Session) Completed(id uint16) {
 	if p == nil || p.timer == nil || p.id != id {
 		return
 	}
-	stopTimer(&p.timer)
+	loop.Stop(&p.timer)
 	s.t.setApart(s.header.ClientID)
 	s.t.rt.Soon(p.end)
 }

@@ -87,7 +87,7 @@ func (s *Session) DropWill() {
 func (s *Session) takeWill() *pendingWill {
 	w := s.will
 	if w != nil {
-		stopTimer(&w.timer)
+		loop.Stop(&w.timer)
 		s.t.wills.delayedBytes -= w.bytes
 		s.will = nil
 	}

@@ -209,7 +209,7 @@ func (t *Table) endRestored(w *restoredWill, publish bool) {
 	if !t.isRestored(w) || t.rt.Stopping() {
 		return
 	}
-	stopTimer(&w.timer)
+	loop.Stop(&w.timer)
 	others := slices.DeleteFunc(t.wills.restored[w.ClientID],
 		func(x *restoredWill) bool { return x == w })
 	if len(others) > 0 {

@@ -166,9 +166,7 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	topic := p.dests.Get(e.Message.Destination)
 	m := withTargets(e.Message, storedTargets(n.durable, e))
 	if n.sub.Successor != 0 {
-		m = withTargetConsumer(m,
-			message.ConsumerID{Connection: ingress.SuccessorConnection, Value: n.sub.Successor})
-		network.SetTargets(m, nil)
+		n.durable.MarkIfDoubted(e)
 	}
 	n.addInFlight()
 	topic.CountDispatched()

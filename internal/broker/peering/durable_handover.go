@@ -7,46 +7,26 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
-// With followDurable, a durable subscription whose subscriber has connected to a neighbour is
-// handed over: a bridge forwards its messages to the subscription there, its successor. For a while
-// both get what is published, so the successor remembers what it has had (audit.Succession). A
-// subscription that is being handed over is not a successor itself. Otherwise each of two
-// subscriptions could leave a message to the other.
+// A durable subscription whose subscriber has connected to another broker is handed over: its
+// messages are forwarded to the subscription there, its successor. For a while both get what is
+// published, so the successor remembers what it has had (audit.Succession). A subscription that is
+// being handed over is not a successor itself. Otherwise each of two subscriptions could leave a
+// message to the other.
 //
-// An MQTT session starts the handovers of its subscriptions itself (package mqttsession). Their
-// successors may be several hops away, or on the same broker. A broker on the way stores nothing,
-// and passes the successor's answer back.
+// Package mqttsession starts the handovers. A successor may be several hops away, or on the same
+// broker. A broker on the way stores nothing, and passes the successor's answer back.
 
-// The window of a handover of an MQTT session.
+// The window of a handover.
 const (
 	handoverMessages = 256
 	handoverBytes    = 1 << 20
 )
-
-// LeftBehind implements session.Durables.
-func (p *Peering) LeftBehind(c *message.ConsumerInfo) (exists, free bool) {
-	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
-	exists = p.cfg.FollowDurable > 0 && s != nil && !s.Key.IsProxy() && !s.Roams && s.Matches(c)
-	return exists, exists && !s.InUse()
-}
-
-// EndHandover implements session.Durables.
-func (p *Peering) EndHandover(id message.ConsumerID) {
-	n := p.subs.byID[id]
-	s := n.durable
-	if p.rt.Mono()-s.Since < p.cfg.FollowDurable || s.Size() > 0 {
-		return
-	}
-	why := "has moved with its subscriber to " + p.peers.Label(n.sub.Peer)
-	n.Close(why)
-	p.rt.Count(message.Followed)
-	s.Remove(message.Followed, why)
-}
 
 func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Message {
 	extra := m.Extras()
@@ -58,8 +38,15 @@ func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Mess
 // receiveHandover takes a message that a peer hands over, or passes it on.
 func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	m, to := send.Message, send.Message.Extra.TargetConsumer
-	if path := network.Targets(m); len(path) > 0 && p.roaming.IsNeighbour(send.Peer.ID) {
-		if err := p.roaming.Carry(path, m.Clone(), send.Answer); err != nil {
+	if path := network.Targets(m); len(path) > 0 {
+		via := p.roaming
+		if !via.IsNeighbour(send.Peer.ID) || !via.IsNeighbour(path[0]) {
+			via = p.clients
+		}
+		if !via.IsNeighbour(send.Peer.ID) {
+			send.Refuse(message.Errorf(message.Unavailable, "broker %s does not pass a subscriber's"+
+				" messages on to %.200s", p.rt.Name, path[0]))
+		} else if err := via.Carry(path, m.Clone(), send.Answer); err != nil {
 			send.Refuse(err)
 		}
 		return
@@ -72,11 +59,11 @@ func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
 	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
 		topic.Name != send.Name:
 		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
-	case h.Sub.Roams && h.Sub.Denies(m) == message.AccessDenied: // it may be readable where it is
-		send.Refuse(message.Errorf(message.Denied, "the MQTT client may not read %s on %s", topic.Name,
+	case h.Sub.Denies(m) == message.AccessDenied: // it may be readable where it is
+		send.Refuse(message.Errorf(message.Denied, "the subscriber may not read %s on %s", topic.Name,
 			p.rt.Name))
 	case p.admits(h.Sub, m):
-		m = withTargetConsumer(m, message.ConsumerID{})
+		m = withTargetConsumer(h.Sub.Marked(m), message.ConsumerID{})
 		p.ingress.Stamp(m, true)
 		h.Put(m, send)
 		send.ConfirmWhenSafe()
@@ -102,16 +89,16 @@ func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
 }
 
 // HandOver implements mqttsession.Handovers.
-func (p *Peering) HandOver(from *dest.Durable, path []message.BrokerID, id store.DestID, key int64,
-	settled func(error)) (stop func(), err error) {
+func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
+	id store.DestID, key int64, settled func(error)) (stop func(), err error) {
 	if from.HandingOver() {
-		from.Bridge.Close("its MQTT session has moved")
+		from.Bridge.Close("its subscriber has moved")
 	}
 	if err := from.CheckFree(); err != nil {
 		return nil, err
 	}
 	p.handovers++
-	h := &remoteHandover{p: p, path: path, settled: settled,
+	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
 		id: message.ConsumerID{Connection: p.rt.ConnectionID() + "<handover", Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 	// Bridges must still see the subscriber, so that the messages they hold for it come here.
@@ -124,6 +111,7 @@ func (p *Peering) HandOver(from *dest.Durable, path []message.BrokerID, id store
 // remoteHandover is the network.Filter and network.Sink of HandOver.
 type remoteHandover struct {
 	p       *Peering
+	via     *roaming.Network
 	id, to  message.ConsumerID
 	path    []message.BrokerID
 	settled func(error)
@@ -145,7 +133,7 @@ func (*remoteHandover) Gate(time.Duration) message.Decision { return message.Dec
 func (*remoteHandover) Took(message.Destination, network.Replay, time.Duration) {}
 
 func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
-	if why := h.p.roaming.Refuses(h.path[0], c.Message()); why != "" {
+	if why := h.via.Refuses(h.path[0], c.Message()); why != "" {
 		return message.Refused(why)
 	}
 	return message.Decision{}
@@ -165,7 +153,7 @@ func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 		}
 		h.settled(err)
 	}
-	err := p.roaming.Carry(h.path, m, done)
+	err := h.via.Carry(h.path, m, done)
 	if err != nil {
 		p.rt.Soon(func() { done(err) }) // the queue is still dispatching
 	}
@@ -197,11 +185,20 @@ func (h *localHandover) Take(e *queue.Entry) bool {
 	to := h.to.BindingOf(h.p.dests.Get(m.Destination))
 	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
 		waiter, _ := e.Arrival.(journal.Waiter)
-		to.Put(m, waiter)
+		h.from.MarkIfDoubted(e)
+		to.Put(withRedelivery(m, e.RedeliveryCount()), waiter)
 	}
 	h.from.Dest.Consume(e)
 	if h.from.Size() == 0 {
 		h.emptied()
 	}
 	return h.moved(m)
+}
+
+func withRedelivery(m *message.Message, count int32) *message.Message {
+	if count != m.RedeliveryCounter {
+		m = m.Clone()
+		m.RedeliveryCounter = count
+	}
+	return m
 }

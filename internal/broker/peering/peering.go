@@ -22,8 +22,6 @@ import (
 // Config configures a Peering.
 type Config struct {
 	MonitorSplits bool // monitorConnectionSplits
-	// FollowDurable is the same as in dest.Config.
-	FollowDurable time.Duration
 	// PeerSeen, if set, is called when a peer's bridge has logged in.
 	PeerSeen func(message.BrokerID)
 	// PeerAsks, if set, is called when a peer asks about in-doubt messages and lists the links that
@@ -71,7 +69,8 @@ type Deps struct {
 	Ingress    *ingress.Ingress
 	Advisories *advisory.Publisher
 	Channels   *channels.Table
-	Roaming    *roaming.Network
+	// Roaming is the network of MQTT sessions, and Clients that of the other protocols.
+	Roaming, Clients *roaming.Network
 }
 
 // Peering is the network state of one broker's core.
@@ -92,6 +91,7 @@ type Peering struct {
 	advisories *advisory.Publisher
 	channels   *channels.Table
 	roaming    *roaming.Network
+	clients    *roaming.Network
 
 	beyond    message.BrokerID // the target of this broker's summary routes
 	subs      index
@@ -101,7 +101,7 @@ type Peering struct {
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
-	handovers int64 // the number of the last one of an MQTT session
+	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
 
 	// Scratch values, reused for every message.
@@ -132,7 +132,7 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		channels: d.Channels, roaming: d.Roaming, beyond: network.Beyond(d.Runtime.ID),
+		channels: d.Channels, roaming: d.Roaming, clients: d.Clients, beyond: network.Beyond(d.Runtime.ID),
 		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},

@@ -64,6 +64,18 @@ type Claim struct {
 	Will uint64 `json:"will,omitempty"`
 	// Ending is set if the state is Left, and the broker wants to delete the session.
 	Ending *Ending `json:"ending,omitempty"`
+	// Connection is set if the claim is for the client id alone (package clientids).
+	Connection *Connection `json:"connection,omitempty"`
+}
+
+// Connection describes the connection that has or wants a client id.
+type Connection struct {
+	ID      message.ConnectionID `json:"id"`
+	Address string               `json:"address,omitempty"`
+	Broker  string               `json:"broker,omitempty"` // its name
+	// Resumes means that a failover client has lost an earlier connection with this ID.
+	Resumes bool `json:"resumes,omitempty"`
+	Steals  bool `json:"steals,omitempty"` // its transport connector has allowLinkStealing
 }
 
 // Ending asks whether messages are still on their way to a session's durable subscriptions.

@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	commandKind = "mqtt"
 	// A command is sent in parts of at most partBytes, which fit an OpenWire string in any encoding.
 	// All but the last begin with morePrefix, and the last with lastPrefix.
 	partBytes  = 20_000
@@ -84,10 +83,10 @@ func (n *neighbour) send(x *command) {
 		for !utf8.RuneStart(text[end]) {
 			end--
 		}
-		n.Send(commandKind, morePrefix+text[:end])
+		n.Send(string(n.scope), morePrefix+text[:end])
 		text = text[end:]
 	}
-	n.Send(commandKind, lastPrefix+text)
+	n.Send(string(n.scope), lastPrefix+text)
 }
 
 // pass sends a claim or a note over those of some links that it may cross, and returns their peers.
@@ -263,7 +262,7 @@ func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(e
 		why = message.BridgeDown
 	}
 	if why != "" {
-		return message.Errorf(message.Unavailable, "broker %s cannot forward an MQTT session's message"+
+		return message.Errorf(message.Unavailable, "broker %s cannot forward a subscriber's message"+
 			" to %.200s: %s", w.rt.Name, path[0], why)
 	}
 	network.SetTargets(m, path[1:])

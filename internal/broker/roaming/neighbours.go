@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/core"
-	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
 )
 
@@ -53,15 +52,20 @@ const (
 // neighbour is one link that takes part.
 type neighbour struct {
 	*channels.Link
+	scope        Scope
 	reach        int
 	theirs, ours role
 	ids          map[uint64]bool // the hashes of its client ids, if it is listed
 	parts        strings.Builder // of a command that is arriving
 	lastNotice   *spokeNotice    // nil unless it is a spoke that has been sent one
+	// awaitsRole is set until a neighbour's first role has come, in the scopes that always send one.
+	awaitsRole bool
 }
 
 // getsAll reports whether every claim of this broker goes to the neighbour.
-func (n *neighbour) getsAll() bool { return n.theirs != listed || n.ours == listed }
+func (n *neighbour) getsAll() bool {
+	return n.awaitsRole || n.theirs != listed || n.ours == listed
+}
 
 // isChild reports whether the neighbour is listed with this broker, which relays for it.
 func (n *neighbour) isChild() bool { return !n.getsAll() }
@@ -70,6 +74,7 @@ func (n *neighbour) isChild() bool { return !n.getsAll() }
 type Network struct {
 	rt       *core.Runtime
 	channels *channels.Table
+	scope    Scope
 	sessions Sessions
 	joined   bool
 	isHub    bool // channels.Neighbours.ListsClientIDs has been true
@@ -82,6 +87,8 @@ type Network struct {
 
 	refused map[*channels.Link]bool // the links that have been sent the role none
 
+	awaiting []func() // see AwaitPeers
+
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
 	echoes map[uint64]*echo
@@ -93,13 +100,15 @@ type Network struct {
 }
 
 // New creates a network without neighbours. SetSessions must be called before a link opens.
-func New(rt *core.Runtime, links *channels.Table) *Network {
-	w := &Network{rt: rt, channels: links, byLink: map[*channels.Link]*neighbour{},
+func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
+	w := &Network{rt: rt, channels: links, scope: scope, byLink: map[*channels.Link]*neighbour{},
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
 		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{}}
-	links.Opened.Add(w.opened)
-	links.Closed.Add(w.closed)
-	links.Handle(commandKind, w.receive)
+	if scope != Alone {
+		links.Opened.Add(w.opened)
+		links.Closed.Add(w.closed)
+		links.Handle(string(scope), w.receive)
+	}
 	return w
 }
 
@@ -110,8 +119,12 @@ func (w *Network) SetSessions(s Sessions) { w.sessions = s }
 func (w *Network) Joined() bool { return w.joined }
 
 func (w *Network) opened(l *channels.Link) {
-	n := &neighbour{Link: l, reach: reachOf(l), theirs: listed, ours: listed}
-	if n.reach == 0 || !l.Trusted {
+	if len(w.awaiting) > 0 && w.channels.AllLinked() {
+		w.endAwait()
+	}
+	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
+		awaitsRole: w.scope != Devices}
+	if n.reach == 0 || !w.scope.trusts(l) {
 		return
 	}
 	if !w.joined {
@@ -133,34 +146,11 @@ func (w *Network) opened(l *channels.Link) {
 	w.isHub = w.channels.ListsClientIDs(len(w.byPeer))
 	w.chooseRoles()
 	if n.ours == listed { // the neighbour learns this broker's client ids from their claims
+		if n.awaitsRole {
+			n.send(&command{Role: listed})
+		}
 		w.announce(w.sessions.ClientIDs(), n)
 	}
-}
-
-// reachOf returns the longest path that may include a link, in hops.
-func reachOf(l *channels.Link) int {
-	t, reach := &l.Terms, maxHops
-	if !t.FollowDevices {
-		return 0
-	}
-	for _, ttl := range []int32{t.ConsumerTTL, t.MessageTTL} {
-		if ttl >= 0 && !t.Routed {
-			reach = min(reach, int(ttl))
-		}
-	}
-	return reach
-}
-
-// refuse answers the first claim of a peer that is not trusted, so that its connects do not wait.
-func (w *Network) refuse(l *channels.Link) {
-	if l.Trusted || w.refused[l] {
-		return
-	}
-	w.refused[l] = true
-	(&neighbour{Link: l}).send(&command{Role: none})
-	w.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: l.PeerName,
-		Text: "MQTT sessions do not follow their clients to and from " + l.PeerName + ", because any" +
-			" user can claim to be a bridge; set peerGroups on this broker"})
 }
 
 func (w *Network) closed(l *channels.Link) {
@@ -236,6 +226,7 @@ func (w *Network) onRole(n *neighbour, r role) {
 		defer func() { w.resyncSoon(n.ours != listed) }()
 	}
 	n.theirs = r
+	n.awaitsRole = false
 	w.unlist(n)
 	w.updateFlooded(n)
 	if !w.isHub {

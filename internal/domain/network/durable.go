@@ -26,10 +26,6 @@ func OfflineConsumer(of message.BrokerID, n int64) message.ConsumerID {
 		Value: n}
 }
 
-// SuccessorProperty in a consumer advisory is the number of a durable subscription that takes
-// over the messages its subscriber left on other brokers (followDurable).
-const SuccessorProperty = "hopwireSuccessor"
-
 // DurableKey identifies a durable subscription.
 type DurableKey struct {
 	ClientID string `json:"clientId"`

@@ -85,8 +85,28 @@ func (c *connection) Frame(cmd message.Command) {
 			s.arrive(f)
 		}
 	case *frame:
-		err = c.execute(f)
+		if !c.fetchesDurable(f) {
+			err = c.execute(f)
+		}
 	}
+	c.failOn(err)
+}
+
+// fetchesDurable reports whether a frame waits for a durable subscription from another broker. A
+// receiving link without a source asks for the subscription that has its name.
+func (c *connection) fetchesDurable(f *frame) (waits bool) {
+	a, isAttach := f.body.(*codec.Attach)
+	if !isAttach || f.err != nil || !a.Receiver || a.Source != nil || c.phase != opened {
+		return false
+	}
+	return c.client.Core.FetchDurable(a.Name, func() {
+		if !c.closing {
+			c.failOn(c.execute(f))
+		}
+	})
+}
+
+func (c *connection) failOn(err error) {
 	if err != nil {
 		c.client.Refuse(err)
 		c.abort(err)

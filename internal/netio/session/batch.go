@@ -84,8 +84,8 @@ func (b *Batch) handle() {
 	}
 }
 
-// Suspend stops passing commands to the handler, from the next command on, while a login is being
-// checked. A guarded session reads nothing more meanwhile, and any other at most readAhead batches.
+// Suspend stops passing commands to the handler, from the next command on, while a command waits.
+// A guarded session reads nothing more meanwhile, and any other at most readAhead batches.
 func (s *Session) Suspend() { s.suspended = true }
 
 // Resume passes on the commands that have arrived since Suspend, in order.
@@ -93,6 +93,10 @@ func (s *Session) Resume() {
 	s.suspended = false
 	for len(s.stalled) > 0 && s.stalled[0].execute() {
 		s.stalled = s.stalled[1:]
+	}
+	if down := s.lateDown; down != nil && !s.suspended {
+		s.lateDown = nil
+		down()
 	}
 }
 

@@ -138,6 +138,7 @@ type Session struct {
 	heldBatches   int // tokens withheld from the reader during Hold
 	suspended     bool
 	stalled       []*Batch // not completely handled because of Suspend
+	lateDown      func()   // reports an end that has come during Suspend
 	cutDeliveries bool
 	finalWritten  uint64 // written at the time of Cut
 }
@@ -252,9 +253,17 @@ func (s *Session) peerLost(err error) {
 // reportDown posts the call of Handler.Down, once.
 func (s *Session) reportDown(err error) {
 	s.downOnce.Do(func() {
-		s.cfg.Hub.loop.Post(func() {
+		down := func() {
 			s.closed = true
 			s.cfg.Handler.Down(err)
+		}
+		s.cfg.Hub.loop.Post(func() {
+			// A client may send its last commands and close without waiting for an answer.
+			if s.suspended && s.trusted.Load() && !s.closed {
+				s.lateDown = down
+			} else {
+				down()
+			}
 		})
 	})
 }

@@ -68,6 +68,9 @@ func (p *Plugin) Take(l dest.DeadLetter) {
 	m, delay := l.Message.Clone(), delayOf(r, l.Redelivery, p.host.Rand)
 	m.RedeliveryCounter = min(l.Redelivery, math.MaxInt32-1) + 1
 	err := m.SetProperties(message.Property{Name: delayProperty, Value: delay.Milliseconds()})
+	if err == nil && l.From.Durable != nil {
+		err = l.From.Durable.Postpone(m, delay)
+	}
 	if err == nil {
 		l.From.Trace(trace.Scheduled, "", m)
 		err = p.scheduler.Redeliver(m, l.From, delay)

@@ -106,7 +106,7 @@ func (s *Scheduler) fire(job *store.Job, staged *dest.Staged) {
 	case job.Subscription == 0: // virtual destinations have made their copies already
 		staged.Put(dest.Target{Dest: h.Dests.Get(m.Destination), Message: m})
 	default:
-		if d := h.Dests.ByID(job.Subscription); d == nil || !staged.PutFor(d.Durable, m) {
+		if d := h.Dests.PostponedFor(job.Subscription, m); d == nil || !staged.PutFor(d, m) {
 			s.reportDrop(job, message.Unsubscribed, "its durable subscription no longer exists")
 		}
 	}
