@@ -142,11 +142,7 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 			}
 		}
 		link.Heal()
-		if a.Kind().Real() { // ActiveMQ also counts offline subscribers
-			waitSubscribed(t, a, "T", each+1)
-		} else {
-			waitSubscribed(t, a, "T", 1)
-		}
+		waitSubscribed(t, a, "T", each+1) // its own offline subscribers, and the bridge
 	})
 }
 
