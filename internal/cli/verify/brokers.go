@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"hopwire/client"
@@ -33,6 +35,8 @@ const (
 	// balancerRounds is how often the addresses are dialled in search of a known broker. Behind a
 	// load balancer, one address leads to several.
 	balancerRounds = 30
+	// maxUnanswered is how often a broker may close the connection during the login.
+	maxUnanswered = 20
 )
 
 // Event is something that happened to a broker or an application during a run.
@@ -86,12 +90,20 @@ func (b *brokers) url(addresses ...string) string {
 	return "failover:(" + strings.Join(addresses, ",") + ")?" + b.query
 }
 
-// visit tries once to connect to an address.
+// visit connects to an address, and does not wait for a broker that is down.
 func (b *brokers) visit(ctx context.Context, url, clientID string) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.o.ProbeWait)
 	defer cancel()
 	clientID = cmp.Or(clientID, fmt.Sprint(b.prefix, ".visitor-", b.visits.Add(1)))
-	return b.o.Dial(ctx, b.url(url)+"&startupMaxReconnectAttempts=1", clientID)
+	for attempt := 1; ; attempt++ {
+		conn, err := b.o.Dial(ctx, b.url(url)+"&startupMaxReconnectAttempts=1", clientID)
+		// ActiveMQ closes a connection without an answer if it refuses the login before it has
+		// finished setting the connection up. The next attempt then gets the reason.
+		unanswered := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+		if !unanswered || attempt == maxUnanswered || !sleep(ctx, pollInterval) {
+			return conn, err
+		}
+	}
 }
 
 // first connects to each address that answers. The others may be slaves.
@@ -132,28 +144,24 @@ func (b *brokers) first(ctx context.Context) ([]*client.Conn, error) {
 	return conns, nil
 }
 
-// connectAll returns one connection to each broker that can be reached, by its name. clientID is
-// optional.
-func (b *brokers) connectAll(ctx context.Context, clientID string) map[string]*client.Conn {
+// connectAll returns one connection to each broker that can be reached, by its name.
+func (b *brokers) connectAll(ctx context.Context) map[string]*client.Conn {
 	var mu sync.Mutex
 	conns := map[string]*client.Conn{}
 	each(b.addresses, func(url string) {
 		for range balancerRounds {
-			conn, err := b.visit(ctx, url, clientID)
-			if err != nil && !isRefusal(err) { // a broker that was reached before refuses the client id
+			conn, err := b.visit(ctx, url, "")
+			if err != nil {
 				return
 			}
-			var name string
-			if conn != nil {
-				name = b.awaitName(ctx, conn)
-			}
+			name := b.awaitName(ctx, conn)
 			mu.Lock()
 			isNew := name != "" && conns[name] == nil
 			if isNew {
 				conns[name] = conn
 			}
 			mu.Unlock()
-			if conn != nil && !isNew {
+			if !isNew {
 				disconnect(conn)
 			}
 			sleep(ctx, pollInterval) // the other addresses may lead to the other brokers
@@ -166,6 +174,32 @@ func (b *brokers) connectAll(ctx context.Context, clientID string) map[string]*c
 		}
 	})
 	return conns
+}
+
+// visitInTurn calls f with a connection to each of some brokers, and returns those that it has not
+// reached. The connections follow each other, because a network may admit a client id only once.
+func (b *brokers) visitInTurn(ctx context.Context, clientID string, names []string,
+	f func(*client.Conn)) (missed []string) {
+	missed = slices.Clone(names)
+	addresses := slices.Clone(b.addresses)
+	for round := 0; round < balancerRounds && len(missed) > 0 && sleep(ctx, pollInterval); round++ {
+		addresses = slices.DeleteFunc(addresses, func(url string) (isDown bool) {
+			if len(missed) == 0 {
+				return false
+			}
+			conn, err := b.visit(ctx, url, clientID)
+			if err != nil {
+				return !isRefusal(err) // the application's last connection may still be closing
+			}
+			defer disconnect(conn)
+			if i := slices.Index(missed, b.awaitName(ctx, conn)); i >= 0 {
+				missed = slices.Delete(missed, i, i+1)
+				f(conn)
+			}
+			return false
+		})
+	}
+	return missed
 }
 
 // watch keeps a connection to each address, to see an outage of a broker that no application uses

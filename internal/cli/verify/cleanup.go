@@ -22,7 +22,7 @@ func (r *Run) stop(ctx context.Context) *cleanup {
 	r.brokers.watchers.Stop()
 	_ = r.brokers.watchers.Wait() // they return no error
 
-	c := &cleanup{run: r, conns: r.brokers.connectAll(ctx, ""), left: []string{}}
+	c := &cleanup{run: r, conns: r.brokers.connectAll(ctx), left: []string{}}
 	each(r.applications, func(a *application) { c.clean(ctx, a) })
 	each(slices.Collect(maps.Values(c.conns)), disconnect)
 	c.unreachable = []string{}
@@ -63,19 +63,23 @@ func (c *cleanup) clean(ctx context.Context, a *application) {
 		destinations[*s.receiveFrom] = true
 	}
 	each(a.sources, func(s *source) {
-		conns := c.conns
-		if s.clientID != "" {
-			conns = c.run.brokers.connectAll(ctx, s.clientID)
+		searchOn := func(conn *client.Conn) {
+			if search && c.search(ctx, conn, a, s) != nil {
+				c.unsearched.Store(true)
+			}
 		}
-		if search {
-			each(c.run.brokers.names(), func(broker string) {
-				if conn := conns[broker]; conn == nil || c.search(ctx, conn, a, s) != nil {
-					c.unsearched.Store(true)
-				}
+		var missed []string
+		if s.clientID == "" {
+			each(slices.Collect(maps.Values(c.conns)), searchOn)
+		} else {
+			reachable := slices.Collect(maps.Keys(c.conns))
+			missed = c.run.brokers.visitInTurn(ctx, s.clientID, reachable, func(conn *client.Conn) {
+				searchOn(conn)
+				c.unsubscribe(ctx, conn)
 			})
 		}
-		if s.clientID != "" {
-			c.unsubscribe(ctx, conns)
+		if search && (len(missed) > 0 || len(c.conns) < len(c.run.brokers.names())) {
+			c.unsearched.Store(true)
 		}
 	})
 	each(slices.Collect(maps.Keys(destinations)), func(d client.Destination) { c.remove(ctx, a, &d) })
@@ -112,16 +116,13 @@ func (c *cleanup) search(ctx context.Context, conn *client.Conn, a *application,
 	}
 }
 
-// unsubscribe deletes the durable subscription on each broker, and closes the connections.
-func (c *cleanup) unsubscribe(ctx context.Context, conns map[string]*client.Conn) {
+// unsubscribe deletes the durable subscription on one broker.
+func (c *cleanup) unsubscribe(ctx context.Context, conn *client.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, c.run.o.ProbeWait)
 	defer cancel()
-	for _, conn := range conns {
-		// Not every broker has the subscription. One that stays goes with its topic, or keeps that
-		// from being removed, which is reported.
-		_ = conn.Unsubscribe(ctx, subscriptionName)
-		disconnect(conn)
-	}
+	// Not every broker has the subscription. One that stays goes with its topic, or keeps that from
+	// being removed, which is reported.
+	_ = conn.Unsubscribe(ctx, subscriptionName)
 }
 
 // remove deletes a destination on all brokers. A broker refuses that until it has learned that the
