@@ -62,11 +62,16 @@ func New(rt *core.Runtime, conns *conn.Table, w *roaming.Network, others roaming
 	return t
 }
 
-// isClaimed reports whether a connection's client id must be unique in the network.
+// isClaimed reports whether other brokers may ask for a connection's client id. Only the client
+// itself asks for a generated id, when it fails over and its old connection still seems open.
 func (t *Table) isClaimed(c *conn.Conn, info *message.ConnectionInfo) bool {
-	generated := strings.HasPrefix(info.ClientID, generatedPrefix) || info.ClientID == string(info.ID)
-	return t.network.Scope() == roaming.Clients && !generated && !c.IsBridge &&
-		c.Remote.Protocol != conn.MQTT
+	isClient := !c.IsBridge && c.Remote.Protocol != conn.MQTT
+	failsOver := info.FaultTolerant || info.FailoverReconnect
+	return t.network.Scope() == roaming.Clients && isClient && (failsOver || !isGenerated(info))
+}
+
+func isGenerated(info *message.ConnectionInfo) bool {
+	return strings.HasPrefix(info.ClientID, generatedPrefix) || info.ClientID == string(info.ID)
 }
 
 func (t *Table) newHolder(c *conn.Conn, info *message.ConnectionInfo, user string) *holder {
@@ -85,7 +90,7 @@ func (t *Table) newHolder(c *conn.Conn, info *message.ConnectionInfo, user strin
 // connection before it returns, or not at all.
 func (t *Table) Claim(c *conn.Conn, info *message.ConnectionInfo, user string,
 	done func(error)) (waits bool) {
-	if !t.isClaimed(c, info) {
+	if !t.isClaimed(c, info) || (isGenerated(info) && !info.FailoverReconnect) {
 		return false
 	}
 	h := t.newHolder(c, info, user)
@@ -114,7 +119,8 @@ func (t *Table) Claim(c *conn.Conn, info *message.ConnectionInfo, user string,
 			finish(false)
 		}
 	}
-	if t.network.AwaitPeers(linked) || t.network.Flood(h.Claim, finish) {
+	awaitsPeers := !isGenerated(info) && t.network.AwaitPeers(linked)
+	if awaitsPeers || t.network.Flood(h.Claim, finish) {
 		return true
 	}
 	delete(t.pending, key)
@@ -133,13 +139,17 @@ func (t *Table) opened(c *conn.Conn) {
 		return
 	}
 	h := t.pending[keyPrefix+c.ClientID]
-	if h != nil && h.conn == c {
+	hasAsked := h != nil && h.conn == c
+	if hasAsked {
 		delete(t.pending, h.ClientID)
-	} else { // there was no broker to ask
+	} else {
 		h = t.newHolder(c, c.Info, c.Principal.User)
 	}
 	h.State = roaming.Connected
 	t.open[h.ClientID] = h
+	if !hasAsked { // a hub passes a claim only to the spokes that have made one for its id
+		t.network.Flood(h.Claim, nil)
+	}
 }
 
 func (t *Table) closed(c *conn.Conn) {

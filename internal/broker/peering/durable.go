@@ -6,7 +6,6 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
