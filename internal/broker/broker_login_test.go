@@ -298,6 +298,19 @@ func TestLoginPendingAtStopIsNotAnswered(t *testing.T) {
 	}
 }
 
+func TestALoginThatOvertakesTheEndOfItsOwnConnectionSucceeds(t *testing.T) {
+	h := startLoginBroker(t)
+	old := h.beginLogin(credentials("c1", "c", "secret"), Remote{})
+	old.finishCheck()
+	next := h.beginLogin(credentials("c2", "c", "secret"), Remote{})
+	next.finishCheck()
+	old.Gone()
+	h.run()
+	if next.loginOutcome() != "ok" || h.b.conns.ByClientID("c") != next.conn {
+		t.Errorf("the second login returned %s, want ok", next.loginOutcome())
+	}
+}
+
 func TestFirstCheckedLoginGetsTheClientID(t *testing.T) {
 	for winner := range 2 {
 		h := startLoginBroker(t)
@@ -306,6 +319,7 @@ func TestFirstCheckedLoginGetsTheClientID(t *testing.T) {
 		first, second := both[winner], both[1-winner]
 		first.finishCheck()
 		second.finishCheck()
+		h.advance(time.Second) // the first connection might be about to end
 		second.wantCalls("suspend", "resume")
 		h.advance(refusedDelay)
 		if first.loginOutcome() != "ok" ||

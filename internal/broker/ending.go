@@ -65,7 +65,7 @@ func (c *Connection) Gone() {
 	if c.conn.Closed {
 		return
 	}
-	if c.waiting.count > 0 { // the commands that have arrived are executed first
+	if len(c.waiting.held) > 0 { // the commands that have arrived are executed first
 		c.waiting.gone = true
 		return
 	}

@@ -18,7 +18,7 @@ type waiting struct {
 // suspend holds the connection's further commands back until resume.
 func (c *Connection) suspend() {
 	c.waiting.count++
-	if gate, ok := c.conn.Out.(conn.LoginGate); ok {
+	if gate, ok := c.conn.Out.(conn.LoginGate); ok && c.waiting.count == 1 {
 		gate.Suspend()
 	}
 }

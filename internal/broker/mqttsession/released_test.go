@@ -41,8 +41,24 @@ func TestTheRecordsAboutOutagesKeepTheirBytes(t *testing.T) {
 		"created":2}`)
 	golden.JSON[directoryRecord](t, `{"version":1, "peer":"ID:b", "entry":{"relays":true, "lost":3},
 		"listing":{"clientId":"D", "login":"u", "topic":"a.*", "stamp":4, "left":true, "after":5}}`)
-	keys := [...]string{historyRecordKey("a/+", 7), endedKey, directoryKey("ID:b", "D", "a.*")}
+	d := directory{t: &Table{records: mqttRecords}}
+	keys := [...]string{historyRecordKey("a/+", 7), endedKey, d.key("ID:b", "D", "a.*")}
 	if keys != [...]string{"/c/7/a/+", "/u/", "mqtt-peer/2fcf58dd796d1b41012ef3a0977246cc"} {
 		t.Errorf("the keys are %q", keys)
+	}
+}
+
+func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
+	golden.JSON[header](t, `{"clientId":"\"ledger\"\"prices\"", "expiry":4294967295, "keepUntil":7}`)
+	golden.JSON[note](t, `{"clientId":"\"ledger\"\"prices\"",
+		"offer":{"stamp":2, "subscriptions":[{"filter":"jms", "qos":1, "noLocal":true,
+			"selector":"n = 1", "topic":"T", "durable":"prices"}], "user":"u"},
+		"pull":{"stamp":3, "to":{"jms":{"id":4, "key":5, "definition":"d"}}}}`)
+	key := parseSessionID(`"a\"b""c"`)
+	if key.ClientID != `a"b` || key.Name != "c" || sessionID(key) != `"a\"b""c"` {
+		t.Errorf("the key is %+v, and its session %s", key, sessionID(key))
+	}
+	if want := (records{"jms1/", "jms1-peer/"}); jmsRecords != want {
+		t.Errorf("the prefixes are %q, want %q", jmsRecords, want)
 	}
 }

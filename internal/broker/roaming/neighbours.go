@@ -87,7 +87,8 @@ type Network struct {
 
 	refused map[*channels.Link]bool // the links that have been sent the role none
 
-	awaiting []func() // see AwaitPeers
+	awaiting  []func() // see AwaitPeers
+	wasLinked bool     // that wait is over
 
 	seen   generations[int] // by the id of a flooded command: the hops that it had left
 	latest generations[connect]
@@ -119,9 +120,7 @@ func (w *Network) SetSessions(s Sessions) { w.sessions = s }
 func (w *Network) Joined() bool { return w.joined }
 
 func (w *Network) opened(l *channels.Link) {
-	if len(w.awaiting) > 0 && w.channels.AllLinked() {
-		w.endAwait()
-	}
+	w.noteLink()
 	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
 		awaitsRole: w.scope != Devices}
 	if n.reach == 0 || !w.scope.trusts(l) {
