@@ -33,6 +33,7 @@ type Connector struct {
 	lastPeer  message.BrokerID // the peer of the last link
 	restart   bool             // Start was called while stopping
 	overtook  bool             // the last link has ended the dial of another address
+	quick     bool             // the last link's peer is to be dialled often; see QuickRelink
 	timer     loop.Timer
 	session   *session.Session
 	counters  *session.Counters
@@ -197,6 +198,9 @@ func (c *Connector) onDown(d *dial, err error) {
 		return
 	}
 	c.redundant = ""
+	if c.quick {
+		c.delay = 0 // a dial that nobody answers costs little, unlike a link that fails
+	}
 	c.failed(d, err, false)
 }
 
@@ -226,6 +230,7 @@ func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
 		return
 	}
 	lived := c.manager.env.Mono()-c.began >= c.opts.MinConnectTime
+	c.quick = c.opts.QuickRelink && s.LoggedIn() && s.WelcomesQuickDials()
 	if c.overtook {
 		// An address that answers quickly and then refuses must not keep a slower one out for ever.
 		c.headStart = min(2*c.headStart, dialTimeout)

@@ -247,8 +247,10 @@ func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error
 	return nil
 }
 
-func (*fakeLocal) OpenChannel(*network.Channel)                 {}
-func (*fakeLocal) CloseChannel(*network.Channel)                {}
+func (*fakeLocal) OpenChannel(*network.Channel)                {}
+func (*fakeLocal) CloseChannel(*network.Channel)               {}
+func (*fakeLocal) OnInquiry(*network.Channel, network.Control) {}
+
 func (*fakeLocal) ChannelCommand(*network.Channel, string) bool { return true }
 
 func (h *fakeLocal) Mirror(_ network.Peer, info *message.DestinationInfo, _ bool) error {

@@ -15,15 +15,13 @@ import (
 )
 
 // outage tracks a peer toward which messages are in doubt. It lasts from the end of the link that
-// left the messages in doubt until the peer has answered for all of them. At since+timeout the
-// messages are released for redelivery, unless a session is querying the peer at that moment.
+// left the messages in doubt until the peer has answered for all of them. When its Absence is over,
+// the messages are released for redelivery, unless a session is querying the peer at that moment.
 type outage struct {
-	since    time.Duration // the peer's last answer, or the end of a link that left messages
-	timeout  time.Duration // the longest inDoubtTimeout of those links, or NeverTimeout
-	name     string        // of the last connector; "" if the outage predates this process
-	endpoint string        // see endpointOf; "" if the outage predates this process
-	run      int64         // the peer's run id on those links; 0 if unknown, or session.SeveralRuns
-	timer    loop.Timer    // fires at since+timeout
+	network.Absence
+	name  string     // of the last connector; "" if the outage predates this process
+	run   int64      // the peer's run id on those links; 0 if unknown, or network.SeveralRuns
+	timer loop.Timer // fires when the wait is over
 }
 
 // outages holds the outages of all peers. It implements session.Outages.
@@ -44,17 +42,14 @@ func (o *outages) LinkEnded(s *session.Session, fresh bool) {
 	o.generation++
 	x := o.of(s.Peer().ID)
 	if fresh {
-		x.since = o.env.Mono()
 		if x.run != 0 && x.run != s.Hello().HopwireRun {
-			x.run = session.SeveralRuns
+			x.run = network.SeveralRuns
 		} else {
 			x.run = s.Hello().HopwireRun
 		}
 	}
-	if fresh || x.timeout == 0 {
-		x.timeout = network.LongerTimeout(x.timeout, s.Options().InDoubtTimeout)
-	}
-	x.name, x.endpoint = s.Options().Name, endpointOf(s)
+	x.LinkEnded(o.env.Mono(), s.Address(), s.Options().InDoubtTimeout, fresh)
+	x.name = s.Options().Name
 	o.schedule(s.Peer().ID, x)
 }
 
@@ -64,7 +59,8 @@ func (o *outages) Generation() int { return o.generation }
 func (o *outages) of(peer message.BrokerID) *outage {
 	x := o.peers[peer]
 	if x == nil {
-		x = &outage{since: o.env.Mono()}
+		x = &outage{}
+		x.Restart(o.env.Mono())
 		o.peers[peer] = x
 	}
 	return x
@@ -80,18 +76,19 @@ func (o *outages) Restarted(s *session.Session) bool {
 // Responded restarts the timeout, because the peer has responded to a query.
 func (o *outages) Responded(peer message.BrokerID) {
 	if x := o.peers[peer]; x != nil {
-		x.since = o.env.Mono()
+		x.Restart(o.env.Mono())
 		o.schedule(peer, x)
 	}
 }
 
-// schedule sets the timer again after since or timeout has changed, or a query has ended.
+// schedule sets the timer again after the wait has changed, or a query has ended.
 func (o *outages) schedule(peer message.BrokerID, x *outage) {
 	loop.Stop(&x.timer)
-	if x.timeout == options.NeverTimeout {
+	left, isLimited := x.Left(o.env.Mono())
+	if !isLimited {
 		return
 	}
-	x.timer = o.env.After(max(0, x.since+x.timeout-o.env.Mono()), func() {
+	x.timer = o.env.After(left, func() {
 		x.timer = nil
 		if !o.querying(peer) {
 			o.release(peer, "the peer did not confirm them within inDoubtTimeout")
@@ -140,31 +137,18 @@ func (o *outages) releasePage(peer message.BrokerID, e Event, after message.Entr
 	})
 }
 
-// LinkRunning releases the messages in doubt toward a broker that the session's peer has replaced:
-// the connector reached a broker at the same address and with the same name, but with a new id. A
-// broker keeps its id in its store, so the old store is gone, with its messages and dedup records.
-//
-// A broker with another name, or at another address of the list, may only be standing in for one
-// that will return. An inbound peer never replaces another, because it chooses its own name and its
-// address proves nothing.
+// LinkRunning releases the messages in doubt toward a broker that the session's peer has replaced.
 func (o *outages) LinkRunning(s *session.Session) {
-	if s.Accepted() {
+	if s.Accepted() { // it replaces nobody, and a hub has many outages to look at
 		return
 	}
 	for _, peer := range slices.Sorted(maps.Keys(o.peers)) {
-		x := o.peers[peer]
-		linked := o.sessions.Find(func(s *session.Session) bool { return s.Peer().ID == peer }) != nil
-		if x.timeout != options.NeverTimeout && x.endpoint == endpointOf(s) && !linked {
+		isLinked := o.sessions.FindTo(peer, func(*session.Session) bool { return true }) != nil
+		if !isLinked && o.peers[peer].IsReplacedBy(s.Address()) {
 			o.release(peer, s.Peer().Name+" has reconnected with another broker id, so its store is"+
 				" new")
 		}
 	}
-}
-
-// endpointOf identifies where a link leads: the connector, the address ("" for an inbound link) and
-// the peer's name.
-func endpointOf(s *session.Session) string {
-	return s.Options().Name + "\n" + s.URI() + "\n" + s.Peer().Name
 }
 
 // WatchInDoubt begins the outage of a peer toward which messages were in doubt when the broker
@@ -176,6 +160,6 @@ func (m *Manager) WatchInDoubt(peer message.BrokerID, stored time.Duration) {
 		stored = network.LongerTimeout(stored, c.opts.InDoubtTimeout)
 	}
 	stored = cmp.Or(stored, options.DefaultInDoubtTimeout)
-	x.timeout = network.LongerTimeout(x.timeout, stored)
+	x.Timeout = network.LongerTimeout(x.Timeout, stored)
 	m.outages.schedule(peer, x)
 }

@@ -101,6 +101,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.mqtt.RestoreWills(o.Stored.Records,
 		mqttsession.WillDeps{Channels: b.channels, Sender: b.willSender})
 	b.sharing.Restore(o.Stored.Records)
+	b.StartDetours()
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
 		Access: b.access, Network: b.network, Reloads: o.Reloads}
@@ -276,8 +277,8 @@ func (b *Broker) Advertise(url string, updating map[string]policy.Cluster) {
 	b.cluster.SetConnectors(updating)
 }
 
-// LeaveCluster ends cluster updates. A stopping broker closes its bridges first, and would
-// otherwise advertise to its clients that it is the only broker.
+// LeaveCluster ends cluster updates. When a stopping broker closes its bridges, it would
+// otherwise advertise to its remaining clients that it is the only broker.
 func (b *Broker) LeaveCluster() { b.cluster.SetConnectors(nil) }
 
 // ChangeVirtual replaces the virtual topics, composite destinations and mirrored queues. It ignores

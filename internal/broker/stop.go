@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
@@ -34,6 +35,8 @@ type stop struct {
 	storing   bool  // the last result of storeBlocked
 	progress  func()
 	done      func()
+
+	evacuation *evacuation // nil from Stop on
 }
 
 type phase int
@@ -57,13 +60,22 @@ const (
 // clients repeat them. Each phase may wait for the store. progress is called at the start of each
 // later phase, and after each write while blocked sends are being stored.
 func (b *Broker) Stop(progress, done func()) {
-	b.stop = &stop{began: b.rt.Mono(), progress: progress, done: done}
-	for _, c := range b.conns.All() {
+	b.beginStop(&stop{progress: progress, done: done}, b.conns.All())
+}
+
+// beginStop cuts the deliveries of some connections, and begins to settle them.
+func (b *Broker) beginStop(s *stop, conns []*conn.Conn) {
+	if b.stop == nil {
+		b.scheduleStopTick()
+	}
+	s.began = b.rt.Mono()
+	b.stop = s
+	for _, c := range conns {
 		c.Out.Cut()
-		b.stop.unsettled = append(b.stop.unsettled, b.connections[c])
+		s.unsettled = append(s.unsettled, b.connections[c])
 	}
 	b.rt.BeginStop()
-	b.scheduleStopTick()
+	b.rt.SetEvacuating(s.evacuation != nil)
 }
 
 // StopForSuccessor is Stop for a broker whose clients go on with another as soon as it has stopped.
@@ -92,6 +104,10 @@ func (b *Broker) beginPhase(p phase) {
 func (b *Broker) advanceStop() {
 	s := b.stop
 	if s == nil {
+		return
+	}
+	if s.evacuation != nil {
+		b.advanceEvacuation()
 		return
 	}
 	switch s.phase {
@@ -157,7 +173,7 @@ func (c *Connection) settle() bool {
 	if c.transactions.AwaitsOutcome() {
 		return false
 	}
-	if !cn.Closed {
+	if !cn.Closed && !c.b.stop.evacuation.holds(c) {
 		c.b.journal.WhenAllDurable(cn.Out.Finish)
 	}
 	return true
@@ -217,6 +233,7 @@ func onlyReleases(cmd message.Command) bool {
 // ignore handles a command that is too late. Its transaction must not commit without it, and an
 // asynchronous send is logged, because its sender will not notice.
 func (c *Connection) ignore(cmd message.Command) {
+	c.releaseUnlessResent(cmd)
 	switch cmd := cmd.(type) {
 	case *message.MessageAck:
 		if consumer.Consumes(cmd) {

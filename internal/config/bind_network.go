@@ -311,6 +311,8 @@ func (b *builder) backOff(n *bean) BackOff {
 			So("initialReconnectDelay is used for both").Fix("lower initialReconnectDelay")
 	}
 	out.Max = max(out.Max, out.Initial)
+	out.Chosen = out.MaxAttempts > 0 || slices.ContainsFunc([]string{"initialReconnectDelay",
+		"maxReconnectDelay", "useExponentialBackOff", "backOffMultiplier"}, n.has)
 	return out
 }
 

@@ -120,6 +120,8 @@ type BackOff struct {
 	Multiplier     float64
 	MinConnectTime time.Duration // a link that lasts less counts as a failure
 	MaxAttempts    int           // consecutive failures; 0 or less is no limit
+	// Chosen means that the URI sets a delay, its growth or the number of attempts.
+	Chosen bool
 }
 
 // NetworkDestination is a member of a connector's list.

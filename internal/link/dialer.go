@@ -149,6 +149,9 @@ func helloOf(s *session.Session) bridge.Hello {
 		HopwireLevel: p.HopwireLevel, HopwireRun: p.HopwireRun, Clock: p.HopwireClock,
 		PeerCertificates: s.PeerCertificates(),
 	}
+	if p.WatchedClosely {
+		hello.Heard = s.WatchInput()
+	}
 	if h := s.Shaper(); h != nil {
 		hello.Traffic = func() bridge.Traffic {
 			t := h.Traffic()

@@ -25,8 +25,9 @@
 // Each phase has its own timeout.
 //
 //  1. The listeners close.
-//  2. The bridges stop, after their peers have confirmed the messages in flight.
-//  3. The core finishes its client connections and makes the last writes durable.
+//  2. If there are links, the core finishes its client connections, and the bridges forward what is
+//     left. The bridges then stop, after their peers have confirmed the messages in flight.
+//  3. The core finishes its remaining connections and makes the last writes durable.
 //  4. The sessions send their remaining output, and the sockets close.
 //  5. The HTTP port closes, the temp store is deleted, and the store closes.
 //  6. The control socket closes. It is last because hopwire stop takes that for the broker's end.

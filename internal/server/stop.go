@@ -118,7 +118,7 @@ func (b *Broker) shutdown(cause error) error {
 	}
 	failed := cause
 	if cause == nil {
-		cause = errors.Join(runPhase(b.stopBridges), b.stopCore(), b.flush())
+		cause = errors.Join(runPhase(b.evacuate), runPhase(b.stopBridges), b.stopCore(), b.flush())
 	}
 	b.group.Stop()
 	timeout := phaseTimeout
@@ -181,6 +181,26 @@ func within(most time.Duration, phase func(context.Context) error) error {
 	return phase(ctx)
 }
 
+// evacuate disconnects the clients, and lets the bridges forward the messages that they have left.
+// The master of a group skips that, because its successor has those messages.
+func (b *Broker) evacuate(ctx context.Context) error {
+	done := make(chan struct{})
+	b.loop.Post(func() {
+		b.core.LeaveCluster()
+		if b.isReplicated() {
+			close(done)
+			return
+		}
+		b.core.Evacuate(func() { close(done) })
+	})
+	select {
+	case <-done:
+	case <-b.deposed:
+	case <-ctx.Done(): // the loop is held up, which the next phase reports
+	}
+	return nil
+}
+
 // stopper is an outbound or an accepted bridge.
 type stopper interface{ Stop(done func()) }
 
@@ -188,7 +208,6 @@ type stopper interface{ Stop(done func()) }
 func (b *Broker) stopBridges(ctx context.Context) error {
 	done := make(chan struct{})
 	b.loop.Post(func() {
-		b.core.LeaveCluster()
 		var all []stopper
 		for _, c := range b.connectors {
 			all = append(all, c)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // cable is the network path between two brokers, or between a client and a broker. All its sockets
@@ -49,6 +50,7 @@ type end struct {
 	last       time.Duration // when its latest packet arrives
 	inTransit  int           // messages sent that have not arrived
 	full       bool          // hasCapacity has returned false
+	heard      bool          // something has arrived lately; see watchInput
 	onRoom     []func()
 	stint      *stint // of the broker's end of a client's connection; nil before a dispatch
 }
@@ -58,6 +60,18 @@ func (e *end) hasCapacity() bool {
 	most := e.socket.cable.w.opt.MaxInTransit
 	e.full = e.full || most > 0 && e.inTransit >= most
 	return !e.full
+}
+
+// watchInput returns bridge.Hello.Heard for a link of a level.
+func (e *end) watchInput(level int) func() bool {
+	if level < network.RoamingLevel {
+		return nil
+	}
+	return func() bool {
+		heard := e.heard
+		e.heard = false
+		return heard
+	}
 }
 
 // onArrival records that a message from this end has arrived.
@@ -174,6 +188,7 @@ func (c *cable) deliver(p *packet) {
 	if p.from.severed || to.closed {
 		return
 	}
+	to.heard = true
 	if p.cmd == nil {
 		to.hangUp(errEnded)
 		return

@@ -95,7 +95,7 @@ func (p *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hell
 	run := peer.process.runID() // read now: the peer may be down when the handshake is reported
 	p.env.post(func() {
 		up(lk, bridge.Hello{Remote: peer.cfg.Name, Version: 12, HopwireLevel: level,
-			HopwireRun: run, Clock: p.node.clockOf(peer.cfg.Name)})
+			HopwireRun: run, Clock: p.node.clockOf(peer.cfg.Name), Heard: e.watchInput(level)})
 	})
 	peer.process.accept(s.ends[1], broker.Remote{HopwireLevel: level}, p.runID())
 }
@@ -216,7 +216,7 @@ func (s *session) duplex(info *message.BrokerInfo) {
 	}}
 	a, err := s.process.bridges.Accept(lk, bridge.Hello{Remote: info.Name, Version: 12,
 		HopwireLevel: s.level, HopwireRun: s.run, As: s.conn.Principal(),
-		Clock: s.process.node.clockOf(info.Name)}, info)
+		Clock: s.process.node.clockOf(info.Name), Heard: s.end.watchInput(s.level)}, info)
 	if err != nil {
 		s.process.node.w.note("%s: duplex from %s: %v", s.process.node.cfg.Name, info.Name, err)
 		lk.Close(err.Error())

@@ -365,23 +365,33 @@ func (n *Node) Stop(done func()) {
 	n.w.trace("%s: stops", n.cfg.Name)
 	n.stopping = true
 	p.env.post(func() {
-		halves := p.bridges.Accepted()
-		left := len(p.connectors) + len(halves) + 1
-		ended := func() {
-			left--
-			if left == 0 && !p.env.dead {
-				p.cutOffStints()
-				p.core.Stop(func() {}, func() { p.down(done) })
-			}
+		if n.group != nil {
+			p.stopBridges(done)
+			return
 		}
-		for _, c := range p.connectors {
-			c.Stop(ended)
-		}
-		for _, a := range halves {
-			a.Stop(ended)
-		}
-		ended()
+		p.cutOffStints()
+		p.core.Evacuate(func() { p.stopBridges(done) })
 	})
+}
+
+// stopBridges stops the bridges, and then the core.
+func (p *process) stopBridges(done func()) {
+	halves := p.bridges.Accepted()
+	left := len(p.connectors) + len(halves) + 1
+	ended := func() {
+		left--
+		if left == 0 && !p.env.dead {
+			p.cutOffStints()
+			p.core.Stop(func() {}, func() { p.down(done) })
+		}
+	}
+	for _, c := range p.connectors {
+		c.Stop(ended)
+	}
+	for _, a := range halves {
+		a.Stop(ended)
+	}
+	ended()
 }
 
 // down completes a clean stop.
@@ -402,6 +412,9 @@ func (p *process) down(done func()) {
 func (p *process) observe(e event.Event) {
 	w := p.node.w
 	w.ledger.observe(e)
+	if e.Kind == event.DoubtResolved {
+		p.node.doubted = w.now
+	}
 	if w.opt.Trace != nil {
 		w.trace("%s: event %d %s %s %s", p.node.cfg.Name, e.Kind, e.Reason, e.Dest, e.Text)
 	}

@@ -61,6 +61,8 @@
 //	    crash loses unsynced writes. With noticed it also loses commands in transit, and peers
 //	    notice within that time. restart is crash and start. stop is a clean shutdown; with for,
 //	    the broker starts again after that time.
+//	start a empty
+//	    Starts a broker that is down with an empty store, and so with a new id.
 //	clock a ahead=-1h
 //	    Sets the skew of the broker's wall clock.
 //	lock a · unlock a
@@ -133,6 +135,8 @@
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
 //	    With begin, the transaction stays open until a later send commits it.
 //	    type is the JMSType, and any unknown option becomes a property.
+//	lose P1 [after=2ms] [noticed=5s]
+//	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.
 //	ask a q.requests as CA [n=3] [volatile]
 //	    Sends requests. got then lists the replies, which are named like other messages.
 //	request a,b,c q.requests as CA [n=3] [every=100ms] · move CA [noticed=5s]

@@ -162,20 +162,19 @@ func TestItReportsTheRepeatsOfADurableSubscriberInARollingRestart(t *testing.T) 
 	}
 }
 
-func TestItReportsGroupsWhoseMessagesInDoubtAreOvertaken(t *testing.T) {
+func TestGroupsKeepTheirOrderWhileASilentLinkIsBypassed(t *testing.T) {
 	s, a, b, _ := steadyTriangle(t, "")
 	s.pin("producer", a)
 	s.pin("consumer", b)
 	s.start(verify.Groups)
-	s.repeatUntilAnomalies(1, func() {
-		b.inbound.Swallow(proxy.Both)
-		s.awaitConfirmed(10)
-		b.inbound.Cut()
-		s.advance()
-		s.heal(b)
-		s.advance()
-	})
+	b.inbound.Swallow(proxy.Both)
+	s.awaitConfirmed(10)
+	// The link never recovers, so the messages in doubt can only be settled through c.
+	a.awaitBridges(t, 1)
+	s.advance()
 	report := s.finish()
-	expectFinding(t, report, "outOfOrder", "ROUTE_CHANGED")
-	expectOnlyKnownFailures(t, report)
+	expectVerdict(t, report, verify.Passed)
+	if len(report.Findings) > 0 {
+		t.Errorf("findings = %+v, want none", report.Findings)
+	}
 }

@@ -120,6 +120,9 @@ type Options struct {
 	UseExponentialBackOff bool
 	// BackOffMultiplier is the factor by which the wait grows. Default 2, at least 1.
 	BackOffMultiplier float64
+	// QuickRelink keeps the wait at InitialReconnectDelay while a Hopwire peer that is no hub cannot
+	// be reached. Default true, unless the configuration sets a wait or the attempts.
+	QuickRelink bool
 	// MinConnectTime is how long a bridge must live to count as success. Default 5 s.
 	MinConnectTime time.Duration
 	// MaxReconnectAttempts stops the connector after this many failed rounds in a row. Default 0,
@@ -157,6 +160,7 @@ func Default(compat int) Options {
 		MaxReconnectDelay:                   30 * time.Second,
 		UseExponentialBackOff:               true,
 		BackOffMultiplier:                   2,
+		QuickRelink:                         true,
 		MinConnectTime:                      5 * time.Second,
 	}
 }

@@ -19,6 +19,9 @@ func (o *Options) Set(name, value string) (known bool, err error) {
 	if name == "networkTTL" || name == "consumerTTL" || name == "messageTTL" {
 		o.Routed = false
 	}
+	if strings.Contains(name, "Reconnect") || name == "useExponentialBackOff" {
+		o.QuickRelink = false
+	}
 	if p := o.field(name); p != nil {
 		if strings.HasSuffix(name, "IncludedDestinations") {
 			o.ForceDurable = append(o.ForceDurable, forcedIn(value)...)

@@ -13,7 +13,7 @@ func (s *Session) openChannel() {
 	}
 	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
 		Dialled: !s.accepted, As: s.principal, Out: s.link, Forwards: true, Receives: s.duplex,
-		Lender: lender{s}, AfterDemand: s.afterDemand}
+		Lender: lender{s}, AfterDemand: s.afterDemand, Address: s.Address()}
 	o, rules, terms := s.opts, s.table.Rules, &s.channel.Terms
 	*terms = network.LinkTerms{Connector: o.Name, Dynamic: rules.Dynamic, Static: rules.Static,
 		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
@@ -72,4 +72,15 @@ func (g *Group) UnsurveyedConsumers(d message.Destination, limit int,
 		}
 	}
 	return out
+}
+
+// WelcomesQuickDials reports whether the peer is a Hopwire broker that would have said if it had
+// too many peers to be dialled by all of them at once.
+func (s *Session) WelcomesQuickDials() bool {
+	return s.channel != nil && s.channel.Level >= network.RoamingLevel && !s.channel.PeerIsHub
+}
+
+// Address returns where the link leads.
+func (s *Session) Address() network.PeerAddress {
+	return network.PeerAddress{Connector: s.opts.Name, URI: s.uri, PeerName: s.peer.Name}
 }

@@ -60,6 +60,8 @@ func (s endpoint) OnInDoubtAnswer(c network.Control) {
 	}
 }
 
+func (s endpoint) OnInquiry(c network.Control) { s.group.local.OnInquiry(s.channel, c) }
+
 func (s endpoint) OnTime(wall int64) (valid bool) {
 	s.clock.onReply(s.Session, wall)
 	return true

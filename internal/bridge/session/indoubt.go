@@ -140,15 +140,11 @@ func (a *resolution) onPage(page []network.InDoubtEntry) {
 	}
 }
 
-// SeveralRuns replaces a peer's run id when more than one run of the peer may hold unsettled
-// messages.
-const SeveralRuns = -1
-
 // soleRun returns the peer's run id, or SeveralRuns while another run may hold unsettled messages.
 func (s *Session) soleRun() int64 {
 	otherRun := func(x *Session) bool { return x.hello.HopwireRun != s.hello.HopwireRun }
 	if s.group.outages.Restarted(s) || s.group.FindTo(s.peer.ID, otherRun) != nil {
-		return SeveralRuns
+		return network.SeveralRuns
 	}
 	return s.hello.HopwireRun
 }

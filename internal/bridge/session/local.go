@@ -59,6 +59,8 @@ type Local interface {
 	OpenChannel(c *network.Channel)
 	CloseChannel(c *network.Channel)
 	ChannelCommand(c *network.Channel, text string) (valid bool)
+	// OnInquiry handles a question or an answer that is for the core; see network.Inquiry.
+	OnInquiry(from *network.Channel, c network.Control)
 	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each
 	// consumer (priorityNetworkDispatchPolicy).
 	BestRouteOnly(d message.Destination) bool
@@ -127,6 +129,9 @@ type Hello struct {
 	As message.Principal
 	// PeerCertificates is the verified chain of a peer on a TLS link, leaf first.
 	PeerCertificates []*x509.Certificate
+	// Heard reports whether a byte has arrived since its last call, or may be waiting to be read. It
+	// is nil if the peer gives no quick signs of life, or a user has chosen the inactivity timeout.
+	Heard func() bool
 	// Traffic returns the link's byte counts. It is nil unless the link is compressed or limited.
 	Traffic func() network.Traffic
 }

@@ -70,6 +70,7 @@ type Session struct {
 	indexed        bool       // it is in the indexes of the group
 	deadline       loop.Timer // limits the duration of the phase
 	ticker         loop.Timer // nil until the session is set up
+	quietTicks     int        // without a sign of life; see watchSilence
 	stopping       bool
 	onStopped      []func()
 	peerShutDown   bool           // the peer sent ShutdownInfo
@@ -465,6 +466,10 @@ func (s *Session) scheduleTick() {
 
 func (s *Session) onTick() {
 	s.scheduleTick()
+	s.watchSilence()
+	if s.phase == Ended {
+		return
+	}
 	s.advisories.ackIfIdle(s)
 	s.ping.send(s)
 	s.durables.removeEmpty()

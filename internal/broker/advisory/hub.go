@@ -101,6 +101,9 @@ func (p *Publisher) addSpokeLink(l *channels.Link) {
 		p.hub.spokes[l.Peer] = s
 	}
 	s.links = append(s.links, spokeLink{Link: l})
+	if len(p.hub.spokes) > network.HubLinks && l.Level >= network.RoamingLevel && !l.Dialled {
+		l.Send(roleCommand, roleHub)
+	}
 	if !l.Terms.Routed {
 		s.links[len(s.links)-1].role = roleRelay
 		p.review(s)
@@ -119,6 +122,10 @@ func (p *Publisher) removeSpokeLink(l *channels.Link) {
 }
 
 func (p *Publisher) onRole(l *channels.Link, role string) (valid bool) {
+	if role == roleHub {
+		l.PeerIsHub = true
+		return true
+	}
 	if role != roleRelay && role != roleSpoke && role != roleGuarded {
 		return false
 	}

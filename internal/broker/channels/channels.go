@@ -79,6 +79,9 @@ func (t *Table) Handle(kind string, h Handler) {
 // All returns the open links, oldest first. Later changes do not affect the result.
 func (t *Table) All() []*Link { return slices.Clip(t.all) }
 
+// Find returns the open link of a channel, or nil.
+func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
+
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	t.countChannel(c, 1)

@@ -37,9 +37,10 @@ type Runtime struct {
 	// for code that runs once per message.
 	Tick time.Duration
 
-	stopping bool
-	sequence int64
-	ids      int64
+	stopping   bool
+	evacuating bool
+	sequence   int64
+	ids        int64
 }
 
 // Counts are the broker's totals since its start.
@@ -82,8 +83,14 @@ func (r *Runtime) RequestIteration() { r.Soon(func() {}) }
 // BeginStop marks the start of a clean stop.
 func (r *Runtime) BeginStop() { r.stopping = true }
 
-// Stopping reports whether a clean stop has begun. Nothing is delivered and nobody logs in then.
+// Stopping reports whether a clean stop has begun. No client gets a message or logs in then.
 func (r *Runtime) Stopping() bool { return r.stopping }
+
+// SetEvacuating marks the start and the end of the first part of a clean stop.
+func (r *Runtime) SetEvacuating(on bool) { r.evacuating = on }
+
+// Evacuating reports whether the broker is Stopping, but its bridges still forward.
+func (r *Runtime) Evacuating() bool { return r.evacuating }
 
 // Sequence returns the brokerSequenceId of the latest message.
 func (r *Runtime) Sequence() int64 { return r.sequence }

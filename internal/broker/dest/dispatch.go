@@ -13,7 +13,7 @@ import (
 // is spent. Queues that did not get their turn are first in the next iteration. It reports whether
 // any queue had asked.
 func (r *Registry) Dispatch() bool {
-	if len(r.dirty) == 0 || r.rt.Stopping() {
+	if len(r.dirty) == 0 || (r.rt.Stopping() && !r.rt.Evacuating()) {
 		return false
 	}
 	budget := queue.NewBudget(r.rt.Env)

@@ -139,16 +139,20 @@ func (d *Destination) leaveOwner() {
 // ReleaseTemps removes the temporary destinations of a connection that is closing. One whose owner
 // has already failed over to a peer stays, as a remote temporary destination.
 func (r *Registry) ReleaseTemps(c *conn.Conn) {
+	// The owner is on its way to another broker, and its replies must be accepted meanwhile.
+	willMove := r.rt.Evacuating() && c.FailsOver()
 	for len(r.temps.owned[c]) > 0 {
 		d := r.temps.owned[c][0]
 		r.Events.OwnerLeaving.Notify(d)
-		if d.Temp.Peer == "" {
+		if d.Temp.Peer == "" && !willMove {
 			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
 			continue
 		}
 		d.leaveOwner()
 		d.Temp.Owner = nil
-		r.Events.OwnerChanged.Notify(d)
+		if d.Temp.Peer != "" {
+			r.Events.OwnerChanged.Notify(d)
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 	DuplicateDetected
 	ForwardReclaimed // a peer took back a forward that was blocked by flow control
 	DoubtReleased    // in-doubt messages were released without an answer from the peer
+	DoubtResolved    // a peer has answered for in-doubt messages through another broker
 	ConsumerAborted  // by a slowConsumerStrategy
 	ConsumerWarning  // a consumer asked for something that cannot work
 	SendWarning      // a message is not treated as its sender intended

@@ -43,6 +43,7 @@ type flowState struct {
 type wait struct {
 	blocked *blockedSends     // it is blocked by flow control
 	loading *dest.Destination // it waits for duplicate-detection records
+	resend  bool              // it waits in checkResend
 	size    int64
 	since   time.Duration // monotonic
 	timer   loop.Timer
@@ -260,6 +261,8 @@ func (s *Send) StopWaiting() {
 		s.in.leaveLoad(s)
 	case s.wait.blocked != nil:
 		s.wait.blocked.remove(s)
+	case s.wait.resend:
+		s.in.endResendWait(s)
 	default:
 		s.in.removeReply(s)
 	}

@@ -36,7 +36,7 @@ func (in *Ingress) StoreBlocked() (waiting bool) {
 			}
 		}
 	}
-	return slices.ContainsFunc(in.loading, func(d *dest.Destination) bool {
+	return len(in.resending) > 0 || slices.ContainsFunc(in.loading, func(d *dest.Destination) bool {
 		load := &in.stateOf(d).load
 		return load.sends > 0 && !load.failed
 	})

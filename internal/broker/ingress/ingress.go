@@ -75,6 +75,9 @@ type Peering interface {
 	ForwardsStatically(name message.Destination) bool
 	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
 	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
+	// AskAboutSends asks the other brokers which of a user's messages they have stored, and calls done
+	// in a later event, within seconds. certain means that no broker can have had any of the others.
+	AskAboutSends(user string, sends []network.ClientSend, done func(stored []bool, certain bool))
 }
 
 // CommitQueue is implemented by package txn.
@@ -117,6 +120,7 @@ type Ingress struct {
 	flow      flowState
 	loading   []*dest.Destination // whose duplicate-detection records are being read
 	resenders resenders
+	resending []*Sender // whose sends wait for the neighbours' answers
 	replies   replies
 }
 

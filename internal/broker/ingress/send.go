@@ -40,6 +40,8 @@ type Send struct {
 	pathHash      uint32           // of a peer's message to a queue
 	recordPending bool             // its duplicate-detection record is not durable yet
 
+	stream *streamState // set if its client may have sent it to another broker
+
 	transacted
 }
 
@@ -59,8 +61,8 @@ type step func(*Ingress, *Send) outcome
 var directSteps, transactedSteps []step
 
 func init() {
-	admission := []step{(*Ingress).checkName, (*Ingress).authorize, (*Ingress).loadDedup,
-		(*Ingress).awaitSpace}
+	admission := []step{(*Ingress).checkName, (*Ingress).authorize, (*Ingress).checkResend,
+		(*Ingress).loadDedup, (*Ingress).awaitSpace}
 	directSteps = append(slices.Clip(admission),
 		(*Ingress).checkDuplicate, (*Ingress).stamp, (*Ingress).deliver)
 	transactedSteps = append(slices.Clip(admission), (*Ingress).joinTransaction)

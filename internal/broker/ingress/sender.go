@@ -31,6 +31,7 @@ type Sender struct {
 	intake            intake
 	latest            target // of its latest message or, before the first, of its latest producer
 	duplex            bool   // see MarkDuplex
+	resends           resends
 }
 
 // target says what kind of space a message needs.
@@ -345,6 +346,7 @@ func (in *Ingress) dropWaiting(drops func(*Send) bool) {
 	in.dropLoading(drops)
 	in.dropBlocked(drops)
 	in.dropReplies(drops)
+	in.dropResends(drops)
 }
 
 // dropsWith reports whether Disconnected is responsible for a send. The rollback of a transaction

@@ -34,6 +34,8 @@ type Transaction interface {
 	// whose connection has closed.
 	SendRefused(s *Send, err error)
 	SendLost(s *Send)
+	// SendDropped reports a waiting send that another broker has committed already.
+	SendDropped(s *Send)
 	// EndsWith reports whether closing a connection rolls the transaction back.
 	EndsWith(c *conn.Conn) bool
 

@@ -206,7 +206,7 @@ func (p *Peering) isHeld(d *dest.Destination, m *message.Message, to *creditPool
 
 // HoldsGroup implements consumer.GroupOwners.
 func (h Hooks) HoldsGroup(d *dest.Destination, m *message.Message) bool {
-	return h.p.isHeld(d, m, nil)
+	return h.p.isHeld(d, m, nil) || h.p.awaitsDoubt(d, m)
 }
 
 func (p *Peering) noteReturned(e dest.Enqueued) {

@@ -51,6 +51,8 @@ func (b endpoint) MaySkip(topics []string) network.SkipVerdict {
 
 func (b endpoint) OnCapacity(r network.CapacityReport) { b.p.OnCapacity(b.conn.Peer.ID, r) }
 
+func (b endpoint) OnInquiry(c network.Control) { b.p.OnInquiry(b.channel, c) }
+
 // This end forwards nothing, so it asks none of these questions.
 func (endpoint) OnInDoubtAnswer(network.Control)        {}
 func (endpoint) OnTime(int64) (valid bool)              { return false }

@@ -210,6 +210,7 @@ func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit i
 		delete(f.BootMarks, peer)
 	}
 	delete(p.doubts.pages, peer)
+	p.wakeGroups(peer) // an operator may have removed what they wait for
 	p.forgetResolved(peer)
 	done(nil)
 }
@@ -257,6 +258,7 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 		if e == nil || !slices.Contains(e.InDoubtPeers, peer) {
 			continue
 		}
+		p.wakeGroupsOf(d)
 		switch how {
 		case network.WasTaken:
 			p.removeForwarded(d, e, peer)
@@ -277,16 +279,15 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 // Known implements bridge.Local. It is the other side of InDoubt: a peer asks this broker.
 func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
 	done func(known []bool, seen bool)) {
-	p.closeAbandonedLinks(from, links)
+	if len(links) > 0 {
+		p.closeLinksExcept(from, links)
+	}
 	p.ingress.Known(from.Peer, keys, done)
 }
 
-// closeAbandonedLinks closes a peer's connections that it no longer lists as its links. Otherwise a
+// closeLinksExcept closes a peer's connections that it no longer lists as its links. Otherwise a
 // message could still arrive over one after the answer that it has not arrived.
-func (p *Peering) closeAbandonedLinks(from network.Asker, links []message.ConnectionID) {
-	if len(links) == 0 {
-		return
-	}
+func (p *Peering) closeLinksExcept(from network.Asker, links []message.ConnectionID) {
 	left := 0
 	for _, c := range slices.Clone(p.conns.All()) {
 		switch {

@@ -101,6 +101,8 @@ type Peering struct {
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
+	inquiries inquiries
+	detours   map[message.BrokerID]*detour
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
 
@@ -113,6 +115,7 @@ type Peering struct {
 type destState struct {
 	leases   []*lease
 	unsynced int // see maxUnsynced
+	doubted  doubtedGroups
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
 	pools      map[message.BrokerID]*creditPool
@@ -137,6 +140,9 @@ func New(d Deps, c Config) *Peering {
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
+	p.inquiries.open = map[uint64]openInquiry{}
+	p.detours = map[message.BrokerID]*detour{}
+	d.Channels.Closed.Add(p.failInquiries)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
@@ -191,6 +197,7 @@ func (p *Peering) Advise(e network.Event) {
 	if e.Failed == nil {
 		p.peers.UpdateLink(e)
 		p.tempLinkChanged(e)
+		p.detourLinkChanged(e)
 		p.LinkChanged.Notify(e)
 	}
 	p.advisories.LinkChanged(e)

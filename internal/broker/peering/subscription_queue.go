@@ -95,6 +95,9 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	if p.cfg.MonitorSplits && n.consumersMovedHere() {
 		return message.RefusedUntilConsumersChange(message.ConsumerMoved)
 	}
+	if p.awaitsDoubt(d, m) {
+		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
+	}
 	if m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info) {
 		if v, decided := n.decideGroup(d, e, now); decided {
 			return v
@@ -239,6 +242,7 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 		d.Queue.Place(e)
 	case network.InDoubt:
 		e.MarkInDoubt(n.sub.Peer)
+		d.Forwarding.Doubts++
 		n.p.noteDoubt(n.sub.Peer, d.ID)
 	case network.Poisoned:
 		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")

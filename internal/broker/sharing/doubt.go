@@ -35,8 +35,9 @@ type borrower struct {
 	peer    message.BrokerID
 	name    string
 	timeout time.Duration // the inDoubtTimeout of the last link
-	link    *link         // on which the peer is asked; nil while it is away
-	timer   loop.Timer    // runs while it is away
+	absence network.Absence
+	link    *link      // on which the peer is asked; nil while it is away
+	timer   loop.Timer // runs while it is away
 	// restored means that the peer may have loans from this broker's last run.
 	restored bool
 	queries  map[loanKey]*query
@@ -78,13 +79,6 @@ func (g *group) addBorrower(peer message.BrokerID, name string) *borrower {
 func (g *group) noteBorrower(l *link) {
 	if l.answersQueries() && !l.Closed && g.borrowerOf(l.Peer) == nil {
 		g.askOn(g.addBorrower(l.Peer, l.PeerName), l)
-	}
-}
-
-func (p *borrower) stopTimer() {
-	if p.timer != nil {
-		p.timer.Stop()
-		p.timer = nil
 	}
 }
 
@@ -251,6 +245,14 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 	if p.link == l {
 		p.link = nil
 	}
+	now := g.t.Runtime.Mono()
+	if len(p.queries) == 0 {
+		p.absence = network.Absence{}
+	}
+	p.absence.LinkEnded(now, l.Address, l.Terms.InDoubtTimeout, len(lent) > 0)
+	if l.hasSpoken { // a query stays open while a member works, so any command counts as an answer
+		p.absence.Restart(now)
+	}
 	for _, e := range lent {
 		g.putInDoubt(e, []*borrower{p})
 	}
@@ -268,7 +270,7 @@ func (g *group) doubtLoans(l *link, lent []*queue.Entry) {
 func (g *group) awaitOrForget(p *borrower) {
 	rt := g.t.Runtime
 	left := g.t.started + max(restartTime, p.timeout) - rt.Mono()
-	p.stopTimer()
+	loop.Stop(&p.timer)
 	switch {
 	case len(p.queries) > 0:
 		g.awaitPeer(p)
@@ -293,7 +295,7 @@ func (t *Table) linkToAsk(peer message.BrokerID) *link {
 
 // askOn sends a peer all its queries.
 func (g *group) askOn(p *borrower, l *link) {
-	p.stopTimer()
+	loop.Stop(&p.timer)
 	p.link = l
 	if p.timeout != l.Terms.InDoubtTimeout {
 		p.timeout = l.Terms.InDoubtTimeout
@@ -307,27 +309,26 @@ func (g *group) askOn(p *borrower, l *link) {
 // askReturningPeer is called for each link that opens and forwards.
 func (g *group) askReturningPeer(l *link) {
 	for _, p := range slices.Clone(g.doubts.borrowers) {
-		// A broker keeps its id in its store, so the old broker's loans and their records are gone.
-		isReplaced := p.peer != l.Peer && p.name == l.PeerName && l.Trusted
 		switch {
 		case p.link != nil:
 		case p.peer == l.Peer && l.answersQueries():
 			g.askOn(p, l)
 		case p.peer == l.Peer: // it has gone back to an earlier release
 			g.giveUp(p)
-		case isReplaced && p.timeout != network.NoTimeout:
+		case p.absence.IsReplacedBy(l.Address):
 			g.giveUp(p)
 		}
 	}
 }
 
-// awaitPeer starts the inDoubtTimeout of a peer that is away.
+// awaitPeer waits for what is left of the inDoubtTimeout of a peer that is away.
 func (g *group) awaitPeer(p *borrower) {
-	p.stopTimer()
-	if p.timeout == network.NoTimeout {
+	loop.Stop(&p.timer)
+	left, isLimited := p.absence.Left(g.t.Runtime.Mono())
+	if !isLimited {
 		return
 	}
-	p.timer = g.t.Runtime.After(p.timeout, func() {
+	p.timer = g.t.Runtime.After(left, func() {
 		p.timer = nil
 		if !g.t.Runtime.Stopping() {
 			g.giveUp(p)
@@ -351,7 +352,7 @@ func (g *group) giveUp(p *borrower) {
 
 // removeBorrower forgets a peer that is away without loans, so that a restart does not wait for it.
 func (g *group) removeBorrower(p *borrower) {
-	p.stopTimer()
+	loop.Stop(&p.timer)
 	lists.Remove(&g.doubts.borrowers, p)
 	g.eraseBorrower(p)
 }
@@ -359,7 +360,7 @@ func (g *group) removeBorrower(p *borrower) {
 // dropDoubts forgets the doubts of a subscription that is removed with its entries.
 func (g *group) dropDoubts() {
 	for _, p := range g.doubts.borrowers {
-		p.stopTimer()
+		loop.Stop(&p.timer)
 		g.eraseBorrower(p)
 		for _, q := range p.sorted() {
 			if q.asker != nil {

@@ -52,6 +52,8 @@ type link struct {
 	*channels.Link
 	asked   int // the number of groups of which it is an asker
 	offered int // the number of groups for which it has an offer
+	// hasSpoken means that the peer has sent a command of this package, and so has accepted the link.
+	hasSpoken bool
 
 	batches []*batch // not sent yet
 	settle  string   // the number of the peer's kindSettle that waits for the store
@@ -83,6 +85,7 @@ func (t *Table) listenToLinks() {
 			if l == nil { // a static bridge
 				return true
 			}
+			l.hasSpoken = true
 			return len(body) <= maxOfferBytes && h(l, body)
 		})
 	}

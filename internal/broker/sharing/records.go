@@ -173,6 +173,8 @@ func (g *group) restore(r store.Record) bool {
 		p := g.addBorrower(o.Peer, o.PeerName)
 		p.timeout = o.InDoubtTimeout
 		p.restored = true
+		p.absence.Timeout = p.timeout
+		p.absence.Restart(g.t.Runtime.Mono())
 		g.awaitPeer(p)
 	default:
 		g.offers = append(g.offers, o)

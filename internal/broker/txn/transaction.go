@@ -186,6 +186,9 @@ func (tx *Tx) SendLost(s *ingress.Send) {
 		" %s was blocked by flow control", s.Message.ID), true)
 }
 
+// SendDropped implements ingress.Transaction.
+func (tx *Tx) SendDropped(s *ingress.Send) { tx.continueWithout(s, nil, false) }
+
 func (tx *Tx) continueWithout(s *ingress.Send, err error, rollbackOnly bool) {
 	if rollbackOnly && tx.failure == nil && (s.FromParticipant || tx.hasParticipant(s.Conn)) {
 		tx.failure = err

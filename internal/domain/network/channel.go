@@ -18,6 +18,8 @@ type Channel struct {
 	PeerName string
 	Level    int  // the lower of both brokers' protocol levels
 	Dialled  bool // by this broker
+	// Address is set if Forwards is.
+	Address PeerAddress
 	// As is the local user whose rights limit the link; nil means all rights.
 	As *message.Principal
 	// Carries reports whether the network connector's included and excluded destinations permit a
@@ -35,6 +37,8 @@ type Channel struct {
 	AfterDemand func(origin message.BrokerID, f func())
 	Out         Output
 	Closed      bool
+	// PeerIsHub means that the peer has said that it has more than HubLinks peers.
+	PeerIsHub bool
 }
 
 // Carrier forwards the messages of a durable subscription that is being handed over.

@@ -42,7 +42,7 @@ var controlWords = [...]string{Ask: "ask", Known: "known", Later: "later"}
 //
 // The first line of an Ask or a Known may end with the word "seen" (see Seen). Before that word, an
 // Ask may have "ways=" and a path hash of eight hexadecimal digits for each key; older brokers
-// ignore it. Keys are unpadded URL base64, 22 characters each.
+// ignore it. Keys are unpadded URL base64, 22 characters each. Inquiry has further lines.
 type Control struct {
 	Kind  ControlKind
 	ID    uint64
@@ -52,6 +52,8 @@ type Control struct {
 	// Seen, in an Ask, means that the asker understands Seen in the answer. In a Known it means that a
 	// client may have received an unknown message before the peer was killed.
 	Seen bool
+
+	Inquiry
 }
 
 // Limits of one Control. OpenWire stores the length of a string in 16 bits.
@@ -123,6 +125,7 @@ func (c Control) Encode() string {
 	if c.Seen {
 		b.WriteString(" " + seenWord)
 	}
+	c.Inquiry.encode(&b)
 	for _, l := range c.Links {
 		b.WriteString("\n" + linkWord + strconv.QuoteToASCII(string(l)))
 	}
@@ -150,6 +153,9 @@ func ParseControl(text string) (Control, error) {
 		return Control{}, message.Errorf(message.Protocol, "control command: id %.40q: %w", f[2], err)
 	}
 	c := Control{ID: id, Seen: len(f) > 3 && f[len(f)-1] == seenWord}
+	if c.Inquiry, rest, err = parseInquiry(rest); err != nil {
+		return Control{}, err
+	}
 	switch f[1] {
 	case "known":
 		c.Kind = Known
@@ -161,6 +167,9 @@ func ParseControl(text string) (Control, error) {
 		c.Kind = Later
 	case "ask":
 		c.Kind = Ask
+		if len(c.Sends) > 0 && rest == "" {
+			break
+		}
 		if c.Links, rest, err = parseLinks(rest); err == nil {
 			c.Keys, err = parseKeys(rest)
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"hopwire/internal/domain/message"
 )
 
 // Endpoint is one end of a link: a bridge, or the receiving end of a peer's one-way bridge.
@@ -27,6 +29,9 @@ type Endpoint interface {
 	OnTime(wall int64) (valid bool)
 	OnCapacity(r CapacityReport)
 	OnSkip(a SkipAnswer) (valid bool)
+
+	// OnInquiry takes an Ask or a Known that is for the core.
+	OnInquiry(c Control)
 
 	// These take the commands that other packages decode.
 	OnSurvey(text string)
@@ -67,10 +72,10 @@ func Dispatch(end Endpoint, level int, text string) error {
 		return nil
 	}
 	// This also refuses a command of a level that the link does not have.
-	return receiveLevel1(end, text)
+	return receiveLevel1(end, level, text)
 }
 
-func receiveLevel1(end Endpoint, text string) error {
+func receiveLevel1(end Endpoint, level int, text string) error {
 	if text == TimeRequest {
 		end.SendControl(TimeReply(end.Wall()))
 		return nil
@@ -82,9 +87,15 @@ func receiveLevel1(end Endpoint, text string) error {
 	if err != nil {
 		return err
 	}
-	if c.Kind == Ask {
+	switch {
+	case c.IsInquiry() && level < RoamingLevel:
+		return message.Errorf(message.Protocol, "control command: a link of level %d has no \"via\"",
+			level)
+	case c.IsInquiry():
+		end.OnInquiry(c)
+	case c.Kind == Ask:
 		answerAsk(end, c)
-	} else {
+	default:
 		end.OnInDoubtAnswer(c)
 	}
 	return nil

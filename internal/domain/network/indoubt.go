@@ -9,12 +9,62 @@ import (
 // NoTimeout is the in-doubt timeout that keeps messages in doubt until the peer has answered.
 const NoTimeout time.Duration = -1
 
+// SeveralRuns replaces a peer's run id when more than one run of the peer may hold unsettled
+// messages.
+const SeveralRuns = -1
+
 // LongerTimeout returns the longer of two in-doubt timeouts.
 func LongerTimeout(a, b time.Duration) time.Duration {
 	if a == NoTimeout || b == NoTimeout {
 		return NoTimeout
 	}
 	return max(a, b)
+}
+
+// PeerAddress says where a link leads.
+type PeerAddress struct {
+	Connector string
+	URI       string // "" if the peer has dialled
+	PeerName  string
+}
+
+// Absence is the rule by which messages in doubt stop waiting for their peer, for queues and for
+// loans alike. They are released when the peer has not answered for Timeout, or has been replaced.
+type Absence struct {
+	Timeout time.Duration // the longest inDoubtTimeout of its links, or NoTimeout; 0 before the first
+
+	since   time.Duration // monotonic
+	address PeerAddress   // of the last link; zero if that was in an earlier run
+}
+
+// LinkEnded records the end of a link to the peer. isFresh means that the link has put messages in
+// doubt. One that has only failed to settle older ones does not extend their wait.
+func (a *Absence) LinkEnded(now time.Duration, to PeerAddress, timeout time.Duration,
+	isFresh bool) {
+	if isFresh || a.Timeout == 0 {
+		a.since = now
+		a.Timeout = LongerTimeout(a.Timeout, timeout)
+	}
+	a.address = to
+}
+
+// Restart begins the wait again, because the peer has answered or this broker has started.
+func (a *Absence) Restart(now time.Duration) { a.since = now }
+
+// Left returns how much longer the messages wait. isLimited is false if they wait for ever.
+func (a *Absence) Left(now time.Duration) (left time.Duration, isLimited bool) {
+	return max(0, a.since+a.Timeout-now), a.Timeout != NoTimeout
+}
+
+// IsReplacedBy reports whether a link to a broker with another id ends the wait: the connector has
+// reached it at the same address and under the same name. A broker keeps its id in its store, so
+// the old store is gone, with its messages and its records.
+//
+// A broker with another name, or at another address of the list, may only be standing in for one
+// that will return. An inbound peer never replaces another, because it chooses its own name and its
+// address proves nothing.
+func (a *Absence) IsReplacedBy(link PeerAddress) bool {
+	return link.URI != "" && link == a.address && a.Timeout != NoTimeout
 }
 
 // Asker is a peer that queries about messages in doubt, and thereby closes the connections that it

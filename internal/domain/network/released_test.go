@@ -157,3 +157,26 @@ func TestLevel5KeepsItsBytes(t *testing.T) {
 		t.Errorf("read as %+v and %+v", fromLink, fromStore)
 	}
 }
+
+func TestInquiriesKeepTheirBytes(t *testing.T) {
+	parse := func(text string) (Control, bool) {
+		c, err := ParseControl(text)
+		return c, err == nil
+	}
+	way := []message.BrokerID{"a", "c"}
+	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nvia \"c\"\nto \"b\"\n"+
+		`queue "orders" AAAAAAAAAAAAAAAAAAAAAA`,
+		Control{Kind: Ask, ID: 7, Seen: true, Keys: []InDoubtKey{{Destination: ordersQueue}},
+			Inquiry: Inquiry{Via: way, To: "b"}}, parse)
+	pinned(t, "hopwire/1 known 7 1\nvia \"a\"\nvia \"c\"",
+		Control{Kind: Known, ID: 7, Known: []bool{true}, Inquiry: Inquiry{Via: way}}, parse)
+	pinned(t, "hopwire/1 known 7 \nvia \"a\"",
+		Control{Kind: Known, ID: 7, Known: []bool{}, Inquiry: Inquiry{Via: way[:1]}}, parse)
+
+	send := ClientSend{Destination: ordersQueue, ID: message.MessageID{Sequence: 3,
+		Producer: message.ProducerID{Connection: "ID:p", Session: 1, Value: 2}}}
+	pinned(t, "hopwire/1 ask 7 seen\nvia \"a\"\nto \"b\"\nasked \"b\"\nuser \"u\"\n"+
+		`sent queue "orders" "ID:p" 1 2 3`,
+		Control{Kind: Ask, ID: 7, Seen: true, Inquiry: Inquiry{Via: way[:1], To: "b", User: "u",
+			Asked: []message.BrokerID{"b"}, Sends: []ClientSend{send}}}, parse)
+}

@@ -31,6 +31,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.DuplicateDetected:   {slog.LevelInfo, "duplicate message suppressed"},
 	event.ForwardReclaimed:    {slog.LevelInfo, "peer withdrew a blocked message"},
 	event.DoubtReleased:       {slog.LevelWarn, "message in doubt released for redelivery"},
+	event.DoubtResolved:       {slog.LevelInfo, "messages in doubt resolved"},
 	event.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
 	event.ConsumerWarning:     {slog.LevelWarn, "consumer warning"},
 	event.PeerWarning:         {slog.LevelWarn, "peer warning"},

@@ -33,6 +33,8 @@ type Agreement struct {
 	ReadTimeout time.Duration
 	// InitialDelay postpones the first check for inactivity.
 	InitialDelay time.Duration
+	// Echo gives the peer quick signs of life while it is sending; see transport.Conn.Echo.
+	Echo bool
 }
 
 // Reader turns the peer's bytes into commands.

@@ -35,3 +35,6 @@ func (s *Session) Watch(silence, keepAlive time.Duration) {
 func (s *Session) OnSilence(silence time.Duration, f func()) {
 	s.conn.Watch(silence, 0, nil, func(error) { s.cfg.Hub.loop.Post(f) })
 }
+
+// WatchInput returns the function of transport.Conn.WatchInput.
+func (s *Session) WatchInput() (heard func() bool) { return s.conn.WatchInput() }

@@ -72,6 +72,9 @@ func (s *Session) handshake() error {
 	}
 	s.conn.WatchWithTimeout(a.Inactivity, a.ReadTimeout, a.InitialDelay, s.requestKeepAlive,
 		s.peerSilent)
+	if a.Echo {
+		s.conn.Echo(s.requestKeepAlive)
+	}
 	s.conn.Hold(true) // see read
 	s.reader = a.Reader
 	for range readAhead {

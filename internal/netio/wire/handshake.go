@@ -174,7 +174,13 @@ type Peer struct {
 	HopwireLevel int                   // the lower of both levels; 0 if the peer is not Hopwire
 	HopwireRun   int64                 // changes at each start of the peer; 0 if not sent
 	HopwireClock int64                 // ms since the epoch; 0 if not sent
+	// WatchedClosely means that both sides give quick signs of life, and that both have the default
+	// inactivity timeout.
+	WatchedClosely bool
 }
+
+// echoLevel is the level from which a broker gives quick signs of life; see transport.Conn.Echo.
+const echoLevel = 6
 
 // MaxFrame returns the largest frame that the peer accepts, in bytes; 0 is no limit.
 func (p *Peer) MaxFrame() int64 {
@@ -217,5 +223,8 @@ func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote st
 			}
 		}
 	}
+	usual := openwire.DefaultHelloOptions().MaxInactivityDuration
+	p.WatchedClosely = p.HopwireLevel >= echoLevel && p.Options.MaxInactivityDuration == usual &&
+		o.helloOptions().MaxInactivityDuration == usual && o.Options.MaxInactivityDuration == usual
 	return p, nil
 }

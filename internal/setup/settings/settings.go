@@ -197,6 +197,7 @@ func Connector(n *config.Network, link config.Link, compat int) options.Options 
 	o.MaxReconnectDelay = n.BackOff.Max
 	o.UseExponentialBackOff = n.BackOff.Exponential
 	o.BackOffMultiplier = n.BackOff.Multiplier
+	o.QuickRelink = !n.BackOff.Chosen
 	o.Discovered = n.Agent != nil
 	o.MinConnectTime = n.BackOff.MinConnectTime
 	o.MaxReconnectAttempts = n.BackOff.MaxAttempts

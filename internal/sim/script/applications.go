@@ -267,3 +267,14 @@ func (s *Script) sendNext(c *sim.Client, m sim.MessageSpec, left int, every time
 		}
 	}
 }
+
+// lose breaks a producer's connection after a time. What is in transit then is lost.
+func (s *Script) lose(l line) error {
+	c := s.sender[l.word(0)]
+	if c == nil {
+		return fmt.Errorf("no producer %q", l.word(0))
+	}
+	noticed := l.time("noticed", 0)
+	s.w.After(l.time("after", 0), func() { c.Crash(noticed) })
+	return nil
+}

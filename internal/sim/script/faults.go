@@ -47,7 +47,14 @@ func (s *Script) crash(l line) error {
 	return nil
 }
 
-func (s *Script) start(l line) error { return s.at(l, (*sim.Node).Start) }
+func (s *Script) start(l line) error {
+	return s.at(l, func(n *sim.Node) {
+		if l.has("empty") && !n.Up() {
+			n.ReplaceDisk()
+		}
+		n.Start()
+	})
+}
 
 func (s *Script) restart(l line) error {
 	if err := s.crash(l); err != nil {

@@ -63,6 +63,7 @@ var verbs = map[string]func(*Script, line) error{
 	"links":           (*Script).links,
 	"lock":            (*Script).lock,
 	"longest":         (*Script).longest,
+	"lose":            (*Script).lose,
 	"make":            (*Script).make,
 	"member":          (*Script).member,
 	"members":         (*Script).members,

@@ -1,0 +1,27 @@
+package peering
+
+import (
+	"slices"
+	"time"
+)
+
+// Forwarding reports whether a bridge has messages on their way, or waits for room to take more. It
+// ignores those whose peer has confirmed nothing since a monotonic time.
+func (p *Peering) Forwarding(since time.Duration) bool {
+	return slices.ContainsFunc(p.subs.all(), func(n *subscription) bool {
+		return n.lastSettled >= since && n.hasWork()
+	})
+}
+
+func (n *subscription) hasWork() bool {
+	if n.sub.Info.Destination.IsAdvisory() {
+		return false
+	}
+	if n.inFlight > 0 || n.backlog.Len() > 0 {
+		return true
+	}
+	return slices.ContainsFunc(n.cursors, func(c cursor) bool {
+		found, pagedOut := c.HasPending(relayScan)
+		return found || pagedOut
+	})
+}

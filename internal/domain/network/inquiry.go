@@ -1,0 +1,124 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/domain/message"
+)
+
+// Inquiry is the part of a Control that a broker's core exchanges with another, from RoamingLevel
+// on. It needs no bridge that forwards, and other brokers may pass it on. Its lines come first:
+//
+//	hopwire/1 ask 7 seen
+//	via "ID:a"
+//	to "ID:b"
+//	queue "orders.in" <key><key>…
+//
+// An Ask with Keys says that the asker has no link to that broker, which therefore closes all the
+// asker's connections. A Known without flags says that the broker could not be asked.
+type Inquiry struct {
+	// Via is empty unless the Control is an inquiry. In an Ask it lists the asker and the brokers that
+	// have passed the Ask on. In a Known it is the way back, which ends with the receiver.
+	Via []message.BrokerID
+	To  message.BrokerID // the broker that is to answer an Ask
+
+	// Sends, in place of Keys, asks which of a failover client's messages the broker has stored.
+	// The broker first closes that client's connection, if it belongs to User. Seen in the answer
+	// means that it, or one of its peers other than those in Asked, may have had any of the others.
+	Sends []ClientSend
+	User  string
+	Asked []message.BrokerID
+}
+
+// ClientSend identifies a message that a client may have sent to another broker before.
+type ClientSend struct {
+	Destination message.Destination
+	ID          message.MessageID
+}
+
+// MaxInquiryHops limits Inquiry.Via and Inquiry.Asked.
+const MaxInquiryHops = 16
+
+const sendFormat = "%s %q %q %d %d %d"
+
+// IsInquiry reports whether the command is for the core.
+func (q *Inquiry) IsInquiry() bool { return len(q.Via) > 0 }
+
+// Fits reports whether the command is short enough for a ControlCommand.
+func (c Control) Fits() bool { return len(c.Encode()) <= maxControlBytes }
+
+func (q *Inquiry) encode(b *strings.Builder) {
+	line := func(word, value string) { b.WriteString("\n" + word + " " + strconv.QuoteToASCII(value)) }
+	for _, id := range q.Via {
+		line("via", string(id))
+	}
+	if q.To != "" {
+		line("to", string(q.To))
+	}
+	for _, id := range q.Asked {
+		line("asked", string(id))
+	}
+	if q.User != "" {
+		line("user", q.User)
+	}
+	for _, s := range q.Sends {
+		p := s.ID.Producer
+		fmt.Fprintf(b, "\nsent %s %+q %+q %d %d %d", kindWords[s.Destination.Kind],
+			s.Destination.Name, string(p.Connection), p.Session, p.Value, s.ID.Sequence)
+	}
+}
+
+// parseInquiry parses the leading lines of an inquiry, if any, and returns the remaining text.
+func parseInquiry(text string) (q Inquiry, rest string, err error) {
+	for {
+		line, rest, _ := strings.Cut(text, "\n")
+		word, value, _ := strings.Cut(line, " ")
+		isOurs := word == "via" || (q.IsInquiry() && slices.Contains(inquiryWords, word))
+		if !isOurs {
+			return q, text, nil
+		}
+		if !q.set(word, value) {
+			return q, "", message.Errorf(message.Protocol, "control command: invalid line %.40q", line)
+		}
+		text = rest
+	}
+}
+
+// inquiryWords begin the lines that may follow a "via".
+var inquiryWords = []string{"to", "asked", "user", "sent"}
+
+func (q *Inquiry) set(word, value string) (valid bool) {
+	if word == "sent" {
+		s, ok := parseSend(value)
+		q.Sends = append(q.Sends, s)
+		return ok && len(q.Sends) <= MaxControlKeys
+	}
+	text, err := strconv.Unquote(value)
+	switch word {
+	case "via":
+		q.Via = append(q.Via, message.BrokerID(text))
+	case "to":
+		q.To = message.BrokerID(text)
+	case "asked":
+		q.Asked = append(q.Asked, message.BrokerID(text))
+	case "user":
+		q.User = text
+	}
+	return err == nil && max(len(q.Via), len(q.Asked)) <= MaxInquiryHops
+}
+
+func parseSend(text string) (s ClientSend, valid bool) {
+	var word string
+	p := &s.ID.Producer
+	_, err := fmt.Sscanf(text, sendFormat, &word, &s.Destination.Name, &p.Connection, &p.Session,
+		&p.Value, &s.ID.Sequence)
+	kind := slices.Index(kindWords[:], word)
+	if err != nil || kind <= 0 {
+		return s, false
+	}
+	s.Destination.Kind = message.Kind(kind)
+	return s, true
+}
