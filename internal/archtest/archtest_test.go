@@ -30,7 +30,7 @@ var broken = []struct {
 	{
 		"a part of the broker uses the loop itself", "internal/broker/queue/a.go",
 		"import \"hopwire/internal/base/loop\"\nvar _ loop.Loop",
-		"only Env, Timer of package loop, not Loop",
+		"only Env, Timer, Stop of package loop, not Loop",
 	},
 	{"a package without a rule", "internal/new/a.go", "", "no depguard rule"},
 	{"an unknown folder", "internal/new/a.go", "", "add it to archtest"},

@@ -18,7 +18,7 @@ var core = []string{"internal/broker/...", "internal/bridge/...", "internal/doma
 var mayStartGoroutines = []string{"internal/base/rungroup", "internal/base/loop", "test/..."}
 
 // loopNames are the names of package loop that the packages below internal/broker may use.
-var loopNames = []string{"Env", "Timer"}
+var loopNames = []string{"Env", "Timer", "Stop"}
 
 // coreImports are forbidden in the core, with their subpackages.
 var coreImports = []string{"net", "os", "log", "syscall", "context", "sync/atomic"}
