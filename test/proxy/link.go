@@ -51,7 +51,7 @@ const (
 )
 
 func (p *Proxy) accept() {
-	for {
+	for turn := 0; ; turn++ {
 		near, err := p.listen.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
@@ -59,13 +59,13 @@ func (p *Proxy) accept() {
 		if err != nil {
 			continue // the connection closed before it was accepted
 		}
-		p.wg.Go(func() { p.connect(near.(*net.TCPConn)) })
+		p.wg.Go(func() { p.connect(near.(*net.TCPConn), p.targets[turn%len(p.targets)]) })
 	}
 }
 
 // connect dials the target and starts the pumps.
-func (p *Proxy) connect(near *net.TCPConn) {
-	far, err := net.DialTimeout("tcp", p.target, 5*time.Second)
+func (p *Proxy) connect(near *net.TCPConn, target string) {
+	far, err := net.DialTimeout("tcp", target, 5*time.Second)
 	if err != nil {
 		near.Close()
 		return

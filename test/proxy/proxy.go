@@ -27,11 +27,11 @@ const (
 	Both           = Up | Down
 )
 
-// Proxy forwards connections to one target.
+// Proxy forwards connections to one target, or to several in turn.
 type Proxy struct {
-	target string
-	listen net.Listener
-	wg     sync.WaitGroup
+	targets []string
+	listen  net.Listener
+	wg      sync.WaitGroup
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when a fault changes
@@ -53,15 +53,16 @@ type faults struct {
 
 var healthy = faults{budget: [2]int64{-1, -1}}
 
-// Start opens a proxy to target, which is host:port on loopback, on a free port.
-func Start(t testing.TB, target string) *Proxy {
+// Start opens a proxy to target, which is host:port on loopback, on a free port. With more
+// targets it is a load balancer, which gives each new connection to the next one.
+func Start(t testing.TB, target string, more ...string) *Proxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := &Proxy{
-		target: target, listen: l, changed: make(chan struct{}),
+		targets: append([]string{target}, more...), listen: l, changed: make(chan struct{}),
 		faults: healthy, links: map[*link]bool{},
 	}
 	p.wg.Go(p.accept)

@@ -260,6 +260,18 @@ func TestATargetThatIsAwayEndsTheConnection(t *testing.T) {
 	refused(t, Start(t, l.Addr().String()).Addr())
 }
 
+func TestConnectionsGoToTheTargetsInTurn(t *testing.T) {
+	first, second := Start(t, echo(t)), Start(t, echo(t))
+	second.Cut()
+	p := Start(t, first.Addr(), second.Addr())
+	for range 2 {
+		c := dial(t, p.Addr())
+		send(t, c, "ping")
+		hears(t, c, "ping")
+		refused(t, p.Addr())
+	}
+}
+
 func TestClosingLeavesNoGoroutine(t *testing.T) {
 	p := Start(t, echo(t))
 	for range 5 {

@@ -27,14 +27,7 @@ const conforming = 196
 const maxWait = 5 * time.Minute
 
 func TestTheJMSConformanceTestsPass(t *testing.T) {
-	tests := need.Joram(t)
-	openWire := classpath(filepath.Join(tests, "*"), filepath.Join(need.ActiveMQ(t), "lib", "*"))
-	amqp := classpath(filepath.Join(need.Qpid(t), "*"), openWire)
-	classes := compile(t, amqp)
-	jars, err := filepath.Glob(filepath.Join(tests, "joram-jms-tests-*.jar"))
-	if err != nil || len(jars) != 1 {
-		t.Fatalf("the tests' jar in %s: %q, %v", tests, jars, err)
-	}
+	s := prepare(t)
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire} {
 		t.Run(k.String(), func(t *testing.T) {
 			if k.Real() {
@@ -43,7 +36,7 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 			need.NoRepeat(t)
 			t.Parallel()
 			b := broker.Start(t, k, broker.Options{Persistent: true})
-			conform(t, classpath(classes, openWire), b.URL(), jars[0])
+			conform(t, s.openWire, b.URL(), s.jar)
 		})
 	}
 	for _, k := range []broker.Kind{broker.ActiveMQ6, broker.Hopwire} {
@@ -56,11 +49,26 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 				t.Parallel()
 				b := broker.Start(t, k, broker.Options{Persistent: true,
 					Protocols: []string{"amqp?transport.transformer=" + transformer}})
-				conform(t, classpath(classes, amqp), fmt.Sprint("amqp://127.0.0.1:", b.PortOf("amqp")),
-					jars[0])
+				conform(t, s.amqp, fmt.Sprint("amqp://127.0.0.1:", b.PortOf("amqp")), s.jar)
 			})
 		}
 	}
+}
+
+// suite is the tests' jar, and the class paths that run it with each client.
+type suite struct{ jar, openWire, amqp string }
+
+func prepare(t *testing.T) suite {
+	t.Helper()
+	tests := need.Joram(t)
+	openWire := classpath(filepath.Join(tests, "*"), filepath.Join(need.ActiveMQ(t), "lib", "*"))
+	amqp := classpath(filepath.Join(need.Qpid(t), "*"), openWire)
+	classes := compile(t, amqp)
+	jars, err := filepath.Glob(filepath.Join(tests, "joram-jms-tests-*.jar"))
+	if err != nil || len(jars) != 1 {
+		t.Fatalf("the tests' jar in %s: %q, %v", tests, jars, err)
+	}
+	return suite{jars[0], classpath(classes, openWire), classpath(classes, amqp)}
 }
 
 func classpath(entries ...string) string {
