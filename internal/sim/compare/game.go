@@ -164,7 +164,7 @@ func (g *game) both(do func(*side) (answer string)) bool {
 	} else if got != confirmed {
 		g.remarks = append(g.remarks, got)
 	}
-	return got == want && got == confirmed
+	return got == confirmed && want == confirmed
 }
 
 func (g *game) pause(d time.Duration) {
