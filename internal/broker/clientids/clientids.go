@@ -239,6 +239,8 @@ func replaces(later, open *roaming.Claim) bool {
 // judgeLogin decides between a login on this broker and another broker's claim.
 func (t *Table) judgeLogin(h *holder, c *roaming.Claim, from roaming.Route) {
 	switch {
+	case c.State != roaming.Connecting && from.Flooded:
+		// That connection may have closed since. If not, its broker answers this login's claim.
 	case c.State != roaming.Connecting:
 		if !replaces(&h.Claim, c) { // else that broker closes its connection
 			h.rival = c.Connection

@@ -50,11 +50,13 @@ type command struct {
 
 // Route is the way back to the broker that sent a claim or a note.
 type Route struct {
-	Path  []message.BrokerID // from a neighbour to that broker
-	reads [][]string
+	Path []message.BrokerID // from a neighbour to that broker
+	// Flooded means that the claim was for all brokers, and not an answer to this one.
+	Flooded bool
+	reads   [][]string
 }
 
-func (x *command) route() Route { return Route{x.Path, x.Reads} }
+func (x *command) route() Route { return Route{x.Path, x.ID != 0, x.Reads} }
 
 // Broker returns the broker at the end of the route.
 func (r Route) Broker() message.BrokerID { return r.Path[len(r.Path)-1] }

@@ -188,10 +188,13 @@ func removeFrom[K comparable](index map[K][]*neighbour, key K, n *neighbour) {
 func (w *Network) chooseRoles() {
 	relays := slices.ContainsFunc(w.links, func(n *neighbour) bool { return n.theirs == relay })
 	for _, n := range w.links {
+		// A broker that becomes listed misses claims until it has repeated its own. Its clients' ids
+		// would be unguarded just when those of the lost peer fail over.
+		staysRelay := n.ours == relay && w.Scope() == Clients
 		switch {
 		case w.isHub:
 			w.setRole(n, hub)
-		case len(w.byPeer) == 1, n.theirs == hub && !relays:
+		case len(w.byPeer) == 1 && !staysRelay, n.theirs == hub && !relays:
 			w.setRole(n, listed)
 		default:
 			w.setRole(n, relay)

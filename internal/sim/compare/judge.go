@@ -169,6 +169,10 @@ func (g *game) checkOrder(from *source, m *sent) {
 	if (isSharedQueue && m.group == "") || m.mayBeHeld { // see producerOrder and outage
 		return
 	}
+	takesTwoPaths := g.hasTTL && len(g.links) == 3 && from.destination.IsTopic()
+	if takesTwoPaths { // see producerOrder
+		return
+	}
 	if slices.Contains(from.mayGet, m) && !slices.Contains(from.single, m) { // see earlyMessage
 		return
 	}

@@ -10,7 +10,7 @@ type KnownDifference struct {
 var (
 	producerOrder = KnownDifference{"order",
 		"Messages of different connections may overtake each other. So may a queue's messages that" +
-			" have no group."}
+			" have no group, and a topic's messages in a loop of connectors with TTLs."}
 	earlyMessage = KnownDifference{"early message",
 		"A new subscription may get a message that was still on its way between brokers. A new" +
 			" queue of a virtual topic may get such a message twice, without a mark."}
