@@ -83,6 +83,7 @@ const (
 	ListsContradict Rule = "lists-contradict"
 	LowTTL          Rule = "low-ttl"
 	OneHopDevices   Rule = "one-hop-devices"
+	ClientsMove     Rule = "clients-move"
 	NoReplay        Rule = "no-replay"
 	NewReach        Rule = "new-reach"
 	MembersDiffer   Rule = "members-differ"

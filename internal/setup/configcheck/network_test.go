@@ -22,6 +22,9 @@ type testBroker struct {
 	noReplay                 bool
 }
 
+const balancing = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:61616"` +
+	` updateClusterClients="true"/></transportConnectors>`
+
 func to(peer, attributes string, lists ...string) string {
 	return fmt.Sprintf(`<networkConnector name="to-%s" uri="static:(tcp://%[1]s:61616)" %s>%s`+
 		`</networkConnector>`, peer, attributes, strings.Join(lists, ""))
@@ -102,6 +105,13 @@ var networkCases = []struct {
 		[]testBroker{a(to("b", duplex)), {name: "b", inside: mqtt}, c(to("b", duplex))},
 		[]string{"low-ttl 1.xml:2: ", "one-hop-devices 1.xml:2: --one-hop limits it",
 			"low-ttl 3.xml:2: ", "one-hop-devices 3.xml:2: serves MQTT"}},
+	{"clients that are sent to other brokers", false, []testBroker{{name: "a", inside: balancing}},
+		[]string{"clients-move 1.xml:2: roamingClients is off"}},
+	{"clients that roam", false,
+		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: balancing}}, nil},
+	{"a star with --one-hop whose clients roam", true, []testBroker{
+		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}, b(),
+		{name: "c", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}}, nil},
 	{"a pair of MQTT devices with --one-hop", true,
 		[]testBroker{a(to("b", duplex)), {name: "b", inside: mqtt}}, nil},
 	{"one spoke of MQTT devices with --one-hop", true,

@@ -57,6 +57,7 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 		}
 		r.checkDevices(nil)
 	}
+	r.checkClients()
 	r.noteMixedNetwork()
 	r.noteMapping()
 	r.noteUnsubscribe()
