@@ -167,6 +167,18 @@ func TestMessagesInDoubtOutwaitTheReplacementOfAPod(t *testing.T) {
 	}
 }
 
+func TestTheClientsOfAMeshRoamUnlessThatIsTurnedOff(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]int{"mode=mesh": 1, "mesh.roamingClients=false": 0,
+		"mesh.roamingClients=null": 0, "mesh.followDurable=false": 0,
+		"config.attributes.roamingClients=true": 1} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if got := strings.Count(file, `roamingClients="true"`); got != want {
+			t.Errorf("%s: roamingClients is set %d times, want %d, in\n%s", set, got, want, file)
+		}
+	}
+}
+
 func TestTheElectionTimeoutIsInTheFileOnlyIfItIsSet(t *testing.T) {
 	t.Parallel()
 	fileOf := func(set string) string { return render(t, set)["ConfigMap/"+name].Data["activemq.xml"] }

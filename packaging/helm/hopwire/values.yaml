@@ -84,7 +84,9 @@ networkPolicy:
 mesh:
   # How long a pod that is scaled in may take to hand its messages to a peer; 0 turns that off.
   handOverSeconds: 300
-  # The backlog of a durable subscriber follows it to another pod, at least once.
+  # A client gets on any pod what one broker would give. Its client id is then connected only once.
+  roamingClients: true
+  # The backlog of a durable subscriber follows it to another pod. false turns roamingClients off too.
   followDurable: true
   # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
   # limit. They are then delivered elsewhere, and twice if that pod had stored them.

@@ -30,6 +30,10 @@
       peerGroups="brokers"
       {{- end }}
       {{- if $mesh }}
+      {{- $roams := and .Values.mesh.roamingClients .Values.mesh.followDurable }}
+      {{- if and $roams (not (hasKey .Values.config.attributes "roamingClients")) }}
+      roamingClients="true"
+      {{- end }}
       brokerName="${POD_NAME}" followDurable="{{ .Values.mesh.followDurable }}">
       {{- else }}
       brokerName="{{ include "hopwire.fullname" . }}">
