@@ -63,7 +63,7 @@ measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
 table = out/$(or $(OUT),$@).md
 
-.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-peers bench-tail bench-stored bench-chart bench-micro soak soak-short failover devices platforms scale shops fleet sizing deps deps-bench
+.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-peers bench-tail bench-stored bench-chart bench-micro soak soak-short failover devices platforms scale shops fleet clients sizing deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -269,7 +269,7 @@ platforms:
 		-dist '$(abspath $(or $(DIST),out/dist))' $(FLAGS)
 
 # FLAGS are those of test/scale, such as -stay.
-scale: shops fleet
+scale: shops fleet clients
 
 shops:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureShops$$' \
@@ -278,6 +278,10 @@ shops:
 fleet:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureFleet$$' \
 		-devices $(or $(DEVICES),15000) $(FLAGS)
+
+clients:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureRoamingClients$$' \
+		-clients $(or $(CLIENTS),15000) $(FLAGS)
 
 sizing:
 	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
