@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/cli/verify"
 	"hopwire/test/need"
 	"hopwire/test/proxy"
+	"hopwire/test/wait"
 )
 
 // machines is a site whose brokers each have a disk.
@@ -167,6 +168,18 @@ func TestATriangleHasOnlyTheExpectedFailuresThroughFaults(t *testing.T) {
 	m.play(slices.Concat(brokerFaults, peerFaults))
 	report := m.finish()
 	expectOnlyKnownFailures(t, report)
+	for _, n := range m.nodes {
+		expectNothingLeft(t, report, n.URL())
+	}
+}
+
+func TestATriangleWithRoamingClientsKeepsItsPromisesThroughFaults(t *testing.T) {
+	t.Parallel()
+	m := withDisks(triangle(t, roaming))
+	m.options.DrainWait = wait.Timeout
+	m.play(slices.Concat(brokerFaults, peerFaults))
+	report := m.finish()
+	expectVerdict(t, report, verify.Passed)
 	for _, n := range m.nodes {
 		expectNothingLeft(t, report, n.URL())
 	}

@@ -13,8 +13,10 @@ import (
 	"hopwire/test/wait"
 )
 
-// expectedFailures are the promises that a network breaks when its clients use any broker. Each has
-// a test below that stages it, and that fails once the broker is corrected.
+const roaming = `roamingClients="true"`
+
+// expectedFailures are the promises that a network without roamingClients breaks when its clients
+// use any broker. Each has a test below that stages it.
 var expectedFailures = []string{"SUBSCRIBER_MOVED"}
 
 func expectOnlyKnownFailures(t *testing.T, report *verify.Report, alsoExpected ...string) {
@@ -139,25 +141,39 @@ func TestItReportsTheBacklogThatADurableSubscriberLeavesBehind(t *testing.T) {
 	expectFinding(t, report, "stuck", "SUBSCRIBER_MOVED")
 }
 
+// restartUnderSubscriber restarts two brokers in turn, so that a durable subscriber moves twice.
+func (s *site) restartUnderSubscriber(first, second *node) {
+	first.Stop()
+	s.await("arrivals", 50, func(p verify.Progress) int { return p.Arrived })
+	second.Stop()
+	first.Restart()
+	s.advance()
+	second.Restart()
+}
+
 func TestItReportsTheRepeatsOfADurableSubscriberInARollingRestart(t *testing.T) {
+	s, a, b, c := steadyTriangle(t, "")
+	s.pin("consumer", b, a)
+	s.pin("producer", c)
+	s.start(verify.Durable)
+	s.repeatUntilAnomalies(40, func() { s.restartUnderSubscriber(b, a) })
+	report := s.finish()
+	expectVerdict(t, report, verify.Failed)
+	expectFinding(t, report, "doubledUnmarked", "SUBSCRIBER_MOVED")
+}
+
+func TestASubscriptionThatFollowsRepeatsNothingUnmarkedInOverlappingRestarts(t *testing.T) {
 	t.Parallel()
-	for _, attributes := range []string{`followDurable="false"`, `followDurable="true"`} {
+	for _, attributes := range []string{roaming, `followDurable="true"`} {
 		t.Run(attributes, func(t *testing.T) {
 			s, a, b, c := steadyTriangle(t, attributes)
+			s.options.DrainWait = wait.Timeout
 			s.pin("consumer", b, a)
 			s.pin("producer", c)
 			s.start(verify.Durable)
-			s.repeatUntilAnomalies(40, func() {
-				b.Stop()
-				s.await("arrivals", 50, func(p verify.Progress) int { return p.Arrived })
-				a.Stop()
-				b.Restart()
-				s.advance()
-				a.Restart()
-			})
-			report := s.finish()
-			expectVerdict(t, report, verify.Failed)
-			expectFinding(t, report, "doubledUnmarked", "SUBSCRIBER_MOVED")
+			s.restartUnderSubscriber(b, a)
+			s.advance()
+			expectVerdict(t, s.finish(), verify.Passed)
 		})
 	}
 }

@@ -51,7 +51,8 @@ var (
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
 		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
 			" a backlog or gets messages again.",
-		Fix: keepOnOneBroker + ` In Hopwire, followDurable="true" moves the backlog, but can repeat it.`}
+		Fix: `In Hopwire, set roamingClients="true" on each broker. In ActiveMQ, let such a client fail` +
+			" over only between the brokers of one store."}
 	replyRefused = &Cause{Code: "REPLY_REFUSED", Promise: "replies",
 		Text: "A broker refused a reply, although the requester and its temporary queue were there.",
 		Fix:  "Reply to an ordinary queue."}
