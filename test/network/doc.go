@@ -108,7 +108,8 @@
 //	    [exclusive] [retroactive] [priority=5] [user=u] [password=p]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
-//	    and with stays it reconnects whenever it loses its connection.
+//	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
+//	    printed.
 //	sub b q.orders as CB1 poll=250ms [credit]
 //	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
 //	    time when it has found none. With credit, it asks by a drain, as AMQP has it.
@@ -188,7 +189,7 @@
 //	state a q.orders [received]
 //	browse a q.orders
 //	tailed T                   what a watcher has seen, and how many messages it has skipped
-//	explain a q.orders
+//	explain a q.orders [hints]
 //	attention a                the destinations that need attention
 //	departures a q.orders      where its messages have gone
 //	trace a on|off · trace a m0

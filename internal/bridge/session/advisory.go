@@ -82,6 +82,9 @@ func (s *Session) onAdvisory(m *message.Message) {
 		default:
 			s.onConsumer(c, remote)
 		}
+		if c.SubscriptionName != "" && len(c.BrokerPath) == 0 && c.ID.Connection != network.Offline {
+			s.group.local.SubscriberSeen(c, s.peer.Name)
+		}
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
 			s.onMembersRemoved(s.table.Remove(id))

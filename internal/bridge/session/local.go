@@ -102,6 +102,8 @@ type Durables interface {
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
 	// durables that lead to that peer.
 	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo
+	// SubscriberSeen is called for each durable subscriber that is connected to the named peer.
+	SubscriberSeen(c *message.ConsumerInfo, peer string)
 }
 
 // Link is the sending side of an established connection to a peer. Commands are sent in order;

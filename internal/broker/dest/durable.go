@@ -38,7 +38,10 @@ type Durable struct {
 
 	Since     time.Duration     // when the consumer or bridge came or left; monotonic
 	Successor *audit.Succession // nil unless it takes messages that are handed over
-	History   History           // nil unless it follows its subscriber
+	// SeenOn is the name of a neighbour on which the subscriber has had a consumer since its last one
+	// here, or "".
+	SeenOn  string
+	History History // nil unless it follows its subscriber
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog
@@ -193,6 +196,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.SetRights(c.Conn().Rights)
 	}
 	s.Consumer, s.Since = c, r.rt.Mono()
+	s.SeenOn = ""
 	if info.NoLocal {
 		s.local = c.Conn().ID
 	}

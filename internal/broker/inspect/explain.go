@@ -225,6 +225,7 @@ func (x *explainer) answer() {
 		out.Rows = append(out.Rows, *row)
 	}
 	out.Hints = append(x.similarWithConsumers(x.named), x.oneHopHint(x.named)...)
+	out.Hints = append(out.Hints, x.movedSubscriberHints(x.named)...)
 	x.explainJobs(out, x.id, x.fix)
 	slices.SortFunc(out.Rows, compareRows)
 	if x.id == nil {

@@ -31,3 +31,23 @@ func (x *explainer) oneHopHint(d *dest.Destination) []advice.Advice {
 		Fix: `set routing="true", and no TTL, on each network connector of the network`,
 	}}
 }
+
+// movedSubscriberHints names the durable subscribers of a topic that have changed their broker, and
+// whose subscription here has not followed them.
+func (x *explainer) movedSubscriberHints(d *dest.Destination) (hints []advice.Advice) {
+	fix := `set roamingClients="true" on both brokers, or delete one of the subscriptions with` +
+		" hopwire remove-durable"
+	if x.Runtime.Roaming {
+		fix = "check that the other broker has roamingClients too, and that the bridge's user may read" +
+			" the topic"
+	}
+	for _, h := range d.Bindings {
+		if s := h.Sub; s.SeenOn != "" && !s.InUse() && len(hints) < maxNamedPeers {
+			hints = append(hints, advice.Advice{Fix: fix,
+				Text: "the subscriber of durable subscription " + s.String() + " has connected to broker " +
+					s.SeenOn + "; it misses the messages that are kept here, and gets them again when it" +
+					" returns"})
+		}
+	}
+	return hints
+}

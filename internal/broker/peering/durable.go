@@ -100,6 +100,14 @@ func (p *Peering) RemoveNetworkDurable(k network.DurableKey, why string) {
 	}
 }
 
+// SubscriberSeen implements session.Durables.
+func (p *Peering) SubscriberSeen(c *message.ConsumerInfo, peer string) {
+	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
+	if s != nil && !s.IsShared() && !s.Key.IsProxy() && !c.NetworkSubscription {
+		s.SeenOn = peer
+	}
+}
+
 // Subscribers implements session.Durables.
 func (p *Peering) Subscribers(to network.Peer) *message.BrokerSubscriptionInfo {
 	return p.advisories.DurableSubscribers(to, p.ingress.BridgeRights(to.As, to.ID))

@@ -2,12 +2,16 @@ package amqp_test
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/server"
+	"hopwire/test/inproc"
 	"hopwire/test/must"
+	"hopwire/test/wait"
 )
 
 // filters returns a source's filters: one that no broker knows, and a selector unless that is "".
@@ -86,6 +90,43 @@ func TestADurableSubscriptionLastsUntilItsLinkIsClosed(t *testing.T) {
 	}
 	p.refused(byName, codec.NotFound, "no durable subscription")
 	connect(t, b).refused(a, codec.InvalidField, "container-id")
+}
+
+func TestALinkWithoutASourceFindsItsSubscriptionOnAnotherBroker(t *testing.T) {
+	t.Parallel()
+	roaming := func(name, elements string) *server.Broker {
+		return inproc.Start(t, `<broker brokerName="`+name+`" roamingClients="true" dataDirectory="`+
+			t.TempDir()+`">`+elements+`<transportConnectors>
+			<transportConnector name="amqp" uri="amqp://127.0.0.1:0"/>
+			<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
+			</transportConnectors></broker>`, server.Options{})
+	}
+	first := roaming("first", "")
+	second := roaming("second", `<networkConnectors><networkConnector duplex="true"
+		uri="static:(tcp://`+address(first, "tcp")+`)"/></networkConnectors>`)
+	wait.For(t, wait.Timeout, "the bridge", func() (string, bool) {
+		peers, err := second.Peers(t.Context())
+		return fmt.Sprint(err), len(peers) == 1
+	})
+	p, a := dial(t, first).open("user", container("c")), source("topic://t")
+	a.Source.Durable = 2
+	link, _ := p.attach(a)
+	p.send(&codec.Detach{Handle: link}, &codec.Close{})
+	skipTo[*codec.Close](p)
+	publish(t, first, "topic://t", "kept")
+
+	p = dial(t, second).open("user", container("c"))
+	link, answer := p.attach(codec.Attach{Name: a.Name, Receiver: true})
+	if answer.Source == nil || answer.Source.Address != "topic://t" {
+		t.Fatalf("the source is %+v, want topic://t", answer.Source)
+	}
+	wait.For(t, wait.Timeout, "the backlog", func() (string, bool) {
+		got := p.drain(link)
+		if len(got) > 0 {
+			p.wantBodies(got, "kept")
+		}
+		return "nothing has come", len(got) > 0
+	})
 }
 
 func TestADynamicNodeEndsWithItsLink(t *testing.T) {

@@ -89,6 +89,9 @@ func (s *Script) sub(l line) error {
 		spec.Shared = network.NewJMSSubscription("", group, !l.has("nondurable"))
 		spec.Refused = func(err error) { s.printf("%s is refused: %v", name, err) }
 	}
+	if l.has("tries") {
+		spec.Refused = func(err error) { s.printf("%s is refused: %v", name, err) }
+	}
 	if spec.Credit = l.has("credit"); spec.Credit {
 		spec.Prefetch = 0
 	}

@@ -215,6 +215,11 @@ func (s *Script) explain(l line) error {
 				s.printf("    %s", r.Remark)
 			}
 		}
+		if l.has("hints") {
+			for _, h := range e.Hints {
+				s.printf("  hint: %s. To fix: %s", h.Text, h.Fix)
+			}
+		}
 		for _, r := range e.Refused {
 			s.printf("  refused %d, last %v ago: user %s, who may not %s (%s)", r.Count,
 				r.Ago.Round(10*time.Millisecond), r.User, r.What, withoutIDPrefix(r.Who))

@@ -1,0 +1,146 @@
+package interop
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/must"
+	"hopwire/test/proxy"
+	"hopwire/test/wait"
+)
+
+// roamingPair starts two brokers with roamingClients, whose link takes 5 ms each way.
+func roamingPair(t *testing.T) (a, b *broker.Broker, link *proxy.Proxy) {
+	t.Parallel()
+	o := broker.Options{Name: "b", Persistent: true,
+		Attributes: `roamingClients="true" ` + schedulerSupport,
+		Plugins: `<redeliveryPlugin><redeliveryPolicyMap><redeliveryPolicyMap><defaultEntry>
+			<redeliveryPolicy maximumRedeliveries="2" initialRedeliveryDelay="2000"/>
+			</defaultEntry></redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin>`}
+	b = broker.Start(t, broker.Hopwire, o)
+	link = proxy.Start(t, b.Addr())
+	link.Delay(5 * time.Millisecond)
+	o.Name = "a"
+	o.Connectors = []broker.Connector{{Name: "ab", URI: "static:(" + link.URL() + ")",
+		Attributes: `duplex="true"`}}
+	a = broker.Start(t, broker.Hopwire, o)
+	d := jms.Start(t, jms.V5)
+	d.Connect(a.URL()).Consumer("queue://linked.a")
+	d.Connect(b.URL()).Consumer("queue://linked.b")
+	b.WaitConsumers("linked.a", 1, wait.Timeout)
+	a.WaitConsumers("linked.b", 1, wait.Timeout)
+	return a, b, link
+}
+
+func connectLedger(d *jms.Driver, at *broker.Broker) (*jms.Conn, error) {
+	return d.Dial(jms.ConnectOptions{URL: at.URL(), ClientID: "ledger"})
+}
+
+// awaitLedger connects as soon as the client id is free.
+func awaitLedger(t *testing.T, d *jms.Driver, at *broker.Broker) (conn *jms.Conn) {
+	t.Helper()
+	wait.For(t, wait.Timeout, "the client id", func() (string, bool) {
+		var err error
+		conn, err = connectLedger(d, at)
+		return fmt.Sprint(err), err == nil
+	})
+	return conn
+}
+
+func TestAStandbyOnAnotherBrokerDoesNotKeepTheActiveInstancesClientID(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	active := must.Get(connectLedger(d, a))(t)
+	standby, err := connectLedger(d, b)
+	if err == nil { // the machine is so busy that the answer of a was late
+		err = standby.WaitFault(wait.Timeout)
+	}
+	if !strings.Contains(err.Error(), "already connected from") {
+		t.Fatalf("the standby got %v, want that the client id is connected", err)
+	}
+	if faults := active.Faults(); len(faults) > 0 {
+		t.Fatalf("the active instance got %v, want nothing", faults)
+	}
+	must.OK(t, active.Close())
+	awaitLedger(t, d, b)
+}
+
+func TestOfTwoConnectionsThatAPartitionHasAdmittedTheOlderStays(t *testing.T) {
+	a, b, link := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	older := must.Get(connectLedger(d, a))(t)
+	got := durableOf(older.Session(jms.Auto), "T")
+	link.Cut()
+	younger := must.Get(connectLedger(d, b))(t)
+	durableOf(younger.Session(jms.Auto), "T")
+	link.Heal()
+	if fault := younger.WaitFault(wait.Timeout); !strings.Contains(fault.Text, "already connected") {
+		t.Errorf("the younger connection got %v, want that the client id is connected", fault)
+	}
+	d.Connect(b.URL()).Send("topic://T", 1, "m{}")
+	got.Wait(1, wait.Timeout)
+}
+
+func TestADurableSubscriberGetsEachMessageOnceOnAnyBroker(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	publisher := d.Connect(a.URL())
+	conn := awaitLedger(t, d, a)
+	durableOf(conn.Session(jms.Auto), "T")
+	must.OK(t, conn.Close())
+
+	var sent, received []string
+	for _, at := range []*broker.Broker{b, a, b, b, a} {
+		sent = append(sent, publisher.Send("topic://T", 5, "m{}")...)
+		conn = awaitLedger(t, d, at)
+		for _, m := range durableOf(conn.Session(jms.Auto), "T").Wait(5, wait.Timeout) {
+			received = append(received, m.ID)
+		}
+		must.OK(t, conn.Close())
+	}
+	slices.Sort(sent)
+	slices.Sort(received)
+	if !slices.Equal(received, sent) {
+		t.Errorf("received %q, want %q", received, sent)
+	}
+}
+
+func TestADurableSubscriptionIsDeletedOnAnyBroker(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	conn := awaitLedger(t, d, a)
+	must.OK(t, durableOf(conn.Session(jms.Auto), "T").Close())
+	must.OK(t, conn.Close())
+
+	conn = awaitLedger(t, d, b)
+	wait.For(t, wait.Timeout, "the unsubscribe", func() (string, bool) {
+		err := conn.Session(jms.Auto).Unsubscribe("T") // on a busy machine, a may answer too late
+		return fmt.Sprint(err), err == nil
+	})
+	must.OK(t, conn.Close())
+	waitSubscribed(t, a, "T", 0)
+}
+
+func TestAPostponedMessageFollowsItsDurableSubscriber(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	conn := must.Get(d.Dial(jms.ConnectOptions{ClientID: "ledger",
+		URL: a.URL() + "?jms.redeliveryPolicy.maximumRedeliveries=0"}))(t)
+	s := conn.Session(jms.Transacted)
+	rejecting := durableOf(s, "T")
+	rejected := d.Connect(a.URL()).Send("topic://T", 1, "rejected")[0]
+	rejecting.Wait(1, wait.Timeout)
+	must.OK(t, s.Rollback())
+	must.OK(t, conn.Close())
+
+	conn = awaitLedger(t, d, b)
+	got := durableOf(conn.Session(jms.Auto), "T").Wait(1, wait.Timeout)[0]
+	if got.ID != rejected || got.Prop("hopwireClientId") != "" {
+		t.Errorf("received %+v, want message %s without the broker's own properties", got, rejected)
+	}
+}
