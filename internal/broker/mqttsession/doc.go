@@ -1,10 +1,13 @@
 // Package mqttsession owns the state of an MQTT client that outlives its connections: its
 // subscriptions, the packet ids of unfinished deliveries in both directions, and a will message
 // that is not due yet. It also maps MQTT's names to ActiveMQ's. Package front/mqtt implements the
-// protocol, and is the only user of this package.
+// protocol.
 //
 // The messages of a session are in ordinary durable subscriptions or queues. A [Table] deletes
 // these when the session ends.
+//
+// The durable subscriptions of the other protocols move between brokers as sessions too. They have
+// a table of their own, [Subscribers]; subscriber.go lists what differs.
 //
 // # Life cycle
 //
@@ -92,6 +95,8 @@
 //	mqtt/N/c/I/FILTER  the I-th piece of the acknowledged messages, as runs of an audit.Digest
 //	mqtt/N/u/FILTER  the stamp of the connection that has unsubscribed
 //	mqtt-peer/HASH  a directoryRecord, which belongs to no session of this broker
+//
+// The records of Subscribers begin with jms1/ and jms1-peer/.
 //
 // Packet ids of QoS 1 are kept only in memory. The wills of all sessions have records of their own
 // (will_stored.go).

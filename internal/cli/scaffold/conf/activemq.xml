@@ -45,7 +45,8 @@
       devices reach any distance, and networkTTL="1" limits them to the neighbour. So does the
       option one-hop of the packages' service, unless the connector has routing="true", which
       ActiveMQ does not know. If either broker requires a login, add
-      userName="bridge" password="${bridge.password}".
+      userName="bridge" password="${bridge.password}". If clients fail over between Hopwire
+      brokers, or reach them through a load balancer, add roamingClients="true" to each broker.
     -->
     <!--
     <networkConnectors>
