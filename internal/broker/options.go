@@ -71,6 +71,7 @@ type Options struct {
 	MissingRereads int
 	FollowDurable  time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients bool          // see core.Runtime.Roaming
+	LastRun        bool          // see mqttsession.Config.LastRun
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string

@@ -150,6 +150,7 @@ type Broker struct {
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
+	LastRun                bool          // no file sets it: the broker hands its messages over
 	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID
 	MaxUncommitted         int           // sends per transaction; 0 is no limit

@@ -50,7 +50,9 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 		n.Excluded = append(n.Excluded, config.NetworkDestination{
 			Destination: message.Destination{Kind: message.Queue, Name: ">"}})
 	}
-	c.FollowDurable, c.CheckPeriod = min(c.FollowDurable, handOverFollowTimeout), 0
+	c.FollowDurable = min(c.FollowDurable, handOverFollowTimeout)
+	c.CheckPeriod = 0
+	c.LastRun = true
 	return nil
 }
 

@@ -336,7 +336,7 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 			case d.timer != timer || s.t.rt.Stopping(): // another timer means another state
 			case !d.answered: // the successor cannot be reached, or has moved on
 				s.handoverFailed()
-			case doubt || s.t.directory.lostRelayWithin(s.ending().Age):
+			case !s.t.cfg.LastRun && (doubt || s.t.directory.lostRelayWithin(s.ending().Age)):
 				s.endAfter(s.t.cfg.FollowTimeout, firstEcho)
 			case echo == firstEcho:
 				s.endAfter(s.t.endGap(), secondEcho)

@@ -34,6 +34,9 @@ type Config struct {
 	// FollowTimeout is the least time for which a session that has moved away is forwarded to its
 	// successor. Default 10 minutes.
 	FollowTimeout time.Duration
+	// LastRun means that the broker is about to be removed. A session that has left then does not wait
+	// for absent brokers, because its neighbours would keep its messages for ever.
+	LastRun bool
 }
 
 // Table holds the MQTT sessions of one broker.

@@ -72,6 +72,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
 
+		LastRun:                c.LastRun,
 		RoamingClients:         c.RoamingClients,
 		FollowDurable:          c.FollowDurable,
 		RejectDurableConsumers: c.RejectDurableConsumers,
