@@ -17,8 +17,8 @@ import (
 // message that one of them has stored is confirmed and dropped. Any other that may be a duplicate
 // is marked as redelivered.
 //
-// A message that is dropped leaves no record here. Its original may yet be forwarded to this broker,
-// and must not be dropped in favour of the resend.
+// A message that is dropped leaves no record here. Its original may yet be forwarded to this
+// broker, and must not be dropped in favour of the resend.
 
 const (
 	// resendTime is how long after a failover a client may still be repeating its sends.

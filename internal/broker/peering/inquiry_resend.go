@@ -42,8 +42,8 @@ func (h Hooks) AskAboutSends(user string, sends []network.ClientSend,
 	}
 }
 
-// linksToAsk returns a link to each neighbour that can answer a question, and whether all can. A hub
-// asks none.
+// linksToAsk returns a link to each neighbour that can answer a question, and whether all can.
+// A hub asks none.
 func (p *Peering) linksToAsk(question network.Control) (links []*channels.Link, all bool) {
 	neighbours := p.neighbours()
 	if len(neighbours) > network.MaxInquiryHops {

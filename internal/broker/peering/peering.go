@@ -135,8 +135,9 @@ type destState struct {
 func New(d Deps, c Config) *Peering {
 	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
-		channels: d.Channels, roaming: d.Roaming, clients: d.Clients, beyond: network.Beyond(d.Runtime.ID),
-		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
+		channels: d.Channels, roaming: d.Roaming, clients: d.Clients,
+		beyond: network.Beyond(d.Runtime.ID),
+		subs:   newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
