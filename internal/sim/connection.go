@@ -114,6 +114,7 @@ type session struct {
 	run      int64 // the run id of the dialling broker; 0 for a client
 
 	deliveries uint64
+	resendsEnd time.Duration // until when its sends may be marked as possible resends
 }
 
 // runID returns the id that peers receive in the handshake. It changes with each start.
@@ -246,12 +247,31 @@ func (s *session) receive(cmd message.Command) {
 	if givesBack(cmd) {
 		s.endStint()
 	}
-	if m, ok := cmd.(*message.Message); ok && s.run == 0 {
-		s.process.node.w.ledger.arrived(m)
+	if s.run == 0 {
+		s.noteClientCommand(cmd)
 	}
 	late := s.conn.TooLate(cmd)
 	s.conn.Handle(cmd)
 	if f := s.end.other().onExecuted[cmd.Head().CommandID]; f != nil && !late {
 		f(s.process)
+	}
+}
+
+// resendTime is how long after a failover a broker with roamingClients expects resends. It includes
+// the time that the login may wait for other brokers.
+const resendTime = 15 * time.Second
+
+func (s *session) noteClientCommand(cmd message.Command) {
+	n := s.process.node
+	switch cmd := cmd.(type) {
+	case *message.ConnectionInfo:
+		if cmd.FailoverReconnect && n.options.RoamingClients {
+			s.resendsEnd = n.w.now + resendTime
+		}
+	case *message.Message:
+		n.w.ledger.arrived(cmd)
+		if n.w.now < s.resendsEnd {
+			n.w.ledger.arrivedAfterFailover(cmd)
+		}
 	}
 }

@@ -29,11 +29,14 @@ type History struct {
 	Finals      int  // how often it was consumed durably
 	Resent      bool // its producer sent it again
 	ResentLate  bool // it did so after the message had been dispatched or forwarded
-	Forwarded   bool // a bridge has sent it or a copy, which may not have arrived
-	Released    bool // released from being in doubt without the peer's answer
-	Expires     bool
-	InTransit   time.Duration // the time that its copies spent between two brokers, in all
-	Visited     []*Node       // the brokers that it, or a copy, reached
+	// AfterFailover means that it reached a broker with roamingClients soon after its client had
+	// failed over to it. That broker cannot tell it from a resend.
+	AfterFailover bool
+	Forwarded     bool // a bridge has sent it or a copy, which may not have arrived
+	Released      bool // released from being in doubt without the peer's answer
+	Expires       bool
+	InTransit     time.Duration // the time that its copies spent between two brokers, in all
+	Visited       []*Node       // the brokers that it, or a copy, reached
 	// Origin is the history of the message as it was sent. That is this one, unless a broker copied
 	// the message to another destination. A copy has only ID, Dest, Deliveries and Finals.
 	Origin *History
@@ -186,6 +189,13 @@ func (l *Ledger) dispatched(d *message.MessageDispatch, in *stint) {
 func (l *Ledger) arrived(m *message.Message) {
 	if h := l.sends[m.ID]; h != nil && (h.Forwarded || len(h.stints) > 0) {
 		h.ResentLate = true
+	}
+}
+
+// arrivedAfterFailover sets History.AfterFailover.
+func (l *Ledger) arrivedAfterFailover(m *message.Message) {
+	if h := l.sends[m.ID]; h != nil {
+		h.AfterFailover = true
 	}
 }
 

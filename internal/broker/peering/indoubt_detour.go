@@ -192,10 +192,11 @@ func (p *Peering) awaitsDoubt(d *dest.Destination, m *message.Message) bool {
 	if m.GroupID == "" || d.Forwarding.Doubts == 0 {
 		return false
 	}
-	groups := &p.state.Get(d).doubted
-	if groups.added != d.Forwarding.Doubts {
-		groups.collect(d)
+	st := p.state.Get(d)
+	if st.doubted == nil || st.doubted.added != d.Forwarding.Doubts {
+		st.doubted = doubtedGroupsOf(d)
 	}
+	groups := st.doubted
 	list := groups.entries[m.GroupID]
 	for len(list) > 0 && (list[0].Removed() || !list[0].InDoubt()) {
 		list = list[1:]
@@ -205,13 +206,14 @@ func (p *Peering) awaitsDoubt(d *dest.Destination, m *message.Message) bool {
 		func(peer message.BrokerID) bool { return p.seemsReachable(d, peer) })
 }
 
-func (g *doubtedGroups) collect(d *dest.Destination) {
-	*g = doubtedGroups{entries: map[string][]*queue.Entry{}, added: d.Forwarding.Doubts}
+func doubtedGroupsOf(d *dest.Destination) *doubtedGroups {
+	g := &doubtedGroups{entries: map[string][]*queue.Entry{}, added: d.Forwarding.Doubts}
 	d.Queue.EachHeld(func(e *queue.Entry) {
 		if group := e.Message.GroupID; group != "" && e.InDoubt() {
 			g.entries[group] = append(g.entries[group], e)
 		}
 	})
+	return g
 }
 
 // seemsReachable reports whether a peer is being asked, or a route of a queue leads through it.
@@ -233,8 +235,8 @@ func (p *Peering) wakeGroups(peer message.BrokerID) {
 }
 
 func (p *Peering) wakeGroupsOf(d *dest.Destination) {
-	if st := p.state.Peek(d); st != nil && len(st.doubted.entries) > 0 {
-		st.doubted = doubtedGroups{}
+	if st := p.state.Peek(d); st != nil && st.doubted != nil {
+		st.doubted = nil
 		d.ConsumersChanged()
 	}
 }

@@ -115,7 +115,7 @@ type Peering struct {
 type destState struct {
 	leases   []*lease
 	unsynced int // see maxUnsynced
-	doubted  doubtedGroups
+	doubted  *doubtedGroups
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
 	pools      map[message.BrokerID]*creditPool

@@ -27,6 +27,7 @@ const (
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"
 	MarkedOnALink    Allowance = "marked: a link ended before the peer had confirmed it"
 	MarkedInDoubt    Allowance = "marked: it was in doubt after a broker had ended"
+	MarkedAsResend   Allowance = "marked: it followed a failover, and not all brokers could be asked"
 	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
 	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"
 	AgeLostInTransit Allowance = "older than the subscription: it was held up on a link or a disk"

@@ -225,6 +225,8 @@ func (c countChecker) delivered(d *sim.Delivery) {
 	case d.Node.EndedSince(h.Origin.Sent) && d.Node.HadDoubtSince(h.Origin.Sent):
 		// The stored high-water mark does not say which messages below it had been sent.
 		c.allowed[MarkedInDoubt]++
+	case h.Origin.AfterFailover:
+		c.allowed[MarkedAsResend]++
 	default:
 		c.violate(Overcounted, "it was never dispatched before: %s", h)
 	}

@@ -3,7 +3,6 @@ package generate
 import (
 	"math/rand/v2"
 	"strings"
-	"time"
 )
 
 // requesters adds a requester that fails over between the brokers, when they fail and in between.
@@ -17,8 +16,9 @@ func (g *generator) requesters() {
 	for _, i := range d.Perm(len(g.brokers)) {
 		order = append(order, g.brokers[i])
 	}
-	g.at(0, "request %s ASK as M n=8 every=%v", strings.Join(order, ","),
-		(g.Length / 8).Round(time.Millisecond))
+	// Requests on several brokers would have no order, and without roamingClients a resend could be
+	// doubled. The replies come from the final settle.
+	g.at(0, "request %s ASK as M n=0", strings.Join(order, ","))
 	for range d.IntN(4) {
 		g.at(d.within(g.Length), "move M noticed=%v", d.millis(0, 20, 3000))
 	}
