@@ -52,8 +52,7 @@ var forwardingReasons = []ReasonText{
 			" group's earlier messages or for networkGroupLease to pass",
 		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind this" +
 			" consumer or bridge, or this broker has just started and does not know the owner yet." +
-			" Without it, earlier messages of the group" +
-			" are still on a broker whose consumer has closed."},
+			" With or without it, earlier messages of the group may still be on another broker."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
 		"This is detected with `monitorConnectionSplits`."},
