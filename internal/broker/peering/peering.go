@@ -105,6 +105,9 @@ type Peering struct {
 	detours   map[message.BrokerID]*detour
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
+	reviewed  []*groupOrder // those whose review is due
+	// peersHeard means that all known peers have been linked for a moment since the start.
+	peersHeard bool
 
 	// Scratch values, reused for every message.
 	candidate candidate
@@ -127,8 +130,12 @@ type destState struct {
 	sweep      *sweep        // the last one
 
 	// former has the paths of the pools that have just ended; see endPool.
-	former map[message.BrokerID]*network.Subscription
-	holds  map[string]*groupHold // by group
+	former     map[message.BrokerID]*network.Subscription
+	holds      map[string]*groupHold // by group
+	queueHolds map[message.BrokerID]*queueHold
+
+	order     *groupOrder // nil for most
+	selective bool        // findRivals has found a subscriber that does not take every message
 }
 
 // New creates the network state. Pass Hooks to the packages below.
@@ -149,6 +156,13 @@ func New(d Deps, c Config) *Peering {
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
+	d.Dests.Events.Enqueued.Add(p.noteArrival)
+	d.Dests.Events.Consumed.Add(p.noteDeparture)
+	d.Dests.Events.DispatchEnded.Add(p.endWaits)
+	d.Conns.Closed.Add(p.reviewBacklogs)
+	if p.rt.Roaming {
+		p.awaitPeers(false)
+	}
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
 	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
 	return p

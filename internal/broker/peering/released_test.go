@@ -9,7 +9,8 @@ import (
 func TestTheStateOfAVirtualTopicsQueueKeepsItsBytes(t *testing.T) {
 	const fields = `"name":"Consumer.A.VirtualTopic.T","time":7,"deleted":true,"inactive":true}`
 	want := virtualQueue{Name: "Consumer.A.VirtualTopic.T", Time: 7, Deleted: true, Inactive: true}
-	if got, readable := decodeVirtualQueue([]byte(`{"version":1,` + fields)); !readable || got != want {
+	got, readable := decodeVirtualQueue([]byte(`{"version":1,` + fields))
+	if !readable || got != want {
 		t.Errorf("record = %+v, %t, want %+v", got, readable, want)
 	}
 	if _, readable := decodeVirtualQueue([]byte(`{"version":2,` + fields)); readable {
