@@ -219,7 +219,8 @@ func (b *builder) destination(n *bean) NetworkDestination {
 }
 
 func followDurable(n *bean) time.Duration {
-	if timeout := n.millis("followDurableTimeout"); n.bool("followDurable") || n.bool("roamingClients") {
+	timeout := n.millis("followDurableTimeout")
+	if n.bool("followDurable") || n.bool("roamingClients") {
 		return max(timeout, time.Millisecond)
 	}
 	return 0

@@ -95,9 +95,7 @@ func (s *Durable) nameKey() string { return namePrefix + strconv.FormatUint(uint
 func (s *Durable) SwapNames(other *Durable) {
 	r := s.Dest.r
 	defer r.journal.End(r.journal.Begin())
-	key := s.Key
-	s.Key = other.Key
-	other.Key = key
+	s.Key, other.Key = other.Key, s.Key
 	for _, x := range []*Durable{s, other} {
 		r.durables.byKey[x.Key] = x
 		if r.rt.Persistent {

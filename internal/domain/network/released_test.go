@@ -118,7 +118,6 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 		{fmt.Sprintf("%q", m.Extra.Cluster), `["<consigned" "<shortcut 2" "<brokers beyond hub>" ` +
 			`"<everybody" "<passing" "fed 2+1 orders" "fed -2 orders" "fed -3 $share/g/t"]`},
 		{fmt.Sprint(BucketOf("group"), BucketOf("group").Score("b")), "197 1646377398"},
-		{SuccessorProperty, "hopwireSuccessor"},
 		{RetainedOnlyProperty, "hopwireRetainedOnly"},
 		{InactiveProperty, "hopwireInactive"},
 	} {

@@ -28,7 +28,7 @@ type Subscription struct {
 	// supplies its metadata.
 	Durable *DurableMetadata
 	// Successor, if not 0, makes this the consumer of the unused durable subscription that Info names.
-	// Its messages go only to the peer's subscription with this number (SuccessorProperty).
+	// Its messages go only to the subscription with this number on another broker.
 	Successor int64
 	// Static means that the subscription comes from the configuration and not from consumers.
 	Static bool

@@ -24,7 +24,7 @@ var (
 )
 
 // pending lists the features in which a network still differs from one broker.
-var pending = []Feature{Groups, Cuts}
+var pending = []Feature{Groups}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(generate.GCPercent)
