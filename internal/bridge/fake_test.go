@@ -329,8 +329,7 @@ func (*fakeLocal) Reader(*message.Principal) func(message.Destination) bool {
 	return func(message.Destination) bool { return true }
 }
 
-func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool) { return false, false }
-func (*fakeLocal) EndHandover(message.ConsumerID)               {}
+func (*fakeLocal) SubscriberSeen(*message.ConsumerInfo, string) {}
 
 func (*fakeLocal) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
 	return &message.BrokerSubscriptionInfo{}

@@ -50,9 +50,7 @@ type Demand struct {
 	Origin  message.BrokerID // the consumers' broker, if the members are routes of the peer
 	Alone   bool             // it is not a conduit: no other consumer may join
 	Durable bool
-	Renewed bool   // it replaces a demand that was subscribed
-	number  uint64 // see Number
-	index   int    // in Table.all
+	Renewed bool // it replaces a demand that was subscribed
 
 	// Overlaps marks a topic demand that has topic names in common with another.
 	Overlaps bool
@@ -66,6 +64,9 @@ type Demand struct {
 	Retroactive bool
 	// RetainedOnly means that all those consumers want only retained messages.
 	RetainedOnly bool
+
+	number uint64 // see Number
+	index  int    // in Table.all
 }
 
 func (d *Demand) base() *Demand { return d }

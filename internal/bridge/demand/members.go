@@ -11,8 +11,7 @@ import (
 
 // Member is one remote consumer in a demand.
 type Member struct {
-	ID     message.ConsumerID
-	Static bool // it stands for an entry of the static list
+	ID message.ConsumerID
 	// ClientID and SubscriptionName are set for a durable subscriber.
 	ClientID, SubscriptionName string
 	// Path leads from the consumer's broker to the peer, excluding the peer.
@@ -20,6 +19,7 @@ type Member struct {
 	// Origins lists this consumer and those that it represents, for duplicate suppression.
 	Origins []message.ConsumerID
 
+	Static     bool            // it stands for an entry of the static list
 	named      bool            // it subscribed to exactly the demand's destination
 	network    bool            // it is itself a bridge's subscription
 	ownVirtual bool            // see network.RemoteDemand
@@ -68,6 +68,8 @@ type memberSet struct {
 	networks   int // members that are bridges' subscriptions
 }
 
+const fewMembers = 8
+
 // add adds a member, which must not be present.
 func (s *memberSet) add(m Member) {
 	if s.positions == nil {
@@ -75,6 +77,10 @@ func (s *memberSet) add(m Member) {
 	}
 	if !m.Static {
 		s.positions[m.ID] = len(s.Members)
+	}
+	// Most destinations have few consumers, and a member is large, so a short list has no spare room.
+	if n := len(s.Members); n == cap(s.Members) && n < fewMembers {
+		s.Members = append(make([]Member, 0, n+1), s.Members...)
 	}
 	s.Members = append(s.Members, m)
 	s.count(&m, 1)

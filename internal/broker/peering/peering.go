@@ -126,6 +126,7 @@ type destState struct {
 	changedAt  time.Duration // the time of that call
 	exclusive  bool          // it found an exclusive consumer
 	balanced   bool          // it found that all bridges can be limited
+	selective  bool          // it found a subscriber that does not take every message
 	churns     bool          // the remote consumers come and go, so new pools begin on trial
 	sweep      *sweep        // the last one
 
@@ -134,8 +135,7 @@ type destState struct {
 	holds      map[string]*groupHold // by group
 	queueHolds map[message.BrokerID]*queueHold
 
-	order     *groupOrder // nil for most
-	selective bool        // findRivals has found a subscriber that does not take every message
+	order *groupOrder // nil for most
 }
 
 // New creates the network state. Pass Hooks to the packages below.
