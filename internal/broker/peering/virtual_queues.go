@@ -90,8 +90,14 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 	v := &virtualQueues{p: p, byName: map[string]virtualQueue{}}
 	v.restore(records)
 	for d := range p.dests.Named() {
+		if !v.covers(d.Name) {
+			continue
+		}
+		state, isKnown := v.byName[d.Name.Name]
+		// Its messages are from before the setting, when a deletion elsewhere did not concern them.
+		wasInUse := !isKnown && d.Queue.Len() > 0
 		// So far, only the configuration can have named it. It has precedence over a deletion.
-		if v.covers(d.Name) && (d.Expected || v.byName[d.Name.Name].Deleted) {
+		if d.Expected || state.Deleted || wasInUse {
 			v.change(virtualQueue{Name: d.Name.Name})
 		}
 	}
