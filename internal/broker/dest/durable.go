@@ -45,6 +45,8 @@ type Durable struct {
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog
+	// IsPart means that it holds messages for another subscription of its client, and ends with that.
+	IsPart bool
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
 	// advertised as demand.
 	Remote bool
@@ -422,7 +424,8 @@ func (r *Registry) scheduleOfflineCheck() {
 			return
 		}
 		for _, s := range slices.Clone(r.durables.list) {
-			if offline := r.rt.Mono() - s.Since; s.IsOffline() && offline >= r.cfg.OfflineTimeout {
+			offline := r.rt.Mono() - s.Since
+			if s.IsOffline() && !s.IsPart && offline >= r.cfg.OfflineTimeout {
 				s.Remove(message.OfflineTimeout, "was removed because its subscriber has been offline"+
 					" for "+offline.Round(time.Second).String()+" (offlineDurableSubscriberTimeout)")
 			}

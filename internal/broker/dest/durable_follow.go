@@ -147,6 +147,9 @@ const (
 // not be shared.
 func (s *Durable) Postpone(m *message.Message, delay time.Duration) error {
 	if s.History == nil {
+		// A producer must not choose the subscription. Nobody finds a property among malformed ones.
+		_ = m.RemoveProperty(clientIDProperty)
+		_ = m.RemoveProperty(subscriptionProperty)
 		return nil
 	}
 	s.History.Postponed(delay)

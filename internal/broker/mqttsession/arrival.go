@@ -266,6 +266,9 @@ func (s *Session) acceptLate(o *offer) {
 		s.t.network.Answer(o.from, s.claim())
 		return
 	}
+	if s.jms != nil {
+		o.dropForeignEnds(h.User)
+	}
 	s.mergeEnded(o)
 	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
 		s.keepOnly(definitionOf(sub), o)

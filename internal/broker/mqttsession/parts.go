@@ -74,6 +74,7 @@ func (s *Session) freeze() {
 		all, stamps := s.durablesOf(sub)
 		for i, d := range all {
 			d.Frozen = stamps[i] != livePart
+			d.IsPart = d.Key.Name != sub.Durable
 		}
 	}
 }

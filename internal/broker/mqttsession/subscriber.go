@@ -3,6 +3,7 @@ package mqttsession
 import (
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -115,7 +116,7 @@ func (o *offer) validForSubscriber() bool {
 			return false
 		}
 	}
-	return len(o.Subscriptions) <= 1 && len(o.Flights) == 0 && len(o.Received) == 0
+	return len(o.Subscriptions) <= 1 && len(o.Flights) == 0 && len(o.Received) == 0 && o.Born == 0
 }
 
 // adoptDurables makes sessions for the subscriptions that have none, and returns them. They are
@@ -231,18 +232,17 @@ func (x *Subscribers) open(cl *claim) error {
 	if c.Closed || t.rt.Stopping() || foundNothing {
 		return nil // a session that has left for this claim waits for the next
 	}
-	for _, o := range cl.offers {
-		if !o.mayBeTakenBy(c.Rights) {
-			return c.Rights.DenyStored("resume durable subscription "+parseSessionID(id).String(),
-				o.Subscriptions[0].topic(), "it is another user's on another broker, and keeps topics"+
-					" that this user may not read")
-		}
+	if err := cl.dropForeignOffers(s); err != nil {
+		return err
 	}
 	resumed := s != nil
 	if !resumed {
 		s = t.create(id)
 	}
 	s.header.Expiry = Never
+	if s.header.User != c.Rights.User() { // see dropForeignEnds
+		s.forgetEnded(math.MaxInt64)
+	}
 	s.header.User = c.Rights.User()
 	s.rights = c.Rights
 	s.jms.claimedBy = c.Number
@@ -261,6 +261,58 @@ func (x *Subscribers) open(cl *claim) error {
 	s.applyDoubt()
 	t.rt.Soon(func() { x.afterCommand(s) })
 	return nil
+}
+
+// dropForeignOffers removes the offers that the claim's user may not take. That is an error unless
+// the user has the subscription too, because another user can make one with the same name during
+// an outage. s is this broker's session, or nil.
+func (cl *claim) dropForeignOffers(s *Session) error {
+	r := cl.conn.Rights
+	hasOwn := s != nil && len(s.subscriptions) > 0
+	var foreign *offer
+	cl.offers = slices.DeleteFunc(cl.offers, func(o *offer) bool {
+		if !o.mayBeTakenBy(r) {
+			foreign = o
+			return true
+		}
+		o.dropForeignEnds(r.User())
+		hasOwn = hasOwn || len(o.Subscriptions) > 0
+		return false
+	})
+	if foreign == nil || hasOwn {
+		return nil
+	}
+	return r.DenyStored("resume durable subscription "+parseSessionID(cl.ClientID).String(),
+		foreign.Subscriptions[0].topic(), "it is another user's on another broker, and keeps topics"+
+			" that this user may not read")
+}
+
+// dropForeignEnds ignores another user's unsubscribe, who may have had no right to delete the
+// copies that were out of reach.
+func (o *offer) dropForeignEnds(user string) {
+	if o.User != user {
+		o.Ended = nil
+	}
+}
+
+// mayOffer reports whether the users of a route may read the subscription that an offer is for. An
+// offer can delete its messages, also if it has no subscription itself.
+func (t *Table) mayOffer(n *note, from roaming.Route) bool {
+	id := n.ClientID
+	if cl := t.claims[id]; cl != nil && cl.wanted != nil {
+		return !slices.ContainsFunc(cl.conn.Rights.Readable(cl.wanted.topic()), func(topic string) bool {
+			return !from.MayRead(topic)
+		})
+	}
+	if s := t.byClientID[id]; s != nil && s.subscriptions[jmsFilter] != nil {
+		return s.isReadable(s.subscriptions[jmsFilter], from)
+	}
+	if t.network.Scope() == roaming.Clients { // all its links are trusted
+		return true
+	}
+	// The client has unsubscribed here. The login still says which topic it had.
+	offered := n.Offer.Subscriptions
+	return len(offered) == 1 && definitionOf(offered[0]) == n.Login && from.MayRead(offered[0].Topic)
 }
 
 // afterCommand handles a session for which no consumer has been opened.
