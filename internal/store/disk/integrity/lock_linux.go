@@ -65,6 +65,8 @@ func stillSigned(f *os.File, signed string) error {
 	switch again, err := os.Open(f.Name()); {
 	case err == nil:
 		defer again.Close()
+	case errors.Is(err, os.ErrNotExist): // since the caller has looked
+		return fmt.Errorf("%s was deleted", f.Name())
 	// Running out of file descriptors says nothing about the lock.
 	case !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE):
 		return err
