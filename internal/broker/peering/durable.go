@@ -2,6 +2,7 @@ package peering
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker/access"
@@ -103,7 +104,9 @@ func (p *Peering) RemoveNetworkDurable(k network.DurableKey, why string) {
 // SubscriberSeen implements session.Durables.
 func (p *Peering) SubscriberSeen(c *message.ConsumerInfo, peer string) {
 	s := p.dests.FindDurable(c.ClientID, c.SubscriptionName)
-	if s != nil && !s.IsShared() && !s.Key.IsProxy() && !c.NetworkSubscription {
+	// The peer advertises a subscription that it hands over as if the subscriber were there.
+	isClient := !c.NetworkSubscription && !strings.HasSuffix(string(c.ID.Connection), handoverSuffix)
+	if s != nil && isClient && !s.IsShared() && !s.Key.IsProxy() {
 		s.SeenOn = peer
 	}
 }

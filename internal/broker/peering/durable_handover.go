@@ -28,6 +28,9 @@ const (
 	handoverBytes    = 1 << 20
 )
 
+// handoverSuffix ends the connection id of a handover's subscription.
+const handoverSuffix = "<handover"
+
 func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Message {
 	extra := m.Extras()
 	m, extra.TargetConsumer = m.Clone(), to
@@ -99,7 +102,7 @@ func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []mess
 	}
 	p.handovers++
 	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
-		id: message.ConsumerID{Connection: p.rt.ConnectionID() + "<handover", Value: p.handovers},
+		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
 		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
 	// Bridges must still see the subscriber, so that the messages they hold for it come here.
 	info := &message.ConsumerInfo{ID: h.id, Destination: from.Dest.Name, ClientID: from.Key.ClientID,
