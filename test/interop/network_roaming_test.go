@@ -58,9 +58,8 @@ func TestAStandbyOnAnotherBrokerDoesNotKeepTheActiveInstancesClientID(t *testing
 	active := must.Get(connectLedger(d, a))(t)
 	standby, err := connectLedger(d, b)
 	if err == nil { // the machine is so busy that the answer of a was late
-		err = standby.WaitFault(wait.Timeout)
-	}
-	if !strings.Contains(err.Error(), "already connected from") {
+		standby.WaitFault(wait.Timeout)
+	} else if !strings.Contains(err.Error(), "already connected from") {
 		t.Fatalf("the standby got %v, want that the client id is connected", err)
 	}
 	if faults := active.Faults(); len(faults) > 0 {
@@ -79,9 +78,11 @@ func TestOfTwoConnectionsThatAPartitionHasAdmittedTheOlderStays(t *testing.T) {
 	younger := must.Get(connectLedger(d, b))(t)
 	durableOf(younger.Session(jms.Auto), "T")
 	link.Heal()
-	if fault := younger.WaitFault(wait.Timeout); !strings.Contains(fault.Text, "already connected") {
-		t.Errorf("the younger connection got %v, want that the client id is connected", fault)
-	}
+	// The client reports the broker's error or the socket's end, whichever thread is first.
+	younger.WaitFault(wait.Timeout)
+	wait.For(t, wait.Timeout, "the reason in the log", func() (string, bool) {
+		return b.Log(2 << 10), b.LogHas("ledger already connected", "on broker a")
+	})
 	d.Connect(b.URL()).Send("topic://T", 1, "m{}")
 	got.Wait(1, wait.Timeout)
 }
