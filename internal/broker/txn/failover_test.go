@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
 )
 
@@ -22,8 +23,8 @@ func newReconnected() reconnected {
 	rt := &core.Runtime{}
 	j := journal.New(rt, nil, nil, journal.Config{})
 	dests := dest.New(rt, j, dest.Config{})
-	in := ingress.New(ingress.Deps{Runtime: rt, Journal: j, Dests: dests, Conns: conn.NewTable()},
-		ingress.Config{})
+	in := ingress.New(ingress.Deps{Runtime: rt, Journal: j, Dests: dests, Conns: conn.NewTable(),
+		Peers: &peers.Directory{}}, ingress.Config{})
 	c := &conn.Conn{ID: "c", Opened: true, Info: &message.ConnectionInfo{FailoverReconnect: true}}
 	return reconnected{New(rt, j, dests, in, Config{}).NewSet(c, nil)}
 }
