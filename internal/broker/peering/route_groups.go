@@ -28,13 +28,12 @@ const (
 	leasePoll = 500 * time.Millisecond
 )
 
-// claim is a broker's reason to own a bucket. A higher one wins.
+// claim is a broker's reason to own a bucket. A higher one wins, and 0 is none.
 type claim uint8
 
 const (
-	noClaim claim = iota
 	// summaryClaim leaves the choice to a hub, which knows all consumers.
-	summaryClaim
+	summaryClaim claim = iota + 1
 	// sentClaim keeps a group together until its owner's advisory has come: messages have just been
 	// sent to that broker, by this one or to this one. If they cross, both choose by the score.
 	sentClaim

@@ -125,7 +125,7 @@ func (c Control) Encode() string {
 	if c.Seen {
 		b.WriteString(" " + seenWord)
 	}
-	c.Inquiry.encode(&b)
+	c.encode(&b)
 	for _, l := range c.Links {
 		b.WriteString("\n" + linkWord + strconv.QuoteToASCII(string(l)))
 	}
