@@ -58,7 +58,7 @@ func TestAStandbyOnAnotherBrokerDoesNotKeepTheActiveInstancesClientID(t *testing
 	active := must.Get(connectLedger(d, a))(t)
 	standby, err := connectLedger(d, b)
 	if err == nil { // the machine is so busy that the answer of a was late
-		standby.WaitFault(wait.Timeout)
+		t.Log(standby.WaitFault(wait.Timeout))
 	} else if !strings.Contains(err.Error(), "already connected from") {
 		t.Fatalf("the standby got %v, want that the client id is connected", err)
 	}
@@ -79,7 +79,7 @@ func TestOfTwoConnectionsThatAPartitionHasAdmittedTheOlderStays(t *testing.T) {
 	durableOf(younger.Session(jms.Auto), "T")
 	link.Heal()
 	// The client reports the broker's error or the socket's end, whichever thread is first.
-	younger.WaitFault(wait.Timeout)
+	t.Log(younger.WaitFault(wait.Timeout))
 	wait.For(t, wait.Timeout, "the reason in the log", func() (string, bool) {
 		return b.Log(2 << 10), b.LogHas("ledger already connected", "on broker a")
 	})
