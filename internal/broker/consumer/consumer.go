@@ -439,16 +439,15 @@ func (c *Consumer) takeGroup(group string) {
 		return
 	}
 	c.groups.Add(bucket)
-	// At once, or later messages would overtake those of the bucket that it has refused.
-	for _, x := range c.cursors {
-		x.dest.Queue.ConsumersChanged()
-	}
 	groups := c.groups
 	c.m.rt.Soon(func() {
 		if c.closed || c.groups != groups { // a later call advertises them all
 			return
 		}
 		c.m.Events.DemandChanged.Notify(c)
+		for _, x := range c.cursors {
+			x.dest.Queue.ConsumersChanged()
+		}
 	})
 }
 
@@ -507,7 +506,6 @@ func (c *Consumer) close(report lastSeen) {
 		}
 		x.dest.RemoveConsumer(c, c.durable != nil)
 		x.dest.Queue.Detach(x.Cursor)
-		m.groups.ConsumerLeaves(x.dest, c)
 	}
 	for _, d := range c.topics {
 		d.RemoveConsumer(c, c.durable != nil)

@@ -65,11 +65,6 @@ type GroupOwners interface {
 	OwnsGroup(d *dest.Destination, e *queue.Entry, now time.Duration) bool
 	// HoldsGroup reports whether a message must wait for earlier ones that went to another broker.
 	HoldsGroup(d *dest.Destination, m *message.Message) bool
-	// AwaitsPeers reports whether HoldsGroup is waiting for an answer, after which the queue will
-	// dispatch again.
-	AwaitsPeers(d *dest.Destination) bool
-	// ConsumerLeaves is called when a closing consumer has been removed from one of its queues.
-	ConsumerLeaves(d *dest.Destination, c *Consumer)
 }
 
 // Manager holds the consumers of one broker.

@@ -3,7 +3,6 @@ package dest
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -55,9 +54,7 @@ func (d *Destination) createQueue(firstSeq uint64) {
 	d.Queue = queue.New(d.Name, rt.Env, (*queueHost)(d), firstSeq)
 	d.Queue.SetPolicy(d.Policy)
 	// After a start, new message groups wait for one lease, so that their owners can advertise.
-	// Package peering ends the wait of the default lease.
-	left := rt.Started + d.Policy.NetworkGroupLease - rt.Mono()
-	if d.Policy.NetworkGroupLease > 0 && d.LeasesGroups() && left > 0 {
+	if left := rt.Started + d.Policy.NetworkGroupLease - rt.Mono(); d.LeasesGroups() && left > 0 {
 		rt.After(left, d.ConsumersChanged)
 	}
 }
@@ -69,24 +66,10 @@ func (d *Destination) ConsumersChanged() {
 	}
 }
 
-// DefaultGroupLease is the networkGroupLease that roamingClients gives a queue whose policy has
-// none. It outlasts a quick restart.
-const DefaultGroupLease = 10 * time.Second
-
-// LeasesGroups reports whether each message group of the queue has one owner in the whole network.
-func (d *Destination) LeasesGroups() bool { return d.GroupLease() > 0 && d.Durable == nil }
-
-// GroupLease returns how long an unreachable owner keeps a message group, if LeasesGroups.
-func (d *Destination) GroupLease() time.Duration {
-	if d.HasDefaultLease() {
-		return DefaultGroupLease
-	}
-	return d.Policy.NetworkGroupLease
-}
-
-// HasDefaultLease reports whether the queue's GroupLease comes from roamingClients.
-func (d *Destination) HasDefaultLease() bool {
-	return d.r.rt.Roaming && d.Policy.NetworkGroupLease == 0 && d.Name.Kind == message.Queue
+// LeasesGroups reports whether each message group of the queue has one owner in the whole network
+// (networkGroupLease).
+func (d *Destination) LeasesGroups() bool {
+	return d.Policy.NetworkGroupLease > 0 && d.Durable == nil
 }
 
 // queueHost is a Destination in its role as queue.Host.

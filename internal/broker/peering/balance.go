@@ -125,9 +125,6 @@ func (p *Peering) poolOf(d *dest.Destination, broker message.BrokerID) *creditPo
 			s.credit = spareCredit
 		}
 		st.pools[broker] = s
-		if st.order != nil {
-			st.order.tellNewPool(s)
-		}
 	}
 	return st.pools[broker]
 }
@@ -320,7 +317,6 @@ func (st *destState) update(p *Peering, d *dest.Destination) {
 // expected, which may be nil, competes for its successor.
 func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer) {
 	st.exclusive = false
-	st.selective = false
 	var all brokers
 	bySelectors := map[network.Selectors]brokers{}
 	balanced := true
@@ -334,12 +330,10 @@ func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer
 		switch x := c.Sub.(type) {
 		case dest.Consumer:
 			selectors = selectorsOf(x)
-			st.selective = st.selective || x.Info().NoLocal
 		case *subscription:
 			at = x.sub.Info.BrokerPath[0]
 			selectors = x.sub.Selectors
 		}
-		st.selective = st.selective || selectors != noSelector
 		st.exclusive = st.exclusive || c.Exclusive.On
 		bridgeWithoutPool := c.Network && c.Pacer() == nil
 		balanced = balanced && !c.Exclusive.On && !bridgeWithoutPool

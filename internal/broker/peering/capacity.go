@@ -109,9 +109,6 @@ func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q netwo
 		done(network.CapacityReport{Room: blindRoom})
 		return
 	}
-	if q.Backlog != "" && (q.Broker == p.rt.ID || q.Broker == p.beyond) {
-		p.hearBacklog(d, q)
-	}
 	p.queries.open++
 	// A peer's first messages wait outside the queue, until its dedup records are loaded.
 	settled := func() bool { return d.Dedup != nil && p.settled(d, q.Broker) }

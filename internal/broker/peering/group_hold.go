@@ -26,8 +26,8 @@ const (
 	// maxSentGroups limits the groups that a pool remembers. Consumers on trial get few messages at a
 	// time, so they have long finished those of the older half.
 	maxSentGroups = 1024
-	// maxSteadyGroups is the number above which a pool that is not on trial remembers only its last
-	// message, and a queueHold replaces the holds of its groups. That only saves work.
+	// maxSteadyGroups is the number above which a pool that is not on trial remembers none. Its
+	// consumers stay, and should not pay for each message. With fewer, one may just be slow.
 	maxSteadyGroups = 16
 	// maxHoldPause limits the pause between two checks of a hold.
 	maxHoldPause = 250 * time.Millisecond
@@ -43,18 +43,7 @@ type sentGroup struct {
 }
 
 // sentGroups lists a pool's groups, oldest first.
-type sentGroups struct {
-	list []sentGroup
-	last message.MessageID // with creditPool.manyGroups, in place of list
-}
-
-// queueHold keeps the messages of all groups waiting, except those that come back, until another
-// broker no longer has the last one that it got. By then that broker has told of its backlog, and
-// group_order.go keeps the order.
-type queueHold struct {
-	last  message.MessageID
-	pause time.Duration
-}
+type sentGroups struct{ list []sentGroup }
 
 // groupHold keeps the messages of one group waiting for earlier ones.
 type groupHold struct {
@@ -75,16 +64,12 @@ func (s *creditPool) noteGroup(e *queue.Entry) {
 	m := e.Message
 	tooMany := s.groups != nil && len(s.groups.list) > maxSteadyGroups
 	s.manyGroups = !s.trial && (s.manyGroups || tooMany)
-	if s.via.Routed && s.dest.LeasesGroups() { // the leases hold its groups
+	if s.manyGroups || s.dest.LeasesGroups() {
 		s.groups = nil
 		return
 	}
 	if s.groups == nil {
 		s.groups = &sentGroups{}
-	}
-	if s.manyGroups {
-		*s.groups = sentGroups{last: m.ID}
-		return
 	}
 	list := slices.DeleteFunc(s.groups.list, func(g sentGroup) bool { return g.group == m.GroupID })
 	if len(list) == maxSentGroups {
@@ -102,14 +87,6 @@ func (s *creditPool) holdGroups() {
 		return
 	}
 	st := s.p.state.Get(s.dest)
-	if s.groups.last != (message.MessageID{}) {
-		if st.queueHolds == nil {
-			st.queueHolds = map[message.BrokerID]*queueHold{}
-		}
-		h := &queueHold{last: s.groups.last}
-		st.queueHolds[s.broker] = h
-		s.p.rt.Soon(func() { s.p.askQueueHold(s.dest, s.broker, h) })
-	}
 	onLink := s.groupsOnSameLink()
 	for _, g := range s.groups.list {
 		if other := onLink[g.group]; other.seq > g.seq {
@@ -131,39 +108,6 @@ func (s *creditPool) holdGroups() {
 		s.p.rt.Soon(h.ask)
 	}
 	s.groups = nil
-}
-
-// askQueueHold asks the other broker until the last message has left it.
-func (p *Peering) askQueueHold(d *dest.Destination, broker message.BrokerID, h *queueHold) {
-	st := p.state.Get(d)
-	onReport := func(r network.CapacityReport, _ bool) {
-		switch {
-		case st.queueHolds[broker] != h: // another has replaced it
-		case r.Has:
-			h.pause = min(max(2*h.pause, minQueryPause), maxHoldPause)
-			p.rt.After(h.pause, func() { p.askQueueHold(d, broker, h) })
-		default:
-			delete(st.queueHolds, broker)
-			d.ConsumersChanged()
-		}
-	}
-	via := st.wayTo(broker)
-	if via == nil || d.Gone {
-		onReport(network.CapacityReport{}, false)
-		return
-	}
-	p.ask(via, network.CapacityQuery{Broker: broker, Queue: d.Name.Name, Message: h.last.String()},
-		onReport)
-}
-
-// isHeldWithAll is isHeld for the queueHolds.
-func (p *Peering) isHeldWithAll(d *dest.Destination, m *message.Message, to *creditPool) bool {
-	st := p.state.Peek(d)
-	if st == nil || len(st.queueHolds) == 0 || message.Visited(m.BrokerPath, p.rt.ID) {
-		return false
-	}
-	follows := to != nil && len(st.queueHolds) == 1 && st.queueHolds[to.broker] != nil
-	return !follows
 }
 
 // groupsOnSameLink returns the last message of each group that other pools have sent over this
@@ -252,9 +196,6 @@ func (p *Peering) holdOf(d *dest.Destination, m *message.Message) *groupHold {
 // isHeld reports whether a message must wait for earlier ones of its group. to is the pool that
 // would take it, or nil. Consumers that stay on the other broker will get those first anyway.
 func (p *Peering) isHeld(d *dest.Destination, m *message.Message, to *creditPool) bool {
-	if p.isHeldWithAll(d, m, to) {
-		return true
-	}
 	h := p.holdOf(d, m)
 	if h == nil || message.Visited(m.BrokerPath, p.rt.ID) {
 		return false
@@ -265,7 +206,7 @@ func (p *Peering) isHeld(d *dest.Destination, m *message.Message, to *creditPool
 
 // HoldsGroup implements consumer.GroupOwners.
 func (h Hooks) HoldsGroup(d *dest.Destination, m *message.Message) bool {
-	return h.p.isHeld(d, m, nil) || h.p.awaitsDoubt(d, m) || h.p.isOutOfTurn(d, m, true)
+	return h.p.isHeld(d, m, nil) || h.p.awaitsDoubt(d, m)
 }
 
 func (p *Peering) noteReturned(e dest.Enqueued) {
@@ -342,9 +283,6 @@ func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
 
 // leavesSoon is willPassOn for a pending entry.
 func (p *Peering) leavesSoon(d *dest.Destination, e *queue.Entry) bool {
-	if p.isHeldWithAll(d, e.Message, nil) {
-		return false
-	}
 	if p.isHeld(d, e.Message, nil) {
 		h := p.holdOf(d, e.Message)
 		if !h.endsWithout(e.Message.ID) {

@@ -105,9 +105,6 @@ type Peering struct {
 	detours   map[message.BrokerID]*detour
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
-	reviewed  []*groupOrder // those whose review is due
-	// peersHeard means that all known peers have been linked for a moment since the start.
-	peersHeard bool
 
 	// Scratch values, reused for every message.
 	candidate candidate
@@ -126,16 +123,12 @@ type destState struct {
 	changedAt  time.Duration // the time of that call
 	exclusive  bool          // it found an exclusive consumer
 	balanced   bool          // it found that all bridges can be limited
-	selective  bool          // it found a subscriber that does not take every message
 	churns     bool          // the remote consumers come and go, so new pools begin on trial
 	sweep      *sweep        // the last one
 
 	// former has the paths of the pools that have just ended; see endPool.
-	former     map[message.BrokerID]*network.Subscription
-	holds      map[string]*groupHold // by group
-	queueHolds map[message.BrokerID]*queueHold
-
-	order *groupOrder // nil for most
+	former map[message.BrokerID]*network.Subscription
+	holds  map[string]*groupHold // by group
 }
 
 // New creates the network state. Pass Hooks to the packages below.
@@ -156,13 +149,6 @@ func New(d Deps, c Config) *Peering {
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
-	d.Dests.Events.Enqueued.Add(p.noteArrival)
-	d.Dests.Events.Consumed.Add(p.noteDeparture)
-	d.Dests.Events.DispatchEnded.Add(p.endWaits)
-	d.Conns.Closed.Add(p.reviewBacklogs)
-	if p.rt.Roaming {
-		p.awaitPeers(false)
-	}
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
 	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
 	return p

@@ -100,7 +100,7 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	}
 	if m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info) {
 		if v, decided := n.decideGroup(d, e, now); decided {
-			return p.inTurn(d, m, v)
+			return v
 		}
 	}
 	var v message.Decision
@@ -109,19 +109,7 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	} else {
 		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
 	}
-	if m.GroupID == "" || dest.IsFinalRefusal(v) {
-		return v
-	}
-	if p.isHeld(d, m, n.pool(d)) {
-		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
-	}
-	return p.inTurn(d, m, v)
-}
-
-// inTurn refuses a message that a bridge would take before an earlier one of its group.
-func (p *Peering) inTurn(d *dest.Destination, m *message.Message,
-	v message.Decision) message.Decision {
-	if !dest.IsFinalRefusal(v) && p.isOutOfTurn(d, m, false) {
+	if m.GroupID != "" && !dest.IsFinalRefusal(v) && p.isHeld(d, m, n.pool(d)) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
@@ -194,9 +182,6 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	m := e.Message
 	if m.GroupID != "" && n.pool(d) != nil {
 		n.pool(d).noteGroup(e)
-	}
-	if m.GroupID != "" && d.LeasesGroups() {
-		n.noteSent(d, network.BucketOf(m.GroupID))
 	}
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)

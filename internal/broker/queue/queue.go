@@ -304,16 +304,6 @@ func (q *Queue) HeldEntry(seq uint64) *Entry {
 	return nil
 }
 
-// PendingEntry reports whether an entry is pending, and returns it unless it is paged out.
-func (q *Queue) PendingEntry(seq uint64) (e *Entry, pending bool) {
-	for l := range listCount {
-		if e = q.bandAt(seq).lists[l].get(seq); e != nil {
-			return e, true
-		}
-	}
-	return nil, q.pagedOut.has(seq)
-}
-
 // EachHeld calls f for the held entries of each band in sequence order, first the stored ones and
 // then the others. f must not modify the queue.
 func (q *Queue) EachHeld(f func(*Entry)) {

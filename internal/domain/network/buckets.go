@@ -11,9 +11,6 @@ import (
 // BucketOf and Score are part of the protocol: all brokers must compute the same results.
 type Bucket uint8
 
-// BucketCount is the number of buckets.
-const BucketCount = 256
-
 // BucketOf returns the bucket of a JMSXGroupID.
 func BucketOf(group string) Bucket { return Bucket(crc32.ChecksumIEEE([]byte(group))) }
 

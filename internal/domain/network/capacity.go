@@ -26,7 +26,6 @@ const (
 	offerFormat = " offer %d %d %d %q"
 	// Further endings, which a broker that does not know them ignores.
 	messageQuery = " has %q"
-	backlogQuery = " backlog %q"
 	trialEnding  = " trial"
 	hasEnding    = " has"
 )
@@ -44,8 +43,6 @@ type CapacityQuery struct {
 	Offer  bool // it asks for an Offer, which needs DeviceLevel
 	// Message, if not empty, is the id of a forwarded message of a group; see CapacityReport.Has.
 	Message string
-	// Backlog, if not empty, is an encoded GroupBacklog for the consumers' broker.
-	Backlog string
 }
 
 // CapacityReport answers the CapacityQuery with the same ID.
@@ -96,8 +93,6 @@ func (q CapacityQuery) Encode() string {
 		text += offerQuery
 	} else if q.Message != "" {
 		text += fmt.Sprintf(messageQuery, q.Message)
-	} else if q.Backlog != "" {
-		text += fmt.Sprintf(backlogQuery, q.Backlog)
 	}
 	return text
 }
@@ -125,9 +120,6 @@ func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
 	n, _ := fmt.Sscanf(text, queryFormat+messageQuery, &q.ID, &q.Hops, &q.Broker, &q.Queue, &q.Message)
 	if q.Offer = strings.HasSuffix(text, offerQuery); q.Offer {
 		q.Message = ""
-	} else if n == 4 && strings.Contains(text, " backlog ") {
-		// An error means that the words are part of a name, and leaves Backlog empty.
-		_, _ = fmt.Sscanf(text, queryFormat+backlogQuery, &q.ID, &q.Hops, &q.Broker, &q.Queue, &q.Backlog)
 	}
 	return q, n >= 4 && q.Hops >= 0
 }
