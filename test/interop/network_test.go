@@ -231,11 +231,16 @@ func TestN070RepliesCrossTheBridge(t *testing.T) {
 	t.Parallel()
 	eachWay(t, []way{twoOneWay, duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		a, b := linked(t, p, w, broker.Options{}, "")
-		if w == twoOneWay && p.b != broker.Hopwire {
+		switch {
+		case w != twoOneWay:
+			asks(t, a, b, "")
+		case p.b == broker.Hopwire:
+			// A request can overtake the advisory of its reply queue. Hopwire then holds the reply, but a
+			// client that watches the advisories would not even send it.
+			asks(t, a, b, "?jms.watchTopicAdvisories=false")
+		default:
 			asksAgain(t, a, b)
-			return
 		}
-		asks(t, a, b)
 	})
 }
 
@@ -248,20 +253,20 @@ func TestN070RepliesCrossThreeBrokers(t *testing.T) {
 	}
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Connectors: to(c)})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Connectors: to(b)})
-	asks(t, a, c)
+	asks(t, a, c, "")
 }
 
 // asks tests request/reply with a requester on a and a server on b. Each request has its own
-// temporary queue.
-func asks(t *testing.T, a, b *broker.Broker) {
+// temporary queue. The options end the server's URL.
+func asks(t *testing.T, a, b *broker.Broker, options string) {
 	t.Helper()
-	serve(t, a, b)
+	server := serve(t, a, b, options)
 	for _, v := range []jms.Version{jms.V5, jms.V6} {
 		conn := jms.Start(t, v).Connect(a.URL())
 		for range 5 {
 			got := conn.Request(jms.SendOptions{Dest: asked, Body: "?"}, 1, wait.Timeout)
 			if len(got) != 1 || got[0].Body != "reply to "+got[0].CorrelationID {
-				t.Fatalf("replies %+v", got)
+				t.Fatalf("replies = %+v, want one; the server's exceptions: %v", got, server.Faults())
 			}
 		}
 	}
@@ -272,7 +277,7 @@ func asks(t *testing.T, a, b *broker.Broker) {
 // repeated until it is answered.
 func asksAgain(t *testing.T, a, b *broker.Broker) {
 	t.Helper()
-	serve(t, a, b)
+	serve(t, a, b, "")
 	s := jms.Start(t, jms.V5).Connect(a.URL()).Session(jms.Auto)
 	temp, err := s.Temporary(false)
 	must.OK(t, err)
@@ -301,11 +306,13 @@ func asksAgain(t *testing.T, a, b *broker.Broker) {
 const asked = "queue://Q.ASK"
 
 // serve starts a server on b, and waits until there are routes from a to b and back.
-func serve(t *testing.T, a, b *broker.Broker) {
+func serve(t *testing.T, a, b *broker.Broker, options string) *jms.Consumer {
 	t.Helper()
 	d := jms.Start(t, jms.V5)
-	d.Connect(b.URL()).Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: asked, Reply: true})
+	session := d.Connect(b.URL() + options).Session(jms.Auto)
+	server := session.Consumer(jms.ConsumerOptions{Dest: asked, Reply: true})
 	a.WaitConsumers("Q.ASK", 1, wait.Timeout)
 	d.Connect(a.URL()).Consumer("queue://Q.BACK")
 	b.WaitConsumers("Q.BACK", 1, wait.Timeout)
+	return server
 }
