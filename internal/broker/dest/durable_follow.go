@@ -39,6 +39,8 @@ func (d *Destination) noteAcknowledged(e *queue.Entry) {
 type doubt struct {
 	pendingUpTo uint64  // the position of the last such entry
 	since       instant // if not zero, messages from before it are marked when they arrive
+	// sentBefore marks a peer's messages that have an earlier timestamp. EndDoubt does not end that.
+	sentBefore int64
 }
 
 // DoubtPending marks the messages that the subscription has now as redelivered.
@@ -51,6 +53,10 @@ func (s *Durable) Doubt() {
 	s.doubt.since = instant{mono: rt.Mono(), wall: rt.Wall()}
 }
 
+// DoubtArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
+// time in ms since the epoch. Messages that are handed over have their own marks.
+func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
+
 // EndDoubt stops the marking of messages that arrive.
 func (s *Durable) EndDoubt() { s.doubt.since = instant{} }
 
@@ -62,16 +68,17 @@ func (s *Durable) MarkIfDoubted(e *queue.Entry) {
 	}
 }
 
-// doubtsDeposit reports whether a peer's message was published before the doubt began.
+// doubtsDeposit reports whether a peer's message may have been published before the doubt began.
 func (s *Durable) doubtsDeposit(k *Deposit) bool {
 	m, since := k.Message, s.doubt.since
-	switch {
-	case since == instant{} || len(m.BrokerPath) == 0:
+	if len(m.BrokerPath) == 0 {
 		return false
-	case k.published != instant{}:
-		return k.published.mono < since.mono
 	}
-	return m.Timestamp != 0 && m.Timestamp < since.wall // only the producer's clock can tell
+	// A broker that restarts takes its messages for younger than they are, so the producer's clock
+	// counts too. If that is behind, some messages are marked needlessly.
+	isOldByProducer := m.Timestamp != 0 && m.Timestamp < max(since.wall, s.doubt.sentBefore)
+	isOldByAge := k.published != instant{} && since != instant{} && k.published.mono < since.mono
+	return isOldByProducer || isOldByAge
 }
 
 // Marked returns a copy from another subscription as this one must store it.

@@ -248,6 +248,9 @@ func (s *Session) merge(o *offer) (added []*Subscription) {
 		}
 	}
 	s.mergeHistories(o.Consumed)
+	if s.jms != nil && !o.isOwn() {
+		s.jms.forgotten = max(s.jms.forgotten, o.Forgotten)
+	}
 	s.header.Generation = max(s.header.Generation, o.Generation)
 	if !o.Asks { // a released broker ends its session without a word
 		s.continueFrom(o.topics())
@@ -280,6 +283,9 @@ func (s *Session) acceptLate(o *offer) {
 		return
 	}
 	added := s.merge(o)
+	if s.jms != nil {
+		s.applyDoubt()
+	}
 	s.unsettle()
 	s.save()
 	s.resumeArrival([]*offer{o})

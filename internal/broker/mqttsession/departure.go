@@ -123,6 +123,7 @@ func (s *Session) describe(o *offer) {
 	o.Asks = true
 	if s.jms != nil {
 		o.User = s.header.User
+		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
 	}
 	for _, sub := range s.Subscriptions() {
 		o.Subscriptions = append(o.Subscriptions, sub.portable())

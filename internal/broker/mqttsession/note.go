@@ -63,6 +63,8 @@ type offer struct {
 	Asks bool `json:"asks,omitempty"`
 	// User is header.User, in Subscribers.
 	User string `json:"user,omitempty"`
+	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
+	Forgotten int64 `json:"forgotten,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 }

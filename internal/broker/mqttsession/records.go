@@ -123,6 +123,9 @@ func (t *Table) Restore(records []store.Record) {
 			s.header.OfflineSince = t.rt.Wall()
 			s.put("", &s.header)
 		}
+		if s.jms != nil {
+			s.jms.restored = t.rt.Wall()
+		}
 		t.scheduleExpiry(s)
 		s.restoreMove()
 		t.directory.active = true

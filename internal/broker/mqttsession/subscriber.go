@@ -43,6 +43,10 @@ type subscriber struct {
 	claimedBy uint64 // the Number of the connection that has claimed it last
 	contested bool   // another broker may have a consumer of it too
 	doubted   bool   // its consumer is about to open; see mayMissHistory
+	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
+	// settled session keeps its history only in memory. forgotten is the latest such time of the
+	// session's earlier brokers.
+	restored, forgotten int64
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
 }

@@ -117,11 +117,11 @@ func (s *Session) doubtUnclaimedCopy(cl *claim) {
 
 // applyDoubt makes the session's durable subscriptions mark old messages, if a history is missing.
 func (s *Session) applyDoubt() {
-	if !s.jms.doubted {
-		return
-	}
 	for _, d := range s.allDurables() {
-		d.Doubt()
+		d.DoubtArrivalsBefore(s.jms.forgotten)
+		if s.jms.doubted {
+			d.Doubt()
+		}
 	}
 }
 
