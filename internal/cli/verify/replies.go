@@ -148,8 +148,8 @@ func (rs *replies) eachMissing(f func(ledger.Anomaly, *Cause)) {
 	defer rs.mu.Unlock()
 	for number, r := range rs.open {
 		if !r.answered.IsZero() {
-			f(ledger.Anomaly{Kind: ledger.MissingReply, Number: number, Time: r.sent, ID: r.delivery.ID,
-				SentTo: r.broker, ReceivedFrom: r.delivery.Broker}, rs.causeOf(r))
+			f(ledger.Anomaly{Kind: ledger.MissingReply, Number: number, Time: r.answered, Sent: r.sent,
+				ID: r.delivery.ID, SentTo: r.broker, ReceivedFrom: r.delivery.Broker}, rs.causeOf(r))
 		}
 	}
 }

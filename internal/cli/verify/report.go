@@ -86,6 +86,7 @@ type Finding struct {
 // Anomaly is one message of a Finding.
 type Anomaly struct {
 	Time         time.Time `json:"time"` // of the arrival, or of the send if there was none
+	Sent         time.Time `json:"sent"` // of a missing reply, the time of its request
 	Application  string    `json:"application"`
 	MessageID    string    `json:"messageId"`
 	SentTo       string    `json:"sentTo,omitempty"`
@@ -179,6 +180,6 @@ func (r *Report) addAnomaly(row *Row, a ledger.Anomaly, cause *Cause) {
 		i = len(r.Findings)
 		r.Findings = append(r.Findings, Finding{Kind: a.Kind, Cause: *cause})
 	}
-	r.Findings[i].Anomalies = append(r.Findings[i].Anomalies, Anomaly{Time: a.Time,
+	r.Findings[i].Anomalies = append(r.Findings[i].Anomalies, Anomaly{Time: a.Time, Sent: a.Sent,
 		Application: row.Name, MessageID: a.ID, SentTo: a.SentTo, ReceivedFrom: a.ReceivedFrom})
 }
