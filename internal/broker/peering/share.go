@@ -416,7 +416,8 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 	if d.Queue.Suspended() {
 		return r
 	}
-	var selectors []string
+	var selectors, ofBusy []string
+	busyRoom := 0
 	for _, c := range d.Consumers {
 		k := c.Capacity(d)
 		free := min(k.Free, 1)
@@ -426,11 +427,21 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 		}
 		r.Room += room
 		r.PerHour += k.PerHour
-		if k.Dry {
-			o.Idle += free
+		switch {
+		case k.Dry && free > 0:
+			o.Idle++
 			o.Room += room
 			selectors = append(selectors, c.Info().Selector)
+		case k.Dry:
+			busyRoom += room
+			ofBusy = append(ofBusy, c.Info().Selector)
 		}
+	}
+	// An idle consumer draws a message even from the consumers that wait for it. So it must not ask
+	// for messages that only a busy neighbour selects, or one that does not poll.
+	if o.Idle == 0 || slices.Contains(selectors, "") {
+		o.Room += busyRoom
+		selectors = append(selectors, ofBusy...)
 	}
 	pending := p.pendingPerBroker(d)
 	r.Room -= pending
@@ -440,7 +451,8 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 		return strings.Contains(s, "JMS")
 	})
 	// Pending messages beside a dry consumer show that its selector refuses some that come here.
-	needsSelectors := pending > 0 || unfiltered
+	// The route also lets pass what the consumers select that are not part of the offer.
+	needsSelectors := pending > 0 || unfiltered || len(selectors) < len(d.Consumers)
 	oneTakesAll := slices.Contains(selectors, "")
 	if needsSelectors && !oneTakesAll {
 		o.Selectors = network.JoinSelectors(selectors)
