@@ -68,6 +68,7 @@ func (b *Broker) Evacuate(done func()) {
 			e.fed = append(e.fed, d)
 		}
 	}
+	b.subscribers.BeginEvacuation()
 	b.beginStop(&stop{evacuation: e, tick: true}, clients)
 }
 
@@ -104,8 +105,9 @@ func (b *Broker) advanceEvacuation() {
 		e.settled = now
 	}
 	e.noteArrivals(now)
-	isOver := now-s.began >= evacuationTime || (len(s.unsettled) == 0 && !b.hasMoreToForward())
-	if isOver || now-s.began >= failoverTime {
+	hasForwarded := len(s.unsettled) == 0 && !b.hasMoreToForward()
+	isOver := now-s.began >= evacuationTime || (hasForwarded && !b.isHandingOver())
+	if hasForwarded || now-s.began >= failoverTime {
 		for _, c := range b.conns.All() {
 			b.connections[c].releaseProducer()
 		}
@@ -128,6 +130,12 @@ func (e *evacuation) noteArrivals(now time.Duration) {
 		e.arrivals = arrivals
 		e.lastArrival = now
 	}
+}
+
+// isHandingOver reports whether waiting may let a durable subscription follow its subscriber.
+func (b *Broker) isHandingOver() bool {
+	awaitsClaims := b.rt.Mono()-b.stop.evacuation.settled < failoverTime
+	return len(b.peers.Links()) > 0 && b.subscribers.IsHandingOver(awaitsClaims)
 }
 
 // hasMoreToForward reports whether waiting may move more messages to other brokers.

@@ -227,10 +227,10 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 		}
 	}
 	s := t.sessionFor(c.ClientID, c.Login, from)
-	if s != nil && t.rt.Evacuating() {
+	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
 		return // the link is about to end, which tells the claimant that a session may be here
 	}
-	if s == nil || t.rt.Stopping() {
+	if s == nil || t.takesNoPart() {
 		answered()
 		return
 	}

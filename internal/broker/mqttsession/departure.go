@@ -72,6 +72,9 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		s.save()
 		s.depart()
 		s.departure.wasCurrent = wasCurrent && s.isEmpty()
+		if t.evacuated != nil {
+			t.evacuated[s] = true
+		}
 		if !hadLeft {
 			s.announceAll()
 		}

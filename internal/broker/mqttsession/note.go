@@ -152,7 +152,7 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 	}
 	unknown := s == nil && x == nil
 	switch o := n.Offer; {
-	case t.rt.Stopping() || unknown:
+	case t.takesNoPart() || unknown:
 	case o != nil && t.records == jmsRecords && !t.mayOffer(&n, from):
 	case n.Apart:
 		t.setApart(n.ClientID)

@@ -60,6 +60,8 @@ type Table struct {
 	fragments  fragments
 	groups     map[string]*group // by the name of the shared subscription
 	wills      wills
+	// evacuated has the sessions that a stopping broker waits for. It is nil before BeginEvacuation.
+	evacuated map[*Session]bool
 }
 
 // New creates an empty table.
