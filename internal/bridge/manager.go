@@ -30,6 +30,8 @@ type Config struct {
 	Selectors func(text string) (selectorset.Selector, error)
 	// Guarded means that the broker enforces authorization.
 	Guarded bool
+	// Roaming means that the broker has roamingClients.
+	Roaming bool
 	// OnSurvey receives the survey commands of all links. It may be nil.
 	OnSurvey network.SurveyReceiver
 }
@@ -66,7 +68,7 @@ func NewManager(c Config) *Manager {
 	}
 	m.sessions = session.NewGroup(session.GroupConfig{Local: c.Local, Env: c.Env,
 		Outages: &m.outages, Orphans: &m.orphans, Observe: m.onSessionEvent,
-		ParseSelector: c.Selectors, Guarded: c.Guarded, OnSurvey: c.OnSurvey})
+		ParseSelector: c.Selectors, Guarded: c.Guarded, Roaming: c.Roaming, OnSurvey: c.OnSurvey})
 	m.outages = outages{local: c.Local, env: c.Env, observe: m.observe, sessions: m.sessions,
 		peers: map[message.BrokerID]*outage{}}
 	m.orphans = orphans{manager: m}

@@ -347,6 +347,9 @@ func (b *Broker) ForceXA(xid string, commit bool, by string, done func(error)) {
 // HasAuthorizer reports whether the broker has an authorizer.
 func (b *Broker) HasAuthorizer() bool { return b.access.Enabled() }
 
+// Roaming reports whether the broker has roamingClients.
+func (b *Broker) Roaming() bool { return b.rt.Roaming }
+
 // Reader returns a test of what a user may read; see access.Control.Reader.
 func (b *Broker) Reader(as *message.Principal) func(message.Destination) bool {
 	return b.access.Reader(as)

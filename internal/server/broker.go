@@ -224,7 +224,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		b.hub.SetFence(&b.fence)
 	}
 	b.bridgeManager = bridge.NewManager(bridge.Config{
-		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
+		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(), Roaming: b.core.Roaming(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.Dial}),
 		Observe: b.onBridgeEvent, OnSurvey: b.onSurvey,
 		Selectors: func(text string) (selectorset.Selector, error) {

@@ -273,7 +273,8 @@ func (n *Node) startCore(master *group.Master) {
 		}
 	}
 	p.bridges = bridge.NewManager(bridge.Config{Local: local(p.core), Env: clock, Dialer: p,
-		Observe: p.observeBridge, Selectors: parseSelector, Guarded: p.core.HasAuthorizer()})
+		Observe: p.observeBridge, Selectors: parseSelector, Guarded: p.core.HasAuthorizer(),
+		Roaming: p.core.Roaming()})
 	for _, o := range n.connectors {
 		p.connector(o)
 	}

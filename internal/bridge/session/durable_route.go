@@ -32,6 +32,10 @@ import (
 // route bypasses its link. It is twice the default maxReconnectDelay.
 const bypassWait = time.Minute
 
+// roamingBypassWait replaces it with roamingClients. Such brokers dial each other every second, and
+// their subscribers expect the delays of one broker.
+const roamingBypassWait = 10 * time.Second
+
 // advertisedRoutes holds the durable routes that the peer advertises, by permitted topic and by the
 // peer's network durable.
 type advertisedRoutes struct {
@@ -381,10 +385,14 @@ func (c *routePlan) acceptOffers(offers []newOffer) {
 // soon, and reports whether they do.
 func (c *routePlan) bypass(route *demandSub) bool {
 	g, all := c.group, true
+	wait := bypassWait
+	if g.roaming {
+		wait = roamingBypassWait
+	}
 	for _, x := range c.near[route.Origin] {
 		p := &x.stored
 		if x.session == nil && !p.Bypassed &&
-			(g.env.Mono()-route.since >= bypassWait || g.orphans.Reason(p) != "") {
+			(g.env.Mono()-route.since >= wait || g.orphans.Reason(p) != "") {
 			p.Bypassed = true
 			g.local.SetDurableMetadata(p.DurableKey, p.Terms)
 		}

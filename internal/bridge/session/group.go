@@ -24,6 +24,8 @@ type GroupConfig struct {
 	ParseSelector func(text string) (selectorset.Selector, error)
 	// Guarded means that the local broker enforces authorization.
 	Guarded bool
+	// Roaming means that the local broker has roamingClients.
+	Roaming bool
 	// OnSurvey may be nil.
 	OnSurvey network.SurveyReceiver
 }
@@ -38,6 +40,7 @@ type Group struct {
 	observe       func(*Session, Event)
 	parseSelector func(text string) (selectorset.Selector, error)
 	guarded       bool
+	roaming       bool
 	onSurvey      network.SurveyReceiver
 
 	sessions     []*Session // those that are set up and have not ended, oldest first
@@ -58,7 +61,8 @@ type Group struct {
 func NewGroup(c GroupConfig) *Group {
 	return &Group{local: c.Local, env: c.Env, outages: c.Outages, orphans: c.Orphans,
 		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded, onSurvey: c.OnSurvey,
-		byPeer: sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
+		roaming: c.Roaming,
+		byPeer:  sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
 		routes:       map[routeKey]*route{},
 		heldBack:     map[message.BrokerID]*route{},
 		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}

@@ -36,7 +36,8 @@ func (c *Consumer) awaitsNetwork() bool {
 func (c *Consumer) confirmWhenKnown() {
 	due := 1
 	arrive := func() {
-		if due--; due == 0 {
+		due--
+		if due == 0 {
 			c.conn.Answer(c.info, nil)
 		}
 	}

@@ -253,7 +253,11 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 	d := s.departure
 	all, stamps := s.durablesOf(sub)
 	for i, durable := range all {
-		awaited := d.pull.Only != nil && d.pull.Only.Stamp == stamps[i]
+		// A filter that was subscribed while the session was arriving has no live part. Its Durable
+		// gets what is published, but the offer lists it among the frozen ones.
+		isMain := durable.Key.Name == sub.Durable
+		only := d.pull.Only
+		awaited := only != nil && (only.Stamp == stamps[i] || (isMain && only.Stamp == s.header.Stamp))
 		if awaited && durable.Size() > 0 {
 			d.due[durable] = durable.Size()
 		}

@@ -82,6 +82,9 @@ func (s *Session) mayMissHistory(cl *claim) bool {
 	if latest.Taken || (adopted && copies > 1) {
 		return true
 	}
+	if cl.doubt && copies == 0 { // the absent broker need not be a neighbour of this one
+		return true
+	}
 	for _, l := range s.t.directory.byClientID[h.ClientID] {
 		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
 			return o.from.Broker() == l.peer

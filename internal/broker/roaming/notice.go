@@ -128,7 +128,8 @@ func collect(done func(doubt bool)) (confirm func(doubt bool), calls *int) {
 	anyDoubt := false
 	return func(doubt bool) {
 		anyDoubt = anyDoubt || doubt
-		if *calls--; *calls == 0 {
+		*calls--
+		if *calls == 0 {
 			done(anyDoubt)
 		}
 	}, calls

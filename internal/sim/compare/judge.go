@@ -76,6 +76,8 @@ type source struct {
 	single, network []*sent              // what it has delivered on each side, without repeats
 	mayGet          []*sent              // on the network, although one broker does not deliver them
 	mayMiss         []*sent              // the opposite
+	handedOver      []*sent              // not held, although a broker has stopped since they were sent
+	leftBehind      []*sent              // they may wait for a broker that its subscriber has left
 	owners          map[string]*consumer // on the network, by message group
 }
 
@@ -166,7 +168,11 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 // checkOrder checks that no later message of the same producer has overtaken m.
 func (g *game) checkOrder(from *source, m *sent) {
 	isSharedQueue := from.destination.IsQueue() && !from.isFleeting
-	if (isSharedQueue && m.group == "") || m.mayBeHeld { // see producerOrder and outage
+	mayBeHeld := m.mayBeHeld && !slices.Contains(from.handedOver, m)
+	if (isSharedQueue && m.group == "") || mayBeHeld { // see producerOrder and outage
+		return
+	}
+	if slices.Contains(from.leftBehind, m) { // see outage
 		return
 	}
 	takesTwoPaths := g.hasTTL && len(g.links) == 3 && from.destination.IsTopic()

@@ -15,14 +15,15 @@ var (
 		"A new subscription may get a message that was still on its way between brokers. A new" +
 			" queue of a virtual topic may get such a message twice, without a mark."}
 	tempNews = KnownDifference{"temporary queue",
-		"Other brokers hear after the delay of the links that a temporary queue has moved or is" +
-			" deleted, and after a fault within two minutes. Until then they confirm and drop sends to it."}
+		"Other brokers hear after the delay of the links that a temporary queue is deleted, and" +
+			" after a fault within two minutes. Until then they confirm and drop sends to it."}
 	outage = KnownDifference{"outage",
 		"A broker that is down keeps its messages and jobs until it returns. Later messages overtake" +
-			" them, and its jobs and durable subscriptions cannot be changed meanwhile."}
+			" them, and its jobs and durable subscriptions cannot be changed meanwhile. A durable" +
+			" subscriber that moves while a broker or a link is down can get the waiting messages late."}
 	rerouting = KnownDifference{"rerouting",
-		"Non-durable subscribers and temporary queues can miss the messages that are under way when a" +
-			" link or a broker fails."}
+		"Non-durable subscribers can miss the messages that are under way when a link or a broker" +
+			" fails. A temporary queue misses only those that a broker holds when it stops."}
 	markedRepeat = KnownDifference{"marked repeat",
 		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
 			" that too, but with other messages."}

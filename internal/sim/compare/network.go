@@ -13,6 +13,8 @@ import (
 const (
 	// newsTime is enough for anything to cross a network whose links are up.
 	newsTime = time.Second
+	// detourTime is enough for the messages of durable subscribers to go around a cut link.
+	detourTime = 12 * time.Second
 	// relinkTimeout is the longest that brokers may take to find each other again.
 	relinkTimeout = 2 * time.Minute
 	// reconnectDelay lets the other brokers hear of a lost connection before its client returns.
@@ -115,6 +117,15 @@ func (g *game) flushFleeting() {
 	}
 }
 
+// flushSubscriptions is flushFleeting for the fault of a link, which replies outlast.
+func (g *game) flushSubscriptions() {
+	if slices.ContainsFunc(g.consumers, func(c *consumer) bool {
+		return c.source.isFleeting && !c.source.destination.IsTemp()
+	}) {
+		g.pause(newsTime) // see rerouting
+	}
+}
+
 func (g *game) failover(s step) (played bool) {
 	a := g.application(s.word(1))
 	if a == nil {
@@ -122,8 +133,21 @@ func (g *game) failover(s step) (played bool) {
 	}
 	g.flushFleeting()
 	g.breakConnection(a, s.has("silent"))
+	for _, c := range g.consumers {
+		if c.application == a {
+			g.noteMove(c.source)
+		}
+	}
 	g.reconnect(a, g.place(s.option("on")), s)
 	return true
+}
+
+// noteMove records that a durable subscriber may change its broker while a broker or a link is
+// down. Its messages that wait for either do not follow it at once.
+func (g *game) noteMove(from *source) {
+	if from.durable != "" && g.absent != "" {
+		from.leftBehind = slices.Clone(g.messages)
+	}
 }
 
 func (g *game) breakConnection(a *application, silently bool) {
@@ -149,7 +173,6 @@ func (g *game) reconnect(a *application, broker string, s step) {
 	a.broker = broker
 	a.moves++
 	g.both(func(s *side) string { return s.connections[a.name].connect(broker) })
-	g.touchTemps(a)
 }
 
 // place returns the broker that a connection reaches if it asks for the given one.
@@ -178,6 +201,9 @@ func (g *game) takeDown(s step) (played bool) {
 	g.absent = broker
 	g.hadFault = true
 	g.mayRepeat = true
+	for _, from := range g.sources {
+		g.noteHandover(from, s.has("kill"))
+	}
 	for _, m := range g.messages {
 		m.mayBeHeld = true
 		if m.underWayUntil > g.network.w.Now() {
@@ -208,6 +234,21 @@ func (g *game) takeDown(s step) (played bool) {
 	return true
 }
 
+// noteHandover records which messages a broker that goes down must not keep from a source. A
+// durable subscription whose subscriber is connected stays in order through a clean stop.
+func (g *game) noteHandover(from *source, isKill bool) {
+	isConnected := slices.ContainsFunc(g.consumers, func(c *consumer) bool { return c.source == from })
+	if isKill || from.durable == "" || !isConnected {
+		from.handedOver = nil
+		return
+	}
+	for _, m := range g.messages {
+		if !m.mayBeHeld {
+			from.handedOver = append(from.handedOver, m)
+		}
+	}
+}
+
 func (g *game) start(s step) (played bool) {
 	if !g.isOutage() || s.word(1) != g.absent {
 		return false
@@ -234,12 +275,15 @@ func (g *game) sever(s step) (played bool) {
 	if g.absent != "" || !slices.Contains(g.links, s.word(1)) {
 		return false
 	}
-	g.flushFleeting()
+	g.flushSubscriptions()
 	g.absent = s.word(1)
 	g.hadFault = true
+	for _, m := range g.underWay() {
+		m.underWayUntil = g.network.w.Now() + detourTime
+	}
 	from, to, _ := strings.Cut(g.absent, "-")
 	g.network.w.Cut(from, to, 0)
-	g.flushFleeting()
+	g.flushSubscriptions()
 	return true
 }
 
@@ -248,7 +292,7 @@ func (g *game) heal(s step) (played bool) {
 	if !isLink || s.word(1) != g.absent {
 		return false
 	}
-	g.flushFleeting()
+	g.flushSubscriptions()
 	g.network.w.Heal(from, to)
 	g.absent = ""
 	g.awaitLinks()

@@ -34,7 +34,7 @@ type temp struct {
 	name      message.Destination
 	owner     *application
 	isDeleted bool          // by the step delete
-	changed   time.Duration // when it was last moved or deleted, on the network
+	changed   time.Duration // when it was deleted, on the network
 }
 
 func (g *game) application(name string) *application {
@@ -87,7 +87,7 @@ func (g *game) disconnect(s step) (played bool) {
 	return true
 }
 
-// touchTemps records that the temporary queues of an application have moved or ended.
+// touchTemps records that the temporary queues of an application have ended.
 func (g *game) touchTemps(a *application) {
 	for _, t := range g.temps {
 		if slices.Contains(g.network.connections[a.name].temps, t.name) {
@@ -134,6 +134,7 @@ func (g *game) consume(s step) (played bool) {
 	if isNew && wanted.kind() != "a queue" {
 		c.source.mayGet = append(c.source.mayGet, g.underWay()...) // see earlyMessage
 	}
+	g.noteMove(c.source)
 	before := c.source.progress()
 	if !g.both(func(side *side) (answer string) {
 		side.receivers[c.name], answer = side.connections[a.name].consume(info, listens,
@@ -277,8 +278,10 @@ func (g *game) send(s step) (played bool) {
 			return side.connections[a.name].publish(message.Message{Destination: to, GroupID: m.group,
 				CorrelationID: m.String()}, properties...)
 		})
-		if !g.isOutage() {
+		if g.absent == "" {
 			m.underWayUntil = g.network.w.Now() + newsTime
+		} else if !g.isOutage() {
+			m.underWayUntil = g.network.w.Now() + detourTime
 		}
 	}
 	g.remarks = append(g.remarks, names(g.messages[first:]))
