@@ -175,9 +175,6 @@ func (e elsewhere) run(t *testing.T, c fixCase) {
 }
 
 var fixesElsewhere = []fixCase{
-	{message.XAClientMoved, "connect the transaction manager to this broker", elsewhere{
-		"internal/manage/operate/findings_test.go",
-		"TestABranchThatStaysPreparedInANetworkNamesAMovedClient"}},
 	{message.StoreUnavailable, "start the database", elsewhere{"internal/server/outage_test.go",
 		"TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn"}},
 	{message.NoMajority, "start the other members", elsewhere{"internal/cli/members_test.go",

@@ -41,7 +41,6 @@ const (
 	ExclusiveOwned       Reason = "EXCLUSIVE_OWNED"
 	NotStarted           Reason = "NOT_STARTED"
 	InTransaction        Reason = "IN_TRANSACTION"
-	XAClientMoved        Reason = "XA_CLIENT_MOVED"
 	MemoryFull           Reason = "MEMORY_FULL"
 	StoreFull            Reason = "STORE_FULL"
 	StoreUnavailable     Reason = "STORE_UNAVAILABLE"

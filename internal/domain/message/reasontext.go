@@ -119,10 +119,6 @@ var consumerReasons = []ReasonText{
 		"commit or roll back the transaction",
 		"The message was acknowledged in an open transaction or in a prepared XA branch." +
 			" `hopwire transactions` lists the prepared branches."},
-	{XAClientMoved, "a prepared XA branch stays on this broker, and its client may have moved",
-		"connect the transaction manager to this broker, and give XA clients a fixed broker",
-		"A branch is known only on the broker that has prepared it. The other brokers of a network" +
-			" leave it out of `recover`, and answer its commit with `XAER_NOTA`."},
 	{TransactionLimit, "too many transactions, or too many sends in one",
 		"finish some transactions, or commit in smaller batches",
 		"A connection may have 4,096 open transactions, and a broker 10,000 XA branches. A" +

@@ -171,7 +171,6 @@ func branchFindings(s *manage.Status) []Finding {
 	f.Text = plural.Of(branches, "prepared XA transaction") + plural.Form(branches, " has", " have") +
 		" had no outcome for up to " + roughly(oldestMs)
 	if len(s.Bridges)+len(s.Incoming) > 0 {
-		f.Reason = string(message.XAClientMoved)
 		f.Text += ". A client that has moved to another broker cannot complete " +
 			plural.Form(branches, "it", "them") + " there"
 		f.Fix = "connect the transaction manager to this broker, and give XA clients a fixed broker;" +

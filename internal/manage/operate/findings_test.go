@@ -18,9 +18,9 @@ func TestABranchThatStaysPreparedInANetworkNamesAMovedClient(t *testing.T) {
 	}{
 		"alone": {manage.Status{Transactions: undecided}, "IN_TRANSACTION", "start their"},
 		"with a bridge": {manage.Status{Transactions: undecided, Bridges: bridges},
-			"XA_CLIENT_MOVED", "connect the transaction manager to this broker"},
+			"IN_TRANSACTION", "connect the transaction manager to this broker"},
 		"with a peer's bridge": {manage.Status{Transactions: undecided, Incoming: incoming},
-			"XA_CLIENT_MOVED", "give XA clients a fixed broker"},
+			"IN_TRANSACTION", "give XA clients a fixed broker"},
 		"just prepared": {status: manage.Status{Transactions: fresh, Bridges: bridges}},
 		"completed":     {status: manage.Status{Bridges: bridges}},
 	} {
