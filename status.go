@@ -18,6 +18,8 @@ type (
 	ReasonCount = manage.ReasonCount
 	// Connector is a transport connector whose port is open.
 	Connector = manage.Connector
+	// Limit is something that can run out, with its use.
+	Limit = manage.Limit
 	// Certificate is a certificate or revocation list that the broker uses for TLS.
 	Certificate = manage.Certificate
 	// Destination is a queue or topic, with its counters and users.

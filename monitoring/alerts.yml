@@ -88,18 +88,44 @@ groups:
           summary: "{{ $labels.instance }} has moved messages to a dead letter queue"
           description: "Look at them with hopwire browse, and send them back with hopwire retry."
 
+      - alert: HopwireLimitReached
+        expr: hopwire_limit_reached == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has reached its limit of {{ $labels.limit }}"
+          description: "hopwire explain names the largest user and the fix."
+
+      # The store and the temp store have the two alerts after this one.
+      - alert: HopwireLimitNear
+        expr: >
+          hopwire_limit_near{limit!~"store|storeDisk|temp"} == 1
+          unless hopwire_limit_reached == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its limit of {{ $labels.limit }}"
+          description: "hopwire explain names the largest user and the fix."
+
       - alert: HopwireStoreNearlyFull
         expr: >
           activemq_store_usage_ratio > 0.85
           or hopwire_store_bytes / (hopwire_store_bytes + hopwire_store_free_bytes) > 0.85
+          or max without (limit, subject) (
+            hopwire_limit_used / hopwire_limit_capacity
+            and hopwire_limit_near{limit=~"store|storeDisk"} == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The store of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its space"
-          description: "Producers are blocked when storeUsage or the disk is full."
+          description: "Producers are blocked when storeUsage or the disk is full. hopwire explain says how soon."
 
       - alert: HopwireTempStoreNearlyFull
-        expr: activemq_temp_usage_ratio > 0.85
+        expr: >
+          activemq_temp_usage_ratio > 0.85
+          or max without (limit, subject) (
+            hopwire_limit_used / hopwire_limit_capacity
+            and hopwire_limit_near{limit="temp"} == 1)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -107,6 +107,9 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 		Access: b.access, Network: b.network, Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
+		if counter, ok := p.(inspect.DestinationCounter); ok {
+			b.inspector.DestinationCounter = counter
+		}
 	}
 	b.dests.AddDeadLetterHandler(deadletter.New(b.rt, b.journal, b.dests,
 		o.MessagePlugins.DiscardDLQ))
@@ -174,7 +177,14 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
 		Consumers: b.consumers, Peering: b.Peering, OneHopPeers: b.retained.OneHopPeers,
-		HasMQTTSessions: b.mqtt.HasSessions}
+		HasMQTTSessions: b.mqtt.HasSessions, TransactionsOf: b.transactionsOf}
+}
+
+func (b *Broker) transactionsOf(c *conn.Conn) txn.Use {
+	if x := b.connections[c]; x != nil {
+		return x.transactions.Use()
+	}
+	return txn.Use{}
 }
 
 // newClientNetwork creates the network in which JMS, STOMP and AMQP clients are followed.
@@ -293,6 +303,9 @@ func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
 
 // Summary returns the status without its long lists, and the sums over them.
 func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.Summary() }
+
+// Usage measures the limits; see inspect.Inspector.Usage.
+func (b *Broker) Usage(withUsers bool) inspect.Usage { return b.inspector.Usage(withUsers) }
 
 // Gauges iterates over the figures of at most n destinations.
 func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {

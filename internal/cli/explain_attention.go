@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
@@ -54,7 +53,7 @@ func fetchAttention(ctx context.Context, a *localBroker, local bool,
 		return nil, err
 	}
 	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
-	x.Add(operate.FindingsOf(s, advice.Advice{})...)
+	x.Add(operate.FindingsOf(s)...)
 	if s.Waits == "" {
 		x.Add(operate.Finding{Severity: manage.Notice, Broker: s.Broker, Part: "broker",
 			Text: "version " + s.Version + " does not say which destinations need attention",

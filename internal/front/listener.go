@@ -130,6 +130,9 @@ func (l *Listener) Addr() string { return l.socket.Addr().String() }
 // Open returns the number of open connections.
 func (l *Listener) Open() int { return l.socket.Open() }
 
+// Use returns what its connections take of the limits.
+func (l *Listener) Use() transport.Use { return l.socket.Use() }
+
 // Refused returns how many connections were refused because there were too many.
 func (l *Listener) Refused() int64 { return l.socket.Refused() }
 

@@ -81,6 +81,8 @@ type Status struct {
 	TempFull       bool              `json:"tempFull"`
 	Totals         Totals            `json:"totals"`
 	Reasons        List[ReasonCount] `json:"reasons"`
+	// Limits has a row for each thing that can run out.
+	Limits List[Limit] `json:"limits"`
 	// Certificates has those of the key stores, the revocation lists, and the trusted certificates
 	// that are about to expire.
 	Certificates List[Certificate] `json:"certificates"`

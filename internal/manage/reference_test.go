@@ -76,6 +76,7 @@ var statusKeys = map[string]map[string]string{
 		"tempFull":         "Whether the temp store is full.",
 		"totals":           "Message counters of the whole broker.",
 		"reasons":          "Refusals, discards and suppressions in the whole broker.",
+		"limits":           "The [limits](../operating/system-usage.md#what-can-run-out) that are set.",
 		"certificates": "Those of the key stores, the revocation lists, and trusted ones" +
 			" that expire.",
 		"connectorErrors": "A line for each transport connector whose port could not be opened.",
@@ -109,6 +110,21 @@ var statusKeys = map[string]map[string]string{
 		"error":       "Why no connection to it can be made.",
 	},
 	"Advice": {"text": "The fault.", "fix": "What to do about it; may be empty."},
+	"Limit": {
+		"name":    "What can run out, such as 'store' or 'connections'. Later versions may add names.",
+		"title":   "'name' in words.",
+		"subject": "The connector, destination or policy, if the name can have several rows.",
+		"setting": "What sets the limit. Absent for a disk and for a fixed limit.",
+		"unit":    "'bytes' or 'count'.",
+		"used": "The use. That of a disk includes other files, and the space that must stay" +
+			" free.",
+		"limit":    "The limit, which is above 0.",
+		"user":     "The largest user.",
+		"userUsed": "Its part of 'used'.",
+		"fullInMs": "The time until the limit is reached, if the use has been growing steadily.",
+		"severity": "'notice', 'warning' or 'critical', if it needs attention.",
+		"advice":   "The cause and the fix of that finding.",
+	},
 	"Certificate": {
 		"use":         "'key store', 'trust store' or 'revocation list'.",
 		"file":        "The file that it was read from.",

@@ -86,7 +86,8 @@ func (mg *management) locateCauses(ctx context.Context, findings []operate.Findi
 
 // ownAttention returns this broker's findings.
 func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate.Attention, error) {
-	o, err := mg.overview(ctx, func() {})
+	var holdings []inspect.Holding
+	o, err := mg.overview(ctx, func(u *inspect.Usage) { holdings = u.Holdings })
 	if err != nil {
 		return nil, err
 	}
@@ -108,8 +109,11 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		}
 		out.Findings = append(out.Findings, described)
 	}
-	out.Add(operate.FindingsOf(&o.Status, found.StoreUsers)...)
-	out.Add(operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)...)
+	ofState := operate.FindingsOf(&o.Status)
+	ofEvents := operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)
+	out.Add(ofState...)
+	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
+	out.Add(operate.WithoutCovered(ofEvents, ofState)...)
 	out.Cut(operate.MaxFindings)
 	return &out, nil
 }

@@ -217,6 +217,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.setUpSurveys()
 	b.readSpokes(st)
 	b.lockedAt = lockedAt(b.DataFolder())
+	b.disks = b.readDisks()
 	b.hub = newHub(b.loop, o)
 	b.hub.WatchCrowding(b.core.Crowded)
 	if lease, ok := st.(store.Leased); ok {
@@ -264,6 +265,7 @@ func (b *Broker) open() error {
 		return err
 	}
 	b.group.Go("key stores", b.keys.Watch)
+	b.group.Go("limits", b.sampleUsage)
 	if b.spans != nil {
 		b.group.Go("spans", b.spans.Run)
 	}

@@ -16,5 +16,7 @@ type management struct {
 	findings  shared[*operate.Attention] // for views
 	attention shared[*operate.NetworkAttention]
 	rates     rates // used only by the running computation of views
+	limits    operate.LimitWatch
+	disks     disks
 	edits     fileChanges
 }

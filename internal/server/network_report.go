@@ -90,7 +90,7 @@ func (mg *management) reportView(ctx context.Context) (survey.Report, error) {
 func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	var r survey.Report
 	var busiest []message.Destination
-	o, err := mg.overview(ctx, func() {
+	o, err := mg.overview(ctx, func(*inspect.Usage) {
 		all, _ := mg.b.core.Gauges()
 		r.Peers, busiest = mg.lostPeers(), busiestOf(all)
 	})

@@ -22,7 +22,7 @@ func readLoop[T any](ctx context.Context, b *Broker, f func() T) (T, error) {
 
 // Overview implements operate.Queries.
 func (mg *management) Overview(ctx context.Context) (*operate.Overview, error) {
-	o, err := mg.overview(ctx, func() {})
+	o, err := mg.overview(ctx, func(*inspect.Usage) {})
 	if err != nil {
 		return nil, err
 	}
@@ -33,23 +33,26 @@ func (mg *management) Overview(ctx context.Context) (*operate.Overview, error) {
 }
 
 // overview is Overview with the demands of the bridges. It calls also on the loop.
-func (mg *management) overview(ctx context.Context, also func()) (*operate.Overview, error) {
+func (mg *management) overview(ctx context.Context, also func(*inspect.Usage),
+) (*operate.Overview, error) {
 	type snapshot struct {
 		core    inspect.Status
 		sums    inspect.Sums
+		usage   inspect.Usage
 		frames  session.FrameStats
 		bridges []manage.Bridge
 	}
 	x, err := readLoop(ctx, mg.b, func() (x snapshot) {
 		x.core, x.sums = mg.b.core.Summary()
 		x.frames, x.bridges = mg.b.hub.FrameStats(), mg.bridges()
-		also()
+		x.usage = mg.b.core.Usage(true)
+		also(&x.usage)
 		return x
 	})
 	if err != nil {
 		return nil, err
 	}
-	s := mg.newStatus(x.core, x.frames, x.bridges)
+	s := mg.newStatus(x.core, &x.usage, x.frames, x.bridges)
 	health := operate.HealthOf(s)
 	s.Destinations = nil
 	return &operate.Overview{Status: *s, Counts: operate.FromSums(x.sums), Health: health,

@@ -66,12 +66,14 @@ func (mg *management) bridges() []manage.Bridge {
 // Status returns a snapshot of the broker.
 func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
 	var core inspect.Status
+	var usage inspect.Usage
 	var f session.FrameStats
 	var bridges []manage.Bridge
 	var orphans []bridge.Orphan
 	var bridgeReasons map[int][]message.Reason
 	if !mg.b.loop.Call(ctx, func() {
 		core, f, bridges = mg.b.core.Status(), mg.b.hub.FrameStats(), mg.bridges()
+		usage = mg.b.core.Usage(true)
 		orphans = mg.b.bridgeManager.Orphans()
 		bridgeReasons = (&waitExplainer{Broker: mg.b}).reasonsOfLargest(len(core.Destinations),
 			func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })
@@ -81,7 +83,7 @@ func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
 		}
 		return nil, mg.b.errStopped()
 	}
-	s := mg.newStatus(core, f, bridges)
+	s := mg.newStatus(core, &usage, f, bridges)
 	s.MarkOrphans(orphans)
 	for i, waits := range bridgeReasons {
 		for _, r := range waits {
@@ -92,7 +94,7 @@ func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
 }
 
 // newStatus joins the snapshots from the loop with the state outside it.
-func (mg *management) newStatus(core inspect.Status, f session.FrameStats,
+func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f session.FrameStats,
 	bridges []manage.Bridge) *manage.Status {
 	s := &manage.Status{Version: Version, PID: pid, Compat: mg.b.compat,
 		DataFolder: absolute(mg.b.DataFolder()), Position: mg.b.options.Position,
@@ -102,6 +104,7 @@ func (mg *management) newStatus(core inspect.Status, f session.FrameStats,
 	s.FromBroker(core, mg.serverReasons(f))
 	s.LoginErrors, s.ConnectorErrors = mg.b.loginErrors(), mg.b.unopened
 	s.SlowWriteMs = mg.b.timedStore.slowWrite().Milliseconds()
+	s.Limits = mg.limits.Judge(mg.readings(usage), time.Now())
 	mg.b.keys.Describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	return s

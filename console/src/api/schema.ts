@@ -518,6 +518,7 @@ export interface Finding {
   broker: string;
   count: number;
   fix: string;
+  limit?: string;
   part: string;
   reason?: string;
   severity: string;
@@ -607,6 +608,21 @@ export interface Job {
   period?: string;
   redelivery: boolean;
   repeat?: string;
+}
+
+export interface Limit {
+  advice?: Advice;
+  fullInMs?: number;
+  limit: number;
+  name: string;
+  setting?: string;
+  severity?: string;
+  subject?: string;
+  title: string;
+  unit: string;
+  used: number;
+  user?: string;
+  userUsed?: number;
 }
 
 export interface Location {
@@ -954,6 +970,7 @@ export interface Status {
   group?: Group;
   id: string;
   incoming: Incoming[];
+  limits: Limit[];
   lockedAt?: string;
   loginErrors: string[];
   memoryBytes: number;

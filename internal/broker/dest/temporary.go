@@ -49,6 +49,9 @@ func (r *Registry) NoteAdvertised(name message.Destination) {
 	}
 }
 
+// OwnedTemps returns the number of a connection's temporary destinations.
+func (r *Registry) OwnedTemps(c *conn.Conn) int { return len(r.temps.owned[c]) }
+
 // TempGeneration counts the advertisements of temporary destinations and their consumers.
 func (r *Registry) TempGeneration() uint64 { return r.temps.generation }
 

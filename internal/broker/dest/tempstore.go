@@ -63,6 +63,9 @@ type spilled struct {
 	next         int64 // like TempStore.next, for the destination's own limit
 }
 
+// SpilledBytes returns the size of its messages in the temp store.
+func (d *Destination) SpilledBytes() int64 { return d.spilled.bytes }
+
 func (s *spilled) meanSize() int64 { return s.bytes / max(1, s.count) }
 
 // tempDelete deletes n records.

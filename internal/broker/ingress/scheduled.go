@@ -25,6 +25,8 @@ type Scheduler interface {
 	RemoveAll(fromMs, toMs int64, done func(removed int64, err error))
 	// Full reports whether jobSchedulerUsage is reached.
 	Full() bool
+	// LimitBytes returns jobSchedulerUsage, or 0 for no limit.
+	LimitBytes() int64
 	// Schedule stores a message of purpose Later in the open write group.
 	Schedule(m *message.Message)
 	// Manage executes a message of purpose Management with the rights of its sender. It calls done

@@ -67,6 +67,14 @@ func (in *Ingress) Producers(c *conn.Conn) []*Producer {
 	return nil
 }
 
+// ProducerCount returns the number of a connection's producers.
+func (in *Ingress) ProducerCount(c *conn.Conn) int {
+	if sd := in.senders[c]; sd != nil {
+		return len(sd.producers)
+	}
+	return 0
+}
+
 func (sd *Sender) sorted() []*Producer {
 	return slices.SortedFunc(maps.Values(sd.producers), byID)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
@@ -17,8 +16,6 @@ import (
 type Attention struct {
 	Counts [Critical + 1]int // by severity, including those that Worst leaves out
 	Worst  []Finding         // worst first
-	// StoreUsers names what fills the store, and how to free it. It is empty if nothing stands out.
-	StoreUsers advice.Advice
 }
 
 // Finding is the main fault of one destination or durable subscription.
@@ -115,7 +112,6 @@ func (s *scan) finish() {
 				Row: s.jobRow(name, message.Reason.Releases)})
 		}
 	}
-	s.out.StoreUsers = s.storeUsers()
 	s.done(&s.out)
 }
 

@@ -53,7 +53,7 @@ func (x *explainer) addUncommitted(u txn.Uncommitted) *ExplainRow {
 	row.Address = u.Conn.Remote.Address
 	row.Protocol = u.Conn.Remote.Protocol
 	row.Working = u.Idle < maxWait
-	row.Remark = "its first message was sent " + roughly(u.Age) + " ago"
+	row.Remark = "its first message was sent " + Roughly(u.Age) + " ago"
 	row.Remedy = "make the producer commit, " + termsOf(row.Protocol).commit +
 		"; closing its connection would discard the messages"
 	if u.ID.XA {
@@ -170,7 +170,7 @@ func (j *judge) storeUsers() advice.Advice {
 		if sub := d.Durable; sub != nil {
 			name = "durable subscription " + sub.String() + " on " + name
 			if sub.IsOffline() {
-				name += ", offline for " + roughly(j.now-sub.Since)
+				name += ", offline for " + Roughly(j.now-sub.Since)
 			}
 		}
 		texts = append(texts, name+" ("+plural.Bytes(d.StoredBytes())+")")

@@ -247,13 +247,13 @@ func (r *Rates) text() string {
 	text := rateText(r.Out) + " leave and " + arrive + ", so the backlog "
 	switch {
 	case r.Clears > 0:
-		text += "lasts about " + roughly(r.Clears)
+		text += "lasts about " + Roughly(r.Clears)
 	case r.In <= r.Out*minGrowth:
 		text += "does not shrink"
 	case r.Limit == "":
 		text += "grows"
 	default:
-		text += "grows and fills " + r.Limit + " in about " + roughly(r.Full)
+		text += "grows and fills " + r.Limit + " in about " + Roughly(r.Full)
 	}
 	p := &r.Consumers[0]
 	who := p.Who + " at " + p.Address
@@ -263,7 +263,7 @@ func (r *Rates) text() string {
 	text += fmt.Sprintf("; %s finishes %s and holds %s", who, rateText(p.PerSecond),
 		plural.Of(p.InFlight, "message"))
 	if p.Hoards {
-		text += " in its prefetch, which is " + roughly(p.work()) + " of work"
+		text += " in its prefetch, which is " + Roughly(p.work()) + " of work"
 	}
 	return text
 }
@@ -283,8 +283,8 @@ func rateText(perSecond float64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0") + unit
 }
 
-// roughly gives a duration in one unit.
-func roughly(d time.Duration) string {
+// Roughly gives a duration in one unit.
+func Roughly(d time.Duration) string {
 	unit, name := time.Second, "second"
 	switch {
 	case d >= 48*time.Hour:
@@ -309,7 +309,7 @@ func (x *explainer) judgeConsumers() {
 		// A consumer that has just joined slow ones has had no time to finish a message.
 		switch p := row.consumer.Progress(); {
 		case p.Stalled:
-			row.Remark = "it has acknowledged nothing for " + roughly(p.Silence)
+			row.Remark = "it has acknowledged nothing for " + Roughly(p.Silence)
 		case p.PerSecond > 0 || tooSlow && p.Silence > 0:
 			row.Working, row.Remedy = true, ""
 		}

@@ -40,8 +40,10 @@ type Inspector struct {
 	Transactions *txn.Manager
 	Peering      *peering.Peering
 
-	OneHopPeers     func() []string // see retained.Table.OneHopPeers
-	HasMQTTSessions func() bool
+	OneHopPeers        func() []string // see retained.Table.OneHopPeers
+	HasMQTTSessions    func() bool
+	TransactionsOf     func(*conn.Conn) txn.Use
+	DestinationCounter DestinationCounter
 
 	names *nameIndex // see indexUnconsumed
 }

@@ -119,8 +119,7 @@ func (s *Set) Send(send *ingress.Send) {
 		s.sendAfterPrepare(tx, send)
 		return
 	}
-	if limit := s.m.cfg.MaxUncommitted; limit > 0 &&
-		len(tx.sends)+len(tx.waiting)+int(tx.spill.len()) >= limit {
+	if limit := s.m.cfg.MaxUncommitted; limit > 0 && tx.uncommittedCount() >= limit {
 		if tx.hasParticipant(s.conn) {
 			tx.endedBy = s.conn
 			tx.rollback()

@@ -43,6 +43,7 @@ type Finding struct {
 	// Subject is the destination, or the peer of the bridge. It is "" for the other parts.
 	Subject string `json:"subject,omitempty"`
 	Reason  string `json:"reason,omitempty"` // the reason code, if there is one
+	Limit   string `json:"limit,omitempty"`  // the Name of the manage.Limit that it is about
 	Count   int64  `json:"count"`            // of the messages concerned
 	Text    string `json:"text"`             // the cause, without a full stop
 	Fix     string `json:"fix"`              // likewise; "" if Text has it, or none is known
@@ -98,7 +99,7 @@ func (a *Attention) plausible() *Attention {
 // destinations, because they tend to be the cause.
 func (a *Attention) Cut(limit int) {
 	rank := func(f *Finding) int {
-		n := 2 * slices.Index([]string{manage.Notice, manage.Warning, manage.Critical}, f.Severity)
+		n := 2 * severityRank(f.Severity)
 		if f.Part != DestinationPart {
 			n++
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/manage"
 )
 
@@ -33,20 +32,6 @@ func TestAnEventIsAWarningOnlyWhileItKeepsComingAndIsNotRoutine(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%+v: got %q", c, got)
-		}
-	}
-}
-
-func TestAStoreNeedsAttentionBeforeItIsFull(t *testing.T) {
-	for used, want := range map[int64]string{84: "", 85: manage.Warning, 100: manage.Critical} {
-		s := &manage.Status{Persistent: true, StoreBytes: used, StoreLimitBytes: 100,
-			StoreFreeBytes: 1000, Connectors: []manage.Connector{{}}}
-		got := ""
-		for _, f := range FindingsOf(s, advice.Advice{}) {
-			got += f.Severity
-		}
-		if got != want {
-			t.Errorf("%d of 100 bytes: got %q, want %q", used, got, want)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -16,8 +15,6 @@ import (
 // This file has the findings that are not about one destination's state.
 
 const (
-	// nearlyFullPercent is the use of a store from which it needs attention.
-	nearlyFullPercent = 85
 	// slowBridgeMs is the lag from which a running bridge needs attention.
 	slowBridgeMs = 60_000
 	// undecidedMs is how long an XA branch may stay prepared.
@@ -29,9 +26,8 @@ const (
 	repeatedEvents = 3
 )
 
-// FindingsOf returns what needs attention in a broker's own parts and its bridges. storeUsers says
-// what fills its store.
-func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
+// FindingsOf returns what needs attention in a broker's own parts, its limits and its bridges.
+func FindingsOf(s *manage.Status) (all []Finding) {
 	if s.Waits != "" && WaitsForMaster(s) && s.Group == nil {
 		return nil // a slave does what it should
 	}
@@ -43,6 +39,14 @@ func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
 	rest.StoreDamaged = false
 	rest.StoreLimitBytes = 0
 	rest.Bridges = nil
+	limits := limitFindings(s.Limits)
+	isFull := func(reason message.Reason) bool {
+		return slices.ContainsFunc(limits, func(f Finding) bool {
+			return f.Severity == manage.Critical && f.Reason == string(reason)
+		})
+	}
+	// The temp store has no row for a disk that it shares with the store.
+	rest.TempFull = s.TempFull && !isFull(message.TempFull)
 	health := HealthOf(&rest)
 	for _, p := range health.Problems {
 		add(manage.Critical, p.Part, p.Text)
@@ -57,40 +61,17 @@ func FindingsOf(s *manage.Status, storeUsers advice.Advice) (all []Finding) {
 		all = append(all, Finding{Severity: manage.Critical, Part: "store",
 			Reason: string(message.Unreadable), Text: damageText, Fix: damageFix})
 	}
-	all = slices.Concat(all, storeFindings(s, storeUsers), bridgeFindings(s), branchFindings(s))
+	// A database or a group can be full without a known size, and released versions have no rows.
+	if s.Persistent && isStoreFull(s) && !isFull(message.StoreFull) {
+		all = append(all, Finding{Severity: manage.Critical, Part: "store",
+			Reason: string(message.StoreFull), Text: "the store is full",
+			Fix: message.StoreFull.Releases()})
+	}
+	all = slices.Concat(all, limits, bridgeFindings(s), branchFindings(s))
 	for i := range all {
 		all[i].Broker = s.Broker
 	}
 	return all
-}
-
-func storeFindings(s *manage.Status, users advice.Advice) []Finding {
-	capacity := s.StoreLimitBytes
-	if onDisk := s.StoreBytes + s.StoreFreeBytes; s.StoreFreeBytes >= 0 {
-		capacity = min(onDisk, cmp.Or(capacity, onDisk))
-	}
-	f := Finding{Part: "store", Fix: cmp.Or(users.Fix, "consume messages") + ", or free disk space"}
-	if capacity == s.StoreLimitBytes {
-		f.Fix = cmp.Or(users.Fix, "consume messages") + ", or raise storeUsage"
-	}
-	switch percent := Percent(s.StoreBytes, capacity); {
-	case !s.Persistent:
-		return nil
-	case isStoreFull(s):
-		f.Severity = manage.Critical
-		f.Reason = string(message.StoreFull)
-		f.Text = "the store is full"
-	case percent >= nearlyFullPercent:
-		f.Severity = manage.Warning
-		f.Text = fmt.Sprintf("the store has %d %% of the %s that it can hold", percent,
-			plural.Bytes(capacity))
-	default:
-		return nil
-	}
-	if users.Text != "" {
-		f.Text += "; " + users.Text
-	}
-	return []Finding{f}
 }
 
 func bridgeFindings(s *manage.Status) (all []Finding) {
@@ -183,7 +164,6 @@ func branchFindings(s *manage.Status) []Finding {
 // they concern unless they name a destination.
 var pastReasons = map[message.Reason]string{
 	message.LoginRefused: "login", message.AccessDenied: "login", message.LinkStolen: "login",
-	message.ConnectionLimit: "listener", message.ConnectionQuota: "listener",
 	message.FrameTooBig: "listener", message.FrameSlow: "listener",
 	message.MaxDestinations: "broker", message.TransactionLimit: "broker",
 	message.NotReloaded: "broker", message.NotScheduled: "broker", message.SlowConsumer: "broker",
@@ -258,4 +238,12 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 		all = append(all, f)
 	}
 	return all
+}
+
+// WithoutCovered removes the findings of events that a finding about a limit already explains.
+func WithoutCovered(ofEvents, ofState []Finding) []Finding {
+	return slices.DeleteFunc(ofEvents, func(e Finding) bool {
+		return slices.ContainsFunc(ofState,
+			func(f Finding) bool { return f.Limit != "" && f.Reason == e.Reason })
+	})
 }

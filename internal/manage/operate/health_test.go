@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/base/advice"
 	"hopwire/internal/manage"
 )
 
@@ -35,7 +34,7 @@ func TestKnownDamageIsAProblemAndOneFinding(t *testing.T) {
 	if h := HealthOf(s); h.Healthy || !strings.Contains(h.Problems[0].Text, "hopwire repair") {
 		t.Errorf("health = %+v, want a problem that advises a repair", h)
 	}
-	if all := FindingsOf(s, advice.Advice{}); len(all) != 1 || all[0].Reason != "CORRUPT" {
+	if all := FindingsOf(s); len(all) != 1 || all[0].Reason != "CORRUPT" {
 		t.Errorf("findings = %+v, want one with CORRUPT", all)
 	}
 }

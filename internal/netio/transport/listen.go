@@ -33,6 +33,7 @@ type Listener struct {
 	l    net.Listener
 	log  *slog.Logger
 	open atomic.Int64
+	use  useCounts
 
 	handshakes *handshakes // nil without TLS
 
@@ -74,7 +75,8 @@ func NewListener(l net.Listener, u URI, o Options, log *slog.Logger) *Listener {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Listener{uri: u, opt: o, l: l, log: log, files: OpenFileLimit}
+	return &Listener{uri: u, opt: o, l: l, log: log, files: OpenFileLimit,
+		use: useCounts{byHost: map[string]int{}}}
 }
 
 // Addr returns the listening address.
@@ -159,17 +161,24 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 	n, limit := l.open.Add(1), l.files()
 	switch most := l.opt.MaximumConnections; {
 	case most > 0 && n > int64(most):
+		l.use.countRefusal(&l.use.atMaximum)
 		l.refuse(c, "connections are refused: maximumConnections is reached; raise it in the uri",
 			slog.Int("maximumConnections", most))
 		return
 	case usesReservedFile(c, limit):
+		l.use.countRefusal(&l.use.outOfFiles)
 		l.refuse(c, "connections are refused: the remaining open files are reserved for the store and"+
 			" bridges; raise their limit (ulimit -n, LimitNOFILE)", slog.Uint64("limit", limit),
 			slog.Uint64("kept", ReservedFiles(limit)))
 		return
 	}
 	conn := Wrap(c, l.opt)
-	conn.release = func() { l.open.Add(-1) }
+	host := conn.host()
+	l.use.addToHost(host, 1)
+	conn.release = func() {
+		l.use.addToHost(host, -1)
+		l.open.Add(-1)
+	}
 	handle(conn)
 }
 

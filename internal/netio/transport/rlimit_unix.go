@@ -2,7 +2,12 @@
 
 package transport
 
-import "syscall"
+import (
+	"math"
+	"os"
+	"runtime"
+	"syscall"
+)
 
 // RaiseOpenFiles raises the process's soft limit of open files to the hard limit, and returns the
 // resulting limit. Each connection needs one file.
@@ -29,4 +34,32 @@ func OpenFileLimit() uint64 {
 		return 0
 	}
 	return r.Cur
+}
+
+// OpenFiles returns how many files the process has open, and the number from which listeners refuse
+// connections. Both are 0 if they are unknown.
+func OpenFiles() (open, usable int64) {
+	limit := OpenFileLimit()
+	if limit == 0 || limit > math.MaxInt32 {
+		return 0, 0
+	}
+	usable = int64(limit - ReservedFiles(limit))
+	dir := "/dev/fd"
+	if runtime.GOOS == "linux" {
+		dir = "/proc/self/fd"
+		// From Linux 6.2 on the directory's size is the count, which spares reading it.
+		if info, err := os.Stat(dir); err == nil && info.Size() > 0 {
+			return info.Size(), usable
+		}
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		return 0, 0
+	}
+	defer f.Close()
+	names, err := f.Readdirnames(-1)
+	if err != nil {
+		return 0, 0
+	}
+	return int64(len(names)) - 1, usable // without f itself
 }

@@ -159,6 +159,13 @@ func Capacity(dir string) int64 { return int64(min(diskOf(dir).TotalBytes, 1<<62
 // Free returns the free bytes of that file system, or 0 if they are unknown.
 func Free(dir string) int64 { return int64(min(diskOf(dir).AvailBytes, 1<<62)) }
 
+// Size returns the used and the free bytes of the disk of dir together, or 0 if they are unknown.
+// Unlike Capacity, it leaves out what the file system keeps for itself.
+func Size(dir string) int64 {
+	usage := diskOf(dir)
+	return int64(min(usage.UsedBytes+usage.AvailBytes, 1<<62))
+}
+
 func diskOf(dir string) vfs.DiskUsage {
 	for {
 		usage, err := vfs.Default.GetDiskUsage(dir)

@@ -56,6 +56,26 @@ func writeBroker(t *text, s *snapshot) {
 		t.sample(labels("reason", r.Reason), float64(r.Count))
 	}
 	writeCertificates(t, b.Certificates)
+	writeLimits(t, b.Limits)
+}
+
+// writeLimits leaves out the largest users, each of which would begin a new series.
+func writeLimits(t *text, list []manage.Limit) {
+	rows := distinct(list, func(l *manage.Limit) string {
+		return labels("limit", l.Name, "subject", l.Subject)
+	})
+	writeTable(t, "hopwire_limit_", []column[manage.Limit]{
+		{"used", gauge, "Use of something that can run out, in bytes or as a number.",
+			func(l *manage.Limit) float64 { return float64(l.Used) }},
+		{"capacity", gauge, "The use at which it has run out.",
+			func(l *manage.Limit) float64 { return float64(l.Limit) }},
+		{"near", gauge, "1 while the limit is a warning or critical.",
+			func(l *manage.Limit) float64 {
+				return flag(l.Severity == manage.Warning || l.Severity == manage.Critical)
+			}},
+		{"reached", gauge, "1 while the limit is critical.",
+			func(l *manage.Limit) float64 { return flag(l.Severity == manage.Critical) }},
+	}, rows)
 }
 
 // writeExporterNames writes the Broker MBean as the JMX exporter names it. That calls every

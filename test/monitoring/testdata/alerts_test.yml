@@ -1,6 +1,44 @@
 # Cases for promtool test rules.
 rule_files: [../../../monitoring/alerts.yml]
 tests:
+  - name: a limit raises one alert, also a disk that other files fill
+    interval: 1m
+    input_series:
+      - series: hopwire_limit_near{instance="a", limit="connections", subject="in"}
+        values: 1x15
+      - series: hopwire_limit_reached{instance="a", limit="connections", subject="in"}
+        values: 0x7 1x7
+      - series: hopwire_limit_near{instance="a", limit="storeDisk"}
+        values: 1x15
+      - series: hopwire_limit_used{instance="a", limit="storeDisk"}
+        values: 990x15
+      - series: hopwire_limit_capacity{instance="a", limit="storeDisk"}
+        values: 1000x15
+    alert_rule_test:
+      - {alertname: HopwireLimitReached, eval_time: 6m}
+      - {alertname: HopwireLimitNear, eval_time: 11m}
+      - alertname: HopwireLimitNear
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, limit: connections, subject: in}
+            exp_annotations:
+              summary: a is near its limit of connections
+              description: hopwire explain names the largest user and the fix.
+      - alertname: HopwireLimitReached
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, limit: connections, subject: in}
+            exp_annotations:
+              summary: a has reached its limit of connections
+              description: hopwire explain names the largest user and the fix.
+      - alertname: HopwireStoreNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The store of a has 99% of its space
+              description: Producers are blocked when storeUsage or the disk is full. hopwire explain says how soon.
+
   - name: only an old backlog behind slow consumers raises HopwireConsumersTooSlow
     interval: 1m
     input_series:

@@ -73,6 +73,19 @@ func (p *Plugin) count(counts map[group]int, name message.Destination, n int) {
 	}
 }
 
+// EachCount implements inspect.DestinationCounter.
+func (p *Plugin) EachCount(f func(e *policy.Entry, kind message.Kind, count int)) {
+	for _, e := range p.limited {
+		for _, kind := range [...]message.Kind{message.Queue, message.Topic, message.TempQueue,
+			message.TempTopic} {
+			isNamed := !e.Destination.IsZero() && kind == e.Destination.Kind
+			if count := p.counts[group{e, kind}]; count > 0 || isNamed {
+				f(e, kind, count)
+			}
+		}
+	}
+}
+
 // InterceptCommand implements plugin.CommandInterceptor.
 func (p *Plugin) InterceptCommand(c *conn.Conn, cmd message.Command) error {
 	if c.IsBridge || len(p.limited) == 0 {

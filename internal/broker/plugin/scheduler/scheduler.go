@@ -79,6 +79,9 @@ func (s *Scheduler) Full() bool {
 	return s.cfg.LimitBytes > 0 && s.host.Journal.JobBytes() >= s.cfg.LimitBytes
 }
 
+// LimitBytes implements ingress.Scheduler.
+func (s *Scheduler) LimitBytes() int64 { return s.cfg.LimitBytes }
+
 // Schedule implements ingress.Scheduler. As in ActiveMQ, each member of a composite gets a job.
 func (s *Scheduler) Schedule(m *message.Message) {
 	when, _ := parseSchedule(m) // Classify has checked it
