@@ -174,3 +174,8 @@ func (m *Manager) HasPulls(d *dest.Destination) bool {
 	q := m.queues.Peek(d)
 	return q != nil && len(q.pulls) > 0
 }
+
+// HasWildcardFor reports whether a consumer's wildcard may match a destination.
+func (m *Manager) HasWildcardFor(name message.Destination) bool {
+	return len(m.wildcards.Overlapping(name)) > 0
+}

@@ -105,6 +105,9 @@ func (p *Peering) capacity(from message.BrokerID, rights *access.Rights, q netwo
 		done(refusedReport(q))
 		return
 	}
+	if d == nil && q.Offer {
+		d = p.createForWildcard(name, rights)
+	}
 	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil {
 		done(network.CapacityReport{Room: blindRoom})
 		return

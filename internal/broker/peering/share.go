@@ -400,7 +400,11 @@ func (p *Peering) surplus(d *dest.Destination, within time.Duration) int {
 	})
 	n := int(min(d.Queue.Pending(), network.MaxRoom))
 	for _, c := range d.Consumers {
-		if k := c.Capacity(d); !k.Dry { // a dry consumer takes none of the pending messages
+		switch k := c.Capacity(d); {
+		case k.Dry: // it takes none of the pending messages
+		case k.Asked: // the one that would leave may be the only one that its next pull selects
+			return 0
+		default:
 			n -= 1 + int(float64(k.PerHour)*within.Hours())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
@@ -91,6 +92,20 @@ func (h Hooks) ForwardsStatically(name message.Destination) bool {
 	return slices.ContainsFunc(h.p.subs.candidates(name), func(n *subscription) bool {
 		return n.sub.Static && n.wildcardMatches(n.sub.Info.Destination, name)
 	})
+}
+
+// createForWildcard creates a queue whose backlog a peer offers, if a wildcard consumer here or
+// further on may want it. Such a consumer has not created the queue itself. The result may be nil.
+func (p *Peering) createForWildcard(name message.Destination,
+	peer *access.Rights) *dest.Destination {
+	if dest.CheckName(name) != nil || name.IsPattern() || name.IsComposite() {
+		return nil
+	}
+	isWanted := p.consumers.HasWildcardFor(name) || len(p.subs.wildcards.Overlapping(name)) > 0
+	if !isWanted || !peer.MayAutoCreate(name) {
+		return nil
+	}
+	return p.dests.Get(name)
 }
 
 func (p *Peering) destinationCreated(d *dest.Destination) {

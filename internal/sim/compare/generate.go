@@ -14,6 +14,7 @@ type Feature string
 // The subjects of a program.
 const (
 	Queues    Feature = "queues"
+	Wildcards Feature = "wildcards" // consumers of several queues
 	Groups    Feature = "groups"
 	Topics    Feature = "topics"   // non-durable subscriptions
 	Durables  Feature = "durables" // durable subscriptions
@@ -39,7 +40,8 @@ const (
 )
 
 var (
-	subjects   = []Feature{Queues, Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs}
+	subjects = []Feature{Queues, Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs,
+		Wildcards}
 	variations = []Feature{Polling, Selectors, Unsubscribe, TTLs, Silence, Kills}
 	faults     = []Feature{Failover, Resets, Cuts, Restarts, Outages}
 
@@ -229,6 +231,8 @@ func (g *generator) produce(subject Feature) {
 	switch subject {
 	case Queues:
 		g.add("send", g.application(), "queue://Q", count, g.color())
+	case Wildcards:
+		g.add("send", g.application(), pick(g, "queue://W.a", "queue://W.b"), count, g.color())
 	case Groups:
 		g.add("send", g.application(), "queue://G",
 			pick(g, "n=2 groups=1", "n=4 groups=2", "n=6 groups=3", "n=40 groups=20"))
@@ -249,6 +253,8 @@ func (g *generator) consume(subject Feature) {
 	switch subject {
 	case Queues:
 		g.open(g.application(), "queue://Q", g.color(), g.manner())
+	case Wildcards:
+		g.open(g.application(), "queue://W.*", g.color(), g.manner())
 	case Groups:
 		g.open(g.application(), "queue://G", g.manner())
 	case Topics:
