@@ -16,8 +16,9 @@ type Cause struct {
 }
 
 const (
-	keepOnOneBroker = "Let such a client fail over only between the brokers of one store."
-	outlastOutages  = "Between Hopwire brokers, make inDoubtTimeout longer than an outage."
+	setRoaming = `In Hopwire, set roamingClients="true" on each broker. In ActiveMQ, let such a` +
+		" client fail over only between the brokers of one store."
+	outlastOutages = "Between Hopwire brokers, make inDoubtTimeout longer than an outage."
 )
 
 // The causes that break a promise.
@@ -51,8 +52,7 @@ var (
 	subscriberMoved = &Cause{Code: "SUBSCRIBER_MOVED", Promise: "durable subscribers",
 		Text: "A durable subscriber that changes its broker has a subscription on each, so it misses" +
 			" a backlog or gets messages again.",
-		Fix: `In Hopwire, set roamingClients="true" on each broker. In ActiveMQ, let such a client fail` +
-			" over only between the brokers of one store."}
+		Fix: setRoaming}
 	replyRefused = &Cause{Code: "REPLY_REFUSED", Promise: "replies",
 		Text: "A broker refused a reply, although the requester and its temporary queue were there.",
 		Fix:  "Reply to an ordinary queue."}
@@ -73,7 +73,7 @@ var (
 		Fix: "Consume in a transaction."}
 	resentElsewhere = &Cause{Code: "RESENT_ELSEWHERE",
 		Text: "A producer repeated an unconfirmed send after a failover within the network.",
-		Fix:  keepOnOneBroker}
+		Fix:  setRoaming}
 	copiedTwice = &Cause{Code: "COPIED_TWICE",
 		Text: "Two brokers may each copy a virtual topic's message if the topic is bridged together" +
 			" with its queues.",
@@ -81,7 +81,8 @@ var (
 	routeChanged = &Cause{Code: "ROUTE_CHANGED",
 		Text: "A later message took another way through the network, after a client had moved or a" +
 			" link had broken.",
-		Fix: "Where the order matters, keep producer and consumers on the brokers of one store."}
+		Fix: `Where the order matters, use message groups, and in Hopwire roamingClients="true". Or` +
+			" keep producer and consumers on the brokers of one store."}
 	replyInOutage = &Cause{Code: "REPLY_IN_OUTAGE",
 		Text: "A broker or a connection went away before the reply arrived. A temporary queue keeps" +
 			" nothing through that.",
