@@ -308,10 +308,16 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 		if err := c.conn.Rights.Check(access.Delete, name); err != nil {
 			return err
 		}
-		if d := dests.Find(name); d != nil {
-			return d.Remove(info.Timeout > 0 && !name.IsTemp())
+		d := dests.Find(name)
+		if d == nil {
+			return nil
 		}
-		return nil
+		isConsumedElsewhere := d.Temp.Peer != "" && len(d.Bridges) > 0
+		if c.b.rt.Roaming && isConsumedElsewhere && !c.conn.IsBridge && d.Temp.Owner != c.conn {
+			return message.Errorf(message.IllegalState,
+				"Destination still has an active subscription: %s, on another broker", name)
+		}
+		return d.Remove(info.Timeout > 0 && !name.IsTemp())
 	}
 	return message.Errorf(message.Protocol, "unknown destination operation %d", info.Op)
 }

@@ -28,9 +28,16 @@ var (
 		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
 			" that too, but with other messages."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
-	xa      = KnownDifference{"XA", "An XA branch stays on the broker that has prepared it."}
+	local   = KnownDifference{"local state",
+		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +
+			" recovers only what its own broker has kept."}
+	delay = KnownDifference{"delay",
+		"A confirmed message or a queue's new consumer needs the time of the links to reach another" +
+			" broker. So receiveNoWait may not find the message at once."}
+	xa = KnownDifference{"XA", "An XA branch stays on the broker that has prepared it."}
 )
 
-// KnownDifferences lists them all. Programs have neither browsers nor XA branches.
+// KnownDifferences lists them all. The generated programs do not meet those from browser on, which
+// come from the tests with real clients behind a load balancer.
 var KnownDifferences = []KnownDifference{producerOrder, earlyMessage, tempNews, outage, rerouting,
-	markedRepeat, browser, xa}
+	markedRepeat, browser, local, delay, xa}

@@ -48,6 +48,8 @@ type Broker struct {
 	run  *child.Process
 	dump string // where its JVM writes the class archive on exit
 
+	isBalanced bool // see StartBalanced
+
 	command func() *exec.Cmd // replaces the usual command of its kind; may be nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
@@ -34,6 +35,9 @@ func (b *Broker) destination(scheme, name string) Stats {
 
 func (b *Broker) ask(conn *jms.Conn, scheme, name string) Stats {
 	b.t.Helper()
+	if b.isBalanced {
+		need.NotApplicable(b.t, "statistics describe one broker of a network")
+	}
 	question := jms.SendOptions{
 		Dest: scheme + "ActiveMQ.Statistics.Destination." + name, Kind: "none",
 	}

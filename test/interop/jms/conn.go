@@ -13,6 +13,8 @@ type Conn struct {
 	p  *process
 	id string
 
+	beforeBrowse func() // may be nil
+
 	mu         sync.Mutex
 	auto       *Session // for Consumer and Send
 	faults     []*Error // reported to the exception listener
@@ -129,6 +131,9 @@ func (c *Conn) Browse(dest, selector string) []Msg {
 
 // TryBrowse is Browse, but returns the broker's refusal as an *Error.
 func (c *Conn) TryBrowse(dest, selector string) ([]Msg, error) {
+	if c.beforeBrowse != nil {
+		c.beforeBrowse()
+	}
 	c.t.Helper()
 	args := pairs{"session": c.session().id, "dest": dest}
 	args.set("selector", selector)

@@ -33,6 +33,8 @@ type Driver struct {
 	t testing.TB
 	v Version
 	p *process
+	// BeforeBrowse may be nil. Later connections call it before they open a browser.
+	BeforeBrowse func()
 }
 
 // Version is the generation of the driver's client.
@@ -47,13 +49,13 @@ func name(kind string) string { return kind + strconv.FormatInt(names.Add(1), 10
 // its JVM, which takes half a second.
 func Start(t testing.TB, v Version) *Driver {
 	t.Helper()
-	return &Driver{t, v, sharedProcess(t, v)}
+	return &Driver{t: t, v: v, p: sharedProcess(t, v)}
 }
 
 // StartOwn starts a driver that no other test uses, so that the test can kill it.
 func StartOwn(t testing.TB, v Version) *Driver {
 	t.Helper()
-	d := &Driver{t, v, launch(t, v)}
+	d := &Driver{t: t, v: v, p: launch(t, v)}
 	t.Cleanup(d.Kill)
 	return d
 }
@@ -88,7 +90,8 @@ func (d *Driver) Connect(url string) *Conn {
 
 // Dial opens a connection. A refusal by the broker is an *Error.
 func (d *Driver) Dial(o ConnectOptions) (*Conn, error) {
-	c := &Conn{t: d.t, p: d.p, id: name("c"), changed: make(chan struct{})}
+	c := &Conn{t: d.t, p: d.p, id: name("c"), changed: make(chan struct{}),
+		beforeBrowse: d.BeforeBrowse}
 	args := pairs{"id": c.id, "url": o.URL}
 	args.set("user", o.User)
 	if o.User != "" {

@@ -1,0 +1,51 @@
+package interop
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+)
+
+// differsInANetwork has the scenarios that show one of compare.KnownDifferences, by its name. Those
+// that browse or ask for statistics are recognised when they do.
+var differsInANetwork = map[string]string{
+	"destinations and connections are advised of":                       "local state",
+	"the last image of the master is kept":                              "local state",
+	"a slow subscriber holds producers at its topic's limit":            "local state",
+	"a durable subscription recovers what is retained":                  "local state",
+	"a durable subscription recovers when it becomes active":            "local state",
+	"a retroactive durable subscription gets what is stored for others": "local state",
+	"a pull from several queues":                                        "delay",
+	"a destination with consumers is not destroyed":                     "delay",
+	"a temporary destination is its connection's":                       "temporary queue",
+}
+
+func TestAJMSProgramBehindALoadBalancerSeesWhatItSeesOfOneBroker(t *testing.T) {
+	need.Soak(t)
+	b := broker.StartBalanced(t, broker.Options{Persistent: true, Policy: policy, Elements: declared})
+	playAll(t, b, playBalanced, slices.Concat(queueScenarios, optionScenarios, destinationScenarios,
+		redeliveryScenarios, messageScenarios, transactionScenarios, durableScenarios, ownerScenarios,
+		otherScenarios, nameScenarios, flowScenarios, endScenarios, spanScenarios, topicSpanScenarios,
+		retroactiveScenarios))
+}
+
+func playBalanced(p *program, s scenario) {
+	if name := differsInANetwork[s.name]; name != "" {
+		need.NotApplicable(p.t, "a known difference: "+name)
+	}
+	p.d.BeforeBrowse = func() { need.NotApplicable(p.t, "a known difference: browser") }
+	p.load("clients", s)
+	p.conn = p.d.Connect(p.b.URL())
+	s.play(p)
+	got := strings.ReplaceAll(p.said.String(), p.name, "NAME")
+	// The known difference "order": what a consumer gives back comes from another broker than the rest.
+	if strings.Contains(p.want, "redelivered") && slices.Equal(sortedLines(got), sortedLines(p.want)) {
+		return
+	}
+	p.compare("clients", s, got)
+}
+
+func sortedLines(text string) []string { return slices.Sorted(strings.Lines(text)) }
