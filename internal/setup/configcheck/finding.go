@@ -84,6 +84,7 @@ const (
 	LowTTL          Rule = "low-ttl"
 	OneHopDevices   Rule = "one-hop-devices"
 	ClientsMove     Rule = "clients-move"
+	ClientsStay     Rule = "clients-stay"
 	NoReplay        Rule = "no-replay"
 	NewReach        Rule = "new-reach"
 	MembersDiffer   Rule = "members-differ"

@@ -110,8 +110,13 @@ var networkCases = []struct {
 	{"clients that roam", false,
 		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: balancing}}, nil},
 	{"a star with --one-hop whose clients roam", true, []testBroker{
-		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}, b(),
+		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}},
+		{name: "b", attributes: `roamingClients="true"`},
 		{name: "c", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}}, nil},
+	{"clients that cannot roam through the hub", true, []testBroker{
+		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}, b(),
+		{name: "c", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}}},
+		[]string{"clients-stay 1.xml:1: none of its peers", "clients-stay 3.xml:1: none of its peers"}},
 	{"a pair of MQTT devices with --one-hop", true,
 		[]testBroker{a(to("b", duplex)), {name: "b", inside: mqtt}}, nil},
 	{"one spoke of MQTT devices with --one-hop", true,
