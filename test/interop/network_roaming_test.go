@@ -14,14 +14,16 @@ import (
 	"hopwire/test/wait"
 )
 
+// postponing returns a rejected message after a delay.
+const postponing = `<redeliveryPlugin><redeliveryPolicyMap><redeliveryPolicyMap><defaultEntry>
+	<redeliveryPolicy maximumRedeliveries="2" initialRedeliveryDelay="2000"/>
+	</defaultEntry></redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin>`
+
 // roamingPair starts two brokers with roamingClients, whose link takes 5 ms each way.
 func roamingPair(t *testing.T) (a, b *broker.Broker, link *proxy.Proxy) {
 	t.Parallel()
 	o := broker.Options{Name: "b", Persistent: true,
-		Attributes: `roamingClients="true" ` + schedulerSupport,
-		Plugins: `<redeliveryPlugin><redeliveryPolicyMap><redeliveryPolicyMap><defaultEntry>
-			<redeliveryPolicy maximumRedeliveries="2" initialRedeliveryDelay="2000"/>
-			</defaultEntry></redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin>`}
+		Attributes: `roamingClients="true" ` + schedulerSupport, Plugins: postponing}
 	b = broker.Start(t, broker.Hopwire, o)
 	link = proxy.Start(t, b.Addr())
 	link.Delay(5 * time.Millisecond)
@@ -143,5 +145,25 @@ func TestAPostponedMessageFollowsItsDurableSubscriber(t *testing.T) {
 	got := durableOf(conn.Session(jms.Auto), "T").Wait(1, wait.Timeout)[0]
 	if got.ID != rejected || got.Prop("hopwireClientId") != "" {
 		t.Errorf("received %+v, want message %s without the broker's own properties", got, rejected)
+	}
+}
+
+func TestAProducerCannotSendAPostponedMessageToAnotherSubscription(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true,
+		Attributes: schedulerSupport, Plugins: postponing})
+	d := jms.Start(t, jms.V5)
+	victim := must.Get(d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "victim"}))(t)
+	private := durableOf(victim.Session(jms.Auto), "PRIVATE")
+	s := must.Get(d.Dial(jms.ConnectOptions{ClientID: "ledger",
+		URL: b.URL() + "?jms.redeliveryPolicy.maximumRedeliveries=0"}))(t).Session(jms.Transacted)
+	rejecting := durableOf(s, "T")
+	d.Connect(b.URL()).Put(jms.SendOptions{Dest: "topic://T", Props: map[string]string{
+		"hopwireClientId": "string:victim", "hopwireSubscription": "string:PRIVATE"}})
+	rejecting.Wait(1, wait.Timeout)
+	must.OK(t, s.Rollback())
+	jms.WaitTotal(t, 2, wait.Timeout, rejecting, private)
+	if got := private.Received(); len(got) > 0 {
+		t.Errorf("the other subscription received %+v, want nothing", got)
 	}
 }
