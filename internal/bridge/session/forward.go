@@ -18,10 +18,18 @@ const initialWindow = 128
 
 // initialWindow returns the least window: one for each of the subscription's turns.
 func (d *demandSub) initialWindow() int {
+	if d.severalQueues() { // a queue that is full on the peer would keep the window from growing
+		return int(d.session.opts.PrefetchSize)
+	}
 	if d.weighted() {
 		return initialWindow * (1 + d.described.Others)
 	}
 	return initialWindow
+}
+
+// severalQueues is network.Subscription.SeveralQueues.
+func (d *demandSub) severalQueues() bool {
+	return d.Dest.Kind == message.Queue && d.Dest.IsPattern() && d.session.hello.HopwireLevel > 0
 }
 
 // Deliver implements network.Sink. It sends the message at once.
@@ -59,7 +67,7 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	s.pending[id] = pending{sub: d, ref: x.Ref, msg: x.Message}
 	d.inFlight++
 	s.suspended.sent(m.Destination)
-	return d.inFlight < d.window && s.link.Room()
+	return (d.inFlight < d.window || d.severalQueues()) && s.link.Room()
 }
 
 // needsResponse reports whether the peer must confirm a message. A non-persistent one needs that

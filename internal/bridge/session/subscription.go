@@ -186,8 +186,8 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	d.window = min(d.initialWindow(), int(s.opts.PrefetchSize))
 	d.State, d.since, d.Widened = demand.Active, now, false
 	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d,
-		RemoteDemand: d.described,
-		Hopwire:      s.hello.HopwireLevel > 0, ForwardAhead: s.opts.ForwardAhead, Renewed: d.Renewed,
+		RemoteDemand: d.described, SeveralQueues: d.severalQueues(),
+		Hopwire: s.hello.HopwireLevel > 0, ForwardAhead: s.opts.ForwardAhead, Renewed: d.Renewed,
 		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun()}
 	// Both halves of a duplex bridge have the same TTL.
 	sub.OneHop = d.Dest.IsAdvisory() && !sub.Static && sub.Hopwire && !s.table.Routed &&

@@ -33,6 +33,8 @@ type subscription struct {
 	linkFull    bool               // the bridge takes no more until Settle or Ready
 	lastSettled time.Duration      // or the first forward after the window was empty; monotonic
 	delayed     []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
+	byQueue map[message.Destination]int
 
 	topics        []*dest.Destination
 	backlog       dest.Backlog
@@ -68,6 +70,9 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s),
 		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
+	if s.SeveralQueues {
+		n.byQueue = map[message.Destination]int{}
+	}
 	if err := n.check(); err != nil {
 		return err
 	}
@@ -192,6 +197,7 @@ func (n *subscription) attach(d *dest.Destination) {
 	c := cursor{d, d.Queue.Attach(n, queue.Traits{Priority: d.Priority(s.Info), Network: true,
 		ForwardAhead: s.ForwardAhead, UsesMark: s.Hopwire, Link: s.Info.ID.Connection,
 		Exclusive: d.ExclusiveTrait(s.Info, s.Since)})}
+	c.Gate = n.queueGate(d)
 	n.applyDemand(c)
 	n.cursors = append(n.cursors, c)
 }
@@ -312,6 +318,7 @@ func (n *subscription) Detach(d *dest.Destination) {
 	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
 		n.inFlight -= len(d.Queue.HeldBy(n))
 		d.Queue.Detach(n.cursors[i].Cursor)
+		delete(n.byQueue, d.Name)
 		n.leavePool(n.cursors[i])
 		n.cursors = slices.Delete(n.cursors, i, i+1)
 		n.p.rt.Soon(n.resume)
@@ -360,7 +367,8 @@ func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why stri
 	switch {
 	case strategy.Kind == policy.AbortSlowAck && strategy.MaxTimeSinceLastAck >= 0:
 		slow -= strategy.MaxTimeSinceLastAck
-	case strategy.Kind == policy.AbortSlow && pending && !n.hasCapacity():
+	case strategy.Kind == policy.AbortSlow && pending &&
+		(!n.hasCapacity() || n.inFlight >= n.window):
 	default:
 		return d, ""
 	}

@@ -18,7 +18,7 @@ import (
 // forward and the peer's answer.
 
 func (n *subscription) hasCapacity() bool {
-	return n.inFlight < n.window && !n.linkFull &&
+	return n.windowIsOpen() && !n.linkFull &&
 		(n.durable == nil || n.p.state.Get(n.durable.Dest).unsynced < maxUnsynced)
 }
 
@@ -38,15 +38,17 @@ func (n *subscription) addInFlight() {
 }
 
 // Claim implements queue.Claimer.
-func (n *subscription) Claim(*queue.Entry) bool {
+func (n *subscription) Claim(e *queue.Entry) bool {
 	n.p.journal.Hurry() // the entry is forwarded when it is durable
 	n.addInFlight()
-	return n.hasCapacity()
+	n.countForward(e.Message.Destination, 1)
+	return n.hasCapacity() && n.hasRoomFor(e.Message.Destination)
 }
 
 // Unclaim implements queue.Claimer. If no Take follows, nothing else would wake the other queues of
 // a wildcard now that the shared window has capacity again.
-func (n *subscription) Unclaim(*queue.Entry) {
+func (n *subscription) Unclaim(e *queue.Entry) {
+	n.uncountClaim(e.Message.Destination)
 	if n.inFlight--; len(n.cursors) > 1 && n.inFlight == n.window-1 {
 		n.p.rt.Soon(n.resume)
 	}
@@ -176,6 +178,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	}
 	d := p.dests.Find(e.Message.Destination)
 	n.addInFlight()
+	n.countForward(d.Name, 1)
 	d.CountDispatched()
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
@@ -189,7 +192,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	n.forward(network.Delivery{Message: m, Redelivery: e.RedeliveryCount(),
 		Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq}})
 	d.NotifyDispatched(e.Message, n.sub.Info.ID)
-	return n.hasCapacity()
+	return n.hasCapacity() && n.hasRoomFor(d.Name)
 }
 
 // Settle implements bridge.Local. A reference names the local entry, not the message id, so a late
@@ -220,6 +223,7 @@ func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how net
 
 func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.Settlement) {
 	n.inFlight--
+	n.countForward(d.Name, -1)
 	if how != network.Acked && how != network.Skipped && n.p.rt.Trace.Wants(e.Message) {
 		s := n.step(trace.Returned, d.Name)
 		if how == network.InDoubt {

@@ -59,7 +59,11 @@ func (q *Queue) unpacedGate(c *Cursor, now time.Duration) message.Decision {
 	if v := q.start.gate(); v.Outcome != message.Deliver {
 		return v
 	}
-	return c.Sub.Gate(now)
+	v := c.Sub.Gate(now)
+	if v.Outcome == message.Deliver && c.Gate != nil {
+		return c.Gate()
+	}
+	return v
 }
 
 // decideExclusive returns the subscriber's own decision, or a refusal if the entry belongs to an

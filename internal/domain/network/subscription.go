@@ -22,6 +22,9 @@ type Subscription struct {
 	// Hopwire means that the peer is a Hopwire broker, which can be queried after a crash. For that,
 	// the broker keeps a durable high-water mark above every sequence that it delivers here.
 	Hopwire bool
+	// SeveralQueues marks a wildcard's subscription to a Hopwire peer. Each of its queues may use a
+	// part of the window even while that is full.
+	SeveralQueues bool
 	// As is the local user whose rights limit the deliveries; nil means all rights.
 	As *message.Principal
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
