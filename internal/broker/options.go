@@ -43,6 +43,8 @@ type Options struct {
 	MemoryLimitBytes int64 // memoryUsage
 	StoreLimitBytes  int64 // storeUsage
 	TempLimitBytes   int64 // tempUsage
+	// StoreFilters have the limits of an mKahaDB.
+	StoreFilters []policy.StoreFilter
 	// ResidentBytes is the memory use at which durable messages are evicted, unless
 	// MemoryLimitBytes requires eviction earlier.
 	ResidentBytes int64

@@ -39,6 +39,9 @@ func (b *builder) broker(n *bean) *Broker {
 	out.Persistence = b.persistence(n, out.Name)
 	out.Usage = b.usage(n)
 	out.Policy = b.policyMap(n.one("destinationPolicy"))
+	if out.Persistence.Memory {
+		b.warnNoStoreToLimit(n.one("destinationPolicy"))
+	}
 	if out.PurgePeriod == 0 {
 		b.warnNoSweep(n.one("destinationPolicy"))
 	}
@@ -118,18 +121,7 @@ func (b *builder) usage(n *bean) Usage {
 		if l == nil {
 			l = b.empty(name, outer.pos)
 		}
-		if l.has("limit") && l.has(percent) {
-			b.Risk(l.at(percent), "<%s> has both limit and %s", name, percent).
-				So("%s counts unless it is 0, as in ActiveMQ", percent).Fix("remove one")
-		}
-		if !l.has(percent) || l.has("limit") && l.int(percent) == 0 {
-			return Limit{Bytes: l.size("limit"), Default: !l.has("limit")}
-		}
-		out := Limit{Percent: l.int(percent)}
-		if out.Percent > 0 && percent == "percentLimit" {
-			out.Total = l.size("total")
-		}
-		return out
+		return b.limit(l, percent)
 	}
 	u.Memory = limit("memoryUsage", "percentOfJvmHeap")
 	u.Memory.Heap = b.heap()
@@ -139,6 +131,22 @@ func (b *builder) usage(n *bean) Usage {
 	u.FailIfNoSpace = outer.bool("sendFailIfNoSpace")
 	u.FailAfter = outer.millis("sendFailIfNoSpaceAfterTimeout")
 	return u
+}
+
+// limit binds a usage element, whose attribute for a share is called percent.
+func (b *builder) limit(l *bean, percent string) Limit {
+	if l.has("limit") && l.has(percent) {
+		b.Risk(l.at(percent), "<%s> has both limit and %s", l.el.Name, percent).
+			So("%s counts unless it is 0, as in ActiveMQ", percent).Fix("remove one")
+	}
+	if !l.has(percent) || l.has("limit") && l.int(percent) == 0 {
+		return Limit{Bytes: l.size("limit"), Default: !l.has("limit")}
+	}
+	out := Limit{Percent: l.int(percent)}
+	if out.Percent > 0 && percent == "percentLimit" {
+		out.Total = l.size("total")
+	}
+	return out
 }
 
 // plugins binds the supported plugins.

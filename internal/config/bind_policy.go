@@ -79,6 +79,7 @@ func (b *builder) memory(n *bean) policy.Memory {
 		LimitBytes:             n.size("memoryLimit"),
 		SendFailIfNoSpaceAfter: n.millis("sendFailIfNoSpaceAfterTimeout"),
 		CursorHighWaterPercent: n.int("cursorMemoryHighWaterMark"),
+		StoreLimitBytes:        n.size("storeLimit"),
 		StoreHighWaterPercent:  n.int("storeUsageHighWaterMark"),
 	}
 	if n.has("sendFailIfNoSpace") {
@@ -116,7 +117,7 @@ func (b *builder) reportVMCursor(n *bean, e *policy.Entry) {
 			cursor.el.Name).
 			So("persistent ones wait in the store, so their sends do not block or fail at memoryLimit or " +
 				"memoryUsage, as they do in ActiveMQ").
-			Fix("limit them with storeUsage, or with storeUsageHighWaterMark on this entry")
+			Fix("limit them with storeLimit on this entry")
 	}
 }
 

@@ -44,6 +44,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	}
 	if p.OnDisk() {
 		p.KahaDB = b.kahaDBPaths(n, filepath.Join(data, name))
+		p.Filters = b.storeFilters(adapterOf(n))
 	}
 	if p.Adapter() == KahaDB {
 		former, at := b.formerStore(n)

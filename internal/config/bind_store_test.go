@@ -42,7 +42,7 @@ func TestAStoreInTheFormerDirectoryIsNotAbandoned(t *testing.T) {
 			}
 			got := ""
 			for _, n := range c.Notices {
-				if n.Kind == Warning {
+				if n.Kind == Warning && !strings.HasPrefix(n.Text, "<mKahaDB>") {
 					got += n.Text
 				}
 			}

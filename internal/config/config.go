@@ -208,6 +208,7 @@ type Persistence struct {
 	Database *Database
 	// Replication is set if the store in Directory is one member's copy.
 	Replication *Replication
+	Filters     []StoreFilter // of an mKahaDB
 }
 
 // TempStoreDir returns the directory of the temp store for a broker name.

@@ -41,6 +41,7 @@ func (c *Config) NeedRestart(now *Config) (names []string) {
 		{"the key stores", a.TLS == b.TLS},
 		{"the JAAS settings", sameSettings(a.JAAS, b.JAAS)},
 		{"Java's heap", sameSettings(a.Usage.Memory.Heap, b.Usage.Memory.Heap)},
+		{"<filteredKahaDB>", sameSettings(a.Persistence.Filters, b.Persistence.Filters)},
 		{"the web server", sameSettings(c.Web, now.Web)},
 	} {
 		if !part.same {

@@ -18,7 +18,8 @@ import (
 // The other settings are listed in package policy.
 var atOnce = strings.Fields(`queue topic tempQueue tempTopic destination
 	producerFlowControl memoryLimit sendFailIfNoSpace sendFailIfNoSpaceAfterTimeout
-	cursorMemoryHighWaterMark storeUsageHighWaterMark expireMessagesPeriod strictOrderDispatch
+	storeLimit cursorMemoryHighWaterMark storeUsageHighWaterMark
+	expireMessagesPeriod strictOrderDispatch
 	timeBeforeDispatchStarts consumersBeforeDispatchStarts enableAudit sendDuplicateFromStoreToDLQ
 	gcInactiveDestinations inactiveTimeoutBeforeGC inactiveTimoutBeforeGC gcWithNetworkConsumers
 	advisoryForConsumed advisoryForDelivery advisoryForDispatched advisoryForDiscardingMessages

@@ -114,6 +114,8 @@ var capacityFixes = []fixCase{
 		"broker a memory=20000; send a Q n=20 body=4000 volatile; run 5s", "sub a Q as C; run 5s", 20}},
 	{message.StoreFull, "free disk space", played{"",
 		"broker a; sub a Q as C; run 1s; disk a full; " + threeMessages, "disk a free; run 5s", 3}},
+	{message.DestinationFull, "consume messages from queue://Q", played{"",
+		"broker a policy.storeLimit=10000; send a Q n=20 body=4000; run 5s", "sub a Q as C; run 5s", 20}},
 	{message.TempFull, "consume messages", played{"",
 		"broker a tempStore memory=20000; disk a room=9000; send a Q n=40 body=4000 volatile; run 5s",
 		"sub a Q as C; run 10s", 40}},

@@ -85,6 +85,12 @@ var limitCases = map[string]limitCase{
 	"storeShare": {content: policyXML(`storeUsageHighWaterMark="50"`),
 		fill: lowerLimit(operate.StoreUsage, "persistent:true\n", 2),
 		user: "queue://hog", fix: "storeUsageHighWaterMark"},
+	"destinationStore": {content: policyXML(`storeLimit="100kb"`),
+		fill: sendUntil("persistent:true\n"), user: "queue://hog", fix: "raise the storeLimit"},
+	"filteredStore": {content: `<persistenceAdapter><mKahaDB><filteredPersistenceAdapters>
+		<filteredKahaDB queue="*"><usage><storeUsage limit="100kb"/></usage></filteredKahaDB>
+		</filteredPersistenceAdapters></mKahaDB></persistenceAdapter>`,
+		fill: sendUntil("persistent:true\n"), user: "queue://hog", fix: "raise the <usage>"},
 	"temp": {content: usageXML("memoryUsage"), fill: lowerLimit(operate.TempUsage, "", 1),
 		user: "queue://hog", fix: "raise tempUsage"},
 	"storeDisk": {fill: func(s *limitScene, percent int) {

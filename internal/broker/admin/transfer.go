@@ -102,7 +102,10 @@ func (s *Scan) mustWait() bool {
 	if d == nil || d.Gone {
 		return false
 	}
-	_, reason := s.a.ingress.Shortage(d, s.last.Message.Persistent)
+	at, reason := s.a.ingress.Shortage(d, s.last.Message.Persistent)
+	if reason == message.DestinationFull && s.Action != Copy && at.FullQuota() == s.d.FullQuota() {
+		reason = "" // the source shares that limit, so the move takes nothing from it
+	}
 	// Moving within memory takes none from the broker, whose limit the source may have reached.
 	inMemory := s.Action != Copy && !d.Stores(s.last.Message) && s.endRead == nil
 	ownLimit := d.Usage.Limit() > 0 && d.Usage.Used() >= d.Usage.Limit()

@@ -59,6 +59,7 @@ type Destination struct {
 	pageWaits        []func()
 	emptyReads       int // in a row, that should have found messages
 	spilled          spilled
+	quotas           quotas
 	attached         []any // see Attachment
 
 	bySelector selectorIndexes
@@ -96,6 +97,9 @@ func (d *Destination) SetPolicy(e *policy.Entry) {
 	d.Policy, d.spilled.next = e, 0
 	if e.Memory.LimitBytes != old.Memory.LimitBytes {
 		d.Usage.SetLimit(e.Memory.LimitBytes)
+	}
+	if e.Memory.StoreLimitBytes != old.Memory.StoreLimitBytes {
+		d.applyStoreLimit()
 	}
 	if d.Queue != nil {
 		d.Queue.ChangePolicy(old, e)

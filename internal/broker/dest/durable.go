@@ -316,6 +316,7 @@ func (r *Registry) createSubscribedTopics() {
 			r.Get(name)
 		}
 		r.journal.RetainRestored(&s.Dest.State)
+		s.doubtRestoredShares()
 	}
 	for d := range r.Named() {
 		if d.Name.Kind == message.Topic {

@@ -119,6 +119,7 @@ func (h *Binding) hasTransitSpace(m *message.Message) bool {
 
 func (d *Destination) putLogged(seq uint64, m *message.Message) *journal.LogPut {
 	d.reserve(seq)
+	d.chargeQuotas(m)
 	return d.r.journal.PutLogged(&d.State, seq, m)
 }
 

@@ -57,6 +57,7 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 		return
 	}
 	r.journal.Put(&d.State, e)
+	d.chargeQuotas(e.Message)
 	if w != nil {
 		w.Await(e)
 	}

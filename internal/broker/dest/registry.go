@@ -28,6 +28,7 @@ type Config struct {
 	Policies         *policy.Map
 	Virtual          policy.Virtual
 	MemoryLimitBytes int64
+	StoreFilters     []policy.StoreFilter
 	// ResidentBytes is the memory use at which durable messages are evicted, if it is lower than
 	// their share of MemoryLimitBytes.
 	ResidentBytes  int64
@@ -71,6 +72,9 @@ type Registry struct {
 	firstSeq uint64
 	undated  lists.FIFO[*Destination] // queues that wait for ReadOldest
 
+	sharedQuotas map[*policy.StoreFilter]*Quota
+	quotaMembers int // the sum over all quotas
+
 	durables      durables
 	virtual       virtualState
 	temps         temps
@@ -95,6 +99,8 @@ func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
 		virtual:  virtualState{table: virtual.New(c.Virtual)},
 		temps:    temps{owned: map[*conn.Conn][]*Destination{}},
 		eviction: newEviction(c.MemoryLimitBytes, c.ResidentBytes),
+
+		sharedQuotas: map[*policy.StoreFilter]*Quota{},
 	}
 	r.Temp = newTempStore(r)
 	r.Events.Dispatched.Add(r.countEnqueueTime)
@@ -268,6 +274,7 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 		r.names.Add(name, d)
 	}
 	r.joinVirtual(d)
+	d.joinQuotas()
 	r.order = append(r.order, d)
 	if name.IsTemp() {
 		r.temporary = append(r.temporary, d)

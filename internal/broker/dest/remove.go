@@ -102,6 +102,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	r.Memory.Add(-d.Usage.Used())
 	d.Gone, d.RemovedFor = true, reason
 	d.leaveOwner()
+	d.leaveQuotas()
 	delete(r.byName, d.Name)
 	if r.names != nil {
 		r.names.Remove(d.Name, d)

@@ -9,7 +9,7 @@
 //     brokers about the sends that follow a failover (dedup_roaming.go).
 //  3. loadDedup: waits until the destination's duplicate-detection records are in memory.
 //  4. awaitSpace: flow control. Blocks or refuses the send if memory, the store, its disk or the
-//     temp store is full (flow.go, flow_blocked.go).
+//     temp store is full (flow.go, flow_blocked.go), or the destination (flow_quota.go).
 //  5. checkDuplicate: drops a resend from a client or a peer (dedup_*.go).
 //  6. stamp: sets the broker sequence and the arrival time.
 //  7. deliver: puts a copy into each destination, or stores a scheduled message (scheduled.go).

@@ -52,12 +52,15 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 			return finished
 		}
 	}
+	if d.Name != s.Name {
+		d = in.waitsAt(s)
+	}
 	k := classOf(d, s)
 	at, reason := in.bottleneck(d, k)
 	if at.Usage.Full() {
 		in.Events.MemoryFull.Notify(MemoryFull{at, s.producer})
 	}
-	if k&spilledTx != 0 {
+	if k&spilledTx != 0 && reason != message.DestinationFull {
 		return in.awaitSpillSpace(d, s, k)
 	}
 	q := &in.stateOf(d).blocked
@@ -88,6 +91,11 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 	case s.Peer == nil && in.FailsIfNoSpace(at) && !freedSoon:
 		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
 		return finished
+	case s.tx != nil && reason == message.DestinationFull:
+		// The transaction has none of this space, so nobody waits for it in turn.
+		if k&spilledTx != 0 {
+			s.tx.BeginSpill() // as in awaitSpillSpace
+		}
 	case s.tx != nil && s.tx.HoldsMemory() && !s.tx.HasBlockedSends() && !s.tx.AwaitsMemory(s):
 		return overdraw(s, reason)
 	case in.returnsToPeer(d, s, reason):
@@ -96,7 +104,7 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 		return finished
 	}
 	in.block(q, s, k, reason)
-	if s.Peer != nil && d.Queue == nil {
+	if s.Peer != nil && (d.Queue == nil || d.SharesQuota()) {
 		q.transit = append(q.transit, s)
 	}
 	return waiting
@@ -122,6 +130,10 @@ func overdraw(s *Send, shortage message.Reason) outcome {
 // bottleneck returns the destination that has no space for the sends of a class, and the reason,
 // which is "" if there is space. For a virtual destination that may be one of its targets.
 func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, message.Reason) {
+	// This comes first, because it outlasts the shortages that come and go with each write.
+	if full := in.fullDestination(d, k, nil); full != nil {
+		return full, message.DestinationFull
+	}
 	if !d.IsVirtual() || k&job != 0 {
 		return d, in.shortage(d, k)
 	}
@@ -242,6 +254,9 @@ func (in *Ingress) DropReason(q *dest.Destination, stored bool) message.Reason {
 		if in.StoreFull(q) {
 			return message.StoreFull
 		}
+		if q.FullQuota() != nil {
+			return message.DestinationFull
+		}
 		return ""
 	}
 	reason := in.MemoryShortage(q)
@@ -265,6 +280,8 @@ func noSpaceError(d *dest.Destination, s *Send, reason message.Reason, how strin
 	switch reason {
 	case message.StoreFull, message.StoreUnavailable:
 		what = "Store"
+	case message.DestinationFull:
+		what = "Destination Store"
 	case message.TempFull:
 		what = "Temp Store"
 	case message.SchedulerFull:

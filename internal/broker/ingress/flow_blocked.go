@@ -67,7 +67,7 @@ type wait struct {
 type blockedSends struct {
 	dest       *dest.Destination
 	sends      []*Send // in arrival order, with nil for those that have left
-	transit    []*Send // peers' sends to a topic; may include some that have left
+	transit    []*Send // peers' sends for passesInTransit; may include some that have left
 	listed     bool    // in flowState.blocked
 	count      [classes]int
 	reasons    [classes]message.Reason // at the last check; "" exactly if the count is 0
@@ -369,7 +369,9 @@ func (in *Ingress) setBlockReason(q *blockedSends, k class, reason message.Reaso
 func (in *Ingress) pollForSpace(reason message.Reason) {
 	needsStore := reason == message.StoreFull || reason == message.StoreUnavailable
 	needsSpill := reason == message.TempFull || reason == message.MemoryFull
-	needed := needsStore || (needsSpill && in.dests.Temp.Enabled())
+	// dest.Quota may believe an old sum for a moment.
+	needed := needsStore || reason == message.DestinationFull ||
+		(needsSpill && in.dests.Temp.Enabled())
 	if needed && !in.flow.polling {
 		in.flow.polling = true
 		in.rt.After(SpacePoll, func() {

@@ -14,14 +14,22 @@ import (
 // those subscriptions leads back to that peer. In a ring all bridges may lag at once, so peers'
 // messages may also exceed the limit that stops clients by one page.
 
-// passesInTransit reports whether a peer's send to a topic proceeds although memory is full.
+// passesInTransit reports whether a peer's send proceeds although a topic's memory is full, or a
+// quota (see passesQuota).
 func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
-	if s.Peer == nil || d.Queue != nil || d.Name != s.Name || s.purpose == Later {
+	if s.Peer == nil || d.Name != s.Name || s.purpose == Later {
 		return false
 	}
 	k := classOf(d, s)
+	if d.Queue != nil {
+		return k == stored && !d.IsVirtual() && d.SharesQuota() && in.passesQuota(d, s.Message) &&
+			in.shortage(d, k) == ""
+	}
 	if k&stored != 0 {
 		if in.StoreFull(d) || in.commits.CommitsQueued() || in.journal.Backlogged() {
+			return false
+		}
+		if in.fullDestination(d, k, d) != nil || !in.passesQuota(d, s.Message) {
 			return false
 		}
 	}

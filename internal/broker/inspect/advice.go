@@ -32,6 +32,8 @@ func (x *explainer) fix(reason message.Reason) string {
 		return x.memoryFix(x.Ingress.Bottleneck(x.named, false))
 	case reason == message.StoreFull:
 		return x.storeFix(x.Ingress.Bottleneck(x.named, true))
+	case reason == message.DestinationFull:
+		return x.quotaAdvice(x.named).Fix
 	case reason == message.TempFull:
 		return x.tempFix()
 	}
@@ -65,6 +67,9 @@ func (in *Inspector) policyText(d *dest.Destination) string {
 		text += "; its memoryLimit " + usageText(limit, d.Usage.Used()) + " is for this destination alone"
 	} else if limit > 0 {
 		text += "; its memoryLimit blocks no producer, because producerFlowControl is off"
+	}
+	for _, q := range d.Quotas() {
+		text += "; its stored messages are limited by " + quotaSetting(d, q)
 	}
 	if all := in.Dests.Memory; all.Limit() > 0 {
 		text += "; all destinations share memoryUsage " + usageText(all.Limit(), all.Used())

@@ -166,18 +166,23 @@ func (j *judge) storeUsers() advice.Advice {
 	})
 	var texts []string
 	for _, d := range users[:min(len(users), maxDestinationsNamed)] {
-		name := d.Name.String()
-		if sub := d.Durable; sub != nil {
-			name = "durable subscription " + sub.String() + " on " + name
-			if sub.IsOffline() {
-				name += ", offline for " + Roughly(j.now-sub.Since)
-			}
-		}
-		texts = append(texts, name+" ("+plural.Bytes(d.StoredBytes())+")")
+		texts = append(texts, j.storeUser(d)+" ("+plural.Bytes(d.StoredBytes())+")")
 	}
 	j.users.Text = "the store is used by " + strings.Join(texts, "; ")
 	j.users.Fix = freeingFix(users[0])
 	return *j.users
+}
+
+// storeUser names a queue or a durable subscription.
+func (j *judge) storeUser(d *dest.Destination) string {
+	name := d.Name.String()
+	if sub := d.Durable; sub != nil {
+		name = "durable subscription " + sub.String() + " on " + name
+		if sub.IsOffline() {
+			name += ", offline for " + Roughly(j.now-sub.Since)
+		}
+	}
+	return name
 }
 
 // freeingFix says how to take the messages of a queue or durable subscription out of the store.

@@ -181,6 +181,9 @@ func (x *explainer) explainWaitingSends() {
 			if w.Reason == message.StoreFull {
 				row.Remark = x.storeUsers().Text
 			}
+			if w.Reason == message.DestinationFull {
+				row.Remark = x.quotaAdvice(x.named).Text
+			}
 		}
 		row.Count += int64(w.Count)
 		row.Oldest.merge(Oldest{ID: w.Oldest, Age: x.now - w.Since})

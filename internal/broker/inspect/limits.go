@@ -89,6 +89,14 @@ var (
 		Holder: "the store's share for", Effect: "is full",
 		Raise: "raise storeUsage or the storeUsageHighWaterMark of that policyEntry",
 		Part:  "store", Reason: message.StoreFull, Fills: true}
+	DestinationStoreLimit = &LimitKind{Name: "destinationStore", Title: "store of a destination",
+		Setting: "storeLimit", Attributes: []string{"policyEntry.storeLimit"},
+		Holder: "the store of", Effect: "is full", Raise: "raise the storeLimit of its policyEntry",
+		Part: "store", Reason: message.DestinationFull, Fills: true, PerDestination: true}
+	FilteredStoreLimit = &LimitKind{Name: "filteredStore", Title: "store of a filteredKahaDB",
+		Setting: "<filteredKahaDB>", Holder: "the store of", Effect: "is full",
+		Raise: "raise the <usage> of its <filteredKahaDB>",
+		Part:  "store", Reason: message.DestinationFull, Fills: true, PerDestination: true}
 	StoreDiskLimit = &LimitKind{Name: "storeDisk", Title: "the store's disk",
 		Holder: "the store's disk", Effect: "is full", Raise: "free disk space",
 		Part: "store", Reason: message.StoreFull, Fills: true, IsDisk: true}
@@ -107,9 +115,9 @@ var (
 
 // LimitKinds has all kinds, in the order of their rows.
 var LimitKinds = []*LimitKind{MemoryLimit, DestinationMemoryLimit, StoreLimit, StoreShareLimit,
-	StoreDiskLimit, TempLimit, TempDiskLimit, SchedulerLimit, ConnectionsLimit, OpenFilesLimit,
-	ConsumersLimit, ProducersLimit, TransactionsLimit, BranchesLimit, UncommittedLimit,
-	DestinationsLimit}
+	DestinationStoreLimit, FilteredStoreLimit, StoreDiskLimit, TempLimit, TempDiskLimit,
+	SchedulerLimit, ConnectionsLimit, OpenFilesLimit, ConsumersLimit, ProducersLimit,
+	TransactionsLimit, BranchesLimit, UncommittedLimit, DestinationsLimit}
 
 // Limit is a row of the table.
 type Limit struct {

@@ -66,12 +66,14 @@ func nameAsUser(d *dest.Destination) string {
 type spaceReading struct {
 	memory, stored, spilled spaceUsers
 	fullest                 map[*LimitKind][]destinationUse // the fullest first
+	sharedQuotas            map[*dest.Quota]bool            // those that have been read
 }
 
 // destinationUse is a destination's use of a limit of its own.
 type destinationUse struct {
 	d           *dest.Destination
 	used, limit int64
+	quota       *dest.Quota // if the limit is one
 }
 
 func (u destinationUse) ratio() float64 { return float64(u.used) / float64(u.limit) }
@@ -99,12 +101,14 @@ func (j *judge) readDestination(r *spaceReading, d *dest.Destination) {
 		j.addUser(&r.stored, d, d.StoredBytes())
 	}
 	if d.Usage.Limit() > 0 && d.Policy.Memory.ProducerFlowControl {
-		r.offer(DestinationMemoryLimit, destinationUse{d, d.Usage.Used(), d.Usage.Limit()})
+		r.offer(DestinationMemoryLimit, destinationUse{d, d.Usage.Used(), d.Usage.Limit(), nil})
 	}
+	r.readQuotas(d)
 }
 
 func (j *judge) spaceLimits(withUsers bool) []Limit {
-	r := &spaceReading{fullest: map[*LimitKind][]destinationUse{}}
+	r := &spaceReading{fullest: map[*LimitKind][]destinationUse{},
+		sharedQuotas: map[*dest.Quota]bool{}}
 	if withUsers {
 		for _, d := range j.Dests.All() {
 			j.readDestination(r, d)
@@ -123,6 +127,9 @@ func (j *judge) spaceLimits(withUsers bool) []Limit {
 }
 
 func (j *judge) destinationRow(kind *LimitKind, u destinationUse) Limit {
+	if u.quota != nil {
+		return j.quotaRow(kind, u)
+	}
 	name := nameAsUser(u.d)
 	l := Limit{Kind: kind, Subject: name, Used: u.used, Limit: u.limit, Backlog: u.used,
 		Largest: Share{name, u.used}, Release: freeingFix(u.d)}

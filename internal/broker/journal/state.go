@@ -89,10 +89,21 @@ func (d *State) StoredCount() int64 { return d.count }
 // subscriptions keep it. That takes a step for each subscription with a backlog; see logBytes.
 func (d *State) StoredBytes() int64 {
 	if d.Queue == nil {
-		return d.logBytes()
+		return d.logBytes((*LogRef).Part)
 	}
 	return storedSize(d.bytes, d.count)
 }
+
+// QuotaBytes is StoredBytes without the guesses that DoubtShares has marked.
+func (d *State) QuotaBytes() int64 {
+	if d.Queue == nil {
+		return d.logBytes((*LogRef).KnownPart)
+	}
+	return d.StoredBytes()
+}
+
+// StoredSize returns what a message adds to StoredBytes.
+func StoredSize(m *message.Message) int64 { return storedSize(m.Size(), 1) }
 
 // recordBytes is about what the ids and headers of a message take in a store.
 const recordBytes = 200

@@ -49,7 +49,8 @@ type LogRef struct {
 	key   uint64
 	index int // in topic.log.retainers, while last > 0
 	// weight is the size of the messages that the subscription has got from the topic while last > 0.
-	weight int64
+	weight  int64
+	guessed int64 // the part of weight that DoubtShares has marked
 }
 
 // Number implements lists.Numbered.
@@ -113,6 +114,7 @@ func (r *LogRef) release() {
 	r.last, r.key = 0, 0
 	r.sub.weights -= r.weight
 	r.weight = 0
+	r.guessed = 0
 	if end == 0 {
 		log.putBytes, log.referredBytes = 0, 0
 	}

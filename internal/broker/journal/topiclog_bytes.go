@@ -41,14 +41,29 @@ func (r *LogRef) Part(amount int64) int64 {
 	return scale(amount, r.weight, sub.weights)
 }
 
+// DoubtShares marks the division of a restored subscription's bytes among its topics as a guess.
+func (d *State) DoubtShares() {
+	for _, r := range d.retained {
+		r.guessed = r.weight
+	}
+}
+
+// KnownPart is Part without what DoubtShares has marked.
+func (r *LogRef) KnownPart(amount int64) int64 {
+	if r.guessed == 0 || len(r.sub.retained) == 1 {
+		return r.Part(amount)
+	}
+	return scale(amount, r.weight-r.guessed, r.sub.weights)
+}
+
 // logBytes estimates the size of a topic's log. Subscriptions that take the same messages consume
 // them in the same order, so the largest backlog contains the others. Where selectors divide the
 // messages, the backlogs add up as far as their messages were not shared when they were put.
-func (d *State) logBytes() int64 {
+func (d *State) logBytes(part func(*LogRef, int64) int64) int64 {
 	log := &d.log
 	var largest, sum int64
 	for _, r := range log.retainers {
-		share := r.Part(r.sub.StoredBytes())
+		share := part(r, r.sub.StoredBytes())
 		largest = max(largest, share)
 		sum += share
 	}

@@ -27,6 +27,7 @@ var classes = map[string]string{
 	"KahaDBPersistenceAdapter":          "kahaDB",
 	"KahaDBStore":                       "kahaDB",
 	"MultiKahaDBPersistenceAdapter":     "mKahaDB",
+	"FilteredKahaDBPersistenceAdapter":  "filteredKahaDB",
 	"LevelDBPersistenceAdapter":         "levelDB",
 	"LevelDBStore":                      "levelDB",
 	"ElectingLevelDBStore":              "replicatedLevelDB",

@@ -86,9 +86,12 @@ func locker(name, doc, interval string, more ...Attribute) *Element {
 		}}
 }
 
-// Member returns an element as it is read inside e. That differs only for a database locker of a
-// store on disk, which is not supported, whatever it contains.
+// Member returns an element as it is read inside e. That differs for a database locker of a
+// store on disk, which is not supported, whatever it contains, and for mKahaDB (see StoreFilters).
 func (e *Element) Member(member *Element) *Element {
+	if member == mKahaDB {
+		return withoutFilters
+	}
 	if e.Property("dataSource") == nil && slices.Contains(databaseLockers, member.Name) {
 		return missingElement(member.Name, Unsupported, member.Doc, noDatabaseLock)
 	}

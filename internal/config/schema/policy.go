@@ -225,6 +225,9 @@ var policyAttributes = []Attribute{
 		"above this share of memoryLimit, the queue's messages go to the temp store"),
 	attr("storeUsageHighWaterMark", Percent, "100", Supported,
 		"producers are blocked above this share of storeUsage"),
+	attr("storeLimit", Size, "0", Supported, "the stored messages that each matching destination "+
+		"may have. At this size its persistent sends block or fail, as at storeUsage. 0 means no "+
+		"limit of its own").own().from(0),
 	missing("minimumMessageSize", Size, "1024", differs("messages are counted against memory limits "+
 		"with Hopwire's own overhead", "adjust memoryLimit instead")),
 	attr("maxPageSize", Int, "200", NoEffect, "paging is automatic").from(1),

@@ -4,6 +4,21 @@ import "slices"
 
 const storeDirectory = "the directory of the store. By default KahaDB in the broker's directory"
 
+var mKahaDB = &Element{Name: "mKahaDB", Open: true,
+	Doc:        "several stores, chosen by destination. Hopwire keeps all in one store",
+	Attributes: []Attribute{attr("directory", Text, "", Supported, storeDirectory)},
+	Properties: []Property{many("filteredPersistenceAdapters", Supported,
+		"their limits are applied", "filteredKahaDB")}}
+
+// An mKahaDB is read in two parts. Earlier releases did not read its filters, so their mistakes
+// must not refuse the file.
+var (
+	// StoreFilters is an mKahaDB with nothing but its filters.
+	StoreFilters = &Element{Name: mKahaDB.Name, Open: true, Properties: mKahaDB.Properties}
+
+	withoutFilters = &Element{Name: mKahaDB.Name, Open: true, Attributes: mKahaDB.Attributes}
+)
+
 // storeElements are the persistence adapters. Hopwire has a store of its own, so their settings for
 // files, indexes and threads have no effect.
 var storeElements = []*Element{
@@ -49,10 +64,18 @@ var storeElements = []*Element{
 				"enableIndexDiskSyncs enableIndexPageCaching enableIndexRecoveryFile enableIndexWriteAsync "+
 				"enableSubscriptionStatistics forceRecoverIndex ignoreMissingJournalfiles "+
 				"rewriteOnRedelivery stopOnError useIndexLFRUEviction"))},
-	{Name: "mKahaDB", Status: Unsupported, Open: true, Doc: "several stores, chosen by destination",
-		Gap: differs("all destinations share one store in its directory",
-			"make sure that this directory has space for all of them"),
-		Attributes: []Attribute{attr("directory", Text, "", Supported, storeDirectory)}},
+	mKahaDB,
+	{Name: "filteredKahaDB", Open: true, Doc: "one of the filteredPersistenceAdapters of an " +
+		"mKahaDB. Without a queue or topic, it is for the destinations that no other matches",
+		Attributes: []Attribute{
+			attr("queue", Text, "", Supported, "the queues that it applies to"),
+			attr("topic", Text, "", Supported, "the topics that it applies to"),
+			attr("perDestination", Bool, "false", Supported,
+				"each destination has the whole limit. Otherwise they share it"),
+		}, Properties: []Property{
+			one("usage", Supported, "the limit of their stored messages; by default none", "storeUsage"),
+			one("destination", Supported, "the same as queue or topic", "queue", "topic"),
+		}},
 	{Name: "memoryPersistenceAdapter", Doc: "keeps persistent messages in memory only",
 		Attributes: slices.Concat(
 			tolerated(Text, "brokerName directory"), tolerated(Bool, "createTransactionStore "+

@@ -43,6 +43,7 @@ const (
 	InTransaction        Reason = "IN_TRANSACTION"
 	MemoryFull           Reason = "MEMORY_FULL"
 	StoreFull            Reason = "STORE_FULL"
+	DestinationFull      Reason = "DESTINATION_FULL"
 	StoreUnavailable     Reason = "STORE_UNAVAILABLE"
 	NoMajority           Reason = "NO_MAJORITY"
 	TempFull             Reason = "TEMP_FULL"

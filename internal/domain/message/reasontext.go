@@ -142,6 +142,11 @@ var capacityReasons = []ReasonText{
 	{StoreFull, "producers are blocked because the store is full",
 		"consume messages, raise storeUsage, or free disk space",
 		"Sends block or fail as for MEMORY_FULL."},
+	{DestinationFull, "producers are blocked because the destination has reached its limit",
+		"consume messages from the destination, or raise its limit",
+		"The [limit](../operating/system-usage.md#keep-one-queue-from-blocking-the-others) is the" +
+			" `storeLimit` of a `policyEntry`, or the `<usage>` of a `<filteredKahaDB>`. Sends block" +
+			" or fail as for MEMORY_FULL. Other destinations are not affected."},
 	{StoreUnavailable, "producers are blocked because the store is unavailable",
 		"start the database or the group's other members, or repair the connection to them",
 		"The broker reconnects by itself, and then goes on. Sends block or fail as for MEMORY_FULL." +

@@ -74,7 +74,7 @@ type Entry struct {
 	written *Entry // see Written
 }
 
-// Memory has a destination's memory limit and flow control settings.
+// Memory has a destination's limits and flow control settings.
 type Memory struct {
 	// ProducerFlowControl blocks or rejects sends when the destination's memory is full; default true.
 	// Without it only the broker's limits apply.
@@ -89,6 +89,9 @@ type Memory struct {
 	CursorHighWaterPercent int
 	// StoreHighWaterPercent is the store use at which persistent sends block; default 100.
 	StoreHighWaterPercent int
+	// StoreLimitBytes is storeLimit, the size of each destination's stored messages at which its
+	// persistent sends block; default 0, no limit of its own.
+	StoreLimitBytes int64
 }
 
 // Dispatch has the settings for how a queue delivers messages.

@@ -38,7 +38,7 @@ func weightOf(r *manage.ExplanationRow) int {
 	weight := stuck
 	switch message.Reason(r.Reason) {
 	case message.MemoryFull, message.StoreFull, message.StoreUnavailable, message.TempFull,
-		message.SchedulerFull:
+		message.SchedulerFull, message.DestinationFull:
 		if r.FlowControl && r.Reason == string(message.MemoryFull) && r.SinceMs < normalDelayMs {
 			return consequence // flow control in a busy queue
 		}
@@ -119,7 +119,7 @@ func (d *diagnosis) cause() *Cause {
 	}
 	switch message.Reason(c.Reason) {
 	case message.ReplayOff, message.RateLimit, message.MemoryFull, message.StoreFull,
-		message.TempFull, message.SchedulerFull:
+		message.TempFull, message.SchedulerFull, message.DestinationFull:
 		c.addStep("a change in the file takes effect when you " + manage.RestartAdvice(c.Broker))
 	}
 	return c

@@ -203,8 +203,8 @@ func redactExplanation(x *manage.Explanation) {
 			row.Remark, row.Fix = "", ""
 		}
 		switch row := &x.Rows[i]; message.Reason(row.Reason) {
-		case message.StoreFull: // its fix names what fills the store
-			row.Releases = message.StoreFull.Releases()
+		case message.StoreFull, message.DestinationFull: // its fix names what fills the store
+			row.Releases = message.Reason(row.Reason).Releases()
 		case message.SelectorNoMatch: // its remark may quote a property
 			if row.Address != "" {
 				row.Remark = ""

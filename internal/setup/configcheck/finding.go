@@ -54,6 +54,7 @@ const (
 	StoreRenamed   Rule = "store-renamed"
 	StoreRelative  Rule = "store-relative"
 	StoreGuessed   Rule = "base-guessed"
+	StoreLimit     Rule = "store-limit"
 	KahaDBData     Rule = "kahadb-data"
 	NeverConnects  Rule = "never-connects"
 	JavaHeap       Rule = "java-heap"

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/internal/setup/registry"
@@ -55,6 +56,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		AckLinger:         journal.DefaultLinger,
 		ResidentBytes:     residentBytes >> memlimit.Available().Shrink(),
 		StoreLimitBytes:   StoreLimit(c),
+		StoreFilters:      StoreFilters(c),
 		TempLimitBytes:    TempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
 		Reloads:           c.CheckPeriod > 0,
@@ -108,6 +110,16 @@ func NominalHeap() int64 {
 // StoreLimit returns storeUsage in bytes; 0 is no limit.
 func StoreLimit(c *config.Broker) int64 {
 	return diskLimit(c, c.Usage.Store, c.Persistence.Directory)
+}
+
+// StoreFilters returns the filters of an mKahaDB, with their limits in bytes.
+func StoreFilters(c *config.Broker) (all []policy.StoreFilter) {
+	for _, f := range c.Persistence.Filters {
+		all = append(all, policy.StoreFilter{Destination: f.Destination, Source: f.Pos.String(),
+			LimitBytes:     diskLimit(c, f.Limit, c.Persistence.Directory),
+			PerDestination: f.PerDestination})
+	}
+	return all
 }
 
 // TempLimit returns tempUsage in bytes; 0 is no limit.

@@ -131,6 +131,7 @@ func (g *generator) brokerOptions() string {
 		when(g.has(Throttled), "rate=%d per=%v", pick(g.dice, 3, 20), g.millis(100, 1000)) +
 		when(g.has(LowMemory), "%s=%d", pick(g.dice, "memory", "policy.memoryLimit"),
 			pick(g.dice, 15_000, 30_000, 100_000)) +
+		when(g.has(LowMemory) && g.Seed%3 == 1, "policy.storeLimit=20000") +
 		when(g.has(Resend) && g.Seed%3 == 0, "policy.maxProducersToAudit=1") +
 		when(g.has(Sweeps), "gc=%v%s", g.millis(1000, 2000, 10_000), when(g.some(50), "gcNetworks"))
 }

@@ -1,0 +1,97 @@
+package ingress
+
+import (
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
+)
+
+// This file applies the limits of single destinations (dest.Quota).
+//
+// Only messages in the destination count. A scheduled message therefore waits when it is due, and
+// not when it is sent. A transaction's sends wait while the destination is full, but never for the
+// transaction's own messages, so a transaction that is larger than the limit is taken whole. Dead
+// letters do not pass flow control, and enter a full queue.
+
+// fullDestination returns the destination whose quota stops the sends of a class to d, or nil. For
+// a virtual destination that is one of its targets, other than except.
+func (in *Ingress) fullDestination(d *dest.Destination, k class,
+	except *dest.Destination) *dest.Destination {
+	if !in.dests.HasQuotas() || k&stored == 0 || k&job != 0 {
+		return nil
+	}
+	if !d.IsVirtual() {
+		if d != except && d.FullQuota() != nil {
+			return d
+		}
+		return nil
+	}
+	for _, target := range d.VirtualTargets() {
+		to := in.dests.Find(target.To)
+		if to == nil || to == except || to.FullQuota() == nil || !in.dests.StoresAt(to.Name) {
+			continue
+		}
+		skipped := target.By != nil && target.By.DropOnResourceLimit && in.FailsIfNoSpace(to)
+		if !skipped {
+			return to
+		}
+	}
+	return nil
+}
+
+// waitsAt returns the destination at which a send waits for space. For a composite that is the
+// member which is furthest beyond its quota, so that sends to the other members alone go on.
+func (in *Ingress) waitsAt(s *Send) *dest.Destination {
+	at := s.Dest()
+	if at.Name == s.Name || !in.dests.HasQuotas() {
+		return at
+	}
+	fullest := 0.0
+	for _, name := range s.Name.Split() {
+		d := in.dests.Find(name)
+		if d == nil {
+			continue
+		}
+		if in.HasBlocked(d) && in.stateOf(d).blocked.predecessor(s) != nil {
+			return d // it must not overtake that send
+		}
+		full := in.fullDestination(d, classOf(d, s), nil)
+		if full == nil {
+			continue
+		}
+		q := full.FullQuota()
+		if share := float64(q.UsedBytes()) / float64(q.LimitBytes); share > fullest {
+			fullest = share
+			at = d
+		}
+	}
+	return at
+}
+
+// passesQuota reports whether a peer's stored message enters d as far as d's quota is concerned.
+//
+// A quota may be full of messages that wait for the very peer, whose quota is full of messages for
+// this broker. So that both go on, a forward waits only for the backlog that it would join.
+func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
+	q := d.FullQuota()
+	if q == nil {
+		return true
+	}
+	if d.Queue != nil {
+		return d.StoredCount() == 0 && d.HasSubscribers()
+	}
+	var backlog int64
+	for _, h := range d.Bindings {
+		switch {
+		case h.Sub.Bridge == nil:
+			backlog += h.QuotaBytes()
+		case in.peering.StoresFor(d, m, h.Sub.Metadata.Peer):
+			// In a ring, all these may be full at once. Clients stop at the limit and forwards at twice
+			// the limit, which leaves the forwards room to move.
+			backlog += h.QuotaBytes() / 2
+		}
+	}
+	if q.Shared() { // or each of its topics could take the whole limit
+		return backlog == 0
+	}
+	return backlog < q.LimitBytes
+}
