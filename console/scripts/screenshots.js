@@ -35,6 +35,7 @@ const pages = {
   events: "events",
   incidents: "events?filter=incidents",
   broker: "broker",
+  bridges: "bridges",
   history: "bridge?name=billing",
   reasons: "reasons?search=bridge",
 };

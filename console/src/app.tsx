@@ -2,12 +2,12 @@
 
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { leave, outage, overview, session } from "./api/live";
+import { hasBridges, leave, outage, overview, session } from "./api/live";
 import { useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
 import { WrongBroker } from "./map/consoles";
-import { BridgePage } from "./pages/bridge";
+import { BridgePage, BridgesPage } from "./pages/bridges";
 import { BrokerPage } from "./pages/broker";
 import { ConnectionPage, ConnectionsPage } from "./pages/clients";
 import { JobPage, SubscriptionPage } from "./pages/contents";
@@ -19,6 +19,7 @@ import { JobsPage } from "./pages/jobs";
 import { SlavePage } from "./pages/members";
 import { MessagePage } from "./pages/message";
 import { NetworkPage } from "./pages/network";
+import { OverviewPage } from "./pages/overview";
 import { ReasonsPage } from "./pages/reasons";
 import { TracePage } from "./pages/trace";
 import { TransactionsPage } from "./pages/transactions";
@@ -37,8 +38,17 @@ interface Section {
   count?: (of: Overview) => number;
 }
 
+/** FirstPage has the map only if there is more to draw than one broker. */
+const FirstPage = () => (hasBridges.value || param("queue") ? <NetworkPage /> : <OverviewPage />);
+
 const sections: Section[] = [
-  { label: "Network", icon: "network", pages: { "": NetworkPage } },
+  {
+    get label() {
+      return hasBridges.value ? "Network" : "Overview";
+    },
+    icon: "network",
+    pages: { "": FirstPage },
+  },
   {
     label: "Queues",
     icon: "queue",
@@ -75,9 +85,15 @@ const sections: Section[] = [
     pages: { transactions: TransactionsPage },
     count: (of) => of.status.transactions.length,
   },
+  {
+    label: "Bridges",
+    icon: "link",
+    pages: { bridges: BridgesPage, bridge: BridgePage },
+    count: (of) => of.status.bridges.length,
+  },
   { label: "Trace", icon: "trace", pages: { trace: TracePage } },
   { label: "Events", icon: "pulse", pages: { events: EventsPage } },
-  { label: "Broker", icon: "server", pages: { broker: BrokerPage, bridge: BridgePage } },
+  { label: "Broker", icon: "server", pages: { broker: BrokerPage } },
   { label: "Reason codes", icon: "help", pages: { reasons: ReasonsPage } },
 ];
 
@@ -153,7 +169,7 @@ function Page() {
   if (Current) return <Current />;
   return (
     <Empty icon="search" title="There is no such page">
-      <a href={href("")}>Go to the network map</a>
+      <a href={href("")}>Go to the first page</a>
     </Empty>
   );
 }

@@ -19,7 +19,8 @@ export function rate(perSecond: number): string {
 
 export function bytes(n: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-  const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), units.length - 1);
+  // What would be rounded to 1024 gets the next unit.
+  const power = Math.min(Math.floor(Math.log2(Math.max(n * 1.0005, 1)) / 10), units.length - 1);
   const value = n / 1024 ** power;
   return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${units[power]}`;
 }

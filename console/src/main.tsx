@@ -6,6 +6,7 @@ import "./styles/shell.css";
 import "./styles/parts.css";
 import "./styles/table.css";
 import "./styles/map.css";
+import "./styles/overview.css";
 
 startLive();
 render(<App />, document.body);

@@ -106,7 +106,9 @@ step(
     await press(page.getByRole("dialog"), "Cancel");
     const sizes = await Promise.all(["work", "copies", "moved"].map((queue) => size(page, queue)));
     assert.deepEqual(sizes, [54, 2, 5]);
+    await see(page.locator(".stats"), /^54$/);
     await press(page, "Purge");
+    await see(page.getByRole("dialog"), "Delete all 54 messages of work?");
     await confirm(page, "Delete", "Deleted 54 messages");
     assert.equal(await size(page, "work"), 0);
     await press(page, "Reasons");
@@ -204,7 +206,7 @@ step("clients, subscriptions, jobs, transactions and bridges are managed", async
   await see(page, "No transaction is waiting");
   assert.equal(await size(page, "ledger"), 2);
 
-  await visit(page, "broker");
+  await visit(page, "bridges");
   await press(row(page, "to-legacy"), "Stop");
   await confirm(page, "Stop", "Stopped to-legacy");
   await press(row(page, "to-legacy"), "Start");

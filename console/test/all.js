@@ -4,6 +4,7 @@
 import { after } from "node:test";
 import { browser } from "./step.js";
 import "./map.js";
+import "./overview.js";
 import "./pages.js";
 import "./topics.js";
 import "./actions.js";

@@ -37,8 +37,8 @@ step(
     await follow(page.getByLabel("Largest backlogs"), "work");
     await press(page, "History");
     await see(page.getByLabel("Backlog", { exact: true }), /^Messages \d+$/);
-    await visit(page, "broker");
-    await follow(page.getByLabel("Bridges"), "legacy");
+    await follow(page.getByLabel("Sections"), "Bridges");
+    await follow(page.getByRole("table"), "legacy");
     await see(page, "Bridge to legacy");
     await see(page.getByLabel("Rates", { exact: true }), /^Forwarded [1-9]/);
   },

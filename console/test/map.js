@@ -68,7 +68,9 @@ step("a broker and a queue on the map open in that broker's own console", async 
 step("a click on a stuck queue of another broker shows cause and fix", async (page) => {
   await openMap(page);
   const findings = page.getByLabel("Needs attention");
-  await see(findings, "refunds on edge", /the consumers are on hub, but/, /To fix:/);
+  await see(findings, "refunds on edge", /the consumers are on hub, but/);
+  await press(findings.getByRole("listitem").filter({ hasText: "refunds on edge" }), /consumers/);
+  await see(findings, /To fix:/);
   await follow(findings, /^refunds on edge/);
   await page.getByRole("button", { name: /^edge, .*7 messages, 0 consumers, stuck/ }).waitFor();
   await page.getByRole("button", { name: /^hub, .*0 messages, 1 consumer$/ }).waitFor();

@@ -32,6 +32,7 @@ const tour = [
   ["events", {}, "bridge"],
   ["events", { filter: "incidents" }, "to-absent"],
   ["broker", {}, "CN=hub.test"],
+  ["bridges", {}, "to-absent"],
   ["bridge", { name: "edge" }, "bridge up"],
   ["reasons", {}, "NO_DEMAND"],
 ];

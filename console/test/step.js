@@ -7,7 +7,7 @@ import { desktop, launch } from "./browser.js";
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {import("playwright-core").Locator} Locator */
 
-/** @type {Record<"console" | "proxied" | "slave" | "member" | "edge" | "absent" | "markup", string>} */
+/** @type {Record<"console" | "proxied" | "slave" | "member" | "master" | "edge" | "absent" | "markup", string>} */
 export const setting = JSON.parse(process.env.CONSOLE_SETTING ?? "{}");
 export const browser = await launch();
 
@@ -107,7 +107,7 @@ async function click(target) {
 /**
  * press clicks a button.
  * @param {Page | Locator} within
- * @param {string} name
+ * @param {string | RegExp} name
  */
 export const press = (within, name) => click(within.getByRole("button", { name, exact: true }));
 

@@ -11,12 +11,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
+	"hopwire/test/interop/membership"
 	"hopwire/test/must"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // markup is used as a name, a header and a body. It would load an image if it became HTML.
@@ -28,6 +31,7 @@ type network struct {
 	console, slave            string // URLs: the hub's, and that of a slave on the hub's store
 	edgeConsole               string
 	member                    string // URL of a member of a replicated store, whose group never starts
+	master                    string // URL of the master of a group without bridges
 }
 
 func startNetwork(t *testing.T) *network {
@@ -64,7 +68,44 @@ func startNetwork(t *testing.T) *network {
 		</persistenceAdapter></broker>`, own, broker.FreePort(t))}
 	n.member, member.Flags = serve()
 	broker.New(t, broker.Hopwire, member).Launch()
+	n.master = startGroup(t, serve)
 	return n
+}
+
+// startGroup starts three members, and kills a slave. It returns the URL of the master's console.
+// The master has a queue without a consumer, and half as many connections as it admits.
+func startGroup(t *testing.T, serve func() (address string, flags []string)) string {
+	var addresses []string
+	for range 3 {
+		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
+	}
+	consoles := map[*broker.Broker]string{}
+	var members []*broker.Broker
+	for _, address := range addresses {
+		o := broker.Options{Name: "trio", Transport: "maximumConnections=4", Member: &broker.Member{
+			Bind: address, Advertise: address, Members: addresses, Token: "the-token-of-the-group"}}
+		var console string
+		console, o.Flags = serve()
+		b := broker.New(t, broker.Hopwire, o)
+		b.Launch()
+		consoles[b] = console
+		members = append(members, b)
+	}
+	var master int
+	wait.For(t, wait.Timeout, "a master that sees all members", func() (string, bool) {
+		master = slices.IndexFunc(members, func(b *broker.Broker) bool {
+			group, err := membership.View(t.Context(), b)
+			return err == nil && group.Role == "master"
+		})
+		if master < 0 {
+			return "no master", false
+		}
+		return membership.SeesWhole(t.Context(), members[master], len(members))
+	})
+	members[(master+1)%len(members)].Kill9()
+	connect(t, members[master], "shop").send("parcels", numbered(t, 12)...)
+	connect(t, members[master], "desk").send("returns", numbered(t, 2)...)
+	return consoles[members[master]]
 }
 
 // behindPrefix starts a reverse proxy, and returns the URL at which it has the console.
@@ -88,7 +129,7 @@ func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	n.populate(t)
 	setting, err := json.Marshal(map[string]string{"console": n.console, "slave": n.slave,
 		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
-		"member": n.member, "edge": n.edgeConsole})
+		"member": n.member, "edge": n.edgeConsole, "master": n.master})
 	must.OK(t, err)
 	node := exec.CommandContext(t.Context(), "node", "--test-reporter=spec",
 		"--test-name-pattern="+cmp.Or(os.Getenv("CONSOLE_STEPS"), "."),

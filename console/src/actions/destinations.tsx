@@ -38,13 +38,14 @@ function askToDelete({ name, size }: Destination) {
   });
 }
 
+export const resume = (name: string) =>
+  act(post("destinations/resume", { name }), "Resumed the deliveries.");
+
 export function DestinationActions({ destination }: { destination: Destination }) {
-  const { name, paused } = destination;
+  const { name, paused, size } = destination;
   const queue = !isTopic(name);
   const togglePause = () =>
-    paused
-      ? act(post("destinations/resume", { name }), "Resumed the deliveries.")
-      : act(post("destinations/pause", { name }), "Paused the deliveries.");
+    paused ? resume(name) : act(post("destinations/pause", { name }), "Paused the deliveries.");
   return (
     <>
       {queue && (
@@ -53,7 +54,7 @@ export function DestinationActions({ destination }: { destination: Destination }
         </Action>
       )}
       {queue && (
-        <Action kind="danger" onClick={() => askToApply("delete", { queue: name })}>
+        <Action kind="danger" onClick={() => askToApply("delete", { queue: name, total: size })}>
           Purge
         </Action>
       )}

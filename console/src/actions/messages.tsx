@@ -12,6 +12,8 @@ export interface Scope extends Omit<MessageRequest, "action" | "to" | "limit"> {
   /** count is how many a search has found, and about describes their group. */
   count?: number;
   about?: string;
+  /** total is the size of the queue, if all its messages are meant. */
+  total?: number;
 }
 
 const verbs = {
@@ -23,14 +25,15 @@ const verbs = {
 
 type Verb = keyof typeof verbs;
 
-function describe({ ids, selector, count: found }: Scope): string {
+function describe({ ids, selector, count: found, total }: Scope): string {
   const n = ids?.length ?? found;
   if (n !== undefined) return plural(n, "message");
+  if (total !== undefined && total > 1) return `all ${plural(total, "message")}`;
   return selector ? "all matching messages" : "all messages";
 }
 
 /** conditions leaves out the fields that only the dialog needs. */
-function conditions({ count: _count, about: _about, ...rest }: Scope) {
+function conditions({ count: _count, about: _about, total: _total, ...rest }: Scope) {
   return rest;
 }
 

@@ -25,6 +25,11 @@ export const outage = signal("");
 
 export const mayChange = computed(() => session.value?.readOnly === false);
 export const brokerName = computed(() => overview.value?.status.broker ?? "");
+/** hasBridges includes the bridges that are down, and those that peers have made. */
+export const hasBridges = computed(() => {
+  const status = overview.value?.status;
+  return !!status && status.bridges.length + status.incoming.length > 0;
+});
 
 function receive(next: Overview) {
   batch(() => {

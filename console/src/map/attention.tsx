@@ -2,14 +2,15 @@
 
 import { brokerName } from "../api/live";
 import { everySurvey, useQuery } from "../api/query";
-import { count, plural, shortName } from "../format";
+import { plural, shortName } from "../format";
 import { href, param } from "../route";
-import { loading, Notice } from "../ui/basics";
+import { loading } from "../ui/basics";
+import { FindingList } from "../ui/finding";
 import { SearchField } from "../ui/table";
 import { brokerRow } from "./details";
 import type { Graph } from "./graph";
 import { isProblem, type Member } from "./groups";
-import { findingRow, type PlacedQueue, queueRow, Row, Section } from "./panel";
+import { type PlacedQueue, queueRow, Row, Section } from "./panel";
 
 /** useQueues adds this broker's matching queues to the few that each broker reports. */
 function useQueues(graph: Graph, search: string): PlacedQueue[] {
@@ -67,16 +68,7 @@ function oneRowEach(queues: PlacedQueue[]): PlacedQueue[] {
 
 function Findings() {
   const attention = useQuery("attention", {}, everySurvey).data;
-  if (!attention) return loading;
-  const { findings, critical, warnings, notices } = attention;
-  const unlisted = critical + warnings + notices - findings.length;
-  if (findings.length === 0) return <Notice tone="good">Nothing needs attention.</Notice>;
-  return (
-    <>
-      <Section title="Needs attention" rows={findings.map(findingRow)} />
-      {unlisted > 0 && <p class="muted">The lists of each broker have {count(unlisted)} more.</p>}
-    </>
-  );
+  return attention ? <FindingList of={attention} onMap /> : loading;
 }
 
 function Summary({ members, queues }: Props & { queues: PlacedQueue[] }) {

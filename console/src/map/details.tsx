@@ -17,13 +17,14 @@ import {
 } from "../format";
 import { destinationHref, href, param } from "../route";
 import { Badge, Empty, Facts, Loaded, Name, Notice } from "../ui/basics";
+import { FindingList } from "../ui/finding";
 import { AllCauses, Cause, hasObstacle, MainCause } from "../ui/reasons";
 import { SearchField } from "../ui/table";
 import { faceOf } from "./broker";
 import { ConsoleLink } from "./consoles";
 import { type Graph, inTrouble, isUp, kindText, lanesOf, type Link } from "./graph";
 import { type Shown, titleOf } from "./groups";
-import { findingRow, laneRow, Panel, queueRow, Row, Section } from "./panel";
+import { laneRow, Panel, queueRow, Row, Section } from "./panel";
 
 const maxConsumers = 5;
 const maxBrokers = 30;
@@ -184,7 +185,7 @@ export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph
       {!broker.local && report && (
         <ConsoleLink broker={name} page="broker" label="Open its console" />
       )}
-      <Section title="Needs attention" rows={report?.attention?.findings.map(findingRow) ?? []} />
+      {!!report?.attention?.findings.length && <FindingList of={report.attention} onMap />}
       <Section title="Bridges" rows={lanes.map(laneRow)} />
       <Section
         title="Busiest queues"

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { Finding, MapQueue } from "../api/schema";
-import { compact, count, sentence, shortName } from "../format";
+import type { MapQueue } from "../api/schema";
+import { compact, count, shortName } from "../format";
 import { go, href } from "../route";
 import { Button, type Children, Name, type Tone } from "../ui/basics";
 import { toneOf } from "../ui/findings";
@@ -53,11 +53,10 @@ interface RowProps {
   tone: Tone;
   title: string;
   note: string;
-  fix?: string;
   figure?: string;
 }
 
-export function Row({ to, tone, title, note, fix, figure }: RowProps) {
+export function Row({ to, tone, title, note, figure }: RowProps) {
   return (
     <a class={`row ${tone}`} href={to}>
       <i class="light" />
@@ -66,11 +65,6 @@ export function Row({ to, tone, title, note, fix, figure }: RowProps) {
         <small>
           <Name text={note} />
         </small>
-        {fix && (
-          <small>
-            <strong>To fix:</strong> <Name text={fix} />
-          </small>
-        )}
       </span>
       <b>{figure}</b>
     </a>
@@ -91,28 +85,6 @@ export function queueRow({ name, size, broker, attention }: PlacedQueue) {
       title={shortName(name)}
       note={attention ? `on ${broker} · needs attention` : `on ${broker}`}
       figure={compact(size)}
-    />
-  );
-}
-
-function targetOf({ broker, part, subject }: Finding): string {
-  // A wildcard is that of a durable subscription, which cannot be located.
-  if (part === "destination" && subject && !/[*>,]/.test(subject))
-    return href("", { queue: subject });
-  return href("", { broker });
-}
-
-export function findingRow(finding: Finding, index: number) {
-  const { broker, part, subject = "", severity, text, fix } = finding;
-  const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
-  return (
-    <Row
-      key={`${index} ${broker} ${part} ${subject}`}
-      to={targetOf(finding)}
-      tone={toneOf(severity)}
-      title={`${what} on ${broker}`}
-      note={sentence(text)}
-      fix={fix && `${fix}.`}
     />
   );
 }

@@ -1,6 +1,7 @@
 // The page of one queue or topic.
 
 import { DestinationActions } from "../actions/destinations";
+import { hasBridges } from "../api/live";
 import { useQuery } from "../api/query";
 import type { DestinationDetail as Destination } from "../api/schema";
 import { bytes, compact, count, isTopic, physicalName, plural, rate } from "../format";
@@ -127,7 +128,7 @@ export function DestinationPage() {
       <PageHeader
         title={physicalName(name)}
         parent={{ label: list, href: href(list.toLowerCase()) }}
-        about={<a href={href("", { queue: name })}>Show on the network map</a>}
+        about={hasBridges.value && <a href={href("", { queue: name })}>Show on the network map</a>}
       >
         {result.data && <DestinationActions destination={result.data} />}
       </PageHeader>

@@ -4,6 +4,7 @@ import { askToCreate } from "../actions/destinations";
 import { overview } from "../api/live";
 import { useQuery } from "../api/query";
 import type { DestinationDetail as Destination } from "../api/schema";
+import { asking, useVerdicts } from "../api/verdicts";
 import { plural } from "../format";
 import { destinationHref, param, setParams } from "../route";
 import { Action, Badge, Card, Count, Empty, Name, PageHeader } from "../ui/basics";
@@ -40,7 +41,11 @@ const nameColumn: Column<Destination> = {
       </a>
       {row.kind.startsWith("temp") && <Badge>temporary</Badge>}
       {row.paused && !row.waits.includes("PAUSED") && <ReasonCode code="PAUSED" />}
-      <AttentionBadge severity={row.attention} code={row.waits[0]} />
+      {row.waits[0] === asking ? (
+        <Badge>{asking}</Badge>
+      ) : (
+        <AttentionBadge severity={row.attention} code={row.waits[0]} />
+      )}
     </span>
   ),
 };
@@ -68,8 +73,11 @@ const topicColumns: Column<Destination>[] = [
   ...clientColumns,
 ];
 
+const isUnconsumed = (row: Destination) => !!row.attention && row.consumers === 0;
+
+/** useDestinations puts the network's cause first among the reasons of a row. */
 function useDestinations(kind: string) {
-  return useQuery("destinations", {
+  const result = useQuery("destinations", {
     kind: [kind, `temp-${kind}`],
     search: param("search"),
     filter: param("filter"),
@@ -77,6 +85,14 @@ function useDestinations(kind: string) {
     ...order(),
     ...paging(),
   });
+  const verdictOn = useVerdicts(!!result.data?.items.some(isUnconsumed));
+  if (!result.data) return result;
+  const items = result.data.items.map((row) => {
+    const verdict = isUnconsumed(row) ? verdictOn(row.name) : undefined;
+    const code = verdict === asking ? asking : verdict?.reason;
+    return code ? { ...row, waits: [code, ...row.waits] } : row;
+  });
+  return { ...result, data: { ...result.data, items } };
 }
 
 export function QueuesPage() {

@@ -1,21 +1,10 @@
-// The members of a replicated store: a card for the master's page, and the only page of a slave.
+// The members of a replicated store: a drawing for the master's overview, and the only page of a slave.
 
 import { post } from "../api/client";
 import type { Group, Member, Overview } from "../api/schema";
-import { duration, plural, sentence } from "../format";
-import {
-  Action,
-  Badge,
-  Card,
-  Count,
-  Name,
-  none,
-  Notice,
-  PageHeader,
-  type Tone,
-} from "../ui/basics";
+import { count, duration, plural, sentence } from "../format";
+import { Action, Badge, Card, Name, Notice, PageHeader, type Tone } from "../ui/basics";
 import { ask } from "../ui/dialog";
-import { type Column, Table } from "../ui/table";
 
 function MakeMaster({ address }: { address: string }) {
   const transfer = () =>
@@ -31,45 +20,39 @@ function MakeMaster({ address }: { address: string }) {
   return <Action onClick={transfer}>Make master</Action>;
 }
 
-function Condition({ member: { condition, silentMs, error } }: { member: Member }) {
-  const tone: Tone = condition === "ok" ? "good" : condition === "copying" ? "warn" : "bad";
-  return (
-    <>
-      <span class="inline">
-        <Badge tone={tone}>{condition.replace("-", " ")}</Badge>
-        {condition === "unreachable" && !!silentMs && (
-          <span class="muted">for {duration(silentMs)}</span>
-        )}
-      </span>
-      <small>{error && <Name text={error} />}</small>
-    </>
-  );
+function toneOfMember({ condition }: Member): Tone {
+  return condition === "ok" ? "good" : condition === "copying" ? "warn" : "bad";
 }
 
-const columnsOf = (group: Group): Column<Member>[] => [
-  {
-    label: "Member",
-    kind: "main",
-    cell: (row) => (
-      <span class="inline">
-        <Name text={row.address} />
-        {row.address === group.address && <Badge>this broker</Badge>}
-      </span>
-    ),
-  },
-  { label: "Role", cell: (row) => row.role },
-  { label: "Condition", kind: "wide", cell: (row) => <Condition member={row} /> },
-  { label: "Lag", kind: "number", cell: (row) => (row.version ? <Count n={row.lag} /> : none) },
-  { label: "Version", cell: (row) => (row.version ? <Name text={row.version} /> : none) },
-  {
-    label: "Actions",
-    kind: "actions",
-    cell: (row) =>
-      group.role === "master" &&
-      row.role === "slave" &&
-      row.condition === "ok" && <MakeMaster address={row.address} />,
-  },
-];
+function MemberBox({ member, group }: { member: Member; group: Group }) {
+  const { address, role, condition, silentMs, error, lag, version } = member;
+  const tone = toneOfMember(member);
+  const silence = condition === "unreachable" && silentMs ? ` for ${duration(silentMs)}` : "";
+  const facts = [role, version && role !== "master" && `lag ${count(lag)}`, version];
+  const mayLead = group.role === "master" && role === "slave" && condition === "ok";
+  return (
+    <li class={tone}>
+      <div class="member">
+        <strong>
+          <Name text={address} />
+        </strong>
+        <span class="inline">
+          <Badge tone={tone}>{condition.replace("-", " ") + silence}</Badge>
+          {address === group.address && <Badge>this broker</Badge>}
+        </span>
+        <small>
+          <Name text={facts.filter(Boolean).join(" · ")} />
+        </small>
+        {error && (
+          <small>
+            <Name text={error} />
+          </small>
+        )}
+        {mayLead && <MakeMaster address={address} />}
+      </div>
+    </li>
+  );
+}
 
 function Margin({ group: { master, spareVoters } }: { group: Group }) {
   if (!master) return <Badge tone="bad">no master</Badge>;
@@ -77,10 +60,19 @@ function Margin({ group: { master, spareVoters } }: { group: Group }) {
   return <Badge tone="good">{plural(spareVoters, "voter")} may fail</Badge>;
 }
 
+/** Members draws the master above the others, with a line to each. */
 export function Members({ group }: { group: Group }) {
+  const boxes = (isMaster: boolean) =>
+    group.members
+      .filter(({ role }) => (role === "master") === isMaster)
+      .map((member) => <MemberBox key={member.address} member={member} group={group} />);
+  const masters = boxes(true);
   return (
     <Card title="Members" tools={<Margin group={group} />}>
-      <Table rows={group.members} rowKey={(row) => row.address} columns={columnsOf(group)} />
+      <div class="members">
+        {masters.length > 0 && <ul>{masters}</ul>}
+        <ul>{boxes(false)}</ul>
+      </div>
     </Card>
   );
 }

@@ -93,11 +93,6 @@ function Workspace({ graph }: { graph: Graph }) {
           </div>
         )}
         {graph.links.length > 0 && !queue && legend}
-        {graph.brokers.length === 1 && (
-          <p class="map-note alone">
-            This broker has no bridges. A <code>networkConnector</code> links it to others.
-          </p>
-        )}
       </div>
       <aside class="card panel" aria-label="Details">
         {panel}

@@ -5,6 +5,7 @@ const circle = (x: number, y: number, r: number) =>
 
 const paths = {
   network: `${circle(10, 4.5, 2)}${circle(4.5, 15, 2)}${circle(15.5, 15, 2)}M9 6.5l-3.5 6.5M11 6.5l3.5 6.5M6.5 15h7`,
+  link: `${circle(4.5, 10, 2)}${circle(15.5, 10, 2)}M6.5 10h7`,
   queue: "M3 6v8M7 6v8M11 6v8M14 10h4M16 8l2 2l-2 2",
   topic: `${circle(10, 10, 1.2)}M6.8 6.8a4.5 4.5 0 0 0 0 6.4M13.2 6.8a4.5 4.5 0 0 1 0 6.4M4.5 4.5a7.8 7.8 0 0 0 0 11M15.5 4.5a7.8 7.8 0 0 1 0 11`,
   plug: "M7.5 3v4M12.5 3v4M5 7h10v2a5 5 0 0 1-10 0zM10 14v3.5",

@@ -1,7 +1,7 @@
 // Reason codes in words, and the broker's explanation of why messages wait.
 
 import type { ComponentChildren } from "preact";
-import { reasons } from "../api/live";
+import { hasBridges, reasons } from "../api/live";
 import { useQuery } from "../api/query";
 import type {
   Cause as Verdict,
@@ -11,6 +11,7 @@ import type {
   ExplanationRow,
   ReasonCount,
 } from "../api/schema";
+import { asking } from "../api/verdicts";
 import { count, duration, isDeadLetterQueue, plural, sentence, words } from "../format";
 import { href } from "../route";
 import { Button, Card, type Children, Name, Notice, type Tone } from "./basics";
@@ -218,6 +219,8 @@ export interface Findings {
   here?: Explanation;
   /** cause is the network's verdict, if anything is held up. */
   cause?: Verdict;
+  /** isAsking means that the verdict is still to come. */
+  isAsking: boolean;
 }
 
 export function useFindings(name: string): Findings {
@@ -230,16 +233,18 @@ export function useFindings(name: string): Findings {
     here.destination.consumers > 0 &&
     !here.departures.some(({ how, lastAgoMs }) => how === "consumed" && lastAgoMs < overdueMs);
   const asked = stuck || starved;
-  const found = useQuery("locate", asked ? { destination: name } : null, 5000).data?.cause;
-  return { name, here, cause: asked ? found : undefined };
+  const { data, error } = useQuery("locate", asked ? { destination: name } : null, 5000);
+  const isAsking = stuck && hasBridges.value && !data && !error;
+  return { name, here, cause: asked ? data?.cause : undefined, isAsking };
 }
 
 /** briefOf returns the main reason for waiting, or undefined if nothing is held up. */
-function briefOf({ name, here, cause }: Findings) {
+function briefOf({ name, here, cause, isAsking }: Findings) {
   const row = here?.rows.find(isHeldUp);
   if ((cause ?? row) && isDeadLetterQueue(name)) {
     return { text: "Dead letters stay until they are retried, moved or deleted." };
   }
+  if (isAsking) return { text: sentence(asking) };
   if (cause) return { code: cause.reason, text: sentence(cause.summary), fix: cause.fix };
   if (row) return { code: row.reason, text: meaning(row.reason), fix: row.releases };
   const [refusal] = here?.refused ?? [];
@@ -274,7 +279,7 @@ export function BriefDiagnosis({ of, onMore }: { of: Findings; onMore: () => voi
 }
 
 /** Diagnosis says why the messages of a destination wait, and where others went. */
-export function Diagnosis({ of: { name, here, cause } }: { of: Findings }) {
+export function Diagnosis({ of: { name, here, cause, isAsking } }: { of: Findings }) {
   if (!here) return null;
   const stuck = hasObstacle(here);
   return (
@@ -283,7 +288,8 @@ export function Diagnosis({ of: { name, here, cause } }: { of: Findings }) {
         <Card title="Why messages wait">
           <div class="padded stack">
             {cause && <MainCause cause={cause} destination={name} />}
-            {stuck && <AllCauses of={here} folded={!!cause} />}
+            {isAsking && <p class="muted">{sentence(asking)}</p>}
+            {stuck && <AllCauses of={here} folded={!!cause || isAsking} />}
           </div>
         </Card>
       )}

@@ -1,0 +1,165 @@
+// A list of findings. Each is one line, with its details on demand and a button for its fix.
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { ConnectorSwitch } from "../actions/connectors";
+import { resume } from "../actions/destinations";
+import { askToApply } from "../actions/messages";
+import { brokerName, overview } from "../api/live";
+import type { Attention, Finding } from "../api/schema";
+import { count, isDeadLetterQueue, sentence, shortName } from "../format";
+import { destinationHref, href } from "../route";
+import { Action, Button, Name, Notice } from "./basics";
+import { toneOf } from "./findings";
+
+/** argument matches what follows a command's name, as far as it cannot be prose. */
+const argument = String.raw` (?:(?:-b|--broker) [^\s,;]+|--?[a-z][^\s,;]*|[A-Z]{2,}\b|'[^']*'|"[^"]*"|[^\s,;]*[\w>*][:/.=]+[\w>*][^\s,;]*)`;
+const command = new RegExp(`(hopwire [a-z-]+(?:${argument})*)`);
+
+/** Prose shows one of the broker's texts, with its commands set off. */
+function Prose({ text }: { text: string }) {
+  return (
+    <>
+      {text.split(command).map((part, i) => (
+        <Name key={i} text={part} mono={i % 2 === 1} />
+      ))}
+      {!/[.?!]$/.test(text) && "."}
+    </>
+  );
+}
+
+/** destinationOf returns "" for a durable subscription's wildcard, which has no page. */
+const destinationOf = ({ part, subject = "" }: Finding) =>
+  part === "destination" && !/[*>,]/.test(subject) ? subject : "";
+
+const linkButton = (label: string, to: string) => (
+  <a class="button" href={to}>
+    {label}
+  </a>
+);
+
+const largest = linkButton(
+  "Largest queues",
+  href("queues", { sort: "storedBytes", descending: 1 }),
+);
+const clients = linkButton("Connections", href("connections"));
+const branches = linkButton("Transactions", href("transactions"));
+
+/** usersOfLimit leads to the list of what uses a limit up. */
+const usersOfLimit: Record<string, ComponentChildren> = {
+  connections: clients,
+  openFiles: clients,
+  consumers: clients,
+  producers: clients,
+  memory: largest,
+  store: largest,
+  temp: largest,
+  scheduler: linkButton("Scheduled", href("jobs")),
+  xaBranches: branches,
+};
+
+/** Fix is the button for a finding of this broker, if the console has one. */
+function Fix({ of: finding }: { of: Finding }) {
+  const { part, subject, reason, limit } = finding;
+  const queue = destinationOf(finding);
+  if (queue && reason === "PAUSED") return <Action onClick={() => resume(queue)}>Resume</Action>;
+  if (queue && isDeadLetterQueue(queue) && !limit) {
+    return <Action onClick={() => askToApply("retry", { queue })}>Retry</Action>;
+  }
+  if (part === "bridge") {
+    const stopped = overview.value?.status.bridges.find(
+      ({ name, peer, lastPeer, state, accepted }) =>
+        state === "STOPPED" && !accepted && [name, peer, lastPeer].includes(subject),
+    );
+    return stopped ? <ConnectorSwitch name={stopped.name} state={stopped.state} /> : null;
+  }
+  if (part === "broker" && reason === "IN_TRANSACTION") return branches;
+  return limit && Object.hasOwn(usersOfLimit, limit) ? <>{usersOfLimit[limit]}</> : null;
+}
+
+interface ListProps {
+  /** onMap means that the findings are of several brokers, and that their links lead to the map. */
+  onMap?: boolean;
+}
+
+function Place({ of: finding, onMap }: ListProps & { of: Finding }) {
+  const { broker, part, subject = "" } = finding;
+  const queue = destinationOf(finding);
+  const what = part === "destination" && subject ? shortName(subject) : `${part} ${subject}`.trim();
+  if (onMap) {
+    return (
+      <a href={href("", queue ? { queue } : { broker })}>
+        <Name text={`${what} on ${broker}`} />
+      </a>
+    );
+  }
+  const name = <Name text={what} />;
+  return queue ? <a href={destinationHref(queue)}>{name}</a> : <strong>{name}</strong>;
+}
+
+function Line({ of: finding, onMap }: ListProps & { of: Finding }) {
+  const [open, setOpen] = useState(false);
+  const { broker, severity, text, limit } = finding;
+  const isOwn = broker === brokerName.value;
+  const isDead = isOwn && !limit && isDeadLetterQueue(destinationOf(finding));
+  // The broker's fix for dead letters names commands, for which the queue's page has buttons.
+  const fix = isDead ? "see on the queue's page why they failed, and then retry them" : finding.fix;
+  return (
+    <li class={`finding ${toneOf(severity)}`}>
+      <i class="light" role="img" aria-label={severity} />
+      <Place of={finding} onMap={onMap} />
+      <button type="button" class="gist" aria-expanded={open} onClick={() => setOpen(!open)}>
+        <span>
+          <Prose text={sentence(text)} />
+        </span>
+      </button>
+      {isOwn && <Fix of={finding} />}
+      {open && fix && (
+        <div class="cause">
+          <p class="fix">
+            <b>To fix:</b> <Prose text={fix} />
+          </p>
+        </div>
+      )}
+    </li>
+  );
+}
+
+/** A list has this many lines at first. */
+const firstLines = 8;
+
+/** keysOf gives each finding a key that stays while its figures change, so that it stays open. */
+function keysOf(findings: Finding[]): string[] {
+  const seen = new Map<string, number>();
+  return findings.map(({ broker, part, subject, reason, limit }) => {
+    const key = JSON.stringify([broker, part, subject, reason, limit]);
+    seen.set(key, (seen.get(key) ?? 0) + 1);
+    return `${key}${seen.get(key)}`;
+  });
+}
+
+export function FindingList({ of, onMap }: ListProps & { of: Attention }) {
+  const [all, setAll] = useState(false);
+  const { findings, critical, warnings, notices } = of;
+  if (findings.length === 0) return <Notice tone="good">Nothing needs attention.</Notice>;
+  const shown = all ? findings : findings.slice(0, firstLines);
+  const keys = keysOf(shown);
+  const more = critical + warnings + notices - shown.length;
+  return (
+    <section class={onMap ? "section findings" : "card findings"} aria-label="Needs attention">
+      <h3>Needs attention</h3>
+      <ul>
+        {shown.map((finding, i) => (
+          <Line key={keys[i]} of={finding} onMap={onMap} />
+        ))}
+      </ul>
+      {shown.length < findings.length ? (
+        <Button kind="quiet" onClick={() => setAll(true)}>
+          and {count(more)} more
+        </Button>
+      ) : (
+        more > 0 && <p class="muted">The lists have {count(more)} more.</p>
+      )}
+    </section>
+  );
+}
