@@ -158,6 +158,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	devices := roaming.New(rt, b.channels, roaming.Devices)
 	clients := b.newClientNetwork(o)
 	b.network = clients
+	devices.SetAdvisories(b.advisories)
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
 		Advisories: b.advisories, Channels: b.channels, Roaming: devices, Clients: clients},

@@ -186,6 +186,9 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.Bridge = bridgeFilter(n.one("networkBridgeFilterFactory"))
 	e.Groups = b.groups(n)
 	e.NetworkGroupLease = n.millis("networkGroupLease")
+	if e.NetworkGroupLease == 0 && n.has("networkGroupLease") {
+		e.NetworkGroupLease = policy.NoGroupLease
+	}
 	e.Headers = headerRules(n.one("messageInterceptorStrategy"))
 }
 

@@ -135,6 +135,7 @@
 //	    [password=p]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
 //	    With begin, the transaction stays open until a later send commits it.
+//	    groups=30 sends to that many groups in turn.
 //	    type is the JMSType, and any unknown option becomes a property.
 //	lose P1 [after=2ms] [noticed=5s]
 //	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.

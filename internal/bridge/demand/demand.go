@@ -130,7 +130,7 @@ func (d *Demand) Describe(routed bool) network.RemoteDemand {
 	if d.Dest.IsTopic() {
 		return remote
 	}
-	if routed && d.grouped > 0 {
+	if d.grouped > 0 && (routed || !d.mergesBridges()) {
 		for i := range d.Members {
 			remote.Groups.Join(d.Members[i].groups)
 		}

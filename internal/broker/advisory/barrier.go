@@ -26,6 +26,12 @@ func (p *Publisher) SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bo
 	return p.hub.spokes[peer].advisories, true
 }
 
+// SpokeLacks implements roaming.Advisories.
+func (p *Publisher) SpokeLacks(peer message.BrokerID, queue string) bool {
+	s := p.hub.spokes[peer]
+	return s != nil && s.filtered && !s.has(message.Destination{Kind: message.Queue, Name: queue})
+}
+
 // countFor counts an advisory for a peer.
 func (p *Publisher) countFor(peer message.BrokerID) {
 	if s := p.hub.spokes[peer]; s != nil {

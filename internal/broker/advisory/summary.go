@@ -91,7 +91,7 @@ func (p *Publisher) isPlain(info *message.ConsumerInfo, demand network.RemoteDem
 	return demand.Routed && demand.Selectors == "" && !demand.OwnVirtual && !info.Exclusive &&
 		demand.Since == 0 && demand.Groups == network.Buckets{} && !d.IsTemp() &&
 		(!info.Retroactive || info.RetainedOnly) &&
-		(d.IsTopic() || p.dests.Policies().Find(d).NetworkGroupLease == 0)
+		(d.IsTopic() || p.dests.Policies().Find(d).NetworkGroupLease <= 0)
 }
 
 // summarizeExisting enters the routes that a broker has when it becomes a hub.

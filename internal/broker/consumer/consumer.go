@@ -50,7 +50,7 @@ type Consumer struct {
 	request   request
 	isolation *isolation      // nil unless it deals with a suspect; see isolation.go
 	credit    *credit         // nil unless it is under link credit
-	groups    network.Buckets // the message groups that it has taken, with networkGroupLease
+	groups    network.Buckets // the message groups that it has taken, with a group lease
 	stamp     int64           // see dest.Registry.Seniority
 
 	topics         []*dest.Destination
@@ -299,12 +299,10 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 		return message.Decision{}
 	}
 	v := c.Decide(e.Message, e.RedeliveryCount())
-	if e.Message.GroupID == "" || v.Outcome != message.Deliver {
+	if (e.Message.GroupID == "" && c.m.delays == 0) || v.Outcome != message.Deliver {
 		return v
 	}
-	d := c.queueOf(e)
-	leased := d.LeasesGroups() && !d.IsExclusive(c.info)
-	if c.m.groups.HoldsGroup(d, e.Message) || (leased && !c.m.groups.OwnsGroup(d, e, now)) {
+	if !c.m.groups.MayTake(c.queueOf(e), c, e, now) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
@@ -506,6 +504,7 @@ func (c *Consumer) close(report lastSeen) {
 		}
 		x.dest.RemoveConsumer(c, c.durable != nil)
 		x.dest.Queue.Detach(x.Cursor)
+		m.groups.ConsumerLeaves(x.dest, c)
 	}
 	for _, d := range c.topics {
 		d.RemoveConsumer(c, c.durable != nil)

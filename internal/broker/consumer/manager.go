@@ -61,10 +61,15 @@ type Discarded struct {
 
 // GroupOwners assigns message groups to brokers. Package peering implements it.
 type GroupOwners interface {
-	// OwnsGroup reports whether this broker is known to own the message group of an entry.
-	OwnsGroup(d *dest.Destination, e *queue.Entry, now time.Duration) bool
-	// HoldsGroup reports whether a message must wait for earlier ones that went to another broker.
-	HoldsGroup(d *dest.Destination, m *message.Message) bool
+	// MayTake reports whether a consumer may take an entry that it selects: this broker owns its
+	// group, and no earlier message must come first. An entry without a group is asked about only
+	// while CountDelays is positive.
+	MayTake(d *dest.Destination, c *Consumer, e *queue.Entry, now time.Duration) bool
+	// AwaitsPeers reports whether MayTake is waiting for an answer, after which the queue will
+	// dispatch again.
+	AwaitsPeers(d *dest.Destination) bool
+	// ConsumerLeaves is called when a closing consumer has been removed from one of its queues.
+	ConsumerLeaves(d *dest.Destination, c *Consumer)
 }
 
 // Manager holds the consumers of one broker.
@@ -75,6 +80,7 @@ type Manager struct {
 	journal       *journal.Journal
 	dests         *dest.Registry
 	groups        GroupOwners
+	delays        int // see CountDelays
 	network       Network
 	rejectDurable bool
 
@@ -115,6 +121,10 @@ func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, rejectDurab
 
 // SetGroupOwners must be called before the first consumer is opened.
 func (m *Manager) SetGroupOwners(g GroupOwners) { m.groups = g }
+
+// CountDelays changes the number of queues in which a message of a group keeps the later messages
+// of its producer waiting.
+func (m *Manager) CountDelays(by int) { m.delays += by }
 
 // Of returns a connection's consumers in creation order. Clone the slice before closing any.
 func (m *Manager) Of(c *conn.Conn) []*Consumer {

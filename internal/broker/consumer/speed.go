@@ -88,5 +88,8 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	}
 	// A consumer that pulls without waiting has no capacity between two pulls.
 	k.Starved = k.Dry && k.Room > 0 && (k.Free > 0 || c.window.Len() == 0)
+	if c.m.groups.AwaitsPeers(d) { // it will get the pending messages in a moment
+		k.Starved = false
+	}
 	return k
 }

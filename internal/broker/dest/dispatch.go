@@ -3,6 +3,7 @@ package dest
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -54,7 +55,8 @@ func (d *Destination) createQueue(firstSeq uint64) {
 	d.Queue = queue.New(d.Name, rt.Env, (*queueHost)(d), firstSeq)
 	d.Queue.SetPolicy(d.Policy)
 	// After a start, new message groups wait for one lease, so that their owners can advertise.
-	if left := rt.Started + d.Policy.NetworkGroupLease - rt.Mono(); d.LeasesGroups() && left > 0 {
+	// With roamingClients, the broker asks them instead.
+	if left := rt.Started + d.GroupLease() - rt.Mono(); d.LeasesGroups() && !rt.Roaming && left > 0 {
 		rt.After(left, d.ConsumersChanged)
 	}
 }
@@ -66,10 +68,19 @@ func (d *Destination) ConsumersChanged() {
 	}
 }
 
-// LeasesGroups reports whether each message group of the queue has one owner in the whole network
-// (networkGroupLease).
-func (d *Destination) LeasesGroups() bool {
-	return d.Policy.NetworkGroupLease > 0 && d.Durable == nil
+// defaultGroupLease is the networkGroupLease that roamingClients gives a queue whose policy has
+// none. It outlasts a quick restart.
+const defaultGroupLease = 10 * time.Second
+
+// LeasesGroups reports whether each message group of the queue has one owner in the whole network.
+func (d *Destination) LeasesGroups() bool { return d.GroupLease() > 0 && d.Durable == nil }
+
+// GroupLease returns how long an unreachable owner keeps a message group, if LeasesGroups.
+func (d *Destination) GroupLease() time.Duration {
+	if d.r.rt.Roaming && d.Policy.NetworkGroupLease == 0 && d.Name.Kind == message.Queue {
+		return defaultGroupLease
+	}
+	return d.Policy.NetworkGroupLease
 }
 
 // queueHost is a Destination in its role as queue.Host.

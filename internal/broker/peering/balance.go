@@ -60,6 +60,7 @@ type creditPool struct {
 
 	// The small fields are together, because a link has a pool for each queue.
 	way        network.Way // from the last offer
+	noWayBack  bool        // that offer has forbidden replay; unlike way, it outlasts new consumers
 	contested  bool        // see destState.findRivals
 	trial      bool        // all its consumers are on trial
 	checking   bool        // see checkTrialLater

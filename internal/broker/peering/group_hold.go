@@ -26,8 +26,8 @@ const (
 	// maxSentGroups limits the groups that a pool remembers. Consumers on trial get few messages at a
 	// time, so they have long finished those of the older half.
 	maxSentGroups = 1024
-	// maxSteadyGroups is the number above which a pool that is not on trial remembers none. Its
-	// consumers stay, and should not pay for each message. With fewer, one may just be slow.
+	// maxSteadyGroups is the number above which a pool that is not on trial remembers only its last
+	// message, and a queueHold replaces the holds of its groups. That only saves work.
 	maxSteadyGroups = 16
 	// maxHoldPause limits the pause between two checks of a hold.
 	maxHoldPause = 250 * time.Millisecond
@@ -43,7 +43,18 @@ type sentGroup struct {
 }
 
 // sentGroups lists a pool's groups, oldest first.
-type sentGroups struct{ list []sentGroup }
+type sentGroups struct {
+	list []sentGroup
+	last message.MessageID // with creditPool.manyGroups, in place of list
+}
+
+// queueHold keeps the messages of all groups waiting, except those that come back, until another
+// broker no longer has the last one that it got. By then its messages are back, or have gone on,
+// and group_late.go keeps their order.
+type queueHold struct {
+	last  message.MessageID
+	pause time.Duration
+}
 
 // groupHold keeps the messages of one group waiting for earlier ones.
 type groupHold struct {
@@ -64,12 +75,16 @@ func (s *creditPool) noteGroup(e *queue.Entry) {
 	m := e.Message
 	tooMany := s.groups != nil && len(s.groups.list) > maxSteadyGroups
 	s.manyGroups = !s.trial && (s.manyGroups || tooMany)
-	if s.manyGroups || s.dest.LeasesGroups() {
+	if s.dest.LeasesGroups() && s.p.leadsToOwners(s.via) { // its groups have an owner
 		s.groups = nil
 		return
 	}
 	if s.groups == nil {
 		s.groups = &sentGroups{}
+	}
+	if s.manyGroups {
+		*s.groups = sentGroups{last: m.ID}
+		return
 	}
 	list := slices.DeleteFunc(s.groups.list, func(g sentGroup) bool { return g.group == m.GroupID })
 	if len(list) == maxSentGroups {
@@ -87,6 +102,9 @@ func (s *creditPool) holdGroups() {
 		return
 	}
 	st := s.p.state.Get(s.dest)
+	if s.groups.last != (message.MessageID{}) {
+		s.holdQueue()
+	}
 	onLink := s.groupsOnSameLink()
 	for _, g := range s.groups.list {
 		if other := onLink[g.group]; other.seq > g.seq {
@@ -108,6 +126,52 @@ func (s *creditPool) holdGroups() {
 		s.p.rt.Soon(h.ask)
 	}
 	s.groups = nil
+}
+
+// holdQueue starts a queueHold.
+func (s *creditPool) holdQueue() {
+	p, d := s.p, s.dest
+	if p.queueHolds[d] == nil {
+		p.queueHolds[d] = map[message.BrokerID]*queueHold{}
+	}
+	h := &queueHold{last: s.groups.last}
+	p.queueHolds[d][s.broker] = h
+	p.rt.Soon(func() { p.askQueueHold(d, s.broker, h) })
+}
+
+// askQueueHold asks the other broker until the last message has left it.
+func (p *Peering) askQueueHold(d *dest.Destination, broker message.BrokerID, h *queueHold) {
+	onReport := func(r network.CapacityReport, _ bool) {
+		switch {
+		case p.queueHolds[d][broker] != h: // another has replaced it
+		case r.Has:
+			h.pause = min(max(2*h.pause, minQueryPause), maxHoldPause)
+			p.rt.After(h.pause, func() { p.askQueueHold(d, broker, h) })
+		default:
+			delete(p.queueHolds[d], broker)
+			if len(p.queueHolds[d]) == 0 {
+				delete(p.queueHolds, d)
+			}
+			d.ConsumersChanged()
+		}
+	}
+	via := p.state.Get(d).wayTo(broker)
+	if via == nil || d.Gone {
+		onReport(network.CapacityReport{}, false)
+		return
+	}
+	p.ask(via, network.CapacityQuery{Broker: broker, Queue: d.Name.Name, Message: h.last.String()},
+		onReport)
+}
+
+// isHeldWithAll is isHeld for the queueHolds.
+func (p *Peering) isHeldWithAll(d *dest.Destination, m *message.Message, to *creditPool) bool {
+	holds := p.queueHolds[d]
+	if len(holds) == 0 || message.Visited(m.BrokerPath, p.rt.ID) {
+		return false
+	}
+	follows := to != nil && len(holds) == 1 && holds[to.broker] != nil
+	return !follows
 }
 
 // groupsOnSameLink returns the last message of each group that other pools have sent over this
@@ -196,17 +260,15 @@ func (p *Peering) holdOf(d *dest.Destination, m *message.Message) *groupHold {
 // isHeld reports whether a message must wait for earlier ones of its group. to is the pool that
 // would take it, or nil. Consumers that stay on the other broker will get those first anyway.
 func (p *Peering) isHeld(d *dest.Destination, m *message.Message, to *creditPool) bool {
+	if p.isHeldWithAll(d, m, to) {
+		return true
+	}
 	h := p.holdOf(d, m)
 	if h == nil || message.Visited(m.BrokerPath, p.rt.ID) {
 		return false
 	}
 	follows := to != nil && to.broker == h.broker && !to.trial
 	return !follows || len(h.back) > 0
-}
-
-// HoldsGroup implements consumer.GroupOwners.
-func (h Hooks) HoldsGroup(d *dest.Destination, m *message.Message) bool {
-	return h.p.isHeld(d, m, nil) || h.p.awaitsDoubt(d, m)
 }
 
 func (p *Peering) noteReturned(e dest.Enqueued) {
@@ -283,6 +345,9 @@ func (p *Peering) willPassOn(d *dest.Destination, id string) (will bool) {
 
 // leavesSoon is willPassOn for a pending entry.
 func (p *Peering) leavesSoon(d *dest.Destination, e *queue.Entry) bool {
+	if p.isHeldWithAll(d, e.Message, nil) {
+		return false
+	}
 	if p.isHeld(d, e.Message, nil) {
 		h := p.holdOf(d, e.Message)
 		if !h.endsWithout(e.Message.ID) {

@@ -106,6 +106,13 @@ type Peering struct {
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
 
+	orders        map[*dest.Destination]*groupOrder
+	queueHolds    map[*dest.Destination]map[message.BrokerID]*queueHold
+	lastClaims    int64  // the last groupClaims.Number
+	linkChanges   uint64 // counts the links that have opened or closed
+	linkChangedAt time.Duration
+	lostLink      lostLink
+
 	// Scratch values, reused for every message.
 	candidate candidate
 	plan      plan
@@ -149,6 +156,7 @@ func New(d Deps, c Config) *Peering {
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
+	p.listenForGroups()
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
 	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
 	return p

@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -12,74 +13,222 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// With networkGroupLease, all brokers send a message group to the same broker, its owner, whose
-// queue gives it to one consumer as usual. The brokers do not negotiate. Each computes the owner
-// from what routes advertise: a broker whose consumer holds the group's hash bucket, or else the
-// first by rendezvous hashing. A consumer holds a bucket from its first message until it closes.
+// With a group lease, all brokers send a message group to the same broker, its owner, whose queue
+// gives it to one consumer as usual. Each computes the owner from what the subscriptions advertise:
+// the broker with the highest claim to the group's hash bucket, and of several the first by
+// rendezvous hashing. A consumer holds a bucket from its first message until it closes.
+//
+// Advisories take time, so two brokers may each think that they own a new bucket. With
+// roamingClients, a broker therefore takes a bucket only after a census (group_census.go). A
+// message that goes to the wrong broker meanwhile is passed on; group_order.go restores its place.
 
 const (
 	// maxGroupVisits is how often a message goes to the same owner. An owner that sends it away twice
 	// does not want it, whatever its route says; not every selector can be evaluated remotely.
 	maxGroupVisits = 2
+	// maxGroupMoves takes its place with roamingClients, where a backlog follows each new consumer.
+	maxGroupMoves = 32
 	// leasePoll is how often a lease checks whether its broker is back.
 	leasePoll = 500 * time.Millisecond
+	// relinkTime is enough to replace a link that was only reset.
+	relinkTime = 3 * time.Second
+)
+
+// claim is a broker's reason to own a bucket. A higher one wins.
+type claim uint8
+
+const (
+	noClaim claim = iota
+	// arrivedClaim is that of a broker to which a peer has sent the message. The peer may know other
+	// consumers than this broker, and a census decides better than a message that goes to and fro.
+	arrivedClaim
+	wantedClaim // it has asked for the bucket in a census
+	heldClaim
 )
 
 // lease reserves buckets for a broker whose route has ended, because it may be back soon.
 type lease struct {
 	broker  message.BrokerID
 	buckets network.Buckets
+	began   time.Duration
 	route   dest.Bridge // to that broker at the last check, or nil
 }
 
 // bid is a broker that could own a group.
 type bid struct {
 	broker message.BrokerID
-	holds  bool
+	claim  claim
 	score  uint32
 }
 
-// consider replaces the best bid if a broker's is better.
-func (best *bid) consider(broker message.BrokerID, held *network.Buckets, b network.Bucket) {
-	x := bid{broker, held.Has(b), b.Score(broker)}
-	if best.broker == "" || x.holds && !best.holds || x.holds == best.holds && x.score > best.score {
+// consider replaces the best bid if another is better.
+func (best *bid) consider(x bid) {
+	if best.broker == "" || x.claim > best.claim || (x.claim == best.claim && x.score > best.score) {
 		*best = x
 	}
 }
 
-// groupOwner returns the owner of the message's group, or "" if no broker wants the message. The
-// owner is not known while a lease runs. Nor is it shortly after the start if nobody holds the
-// bucket, because the holder's advisory may not have arrived yet.
-func (k *candidate) groupOwner() (owner message.BrokerID, known bool) {
-	p, d, bucket, best := k.p, k.dest, network.BucketOf(k.m.GroupID), bid{}
+func bidOf(broker message.BrokerID, held *network.Buckets, b network.Bucket) bid {
+	x := bid{broker: broker, score: b.Score(broker)}
+	if held.Has(b) {
+		x.claim = heldClaim
+	}
+	return x
+}
+
+func (c *groupClaims) claimTo(b network.Bucket) claim {
+	switch {
+	case c.Holds.Has(b):
+		return heldClaim
+	case c.Wants.Has(b):
+		return wantedClaim
+	}
+	return noClaim
+}
+
+func groupsOf(c dest.Consumer) *network.Buckets { return c.(*consumer.Consumer).Groups() }
+
+// consumersBroker returns the broker to whose consumers a subscription leads.
+func consumersBroker(s *network.Subscription) message.BrokerID {
+	if len(s.Info.BrokerPath) == 0 {
+		return s.Peer
+	}
+	return s.Info.BrokerPath[0]
+}
+
+// leadsToOwners reports whether the consumers of a subscription can own groups. Over links with a
+// TTL, each broker on the way must find the same owner, which needs the census.
+func (p *Peering) leadsToOwners(s *network.Subscription) bool {
+	return s.Routed || (p.rt.Roaming && s.Hopwire && !s.Static)
+}
+
+// groupOwner returns the owner of the message's group, which has no broker if none wants the
+// message. The owner is not known while a lease runs. Nor is it shortly after the start if nobody
+// holds the bucket, because the holder's advisory may not have arrived yet. With roamingClients,
+// only the local consumers wait for either; see isReserved.
+func (k *candidate) groupOwner() (owner bid, known bool) {
+	p, d, bucket := k.p, k.dest, network.BucketOf(k.m.GroupID)
 	k.underway = true
+	var best bid
 	for _, c := range d.Consumers {
 		if c.Decide(k.m, k.redelivery).Outcome == message.Deliver {
-			best.consider(p.rt.ID, c.(*consumer.Consumer).Groups(), bucket)
+			best.consider(k.ownBid(groupsOf(c), bucket))
 		}
 	}
 	for _, b := range d.Bridges {
 		s := b.Subscription()
-		if origin := dest.RouteOrigin(s); s.Routed &&
-			message.Visits(k.m.BrokerPath, origin) < maxGroupVisits &&
-			!dest.IsFinalRefusal(s.Filter.Decide(k)) {
-			best.consider(origin, &s.Groups, bucket)
+		if !k.mayTakeRoute(s) {
+			continue
 		}
+		// Only a route proves that there are consumers. Elsewhere a claim must, or the rules of replay.
+		x := k.routeBid(s, bucket)
+		if s.Routed || x.claim != noClaim || !message.Visited(k.m.BrokerPath, s.Peer) {
+			best.consider(x)
+		}
+	}
+	if p.rt.Roaming {
+		return best, true
 	}
 	reachable := best
 	for _, l := range p.state.Get(d).leases {
 		if l.buckets.Has(bucket) {
-			best.consider(l.broker, &l.buckets, bucket)
+			best.consider(bidOf(l.broker, &l.buckets, bucket))
 		}
 	}
-	settled := best.holds || k.now >= p.rt.Started+d.Policy.NetworkGroupLease
-	return best.broker, best == reachable && settled
+	settled := best.claim == heldClaim || k.now >= p.rt.Started+d.GroupLease()
+	return best, best == reachable && settled
 }
 
-// OwnsGroup implements consumer.GroupOwners.
-func (h Hooks) OwnsGroup(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
-	owner, known := h.p.candidateOf(d, e, now).groupOwner()
-	return known && owner == h.p.rt.ID
+// ownBid returns the bid of a local consumer.
+func (k *candidate) ownBid(held *network.Buckets, b network.Bucket) bid {
+	p := k.p
+	x := bidOf(p.rt.ID, held, b)
+	if !p.rt.Roaming || x.claim == heldClaim {
+		return x
+	}
+	to := network.Targets(k.m)
+	if o := p.knownOrder(k.dest); o != nil && o.wanted.Has(b) {
+		x.claim = wantedClaim
+	} else if len(k.m.BrokerPath) > 0 && len(to) == 0 {
+		x.claim = arrivedClaim
+	}
+	return x
+}
+
+// routeBid returns the bid of a subscription. What its broker has said in a census is newer than
+// its advisories for the messages that were here by then, and may be out of date for later ones.
+func (k *candidate) routeBid(s *network.Subscription, b network.Bucket) bid {
+	x := bidOf(consumersBroker(s), &s.Groups, b)
+	o := k.p.knownOrder(k.dest)
+	if o == nil || !k.p.rt.Roaming {
+		return x
+	}
+	if !network.IsBeyond(x.broker) {
+		if h := o.heard[x.broker]; h != nil && h.at >= k.arrived {
+			x.claim = max(x.claim, h.claimTo(b))
+		}
+		return x
+	}
+	for id, h := range o.heard { // a summary stands for the brokers that have no route of their own
+		if c := h.claimTo(b); c != noClaim && h.at >= k.arrived && !hasRouteTo(k.dest, id) {
+			x.consider(bid{broker: x.broker, claim: c, score: b.Score(id)})
+		}
+	}
+	return x
+}
+
+func hasRouteTo(d *dest.Destination, broker message.BrokerID) bool {
+	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
+		return consumersBroker(b.Subscription()) == broker
+	})
+}
+
+// mayTakeRoute reports whether a subscription may take the message of a group to its owner.
+func (k *candidate) mayTakeRoute(s *network.Subscription) bool {
+	p, path := k.p, k.m.BrokerPath
+	if !p.leadsToOwners(s) {
+		return false
+	}
+	most := maxGroupVisits
+	if p.rt.Roaming {
+		most = maxGroupMoves
+		if message.Visited(path, s.Peer) && !k.mayReturn(s) {
+			return false
+		}
+	}
+	return message.Visits(path, consumersBroker(s)) < most && !dest.IsFinalRefusal(s.Filter.Decide(k))
+}
+
+// mayReturn reports whether the message of a group may go back to a subscription's peer.
+func (k *candidate) mayReturn(s *network.Subscription) bool {
+	p, d := k.p, k.dest
+	// A broker with a mirror or a composite rule would copy a returning message a second time.
+	if d.IsVirtual() || p.isSideCopy(d, k.m) {
+		return false
+	}
+	if s.Routed {
+		return true
+	}
+	// Without routing this is a replay, which each broker on the way may forbid.
+	pool := p.state.Get(d).pools[consumersBroker(s)]
+	return !d.Policy.Bridge.ForbidsReplay() && pool != nil && pool.subs[0].shares() && !pool.noWayBack
+}
+
+// isReserved reports whether a broker that has no route at the moment may hold a bucket.
+func (o *groupOrder) isReserved(b network.Bucket) bool {
+	p, d := o.p, o.dest
+	if slices.ContainsFunc(p.state.Get(d).leases, func(l *lease) bool { return l.buckets.Has(b) }) {
+		return true
+	}
+	for id, h := range o.heard {
+		best := bid{broker: p.rt.ID, claim: wantedClaim, score: b.Score(p.rt.ID)}
+		best.consider(bid{broker: id, claim: h.claimTo(b), score: b.Score(id)})
+		// Where links carry a queue one way only, the route never comes.
+		if best.broker == id && len(routesTo(d, id)) == 0 && p.routesMayReturn(d) {
+			return true
+		}
+	}
+	return false
 }
 
 // decideGroup is the dispatch decision for a message of a group. It decides nothing if the group
@@ -88,37 +237,103 @@ func (n *subscription) decideGroup(d *dest.Destination, e *queue.Entry,
 	now time.Duration) (v message.Decision, decided bool) {
 	k := n.p.candidateOf(d, e, now)
 	switch owner, known := k.groupOwner(); {
-	case known && owner == "":
+	case known && owner.broker == "":
 		return v, false
-	case known && owner == n.origin():
+	case known && owner.broker == consumersBroker(n.sub) && n.p.leadsToOwners(n.sub) &&
+		!n.isDetour(k):
+		if s := n.pool(d); !n.sub.Routed && s != nil && s.way != network.WayBack &&
+			message.Visited(k.m.BrokerPath, n.sub.Peer) {
+			// This refusal asks for an offer, which says whether there is a way back.
+			return message.RefusedUntilConsumersChange(message.RemoteSilent), true
+		}
+		k.awaited = n.p.rt.Roaming // maxGroupMoves takes the place of the growing delay
 		return n.sub.Filter.Decide(k), true
 	}
 	return message.RefusedUntilConsumersChange(message.GroupElsewhere), true
 }
 
+// isDetour reports whether a shorter path to the same consumers takes the message. Only links with
+// a TTL have several.
+func (n *subscription) isDetour(k *candidate) bool {
+	s := n.pool(k.dest)
+	return s != nil && !n.sub.Routed && s.via.Peer != n.sub.Peer && k.mayTakeRoute(s.via)
+}
+
 // leaseGroups starts leases for the groups of a route that ends or loses some of them.
 func (n *subscription) leaseGroups() {
-	if !n.sub.Routed || n.sub.Groups == (network.Buckets{}) {
+	p, broker := n.p, consumersBroker(n.sub)
+	if !p.leadsToOwners(n.sub) {
 		return
 	}
 	for _, c := range n.cursors {
-		if d := c.dest; d.LeasesGroups() {
-			st, l := n.p.state.Get(d), &lease{broker: n.origin(), buckets: n.sub.Groups}
-			st.leases = append(st.leases, l)
-			n.p.watchLease(d, l, d.Policy.NetworkGroupLease)
+		d, buckets := c.dest, n.sub.Groups
+		if p.rt.Roaming { // that broker may have messages that no consumer has taken yet
+			buckets.Join(p.takeSent(d, broker))
+		}
+		if d.LeasesGroups() && buckets != (network.Buckets{}) && !n.needsNoLease() {
+			p.addLease(d, broker, buckets, d.GroupLease())
 		}
 	}
+}
+
+func (p *Peering) addLease(d *dest.Destination, broker message.BrokerID, buckets network.Buckets,
+	length time.Duration) {
+	st := p.state.Get(d)
+	l := &lease{broker: broker, buckets: buckets, began: p.rt.Mono()}
+	st.leases = append(st.leases, l)
+	p.watchLease(d, l, length)
+}
+
+// awaitRelink keeps new groups waiting for a moment for a broker whose last word may be lost. It
+// may just have taken any of them.
+func (p *Peering) awaitRelink(d *dest.Destination, broker message.BrokerID) {
+	if !p.rt.Roaming || !d.LeasesGroups() {
+		return
+	}
+	var all network.Buckets
+	for b := range allBuckets {
+		all.Add(b)
+	}
+	p.addLease(d, broker, all, min(relinkTime, d.GroupLease()))
+}
+
+// allBuckets iterates over all buckets.
+func allBuckets(yield func(network.Bucket) bool) {
+	for b := range math.MaxUint8 + 1 {
+		if !yield(network.Bucket(b)) {
+			return
+		}
+	}
+}
+
+// needsNoLease reports whether a neighbour itself has said that its consumer has closed. It may be
+// about to stop, and could then not end the lease by a reply to a census.
+func (n *subscription) needsNoLease() bool {
+	link, balances := n.sub.Sink.(network.Balancer)
+	return n.p.rt.Roaming && balances && link.Linked() && consumersBroker(n.sub) == n.sub.Peer
+}
+
+// endLeasesOf is called when a broker has replied to a census, and so has said what it still holds.
+func (p *Peering) endLeasesOf(d *dest.Destination, broker message.BrokerID, asked time.Duration) {
+	st := p.state.Get(d)
+	st.leases = slices.DeleteFunc(st.leases, func(l *lease) bool {
+		return l.broker == broker && l.began <= asked
+	})
 }
 
 // watchLease ends a lease when its time is up, or when the same route to its broker exists at two
 // checks in a row. One check is not enough, because a new link advertises its consumers one by one.
 func (p *Peering) watchLease(d *dest.Destination, l *lease, left time.Duration) {
 	p.rt.After(min(left, leasePoll), func() {
+		if !slices.Contains(p.state.Get(d).leases, l) { // see endLeasesOf
+			return
+		}
 		before := l.route
-		if !slices.Contains(d.Bridges, before) || !before.Subscription().Routed {
+		if !slices.Contains(d.Bridges, before) || !p.leadsToOwners(before.Subscription()) {
 			l.route = nil
 			if i := slices.IndexFunc(d.Bridges, func(b dest.Bridge) bool {
-				return dest.RouteOrigin(b.Subscription()) == l.broker
+				s := b.Subscription()
+				return p.leadsToOwners(s) && consumersBroker(s) == l.broker
 			}); i >= 0 {
 				l.route = d.Bridges[i]
 			}

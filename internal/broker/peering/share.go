@@ -345,10 +345,14 @@ func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
 		h.missed = noSeq
 		h.filtered = noSeq
 		h.spent = false
-		if s.way != network.WayUnknown { // the refusals for the old way are in neither sequence
+		noWayBack := way != network.WayBack
+		movesGroups := s.dest.LeasesGroups() && noWayBack != s.noWayBack // see candidate.mayReturn
+		// The refusals for the old way are in neither sequence.
+		if s.way != network.WayUnknown || movesGroups {
 			q.ConsumersChanged()
 		}
 		s.way = way
+		s.noWayBack = noWayBack
 	}
 	if h.left > 0 {
 		from = lowestOf(from, h.missed)

@@ -204,7 +204,7 @@ func (n *subscription) attach(d *dest.Destination) {
 
 // applyDemand passes to a queue what follows from the remote consumers.
 func (n *subscription) applyDemand(c cursor) {
-	c.Ungrouped = n.sub.Routed && c.dest.LeasesGroups()
+	c.Ungrouped = n.p.leadsToOwners(n.sub) && c.dest.LeasesGroups()
 	if n.sub.Routed && len(n.sub.Info.BrokerPath) > 1 {
 		c.Origin = n.origin()
 	}
@@ -229,7 +229,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	}
 	union := old.Groups
 	union.Join(demand.Groups)
-	if !demand.Routed || union != demand.Groups {
+	if (old.Routed && !demand.Routed) || union != demand.Groups {
 		n.leaseGroups()
 	}
 	n.sub.RemoteDemand = demand
@@ -239,7 +239,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
 		}
-		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 {
+		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 || demand.Groups != old.Groups {
 			c.dest.Queue.ConsumersChanged() // other subscribers may have left messages to this one
 		}
 	}
@@ -285,6 +285,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 		p.state.Get(d).lastBridge = n.sub.Info.ClientID
 		d.RemoveBridge(n)
 		d.Queue.Detach(c.Cursor)
+		n.noteRouteEnd(d)
 		n.leavePool(c)
 	}
 	for _, d := range n.topics {

@@ -91,6 +91,18 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	} else {
 		d = p.dests.Find(m.Destination)
 	}
+	v := n.decideQueued(d, e, now)
+	if m.GroupID != "" && !dest.IsFinalRefusal(v) && n.overtakesReturned(d, m, now) {
+		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
+	}
+	return v
+}
+
+// decideQueued is the dispatch decision for an entry of a queue, whatever its place among the late
+// messages of its group.
+func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
+	now time.Duration) message.Decision {
+	p, m := n.p, e.Message
 	if p.drains.holds(d, m) {
 		return message.RefusedUntilConsumersChange(message.Draining)
 	}
@@ -100,7 +112,8 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	if p.awaitsDoubt(d, m) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
-	if m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info) {
+	isLeased := m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info)
+	if isLeased {
 		if v, decided := n.decideGroup(d, e, now); decided {
 			return v
 		}
@@ -110,6 +123,9 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 		v = n.decideForwarded(d, e, now)
 	} else {
 		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+	}
+	if isLeased && p.rt.Roaming && v.Reason == message.ReplayOff { // it may go back to an owner
+		v = message.RefusedUntilConsumersChange(v.Reason)
 	}
 	if m.GroupID != "" && !dest.IsFinalRefusal(v) && p.isHeld(d, m, n.pool(d)) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
@@ -183,8 +199,11 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
 	m := e.Message
-	if m.GroupID != "" && n.pool(d) != nil {
-		n.pool(d).noteGroup(e)
+	if m.GroupID != "" {
+		n.noteForward(d, m)
+		if s := n.pool(d); s != nil {
+			s.noteGroup(e)
+		}
 	}
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)

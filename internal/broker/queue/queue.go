@@ -304,6 +304,16 @@ func (q *Queue) HeldEntry(seq uint64) *Entry {
 	return nil
 }
 
+// PendingEntry reports whether an entry is pending, and returns it unless it is paged out.
+func (q *Queue) PendingEntry(seq uint64) (e *Entry, pending bool) {
+	for l := range listCount {
+		if e = q.bandAt(seq).lists[l].get(seq); e != nil {
+			return e, true
+		}
+	}
+	return nil, q.pagedOut.has(seq)
+}
+
 // EachHeld calls f for the held entries of each band in sequence order, first the stored ones and
 // then the others. f must not modify the queue.
 func (q *Queue) EachHeld(f func(*Entry)) {
@@ -362,16 +372,22 @@ func (q *Queue) Remove(e *Entry) {
 // entries of their band that were never delivered.
 func (q *Queue) Return(entries []*Entry) {
 	for _, e := range entries {
-		if !e.held {
-			continue
-		}
-		q.unhold(e)
-		q.place(e, returned, e.Seq)
-		for _, c := range q.cursors {
-			c.rewindTo(returned, e.Seq) // cheap, because the returned list is short
+		if e.held {
+			q.returnBut(e, nil)
 		}
 	}
 	q.wake()
+}
+
+// returnBut is Return for one entry, which one cursor does not see again.
+func (q *Queue) returnBut(e *Entry, but *Cursor) {
+	q.unhold(e)
+	q.place(e, returned, e.Seq)
+	for _, c := range q.cursors {
+		if c != but {
+			c.rewindTo(returned, e.Seq) // cheap, because the returned list is short
+		}
+	}
 }
 
 // EachPending calls f for every pending entry in memory, in dispatch order, until f returns false.
@@ -521,7 +537,8 @@ func (c *Cursor) before(t *Cursor) bool {
 }
 
 // Place makes a held entry pending at its position in the order of arrival. Cursors that have
-// passed that position retry it.
+// passed that position retry it. An entry from the returned list goes back there, or the later
+// entries of that list would overtake it.
 func (q *Queue) Place(e *Entry) {
 	if e.held {
 		q.placeBut(e, nil)
@@ -542,7 +559,9 @@ func (q *Queue) ClearDoubt(e *Entry, peer message.BrokerID) {
 func (q *Queue) PlaceAll(entries []*Entry) {
 	wait := make([]*Entry, 0, len(entries))
 	for _, e := range entries {
-		if e.held {
+		if e.held && e.list == returned {
+			q.returnBut(e, nil)
+		} else if e.held {
 			q.unhold(e)
 			q.unlistHeld(e)
 			wait = append(wait, e)
@@ -571,6 +590,11 @@ func (q *Queue) unhold(e *Entry) {
 
 // placeBut is Place, except that one cursor does not retry the entry.
 func (q *Queue) placeBut(e *Entry, but *Cursor) {
+	if e.list == returned {
+		q.returnBut(e, but)
+		q.wake()
+		return
+	}
 	q.unhold(e)
 	q.unlistHeld(e)
 	q.place(e, main, e.Seq)

@@ -35,10 +35,11 @@ type command struct {
 	Claim   *Claim          `json:"claim,omitempty"`
 	Note    json.RawMessage `json:"note,omitempty"`
 	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
+	Reply   *reply          `json:"reply,omitempty"`  // to the question of a notice
 
 	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 
-	// The rest is for the last three. A notice or a claim with an ID is flooded; others go along To.
+	// The rest is for the last four. A notice or a claim with an ID is flooded; others go along To.
 	ID   uint64             `json:"id,omitempty"`
 	Echo bool               `json:"echo,omitempty"`
 	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
@@ -191,7 +192,8 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.onResync(from, &command{Resync: x.Resync})
 	case x.Echoed != 0:
 		w.echoed(x.Echoed, from.Peer, x.Doubt)
-	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil:
+	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil,
+		x.Claim == nil && x.Reply != nil:
 		return w.arrive(from, x)
 	default:
 		return false
@@ -218,6 +220,8 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		w.onFlood(from, x)
 	case len(x.To) > 0: // it is for a broker further on
 		w.sendAlong(x, x.To)
+	case x.Claim == nil && x.Reply != nil:
+		w.onReply(x)
 	case x.Claim != nil: // an Answer, which is not confirmed
 		w.remember(x.Claim)
 		w.sessions.Claimed(x.Claim, x.route(), func() {})

@@ -10,13 +10,15 @@ import (
 
 // A notice is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
 // each link it follows the advisories that were published before it. Its echo therefore says that
-// the brokers which can be reached know this broker's consumers. It may also carry a request.
+// the brokers which can be reached know this broker's consumers. It may also carry a request,
+// or a question (question.go).
 
 // notice is the JSON of a notice. Each link confirms its own copy, by the ID of the command.
 type notice struct {
-	Key     uint64          `json:"key"` // the same in all copies
-	Request json.RawMessage `json:"request,omitempty"`
-	Users   []user          `json:"users,omitempty"` // see Request.Users
+	Key      uint64          `json:"key"` // the same in all copies
+	Request  json.RawMessage `json:"request,omitempty"`
+	Users    []user          `json:"users,omitempty"` // see Request.Users
+	Question *question       `json:"question,omitempty"`
 }
 
 // user is the part of a message.Principal on which rights depend.
@@ -45,6 +47,8 @@ type Advisories interface {
 	WhenAdvertised(peer message.BrokerID, f func())
 	// SentToSpoke counts the advisories for a peer that has no other peer.
 	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
+	// SpokeLacks reports whether a peer has no other peer, and is known not to have a queue.
+	SpokeLacks(peer message.BrokerID, queue string) bool
 }
 
 // notices is the state of a Network for notices.
@@ -52,6 +56,9 @@ type notices struct {
 	advisories Advisories
 	handle     RequestHandler // may be nil
 	waiting    []func()       // for the echo of the next notice
+
+	answer QuestionHandler                                     // may be nil
+	asked  map[uint64]func(from message.BrokerID, text []byte) // by the key of the notice
 }
 
 // spokeNotice is the latest notice without a request that has been sent to a spoke.
@@ -108,10 +115,12 @@ func (w *Network) newNotice() *command {
 // confirmed it.
 func (w *Network) passNotice(x *command, done func(doubt bool)) {
 	confirm, unanswered := collect(done)
+	question := x.Notice.Question
 	for _, n := range w.links {
 		switch {
 		case n.Level < network.RoamingLevel || !n.mayCross(x):
-		case x.Notice.Request != nil:
+		case question != nil && w.notices.advisories.SpokeLacks(n.Peer, question.Queue):
+		case question != nil, x.Notice.Request != nil:
 			*unanswered++
 			w.sendNotice(n, *x, confirm)
 		case n.Receives: // else no advisories go that way
@@ -191,7 +200,12 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	}
 	if isBest {
 		*unanswered++
-		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, confirm) })
+		from.afterDemand(x.route().Broker(), func() {
+			w.onQuestion(x)
+			w.passNotice(x, confirm)
+		})
+	} else {
+		w.onQuestion(x)
 	}
 	return true
 }

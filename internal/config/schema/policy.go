@@ -243,7 +243,8 @@ var policyAttributes = []Attribute{
 		"fills the prefetch of a queue's oldest consumer or bridge first, instead of taking turns"),
 	attr("useConsumerPriority", Bool, "true", Supported, "serves consumers of higher priority first"),
 	attr("networkGroupLease", Millis, "0", Supported, "gives a message group one owner in the whole "+
-		"network. An owner that cannot be reached keeps its groups this long. 0 turns it off").own().
+		"network. An owner that cannot be reached keeps its groups this long. 0 turns it off. "+
+		"With roamingClients the default is 10000").own().
 		from(0),
 	attr("maxDeliveryAttempts", Int, "0", Supported, "a message becomes a dead letter when its "+
 		"consumer has lost the connection or was aborted in this many deliveries, at least two. 0 or "+

@@ -57,7 +57,7 @@ type Entry struct {
 	ForgetsDeliveries bool
 	// NetworkGroupLease, if positive, gives each message group one owner in the whole network. It is
 	// how long an unreachable owner keeps the group. With the default, 0, each broker chooses
-	// independently.
+	// independently, unless it has roamingClients. NoGroupLease overrides that too.
 	NetworkGroupLease time.Duration
 
 	DispatchPolicy DispatchPolicy
@@ -216,3 +216,6 @@ func replace(asked, policy int, defaults ...int) int {
 	}
 	return asked
 }
+
+// NoGroupLease is the NetworkGroupLease of an explicit networkGroupLease="0".
+const NoGroupLease time.Duration = -1

@@ -17,14 +17,10 @@ import (
 )
 
 var (
-	featuresFlag = flag.String("features", "", "the features of the programs, with commas;"+
-		" +name adds one to the default")
+	featuresFlag = flag.String("features", "", "the features of the programs, with commas, or all")
 	programFlag = flag.String("program", "", "a file with a program to play in place of the seeds")
 	traceFlag   = flag.Bool("trace", false, "with -program, print the network's events")
 )
-
-// pending lists the features in which a network still differs from one broker.
-var pending = []Feature{Groups}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(generate.GCPercent)
@@ -32,21 +28,15 @@ func TestMain(m *testing.M) {
 }
 
 func features(t *testing.T) []Feature {
-	var chosen []Feature
-	if *featuresFlag == "" || strings.HasPrefix(*featuresFlag, "+") {
-		chosen = slices.DeleteFunc(slices.Clone(Features), func(f Feature) bool {
-			return slices.Contains(pending, f)
-		})
+	if *featuresFlag == "" || *featuresFlag == "all" {
+		return Features
 	}
-	for name := range strings.FieldsFuncSeq(*featuresFlag, func(r rune) bool { return r == ',' }) {
-		switch f := Feature(strings.TrimPrefix(name, "+")); {
-		case f == "all":
-			chosen = Features
-		case slices.Contains(Features, f):
-			chosen = append(chosen, f)
-		default:
-			t.Fatalf("%q is none of the features %v", f, Features)
+	var chosen []Feature
+	for name := range strings.SplitSeq(*featuresFlag, ",") {
+		if !slices.Contains(Features, Feature(name)) {
+			t.Fatalf("%q is none of the features %v", name, Features)
 		}
+		chosen = append(chosen, Feature(name))
 	}
 	return chosen
 }

@@ -193,7 +193,9 @@ func (g *game) checkOrder(from *source, m *sent) {
 // checkOwner checks that a group stays with its consumer while that is open.
 func (g *game) checkOwner(c *consumer, m *sent) {
 	from := c.source
-	if owner := from.owners[m.group]; owner != nil && owner != c {
+	owner := from.owners[m.group]
+	// A broker that stops has closed its consumers before their clients notice.
+	if owner != nil && owner != c && owner.application.broker != g.absent {
 		g.differs("split group", "%s has delivered %s to %s, although its group %s is with %s",
 			from.name, m, c.name, m.group, owner.name)
 	}

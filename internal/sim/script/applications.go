@@ -203,6 +203,7 @@ func (s *Script) send(l line) error {
 	}
 	c := s.producer(l, n)
 	count, every := l.amount("n", 1, maxMessages), l.time("every", 0)
+	groups := l.amount("groups", 0, maxMessages)
 	spec, err := s.messageOf(l)
 	if err != nil {
 		return err
@@ -211,7 +212,11 @@ func (s *Script) send(l line) error {
 	if l.has("begin") || commits || rollsBack {
 		c.Begin()
 	}
-	s.sendNext(c, spec, count, every)
+	if groups > 0 {
+		s.sendToGroups(c, spec, count, groups, every)
+	} else {
+		s.sendNext(c, spec, count, every)
+	}
 	switch {
 	case commits:
 		c.Commit(func(error) {})
@@ -280,4 +285,17 @@ func (s *Script) lose(l line) error {
 	noticed := l.time("noticed", 0)
 	s.w.After(l.time("after", 0), func() { c.Crash(noticed) })
 	return nil
+}
+
+// sendToGroups is sendNext for messages that go to several groups in turn.
+func (s *Script) sendToGroups(c *sim.Client, m sim.MessageSpec, left, groups int,
+	every time.Duration) {
+	for ; left > 0; left-- {
+		m.Group = fmt.Sprint("g", left%groups)
+		s.sendNext(c, m, 1, 0)
+		if every > 0 {
+			s.w.After(every, func() { s.sendToGroups(c, m, left-1, groups, every) })
+			return
+		}
+	}
 }
