@@ -25,6 +25,7 @@ type virtualState struct {
 	// fedByPeers remembers which queues got a copy of which peer's message, and fedFromAfar the same
 	// for messages that crossed several bridges. See virtual_network.go.
 	fedByPeers, fedFromAfar audit.Digest
+	sharesQueue             func(peer message.BrokerID, queue message.Destination) bool // or nil
 }
 
 // fanOut caches the targets of a virtual destination.
@@ -156,6 +157,9 @@ func (r *Registry) Resolve(m *message.Message, before store.DestID, f func(Targe
 			own.BrokerSequence = r.rt.NextSequence()
 		}
 		own.Destination, own.OriginalDestination = c.To, c.Original
+		if fed.mayBeFedTwice(c) {
+			own.RedeliveryCounter = max(own.RedeliveryCounter, 1)
+		}
 		targets[i] = Target{r.Get(c.To), own}
 		if p := targets[i].Dest.Policy; len(p.Headers) > 0 && c.To != m.Destination {
 			p.RewriteHeaders(own, r.rt.Wall())

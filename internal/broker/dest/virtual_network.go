@@ -61,6 +61,25 @@ func (f *feeding) admits(c virtual.Target) bool {
 	return false
 }
 
+// ShareVirtualQueues sets the function that says whether a virtual topic's queue exists on a peer
+// too, as soon as the peer has heard of it.
+func (r *Registry) ShareVirtualQueues(with func(message.BrokerID, message.Destination) bool) {
+	r.virtual.sharesQueue = with
+}
+
+// mayBeFedTwice reports whether other brokers may make the same copy. The message has left a peer
+// that had not heard of the queue yet, and each broker that it goes to then feeds the queue. None
+// may leave that to the others: the peer may have been cut off when the queue's consumer was
+// confirmed.
+func (f *feeding) mayBeFedTwice(c virtual.Target) bool {
+	path, shares := f.m.BrokerPath, f.r.virtual.sharesQueue
+	if c.By == nil || len(path) == 0 || shares == nil {
+		return false
+	}
+	_, listed := f.byQueue[c.To]
+	return !listed && shares(path[len(path)-1], c.To)
+}
+
 // fedElsewhere reports whether the message lists a copy that can reach all consumers of the queue,
 // or whether such a copy has already arrived.
 func (f *feeding) fedElsewhere(c virtual.Target) (listed, arrived bool) {

@@ -107,6 +107,15 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 	p.consumers.Events.Closed.Add(v.used)
 	p.channels.Opened.Add(v.sendAll)
 	p.channels.Handle(virtualCommand, v.onCommand)
+	p.dests.ShareVirtualQueues(v.isSharedWith)
+}
+
+// isSharedWith reports whether a peer with roamingClients is told of a queue.
+func (v *virtualQueues) isSharedWith(peer message.BrokerID, name message.Destination) bool {
+	return v.p.clients.IsNeighbour(peer) &&
+		slices.ContainsFunc(v.p.channels.All(), func(l *channels.Link) bool {
+			return l.Peer == peer && mayTell(l, name)
+		})
 }
 
 func (v *virtualQueues) restore(records []store.Record) {
@@ -206,14 +215,15 @@ func (v *virtualQueues) sendAll(l *channels.Link) {
 
 // sendVirtualQueue sends the state of a queue, if the peer may forward to that.
 func sendVirtualQueue(l *channels.Link, q virtualQueue) {
-	name := q.destination()
-	if l.Level < network.RoamingLevel || !l.Receives {
-		return
-	}
-	if carriesWhole(l, name) && l.Rights.Has(access.Write, name) {
+	if mayTell(l, q.destination()) {
 		body, _ := json.Marshal(q) // it cannot fail for these types
 		l.Send(virtualCommand, string(body))
 	}
+}
+
+func mayTell(l *channels.Link, name message.Destination) bool {
+	return l.Level >= network.RoamingLevel && l.Receives && carriesWhole(l, name) &&
+		l.Rights.Has(access.Write, name)
 }
 
 // carriesWhole reports whether a link's lists permit a queue, whose name may be a pattern.

@@ -150,9 +150,8 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 		return
 	}
 	if slices.Contains(from.network, m) {
-		isMarked := d.RedeliveryCounter > 0 && g.mayRepeat                // see markedRepeat
-		isFedTwice := from.isVirtual() && slices.Contains(from.mayGet, m) // see earlyMessage
-		if !isMarked && !isFedTwice {
+		mayRepeat := g.mayRepeat || (from.isVirtual() && slices.Contains(from.mayGet, m))
+		if d.RedeliveryCounter == 0 || !mayRepeat { // see markedRepeat
 			g.differs("repeat in "+from.kind(), "%s has delivered %s again, to %s, with %d redeliveries",
 				from.name, m, c.name, d.RedeliveryCounter)
 		}

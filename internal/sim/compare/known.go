@@ -12,8 +12,7 @@ var (
 		"Messages of different connections may overtake each other. So may a queue's messages that" +
 			" have no group, and a topic's messages in a loop of connectors with TTLs."}
 	earlyMessage = KnownDifference{"early message",
-		"A new subscription may get a message that was still on its way between brokers. A new" +
-			" queue of a virtual topic may get such a message twice, without a mark."}
+		"A new subscription may get a message that was still on its way between brokers."}
 	tempNews = KnownDifference{"temporary queue",
 		"Other brokers hear after the delay of the links that a temporary queue is deleted, and" +
 			" after a fault within two minutes. Until then they confirm and drop sends to it."}
@@ -26,7 +25,8 @@ var (
 			" fails. A temporary queue misses only those that a broker holds when it stops."}
 	markedRepeat = KnownDifference{"marked repeat",
 		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
-			" that too, but with other messages."}
+			" that too, but with other messages. So may an early message in a new queue of a virtual" +
+			" topic."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
 	local   = KnownDifference{"local state",
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +
