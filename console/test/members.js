@@ -10,3 +10,12 @@ step(
   },
   { address: setting.member },
 );
+
+step(
+  "a slave shows its master",
+  async (page) => {
+    await visit(page, "queues");
+    await see(page, "parcels", "returns");
+  },
+  { address: setting.follower },
+);

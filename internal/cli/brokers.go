@@ -52,6 +52,10 @@ type localBroker struct {
 	*control.Client
 	presence *manage.Presence // its answer to a ping, or nil
 	err      error            // why a request to it failed
+	named    bool             // it was selected by its name, its process or its URL
+	// masterIsAsked marks a slave whose master is selected too, directly or through another slave.
+	masterIsAsked bool
+	throughSlave  bool // it is a master, and Client's process is one of its slaves
 }
 
 // isStarting reports whether the broker has answered, and waits for its store.
@@ -91,7 +95,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 	for _, c := range all {
 		named := len(f.Broker) == 0 || slices.Contains(f.Broker, c.Name)
 		if named && (f.PID == 0 || c.PID == f.PID) {
-			out = append(out, &localBroker{Client: c})
+			out = append(out, &localBroker{Client: c, named: len(f.Broker) > 0 || f.PID != 0})
 		}
 	}
 	for _, name := range f.Broker {
@@ -207,6 +211,9 @@ func (a *localBroker) among(brokers []*localBroker) string {
 	if len(namesakes(a, brokers)) == 1 {
 		return a.Name
 	}
+	if a.throughSlave {
+		return a.Name + " at " + a.presence.Group.Master
+	}
 	if a.URL != "" {
 		return a.Name + " at " + a.URL
 	}
@@ -219,10 +226,10 @@ func namesakes(a *localBroker, brokers []*localBroker) []*localBroker {
 		func(b *localBroker) bool { return b.Name != a.Name })
 }
 
-// running is preferStarted for a command about a broker's content. A slave of a group counts as
-// failed, because its answer would say that the group has nothing.
+// running is preferStarted for a command about a broker's content. A slave of a group stands for
+// its master. If it cannot, it counts as failed, because it would say that the group has nothing.
 func running(brokers []*localBroker) []*localBroker {
-	brokers = preferStarted(brokers)
+	brokers = preferStarted(withMasters(brokers))
 	for _, a := range brokers {
 		if a.isStarting() && a.presence.Group != nil {
 			a.err = message.Errorf(message.Unavailable, "broker %s: %s", a.among(brokers),

@@ -52,6 +52,9 @@ func fetchAttention(ctx context.Context, a *localBroker, local bool,
 	if err != nil {
 		return nil, err
 	}
+	if a.isStarting() && s.Waits != "" {
+		return slaveAttention(ctx, a, s, local), nil
+	}
 	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
 	x.Add(operate.FindingsOf(s)...)
 	if s.Waits == "" {

@@ -35,14 +35,24 @@ func (c *historyCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	// A slave of a group has the times when it was the master.
 	started := preferStarted(brokers)
+	masters := slices.DeleteFunc(withMasters(brokers),
+		func(a *localBroker) bool { return !a.throughSlave })
 	brokers = slices.DeleteFunc(slices.Clone(brokers), func(a *localBroker) bool {
+		if a.URL != "" && a.standsForMaster() {
+			return true // a slave has its own history only on its socket
+		}
 		return !slices.Contains(started, a) && a.presence.Group == nil
 	})
-	answers, err := askAll(ctx, brokers,
-		func(ctx context.Context, a *localBroker) (historyAnswer, error) {
-			return c.ask(ctx, a.Client, a.among(brokers))
-		})
-	return c.print(s.Out, answers, err)
+	ask := func(ctx context.Context, a *localBroker) (historyAnswer, error) {
+		return c.ask(ctx, a.Client, a.among(slices.Concat(brokers, masters)))
+	}
+	answers, err := askAll(ctx, brokers, ask)
+	ofMasters, unknown := askAll(ctx, masters, ask)
+	if unknown != nil && len(answers) > 0 { // the slave's own history is still worth having
+		terminal.Fprintf(s.Err, "the master's history is unknown: %v\n", unknown)
+		unknown = nil
+	}
+	return c.print(s.Out, append(answers, ofMasters...), errors.Join(err, unknown))
 }
 
 // Without --all or --json, the output is cut to about a screen.

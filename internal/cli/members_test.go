@@ -27,7 +27,11 @@ type groupMember struct {
 }
 
 // newGroup prepares three voters and a learner. Only the learner's own file has it.
-func newGroup(t *testing.T) (group []groupMember) {
+// The group has no securityToken, and the learner's HTTP port no login.
+func newGroup(t *testing.T) []groupMember { return newGroupWith(t, "") }
+
+// newGroupWith is newGroup with more attributes of <replicatedStore>.
+func newGroupWith(t *testing.T, attributes string) (group []groupMember) {
 	users := certs.File(t, "users", []byte("operator: hunter22, admin\nviewer: hunter22, user\n"))
 	t.Setenv("HOPWIRE_PASSWORD", "hunter22")
 	var addresses []string
@@ -36,17 +40,19 @@ func newGroup(t *testing.T) (group []groupMember) {
 	}
 	for i, address := range addresses {
 		http, learners := fmt.Sprint("127.0.0.1:", broker.FreePort(t)), ""
+		flags := []string{"--http", http}
 		if i == 3 {
 			learners = `learners="` + address + `"`
+		} else {
+			flags = append(flags, "--http-users", users)
 		}
 		text := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="g"
 			dataDirectory="{data}"><persistenceAdapter><replicatedStore directory="{data}/store" bind="%s"
 			members="%s" %s/></persistenceAdapter><transportConnectors>
 			<transportConnector uri="tcp://127.0.0.1:{port}"/></transportConnectors></broker>`, address,
-			strings.Join(addresses[:3], ","), learners)
+			strings.Join(addresses[:3], ","), learners+" "+attributes)
 		group = append(group, groupMember{broker.New(t, broker.Hopwire, broker.Options{Name: "g",
-			Config: text, Flags: []string{"--http", http, "--http-users", users}}), address,
-			"--url=http://" + http})
+			Config: text, Flags: flags}), address, "--url=http://" + http})
 	}
 	return group
 }
@@ -105,9 +111,11 @@ func TestAnOperatorSeesAndChangesAGroup(t *testing.T) {
 func askSlaveAndViewer(t *testing.T, group []groupMember) {
 	for _, args := range [][]string{{"members", "transfer"}, {"explain", "q"}, {"explain", ">"},
 		{"purge", "q", "--force"}, {"transactions"}} {
-		repeatUntil(t, exitUnavailable, `is a slave, and the master is 127`,
+		repeatUntil(t, exitUnavailable, `is a slave, and the master is 127.* no securityToken`,
 			func() []string { return append(args, "--data-dir", votersOf(t, group)[1].Dir()) })
 	}
+	repeatUntil(t, exitDone, `the master's findings are unknown: .* no securityToken`,
+		func() []string { return []string{"explain", "--data-dir", votersOf(t, group)[1].Dir()} })
 	repeatUntil(t, exitDone, ` master +ok`, always("members", group[0].url, "--user=viewer"))
 	repeatUntil(t, exitFailed, `read-only`,
 		always("members", "transfer", group[0].url, "--user=viewer"))

@@ -33,7 +33,14 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, running(brokers), fetchMap)
+	brokers = running(brokers)
+	all, err := askAll(ctx, brokers, fetchMap)
+	for _, a := range brokers {
+		if a.err == nil && a.isStarting() {
+			terminal.Fprintf(s.Err, "broker %s has not started, so its queues and bridges are unknown: %s\n",
+				a.among(brokers), a.presence.Waits)
+		}
+	}
 	switch m := operate.MergeMaps(all); {
 	case c.JSON:
 		writeJSON(s.Out, m)

@@ -54,7 +54,7 @@ func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroke
 		}
 		c := control.DialURL(u, config)
 		if !slices.ContainsFunc(out, func(a *localBroker) bool { return a.URL == c.URL }) {
-			out = append(out, &localBroker{Client: c})
+			out = append(out, &localBroker{Client: c, named: true})
 		}
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
@@ -121,6 +121,7 @@ func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
 // find returns the selected brokers, at least one, and pings each. missing reports the named
 // brokers that are not running. With a URL, brokers on this machine must be named to be selected.
 func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err error) {
+	defer func() { assignMasters(out) }()
 	urls := slices.Concat(f.URLs, slices.DeleteFunc(slices.Clone(f.Broker),
 		func(name string) bool { return !isURL(name) }))
 	f.Broker = slices.DeleteFunc(slices.Clone(f.Broker), isURL)

@@ -70,7 +70,11 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	sortBrokers(all)
 	if c.JSON {
-		writeJSON(s.Out, manage.List[*manage.Status](all))
+		var list manage.List[statusWithMaster]
+		for _, st := range all {
+			list = append(list, withMasterStatus(ctx, brokers, st))
+		}
+		writeJSON(s.Out, list)
 		return err
 	}
 	for i, status := range all {
@@ -78,7 +82,8 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 			terminal.Fprintln(s.Out)
 		}
 		printStatus(s.Out, status, c.statusView)
-		printFindings(ctx, s.Out, brokers, status)
+		printFindings(ctx, s.Out, brokerOf(brokers, status), status)
+		c.printMaster(ctx, s.Out, brokers, status)
 	}
 	if same := sameNames(all, control.Others(ctx)); len(same) > 0 {
 		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
@@ -86,18 +91,64 @@ func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
+// brokerOf returns the broker that has given a status, or nil.
+func brokerOf(brokers []*localBroker, st *manage.Status) *localBroker {
+	// Members in containers have the same name and process id.
+	i := slices.IndexFunc(brokers, func(a *localBroker) bool {
+		if a.presence != nil && a.presence.Group != nil && st.Group != nil {
+			return a.Name == st.Broker && a.presence.Group.Address == st.Group.Address
+		}
+		return a.Name == st.Broker && a.PID == st.PID
+	})
+	if i < 0 {
+		return nil
+	}
+	return brokers[i]
+}
+
+// statusWithMaster is a broker's own status. That of a slave also has its master's, or the reason
+// why that is unknown, unless the master is selected too.
+type statusWithMaster struct {
+	*manage.Status
+	Master      *manage.Status `json:"master,omitempty"`
+	MasterError string         `json:"masterError,omitempty"`
+}
+
+func withMasterStatus(ctx context.Context, brokers []*localBroker, st *manage.Status,
+) statusWithMaster {
+	out := statusWithMaster{Status: st}
+	if a := brokerOf(brokers, st); a != nil && st.Waits != "" && a.standsForMaster() {
+		var err error
+		if out.Master, err = a.masterStatus(ctx); err != nil {
+			out.MasterError = err.Error()
+		}
+	}
+	return out
+}
+
+// printMaster prints the status of a slave's master, unless that is selected too.
+func (c *statusCommand) printMaster(ctx context.Context, out io.Writer, brokers []*localBroker,
+	slave *manage.Status) {
+	switch x := withMasterStatus(ctx, brokers, slave); {
+	case x.Master != nil:
+		terminal.Fprintln(out)
+		printStatus(out, x.Master, c.statusView)
+		printFindings(ctx, out, brokerOf(brokers, slave).master(), x.Master)
+	case x.MasterError != "":
+		terminal.Fprintf(out, "  the master's status is unknown: %s\n", x.MasterError)
+	}
+}
+
 // maxStatusFindings limits the findings of one broker in a status.
 const maxStatusFindings = 5
 
 // printFindings prints the worst findings of the broker that has a status. A broker that waits to
 // start, or whose version has none, prints nothing.
-func printFindings(ctx context.Context, out io.Writer, brokers []*localBroker, st *manage.Status) {
-	i := slices.IndexFunc(brokers,
-		func(a *localBroker) bool { return a.Name == st.Broker && a.PID == st.PID })
-	if i < 0 || st.Waits != "" {
+func printFindings(ctx context.Context, out io.Writer, b *localBroker, st *manage.Status) {
+	if b == nil || st.Waits != "" {
 		return
 	}
-	a, err := brokers[i].Attention(ctx, operate.AttentionQuery{Local: true})
+	a, err := b.Attention(ctx, operate.AttentionQuery{Local: true})
 	if err != nil || a.Total() == 0 {
 		return
 	}

@@ -52,6 +52,10 @@ func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error
 		names[st.Broker]++
 	}
 	for _, st := range all {
+		if st.Waits != "" { // "0 prepared transactions" would not be true of its store
+			terminal.Fprintf(s.Out, "broker %s  prepared transactions unknown: %s\n", st.Broker, st.Waits)
+			continue
+		}
 		process := command.TextIf(names[st.Broker] > 1, fmt.Sprintf(" pid %d", st.PID))
 		terminal.Fprintf(s.Out, "broker %s%s  %s\n", st.Broker, process,
 			plural.Of(len(st.Transactions), "prepared transaction"))

@@ -18,6 +18,8 @@ type Presence struct {
 	NotLive string `json:"notLive,omitempty"`
 	// Group is that of Status.
 	Group *Group `json:"group,omitempty"`
+	// Relays means that it is a slave that knows its master, and passes requests on to it.
+	Relays bool `json:"relays,omitempty"`
 }
 
 // Status is a snapshot of a broker.

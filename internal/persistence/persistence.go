@@ -6,6 +6,7 @@ package persistence
 import (
 	"context"
 	"log/slog"
+	"net"
 
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/config"
@@ -52,6 +53,10 @@ type Params struct {
 	// OnGroup reports a member's view of its group, ten times a second until the store is closed. It
 	// must return quickly, and may be nil.
 	OnGroup func(*member.Status)
+	// OnPort reports that a member has opened its port. OnCommands serves a connection that another
+	// member has made with its CommandDialer. Both may be nil.
+	OnPort     func(CommandDialer)
+	OnCommands func(from string, c net.Conn)
 }
 
 // Disk opens Hopwire's own store, which takes the place of KahaDB.

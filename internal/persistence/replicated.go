@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 
 	"hopwire/internal/domain/message"
@@ -43,6 +44,12 @@ func Replicated(ctx context.Context, p Params) (store.Store, error) {
 	return st, nil
 }
 
+// CommandDialer connects to the Params.OnCommands of the member with an address.
+type CommandDialer func(ctx context.Context, to string) (net.Conn, error)
+
+// ErrNoToken is the error of a CommandDialer in a group without a securityToken.
+var ErrNoToken = peer.ErrNoToken
+
 // Recover is replicated.Recover for the stopped member that p describes.
 func Recover(ctx context.Context, p Params, dryRun bool) (replicated.Recovery, error) {
 	return replicated.Recover(ctx, memberOptions(ctx, p), dryRun)
@@ -59,9 +66,12 @@ func memberOptions(ctx context.Context, p Params) replicated.Options {
 		OnLease: p.OnLease, OnFatal: p.OnFatal,
 		Listen: func(to replicated.Receiver) (replicated.Network, error) {
 			network, err := peer.Listen(peer.Options{Bind: r.Bind.Text(), Address: r.Address,
-				Token: r.Token, Keys: p.Keys, Log: log}, to)
+				Token: r.Token, Keys: p.Keys, Log: log, Commands: p.OnCommands}, to)
 			if err != nil {
 				return nil, fmt.Errorf("%s: <replicatedStore>: %w", r.Pos, err)
+			}
+			if p.OnPort != nil {
+				p.OnPort(network.DialCommands)
 			}
 			return network, nil
 		},

@@ -78,6 +78,8 @@ type Broker struct {
 	reloadFailures   atomic.Int64 // changes of the file that were not applied
 	reloader         reloader
 
+	forSlaves atomic.Pointer[forSlaves] // nil until the master of a group has started
+
 	transferring atomic.Bool // an operator's transfer has been accepted, or is being checked
 	stopWanted   atomic.Bool // requestStop was called
 	stopBegun    atomic.Bool // set when the stop begins; nothing is started afterwards
@@ -140,6 +142,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	c, fatal := b.config, b.onFatal()
 	slave := newSlave(ctx, s, controlSubject{b}.Stop)
+	slave.onCommands = b.serveSlave
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
@@ -271,6 +274,7 @@ func (b *Broker) open() error {
 	}
 	b.publish()
 	b.openControl()
+	b.serveSlaves()
 	for _, l := range b.listeners {
 		l.Start()
 	}

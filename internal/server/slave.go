@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/persistence"
 	"hopwire/internal/store/replicated/member"
 )
 
@@ -27,8 +28,10 @@ type slave struct {
 	ctx    context.Context //nolint:containedctx // of the wait, which Stop ends
 	cancel context.CancelCauseFunc
 	stop   func() // stops the broker if it takes over just then
-	server *control.Server
-	group  *rungroup.Group
+	// onCommands serves the requests that other members relay, once this one is their master.
+	onCommands func(member string, c net.Conn)
+	server     *control.Server
+	group      *rungroup.Group
 
 	mu       sync.Mutex
 	line     string         // describes the wait
@@ -39,11 +42,14 @@ type slave struct {
 	view     *member.Status // of its group; nil without one
 	// sawMaster means that another broker was the master during the wait, so its end is a failover.
 	sawMaster bool
+	dial      persistence.CommandDialer // set before the first view
+	relayed   map[*relayedConn]struct{} // the open connections to the master
 }
 
 func newSlave(ctx context.Context, s *Setup, stop func()) *slave {
 	x := &slave{setup: s, stop: stop, log: s.options.Log.With("broker", s.Name()),
-		kind: manage.WaitsForStore, line: "the store is being opened"}
+		kind: manage.WaitsForStore, line: "the store is being opened",
+		relayed: map[*relayedConn]struct{}{}}
 	x.ctx, x.cancel = context.WithCancelCause(ctx)
 	return x
 }
@@ -72,6 +78,9 @@ func (x *slave) follow(view *member.Status) {
 	x.mu.Lock()
 	old, over := x.view, x.over
 	x.view = view
+	if masterOf(view) != masterOf(old) {
+		x.endRelays()
+	}
 	x.mu.Unlock()
 	kind, line := manage.WaitsForMaster, "this member is a slave, and the master is "+view.Master
 	switch {
@@ -147,6 +156,7 @@ func (x *slave) end(err error) error {
 	defer x.cancel(nil)
 	x.mu.Lock()
 	x.over = true
+	x.endRelays()
 	server := x.server
 	x.mu.Unlock()
 	if server != nil {
@@ -172,7 +182,8 @@ func (x *slave) end(err error) error {
 func (x *slave) Presence() *manage.Presence {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return &manage.Presence{Broker: x.setup.Name(), PID: pid, Waits: x.line, Group: groupOf(x.view)}
+	return &manage.Presence{Broker: x.setup.Name(), PID: pid, Waits: x.line, Group: groupOf(x.view),
+		Relays: masterOf(x.view) != ""}
 }
 
 // Status implements operate.Subject.
@@ -187,13 +198,7 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 }
 
 // Operations implements operate.Subject.
-func (x *slave) Operations() (operate.Operations, error) {
-	p := x.Presence()
-	if p.Group != nil {
-		return nil, message.Errorf(message.Unavailable, "%s", operate.SlaveRefusal(p))
-	}
-	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", p.Waits)
-}
+func (x *slave) Operations() (operate.Operations, error) { return nil, x.refusal() }
 
 // Stop implements operate.Subject.
 func (x *slave) Stop() {

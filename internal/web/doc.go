@@ -11,6 +11,8 @@
 //     DNS rebinding (login.go). A browser may be sent to an identity provider (signon.go).
 //  5. A free slot among the concurrent requests of its kind (routes.go).
 //
+// A slave of a replicated store then passes the API and the commands to its master (relay.go).
+//
 // The file server has its own roles and slots, and also takes a login in the path (files.go).
 //
 // The views do not check rights. A request that may change nothing has a context of

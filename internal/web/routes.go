@@ -39,6 +39,7 @@ type site struct {
 	ctx    context.Context //nolint:containedctx // ends the site's requests
 	cancel context.CancelFunc
 	mounts []mount
+	master *relaying // nil unless the subject is a slave of a group
 
 	queries, browses, commands slots
 	sends                      sendSlots
@@ -57,6 +58,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		commands: make(slots, maxCommands),
 		sends:    sendSlots{shared: make(slots, maxSends), own: map[string]*ownSlot{}}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
+	s.master = newRelaying(subject, o)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
 	activeMQ := sync.OnceValue(func() http.Handler {
@@ -68,6 +70,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{api.Prefix + "/messages/search", jsonAPI, searches},
 		{api.Prefix + "/messages/export", jsonAPI, searches},
 		{control.Prefix + "/dead-letters", commands, searches},
+		{commandsPath + "dead-letters", commands, searches},
 		{api.Prefix + "/messages/watch", jsonAPI, make(slots, maxWatches)},
 		{api.Prefix + "/stream", jsonAPI, make(slots, maxStreams)},
 		{api.Prefix, jsonAPI, nil},
@@ -88,6 +91,9 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
+	if s.master.serve(w, r.WithContext(ctx)) {
+		return
+	}
 	// Not a ServeMux, which redirects paths with "//": Jolokia has destinations in its paths.
 	for _, m := range s.mounts {
 		if rest, ok := strings.CutPrefix(r.URL.Path, m.path); !ok || rest != "" && rest[0] != '/' {
@@ -95,9 +101,7 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		}
 		release := s.admit(ctx, m, r)
 		if release == nil {
-			w.Header().Set("Retry-After", "1")
-			api.WriteProblem(w, http.StatusServiceUnavailable, "too many requests of this kind are"+
-				" running; try again later")
+			writeBusy(w)
 			return
 		}
 		defer release()
@@ -105,6 +109,12 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	api.WriteProblem(w, http.StatusNotFound, "no such path")
+}
+
+func writeBusy(w http.ResponseWriter) {
+	w.Header().Set("Retry-After", "1")
+	api.WriteProblem(w, http.StatusServiceUnavailable, "too many requests of this kind are running;"+
+		" try again later")
 }
 
 // admit takes a slot for a request. It returns the function that frees the slot, or nil.

@@ -32,6 +32,7 @@ type network struct {
 	edgeConsole               string
 	member                    string // URL of a member of a replicated store, whose group never starts
 	master                    string // URL of the master of a group without bridges
+	follower                  string // URL of a slave of that master
 }
 
 func startNetwork(t *testing.T) *network {
@@ -68,13 +69,14 @@ func startNetwork(t *testing.T) *network {
 		</persistenceAdapter></broker>`, own, broker.FreePort(t))}
 	n.member, member.Flags = serve()
 	broker.New(t, broker.Hopwire, member).Launch()
-	n.master = startGroup(t, serve)
+	n.master, n.follower = startGroup(t, serve)
 	return n
 }
 
-// startGroup starts three members, and kills a slave. It returns the URL of the master's console.
+// startGroup starts three members, and kills a slave. It returns the URLs of the other two consoles.
 // The master has a queue without a consumer, and half as many connections as it admits.
-func startGroup(t *testing.T, serve func() (address string, flags []string)) string {
+func startGroup(t *testing.T, serve func() (address string, flags []string),
+) (ofMaster, ofSlave string) {
 	var addresses []string
 	for range 3 {
 		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", broker.FreePort(t)))
@@ -105,7 +107,7 @@ func startGroup(t *testing.T, serve func() (address string, flags []string)) str
 	members[(master+1)%len(members)].Kill9()
 	connect(t, members[master], "shop").send("parcels", numbered(t, 12)...)
 	connect(t, members[master], "desk").send("returns", numbered(t, 2)...)
-	return consoles[members[master]]
+	return consoles[members[master]], consoles[members[(master+2)%len(members)]]
 }
 
 // behindPrefix starts a reverse proxy, and returns the URL at which it has the console.
@@ -129,7 +131,7 @@ func TestAnOperatorSeesAndSteersANetworkInTheBrowser(t *testing.T) {
 	n.populate(t)
 	setting, err := json.Marshal(map[string]string{"console": n.console, "slave": n.slave,
 		"proxied": behindPrefix(t, n.console), "absent": n.absent.URL(), "markup": markup,
-		"member": n.member, "edge": n.edgeConsole, "master": n.master})
+		"member": n.member, "edge": n.edgeConsole, "master": n.master, "follower": n.follower})
 	must.OK(t, err)
 	node := exec.CommandContext(t.Context(), "node", "--test-reporter=spec",
 		"--test-name-pattern="+cmp.Or(os.Getenv("CONSOLE_STEPS"), "."),

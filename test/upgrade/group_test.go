@@ -151,6 +151,7 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 
 		for _, step := range []func(){
 			func() { g.upgrade(g.members[0]) },
+			func() { g.askOldMaster(g.members[0], r.version) },
 			// A master can change at any time, so old members must be able to follow a new one,
 			// and to take over what it has written.
 			func() { g.promote(g.members[0]) },
@@ -228,4 +229,15 @@ func browse(ctx context.Context, url, queue string) (bodies []string, err error)
 		body, _ := m.Text() // the ledger refuses an empty text
 		bodies = append(bodies, body)
 	}
+}
+
+// askOldMaster checks that an upgraded slave says why it has no findings of its master.
+func (g *group) askOldMaster(slave *broker.Broker, version string) {
+	g.t.Helper()
+	wait.For(g.t, wait.Timeout, "told that the master is older", func() (string, bool) {
+		g.promote(g.members[2])
+		out, err := broker.Command(g.t, "explain", "--data-dir", slave.Dir()).CombinedOutput()
+		text := strings.Join(strings.Fields(string(out)), " ")
+		return text, err == nil && strings.Contains(text, "which it cannot ask: it runs version "+version)
+	})
 }

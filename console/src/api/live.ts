@@ -61,7 +61,8 @@ function connect(stream: boolean): () => void {
     const limit = AbortSignal.any([stopped.signal, AbortSignal.timeout(silenceMs)]);
     try {
       if (!session.peek() || outage.peek()) await introduce(limit);
-      receive(await get("overview", {}, limit));
+      // A slave of a replicated store answers with its own overview only if it cannot ask its master.
+      receive(await get("overview", { master: true }, limit));
     } catch (cause) {
       if (stopped.signal.aborted) return;
       const error = asApiError(cause);
@@ -73,7 +74,7 @@ function connect(stream: boolean): () => void {
     if (stopped.signal.aborted) return;
     if (!stream) return reopenAfter(pollMs());
     reopenAfter(silenceMs);
-    source = new EventSource(apiUrl("stream"));
+    source = new EventSource(apiUrl("stream", { master: true }));
     source.addEventListener("overview", (event) => {
       reopenAfter(silenceMs);
       receive(JSON.parse(event.data));

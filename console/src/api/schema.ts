@@ -70,7 +70,7 @@ export interface Queries {
     response: Map;
   };
   "overview": {
-    request: {  };
+    request: { master?: boolean; };
     response: Overview;
   };
   "producers": {

@@ -1,6 +1,8 @@
-// The members of a replicated store: a drawing for the master's overview, and the only page of a slave.
+// The members of a replicated store: a drawing for the master's overview, and the only page of a slave
+// that cannot ask its master.
 
 import { post } from "../api/client";
+import { useQuery } from "../api/query";
 import type { Group, Member, Overview } from "../api/schema";
 import { count, duration, plural, sentence } from "../format";
 import { Action, Badge, Card, Name, Notice, PageHeader, type Tone } from "../ui/basics";
@@ -77,13 +79,16 @@ export function Members({ group }: { group: Group }) {
   );
 }
 
-/** SlavePage replaces every page while a member is not the master. */
+/** SlavePage replaces every page while a member is not the master, and cannot ask one. */
 export function SlavePage({ of: { status, health }, group }: { of: Overview; group: Group }) {
+  // The refusal says why the master cannot be asked.
+  const hasMaster = !!group.master && group.master !== group.address;
+  const { error } = useQuery("attention", hasMaster ? { local: true, onlyCounts: true } : null);
   return (
     <>
       <PageHeader title={status.broker} about="Only the master shows queues and clients." />
-      <Notice tone={health.healthy ? "plain" : "warn"}>
-        <Name text={sentence(status.waits ?? "")} />
+      <Notice tone={health.healthy && !error ? "plain" : "warn"}>
+        <Name text={sentence((hasMaster && error?.message) || status.waits || "")} />
       </Notice>
       <Members group={group} />
     </>

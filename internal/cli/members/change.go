@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 )
 
@@ -57,7 +58,7 @@ var outcomes = map[operate.MemberAction]string{
 	operate.RemoveMember: "was removed; stop it, and take it out of each file",
 }
 
-// Change makes the change. groups is a result of OnePerGroup. A slave names its master instead.
+// Change makes the change. groups is a result of OnePerGroup. A slave passes it to its master.
 func (r *Request) Change(ctx context.Context, out io.Writer, groups []Broker) error {
 	b, err := single(groups)
 	if err != nil {
@@ -70,11 +71,19 @@ func (r *Request) Change(ctx context.Context, out io.Writer, groups []Broker) er
 	if r.Learner {
 		action = operate.AddLearner
 	}
-	if err := b.ChangeMember(ctx, action, r.Address); err != nil {
+	if err := b.master().ChangeMember(ctx, action, r.Address); err != nil {
 		return err
 	}
 	terminal.Fprintf(out, "broker %s: %s %s\n", b.Name, r.Address, outcomes[action])
 	return nil
+}
+
+// master returns the client for a change. A slave that cannot ask its master says so.
+func (b Broker) master() *control.Client {
+	if b.Presence.Relays {
+		return b.Master()
+	}
+	return b.Client
 }
 
 // single returns the member of the only group. A namesake with a problem does not count as another
@@ -96,9 +105,9 @@ const (
 	pollInterval    = 20 * time.Millisecond
 )
 
-// transfer hands the master's role over, and waits until the old master knows of a new one.
+// transfer hands the master's role over, and waits until the member knows of a new one.
 func transfer(ctx context.Context, out io.Writer, b Broker, address string) error {
-	successor, err := b.Transfer(ctx, address)
+	successor, err := b.master().Transfer(ctx, address)
 	if err != nil {
 		return err
 	}
@@ -109,16 +118,16 @@ func transfer(ctx context.Context, out io.Writer, b Broker, address string) erro
 		p, err := b.Ping(ctx) // it fails until the broker has started again
 		switch {
 		case err != nil || p.Group == nil || p.Group.Master == "" || p.Group.Term <= old.Term:
-		case p.Group.Master == old.Address, address != "" && p.Group.Master != successor.Address:
+		case p.Group.Master == old.Master, address != "" && p.Group.Master != successor.Address:
 			return fmt.Errorf("broker %s: %s did not take over, and %s was elected; see their logs", b.Name,
 				successor.Address, p.Group.Master)
 		default:
 			terminal.Fprintf(out, "broker %s: %s is the master now, and %s a slave\n", b.Name,
-				p.Group.Master, old.Address)
+				p.Group.Master, old.Master)
 			return nil
 		}
 	}
 	return message.Errorf(message.Unavailable, "broker %s: %s began to hand over to %s, but has not"+
-		" reported a new master; run hopwire members on another member", b.Name, old.Address,
+		" reported a new master; run hopwire members on another member", b.Name, old.Master,
 		successor.Address)
 }

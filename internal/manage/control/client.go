@@ -28,6 +28,8 @@ type Client struct {
 	http  http.Client
 	path  string
 	owner int // the user that must be listening on the socket, or anyUser
+
+	prefix string // of all paths; see Master
 }
 
 // anyUser disables the check of the listening process's user.
@@ -192,7 +194,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	if c.URL != "" {
 		base = c.URL + Prefix
 	}
-	r, err := http.NewRequestWithContext(ctx, method, base+path, body)
+	r, err := http.NewRequestWithContext(ctx, method, base+c.prefix+path, body)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,8 @@
 // its owner and root can use the socket. Commands find it through the registry, a private
 // directory with one file per running broker, or by searching a data directory. A broker's HTTP
 // port serves the same protocol behind its login; see Remote and DialURL. On Windows a named pipe
-// takes the place of the socket.
+// takes the place of the socket. A slave of a replicated store relays requests to its master; see
+// Relay.
 package control
 
 import (
@@ -160,7 +161,34 @@ func (s *Server) Abandon(ctx context.Context) {
 	}
 }
 
+// handler serves the whole protocol.
 func handler(subject operate.Subject) http.Handler {
+	mux := commands(subject)
+	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
+		reply(w, struct{}{}, nil)
+		subject.Stop()
+	})
+	asMaster := ForSlaves(subject)
+	mux.HandleFunc(MasterPrefix+"/", func(w http.ResponseWriter, r *http.Request) {
+		// Package web relays the requests to the HTTP port, and hides this interface.
+		if slave, is := subject.(Relayer); is && slave.Relay() != nil {
+			slave.Relay().Forward(w, r, FromSocket, func(err error) { reply(w, nil, err) })
+			return
+		}
+		asMaster.ServeHTTP(w, r)
+	})
+	return mux
+}
+
+// ForSlaves serves the paths below MasterPrefix. They cannot stop the broker.
+func ForSlaves(subject operate.Subject) http.Handler {
+	built := sync.OnceValue(func() http.Handler { return commands(subject) })
+	return http.StripPrefix(MasterPrefix, http.HandlerFunc(
+		func(w http.ResponseWriter, r *http.Request) { built().ServeHTTP(w, r) }))
+}
+
+// commands serves all that a slave may ask of its master.
+func commands(subject operate.Subject) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, subject.Presence(), nil)
@@ -170,10 +198,6 @@ func handler(subject operate.Subject) http.Handler {
 		reply(w, status, err)
 	})
 	handleOperations(mux, subject)
-	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
-		reply(w, struct{}{}, nil)
-		subject.Stop()
-	})
 	return mux
 }
 

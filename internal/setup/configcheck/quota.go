@@ -3,6 +3,7 @@ package configcheck
 import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/config"
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/setup/settings"
 )
 
@@ -13,17 +14,7 @@ func storeLimits(b *config.Broker) (out []Finding) {
 		if f.LimitBytes <= 0 {
 			continue
 		}
-		subject := f.Destination.String()
-		switch {
-		case f.Destination.IsZero() && len(filters) == 1:
-			subject = "all destinations"
-		case f.Destination.IsZero():
-			subject = "all other destinations"
-		}
-		size := plural.Bytes(f.LimitBytes) + " for " + subject + " together"
-		if f.PerDestination {
-			size = plural.Bytes(f.LimitBytes) + " for each of " + subject
-		}
+		size := plural.Bytes(f.LimitBytes) + " for " + sharersOf(f, len(filters) == 1)
 		out = append(out, Finding{Level: Differs, Rule: StoreLimit, Pos: b.Persistence.Filters[i].Pos,
 			Text: "the limit of <filteredKahaDB> is applied (" + size + ")",
 			Consequence: "persistent sends block or fail when the messages reach that size; ActiveMQ" +
@@ -31,4 +22,21 @@ func storeLimits(b *config.Broker) (out []Finding) {
 			Fix: "make sure that the limit is above your largest backlog, or remove its <usage>"})
 	}
 	return out
+}
+
+// sharersOf says who has the limit of a filter. alone means that there is no other filter.
+func sharersOf(f policy.StoreFilter, alone bool) string {
+	other := "other "
+	if alone {
+		other = ""
+	}
+	switch {
+	case f.Destination.IsZero() && f.PerDestination:
+		return "each " + other + "destination"
+	case f.Destination.IsZero():
+		return "all " + other + "destinations together"
+	case f.PerDestination:
+		return "each of " + f.Destination.String()
+	}
+	return f.Destination.String() + " together"
 }

@@ -37,9 +37,14 @@ type eventsQuery struct {
 	After int64 `query:"after" minimum:"0" doc:"The sequence of the last event that is known."`
 }
 
+// masterQuery documents a parameter that package web reads.
+type masterQuery struct {
+	Master bool `query:"master" doc:"On a slave of a replicated store: ask its master."`
+}
+
 func (s *service) addStatus() {
 	register(s, http.MethodGet, route{"/overview", "getOverview", "The state of the broker"},
-		func(ctx context.Context, _ *struct{}) (*operate.Overview, error) { return s.overview(ctx) })
+		func(ctx context.Context, _ *masterQuery) (*operate.Overview, error) { return s.overview(ctx) })
 	register(s, http.MethodGet, route{"/session", "getSession", "The user and role of this login"},
 		func(ctx context.Context, _ *struct{}) (Session, error) {
 			session, _ := ctx.Value(sessionKey{}).(Session)

@@ -33,7 +33,7 @@ func (s *service) addStream() {
 		operation(http.MethodGet)
 	op.Responses = s.eventResponses("each second `overview`, an Overview, and `network`, a Map," +
 		" or less often in a large network; `event`, an Event, for each new one.")
-	huma.Register(s.api, op, func(context.Context, *struct{}) (*huma.StreamResponse, error) {
+	huma.Register(s.api, op, func(context.Context, *masterQuery) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: s.stream}, nil
 	})
 }

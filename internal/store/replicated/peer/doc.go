@@ -22,5 +22,12 @@
 // another TLS session. The dialer proves first, so that a stranger who connects gets nothing from
 // which to guess the token.
 //
-// Without TLS, nothing protects what follows the handshake from being read or changed.
+// Without TLS, nothing protects the packets and streams that follow from being read or changed.
+//
+// # Commands
+//
+// A slave passes an operator's request to its master on a further kind of connection. That always
+// has TLS inside, with keys that only the holders of the token can derive from the handshake.
+// A request may have a password, and may change the broker. A group without a token has no such
+// connections.
 package peer

@@ -29,6 +29,7 @@ const (
 	smallKind kind = 1 + iota
 	bulkKind
 	streamKind
+	commandKind // 0.4.0 and earlier refuse it
 )
 
 // The listener's verdicts.
@@ -37,6 +38,7 @@ const (
 	wrongToken
 	wrongAddress
 	wrongKind
+	busy // only for commandKind
 )
 
 // The sides that make a proof.
@@ -90,6 +92,8 @@ type handshake struct {
 	session []byte // exported from TLS; nil without it
 	// transcript has both greetings, the dialer's first, and the hello.
 	transcript []byte
+	// admitCommands gives the listener's verdict on a proven connection of commandKind. It may be nil.
+	admitCommands func() byte
 }
 
 func newHandshake(c *transport.Conn, token string) (h *handshake, err error) {
@@ -165,6 +169,8 @@ func (h *handshake) dial(say hello) error {
 		return errToken
 	case verdict[0] == wrongAddress:
 		return errAddress
+	case verdict[0] == busy:
+		return errBusy
 	}
 	return errVersion
 }
@@ -188,9 +194,14 @@ func (h *handshake) accept(address string) (said hello, err error) {
 	case said.to != address || said.from == address:
 		verdict = wrongAddress
 		err = fmt.Errorf("%q has dialed %q at %s: %w", said.from, said.to, address, errAddress)
+	case said.kind == commandKind && h.admitCommands != nil:
+		if verdict = h.admitCommands(); verdict != accepted {
+			err = errBusy // the dialer reports the verdict
+		}
 	case said.kind < smallKind || said.kind > streamKind:
 		verdict, err = wrongKind, errVersion
-	default:
+	}
+	if verdict == accepted {
 		_, err = h.conn.Write(append([]byte{accepted}, h.proof(listenerSide)...))
 		return said, err
 	}

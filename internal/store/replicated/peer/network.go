@@ -29,6 +29,16 @@ type Options struct {
 	// It is asked for each connection, so a key store that is reloaded takes effect.
 	Keys tlsconfig.Source
 	Log  *slog.Logger // may be nil
+	// Commands serves a connection of another member's DialCommands, which is closed afterwards. If
+	// it is nil, or there is no Token, such connections are refused.
+	Commands func(from string, c net.Conn)
+}
+
+// Network is a member's open port.
+type Network interface {
+	replicated.Network
+	// DialCommands opens an encrypted connection to the Options.Commands of another member.
+	DialCommands(ctx context.Context, to string) (net.Conn, error)
 }
 
 const (
@@ -46,7 +56,7 @@ const (
 	unusedPeriod = 30 * time.Second
 )
 
-// network implements replicated.Network.
+// network implements Network.
 type network struct {
 	opts     Options
 	socket   transport.Options
@@ -58,7 +68,7 @@ type network struct {
 }
 
 // Listen opens a member's port, and passes what arrives there to r until the network is closed.
-func Listen(o Options, r replicated.Receiver) (replicated.Network, error) {
+func Listen(o Options, r replicated.Receiver) (Network, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	u, err := transport.ParseListenURI(o.Bind)
 	if err != nil {
@@ -156,21 +166,28 @@ func (n *network) Dial(ctx context.Context, to string) (replicated.Stream, error
 // connect dials the member to at an address, and completes both handshakes.
 func (n *network) connect(ctx context.Context, to, address string,
 	k kind) (*transport.Conn, error) {
+	c, _, err := n.connectAndProve(ctx, to, address, k)
+	return c, err
+}
+
+// connectAndProve is connect for a caller that needs the handshake.
+func (n *network) connectAndProve(ctx context.Context, to, address string,
+	k kind) (*transport.Conn, *handshake, error) {
 	if err := checkAddress(to); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, simplify(ctx, err)
+		return nil, nil, simplify(ctx, err)
 	}
 	c := transport.Wrap(socket, n.socket)
 	if n.listener.Encrypted() {
 		host, _, _ := net.SplitHostPort(to) // checkAddress has accepted it
 		c, err = transport.Secure(ctx, c, tlsconfig.Client(n.opts.Keys.Credentials(), n.socket.TLS, host))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	release := closeWith(ctx, c)
@@ -180,9 +197,9 @@ func (n *network) connect(ctx context.Context, to, address string,
 	}
 	if !release() || err != nil {
 		c.Close()
-		return nil, simplify(ctx, cmp.Or(err, ctx.Err()))
+		return nil, nil, simplify(ctx, cmp.Or(err, ctx.Err()))
 	}
-	return c, nil
+	return c, h, nil
 }
 
 // errNoAnswer is the error of an attempt that has timed out.

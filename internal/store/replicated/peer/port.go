@@ -30,6 +30,7 @@ type port struct {
 	opts     Options
 	receiver replicated.Receiver
 	group    *rungroup.Group
+	commands chan struct{} // has an element for each connection of commandKind
 
 	mu       sync.Mutex
 	unproven []*transport.Conn // oldest first
@@ -45,7 +46,8 @@ type reader struct {
 }
 
 func newPort(o Options, r replicated.Receiver, group *rungroup.Group) *port {
-	return &port{opts: o, receiver: r, group: group, readers: map[hello]*reader{}}
+	return &port{opts: o, receiver: r, group: group, readers: map[hello]*reader{},
+		commands: make(chan struct{}, maxCommands)}
 }
 
 // accept takes a new connection, and does not block.
@@ -54,9 +56,21 @@ func (p *port) accept(c *transport.Conn) {
 	started := p.group.Go("connection from a member", func(ctx context.Context) error {
 		defer c.Close()
 		defer closeWith(ctx, c)()
-		said, proven := p.authenticate(ctx, c)
+		h, err := newHandshake(c, p.opts.Token)
+		hasPlace := false
+		h.admitCommands = func() byte {
+			verdict := p.admitCommands()
+			hasPlace = verdict == accepted
+			return verdict
+		}
+		said, proven := p.authenticate(ctx, c, h, err)
+		if hasPlace {
+			defer func() { <-p.commands }()
+		}
 		switch {
 		case !proven:
+		case said.kind == commandKind:
+			p.serveCommands(ctx, c, h, said.from)
 		case said.kind == streamKind:
 			p.receiver.Serve(said.from, &stream{conn: c, ended: ctx.Err})
 		default:
@@ -93,12 +107,13 @@ func host(c *transport.Conn) string {
 	return name
 }
 
-// authenticate runs the handshake, and frees the place that admit has given.
-func (p *port) authenticate(ctx context.Context, c *transport.Conn) (said hello, proven bool) {
+// authenticate runs the handshake, and frees the place that admit has given. err is that of
+// newHandshake.
+func (p *port) authenticate(ctx context.Context, c *transport.Conn, h *handshake, err error,
+) (said hello, proven bool) {
 	attempt, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	release := closeWith(attempt, c)
-	h, err := newHandshake(c, p.opts.Token)
 	if err == nil {
 		said, err = h.accept(p.opts.Address)
 	}

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+// This file lets the commands reach the master of a group through one of its slaves.
+
+// assignMasters decides which of the selected slaves stand for their masters: one of each group
+// whose master is not selected itself.
+func assignMasters(brokers []*localBroker) {
+	for i, a := range brokers {
+		if !a.isStarting() {
+			continue
+		}
+		a.masterIsAsked = slices.ContainsFunc(brokers, a.isSlaveOf) ||
+			slices.ContainsFunc(brokers[:i], a.sharesMasterWith)
+	}
+}
+
+func (a *localBroker) isSlaveOf(other *localBroker) bool {
+	if other.presence == nil || other.isStarting() || other.Name != a.Name {
+		return false
+	}
+	own, others := a.presence.Group, other.presence.Group
+	if own == nil || others == nil {
+		return own == others
+	}
+	return slices.ContainsFunc(own.Members,
+		func(m manage.Member) bool { return m.Address == others.Address })
+}
+
+func (a *localBroker) sharesMasterWith(other *localBroker) bool {
+	return a.presence.Relays && other.standsForMaster() && other.Name == a.Name &&
+		other.presence.Group.Master == a.presence.Group.Master
+}
+
+func (a *localBroker) standsForMaster() bool {
+	return a.presence != nil && a.presence.Relays && a.presence.Group != nil && !a.masterIsAsked
+}
+
+// master returns the master of a slave that standsForMaster.
+func (a *localBroker) master() *localBroker {
+	p := *a.presence
+	p.Waits = ""
+	p.Relays = false
+	return &localBroker{Client: a.Master(), presence: &p, throughSlave: true}
+}
+
+// withMasters replaces slaves by their masters. Beside a broker that has started, only a slave that
+// was asked for counts, so that a command for that broker needs no further options.
+func withMasters(brokers []*localBroker) []*localBroker {
+	anyStarted := slices.ContainsFunc(brokers, func(a *localBroker) bool { return !a.isStarting() })
+	out := slices.Clone(brokers)
+	for i, a := range out {
+		if a.standsForMaster() && (a.named || !anyStarted) {
+			out[i] = a.master()
+		}
+	}
+	return out
+}
+
+// masterTimeout limits a question to the master that only adds to a slave's own answer. A probe
+// that runs the command must not time out because of another machine.
+const masterTimeout = 3 * time.Second
+
+// masterStatus returns the status of the master of a slave that standsForMaster.
+func (a *localBroker) masterStatus(ctx context.Context) (*manage.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, masterTimeout)
+	defer cancel()
+	return a.Master().Status(ctx)
+}
+
+// slaveAttention returns the findings of a broker that waits to start. Those of a slave include
+// its master's, or say that they are unknown.
+func slaveAttention(ctx context.Context, a *localBroker, s *manage.Status, local bool,
+) *operate.NetworkAttention {
+	own := operate.FindingsOf(s)
+	unknown := operate.Finding{Severity: manage.Notice, Broker: s.Broker, Part: "broker",
+		Text: "this broker is a slave, so it knows nothing of the queues and the clients",
+		Fix:  "run the command on the master's machine, or give --url with the master's HTTP port"}
+	switch {
+	case a.standsForMaster():
+		if local {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, masterTimeout)
+			defer cancel()
+		}
+		x, err := a.Master().Attention(ctx, operate.AttentionQuery{Local: local})
+		if err == nil {
+			// The master has the warnings about the members too, but not this one's own problems.
+			x.Add(slices.DeleteFunc(own, func(f operate.Finding) bool {
+				return f.Severity != manage.Critical || s.Group == nil || s.Group.Problem == ""
+			})...)
+			x.Cut(operate.MaxFindings)
+			return x
+		}
+		unknown.Severity = manage.Warning
+		unknown.Text = "the master's findings are unknown: " + err.Error()
+		unknown.Fix = ""
+		own = append(own, unknown)
+	case !a.masterIsAsked && operate.WaitsForMaster(s):
+		own = append(own, unknown)
+	}
+	x := &operate.NetworkAttention{Brokers: []string{s.Broker}}
+	x.Add(own...)
+	return x
+}
