@@ -175,3 +175,29 @@ func TestABridgeThatIsDownIsNotBlamedForAQueueThatItNeverCarries(t *testing.T) {
 		}
 	}
 }
+
+func TestAFindingCountsTheMessagesOfAllHungConsumers(t *testing.T) {
+	t.Parallel()
+	b, connect := startWithSTOMP(t)
+	expect(t, exitDone, `sent 8`, "producer", "--brokerUrl="+b.URL(), "held", "--messageCount=8")
+	for range 4 {
+		c := connect()
+		c.subscribe("held", "activemq.prefetchSize:2\n")
+		c.await("MESSAGE")
+		c.await("MESSAGE")
+	}
+	const cause = `because .* not acknowledged; 4 consumers hold them, and the one with the most has 2`
+	eventually(t, `Cause: 8 messages wait `+cause, "explain")
+	eventually(t, `Cause: 8 messages on b wait `+cause, "explain", "held")
+}
+
+func TestExplainDoesNotRepeatItsLastAnswer(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	for _, queue := range []string{"one", "two", "three"} {
+		sendTo(t, b.URL(), queue)
+		expect(t, exitDone, `queue://`+queue, "explain")
+		expect(t, exitDone, ``, "purge", queue, "--force")
+		expect(t, exitDone, `\ANothing needs attention`, "explain")
+	}
+}

@@ -2,10 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"io"
 	"slices"
+	"strings"
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/explanation"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
@@ -14,7 +18,17 @@ import (
 type healthCommand struct {
 	brokerFlag
 	jsonFlag
-	Probe *string `enum:"live,ready" placeholder:"KIND" help:"@healthProbe"`
+	Probe  *string `enum:"live,ready" placeholder:"KIND" xor:"depth" help:"@healthProbe"`
+	Strict bool    `xor:"depth" help:"Also fail if a broker has a critical finding."`
+}
+
+// healthReport is a broker's health with its own findings. A probe has no findings.
+type healthReport struct {
+	operate.Health
+	Attention *operate.Attention `json:"attention,omitempty"`
+
+	status *manage.Status
+	err    error // why Attention is nil
 }
 
 // Run checks the selected brokers.
@@ -25,43 +39,94 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	all, err := c.judge(ctx, brokers)
 	if c.JSON {
-		writeJSON(s.Out, manage.List[operate.Health](all))
+		writeJSON(s.Out, manage.List[*healthReport](all))
 	}
+	failed := false
 	for _, h := range all {
-		if !h.Healthy && err == nil {
-			err = command.ExitStatus(exitFailed)
+		isCritical := h.Attention != nil && h.Attention.Critical > 0
+		failed = failed || !h.Healthy || (c.Strict && isCritical)
+		if c.Strict {
+			err = errors.Join(err, h.err)
 		}
-		if c.JSON {
-			continue
+		if !c.JSON {
+			h.print(s.Out)
 		}
-		terminal.Fprintf(s.Out, "broker %s%s is %shealthy\n", h.Broker,
-			command.TextIf(h.Member != "", " at "+h.Member), command.TextIf(!h.Healthy, "not "))
-		for _, p := range h.Problems {
-			terminal.Fprintf(s.Out, "  %s: %s\n", p.Part, p.Text)
-		}
-		for _, line := range h.Warnings {
-			terminal.Fprintf(s.Out, "  warning: %s\n", line)
-		}
+	}
+	if failed && err == nil {
+		return command.ExitStatus(exitFailed)
 	}
 	return err
 }
 
+func (h *healthReport) print(out io.Writer) {
+	terminal.Fprintf(out, "broker %s%s is %shealthy\n", h.Broker,
+		command.TextIf(h.Member != "", " at "+h.Member), command.TextIf(!h.Healthy, "not "))
+	for _, p := range h.Problems {
+		terminal.Fprintf(out, "  %s: %s\n", p.Part, p.Text)
+	}
+	for _, line := range h.Warnings {
+		terminal.Fprintf(out, "  warning: %s\n", line)
+	}
+	if h.err != nil {
+		terminal.Fprintf(out, "  warning: its findings are unknown: %v\n", h.err)
+	}
+	if h.Attention == nil {
+		return
+	}
+	shown, _ := firstFew(false, h.Attention.Findings, maxListed)
+	for i := range shown {
+		f := &shown[i]
+		if h.hasPrinted(f) {
+			continue
+		}
+		terminal.Fprintf(out, "  %s: %s: %s\n", f.Severity, explanation.Subject(f), explanation.Cause(f))
+		if f.Fix != "" {
+			terminal.Fprintf(out, "    To fix: %s.\n", f.Fix)
+		}
+	}
+	andMore(out, h.Attention.Total()-len(shown), "finding", "", "hopwire explain --local --all")
+}
+
+// hasPrinted reports whether a finding repeats a problem or a warning of the health.
+func (h *healthReport) hasPrinted(f *operate.Finding) bool {
+	// The warnings have times in their text, which differ between two requests.
+	if f.Part == "store" && f.Severity == manage.Warning && f.Reason == "" {
+		return len(h.Warnings) > 0
+	}
+	return slices.ContainsFunc(h.Problems,
+		func(p operate.Problem) bool { return strings.HasPrefix(p.Text, f.Text) })
+}
+
 func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
-) (all []operate.Health, err error) {
+) ([]*healthReport, error) {
 	if c.Probe != nil {
-		return askAll(ctx, brokers, func(_ context.Context, a *localBroker) (operate.Health, error) {
-			return probe(a, *c.Probe == "ready"), nil
+		return askAll(ctx, brokers, func(_ context.Context, a *localBroker) (*healthReport, error) {
+			return &healthReport{Health: probe(a, *c.Probe == "ready")}, nil
 		})
 	}
-	states, err := statusOfAll(ctx, brokers)
-	for _, st := range states {
-		if slices.ContainsFunc(states, func(other *manage.Status) bool { return slaveOf(st, other) }) {
-			all = append(all, operate.Health{Broker: st.Broker, Healthy: true})
-		} else {
-			all = append(all, operate.HealthOf(st))
+	all, err := askAll(ctx, brokers, fetchHealth)
+	for _, h := range all {
+		isMaster := func(other *healthReport) bool { return slaveOf(h.status, other.status) }
+		if slices.ContainsFunc(all, isMaster) { // which has the findings
+			*h = healthReport{Health: operate.Health{Broker: h.Broker, Healthy: true}, status: h.status}
 		}
 	}
 	return all, err
+}
+
+// fetchHealth does not fail for lack of the findings, because supervisors restart a broker by the
+// exit code.
+func fetchHealth(ctx context.Context, a *localBroker) (*healthReport, error) {
+	st, err := a.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	h := &healthReport{Health: operate.HealthOf(st), status: st}
+	found, err := fetchAttention(ctx, a, true)
+	if h.err = err; err == nil {
+		h.Attention = &found.Attention
+	}
+	return h, nil
 }
 
 // slaveOf reports whether a broker waits for the lock of one that is running. A broker that waits

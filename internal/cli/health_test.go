@@ -107,3 +107,20 @@ func TestACauseSaysBecauseOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyStrictHealthFailsForACriticalFinding(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b",
+		Policy: `<policyEntry queue=">" maxDestinations="2"/>`})
+	expect(t, exitDone, `\Abroker b is healthy\n\z`, "health", "--strict")
+	sendTo(t, b.URL(), "one")
+	expect(t, exitDone, `is healthy\n  warning: queue://one: .*\n    To fix: connect`, "health",
+		"--strict")
+	sendTo(t, b.URL(), "two")
+	const critical = `is healthy\n  critical: broker: the policy for queue://> refuses new destinations`
+	expect(t, exitDone, critical, "health")
+	expect(t, exitFailed, critical, "health", "--strict")
+	expect(t, exitFailed, `"healthy": true,.*"critical": 1,.*"limit": "destinations"`, "health",
+		"--strict", "--json")
+	expect(t, exitUsage, `--strict`, "health", "--strict", "--probe", "live")
+}

@@ -104,36 +104,6 @@ func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
 	return applyToMessages(ctx, s, c.brokerFlag, forceFlag{Force: true}, r)
 }
 
-// deadLettersCommand is hopwire dead-letters.
-type deadLettersCommand struct {
-	brokerFlag
-	Queue string `arg:"" optional:"" default:"ActiveMQ.DLQ" help:"The queue. Default: ActiveMQ.DLQ."`
-	JSON  bool   `help:"Print JSON."`
-}
-
-// Run lists the groups of a dead letter queue.
-func (c *deadLettersCommand) Run(ctx context.Context, s *command.Streams) error {
-	name, err := command.ParseSingleName(c.existingName(ctx, c.Queue))
-	if err != nil {
-		return err
-	}
-	queue := name.String()
-	brokers, _, err := c.brokersWith(ctx, queue, destinationsOf,
-		func(st *manage.Status) string { return describeDestination(st, queue) })
-	if err != nil {
-		return err
-	}
-	var reports []deadLetterReport
-	for _, a := range brokers {
-		result, err := a.DeadLetters(ctx, queue)
-		if err != nil {
-			return err
-		}
-		reports = append(reports, newDeadLetterReport(a.among(brokers), queue, result))
-	}
-	return printDeadLetters(s.Out, reports, c.JSON)
-}
-
 // applyToMessages runs a request on the selected brokers that have its queue, one after the other.
 func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
 	r operate.MessageRequest) error {

@@ -43,7 +43,7 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 	for _, x := range b.Transactions {
 		s.Transactions = append(s.Transactions, Transaction{ID: x.ID,
 			SinceMs: x.Since.Milliseconds(), Sends: x.Sends, Lost: x.Lost,
-			Acks: x.Acks})
+			Acks: x.Acks, Destinations: x.Destinations})
 	}
 	for _, x := range b.Subscriptions {
 		s.Subscriptions = append(s.Subscriptions, Subscription{ClientID: x.ClientID, Name: x.Name,

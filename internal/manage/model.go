@@ -200,6 +200,8 @@ type Transaction struct {
 	Sends   int64  `json:"sends"`   // messages that appear when it commits
 	Lost    int64  `json:"lost"`    // sends that the store lost; if any, it can only roll back
 	Acks    int    `json:"acks"`    // acknowledged messages, withheld unless it rolls back
+	// Destinations names the first few that it has used, as far as they are known.
+	Destinations string `json:"destinations,omitempty"`
 }
 
 // Bridge is one network bridge, opened by this broker or by a peer.

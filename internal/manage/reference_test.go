@@ -257,6 +257,8 @@ var statusKeys = map[string]map[string]string{
 		"lost": "Sent messages that a repair lost or a commit could not decode. If there are any," +
 			" the branch can only be rolled back.",
 		"acks": "Acknowledged messages, which no other consumer receives unless it rolls back.",
+		"destinations": "The first five that it has used, separated by commas. After a restart, only" +
+			" those from which it has received.",
 	},
 	"Totals": {
 		"enqueued":    "Messages added to destinations.",

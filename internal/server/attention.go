@@ -33,8 +33,13 @@ var (
 // Attention implements operate.Network. Callers may share the result, and must not modify it.
 func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 ) (*operate.NetworkAttention, error) {
+	if !q.Local && q.Fresh {
+		return mg.networkAttention(ctx, mg.surveyMap)
+	}
 	if !q.Local {
-		return mg.attention.get(ctx, mg.b, mg.networkAttention)
+		return mg.attention.get(ctx, mg.b, func(ctx context.Context) (*operate.NetworkAttention, error) {
+			return mg.networkAttention(ctx, mg.Map)
+		})
 	}
 	wanted := forOperator
 	if q.OnlyCounts {
@@ -47,8 +52,10 @@ func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 	return &operate.NetworkAttention{Attention: *own, Brokers: []string{mg.b.config.Name}}, nil
 }
 
-func (mg *management) networkAttention(ctx context.Context) (*operate.NetworkAttention, error) {
-	m, err := mg.Map(ctx)
+func (mg *management) networkAttention(ctx context.Context,
+	getMap func(context.Context) (*operate.Map, error),
+) (*operate.NetworkAttention, error) {
+	m, err := getMap(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +120,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	ofEvents := operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)
 	out.Add(ofState...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
-	out.Add(operate.WithoutCovered(ofEvents, ofState)...)
+	out.Add(operate.WithoutCovered(ofEvents, ofState, found.Expiring)...)
 	out.Cut(operate.MaxFindings)
 	return &out, nil
 }

@@ -19,6 +19,7 @@ func (mg *management) onSurvey(from *network.Channel, text string) {
 func (mg *management) setUpSurveys() {
 	self := mg.b.core.Info()
 	mg.findings.costly = true
+	mg.findings.brief = true
 	mg.attention.costly = true
 	mg.surveyor = survey.New(surveyHost{mg.b}, survey.Broker{ID: self.ID, Name: self.Name},
 		mg.b.options.NoSharing)
@@ -26,13 +27,15 @@ func (mg *management) setUpSurveys() {
 
 // Map implements operate.Network. Callers share the result, and must not modify it.
 func (mg *management) Map(ctx context.Context) (*operate.Map, error) {
-	return mg.maps.get(ctx, mg.b, func(ctx context.Context) (*operate.Map, error) {
-		result, err := mg.surveyor.Ask(ctx, survey.Question{Kind: survey.Map})
-		if err != nil {
-			return nil, err
-		}
-		return result.Map(), nil
-	})
+	return mg.maps.get(ctx, mg.b, mg.surveyMap)
+}
+
+func (mg *management) surveyMap(ctx context.Context) (*operate.Map, error) {
+	result, err := mg.surveyor.Ask(ctx, survey.Question{Kind: survey.Map})
+	if err != nil {
+		return nil, err
+	}
+	return result.Map(), nil
 }
 
 // Locate implements operate.Network.

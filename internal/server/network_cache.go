@@ -19,6 +19,7 @@ const (
 // shared is a result that is computed once for all callers at about the same time.
 type shared[T any] struct {
 	costly bool
+	brief  bool // a costly result is reused only by its cost, even if that is less than sharedFor
 	mu     sync.Mutex
 	latest *computation[T]
 }
@@ -54,6 +55,9 @@ func (s *shared[T]) get(ctx context.Context, b *Broker, compute func(context.Con
 				c.err = b.errStopped()
 			}
 			reuse := sharedFor
+			if s.brief {
+				reuse = 0
+			}
 			if s.costly {
 				reuse = min(max(reuse, costFactor*time.Since(began)), maxSharedFor)
 			}

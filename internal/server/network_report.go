@@ -32,7 +32,7 @@ const (
 func (h surveyHost) Report(ctx context.Context, q survey.Question) (survey.Report, error) {
 	switch q.Kind {
 	case survey.Map:
-		return h.views.get(ctx, h.Broker, h.reportView)
+		return h.reportForMap(ctx)
 	case survey.Locate:
 		return h.reportLocation(ctx, q)
 	default:
@@ -74,6 +74,19 @@ func (mg *management) missingPeers() []survey.Peer {
 		func(p survey.Peer) bool { return strings.HasPrefix(string(p.ID), network.DrainPrefix) })
 }
 
+// reportForMap adds the findings to a recent view. They are shared for less long, because an
+// operator asks for them right after a change.
+func (mg *management) reportForMap(ctx context.Context) (survey.Report, error) {
+	r, err := mg.views.get(ctx, mg.b, mg.reportView)
+	if err != nil {
+		return r, err
+	}
+	r.View = new(*r.View) // other callers have the same
+	r.View.Report = new(*r.View.Report)
+	r.View.Report.Attention, err = mg.sharedAttention(ctx)
+	return r, err
+}
+
 // reportView takes a second view after a moment if it has none to measure the rates against.
 func (mg *management) reportView(ctx context.Context) (survey.Report, error) {
 	for {
@@ -101,15 +114,11 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	if err != nil {
 		return survey.Report{}, err
 	}
-	attention, err := mg.sharedAttention(ctx)
-	if err != nil {
-		return survey.Report{}, err
-	}
 	s := &o.Status
 	r.View = new(operate.ViewOf(s))
 	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
-		Attention: attention, Console: mg.b.consoleURL()}
+		Console: mg.b.consoleURL()}
 	for i := range queues {
 		q := &queues[i]
 		r.View.Report.Busiest = append(r.View.Report.Busiest,

@@ -1083,6 +1083,7 @@ export interface Traffic {
 
 export interface Transaction {
   acks: number;
+  destinations?: string;
   id: string;
   lost: number;
   sends: number;

@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/trace"
@@ -122,6 +120,7 @@ type Ingress struct {
 	resenders resenders
 	resending []*Sender // whose sends wait for the neighbours' answers
 	replies   replies
+	skews     map[message.Destination]*Skew
 }
 
 // destState is this package's state for one destination.
@@ -139,7 +138,7 @@ func New(d Deps, c Config) *Ingress {
 	in := &Ingress{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
 		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
 		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{},
-		replies: newReplies(d.Peers.Count() > 0)}
+		replies: newReplies(d.Peers.Count() > 0), skews: map[message.Destination]*Skew{}}
 	d.Dests.Events.Removed.Add(in.forgetResenders)
 	return in
 }
@@ -220,26 +219,6 @@ func (in *Ingress) sanitizeFed(s *Send) {
 			return !r.Has(access.Write, f.Queue) || !r.Has(access.Read, dest.ConsumerAdvisory(f.Queue))
 		}))
 	}
-}
-
-// warnOfClockSkew counts a message that arrives long expired, and logs it once per producer.
-func (in *Ingress) warnOfClockSkew(s *Send) {
-	in.rt.Count(message.ClockSkew)
-	if p := s.producer; p != nil {
-		if p.warnedOfSkew {
-			return
-		}
-		p.warnedOfSkew = true
-	}
-	who, fix := "producer "+s.Message.ID.Producer.String(), "<timeStampingBrokerPlugin/>"
-	if s.Peer != nil {
-		who, fix = "peer "+s.Peer.Name, `<timeStampingBrokerPlugin processNetworkMessages="true"/>`
-	}
-	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.ClockSkew,
-		Dest: dest.First(s.Name), Of: who,
-		Text: fmt.Sprintf("%s sends messages that have already expired: its clock is about %d s"+
-			" behind, unless the messages were in transit that long; synchronize the clocks with NTP,"+
-			" or add %s", who, (in.rt.Wall()-s.Message.Timestamp)/1000, fix)})
 }
 
 func inTransaction(m *message.Message) (detail string) {

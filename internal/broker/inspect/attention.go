@@ -16,6 +16,8 @@ import (
 type Attention struct {
 	Counts [Critical + 1]int // by severity, including those that Worst leaves out
 	Worst  []Finding         // worst first
+	// Expiring has the destinations whose finding is that their messages expire.
+	Expiring []message.Destination
 }
 
 // Finding is the main fault of one destination or durable subscription.
@@ -24,7 +26,9 @@ type Finding struct {
 	Name     message.Destination
 	Durable  network.DurableKey // zero for a queue or topic
 	Row      ExplainRow
-	Refused  []access.Refusal
+	// Alike has the rows of the other consumers that hold messages like the one of Row.
+	Alike   []ExplainRow
+	Refused []access.Refusal
 }
 
 // IsUnconsumed reports whether the finding is a queue that should have a consumer, and has none.
@@ -79,6 +83,9 @@ func (s *scan) count(v verdict) {
 		}
 		s.stalled[v.by] = true
 	}
+	if v.reason == message.Expired || v.reason == message.ClockSkew {
+		s.out.Expiring = append(s.out.Expiring, v.d.Name)
+	}
 	s.out.Counts[v.severity]++
 	s.worst = append(s.worst, v)
 }
@@ -121,6 +128,14 @@ func (j *judge) findingOf(v verdict) Finding {
 	row := v.describe(x, v)
 	x.judgeConsumers()
 	f := Finding{Severity: v.severity, Name: v.d.Name, Row: *row}
+	if v.reason == message.InFlight {
+		for _, other := range x.rows {
+			if other != row && other.Reason == row.Reason {
+				f.Alike = append(f.Alike, *other)
+			}
+		}
+		slices.SortFunc(f.Alike, compareRows)
+	}
 	if sub := v.d.Durable; sub != nil {
 		f.Durable = sub.Key
 	} else if v.reason == message.NoConsumer {

@@ -198,6 +198,9 @@ func (x *explainer) explainElsewhere() {
 	if other := x.meantInstead(x.named); other != nil {
 		x.addSimilarName(other)
 	}
+	if v := x.skewedSender(x.named); v.severity == Warning {
+		v.describe(x, v)
+	}
 }
 
 // compareRows puts the largest row first.

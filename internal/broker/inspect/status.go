@@ -190,7 +190,8 @@ func (in *sample) statusOf(d *dest.Destination) DestinationStatus {
 	v := in.worstVerdictOn(d)
 	s.Attention = v.severity
 	switch v.reason {
-	case message.InFlight, message.RedeliveryLoop, message.Uncommitted, message.SimilarName:
+	case message.InFlight, message.RedeliveryLoop, message.Uncommitted, message.SimilarName,
+		message.ClockSkew:
 		s.Waits = slices.Insert(s.Waits, 0, v.reason) // the pending messages do not show these
 	}
 	return s

@@ -73,8 +73,8 @@ func (in *Inspector) newJudge() *judge {
 func (j *judge) verdictOn(d *dest.Destination) (worst verdict) {
 	for _, find := range [...]func(*judge, *dest.Destination) verdict{(*judge).blockedSends,
 		(*judge).damage, (*judge).redeliveryLoop, (*judge).stalledConsumer, (*judge).stuckHeld,
-		(*judge).stuckPending, (*judge).restingTransaction, (*judge).overdueJobs,
-		(*judge).wrongName} {
+		(*judge).skewedSender, (*judge).expiryUnread, (*judge).stuckPending,
+		(*judge).restingTransaction, (*judge).overdueJobs, (*judge).wrongName} {
 		if v := find(j, d); v.severity > worst.severity {
 			worst = v
 			worst.d = d
@@ -441,10 +441,13 @@ func (x *explainer) describeWhole(v verdict) *ExplainRow {
 	return row
 }
 
+// describeHeldBy adds a row for each stalled consumer, and returns the largest.
 func (x *explainer) describeHeldBy(v verdict) *ExplainRow {
-	for _, e := range v.d.Queue.HeldBy(v.by) {
-		x.explainEntry(e)
-	}
+	v.d.Queue.EachHeld(func(e *queue.Entry) {
+		if c, ok := e.Owner.(*consumer.Consumer); ok && c.Progress().Stalled {
+			x.explainEntry(e)
+		}
+	})
 	if len(x.rows) == 0 {
 		return x.describeWhole(v)
 	}

@@ -50,6 +50,9 @@ func (m *Manager) Uncommitted(minIdle time.Duration) map[message.Destination][]U
 func (tx *Tx) noteSend(s *ingress.Send) {
 	tx.lastSend = tx.m.rt.Mono()
 	tx.lastName = s.Name
+	if tx.branch != nil {
+		tx.branch.sentTo = addName(tx.branch.sentTo, s.Name)
+	}
 	if tx.hasSent || tx.owner == nil {
 		return
 	}

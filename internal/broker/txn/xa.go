@@ -62,7 +62,8 @@ type branch struct {
 	contributors map[message.ConnectionID]bool // others that have sent or acknowledged in it
 	decidedBy    *conn.Conn                    // that sent the last prepare, commit or rollback
 	deferred     []deferredCommand
-	work         *work // nil without authorization
+	sentTo       []message.Destination // the first few, in this run
+	work         *work                 // nil without authorization
 
 	group      *journal.Group // of the prepare, until it is durable
 	voted      func(error)    // answers the prepare

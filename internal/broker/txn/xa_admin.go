@@ -3,6 +3,7 @@ package txn
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker/dest"
@@ -73,15 +74,45 @@ type Status struct {
 	Sends int64         // messages that its commit would deliver
 	Lost  int64         // messages that the store has lost; if any, it can only be rolled back
 	Acks  int           // messages that it has acknowledged, which nobody can receive meanwhile
+	// Destinations names the first few that it has used, separated by commas. After a restart only
+	// those of its acknowledgements are known.
+	Destinations string
 }
 
 // Prepared returns the prepared branches, oldest first.
 func (m *Manager) Prepared() (out []Status) {
 	for _, tx := range m.prepared {
 		out = append(out, Status{ID: tx.id.String(), Since: tx.Age(), Sends: tx.sendsLeft(),
-			Lost: tx.branch.lost, Acks: tx.branch.acked})
+			Lost: tx.branch.lost, Acks: tx.branch.acked, Destinations: tx.destinations()})
 	}
 	return out
+}
+
+// maxNames limits the destinations that a Status names.
+const maxNames = 5
+
+func addName(names []message.Destination, name message.Destination) []message.Destination {
+	if len(names) >= maxNames || slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
+}
+
+func (tx *Tx) destinations() string {
+	names := slices.Clone(tx.branch.sentTo)
+	for _, c := range tx.consumers {
+		names = addName(names, c.Info().Destination)
+	}
+	for _, ref := range tx.branch.withheld[:min(len(tx.branch.withheld), maxNames)] {
+		if d := tx.m.dests.ByID(ref.Dest); d != nil {
+			names = addName(names, d.Name)
+		}
+	}
+	texts := make([]string, len(names))
+	for i, name := range names {
+		texts[i] = name.String()
+	}
+	return strings.Join(texts, ", ")
 }
 
 // Withheld is a stored message that a branch of the previous run has acknowledged.

@@ -220,9 +220,9 @@ ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options
 It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
 the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
 that command instead.`,
-	"dead-letters": `Reads the whole queue, and counts its messages by their original destination and
-their property dlqDeliveryFailureCause. Words with a digit count as equal, and are shown as #. To
-retry one group:
+	"dead-letters": `Reads each queue, and counts its messages by their original destination and
+their property dlqDeliveryFailureCause. Words with a digit count as equal, and are shown as #.
+Without a name, it reads every dead letter queue that has messages. To retry one group:
 
     hopwire retry ActiveMQ.DLQ --group ID`,
 	"disconnect": `The client's unacknowledged messages return to their queues, and its open
@@ -246,7 +246,10 @@ prints each problem and exits with 1, or with 3 if a broker does not answer. A b
 operator has stopped is not a problem, and neither is a slave whose master is selected too.
 
 A slave of a replicated store is healthy while its group has a master. Members that are missing,
-full or behind are warnings, which do not change the exit code. So is a slow disk or database.`,
+full or behind are warnings, which do not change the exit code. So is a slow disk or database.
+
+It also prints each broker's findings, as hopwire explain --local does. They do not change the exit
+code, because a restart would not fix them. With --strict, a critical finding makes it exit with 1.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
 scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
 does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves

@@ -62,6 +62,12 @@ func escape(b *strings.Builder, text string, key bool) {
 // continuation lines, \uXXXX and the usual escapes. Text that is not UTF-8 is read as ISO 8859-1.
 // It accepts any input, and the last of duplicate keys wins.
 func Decode(text string) map[string]string {
+	values, _ := DecodeWithRepeats(text)
+	return values
+}
+
+// DecodeWithRepeats is Decode, and also returns a key for each line that replaces an earlier one.
+func DecodeWithRepeats(text string) (values map[string]string, repeated []string) {
 	if !utf8.ValidString(text) {
 		runes := make([]rune, len(text))
 		for i := range len(text) {
@@ -69,12 +75,16 @@ func Decode(text string) map[string]string {
 		}
 		text = string(runes)
 	}
-	out := map[string]string{}
+	values = map[string]string{}
 	for _, line := range logical(text) {
 		key, value := split(line)
-		out[unescape(key)] = unescape(value)
+		key = unescape(key)
+		if _, found := values[key]; found {
+			repeated = append(repeated, key)
+		}
+		values[key] = unescape(value)
 	}
-	return out
+	return values, repeated
 }
 
 // Windows1252Text describes a file for which IsWindows1252 is true.

@@ -40,7 +40,7 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 		return ops.Map(ctx)
 	},
 	"GET /attention": func(ctx context.Context, ops operations, q url.Values) (any, error) {
-		return ops.Attention(ctx, operate.AttentionQuery{Local: q.Get("local") == "true"})
+		return ops.Attention(ctx, operate.AttentionQuery{Local: q.Get("local") == "true", Fresh: true})
 	},
 	"GET /locate": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.Locate(ctx, q.Get("destination"), q.Get("message"))

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
@@ -59,6 +60,9 @@ type AttentionQuery struct {
 	Local bool // only this broker
 	// OnlyCounts leaves out the findings about destinations, which cost most. It needs Local.
 	OnlyCounts bool
+	// Fresh asks anew, instead of sharing a recent answer. It is for one who asks once, often right
+	// after a change.
+	Fresh bool
 }
 
 // Total returns the number of findings.
@@ -122,7 +126,8 @@ func FromCounts(a *inspect.Attention) Attention {
 // may be the cause, and consumers are those of the destination.
 func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfWay,
 	consumers []Consumer) Finding {
-	x := manage.FromExplanation(broker, &inspect.Explanation{Rows: []inspect.ExplainRow{f.Row},
+	rows := append([]inspect.ExplainRow{f.Row}, f.Alike...)
+	x := manage.FromExplanation(broker, &inspect.Explanation{Rows: rows,
 		Status: inspect.DestinationStatus{Name: f.Name}, Refused: f.Refused})
 	x.Ways = ways
 	at := &Whereabouts{Broker: broker, Explanation: x, Consumers: consumers}
@@ -130,6 +135,9 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
 		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
 	out.SetCause(d.cause())
+	if f.Row.Reason == message.Expired {
+		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
+	}
 	if n := f.Row.Behind; n > 0 {
 		out.Text += "; the queue has " + plural.Of(n, "more message")
 	}

@@ -105,6 +105,11 @@ func Diagnose(brokers []Whereabouts) *Cause {
 func (d *diagnosis) cause() *Cause {
 	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases}
 	summary := clauseOf(d.row) + holderOf(d.row)
+	if holders, count := d.holdersAlike(); holders > 1 {
+		c.Count = count
+		summary = fmt.Sprintf("%s; %d consumers hold them, and the one with the most has %d%s",
+			"they are "+message.Reason(d.row.Reason).Words(), holders, d.row.Count, holderOf(d.row))
+	}
 	switch reason := message.Reason(d.row.Reason); {
 	case reason == message.NoConsumer && d.row.Who == "":
 		d.withoutSubscriber(c)
@@ -125,6 +130,23 @@ func (d *diagnosis) cause() *Cause {
 	return c
 }
 
+// holdersAlike counts the consumers on the chosen row's broker that hold messages as its consumer
+// does, and their messages. Both include the chosen row.
+func (d *diagnosis) holdersAlike() (holders int, count int64) {
+	isHeld := d.row.Reason == string(message.InFlight) || d.row.Reason == string(message.InTransaction)
+	if !isHeld || d.row.Address == "" {
+		return 0, 0
+	}
+	rows := d.at.Explanation.Rows
+	for i := range rows {
+		if r := &rows[i]; r == d.row || (r.Reason == d.row.Reason && r.Address != "" && !r.Working) {
+			holders++
+			count += r.Count
+		}
+	}
+	return holders, count
+}
+
 // clauseOf returns the reason of a row in words that can follow "because".
 func clauseOf(row *manage.ExplanationRow) string {
 	reason := message.Reason(row.Reason)
@@ -133,6 +155,8 @@ func clauseOf(row *manage.ExplanationRow) string {
 		return "there is no consumer"
 	case message.RedeliveryLoop:
 		return "it keeps being redelivered, and may crash its consumer"
+	case message.ClockSkew:
+		return plural.Form(row.Count, "it", "they") + " had expired on arrival"
 	case message.InDoubt:
 		return "the peer has not confirmed what was forwarded, which is in doubt"
 	case message.SimilarName, message.BeforeSubscription:
@@ -150,6 +174,8 @@ func (c *Cause) Sentence(where string) string {
 	switch reason := message.Reason(c.Reason); {
 	case c.Unseen:
 		subject, verb = "any messages", "stay there"
+	case reason == message.ClockSkew:
+		verb = plural.Form(c.Count, "was", "were") + " not delivered"
 	case reason == message.SimilarName, reason == message.Uncommitted:
 		verb = plural.Form(c.Count, "does", "do") + " not arrive"
 	}

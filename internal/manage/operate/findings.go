@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
@@ -31,9 +32,6 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	if s.Waits != "" && WaitsForMaster(s) && s.Group == nil {
 		return nil // a slave does what it should
 	}
-	add := func(severity, part, text string) {
-		all = append(all, Finding{Severity: severity, Part: part, Text: text})
-	}
 	rest := *s // without the parts that have more exact findings
 	rest.StoreFull = false
 	rest.StoreDamaged = false
@@ -49,13 +47,14 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	rest.TempFull = s.TempFull && !isFull(message.TempFull)
 	health := HealthOf(&rest)
 	for _, p := range health.Problems {
-		add(manage.Critical, p.Part, p.Text)
+		all = append(all, Finding{Severity: manage.Critical, Part: p.Part, Text: p.Text})
 	}
 	for _, line := range health.Warnings {
-		add(manage.Warning, "store", line)
+		all = append(all, storeWarning(s, line))
 	}
 	for _, line := range s.Warnings {
-		add(manage.Warning, "listener", line)
+		all = append(all, Finding{Severity: manage.Warning, Part: "listener", Text: line,
+			Fix: "replace the file with a valid one; the broker reloads it"})
 	}
 	if StoreDamage(s) != "" {
 		all = append(all, Finding{Severity: manage.Critical, Part: "store",
@@ -67,11 +66,75 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 			Reason: string(message.StoreFull), Text: "the store is full",
 			Fix: message.StoreFull.Releases()})
 	}
-	all = slices.Concat(all, limits, bridgeFindings(s), branchFindings(s))
+	all = slices.Concat(all, limits, bridgeFindings(s), clockFindings(s), branchFindings(s))
 	for i := range all {
 		all[i].Broker = s.Broker
 	}
 	return all
+}
+
+// storeWarning turns one of Health.Warnings into a finding, with a fix if the line has none.
+func storeWarning(s *manage.Status, line string) Finding {
+	f := Finding{Severity: manage.Warning, Part: "store", Text: line}
+	if s.Group == nil {
+		if s.Database == "" {
+			f.Fix = "find out what else uses that disk, or move the store to a faster one"
+		}
+		return f
+	}
+	if line == noSpareVoter {
+		f.Fix = "bring the missing members back, or add one; hopwire members lists them"
+	}
+	for i := range s.Group.Members {
+		if m := &s.Group.Members[i]; line == memberWarning(m) {
+			f.Fix = memberFix(m)
+		}
+	}
+	return f
+}
+
+// memberFix returns "" if MemberTrouble has the fix.
+func memberFix(m *manage.Member) string {
+	switch {
+	case m.Condition == manage.MemberUnreachable:
+		return "start that member, or check the network to it; if it is gone for good, run hopwire" +
+			" members remove " + advice.Argument(m.Address)
+	case m.Condition == manage.MemberCopying:
+		return "wait until it has its copy; hopwire members shows its state"
+	case m.Condition == manage.MemberOK && m.SlowWriteMs > 0:
+		return "find out what else uses that disk, or give the member a faster one"
+	}
+	return ""
+}
+
+// clockFindings has one notice for all peers whose clocks differ. The bridges correct for that.
+func clockFindings(s *manage.Status) []Finding {
+	var worst *manage.Bridge
+	skewed := 0
+	gap := func(b *manage.Bridge) int64 { return max(b.ClockAheadMs, -b.ClockAheadMs) }
+	for i := range s.Bridges {
+		if b := &s.Bridges[i]; b.ClockAheadMs != 0 {
+			skewed++
+			if worst == nil || gap(b) > gap(worst) {
+				worst = b
+			}
+		}
+	}
+	if worst == nil {
+		return nil
+	}
+	way := " ahead"
+	if worst.ClockAheadMs < 0 {
+		way = " behind"
+	}
+	f := Finding{Severity: manage.Notice, Part: "broker", Reason: string(message.ClockSkew),
+		Text: "the clock of " + cmp.Or(worst.Peer, worst.LastPeer, worst.Name) + " is " +
+			roughly(gap(worst)) + way,
+		Fix: message.ClockSkew.Releases()}
+	if skewed > 1 {
+		f.Text += ", and the clocks differ on " + plural.Of(skewed-1, "other bridge") + " too"
+	}
+	return []Finding{f}
 }
 
 func bridgeFindings(s *manage.Status) (all []Finding) {
@@ -138,12 +201,15 @@ func roughly(ms int64) string { return (time.Duration(ms/1000) * time.Second).St
 func branchFindings(s *manage.Status) []Finding {
 	f := Finding{Severity: manage.Warning, Part: "broker", Reason: string(message.InTransaction),
 		Fix: "start their transaction manager, which completes them; hopwire transactions lists them"}
-	branches, oldestMs := 0, int64(0)
+	branches := 0
+	oldestMs := int64(0)
+	used := "" // by the oldest branch of which that is known
 	for _, x := range s.Transactions {
 		if x.SinceMs >= undecidedMs {
 			branches++
 			f.Count += x.Sends + int64(x.Acks)
 			oldestMs = max(oldestMs, x.SinceMs)
+			used = cmp.Or(used, x.Destinations)
 		}
 	}
 	if branches == 0 {
@@ -151,6 +217,9 @@ func branchFindings(s *manage.Status) []Finding {
 	}
 	f.Text = plural.Of(branches, "prepared XA transaction") + plural.Form(branches, " has", " have") +
 		" had no outcome for up to " + roughly(oldestMs)
+	if used != "" {
+		f.Text += plural.Form(branches, "; it", "; one") + " withholds messages of " + used
+	}
 	if len(s.Bridges)+len(s.Incoming) > 0 {
 		f.Text += ". A client that has moved to another broker cannot complete " +
 			plural.Form(branches, "it", "them") + " there"
@@ -169,7 +238,7 @@ var pastReasons = map[message.Reason]string{
 	message.NotReloaded: "broker", message.NotScheduled: "broker", message.SlowConsumer: "broker",
 	message.PendingLimit: "broker", message.Poisoned: "broker", message.Expired: "broker",
 	message.OfflineTimeout: "broker", message.AdvisoryTopic: "broker", message.SameName: "broker",
-	message.ClockSkew: "broker", message.DiscoveryFailed: "broker",
+	message.DiscoveryFailed: "broker",
 }
 
 // mayBeRoutine reports whether a healthy system can have an event all the time: devices reconnect,
@@ -240,9 +309,17 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 	return all
 }
 
-// WithoutCovered removes the findings of events that a finding about a limit already explains.
-func WithoutCovered(ofEvents, ofState []Finding) []Finding {
+// WithoutCovered removes the findings of events that a finding of the state already explains: one
+// about a limit, or one about a destination whose messages expire.
+func WithoutCovered(ofEvents, ofState []Finding, expiring []message.Destination) []Finding {
+	isExpiring := map[string]bool{}
+	for _, name := range expiring {
+		isExpiring[name.String()] = true
+	}
 	return slices.DeleteFunc(ofEvents, func(e Finding) bool {
+		if e.Reason == string(message.Expired) {
+			return isExpiring[e.Subject]
+		}
 		return slices.ContainsFunc(ofState,
 			func(f Finding) bool { return f.Limit != "" && f.Reason == e.Reason })
 	})

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -30,6 +31,25 @@ func TestABranchThatStaysPreparedInANetworkNamesAMovedClient(t *testing.T) {
 		}
 		if got.Reason != c.reason || !strings.Contains(got.Fix, c.fix) {
 			t.Errorf("%s: finding = %+v, want %q with the fix %q", name, got, c.reason, c.fix)
+		}
+	}
+}
+
+func TestFindingsNameTheirDestinationsAndFixes(t *testing.T) {
+	group := &manage.Group{Members: []manage.Member{
+		{Address: "mq3:1", Condition: manage.MemberUnreachable}}}
+	branch := manage.Transaction{SinceMs: undecidedMs, Sends: 1, Destinations: "queue://pay"}
+	running := manage.Bridge{Peer: "b", State: "RUNNING", ClockAheadMs: -120_000}
+	for want, s := range map[string]manage.Status{
+		"replace the file":                  {Warnings: []string{"certificate c expires in 3 days"}},
+		"hopwire members remove mq3:1":      {Group: group},
+		"bring the missing members back":    {Group: group},
+		"withholds messages of queue://pay": {Transactions: []manage.Transaction{branch}},
+		"the clock of b is 2m0s behind":     {Bridges: []manage.Bridge{running}},
+	} {
+		s.Connectors = []manage.Connector{{}}
+		if got := fmt.Sprint(FindingsOf(&s)); !strings.Contains(got, want) {
+			t.Errorf("findings = %s, want %q", got, want)
 		}
 	}
 }

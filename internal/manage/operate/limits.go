@@ -182,6 +182,10 @@ func (r *Reading) figures() string {
 		return fmt.Sprintf("%s are free, and %s must stay free",
 			plural.Bytes(max(0, r.Limit.Limit-r.Used+r.ReserveBytes)), plural.Bytes(r.ReserveBytes))
 	}
+	if r.Kind == inspect.OpenFilesLimit {
+		return fmt.Sprintf("%d files are open, and from %d on the rest of its limit of open files is"+
+			" kept for the store and bridges", r.Used, r.Limit.Limit)
+	}
 	return fmt.Sprintf("%s of the %s that %s allows", r.amount(r.Used),
 		joinClauses(r.amount(r.Limit.Limit), " ", r.Kind.Noun), cmp.Or(r.Kind.Setting, "Hopwire"))
 }

@@ -108,12 +108,22 @@ func groupProblems(s *manage.Status) (list []Problem) {
 
 func groupWarnings(g *manage.Group) (lines []string) {
 	for i := range g.Members {
-		if text := MemberTrouble(&g.Members[i]); text != "" {
-			lines = append(lines, "member "+g.Members[i].Address+" "+text)
+		if line := memberWarning(&g.Members[i]); line != "" {
+			lines = append(lines, line)
 		}
 	}
 	if g.SpareVoters == 0 {
-		lines = append(lines, "if one more voter fails, the group has no majority and confirms nothing")
+		lines = append(lines, noSpareVoter)
 	}
 	return lines
+}
+
+const noSpareVoter = "if one more voter fails, the group has no majority and confirms nothing"
+
+// memberWarning returns "" for a member without trouble.
+func memberWarning(m *manage.Member) string {
+	if text := MemberTrouble(m); text != "" {
+		return "member " + m.Address + " " + text
+	}
+	return ""
 }

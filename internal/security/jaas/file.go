@@ -136,7 +136,7 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 		v.failure = &Problem{Broken, f.path, 0, hasNULBytes, moduleFails, saveAsUTF8}
 		return
 	}
-	values := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
+	values, repeated := properties.DecodeWithRepeats(strings.TrimPrefix(string(data), "\uFEFF"))
 	if f.cipher != nil {
 		if err := decrypt(values, jasypt.PasswordVariable, *f.cipher); err != nil {
 			a := advice.Of(err)
@@ -151,6 +151,11 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 	}
 	if properties.IsWindows1252(string(data)) {
 		warn(properties.Windows1252Text, "names and passwords with them do not match", saveAsUTF8)
+	}
+	slices.Sort(repeated)
+	for _, key := range slices.Compact(repeated) {
+		warn(quote(key)+" has more than one line", "only the last line counts, as in ActiveMQ",
+			"keep one line, and give a group all its members there")
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if value := values[key]; len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {

@@ -90,6 +90,29 @@ func TestOnlyListedUsersWithTheirPasswordsGetIn(t *testing.T) {
 	}
 }
 
+func TestCheckFindsTheFilesThatGiveAUserNoRights(t *testing.T) {
+	const users = "admin=a\nanalyst=b\n"
+	for _, c := range []struct{ users, groups, want string }{
+		{users, "admins=admin\nreports=analyst,admin,\nnone=", ""},
+		{users, "admins=admin\nreports=analist", `member "analist" of group "reports" is no user`},
+		{users, "admins=Admin\nreports=analyst", `member "Admin" of group "admins" is no user`},
+		{users, "admins=admin\nreports=analyst;admin", `member "analyst;admin" of group`},
+		{users, "admin=admins,reports", "no member of any group is a user"},
+		{"admins=admin", "admin=secret", "no member of any group is a user"},
+		{users, "admins=admin\nadmins=analyst", `"admins" has more than one line`},
+		{users + "admin=secret", "admins=admin", `"admin" has more than one line`},
+		{"# nobody yet", "admins=admin", "the file has no user"},
+	} {
+		f := setUp(t, byPassword, files{"users": c.users, "groups": c.groups})
+		all := append(f.Check(), f.CheckMembers()...)
+		got := fmt.Sprint(all)
+		if len(all) != min(1, len(c.want)) || !strings.Contains(got, c.want) ||
+			strings.Contains(got, "secret") {
+			t.Errorf("users %q, groups %q: problems = %s, want only %q", c.users, c.groups, got, c.want)
+		}
+	}
+}
+
 // Each module is a flag and an outcome: + succeeds, - fails, ? is ignored. A module that succeeds
 // adds its position as a group.
 func TestControlFlagsDecideAsInJava(t *testing.T) {

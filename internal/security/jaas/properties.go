@@ -67,6 +67,9 @@ func leftGroup(f *file[memberships], user string, groups []string) bool {
 // parsePasswords reads lines of the form user=password.
 func parsePasswords(values map[string]string, warn warnFunc) passwords {
 	users := passwords{}
+	if len(values) == 0 {
+		warn("the file has no user", moduleFails, "add a line user=password for each user")
+	}
 	for _, user := range slices.Sorted(maps.Keys(values)) {
 		password := values[user]
 		users[user] = sha256.Sum256([]byte(password))

@@ -17,7 +17,8 @@ func loginFiles(b *config.Broker) (out []Finding) {
 		return nil
 	}
 	seen := map[jaas.Problem]bool{} // realms share files
-	for _, p := range settings.JAAS(context.Background(), b.JAAS).Check() {
+	logins := settings.JAAS(context.Background(), b.JAAS)
+	for _, p := range append(logins.Check(), logins.CheckMembers()...) {
 		if seen[*p] {
 			continue
 		}

@@ -2,7 +2,9 @@ package configcheck
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -26,6 +28,9 @@ func KeyStores(b *config.Broker) (out []Finding) {
 			if err.Unreadable() {
 				f.Rule, f.Fix = KeyStoreUnreadable, "correct the path, or check on the broker's machine"
 				f.Consequence += " on this machine as this user"
+			}
+			if errors.Is(err, fs.ErrPermission) {
+				f.Fix = "let the broker's user read the file (chown or chmod), and check as that user"
 			}
 			out = append(out, f)
 		}
