@@ -306,7 +306,7 @@ func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
 func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.Summary() }
 
 // Usage measures the limits; see inspect.Inspector.Usage.
-func (b *Broker) Usage(withUsers bool) inspect.Usage { return b.inspector.Usage(withUsers) }
+func (b *Broker) Usage() inspect.Usage { return b.inspector.Usage() }
 
 // Gauges iterates over the figures of at most n destinations.
 func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {

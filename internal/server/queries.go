@@ -45,7 +45,7 @@ func (mg *management) overview(ctx context.Context, also func(*inspect.Usage),
 	x, err := readLoop(ctx, mg.b, func() (x snapshot) {
 		x.core, x.sums = mg.b.core.Summary()
 		x.frames, x.bridges = mg.b.hub.FrameStats(), mg.bridges()
-		x.usage = mg.b.core.Usage(true)
+		x.usage = mg.b.core.Usage()
 		also(&x.usage)
 		return x
 	})

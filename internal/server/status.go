@@ -73,7 +73,7 @@ func (mg *management) Status(ctx context.Context) (*manage.Status, error) {
 	var bridgeReasons map[int][]message.Reason
 	if !mg.b.loop.Call(ctx, func() {
 		core, f, bridges = mg.b.core.Status(), mg.b.hub.FrameStats(), mg.bridges()
-		usage = mg.b.core.Usage(true)
+		usage = mg.b.core.Usage()
 		orphans = mg.b.bridgeManager.Orphans()
 		bridgeReasons = (&waitExplainer{Broker: mg.b}).reasonsOfLargest(len(core.Destinations),
 			func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })

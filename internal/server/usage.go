@@ -116,7 +116,7 @@ func addOtherFiles(r *operate.Reading, diskBytes int64) {
 // sampleUsage records the use of the limits, for trends and leaks, until ctx ends.
 func (mg *management) sampleUsage(ctx context.Context) error {
 	for {
-		u, err := readLoop(ctx, mg.b, func() inspect.Usage { return mg.b.core.Usage(false) })
+		u, err := readLoop(ctx, mg.b, mg.b.core.Usage)
 		if err == nil {
 			mg.limits.Sample(mg.readings(&u), u.Holdings, time.Now())
 			err = rungroup.Sleep(ctx, operate.SamplePeriod)

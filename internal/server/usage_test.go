@@ -197,6 +197,27 @@ func TestAConnectorNamesTheHostOfConnectionsThatNeverLogIn(t *testing.T) {
 	s.awaitFinding(manage.Notice, "has been at its limit")
 }
 
+func TestAPreparedBranchNamesItsDestinations(t *testing.T) {
+	t.Parallel()
+	s := &limitScene{t: t, raw: map[int]*openwireraw.Conn{}}
+	s.Broker = run(t, `persistent="false"`, anyPort, Options{NoControl: true})
+	c := s.openWire(0)
+	xid := &openwire.XATransactionId{FormatID: 1, GlobalTransactionID: []byte("g")}
+	producer := &openwire.ProducerId{ConnectionID: "hog0", SessionID: 1, Value: 1}
+	c.Send(&openwire.ProducerInfo{ProducerID: producer},
+		&openwire.TransactionInfo{ConnectionID: connectionID(0), TransactionID: xid})
+	for i, name := range []string{"pay", "ship", "pay"} {
+		c.Send(&openwire.Message{Type: openwire.TypeTextMessage, ProducerID: producer,
+			MessageID:     &openwire.MessageId{ProducerID: producer, ProducerSequenceID: int64(i + 1)},
+			Destination:   &openwire.Destination{Type: openwire.TypeQueue, PhysicalName: name},
+			TransactionID: xid})
+	}
+	c.Send(&openwire.TransactionInfo{ConnectionID: connectionID(0), TransactionID: xid,
+		Type: openwire.TransactionPrepare})
+	linked{controlSubject{s.Broker}, t}.shows(`"destinations":"queue://pay, queue://ship"`,
+		func(ctx context.Context) (any, error) { return s.Status(ctx) })
+}
+
 func policyXML(attributes string) string {
 	return `<destinationPolicy><policyMap><policyEntries><policyEntry queue=">" ` + attributes +
 		`/></policyEntries></policyMap></destinationPolicy>`
@@ -335,7 +356,7 @@ func (s *limitScene) finding() operate.Finding {
 }
 
 func (s *limitScene) pretendedFindings(ctx context.Context) []operate.Finding {
-	u := must.Get(readLoop(ctx, s.Broker, func() inspect.Usage { return s.core.Usage(true) }))(s.t)
+	u := must.Get(readLoop(ctx, s.Broker, s.core.Usage))(s.t)
 	alone := &management{b: s.Broker} // its disks are apart, and have no other files
 	readings := alone.readings(&u)
 	for i := range readings {

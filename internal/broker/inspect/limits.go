@@ -167,15 +167,11 @@ type Usage struct {
 	Holdings    []Holding
 }
 
-// Usage measures all limits. Without withUsers it looks at no destination, and so leaves out the
-// users of space and the rows of single destinations.
-func (in *Inspector) Usage(withUsers bool) Usage {
+// Usage measures all limits, in one pass over the connections and one over the destinations.
+func (in *Inspector) Usage() Usage {
 	j := &judge{Inspector: in, now: in.Runtime.Mono()}
 	u := j.clientUsage()
-	u.Limits = append(u.Limits, j.spaceLimits(withUsers)...)
-	if withUsers {
-		u.Limits = append(u.Limits, j.destinationCounts()...)
-	}
+	u.Limits = slices.Concat(u.Limits, j.spaceLimits(), j.destinationCounts())
 	u.Limits = slices.DeleteFunc(u.Limits, func(l Limit) bool { return l.Limit <= 0 })
 	return u
 }

@@ -106,13 +106,11 @@ func (j *judge) readDestination(r *spaceReading, d *dest.Destination) {
 	r.readQuotas(d)
 }
 
-func (j *judge) spaceLimits(withUsers bool) []Limit {
+func (j *judge) spaceLimits() []Limit {
 	r := &spaceReading{fullest: map[*LimitKind][]destinationUse{},
 		sharedQuotas: map[*dest.Quota]bool{}}
-	if withUsers {
-		for _, d := range j.Dests.All() {
-			j.readDestination(r, d)
-		}
+	for _, d := range j.Dests.All() {
+		j.readDestination(r, d)
 	}
 	memory := r.memory.row(MemoryLimit, j.Dests.Memory.Used(), j.Dests.Memory.Limit())
 	j.describeMemory(&memory, r.memory.largest)
@@ -123,7 +121,7 @@ func (j *judge) spaceLimits(withUsers bool) []Limit {
 		}
 	}
 	return slices.Concat(rows, j.storeLimits(&r.stored), j.tempLimits(&r.spilled),
-		j.schedulerLimits(withUsers))
+		j.schedulerLimits())
 }
 
 func (j *judge) destinationRow(kind *LimitKind, u destinationUse) Limit {
@@ -144,7 +142,6 @@ func (j *judge) describeMemory(l *Limit, d *dest.Destination) {
 	if d == nil || l.Limit <= 0 || l.Percent() < describedPercent {
 		return
 	}
-	l.Users = "it is used by " + memoryOf(d, max(1, l.Used/minShareDivisor))
 	isFreed := j.moves(d) || j.Dests.Temp.WillFree(d) || slices.ContainsFunc(d.Consumers, isAtWork)
 	l.Flowing = isFreed && j.blockedSends(d).severity == Fine
 }
@@ -211,7 +208,7 @@ func (j *judge) tempLimits(users *spaceUsers) []Limit {
 	return rows
 }
 
-func (j *judge) schedulerLimits(withUsers bool) []Limit {
+func (j *judge) schedulerLimits() []Limit {
 	s := j.Ingress.Scheduler()
 	if s == nil {
 		return nil
@@ -219,11 +216,9 @@ func (j *judge) schedulerLimits(withUsers bool) []Limit {
 	used := j.Journal.JobBytes()
 	l := Limit{Kind: SchedulerLimit, Used: used, Limit: s.LimitBytes(), Backlog: used,
 		Release: "remove scheduled messages (hopwire list jobs shows them)"}
-	if withUsers {
-		for _, name := range j.Journal.JobDestinations() {
-			if bytes := j.Journal.JobsOf(name).Bytes; bytes > l.Largest.Used {
-				l.Largest = Share{name.String(), bytes}
-			}
+	for _, name := range j.Journal.JobDestinations() {
+		if bytes := j.Journal.JobsOf(name).Bytes; bytes > l.Largest.Used {
+			l.Largest = Share{name.String(), bytes}
 		}
 	}
 	return []Limit{l}

@@ -71,8 +71,9 @@ func (w *LimitWatch) Judge(readings []Reading, now time.Time) []manage.Limit {
 	for i := range readings {
 		r := &readings[i]
 		rows[i] = r.row()
-		rows[i].FullInMs = w.timeLeft(r, now).Milliseconds()
-		w.verdicts[r.key()] = r.judge(&rows[i], before[r.key()], now)
+		t := w.trendOf(r, now)
+		rows[i].FullInMs = t.left.Milliseconds()
+		w.verdicts[r.key()] = r.judge(&rows[i], t, before[r.key()], now)
 	}
 	return rows
 }
@@ -95,7 +96,7 @@ const otherFiles = "other files"
 
 func (r *Reading) isFilledByOthers() bool { return r.OtherBytes > r.ownBytes() }
 
-// ownBytes returns the size of the broker's files on a disk.
+// ownBytes returns the use without a disk's other files and its reserve.
 func (r *Reading) ownBytes() int64 { return max(0, r.Used-r.OtherBytes-r.ReserveBytes) }
 
 func (r *Reading) room() int64 { return max(0, r.Limit.Limit-r.Used) }
@@ -118,7 +119,8 @@ func (r *Reading) isNear(slack float64) bool {
 }
 
 // judge sets the severity and the advice of a row.
-func (r *Reading) judge(row *manage.Limit, was limitVerdict, now time.Time) (v limitVerdict) {
+func (r *Reading) judge(row *manage.Limit, t trend, was limitVerdict, now time.Time,
+) (v limitVerdict) {
 	if r.Flowing {
 		return v
 	}
@@ -129,7 +131,7 @@ func (r *Reading) judge(row *manage.Limit, was limitVerdict, now time.Time) (v l
 		v.lastFull = r.LastRefused
 	}
 	v.isNear = r.isNear(0) || (was.isNear && r.isNear(slackPercent))
-	left := time.Duration(row.FullInMs) * time.Millisecond
+	left := t.left
 	v.isFilling = left > 0 && (left <= trendHorizon || (was.isFilling && left <= 2*trendHorizon))
 	staysFull := now.Sub(v.lastFull) < stillFull && r.Percent() >= 100-slackPercent &&
 		(!r.Kind.IsDisk || r.room() < r.ReserveBytes)
@@ -149,7 +151,7 @@ func (r *Reading) judge(row *manage.Limit, was limitVerdict, now time.Time) (v l
 		}
 	case v.isFilling:
 		row.Severity = manage.Warning
-		text = "at this rate " + holder + " is full in " + inspect.Roughly(left) + r.because() +
+		text = "at this rate " + holder + " is full in " + inspect.Roughly(left) + r.because(t) +
 			" (" + r.figures() + ")"
 	case r.Refused > 0 && sinceRefusalMs <= recentMs:
 		// Clients that come in bursts reach the limit between two looks at it.
@@ -191,8 +193,11 @@ func (r *Reading) figures() string {
 }
 
 // because names the cause of a trend, after a comma, or returns "".
-func (r *Reading) because() string {
-	if r.Growing == "" {
+func (r *Reading) because(t trend) string {
+	switch {
+	case !t.byMessages:
+		return ", because of " + otherFiles
+	case r.Growing == "":
 		return ""
 	}
 	return ", because of " + r.Growing

@@ -97,6 +97,7 @@ func TestOnlySteadyGrowthThatEndsSoonIsAWarning(t *testing.T) {
 	stops := func(at time.Duration) int64 { return perHour(4 * gib)(min(at, 5*time.Minute)) }
 	steps := func(at time.Duration) int64 { return perHour(4 * gib)(at.Truncate(2 * time.Minute)) }
 	saw := func(at time.Duration) int64 { return perHour(4 * gib)(at % (90 * time.Second)) }
+	compacted := func(at time.Duration) int64 { return perHour(4*gib)(at) + 5*saw(at) }
 	for name, c := range map[string]struct {
 		kind          *inspect.LimitKind
 		used, backlog func(time.Duration) int64
@@ -104,6 +105,7 @@ func TestOnlySteadyGrowthThatEndsSoonIsAWarning(t *testing.T) {
 	}{
 		"steady":              {inspect.StoreLimit, perHour(4 * gib), perHour(4 * gib), 2, 30},
 		"in steps":            {inspect.StoreLimit, steps, steps, 10, 30},
+		"between compactions": {inspect.StoreLimit, compacted, perHour(4 * gib), 2, 30},
 		"it stops":            {inspect.StoreLimit, stops, stops, 2, 5},
 		"slow":                {inspect.StoreLimit, perHour(gib), perHour(gib), 0, 0},
 		"a backlog that ebbs": {inspect.StoreLimit, saw, saw, 0, 0},
@@ -123,6 +125,9 @@ func TestOnlySteadyGrowthThatEndsSoonIsAWarning(t *testing.T) {
 				t.Errorf("%s: after %v the row is %+v", name, at, row)
 				break
 			}
+			if name == "other files" && isDue && !strings.Contains(row.Advice.Text, "of other files") {
+				t.Errorf("text = %q, want other files as the cause", row.Advice.Text)
+			}
 			const want = "at this rate the store is full in 3 hours, because of queue://audit.log"
 			if name == "steady" && at == 5*time.Minute && !strings.HasPrefix(row.Advice.Text, want) {
 				t.Errorf("text = %q, want %q", row.Advice.Text, want)
@@ -135,13 +140,13 @@ func TestALeakIsACountThatKeepsGrowing(t *testing.T) {
 	kind := &inspect.HoldingKind{Noun: "consumers", Certain: math.MaxInt64}
 	for name, c := range map[string]struct {
 		count func(sample int64) int64
-		want  string // a character for each sample
+		want  string // for each sample, the initial of the severity
 	}{
-		"leaks":      {func(i int64) int64 { return 1000 + i }, "....LLLLLLLLLLLLLLLLLL"},
+		"leaks":      {func(i int64) int64 { return 1000 + i }, "....wwwwwwwwwwwwwwwwww"},
 		"starts":     {func(i int64) int64 { return 1000 * min(i+1, 4) }, "......................"},
 		"wavers":     {func(i int64) int64 { return 1000 + i + i%3*100 }, "......................"},
-		"stops":      {func(i int64) int64 { return 1000 + min(i, 5) }, "....LLLLLLLLLLLLLL...."},
-		"is cleared": {func(i int64) int64 { return 1000 + 100*(i%6) }, "....LL....LL....LL...."},
+		"stops":      {func(i int64) int64 { return 1000 + min(i, 5) }, "....wwwwwwwwwwwwwwnnnn"},
+		"is cleared": {func(i int64) int64 { return 1000 + 100*(i%6) }, "....ww....ww....ww...."},
 	} {
 		var w LimitWatch
 		got := ""
@@ -149,7 +154,11 @@ func TestALeakIsACountThatKeepsGrowing(t *testing.T) {
 			now := epoch.Add(time.Duration(i) * SamplePeriod)
 			held := []inspect.Holding{{Kind: kind, Who: "client c", Count: c.count(i)}}
 			w.Sample(nil, held, now)
-			got += [...]string{".", "L"}[len(w.Leaks("b", held, now))]
+			mark := "."
+			for _, f := range w.Leaks("b", held, now) {
+				mark = f.Severity[:1]
+			}
+			got += mark
 		}
 		if got != c.want {
 			t.Errorf("%s: findings = %s, want %s", name, got, c.want)

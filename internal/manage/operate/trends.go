@@ -30,7 +30,8 @@ const (
 	// leakRises is how many samples must have had a new maximum for a holding to be a leak. An
 	// application that starts opens what it needs sooner.
 	leakRises = 4
-	// A leak has ended after three of its usual pauses between rises, within these bounds.
+	// A leak rests after three of its usual pauses between rises, but at least minLeakPause. It is
+	// then a notice, and is forgotten after maxLeakPause.
 	minLeakPause = 2 * time.Minute
 	maxLeakPause = time.Hour
 )
@@ -40,8 +41,8 @@ const (
 var trendWindows = [...]time.Duration{2 * time.Minute, 10 * time.Minute, time.Hour}
 
 type sample struct {
-	at   time.Time
-	used int64
+	at            time.Time
+	used, backlog int64
 }
 
 // Sample records the present use of the limits, and what clients hold.
@@ -52,7 +53,7 @@ func (w *LimitWatch) Sample(readings []Reading, holdings []inspect.Holding, now 
 	longest := trendWindows[len(trendWindows)-1]
 	for i := range readings {
 		if r := &readings[i]; r.Kind.Fills {
-			list := append(w.samples[r.key()], sample{now, r.Used})
+			list := append(w.samples[r.key()], sample{now, r.Used, r.Backlog})
 			for now.Sub(list[0].at) > longest+SamplePeriod {
 				list = list[1:]
 			}
@@ -69,39 +70,50 @@ func (w *LimitWatch) Sample(readings []Reading, holdings []inspect.Holding, now 
 	w.holdings = growths
 }
 
-// timeLeft returns when a steadily growing use reaches its limit, or 0.
-func (w *LimitWatch) timeLeft(r *Reading, now time.Time) time.Duration {
+// trend is the forecast of a use that grows steadily. The zero value means that it does not.
+type trend struct {
+	left       time.Duration // until the limit is reached
+	byMessages bool          // and not by other programs' files
+}
+
+func (w *LimitWatch) trendOf(r *Reading, now time.Time) (soonest trend) {
 	past := w.samples[r.key()]
 	if len(past) == 0 || r.room() == 0 {
-		return 0
+		return trend{}
 	}
-	all := append(slices.Clip(past), sample{now, r.Used})
+	all := append(slices.Clip(past), sample{now, r.Used, r.Backlog})
+	// A store's files grow and shrink with each compaction, even if every message is consumed. So the
+	// backlog gives the rate, less what compression and shared messages save.
+	saving := min(1, float64(r.ownBytes())/float64(max(1, r.Backlog)))
 	for _, window := range trendWindows {
 		if now.Sub(all[0].at) < window {
 			break
 		}
-		perSecond := steadyGrowth(all, window, now)
-		// A store's files also grow between compactions, while every message is consumed.
-		byMessages := float64(r.Backlog) >= perSecond*window.Seconds()/2
-		byOthers := r.Kind.IsDisk && window >= othersWindow
-		if perSecond == 0 || (!byMessages && !byOthers) {
-			continue
+		ofMessages := saving * steadyGrowth(all, window, func(s sample) int64 { return s.backlog })
+		perSecond := ofMessages
+		if r.Kind.IsDisk && window >= othersWindow {
+			perSecond = max(perSecond, steadyGrowth(all, window, func(s sample) int64 { return s.used }))
 		}
+		// A slow trend in a short window must not hide a fast one in a longer window.
 		if seconds := float64(r.room()) / perSecond; seconds < maxTimeLeft.Seconds() {
-			return max(time.Second, time.Duration(seconds*float64(time.Second)))
+			left := max(time.Second, time.Duration(seconds*float64(time.Second)))
+			if soonest.left == 0 || left < soonest.left {
+				soonest = trend{left: left, byMessages: ofMessages >= perSecond/2}
+			}
 		}
 	}
-	return 0
+	return soonest
 }
 
 // steadyGrowth returns the growth per second in the last window, or 0 if it was not steady. It
 // compares the lowest values of the window's parts, so that a peak which passes does not count.
-func steadyGrowth(all []sample, window time.Duration, now time.Time) float64 {
+func steadyGrowth(all []sample, window time.Duration, value func(sample) int64) float64 {
+	now := all[len(all)-1].at
 	part := window / trendParts
 	lowest := slices.Repeat([]int64{math.MaxInt64}, trendParts) // the latest first
 	for _, s := range all {
 		if i := int(now.Sub(s.at) / part); i >= 0 && i < trendParts {
-			lowest[i] = min(lowest[i], s.used)
+			lowest[i] = min(lowest[i], value(s))
 		}
 	}
 	if slices.Contains(lowest, math.MaxInt64) {
@@ -142,14 +154,14 @@ func (g growth) after(count int64, now time.Time) growth {
 }
 
 func (g growth) hasEnded(count int64, now time.Time) bool {
-	patience := maxLeakPause
-	if g.rises >= leakRises {
-		usual := g.lastRise.Sub(g.began) / time.Duration(g.rises)
-		patience = min(max(3*usual, minLeakPause), maxLeakPause)
-	}
 	// Work in progress makes the count waver a little, even while it leaks.
 	hasFallen := count < g.peak-g.peak/50
-	return hasFallen || now.Sub(g.lastRise) > patience
+	return hasFallen || now.Sub(g.lastRise) > maxLeakPause
+}
+
+func (g growth) rests(now time.Time) bool {
+	usual := g.lastRise.Sub(g.began) / time.Duration(max(1, g.rises))
+	return now.Sub(g.lastRise) > max(3*usual, minLeakPause)
 }
 
 // Leaks returns a finding for each client that leaks.
@@ -164,17 +176,24 @@ func (w *LimitWatch) Leaks(broker string, holdings []inspect.Holding, now time.T
 		if !grows && h.Count < h.Kind.Certain {
 			continue
 		}
+		severity := manage.Warning
+		if h.Count < h.Kind.Certain && g.rests(now) {
+			severity = manage.Notice
+		}
 		what := fmt.Sprint(h.Count, " ", h.Kind.Noun)
 		if grows {
-			what += fmt.Sprintf(" (%d more than %s ago)", h.Count-g.first,
+			what += fmt.Sprintf(" (up from %d in %s)", g.first,
 				inspect.Roughly(now.Sub(g.began)))
 		}
 		if i, found := byWho[h.Who]; found {
 			all[i].Text += " and " + what
 			all[i].Fix = "make the application " + h.Kind.Fix + "; " + all[i].Fix
+			if severity == manage.Warning {
+				all[i].Severity = severity
+			}
 			continue
 		}
-		f := Finding{Severity: manage.Warning, Broker: broker, Part: "broker",
+		f := Finding{Severity: severity, Broker: broker, Part: "broker",
 			Text: h.Who + " seems to leak: it has " + what, Fix: "make the application " + h.Kind.Fix}
 		if h.ClientID != "" {
 			f.Fix += "; until then, hopwire disconnect " + advice.Argument(h.ClientID) + " frees them"
