@@ -123,7 +123,8 @@ func fetchHealth(ctx context.Context, a *localBroker) (*healthReport, error) {
 	}
 	h := &healthReport{Health: operate.HealthOf(st), status: st}
 	found, err := fetchAttention(ctx, a, true)
-	if h.err = err; err == nil {
+	h.err = err
+	if err == nil {
 		h.Attention = &found.Attention
 	}
 	return h, nil
