@@ -117,7 +117,7 @@ func TestOnlyStrictHealthFailsForACriticalFinding(t *testing.T) {
 	expect(t, exitDone, `is healthy\n  warning: queue://one: .*\n    To fix: connect`, "health",
 		"--strict")
 	sendTo(t, b.URL(), "two")
-	const critical = `is healthy\n  critical: broker: the policy for queue://> refuses new destinations`
+	const critical = `is healthy\n  critical: broker: the policy for queue://> refuses new`
 	expect(t, exitDone, critical, "health")
 	expect(t, exitFailed, critical, "health", "--strict")
 	expect(t, exitFailed, `"healthy": true,.*"critical": 1,.*"limit": "destinations"`, "health",

@@ -249,7 +249,7 @@ A slave of a replicated store is healthy while its group has a master. Members t
 full or behind are warnings, which do not change the exit code. So is a slow disk or database.
 
 It also prints each broker's findings, as hopwire explain --local does. They do not change the exit
-code, because a restart would not fix them. With --strict, a critical finding makes it exit with 1.`,
+code, because a restart would not fix them. With --strict, it exits with 1 for a critical one.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
 scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
 does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves

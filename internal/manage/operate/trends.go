@@ -53,7 +53,8 @@ func (w *LimitWatch) Sample(readings []Reading, holdings []inspect.Holding, now 
 	longest := trendWindows[len(trendWindows)-1]
 	for i := range readings {
 		if r := &readings[i]; r.Kind.Fills {
-			list := append(w.samples[r.key()], sample{now, r.Used, r.Backlog})
+			list := w.samples[r.key()]
+			list = append(list, sample{now, r.Used, r.Backlog})
 			for now.Sub(list[0].at) > longest+SamplePeriod {
 				list = list[1:]
 			}
