@@ -58,18 +58,22 @@ type lease struct {
 type bid struct {
 	broker message.BrokerID
 	claim  claim
-	score  uint32
+	// ranked is the broker whose score counts. It differs for a summary, which stands for others.
+	ranked message.BrokerID
 }
 
-// consider replaces the best bid if another is better.
-func (best *bid) consider(x bid) {
-	if best.broker == "" || x.claim > best.claim || (x.claim == best.claim && x.score > best.score) {
+// consider replaces the best bid for a bucket if another is better. Scores are computed only for a
+// tie, because this runs for each message.
+func (best *bid) consider(x bid, b network.Bucket) {
+	isTie := x.claim == best.claim && x.ranked != best.ranked
+	if best.broker == "" || x.claim > best.claim ||
+		(isTie && b.Score(x.ranked) > b.Score(best.ranked)) {
 		*best = x
 	}
 }
 
 func bidOf(broker message.BrokerID, held *network.Buckets, b network.Bucket) bid {
-	x := bid{broker: broker, score: b.Score(broker)}
+	x := bid{broker: broker, ranked: broker}
 	if held.Has(b) {
 		x.claim = heldClaim
 	}
@@ -112,7 +116,7 @@ func (k *candidate) groupOwner() (owner bid, known bool) {
 	var best bid
 	for _, c := range d.Consumers {
 		if c.Decide(k.m, k.redelivery).Outcome == message.Deliver {
-			best.consider(k.ownBid(groupsOf(c), bucket))
+			best.consider(k.ownBid(groupsOf(c), bucket), bucket)
 		}
 	}
 	for _, b := range d.Bridges {
@@ -123,7 +127,7 @@ func (k *candidate) groupOwner() (owner bid, known bool) {
 		// Only a route proves that there are consumers. Elsewhere a claim must, or the rules of replay.
 		x := k.routeBid(s, bucket)
 		if s.Routed || x.claim != noClaim || !message.Visited(k.m.BrokerPath, s.Peer) {
-			best.consider(x)
+			best.consider(x, bucket)
 		}
 	}
 	if p.rt.Roaming {
@@ -132,7 +136,7 @@ func (k *candidate) groupOwner() (owner bid, known bool) {
 	reachable := best
 	for _, l := range p.state.Get(d).leases {
 		if l.buckets.Has(bucket) {
-			best.consider(bidOf(l.broker, &l.buckets, bucket))
+			best.consider(bidOf(l.broker, &l.buckets, bucket), bucket)
 		}
 	}
 	settled := best.claim == heldClaim || k.now >= p.rt.Started+d.GroupLease()
@@ -171,7 +175,7 @@ func (k *candidate) routeBid(s *network.Subscription, b network.Bucket) bid {
 	}
 	for id, h := range o.heard { // a summary stands for the brokers that have no route of their own
 		if c := h.claimTo(b); c != noClaim && h.at >= k.arrived && !hasRouteTo(k.dest, id) {
-			x.consider(bid{broker: x.broker, claim: c, score: b.Score(id)})
+			x.consider(bid{broker: x.broker, claim: c, ranked: id}, b)
 		}
 	}
 	return x
@@ -221,8 +225,8 @@ func (o *groupOrder) isReserved(b network.Bucket) bool {
 		return true
 	}
 	for id, h := range o.heard {
-		best := bid{broker: p.rt.ID, claim: wantedClaim, score: b.Score(p.rt.ID)}
-		best.consider(bid{broker: id, claim: h.claimTo(b), score: b.Score(id)})
+		best := bid{broker: p.rt.ID, claim: wantedClaim, ranked: p.rt.ID}
+		best.consider(bid{broker: id, claim: h.claimTo(b), ranked: id}, b)
 		// Where links carry a queue one way only, the route never comes.
 		if best.broker == id && len(routesTo(d, id)) == 0 && p.routesMayReturn(d) {
 			return true
