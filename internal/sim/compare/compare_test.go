@@ -18,8 +18,8 @@ import (
 
 var (
 	featuresFlag = flag.String("features", "", "the features of the programs, with commas, or all")
-	programFlag = flag.String("program", "", "a file with a program to play in place of the seeds")
-	traceFlag   = flag.Bool("trace", false, "with -program, print the network's events")
+	programFlag  = flag.String("program", "", "a file with a program to play in place of the seeds")
+	traceFlag    = flag.Bool("trace", false, "with -program, print the network's events")
 )
 
 func TestMain(m *testing.M) {

@@ -76,7 +76,7 @@ type source struct {
 	single, network []*sent              // what it has delivered on each side, without repeats
 	mayGet          []*sent              // on the network, although one broker does not deliver them
 	mayMiss         []*sent              // the opposite
-	handedOver      []*sent              // not held, although a broker has stopped since they were sent
+	handedOver      []*sent              // not held, although a broker has stopped since
 	leftBehind      []*sent              // they may wait for a broker that its subscriber has left
 	owners          map[string]*consumer // on the network, by message group
 }
