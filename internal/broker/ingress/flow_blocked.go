@@ -75,6 +75,9 @@ type blockedSends struct {
 	byProducer map[message.ProducerID]*producerSends
 	stale      bool  // the lists in byProducer must be rebuilt
 	peerBytes  int64 // of peers' sends in class stored
+	// storing is whether dest stored persistent messages at the last look. If that has changed, some
+	// sends are in the wrong class.
+	storing, misclassified bool
 
 	commits       int // large commits that wait for this topic's memory
 	commitsReason message.Reason
@@ -146,6 +149,14 @@ func (q *blockedSends) account(s *Send, sign int) {
 		q.peerBytes += bytes
 		flow.peerBytes += bytes
 	}
+}
+
+// noteStoring notices that a topic has got its first durable subscription or lost its last. Looking
+// at each blocked send in each iteration instead would slow down all other destinations.
+func (q *blockedSends) noteStoring() {
+	storing := q.dest.Stores(&message.Message{Persistent: true})
+	q.misclassified = q.misclassified || storing != q.storing
+	q.storing = storing
 }
 
 // reclassify moves a blocked send to another class.
@@ -306,6 +317,7 @@ func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reaso
 	}
 	d := q.dest
 	d.Counts.BlockedSends++
+	q.noteStoring()
 	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),
 		stored: s.stores(d), since: in.rt.Mono(), firstReason: reason}
 	s.wait.aboveCeiling = s.Peer != nil && s.sender != nil && in.forwardsAtCeiling()
@@ -480,7 +492,9 @@ func (in *Ingress) Unblock() {
 // spent.
 func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 	d := q.dest
-	if !d.IsPlainQueue() {
+	q.noteStoring()
+	if q.misclassified {
+		q.misclassified = false
 		for _, s := range q.sends {
 			if q.has(s) && s.wait.stored != s.stores(d) {
 				q.reclassify(s, classOf(d, s), !s.wait.stored)
