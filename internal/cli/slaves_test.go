@@ -145,7 +145,7 @@ func (s slaves) askAll() {
 	// These stay about the slave.
 	s.api(http.StatusOK, `"waitKind":"master"`, "viewer", "/api/v1/overview", "")
 	s.api(http.StatusOK, `hopwire_slave\S* 1`, "viewer", "/metrics", "")
-	s.command(exitDone, `is healthy`, "health")
+	s.command(exitDone, `is healthy.*queue://q`, "health") // with the master's findings
 	wait.For(s.t, wait.Timeout, "a slave's status with its master's", func() (string, bool) {
 		out, _ := play(s.t, "status", "--json", "--data-dir", s.one().Dir())
 		var all []statusWithMaster

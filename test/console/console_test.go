@@ -73,7 +73,7 @@ func startNetwork(t *testing.T) *network {
 	return n
 }
 
-// startGroup starts three members, and kills a slave. It returns the URLs of the other two consoles.
+// startGroup starts three members, and kills a slave. It returns the URLs of the others' consoles.
 // The master has a queue without a consumer, and half as many connections as it admits.
 func startGroup(t *testing.T, serve func() (address string, flags []string),
 ) (ofMaster, ofSlave string) {

@@ -10,8 +10,8 @@
 // same prefetch, expiry, dead letter and explain behaviour as any queue.
 //
 // When memory is short, durable messages are evicted and later paged back in from the store, and
-// non-persistent messages are spilled to the TempStore. A Quota limits what destinations keep in the
-// store.
+// non-persistent messages are spilled to the TempStore. A Quota limits what destinations keep in
+// the store.
 //
 // The packages above reach this one by direct calls. It reaches them only through Hooks, which the
 // broker fills in once, through the Consumer and Bridge interfaces, and through Events and

@@ -107,7 +107,8 @@ func relayedHeader(r *http.Request, from Origin) http.Header {
 
 // ServeRelayed answers the request that a member relays on a connection, and closes that. serve
 // gets the request with the operator and the rights in its context.
-func ServeRelayed(c net.Conn, member string, serve func(http.ResponseWriter, *http.Request, Origin)) {
+func ServeRelayed(c net.Conn, member string,
+	serve func(http.ResponseWriter, *http.Request, Origin)) {
 	l := &oneConnection{conn: c, ended: make(chan struct{})}
 	server := http.Server{ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0),
 		ConnState: func(_ net.Conn, state http.ConnState) {

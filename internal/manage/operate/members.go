@@ -52,8 +52,8 @@ func GroupProblem(g *manage.Group) string {
 }
 
 // CannotAskMaster ends the answer of a slave that shares a directory or a database with its master.
-const CannotAskMaster = "a slave of a shared store cannot ask its master, so run the command there," +
-	" or give --url with the master's HTTP port"
+const CannotAskMaster = "a slave of a shared store cannot ask its master, so run the command" +
+	" there, or give --url with the master's HTTP port"
 
 // SlaveRefusal says why a member that is not the master answers no question about messages, and
 // makes no change.
