@@ -39,6 +39,7 @@ type closeLog struct {
 	seen       map[string]reportedSource
 	overflowAt time.Time // when the line for sources beyond maxSources was written
 	overflowed int64     // lines of such sources left out since then
+	failures   handshakeFailures
 }
 
 // reportedSource is a host that has been logged.
@@ -55,6 +56,7 @@ func (s *closeLog) beforeHandshake(protocol, remote string, err error) {
 			slog.String("connector", s.connector), slog.String("remote", remote))
 		return
 	}
+	s.failures.note(hostOf(remote), err.Error(), time.Now())
 	s.report(slog.LevelInfo, "connection closed: not "+article(protocol)+" client", remote, err)
 }
 
@@ -72,6 +74,7 @@ func (s *closeLog) refused(protocol, remote string, err error) {
 
 // handshakeFailed logs a failed TLS handshake.
 func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
+	s.failures.note(hostOf(remote), f.Reason, time.Now())
 	s.report(slog.LevelWarn, "TLS handshake failed", remote, errors.New(f.Reason))
 }
 
@@ -93,11 +96,15 @@ func (s *closeLog) beforeLogin(protocol, remote string, err error) {
 	s.report(slog.LevelInfo, "unauthenticated "+protocol+" connection closed", remote, err)
 }
 
-func (s *closeLog) report(level slog.Level, what, remote string, err error) {
-	host := remote
-	if h, _, e := net.SplitHostPort(strings.TrimPrefix(remote, "tcp://")); e == nil {
-		host = h
+func hostOf(remote string) string {
+	if host, _, err := net.SplitHostPort(strings.TrimPrefix(remote, "tcp://")); err == nil {
+		return host
 	}
+	return remote
+}
+
+func (s *closeLog) report(level slog.Level, what, remote string, err error) {
+	host := hostOf(remote)
 	most := maxReasons
 	if level == slog.LevelWarn {
 		most = maxWarnings

@@ -46,6 +46,8 @@ type Params struct {
 	OnUnreachable func(line string)
 	// OnFull reports that the store has run out of space, while it opens or later.
 	OnFull func(line string)
+	// OnSpace reports that its writes go on. It may be nil.
+	OnSpace func()
 	// OnFatal reports a failure after which the store cannot continue. It stops the broker.
 	OnFatal func(error)
 	// OnLease reports that a store.Leased has renewed its lease.
@@ -73,8 +75,13 @@ func diskOptions(ctx context.Context, p Params) disk.Options {
 		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
 		LockKeepAlive: p.Config.LockKeepAlive, Shrink: memlimit.Available().Shrink(),
 		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
-		Prepare:   func() error { return importKahaDB(ctx, p) },
-		OnSpace:   func() { p.Log.Warn("the store has space again") },
+		Prepare: func() error { return importKahaDB(ctx, p) },
+		OnSpace: func() {
+			p.Log.Warn("the store has space again")
+			if p.OnSpace != nil {
+				p.OnSpace()
+			}
+		},
 		OnWarning: func(line string) { p.Log.Warn(line) },
 	}
 }

@@ -119,6 +119,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	ofState := operate.FindingsOf(&o.Status)
 	ofEvents := operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)
 	out.Add(ofState...)
+	out.Add(mg.surroundingFindings(wanted, ofState, ofEvents)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
 	out.Add(operate.WithoutCovered(ofEvents, ofState, found.Expiring)...)
 	out.Cut(operate.MaxFindings)

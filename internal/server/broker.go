@@ -77,6 +77,7 @@ type Broker struct {
 	announceFailures atomic.Int64 // how often announcing began to fail
 	reloadFailures   atomic.Int64 // changes of the file that were not applied
 	reloader         reloader
+	writesBlocked    atomic.Bool // the store's disk takes no write
 
 	forSlaves atomic.Pointer[forSlaves] // nil until the master of a group has started
 
@@ -143,6 +144,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	c, fatal := b.config, b.onFatal()
 	slave := newSlave(ctx, s, controlSubject{b}.Stop)
 	slave.onCommands = b.serveSlave
+	slave.writesBlocked = &b.writesBlocked
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/manage"
@@ -32,6 +33,8 @@ type slave struct {
 	onCommands func(member string, c net.Conn)
 	server     *control.Server
 	group      *rungroup.Group
+	// writesBlocked is the broker's, which goes on reading it after the wait.
+	writesBlocked *atomic.Bool
 
 	mu       sync.Mutex
 	line     string         // describes the wait
@@ -49,7 +52,7 @@ type slave struct {
 func newSlave(ctx context.Context, s *Setup, stop func()) *slave {
 	x := &slave{setup: s, stop: stop, log: s.options.Log.With("broker", s.Name()),
 		kind: manage.WaitsForStore, line: "the store is being opened",
-		relayed: map[*relayedConn]struct{}{}}
+		relayed: map[*relayedConn]struct{}{}, writesBlocked: new(atomic.Bool)}
 	x.ctx, x.cancel = context.WithCancelCause(ctx)
 	return x
 }
@@ -101,9 +104,13 @@ func (x *slave) follow(view *member.Status) {
 // full records that the disk is full, which makes a store wait while it opens. It may be called on
 // any goroutine.
 func (x *slave) full(line string) {
+	x.writesBlocked.Store(true)
 	x.note(manage.WaitsForSpace, line)
 	x.log.Error(line)
 }
+
+// hasSpace is the opposite of full.
+func (x *slave) hasSpace() { x.writesBlocked.Store(false) }
 
 // note records the reason for waiting and opens the control socket, unless the wait is over.
 func (x *slave) note(kind, line string) {

@@ -45,7 +45,7 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *keystores.Set, fa
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
-		Log: s.options.Log, OnFull: slave.full, OnFatal: fatal, OnLease: renewed,
+		Log: s.options.Log, OnFull: slave.full, OnSpace: slave.hasSpace, OnFatal: fatal, OnLease: renewed,
 		Version: Version, Keys: keys, OnGroup: slave.follow,
 		OnPort: slave.setDialer, OnCommands: slave.onCommands,
 		OnWait:        func(line string) { slave.wait(manage.WaitsForMaster, line) },

@@ -84,17 +84,8 @@ func (j *judge) expiryUnread(d *dest.Destination) verdict {
 	if d.Queue.Suspended() || IsDeadLetterQueue(d.Name) || isSessionQueue(d.Name) {
 		return verdict{}
 	}
-	var expired, taken series
-	for _, x := range d.Traffic.AppendDepartures(nil) {
-		switch x.How {
-		case traffic.Expired:
-			expired.add(x)
-		case traffic.Consumed, traffic.Forwarded:
-			taken.add(x)
-		}
-	}
-	isRead := taken.count > 0 && j.now-taken.last <= expired.patience()
-	if isRead || !expired.goesOn(j.now) {
+	expired, isSteady := j.onlyExit(d, traffic.Expired)
+	if !isSteady {
 		return verdict{}
 	}
 	return verdict{severity: Warning, reason: message.Expired, count: expired.count,
@@ -109,6 +100,41 @@ func (j *judge) expiryUnread(d *dest.Destination) verdict {
 			}
 			row.Remedy += "; while messages wait, hopwire explain " +
 				advice.Argument(ShortName(d.Name)) + " says what keeps them"
+			return row
+		}}
+}
+
+// onlyExit returns the messages that have left a queue in one way, and reports whether they keep
+// doing so while none is consumed or forwarded.
+func (j *judge) onlyExit(d *dest.Destination, how traffic.How) (lost series, isSteady bool) {
+	var taken series
+	for _, x := range d.Traffic.AppendDepartures(nil) {
+		switch x.How {
+		case how:
+			lost.add(x)
+		case traffic.Consumed, traffic.Forwarded:
+			taken.add(x)
+		}
+	}
+	isRead := taken.count > 0 && j.now-taken.last <= lost.patience()
+	return lost, !isRead && lost.goesOn(j.now)
+}
+
+// allRejected finds a queue whose consumers turn every message into a dead letter.
+func (j *judge) allRejected(d *dest.Destination) verdict {
+	if j.Runtime.Counts.DeadLetters < minLosses || d.Queue == nil || len(d.Consumers) == 0 {
+		return verdict{}
+	}
+	rejected, isSteady := j.onlyExit(d, traffic.DeadLettered)
+	if !isSteady {
+		return verdict{}
+	}
+	return verdict{severity: Warning, reason: message.Poisoned, count: rejected.count,
+		describe: func(x *explainer, v verdict) *ExplainRow {
+			row := x.row(message.Poisoned, "")
+			row.Count = v.count
+			row.Remark = "the last one " + Roughly(x.now-rejected.last) + " ago"
+			row.Remedy = "find out why the consumers fail; hopwire dead-letters shows the causes"
 			return row
 		}}
 }

@@ -73,7 +73,7 @@ func (in *Inspector) newJudge() *judge {
 func (j *judge) verdictOn(d *dest.Destination) (worst verdict) {
 	for _, find := range [...]func(*judge, *dest.Destination) verdict{(*judge).blockedSends,
 		(*judge).damage, (*judge).redeliveryLoop, (*judge).stalledConsumer, (*judge).stuckHeld,
-		(*judge).skewedSender, (*judge).expiryUnread, (*judge).stuckPending,
+		(*judge).skewedSender, (*judge).expiryUnread, (*judge).allRejected, (*judge).stuckPending,
 		(*judge).restingTransaction, (*judge).overdueJobs, (*judge).wrongName} {
 		if v := find(j, d); v.severity > worst.severity {
 			worst = v

@@ -135,8 +135,12 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
 		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
 	out.SetCause(d.cause())
-	if f.Row.Reason == message.Expired {
+	switch f.Row.Reason {
+	case message.Expired:
 		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
+	case message.Poisoned:
+		out.Text = "its consumers reject every message; " + plural.Of(out.Count, "message") +
+			" have become dead letters, " + f.Row.Remark
 	}
 	if n := f.Row.Behind; n > 0 {
 		out.Text += "; the queue has " + plural.Of(n, "more message")

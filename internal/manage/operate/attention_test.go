@@ -36,6 +36,18 @@ func TestAnEventIsAWarningOnlyWhileItKeepsComingAndIsNotRoutine(t *testing.T) {
 	}
 }
 
+func TestDropsForLackOfRoomAreOneFindingForAllDestinations(t *testing.T) {
+	var events []Event
+	for i := range repeatedEvents {
+		events = append(events, Event{Level: "WARN", Text: "message dropped",
+			Fields: []Field{{"reason", "MEMORY_FULL"}, {"destination", fmt.Sprint("topic://t", i)}}})
+	}
+	got := FindingsOfEvents("a", events, 0, false)
+	if len(got) != 1 || got[0].Severity != manage.Warning || got[0].Reason != "MEMORY_FULL" {
+		t.Errorf("findings = %+v, want one warning of MEMORY_FULL", got)
+	}
+}
+
 func TestAPeerCanNeitherHideFindingsNorSpeakForAnotherBroker(t *testing.T) {
 	loud := &Attention{Critical: 500, Warnings: -1, Findings: slices.Repeat(
 		[]Finding{{Severity: manage.Critical, Broker: "a", Count: 1000}}, 500)}

@@ -247,6 +247,13 @@ func mayBeRoutine(r message.Reason) bool {
 	return r == message.LinkStolen || r == message.Expired || r == message.PendingLimit
 }
 
+// isDropForRoom reports whether an event is about messages for which there was no room.
+func isDropForRoom(e *Event) bool {
+	shortages := []message.Reason{message.MemoryFull, message.StoreFull, message.TempFull,
+		message.DestinationFull}
+	return e.Text == "message dropped" && slices.Contains(shortages, message.Reason(e.field("reason")))
+}
+
 func isFixedInFile(r message.Reason) bool {
 	return r == message.AccessDenied || r == message.NotScheduled || r == message.FrameTooBig
 }
@@ -271,8 +278,13 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 	for i := range events {
 		e := &events[i]
 		k := key{e.field("reason"), e.field("destination")}
-		if e.Level == "INFO" || nowMs-e.TimeMs > recentMs || pastReasons[message.Reason(k.reason)] == "" {
+		isDrop := isDropForRoom(e)
+		isKnown := isDrop || pastReasons[message.Reason(k.reason)] != ""
+		if e.Level == "INFO" || nowMs-e.TimeMs > recentMs || !isKnown {
 			continue
+		}
+		if isDrop { // the shortage is one, however many destinations it hits
+			k.destination = ""
 		}
 		if found[k] == nil {
 			found[k] = &series{}
@@ -291,6 +303,10 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 		}
 		f := Finding{Severity: manage.Notice, Broker: broker, Part: pastReasons[reason],
 			Reason: k.reason, Text: reason.Words() + ", " + when, Fix: reason.Releases()}
+		if isDropForRoom(e) {
+			f.Part = "broker"
+			f.Text = "messages were dropped because " + f.Text
+		}
 		if isFixedInFile(reason) {
 			f.Fix += "; unless the broker reloads its file, then " + manage.RestartAdvice(broker)
 		}

@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
+)
+
+func TestAQueueNeedsAttentionWhileItsConsumersRejectEveryMessage(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	q := queueNamed("orders")
+	c, p := h.connect("c", "c", "", nil), h.connect("p", "p", "", nil)
+	id := c.consume("c", q)
+	var sequence int64
+	handle := func(how message.AckType) {
+		sequence++
+		m := p.newMessage("p", q, sequence)
+		m.Persistent = true
+		p.do(m)
+		c.ack(id, q, m.ID, how, message.TransactionID{})
+		h.advance(6 * time.Second)
+	}
+	expect := func(when string, want bool) {
+		t.Helper()
+		var found *inspect.Attention
+		h.b.Attention(10, func(a *inspect.Attention) { found = a })
+		h.run()
+		if got := slices.ContainsFunc(found.Worst, func(f inspect.Finding) bool {
+			return f.Name == q && f.Severity == inspect.Warning && f.Row.Reason == message.Poisoned
+		}); got != want {
+			t.Errorf("%s: warning = %v, want %v", when, got, want)
+		}
+	}
+	handle(message.PoisonAck)
+	handle(message.PoisonAck)
+	expect("after two", false)
+	handle(message.PoisonAck)
+	expect("after three", true)
+	handle(message.StandardAck)
+	handle(message.PoisonAck)
+	expect("after a message was consumed", false)
+}
