@@ -41,7 +41,7 @@ func playBalanced(p *program, s scenario) {
 	p.conn = p.d.Connect(p.b.URL())
 	s.play(p)
 	got := strings.ReplaceAll(p.said.String(), p.name, "NAME")
-	// The known difference "order": what a consumer gives back comes from another broker than the rest.
+	// The known difference "order": what a consumer gives back comes from another broker.
 	if strings.Contains(p.want, "redelivered") && slices.Equal(sortedLines(got), sortedLines(p.want)) {
 		return
 	}

@@ -16,7 +16,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// These tests move messages through a triangle with roamingClients, in which every link has a delay.
+// These tests move messages through a triangle with roamingClients, whose links have a delay.
 
 func failoverURL(brokers ...*broker.Broker) string {
 	return fmt.Sprintf("failover:(%s,%s)?randomize=false", brokers[0].URL(), brokers[1].URL())
@@ -59,7 +59,8 @@ func TestAGroupKeepsItsOrderAroundALinkThatStaysSilent(t *testing.T) {
 	d := jms.Start(t, jms.V5)
 	consumer := d.Connect(brokers[1].URL()).Consumer("queue://G")
 	producer := d.Connect(brokers[0].URL())
-	next := jms.SendOptions{Dest: "queue://G", N: 5, Props: map[string]string{"JMSXGroupID": "string:g"}}
+	next := jms.SendOptions{Dest: "queue://G", N: 5,
+		Props: map[string]string{"JMSXGroupID": "string:g"}}
 	sent := producer.Put(next)
 	consumer.Wait(len(sent), wait.Timeout)
 
@@ -126,7 +127,8 @@ func TestAVirtualTopicsQueueGetsWhatIsPublishedWhileItsConsumerIsAway(t *testing
 	brokers[0].Stop()
 	must.OK(t, d.Connect(brokers[1].URL()).Consumer("queue://"+queue).Close())
 	brokers[0].Restart()
-	brokers[0].WaitQueue(queue, wait.Timeout, "the queue", func(s broker.Stats) bool { return s.Exists })
+	brokers[0].WaitQueue(queue, wait.Timeout, "the queue",
+		func(s broker.Stats) bool { return s.Exists })
 	for _, b := range brokers {
 		d.Connect(b.URL()).Send("topic://VirtualTopic.signup", 4, "m{}")
 	}
