@@ -63,6 +63,8 @@ type heardBroker struct {
 	// front is its oldest message that the local consumers may need. It has not moved for stalled.
 	front   sendOrder
 	stalled time.Duration
+	// routelessSince is when it first replied although no route led to its consumers, or 0.
+	routelessSince time.Duration
 }
 
 // census is one that is in progress.
@@ -247,7 +249,7 @@ func (o *groupOrder) hearReports(c *census) {
 	for _, id := range slices.Sorted(maps.Keys(c.reports)) {
 		r, h := c.reports[id], o.heardOf(id)
 		front := o.frontOf(r.Oldest, c.claims)
-		if front != h.front || r.PagedOut != h.PagedOut || len(h.Oldest) == 0 {
+		if front != h.front || r.PagedOut < h.PagedOut || len(h.Oldest) == 0 {
 			h.stalled = 0
 		} else if o.isRepeated && o.hasIdleConsumer() {
 			h.stalled += min(now-h.at, maxCostPause)
@@ -255,7 +257,14 @@ func (o *groupOrder) hearReports(c *census) {
 		if h.Number > r.Number {
 			r.groupClaims = h.groupClaims
 		}
-		*h = heardBroker{groupReport: *r, at: now, front: front, stalled: h.stalled}
+		h.groupReport = *r
+		h.at = now
+		h.front = front
+		if len(routesTo(o.dest, id)) > 0 {
+			h.routelessSince = 0
+		} else if h.routelessSince == 0 {
+			h.routelessSince = now
+		}
 		if o.p.rt.Roaming {
 			o.p.endLeasesOf(o.dest, id, c.began)
 		}

@@ -28,6 +28,8 @@ type lateEntry struct {
 	order sendOrder
 	id    message.MessageID
 	seq   uint64
+	// isUnseen is for a wait: the entry was paged out, so its subscriber may not select it.
+	isUnseen bool
 }
 
 // addLate records the message that the queue has just added.
@@ -80,7 +82,7 @@ func (p *Peering) noteDeparture(t dest.Target) {
 }
 
 // endWaits is called after each dispatch pass. It retries the messages whose late predecessors have
-// been dispatched.
+// been dispatched, or read from the store.
 func (p *Peering) endWaits(d *dest.Destination) {
 	o := p.knownOrder(d)
 	if o == nil {
@@ -90,7 +92,7 @@ func (p *Peering) endWaits(d *dest.Destination) {
 		clear(o.late) // a purge does not name its messages
 	}
 	for _, w := range o.waits {
-		if _, pending := d.Queue.PendingEntry(w.seq); !pending {
+		if e, pending := d.Queue.PendingEntry(w.seq); !pending || (w.isUnseen && e != nil) {
 			o.retryLate()
 			return
 		}
@@ -123,6 +125,7 @@ func (o *groupOrder) followsLate(m *message.Message, willTake func(*queue.Entry)
 			continue
 		}
 		if e, pending := o.dest.Queue.PendingEntry(l.seq); pending && (e == nil || willTake(e)) {
+			l.isUnseen = e == nil
 			o.waits[m.GroupID] = l
 			return true
 		}

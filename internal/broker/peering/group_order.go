@@ -289,6 +289,9 @@ func (n *subscription) noteRouteEnd(d *dest.Destination) {
 	if p.leadsToOwners(n.sub) && !n.needsNoLease() {
 		p.awaitRelink(d, broker)
 	}
+	if h := o.heard[broker]; h != nil {
+		h.routelessSince = 0
+	}
 	o.routeEndedAt = p.rt.Mono()
 	o.retryLate()
 	// The holds of group_hold.go serve consumers that live for one message, without a round trip.
@@ -333,7 +336,7 @@ func (h Hooks) MayTake(d *dest.Destination, c *consumer.Consumer, e *queue.Entry
 		isNew = p.rt.Roaming && owner.claim != heldClaim
 	}
 	o := p.orderOf(d)
-	if o == nil {
+	if o == nil || isLocal(d, m) {
 		return true
 	}
 	o.applyLinkChanges()
@@ -351,6 +354,14 @@ func (h Hooks) MayTake(d *dest.Destination, c *consumer.Consumer, e *queue.Entry
 	}
 	o.delay(m)
 	return false
+}
+
+// isLocal reports whether a queue and its next message have nothing to do with other brokers, so
+// that a silent one must not delay them.
+func isLocal(d *dest.Destination, next *message.Message) bool {
+	hasCrossed := len(next.BrokerPath) > 0 || d.Counts.Received > 0 || d.Counts.Forwarded > 0 ||
+		d.Forwarding.Doubts > 0
+	return !d.LeasesGroups() && !hasCrossed && len(d.Bridges) == 0
 }
 
 // isInTurn applies the three rules to a message that a local consumer wants.

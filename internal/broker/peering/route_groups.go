@@ -227,8 +227,9 @@ func (o *groupOrder) isReserved(b network.Bucket) bool {
 	for id, h := range o.heard {
 		best := bid{broker: p.rt.ID, claim: wantedClaim, ranked: p.rt.ID}
 		best.consider(bid{broker: id, claim: h.claimTo(b), ranked: id}, b)
-		// Where links carry a queue one way only, the route never comes.
-		if best.broker == id && len(routesTo(d, id)) == 0 && p.routesMayReturn(d) {
+		// Where links carry a queue one way only, the route never comes, however often others change.
+		isOverdue := h.routelessSince > 0 && p.rt.Mono()-h.routelessSince >= d.GroupLease()
+		if best.broker == id && len(routesTo(d, id)) == 0 && p.routesMayReturn(d) && !isOverdue {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
@@ -120,6 +121,7 @@ func (w *Network) passNotice(x *command, done func(doubt bool)) {
 		switch {
 		case n.Level < network.RoamingLevel || !n.mayCross(x):
 		case question != nil && w.notices.advisories.SpokeLacks(n.Peer, question.Queue):
+		case question != nil && !question.allows(n, access.Write): // it has no message for the asker
 		case question != nil, x.Notice.Request != nil:
 			*unanswered++
 			w.sendNotice(n, *x, confirm)
@@ -185,6 +187,9 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		}
 	})
 	defer confirm(false)
+	if q := x.Notice.Question; q != nil && !q.allows(from, access.Read) {
+		return true // it can get no message of that queue, and must not learn of them
+	}
 	isFirst, isBest := w.rankNotice(from, x)
 	if x.Notice.Request != nil {
 		if !w.rt.Roaming { // this broker's clients and jobs are its own

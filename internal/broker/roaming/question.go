@@ -3,6 +3,7 @@ package roaming
 import (
 	"encoding/json"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 )
 
@@ -15,6 +16,11 @@ import (
 type question struct {
 	Queue string          `json:"queue"`
 	Text  json.RawMessage `json:"text"`
+}
+
+// allows reports whether the user of a link has a right to the queue.
+func (q *question) allows(n *neighbour, right access.Right) bool {
+	return n.Rights.Has(right, message.Destination{Kind: message.Queue, Name: q.Queue})
 }
 
 // reply is the JSON of a reply.
