@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/explanation"
@@ -49,7 +50,7 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 			err = errors.Join(err, h.err)
 		}
 		if !c.JSON {
-			h.print(s.Out)
+			h.print(s.Out, c.Strict && isCritical)
 		}
 	}
 	if failed && err == nil {
@@ -58,9 +59,16 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
-func (h *healthReport) print(out io.Writer) {
-	terminal.Fprintf(out, "broker %s%s is %shealthy\n", h.Broker,
-		command.TextIf(h.Member != "", " at "+h.Member), command.TextIf(!h.Healthy, "not "))
+func (h *healthReport) print(out io.Writer, failsStrict bool) {
+	state := "is healthy"
+	switch {
+	case !h.Healthy:
+		state = "is not healthy"
+	case failsStrict:
+		state = "has " + plural.Of(h.Attention.Critical, "critical finding")
+	}
+	terminal.Fprintf(out, "broker %s%s %s\n", h.Broker,
+		command.TextIf(h.Member != "", " at "+h.Member), state)
 	for _, p := range h.Problems {
 		terminal.Fprintf(out, "  %s: %s\n", p.Part, p.Text)
 	}

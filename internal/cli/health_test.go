@@ -117,9 +117,9 @@ func TestOnlyStrictHealthFailsForACriticalFinding(t *testing.T) {
 	expect(t, exitDone, `is healthy\n  warning: queue://one: .*\n    To fix: connect`, "health",
 		"--strict")
 	sendTo(t, b.URL(), "two")
-	const critical = `is healthy\n  critical: broker: the policy for queue://> refuses new`
-	expect(t, exitDone, critical, "health")
-	expect(t, exitFailed, critical, "health", "--strict")
+	const critical = `\n  critical: broker: the policy for queue://> refuses new`
+	expect(t, exitDone, `is healthy`+critical, "health")
+	expect(t, exitFailed, `broker b has 1 critical finding`+critical, "health", "--strict")
 	expect(t, exitFailed, `"healthy": true,.*"critical": 1,.*"limit": "destinations"`, "health",
 		"--strict", "--json")
 	expect(t, exitUsage, `--strict`, "health", "--strict", "--probe", "live")

@@ -124,8 +124,10 @@ func (d *diagnosis) cause() *Cause {
 	}
 	switch message.Reason(c.Reason) {
 	case message.ReplayOff, message.RateLimit, message.MemoryFull, message.StoreFull,
-		message.TempFull, message.SchedulerFull, message.DestinationFull:
+		message.TempFull, message.SchedulerFull:
 		c.addStep("a change in the file takes effect when you " + manage.RestartAdvice(c.Broker))
+	case message.DestinationFull:
+		c.addStep("unless the broker reloads its file, then " + manage.RestartAdvice(c.Broker))
 	}
 	return c
 }

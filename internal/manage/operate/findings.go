@@ -305,7 +305,7 @@ func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (a
 			Reason: k.reason, Text: reason.Words() + ", " + when, Fix: reason.Releases()}
 		if isDropForRoom(e) {
 			f.Part = "broker"
-			f.Text = "messages were dropped because " + f.Text
+			f.Text = "messages were dropped for lack of room, " + when
 		}
 		if isFixedInFile(reason) {
 			f.Fix += "; unless the broker reloads its file, then " + manage.RestartAdvice(broker)
