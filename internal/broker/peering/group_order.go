@@ -21,7 +21,8 @@ import (
 //     another broker (group_census.go). A bucket is settled again when no other broker has one of
 //     its messages from before the change. A steady flow therefore needs no census.
 //  2. A message that arrives behind later ones of its group leaves before them (group_late.go).
-//  3. A producer's messages do not overtake one of its own that waits for either reason.
+//  3. A message does not overtake one of its producer or its group that waits for any of these
+//     reasons.
 //
 // A message waits only for earlier ones, and bridges never wait for a census, so brokers cannot
 // wait for each other in a circle.
@@ -68,8 +69,9 @@ type groupOrder struct {
 	changes, linkChanges uint64
 	// lanes has the path by which the last message of each producer's connection has come.
 	lanes map[message.ConnectionID][]message.BrokerID
-	// delayed has each producer's earliest message that waits, for rule 3.
-	delayed map[message.ProducerID]sendOrder
+	// These have the earliest message that waits of each producer and each group, for rule 3.
+	delayed       map[message.ProducerID]sendOrder
+	delayedGroups map[string]sendOrder
 
 	lateMessages
 	censusState
@@ -109,8 +111,8 @@ func (p *Peering) orderOf(d *dest.Destination) *groupOrder {
 	}
 	o := &groupOrder{p: p, dest: d, buckets: map[network.Bucket]*bucketOrder{},
 		lanes:   map[message.ConnectionID][]message.BrokerID{},
-		delayed: map[message.ProducerID]sendOrder{}, lateMessages: newLateMessages(),
-		censusState: newCensusState()}
+		delayed: map[message.ProducerID]sendOrder{}, delayedGroups: map[string]sendOrder{},
+		lateMessages: newLateMessages(), censusState: newCensusState()}
 	if d.Queue.Len() > 1 { // the others may be in the store, and of any age
 		o.unseen = sendOrder{Band: message.Bands, Time: p.rt.Wall()}
 		if !d.Policy.Dispatch.Prioritized {
@@ -383,7 +385,7 @@ func (o *groupOrder) isInTurn(b network.Bucket, c *consumer.Consumer, e *queue.E
 	return !o.followsLate(m, selects) && !o.isDelayed(m)
 }
 
-// delay makes a producer's later messages wait for m, until the next call of wake.
+// delay makes the later messages of m's producer and group wait for it, until the next wake.
 func (o *groupOrder) delay(m *message.Message) {
 	if len(o.delayed) == 0 {
 		o.p.consumers.CountDelays(1)
@@ -392,17 +394,25 @@ func (o *groupOrder) delay(m *message.Message) {
 	if first, has := o.delayed[m.ID.Producer]; !has || order.before(first) {
 		o.delayed[m.ID.Producer] = order
 	}
+	if first, has := o.delayedGroups[m.GroupID]; !has || order.before(first) {
+		o.delayedGroups[m.GroupID] = order
+	}
 }
 
 func (o *groupOrder) isDelayed(m *message.Message) bool {
+	order := sendOrderOf(o.dest, m)
+	if first, has := o.delayedGroups[m.GroupID]; has && first.before(order) {
+		return true
+	}
 	first, has := o.delayed[m.ID.Producer]
-	return has && first.before(sendOrderOf(o.dest, m)) && first.Sequence < m.ID.Sequence
+	return has && first.before(order) && first.Sequence < m.ID.Sequence
 }
 
 func (o *groupOrder) endDelays() {
 	if len(o.delayed) > 0 {
 		o.p.consumers.CountDelays(-1)
 		clear(o.delayed)
+		clear(o.delayedGroups)
 	}
 }
 
