@@ -205,10 +205,7 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	}
 	if isBest {
 		*unanswered++
-		from.afterDemand(x.route().Broker(), func() {
-			w.onQuestion(x)
-			w.passNotice(x, confirm)
-		})
+		from.afterDemand(x.route().Broker(), func() { w.answerAndPass(x, confirm) })
 	} else {
 		w.onQuestion(x)
 	}

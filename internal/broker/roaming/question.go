@@ -53,6 +53,20 @@ func (w *Network) Ask(queue string, text []byte, heard func(from message.BrokerI
 	})
 }
 
+// answerAndPass replies before a notice goes on, and again when the brokers behind this one have
+// replied. A message that came from them in between would otherwise be in no reply.
+func (w *Network) answerAndPass(x *command, done func(doubt bool)) {
+	w.onQuestion(x)
+	hasGoneOn := false
+	w.passNotice(x, func(doubt bool) {
+		if hasGoneOn && !doubt {
+			w.onQuestion(x)
+		}
+		done(doubt)
+	})
+	hasGoneOn = true
+}
+
 func (w *Network) onQuestion(x *command) {
 	q, from := x.Notice.Question, x.route()
 	if q == nil || w.notices.answer == nil {

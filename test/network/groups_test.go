@@ -1,0 +1,143 @@
+package network
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hopwire/internal/sim/script"
+)
+
+const (
+	groupSeeds     = 300
+	groupSteps     = 30
+	groupProducers = 8
+)
+
+// groupRun moves the producers and consumers of two groups around a triangle.
+type groupRun struct {
+	t      *testing.T
+	random *rand.Rand
+	play   func(commands string) string
+
+	homes   []string // of the producers
+	open    []string // consumers
+	all     []string
+	groupOf map[int]string // by the number of a message that has not been received
+	newest  map[string]int // by group, of those received
+}
+
+func (r *groupRun) pick(from ...string) string { return from[r.random.IntN(len(from))] }
+
+func (r *groupRun) subscribe() {
+	name := fmt.Sprint("C", len(r.all))
+	r.open = append(r.open, name)
+	r.all = append(r.all, name)
+	r.play("sub " + r.pick("a", "b", "c") + " Q as " + name)
+}
+
+func (r *groupRun) replaceConsumer() {
+	r.play("close " + r.open[0])
+	r.open = r.open[1:]
+	r.subscribe()
+}
+
+// connect opens the producers' connections at once, because a silent link would delay that and
+// with it their first messages.
+func (r *groupRun) connect() {
+	for _, name := range []string{"a", "b", "c"} {
+		r.play("broker " + name + " roamingClients=true")
+	}
+	r.play("link a=b\nlink b=c\nlink c=a")
+	r.play("delay a-b by=5ms\ndelay b-c by=5ms\ndelay c-a by=5ms\nrun 2s")
+	for i := range groupProducers {
+		r.homes = append(r.homes, r.pick("a", "b", "c"))
+		r.play(fmt.Sprintf("send %s OTHER n=1 as P%d", r.homes[i], i))
+	}
+	for range 1 + r.random.IntN(2) {
+		r.subscribe()
+	}
+	r.play("run 1s")
+}
+
+var messageRange = regexp.MustCompile(`\bm(\d+)(?:-m(\d+)(?:/(\d+))?)?`)
+
+// numbersIn expands a line of got.
+func numbersIn(line string) (all []int) {
+	for _, m := range messageRange.FindAllStringSubmatch(line, -1) {
+		first, _ := strconv.Atoi(m[1])
+		last, _ := strconv.Atoi(m[2]) // 0 if absent, and so is step
+		step, _ := strconv.Atoi(m[3])
+		for n := first; n <= max(first, last); n += max(1, step) {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// runFor advances the time, and checks the messages that arrive for the first time.
+func (r *groupRun) runFor(duration string) {
+	got := r.play("run " + duration + "\ngot " + strings.Join(r.all, " "))
+	for _, n := range numbersIn(got) {
+		group, isNew := r.groupOf[n]
+		if !isNew {
+			continue
+		}
+		delete(r.groupOf, n)
+		if n < r.newest[group] {
+			r.t.Errorf("m%d has overtaken m%d in the group %s:\n%s", r.newest[group], n, group, got)
+		}
+		r.newest[group] = n
+	}
+}
+
+func (r *groupRun) run() {
+	r.connect()
+	link, cutAt := r.pick("a-b", "b-c", "c-a"), 2+r.random.IntN(5)
+	healAt := cutAt + 4 + r.random.IntN(19)
+	producer := 0
+	for step := range groupSteps {
+		switch step {
+		case cutAt:
+			r.play("cut " + link + " noticed=" + r.pick("3s", "5s", "30s"))
+		case healAt:
+			r.play("heal " + link)
+		}
+		if x := r.random.IntN(10); x == 0 {
+			producer = (producer + 1) % groupProducers
+		} else if x <= 2 {
+			r.replaceConsumer()
+		}
+		group := r.pick("g", "h")
+		r.groupOf[groupProducers+step] = group
+		r.play(fmt.Sprintf("send %s Q n=1 group=%s as P%d", r.homes[producer], group, producer))
+		r.runFor(r.pick("40ms", "100ms", "400ms", "800ms"))
+	}
+	r.runFor("40s")
+	if len(r.groupOf) > 0 {
+		r.t.Errorf("these messages have not arrived: %v", r.groupOf)
+	}
+}
+
+// Every broker stays reachable, so nothing excuses a wrong order.
+func TestGroupsKeepTheirOrderWhileALinkIsSilent(t *testing.T) {
+	for seed := range uint64(groupSeeds) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			s := script.New(script.Options{})
+			r := &groupRun{t: t, random: rand.New(rand.NewPCG(seed, 0)),
+				groupOf: map[int]string{}, newest: map[string]int{}}
+			r.play = func(commands string) string {
+				out, err := s.Play(commands)
+				if err != nil {
+					t.Fatalf("%s: %v", commands, err)
+				}
+				return out
+			}
+			r.run()
+		})
+	}
+}
