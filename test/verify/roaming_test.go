@@ -13,13 +13,13 @@ import (
 	"hopwire/test/wait"
 )
 
-// outage is the time from a broker's stop until its links are up again.
+// outage is the time from the failure of a broker or a link until all links are up again.
 type outage struct{ from, to time.Time }
 
 // operations is a triangle that goes through the events of an ordinary week.
 type operations struct {
 	*site
-	outages []outage
+	outages, linkOutages []outage
 }
 
 var ordinaryEvents = []struct {
@@ -33,15 +33,9 @@ var ordinaryEvents = []struct {
 		}
 	}},
 	{"a kill", func(o *operations, n *node) { o.restart(n, n.Kill9) }},
-	{"a cut link", func(o *operations, n *node) {
-		n.inbound.Cut()
-		o.awaitConfirmed(1 + rand.N(60))
-		o.heal(n)
-	}},
+	{"a cut link", func(o *operations, n *node) { o.breakLink(n, n.inbound.Cut) }},
 	{"a silent link", func(o *operations, n *node) {
-		n.inbound.Swallow(proxy.Both)
-		o.awaitConfirmed(1 + rand.N(60))
-		o.heal(n)
+		o.breakLink(n, func() { n.inbound.Swallow(proxy.Both) })
 	}},
 	{"only redeployments", func(o *operations, _ *node) { o.awaitConfirmed(100) }},
 }
@@ -55,15 +49,24 @@ func (o *operations) restart(n *node, stop func()) {
 	o.outages = append(o.outages, outage{from, time.Now()})
 }
 
+func (o *operations) breakLink(n *node, fail func()) {
+	from := time.Now()
+	fail()
+	o.awaitConfirmed(1 + rand.N(60))
+	o.heal(n)
+	o.awaitLinks()
+	o.linkOutages = append(o.linkOutages, outage{from, time.Now()})
+}
+
 func (o *operations) awaitLinks() {
 	for _, n := range o.nodes {
 		n.awaitBridges(o.t, 2)
 	}
 }
 
-// wasDownBetween reports whether a broker was down at some time of a period.
-func (o *operations) wasDownBetween(from, to time.Time) bool {
-	return slices.ContainsFunc(o.outages, func(x outage) bool {
+// overlaps reports whether an outage falls into a period.
+func overlaps(outages []outage, from, to time.Time) bool {
+	return slices.ContainsFunc(outages, func(x outage) bool {
 		return x.from.Before(to) && x.to.After(from)
 	})
 }
@@ -78,10 +81,12 @@ func (o *operations) isExcused(f verify.Finding, a verify.Anomaly) bool {
 	case ledger.DoubledMarked:
 		return true
 	case ledger.MissingReply:
-		return o.wasDownBetween(a.Sent, a.Time.Add(replyTime))
+		return overlaps(o.outages, a.Sent, a.Time.Add(replyTime))
 	case ledger.OutOfOrder:
-		isOrdered := a.Application == verify.Groups || a.Application == verify.Durable
-		return !isOrdered || f.Code == "REDELIVERED" || o.wasDownBetween(a.Sent, a.Time)
+		// Only a group keeps its order when a failed link changes the route.
+		isOrdered := a.Application == verify.Groups ||
+			(a.Application == verify.Durable && !overlaps(o.linkOutages, a.Sent, a.Time))
+		return !isOrdered || f.Code == "REDELIVERED" || overlaps(o.outages, a.Sent, a.Time)
 	}
 	return false
 }
