@@ -195,7 +195,7 @@ step("a hub's spokes are grouped, except the few with a problem", async (page) =
   const report = real.brokers.find(({ local }) => local)?.report;
   assert.ok(report);
   let spokes = 1000;
-  await page.route("**/stream", (route) =>
+  await page.route("**/stream?master=true", (route) =>
     route.fulfill({
       contentType: "text/event-stream",
       body: `event: network\ndata: ${JSON.stringify(hubOf(spokes, report))}\n\n`,

@@ -33,7 +33,7 @@ step("a hidden tab sends no requests", async (page) => {
       document.dispatchEvent(new Event("visibilitychange"));
     }, hidden);
   await page.clock.install();
-  const streamed = page.waitForRequest("**/stream");
+  const streamed = page.waitForRequest("**/stream?master=true");
   await visit(page, "");
   await see(page, "Needs attention");
   const stream = await streamed;
@@ -47,7 +47,7 @@ step("a hidden tab sends no requests", async (page) => {
   page.on("request", (request) => requests.push(request.url()));
   await page.clock.runFor(60_000);
   assert.deepEqual(requests, []);
-  const resumed = page.waitForRequest("**/stream");
+  const resumed = page.waitForRequest("**/stream?master=true");
   await setHidden(false);
   await resumed;
 });
