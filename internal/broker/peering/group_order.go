@@ -382,7 +382,8 @@ func (o *groupOrder) isInTurn(b network.Bucket, c *consumer.Consumer, e *queue.E
 	selects := func(e *queue.Entry) bool {
 		return c.Decide(e.Message, e.RedeliveryCount()).Outcome == message.Deliver
 	}
-	return !o.followsLate(m, selects) && !o.isDelayed(m)
+	// A delayed message must not replace the wait of the one that delays it.
+	return !o.isDelayed(m) && !o.followsLate(m, selects)
 }
 
 // delay makes the later messages of m's producer and group wait for it, until the next wake.
