@@ -282,7 +282,8 @@ linters:
           <<: *layer
           files: ["!$test",
             "${config-path}/test/{child,golden,must,need,openwireraw,proxy,rundir,wait}/**"]
-          allow: [hopwire/openwire, hopwire/test/must, hopwire/test/need, hopwire/test/wait]
+          allow: [hopwire/openwire, hopwire/test/kit/must,
+            hopwire/test/kit/need, hopwire/test/kit/wait]
         main:
           <<: *layer
           files: ["!$test", "${config-path}/cmd/**"]

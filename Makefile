@@ -11,7 +11,7 @@ below    = $(filter $(foreach dir,$(1),./$(dir) ./$(dir)/%),$(tested))
 # $(call first,SOME,ALL) moves some packages to the front.
 first    = $(1) $(filter-out $(1),$(2))
 unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mesh,$(filter-out ./test/%,$(tested)))
-scripted = $(call below,$(addprefix test/,mainjob network released docs need proxy wait))
+scripted = $(call below,$(addprefix test/,mainjob network released docs kit))
 system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
 # The core packages are those whose tests link no store library and start no broker. The quick ones
@@ -83,7 +83,7 @@ test test-core: export HOPWIRE_QUICK = 1
 
 # Tests that may run the built binary have -count 1, because the cache does not track its sources.
 test:
-	@go run ./test/need/missing
+	@go run ./test/kit/need/missing
 	@$(gotest) -timeout 20m $(order) $(quick)
 	@$(gotest) -timeout 20m -count 1 ./test/mainjob
 	@echo "the slow tests and the system tests were left out; to run them too: make test-all"

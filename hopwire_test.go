@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func embed(ctx context.Context, t *testing.T, name string) *Broker {

@@ -13,9 +13,9 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestCloseTakesLeaveInOrder(t *testing.T) {

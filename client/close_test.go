@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // handling is a connection whose handler has received a message and is controlled by the test.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestN241AClientGoesWhereItsBrokerSendsIt(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The end of the caller's context is not reported as a problem of the broker.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {

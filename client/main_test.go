@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // TestMain fails the package when a goroutine outlives its connection.

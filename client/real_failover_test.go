@@ -9,10 +9,10 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // TestFailoverAgainstRealBrokers loses connections to a real broker, and the broker itself.

@@ -12,8 +12,8 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // kinds are the brokers against which the rules run.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func pulling(t *testing.T, uri, name string) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // script is a broker that the test controls, one connection after another.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
 )
 
 // pipeBroker returns a connection to a broker that confirms the login after a delay, and then says

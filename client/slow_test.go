@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // A consumer that is closed as slow reports the last message that the program saw, and its session

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/openwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // interrupted waits until the connection has no link.

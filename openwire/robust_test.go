@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 var tightCache = Format{Version: 12, Tight: true, Cache: true, CacheSize: 1024}

@@ -71,9 +71,9 @@ packages() {
   done
 }
 
-# jars NAME WHAT [FOLDER]: the jars that FOLDER/NAME/pom.xml names, to the cache. FOLDER is tools by default.
+# jars NAME WHAT [FOLDER]: the jars that FOLDER/NAME/pom.xml names, to the cache. FOLDER is test/jars by default.
 jars() {
-  local to=$cache/$1 pom=${3:-tools}/$1/pom.xml want
+  local to=$cache/$1 pom=${3:-test/jars}/$1/pom.xml want
   want=$(stamp "$pom")
   current "$to" "$want" && return
   say "$2 to $to"

@@ -116,13 +116,13 @@ var broken = []struct {
 	},
 	{
 		"a test skips itself", "client/a_test.go", "func f(t *testing.T) { t.Skip() }",
-		"skip through package test/need",
+		"skip through package test/kit/need",
 	},
 	{
-		"a helper skips a test", "test/proxy/a.go",
-		"func f(tb testing.TB) { func() { tb.SkipNow() }() }", "skip through package test/need",
+		"a helper skips a test", "test/kit/proxy/a.go",
+		"func f(tb testing.TB) { func() { tb.SkipNow() }() }", "skip through package test/kit/need",
 	},
-	{"package need may", "test/need/a.go", "func f(t testing.TB) { t.Skip() }", ""},
+	{"package need may", "test/kit/need/a.go", "func f(t testing.TB) { t.Skip() }", ""},
 	{"a property discards a case", "client/a_test.go", "func f(t *rapid.T) { t.Skip() }", ""},
 	{
 		"a bubble's clock is free", "internal/base/loop/a_test.go",

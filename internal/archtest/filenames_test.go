@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // refusedInAModule matches the paths that golang.org/x/mod/module.CheckFilePath refuses: other

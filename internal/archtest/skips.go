@@ -9,14 +9,14 @@ import (
 // checkSkips forbids skipping a test outside package need, which names the reason and turns a
 // missing prerequisite into a failure in CI. A property's t.Skip only discards one random case.
 func (c *checker) checkSkips(p *pkg, f *file) {
-	if p.path == "test/need" || !f.test && !strings.HasPrefix(p.path+"/", "test/") {
+	if p.path == "test/kit/need" || !f.test && !strings.HasPrefix(p.path+"/", "test/") {
 		return
 	}
 	ast.PreorderStack(f.ast, nil, func(n ast.Node, stack []ast.Node) bool {
 		s, ok := n.(*ast.SelectorExpr)
 		if ok && (s.Sel.Name == "Skip" || s.Sel.Name == "Skipf" || s.Sel.Name == "SkipNow") &&
 			strings.Contains(parameterType(stack, types.ExprString(s.X)), "testing.") {
-			c.found(s.Pos(), "a test may not skip itself; skip through package test/need")
+			c.found(s.Pos(), "a test may not skip itself; skip through package test/kit/need")
 		}
 		return true
 	})

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // An acknowledgement of an unknown type consumes nothing and fails its transaction.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // topicLogLen counts the messages in a topic's stored log.

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // checkAccounts compares the broker's counters with the messages that it holds. No client may be

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // withTinyAudit makes destinations remember one producer, and the least number of its messages.

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {

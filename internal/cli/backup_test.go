@@ -9,10 +9,10 @@ import (
 
 	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/test/interop/broker"
-	"hopwire/test/mariadb"
-	"hopwire/test/need"
-	"hopwire/test/postgres"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/wait"
 )
 
 // removeStore deletes the store of a stopped broker, as the loss of its disk would.

@@ -6,9 +6,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // brokers runs a test with each kind of broker.

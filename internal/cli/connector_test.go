@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"hopwire"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {

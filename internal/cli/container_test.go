@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hopwire/internal/cli/container"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // inContainer sets the variables of the image and a login, and returns the image's home.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 // shared is a command's output that a test can read while the command runs.

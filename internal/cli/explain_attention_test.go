@@ -11,8 +11,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // stompClient sends exact STOMP frames.

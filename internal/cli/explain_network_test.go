@@ -8,7 +8,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // eventually repeats a command until its output matches, because demand takes time to arrive.

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestATopicsSubscriptionsAreExplained(t *testing.T) {

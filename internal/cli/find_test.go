@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestMessagesAreFoundExportedAndSentAgain(t *testing.T) {

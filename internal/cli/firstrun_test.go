@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestTheDefaultBrokerIsPersistentAndListensOnLoopback(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {

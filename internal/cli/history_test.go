@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestTheHistoryOutlivesAKillAndItsQueue(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"hopwire/client"
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // hostile is a name with control characters that set colours and the window's title, and forge a

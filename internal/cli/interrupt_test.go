@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // endless keeps a producer running however slow the test is. A signal that arrives after the

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // Reading a pipe without a writer never ends.

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/logging"
 	"hopwire/internal/domain/message"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestAJSONLogHasTheValuesOfTheTextLog(t *testing.T) {

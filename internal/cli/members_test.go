@@ -10,10 +10,10 @@ import (
 
 	"hopwire/internal/cli/members"
 	"hopwire/internal/manage"
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // slowWrites matches the lines about slow disks, which are true on a busy machine, and then stay

@@ -13,9 +13,9 @@ import (
 
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/rundir"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/rundir"
+	"hopwire/test/kit/wait"
 )
 
 // runMain is Main, in the test's own registry.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 const rights = `<simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>` +

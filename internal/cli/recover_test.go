@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/domain/message"
 	jt "hopwire/internal/persistence/kahadb/journaltest"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // replica is the process of one member.

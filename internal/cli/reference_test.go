@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 var updateCommands = flag.Bool("update", false, "rewrite docs/reference/commands.md")

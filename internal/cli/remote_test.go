@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"hopwire"
-	"hopwire/test/certs"
-	"hopwire/test/inproc"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // remoteBroker starts a broker that only its HTTP port leads to. It returns the port's URL.

@@ -14,9 +14,9 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 const groupToken = "the-token-of-the-group"

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/sandbox"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/sandbox"
 )
 
 // The starter brokers have fixed ports, so this test has a network of its own.

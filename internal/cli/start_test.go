@@ -15,8 +15,8 @@ import (
 	"hopwire"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/logging"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // A waiting slave is reported on standard output, which scripts read, and in the log.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // printed is what status writes of a broker.

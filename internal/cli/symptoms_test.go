@@ -7,7 +7,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // troubled is a network with the mistakes of docs/operating/troubleshooting.md:

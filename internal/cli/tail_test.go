@@ -13,9 +13,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/test/interop/broker"
-	"hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // tailing is a hopwire tail that runs beside the test.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/manage"
-	"hopwire/test/certs"
+	"hopwire/test/kit/certs"
 )
 
 func TestOptionsForTLSAreCheckedBeforeConnecting(t *testing.T) {

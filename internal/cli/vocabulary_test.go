@@ -13,9 +13,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
 )
 
 func allCommands(t *testing.T) []*kong.Node {

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/netio/transport"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // parse reads the inside of a broker element.

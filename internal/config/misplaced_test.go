@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/schema"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // A known name in the wrong place gets a hint on where it belongs.

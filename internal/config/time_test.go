@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // A file of one line, or with very many mistakes, is read in about the time that others take.

@@ -21,7 +21,7 @@ import (
 	"hopwire/internal/netio/session"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

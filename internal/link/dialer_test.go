@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/openwireraw"
 )
 
 // rig is a dialer under synctest's fake clock, whose connections are pipes.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/options"
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/openwireraw"
 )
 
 // flaky is a proxy in front of a broker that breaks the first connections.

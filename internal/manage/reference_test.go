@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 var updateStatusPage = flag.Bool("update", false, "rewrite docs/reference/status-json.md")

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"hopwire/internal/config"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestAPostgreSQLServerWithOlderTLSEndsTheStart(t *testing.T) {

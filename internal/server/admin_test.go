@@ -9,8 +9,8 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestANameHasNoOptions(t *testing.T) {

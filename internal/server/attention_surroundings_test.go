@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/store/disk/integrity"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestTheSurroundingsOfABrokerNeedAttentionWhileTheyAreWrong(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestPortZeroSelectsAFreePortAndReportsIt(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // These cases of TestFollowingTheFixOfEachReasonCodeMakesMessagesFlow need a message that cannot be

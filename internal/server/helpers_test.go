@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/must"
-	"hopwire/test/rundir"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/rundir"
 )
 
 // file writes a configuration with a broker of these attributes and content.

@@ -20,8 +20,8 @@ import (
 	"hopwire/internal/manage/operate"
 	benchload "hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // awaitHistory waits until a reader sees a history that is as wanted.

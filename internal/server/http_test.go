@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/certs"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // withJetty returns a setup whose file imports a jetty.xml with a port, and the log. The realm's

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/server/spokes"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestASpokeThatHasStoppedStaysOnTheMapWhileMessagesWaitForIt(t *testing.T) {

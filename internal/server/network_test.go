@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // linked is a broker of a network, with a port.

@@ -10,10 +10,10 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/manage"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/postgres"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/wait"
 )
 
 func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {

@@ -23,8 +23,8 @@ import (
 	"hopwire/internal/manage/export"
 	"hopwire/internal/manage/operate"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // sessionOn connects within the process. options is the query of the connection's URL.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/security"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestAGuessedBaseIsReported(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage/control"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // restartable returns a function that starts a persistent broker, always at the same address.

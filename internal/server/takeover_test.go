@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/postgres"
-	"hopwire/test/wait"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/wait"
 )
 
 // onDatabase returns the text of a broker's file with a data source and more content.

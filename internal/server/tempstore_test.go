@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // narrow limits the memory for messages to 1 MiB.

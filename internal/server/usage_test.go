@@ -17,9 +17,9 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // limitCase brings one kind of limit to 90 % and then to 100 % on a running broker.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/options"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // playFull repeatedly fills the disk of a broker, and crashes and stops it. Meanwhile a peer

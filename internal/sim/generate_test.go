@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // seedsOf returns the number of seeds to play: n with HOPWIRE_SOAK=n, and few in short tests.

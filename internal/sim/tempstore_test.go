@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/domain/policy"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // playTempStore forwards mostly non-persistent messages between two brokers with little memory,

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // gate is a store whose Apply waits until the gate opens, and counts its calls.

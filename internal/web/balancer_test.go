@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestOnlyTheProbesAcceptAProxyHeader(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/certs"
+	"hopwire/test/kit/certs"
 )
 
 func startFiles(t *testing.T) (s *site, dir string) {

@@ -15,9 +15,9 @@ import (
 
 	"hopwire/internal/server"
 	"hopwire/internal/web/api"
-	"hopwire/test/certs"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -12,9 +12,9 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // budget is the most that a message may cost all brokers on its way from socket to socket. Lower it

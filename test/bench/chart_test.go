@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 var chartFlag = flag.String("chart", "", "the directory with the tables to draw")

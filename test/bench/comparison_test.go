@@ -11,7 +11,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 var peersFlag = flag.String("peers", "", "names of the brokers beside Hopwire, with commas")

@@ -8,10 +8,10 @@ import (
 	"hopwire/client"
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/mariadb"
-	"hopwire/test/must"
-	"hopwire/test/postgres"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/wait"
 )
 
 // lease is that of the pair whose takeover is measured.

@@ -10,8 +10,8 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // filesPerDevice leaves room for the files that Hopwire reserves for its store and bridges.

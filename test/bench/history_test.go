@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/manage/history"
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // costOfHistory compares a broker that has --no-history with one that has a history. Each has n

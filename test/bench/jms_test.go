@@ -12,8 +12,8 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // jmsClient is a JVM that runs java/Transacted.java. It is reused for all brokers, so it stays

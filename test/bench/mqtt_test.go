@@ -6,8 +6,8 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // The loads of MQTT. At QoS 1 the subscriber has a persistent session, so messages are stored.

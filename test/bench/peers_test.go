@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"hopwire/test/bench/load"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // peer describes a broker of another maker, and how to start it.

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // purgeable is a running broker whose queues can be purged. No command-line tool does that,

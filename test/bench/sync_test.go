@@ -10,7 +10,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // syncedSends is the number of messages sent to check that a broker syncs. They are persistent,

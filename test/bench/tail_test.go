@@ -13,7 +13,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // probes are the loads whose latency is measured. They run together, each on its own queue.

@@ -1,8 +1,8 @@
 package bench
 
 import (
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
+	"hopwire/test/kit/certs"
 )
 
 // overTLS measures persistent messages across a bridge with TLS and client certificates. The

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // trial is one measurement on one kind of broker.

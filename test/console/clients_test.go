@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // populate gives the brokers the messages and clients that the steps in the browser expect.

@@ -14,12 +14,12 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // markup is used as a name, a header and a body. It would load an image if it became HTML.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // fillTopic gives the topic weather three messages. The first is retained, and all wait for an

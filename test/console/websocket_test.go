@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestTheWebSocketExampleChatsThroughBothBrokersUnlessItsSiteIsNotAllowed(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 	"hopwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/sandbox"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/sandbox"
+	"hopwire/test/kit/wait"
 )
 
 // demoPassed matches the output of hopwire demo if its three scenarios pass.

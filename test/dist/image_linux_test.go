@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"hopwire"
-	"hopwire/test/must"
-	"hopwire/test/sandbox"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/sandbox"
 )
 
 // password would change its meaning in XML, Spring, sed and a file of users.

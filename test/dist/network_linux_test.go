@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // testNewNetwork sets up a hub and two spokes as docs/start/install.md says, and moves a device

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"hopwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func read(t *testing.T, file string) []byte {

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestASupervisorCanSeeTheStartAndTellACrashFromAMistake(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // otherTargets returns the targets of make dist, except this machine's.

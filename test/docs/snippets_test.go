@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"hopwire/internal/cli"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // xmlBlock matches a fenced block of XML, and names its first element.

@@ -16,9 +16,9 @@ import (
 
 	"hopwire/internal/cli"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // maxWait allows for a busy machine, and for compiling the Go client with an empty cache.

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"testing"
 
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // trial is a testing.TB whose Fatal ends only one attempt.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/mariadb"
-	"hopwire/test/postgres"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/postgres"
 )
 
 // server is a database server.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/rundir"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/rundir"
 )
 
 func TestTheExampleShowsATakeover(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/postgres"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/proxy"
 )
 
 var (

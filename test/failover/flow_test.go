@@ -13,7 +13,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/cli/verify/ledger"
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // Each producer sends a burst at each tick, which keeps commits in flight at a modest cost.

@@ -11,9 +11,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // plainGroupFaults is how many of groupFaults, from the first, a plain run applies.

@@ -14,9 +14,9 @@ import (
 	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
 )
 
 const token = "the-token-of-the-group"

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"hopwire/internal/manage/control"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // isolated runs the test again in a network namespace of its own. It reports true in that run.

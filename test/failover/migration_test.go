@@ -8,7 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // These are the steps of docs/storage/postgresql.md, with one file for both kinds of broker.

@@ -9,9 +9,9 @@ import (
 	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 const (

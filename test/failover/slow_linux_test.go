@@ -13,12 +13,12 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/manage"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // slowDisk delays each sync of a running broker by 200 ms.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"hopwire/client"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/proxy"
 )
 
 // witness is a client that stays with one master, to show that it does nothing once it is replaced.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/test/bench/load"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // Limits for a broker with a backlog.

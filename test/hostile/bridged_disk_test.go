@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // TestAHubWhoseDiskABridgeFillsGoesOnByItself fills a hub's disk from an edge broker, whose many

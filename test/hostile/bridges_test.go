@@ -14,8 +14,8 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/openwire"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // quick holds the URI options that make a connector reconnect immediately.

@@ -16,10 +16,10 @@ import (
 	"hopwire"
 	"hopwire/internal/manage"
 	"hopwire/openwire"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/rundir"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/rundir"
+	"hopwire/test/kit/wait"
 )
 
 func TestAThousandIdleConnectionsCostLittle(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // The test corrupts small messages on disk. Only those become unreadable: all others, including new

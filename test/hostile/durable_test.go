@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 const smallStore = `<systemUsage><systemUsage><storeUsage><storeUsage limit="20 mb"/>` +

@@ -15,9 +15,9 @@ import (
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // flood describes producers that all send at once, as fast as their sockets allow, and a broker

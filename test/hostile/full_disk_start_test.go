@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // A broker that waits for disk space during start-up is listed among the running brokers, and one

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // smallDisk mounts a file system of size MiB and returns its directory.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // killRounds returns the minimum number of kills. A soak run continues until its time is up.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // set is a set of message texts or of transactions.

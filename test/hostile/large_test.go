@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // memory64 sets a memory limit of 64 MiB, which allows 16 MiB for frames that are being read.

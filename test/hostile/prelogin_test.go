@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/need"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // clientHello is the start of a TLS ClientHello, in hex.

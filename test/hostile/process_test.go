@@ -15,10 +15,10 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // process is a broker run with "hopwire start". It can be restarted on the same directory.

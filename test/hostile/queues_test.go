@@ -11,8 +11,8 @@ import (
 
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // Limits on the cost per queue. They are at least ten times the actual cost, and are meant to catch

@@ -13,7 +13,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // The test corrupts the store on disk. The broker delivers the readable messages and accepts as

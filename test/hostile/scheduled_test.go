@@ -11,8 +11,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/bench/load"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 const withScheduler = `schedulerSupport="true"`

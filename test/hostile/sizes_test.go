@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // noise returns a persistent message of n incompressible bytes.

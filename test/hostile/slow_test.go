@@ -11,7 +11,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/openwire"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {

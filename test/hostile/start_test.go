@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // refusal runs the process until it exits, and checks its exit code and its one-line error.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // promptly is the limit for a clean stop with no pending responses. It is shorter than one timeout

@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/openwire"
 	"hopwire/test/bench/load"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // The size of a burst that is three times the 64 MiB memory limit, and the resident memory allowed

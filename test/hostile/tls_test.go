@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/wait"
 )
 
 // tlsProcess is a broker with a listener for TLS, and a client that is connected to it.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // raw is an OpenWire client built directly on the codec, so that it can misbehave.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // on subscribes to an advisory topic.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // A scenario does not say what must happen; its transcript does. So a step that collects "all

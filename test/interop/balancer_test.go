@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // differsInANetwork has the scenarios that show one of compare.KnownDifferences, by its name. Those

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 func TestJavaClientsSendBlobsWithALoginInThePath(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // tap is a TCP relay that records the traffic to (up) and from (down) the broker.

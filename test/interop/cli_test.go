@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // desk is an isolated environment for running hopwire commands: a directory with configuration

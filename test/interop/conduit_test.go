@@ -7,7 +7,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // split describes scenario N001 or N002: 30 messages are sent to a broker with one consumer, which

@@ -11,9 +11,9 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // crasher runs a consumer until it has handled m4 or has died of m2, and returns what it handled.

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // declared lists the destinations that every broker in these scenarios creates at start-up.

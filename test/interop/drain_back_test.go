@@ -14,10 +14,10 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/postgres"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // wayBackOptions has the memory limit of ActiveMQ's older stock files, which a large transaction

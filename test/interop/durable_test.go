@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // as connects with a client id that is unique to this run.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // endScenarios cover client ids, the closing of open resources, and the atomicity of transactions.

@@ -10,8 +10,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // TestTheExamplesStartOnBothKindsOfBroker starts the files in examples/pair, with other ports and

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // In both queues the preferred consumer is on b, and a consumer that must get nothing is on a. The

@@ -16,8 +16,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // importFile is an activemq.xml for both kinds of broker. It takes more attributes of <broker>, and

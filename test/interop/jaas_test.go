@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/slapd"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/slapd"
+	"hopwire/test/kit/wait"
 )
 
 // putFiles writes files beside a broker's activemq.xml. In them, @ stands for ActiveMQ's JAAS

@@ -5,8 +5,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // TestWhatAClientHadBeforeAKillComesAsRedelivered runs on both brokers. ActiveMQ needs

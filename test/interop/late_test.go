@@ -7,8 +7,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 func TestASpokesBacklogReachesTheSubscribersThatCameDuringItsOutage(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/golden"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/slapd"
+	"hopwire/test/kit/golden"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/slapd"
 )
 
 // The transcripts are ActiveMQ's, for the rights that package slapd lists.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // fits waits until the process's output matches a pattern.

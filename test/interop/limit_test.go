@@ -6,7 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 const filteredLimits = `

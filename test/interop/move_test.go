@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // The peer and the consumer's connection have both seen the message's id, and would drop the

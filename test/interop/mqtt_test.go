@@ -13,9 +13,9 @@ import (
 	mqtt "github.com/eclipse/paho.mqtt.golang"
 
 	"hopwire/test/interop/broker"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func mqttAddress(b *broker.Broker) string { return fmt.Sprint("127.0.0.1:", b.PortOf("mqtt")) }

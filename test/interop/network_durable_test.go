@@ -8,10 +8,10 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // eachMixedWay runs a scenario with Hopwire and ActiveMQ in both roles. Either the publishers'

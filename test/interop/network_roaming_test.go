@@ -9,9 +9,9 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // postponing returns a rejected message after a delay.

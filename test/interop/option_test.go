@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // holds waits until the queue's consumers hold n unacknowledged messages.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // grouped sends one message in a message group. A sequence of 0 omits JMSXGroupSeq.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // eachKind runs a test with every kind of broker.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // pendingPolicies configure topics that discard messages for slow consumers.

@@ -8,7 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 const prioritizedEntries = `<policyEntry queue="P.&gt;" prioritizedMessages="true"/>` +

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // queueScenarios are about queues, acknowledgement modes, prefetch, dead letters and expiry.

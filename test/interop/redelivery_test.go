@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // deadPolicies configure dead letter strategies. The prefix of a queue's name selects the strategy.

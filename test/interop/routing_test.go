@@ -6,8 +6,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // TestRoutesEndAtActiveMQ uses a line of duplex bridges without TTLs, a=b=c=x, where x is ActiveMQ.

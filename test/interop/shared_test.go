@@ -14,11 +14,11 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // qpidMembers drives testdata/Members.java.

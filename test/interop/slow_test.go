@@ -8,7 +8,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // slowPolicies abort slow consumers. The prefix of a destination's name selects the strategy.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // statisticsScenarios query the statistics plugin.

@@ -20,11 +20,11 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // collector has the batches that brokers have sent, each as a line of base64.

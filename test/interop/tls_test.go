@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // keytoolStores makes the stores of two brokers as ActiveMQ's manual does: self-signed certificates

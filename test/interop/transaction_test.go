@@ -2,7 +2,7 @@ package interop
 
 import (
 	"hopwire/test/interop/jms"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // transactionScenarios are about local transactions.

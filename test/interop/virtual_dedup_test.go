@@ -5,8 +5,8 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestN227ABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing.T) {

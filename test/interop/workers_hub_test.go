@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // keepJobs sends a job for each further broker to the first. It then starts a worker on each of

@@ -6,8 +6,8 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // The workers take turns, so each must get exactly half of the jobs, however busy the machine is.

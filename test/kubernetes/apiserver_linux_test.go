@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"hopwire/internal/cli/kubernetes"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"hopwire"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 const (

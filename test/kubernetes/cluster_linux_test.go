@@ -23,12 +23,12 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"hopwire/client"
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/sandbox"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/sandbox"
+	"hopwire/test/kit/wait"
 )
 
 const (

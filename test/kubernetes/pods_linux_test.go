@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/postgres"
-	"hopwire/test/sandbox"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/postgres"
+	"hopwire/test/kit/sandbox"
+	"hopwire/test/kit/wait"
 )
 
 // password would change its meaning in XML, Spring and a file of users.

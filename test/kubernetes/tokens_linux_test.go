@@ -9,9 +9,9 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/security/jaas"
-	"hopwire/test/certs"
-	"hopwire/test/idp"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
 )
 
 // checkTokenLogins runs the manual's recipe for the tokens of service accounts.

@@ -10,9 +10,9 @@ import (
 	"hopwire/client"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 func TestABurstIsDividedByTheNumberOfConsumersBehindABridge(t *testing.T) {

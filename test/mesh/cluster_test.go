@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const balancing = `updateClusterClients="true" rebalanceClusterClients="true"

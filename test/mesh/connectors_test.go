@@ -8,11 +8,11 @@ import (
 
 	"hopwire"
 	"hopwire/client"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {

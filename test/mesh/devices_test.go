@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/mqttraw"
+	"hopwire/test/kit/mqttraw"
 )
 
 // mqttPort gives a broker an MQTT port, and returns its address.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"hopwire"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
 )
 
 // group starts brokers that find each other by multicast.

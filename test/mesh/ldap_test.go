@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/slapd"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/slapd"
+	"hopwire/test/kit/wait"
 )
 
 func withRightsIn(n *node, directory *slapd.Server) *node {

@@ -12,12 +12,12 @@ import (
 
 	"hopwire"
 	"hopwire/client"
-	"hopwire/test/certs"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/slapd"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/slapd"
+	"hopwire/test/kit/wait"
 )
 
 // put writes a file beside the broker's activemq.xml. In it, @ stands for ActiveMQ's JAAS package.

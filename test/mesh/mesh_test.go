@@ -15,9 +15,9 @@ import (
 
 	"hopwire"
 	"hopwire/client"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 const quickly = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"

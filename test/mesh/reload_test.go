@@ -8,7 +8,7 @@ import (
 
 	"hopwire"
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const follows = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/></plugins>`

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/mqttraw"
+	"hopwire/test/kit/mqttraw"
 )
 
 // withMQTT adds an MQTT connector, and returns a function that connects a new client to it.

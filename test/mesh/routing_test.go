@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const duplex = `duplex="true"`

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
 )
 
 func (a *app) sendText(queue, text string) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	raw "hopwire/test/mqttraw"
+	raw "hopwire/test/kit/mqttraw"
 )
 
 // groupRights lets the bridge read only jobs.open, and do anything else.

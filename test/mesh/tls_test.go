@@ -12,10 +12,10 @@ import (
 
 	"hopwire/client"
 	"hopwire/openwire"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 const day = 24 * time.Hour

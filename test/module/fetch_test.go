@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // host is the git server in the README. Git is told to read a directory in its place.

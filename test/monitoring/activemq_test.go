@@ -14,9 +14,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // startPair starts ActiveMQ 6 with Jolokia's agent, and Hopwire, with the same configuration.

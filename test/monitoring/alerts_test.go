@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestTheAlertsFireForTheirCausesOnly(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/server"
 	"hopwire/internal/web/classic"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // element is any XML element, as Telegraf's activemq input and scripts read it.

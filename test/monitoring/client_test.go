@@ -8,10 +8,10 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/certs"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 func TestJolokiasJavaClientWorks(t *testing.T) {

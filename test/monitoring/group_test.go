@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // memberOf returns the file of the first of some members, of which the others never start.

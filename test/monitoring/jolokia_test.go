@@ -14,9 +14,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/internal/web/jolokia"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestKEDAReadsTheSizeOfAQueue(t *testing.T) {

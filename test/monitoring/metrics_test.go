@@ -19,9 +19,9 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/internal/web/metrics"
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // scrape is a parsed response of /metrics.

@@ -10,9 +10,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // The names of MBeans of the broker "a".

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/certs"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 )
 
 func TestDLQIsTrueForWhatADeadLetterStrategyFeeds(t *testing.T) {

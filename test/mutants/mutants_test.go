@@ -20,7 +20,7 @@ import (
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // hideSeeds is how many seeds a fault may hide for.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // application is a consumer of a script, over all its connections.

@@ -14,9 +14,9 @@ import (
 
 	"hopwire"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // engine controls one broker. The commands "start" and "link" take an XML element and "stop" takes

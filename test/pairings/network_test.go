@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/test/must"
-	"hopwire/test/proxy"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
 )
 
 // node is a broker of a script.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"hopwire/internal/sim/script"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 const timeout = 5 * time.Minute

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // answer is a number measured on real brokers, with the simulation's value.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // local is the address of the starter configuration. The tests have a network of their own.

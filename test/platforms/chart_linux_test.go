@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // minReadyTime is how long the chart lets a pod be ready before it stops the next one.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 const (

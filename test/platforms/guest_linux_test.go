@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The two ends of the guest's only link; see scripts/platforms.sh.

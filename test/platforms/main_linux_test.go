@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/child"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/cli/verify/ledger"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const (

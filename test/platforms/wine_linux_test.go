@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // inRoot runs its arguments in the Debian root $1, with the directory $2 as /tmp.

@@ -17,8 +17,8 @@ import (
 	"github.com/go-stomp/stomp/v3/frame"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func deadline(t *testing.T) context.Context {

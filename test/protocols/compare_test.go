@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // differencesPage lists where a consumer can tell Hopwire from ActiveMQ.

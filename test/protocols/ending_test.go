@@ -12,11 +12,11 @@ import (
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
 	"hopwire/openwire"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // logged is a broker for all protocols, with its log at the default level.

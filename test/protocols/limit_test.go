@@ -10,10 +10,10 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // startLimited starts a broker on which one message fills each queue whose name begins with full or

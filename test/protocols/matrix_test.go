@@ -12,9 +12,9 @@ import (
 	ws "github.com/coder/websocket"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // content is what all clients are asked to send, and what they report to have received.

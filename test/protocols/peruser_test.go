@@ -7,9 +7,9 @@ import (
 
 	openwire "hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
 )
 
 const perUserXML = `<broker xmlns="http://activemq.apache.org/schema/core" persistent="false"

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	openwire "hopwire/client"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // HAProxy connects from 127.0.0.2, so that the broker can tell it from its clients. It gets its

@@ -10,9 +10,9 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // paho is a Paho client of a broker's process. It does not reconnect by itself.

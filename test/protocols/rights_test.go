@@ -11,10 +11,10 @@ import (
 	"github.com/Azure/go-amqp"
 
 	openwire "hopwire/client"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // guardedXML lets Ann and Bob both subscribe to news.*, but only Ann read news.ann.

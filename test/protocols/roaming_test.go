@@ -7,10 +7,10 @@ import (
 	"github.com/go-stomp/stomp/v3/frame"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 func TestASubscriptionOfEachProtocolGetsWhatIsPublishedTwoHopsAwayAtOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // Real brokers wrote these stores, so their headers and topic logs are as a backup meets them.

@@ -8,7 +8,7 @@ import (
 
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The sample has a body and a body in pieces in a blob file, and two more in the write-ahead log.

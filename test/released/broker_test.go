@@ -12,9 +12,9 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/openwire/primitive"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestABrokerDeliversEverythingInAReleasedStore(t *testing.T) {

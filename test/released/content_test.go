@@ -19,7 +19,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The flag is not called -update: a listing that today's code wrote would prove nothing.

@@ -9,7 +9,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage/export"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestAnExportOfVersion1IsSentWhole(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The sample has a job of each kind. All are overdue, except for the one of queue "far".

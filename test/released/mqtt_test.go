@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
 )
 
 func TestAStoreWithMQTTSessionsAndRetainedMessagesResumesThem(t *testing.T) {

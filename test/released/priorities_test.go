@@ -8,7 +8,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/store/disk"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // The sample is that of a crash. A client held the message of priority 0 of "orders", and a peer

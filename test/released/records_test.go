@@ -9,9 +9,9 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
 )
 
 // killedPair has the stores of two linked brokers, a and b; testdata/README.md lists their content.

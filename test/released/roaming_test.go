@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"hopwire/client"
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/sim"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func heapMB() float64 {

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/bridge/options"
 	"hopwire/internal/config"
 	"hopwire/internal/sim"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 var fleetSize = flag.Int("fleet", 2000, "how many filters the large fleet of the cost tests has")

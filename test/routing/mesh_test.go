@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 var (

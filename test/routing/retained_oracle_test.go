@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // The runs of this file compare a network with one broker, which is a map from topics to payloads.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // plainMesh returns a full mesh. attributes holds the connectors' attribute names and values,

@@ -14,8 +14,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // pprofNumber runs go tool pprof -top on a profile, and returns the number that a pattern selects.

@@ -15,9 +15,9 @@ import (
 	"hopwire"
 	"hopwire/client"
 	"hopwire/openwire/primitive"
-	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/wait"
 )
 
 const maxWait = 5 * time.Minute

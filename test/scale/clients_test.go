@@ -9,8 +9,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 var clients = flag.Int("clients", need.Shorten(15_000, 500), "the number of JMS clients")

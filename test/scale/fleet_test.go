@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 var devices = flag.Int("devices", need.Shorten(15_000, 500), "the number of MQTT devices")

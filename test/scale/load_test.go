@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // bodyBytes is the size of a message's body.

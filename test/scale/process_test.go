@@ -15,7 +15,7 @@ import (
 
 	"hopwire/internal/cli"
 	"hopwire/test/interop/broker"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // usage is what a process has used, as Linux reports it.

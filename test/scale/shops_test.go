@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 var (

@@ -9,9 +9,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/manage"
-	"hopwire/test/idp"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 const bridgeLifetime = 2 * time.Second

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/certs"
-	"hopwire/test/idp"
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/need"
 )
 
 func TestCheckFindsMistakesWithoutContactingTheProvider(t *testing.T) {

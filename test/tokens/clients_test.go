@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/test/idp"
-	"hopwire/test/must"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
 )
 
 func TestInEachProtocolTheTokenAndNotTheUserNameIsTheIdentity(t *testing.T) {

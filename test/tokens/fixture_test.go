@@ -19,10 +19,10 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/idp"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func deadline(t *testing.T) context.Context {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/idp"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 const (

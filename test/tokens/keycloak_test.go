@@ -14,13 +14,13 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/certs"
-	"hopwire/test/idp"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // keycloak is a Keycloak server with the realm of testdata/realm.json, on HTTPS.

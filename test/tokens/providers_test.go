@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/idp"
-	"hopwire/test/must"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
 )
 
 // mocked is a hosted provider, with the tokens that its documentation describes.

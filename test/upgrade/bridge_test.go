@@ -6,8 +6,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/test/interop/broker"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // flow is the messages of one destination, from a producer on one broker to a consumer on its peer.

@@ -17,9 +17,9 @@ import (
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // group is three members of a replicated store.

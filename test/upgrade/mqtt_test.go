@@ -8,10 +8,10 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
-	"hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func mqttAddress(b *broker.Broker) string { return fmt.Sprint("127.0.0.1:", b.PortOf("mqtt")) }

@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/manage/control"
 	"hopwire/internal/server"
 	"hopwire/test/interop/broker"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // pair is a released broker and one of this tree, with a duplex bridge that can be broken.

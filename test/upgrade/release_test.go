@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // release is a released version, with the features in which the releases differ.

@@ -11,8 +11,8 @@ import (
 	"hopwire/client"
 	"hopwire/internal/cli/verify/ledger"
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // stream is the messages to one destination. Their bodies are their numbers in the ledger.

@@ -11,11 +11,11 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/cli/verify"
-	"hopwire/test/certs"
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // patient are the flags for a busy machine. A sixth of the wait is the limit of each probe.

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // The request EXT4_IOC_SHUTDOWN of linux/ext4.h, and its flag EXT4_GOING_FLAGS_NOLOGFLUSH.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hopwire/internal/cli/verify"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // machines is a site whose brokers each have a disk.

@@ -9,8 +9,8 @@ import (
 
 	"hopwire/internal/cli/verify"
 	"hopwire/test/interop/broker"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 const roaming = `roamingClients="true"`

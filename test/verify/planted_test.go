@@ -7,9 +7,9 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/cli/verify"
-	"hopwire/test/must"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // meddler is a client that does to an application's messages what a faulty broker would.

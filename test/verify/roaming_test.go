@@ -8,9 +8,9 @@ import (
 
 	"hopwire/internal/cli/verify"
 	"hopwire/internal/cli/verify/ledger"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // outage is the time from the failure of a broker or a link until all links are up again.

@@ -14,9 +14,9 @@ import (
 	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/must"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hopwire/internal/domain/message"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 var queueA = message.Destination{Kind: message.Queue, Name: "a"}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // growthMost is the time limit of these tests: ten times their duration on a slow machine, and less

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/domain/message"
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/domain/message"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 const someParent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-"

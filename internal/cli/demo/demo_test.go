@@ -14,9 +14,9 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/cli/verify/ledger"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // TestAllThreeScenariosPass plays the demo as hopwire demo --plain does.

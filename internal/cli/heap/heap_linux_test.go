@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // The runtime zeroes reused pages, which must not leave them resident.

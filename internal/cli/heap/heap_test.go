@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/base/memlimit"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestMemoryIsReturnedWhenIdleAfterABurst(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestOnATerminalTheLogFollowsTheStartSummary(t *testing.T) {

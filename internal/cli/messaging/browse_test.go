@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestShortSelectors(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 // A thread that has all its messages releases the prefetched ones to the other threads.

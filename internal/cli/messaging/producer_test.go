@@ -13,7 +13,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/openwire"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // A rolled-back transaction cannot arrive, but a commit whose response was lost may have succeeded.

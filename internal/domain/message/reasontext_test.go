@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/reason-codes.md")

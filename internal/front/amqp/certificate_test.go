@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/test/certs"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 )
 
 func TestExternalLogsInWithTheCertificate(t *testing.T) {

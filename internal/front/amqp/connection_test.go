@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 const guarded = `<plugins><simpleAuthenticationPlugin><users>

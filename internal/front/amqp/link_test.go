@@ -8,8 +8,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/front/amqp/codec"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 func TestAConsumerHoldsNoMoreThanItsCredit(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // start runs a broker with an AMQP and an OpenWire connector until the test ends.

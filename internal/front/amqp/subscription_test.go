@@ -9,9 +9,9 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // filters returns a source's filters: one that no broker knows, and a selector unless that is "".

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 func (p *peer) coordinator() uint32 {

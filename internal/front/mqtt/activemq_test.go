@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"hopwire/client"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
 )
 
 func TestAllowLinkStealingFalseKeepsTheFirstConnection(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // testBroker is a broker with an OpenWire and an MQTT connector, which runs until the test ends.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
 	"hopwire/internal/netio/session"
-	raw "hopwire/test/mqttraw"
+	raw "hopwire/test/kit/mqttraw"
 )
 
 // input is the stream of a client that has logged in.

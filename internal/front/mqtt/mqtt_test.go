@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/client"
-	raw "hopwire/test/mqttraw"
-	"hopwire/test/must"
+	raw "hopwire/test/kit/mqttraw"
+	"hopwire/test/kit/must"
 )
 
 func TestAMessageHasTheLowerQoSOfPublisherAndSubscriber(t *testing.T) {

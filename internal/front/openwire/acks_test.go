@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/openwireraw"
 )
 
 // received returns the sequence numbers of the messages that the broker sends until it is idle.

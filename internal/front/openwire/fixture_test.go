@@ -21,9 +21,9 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -15,9 +15,9 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/security"
 	"hopwire/openwire"
-	"hopwire/test/need"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 func unhex(t testing.TB, s string) []byte {

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/openwire"
-	"hopwire/test/need"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/openwireraw"
 )
 
 // slowAuthenticator blocks the login of user "slow" until the test sends its result.

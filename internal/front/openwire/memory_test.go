@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hopwire/openwire"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // The count includes garbage, which stays resident until the next collection, and the client's

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/openwireraw"
 )
 
 const limit = "?wireFormat.maxFrameSize=20000"

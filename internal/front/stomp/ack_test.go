@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 var versions = []string{"1.0", "1.1", "1.2"}

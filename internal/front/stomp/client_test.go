@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 // start runs a broker with an OpenWire and a STOMP connector until the test ends.

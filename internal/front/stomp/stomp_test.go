@@ -9,8 +9,8 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestHeadersAndBodiesArriveAsTheyWereSent(t *testing.T) {

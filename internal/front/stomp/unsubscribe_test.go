@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 const durableHeaders = "|id:1|destination:/topic/t|ack:client|activemq.subscriptionName:s||@"

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // subject is a stub broker that answers every request.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // serveIn runs the control socket of a broker named b whose data is in folder.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // Other users' registries give the names of their brokers. A registry with the wrong owner, and the

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // socketAt creates a socket at path. It listens if live is set; otherwise only the file remains, as

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func lineOf(t *testing.T, m *client.Message) string {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestABodyIsTheSameAcrossTheEndsOfItsPieces(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/golden"
-	"hopwire/test/must"
+	"hopwire/test/kit/golden"
+	"hopwire/test/kit/must"
 )
 
 var update = flag.Bool("update", false, "rewrite what is expected of the stored sample")

@@ -11,7 +11,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestTheMorningShowsWhatHappenedAtThree(t *testing.T) {

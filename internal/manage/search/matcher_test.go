@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 	"hopwire/openwire/primitive"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func textMessage(text string) *message.Message {

@@ -3,7 +3,7 @@ package survey
 import (
 	"testing"
 
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 // The literals in this file are what released brokers send and read. Add to them, but do not change

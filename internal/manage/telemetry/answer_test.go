@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // collector answers requests without a socket, so that it works in simulated time.

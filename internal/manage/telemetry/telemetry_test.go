@@ -25,8 +25,8 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/domain/message"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // read reads variables that are written without the prefix OTEL_ or OTEL_EXPORTER_OTLP_.

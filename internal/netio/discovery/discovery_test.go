@@ -14,8 +14,8 @@ import (
 	"golang.org/x/net/ipv4"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 const head = "g.ActiveMQ-4.alive.%localhost%"

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // isolated runs the test again in network and mount namespaces of its own, which a shell command

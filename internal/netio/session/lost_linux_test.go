@@ -15,9 +15,9 @@ import (
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
-	"hopwire/test/must"
-	"hopwire/test/openwireraw"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/openwireraw"
+	"hopwire/test/kit/wait"
 )
 
 // heldOverTCP returns a session on a real socket that its first command has held, and its peer.

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestAShortOfferSpeedsUpKeepAlivesMoreThanItShortensTheReadTimeout(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/openwire"
-	"hopwire/test/openwireraw"
+	"hopwire/test/kit/openwireraw"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
+	"hopwire/test/kit/certs"
 )
 
 // The names and the constraints of a peer's certificate are decoded here, not by crypto/x509.

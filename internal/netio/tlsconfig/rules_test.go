@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 )
 
 func with(id asn1.ObjectIdentifier, critical bool, value []byte) certs.Option {

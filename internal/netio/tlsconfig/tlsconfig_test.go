@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
+	"hopwire/test/kit/certs"
 )
 
 const day = 24 * time.Hour

@@ -7,7 +7,7 @@ import (
 	"net"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // inside serves an in-process listener and returns the connections that it accepts.

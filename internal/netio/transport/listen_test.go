@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

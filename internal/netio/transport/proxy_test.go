@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // On one CPU only the scheduler's monitor thread preempts a goroutine that never waits, and that

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hopwire/internal/netio/tlsconfig"
-	"hopwire/test/certs"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/wait"
 )
 
 type fixedKeys tlsconfig.Credentials

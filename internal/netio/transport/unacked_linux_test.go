@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // tcpPair returns both ends of a TCP connection.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // pair is two ends of a TCP connection.

@@ -25,8 +25,8 @@ import (
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/sqlstore"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/must"
-	dbserver "hopwire/test/postgres"
+	"hopwire/test/kit/must"
+	dbserver "hopwire/test/kit/postgres"
 )
 
 var update = flag.Bool("update", false, "write the sample of the current format")

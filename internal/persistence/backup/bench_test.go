@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hopwire/internal/store"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // heapWatch records the largest live heap that it sees at a read or a write.

@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store/mem"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // FuzzRestore reads its input as it is, and also as a list of frames that get correct checksums.

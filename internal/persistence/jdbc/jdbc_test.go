@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"hopwire/internal/config"
-	"hopwire/test/certs"
-	"hopwire/test/need"
-	"hopwire/test/postgres"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/postgres"
 )
 
 // session connects to a JDBC URL. It returns whether the session is encrypted, the subject of its

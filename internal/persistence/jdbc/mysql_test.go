@@ -20,11 +20,11 @@ import (
 	"hopwire/internal/netio/tlsconfig"
 	store "hopwire/internal/store/mysql"
 	"hopwire/internal/store/sqlstore"
-	"hopwire/test/certs"
-	"hopwire/test/mariadb"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func serversOf(t *testing.T, url string, defines map[string]string) ([]*mysql.Config, error) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func withSubject(t *testing.T, name pkix.Name) access.Login {

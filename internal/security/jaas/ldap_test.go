@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/java/jasypt"
-	"hopwire/test/slapd"
+	"hopwire/test/kit/slapd"
 )
 
 func ldapAt(url string) string {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/access"
-	"hopwire/test/idp"
+	"hopwire/test/kit/idp"
 )
 
 func TestTokenModulesStackWithEachOtherAndWithPasswords(t *testing.T) {

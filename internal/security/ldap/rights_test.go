@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/security"
 	"hopwire/internal/security/ldap"
 	"hopwire/internal/setup/settings"
-	"hopwire/test/slapd"
-	"hopwire/test/wait"
+	"hopwire/test/kit/slapd"
+	"hopwire/test/kit/wait"
 )
 
 func open(t *testing.T, plugin string) (*ldap.Rights, error) {

@@ -21,9 +21,9 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/security/oidc"
-	"hopwire/test/idp"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/idp"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 type options = map[string]string

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // A start logs the findings of Broker.

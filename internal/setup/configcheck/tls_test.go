@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/certs"
+	"hopwire/test/kit/certs"
 )
 
 func TestCheckSaysWhetherABridgeOverTLSWillConnect(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hopwire/internal/server"
-	"hopwire/test/certs"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 // broker is a broker with a key for TLS.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
-	"hopwire/test/inproc"
-	"hopwire/test/wait"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/wait"
 )
 
 // Earlier releases started on such files, because they never opened those connectors.

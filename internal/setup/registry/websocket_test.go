@@ -10,8 +10,8 @@ import (
 
 	ws "github.com/coder/websocket"
 
-	"hopwire/test/certs"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/wait"
 )
 
 // page is a STOMP client on a WebSocket.

@@ -12,8 +12,8 @@ import (
 
 	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 var (

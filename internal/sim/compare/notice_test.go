@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim/script"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // started returns a network that a script has set up, and whose links are up.

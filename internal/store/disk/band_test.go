@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func inBand(band int, position store.Seq) store.Seq {

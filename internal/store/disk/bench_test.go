@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // body returns bytes that compress to about half.

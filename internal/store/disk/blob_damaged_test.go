@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // withBlobFiles returns a closed store whose messages 1 to 10 and 11 to 20 are in two blob files,

@@ -16,8 +16,8 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // backlog writes to queues with the ids 1, 2 and so on, and keeps their headers right.

@@ -8,8 +8,8 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // Nothing is written after the last delete, so pebble alone would never free the space. Enough is

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 func TestBodiesAreCompressedAgainAsSoonAsTheyCompress(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // world is a disk in memory that loses unsynced bytes in a crash.

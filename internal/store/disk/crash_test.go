@@ -19,7 +19,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // reusing recycles files by a rename, as the operating system does. MemFS does it in one step,

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/disk/keys"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // SetRaw writes a record directly to pebble.

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // faultyDisk fails the operations for which its fault function returns an error.

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // withReader returns options for a store in which the operations that blocks selects fail, as they

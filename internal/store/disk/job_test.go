@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestDamagedJobsAreReportedAndARepairKeepsTheOthers(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // A large body is copied once into the batch, once into the write-ahead log and once when it is

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // covered reports whether a sequence is in one of the ranges.

@@ -13,9 +13,9 @@ import (
 	"hopwire/internal/store/disk/keys"
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // stopTidying stops the background work of a store, so that the test can do it step by step.

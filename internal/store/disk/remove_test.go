@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/store/disk/keys"
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // keys returns all visible keys of the database.

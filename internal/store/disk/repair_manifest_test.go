@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // With a damaged manifest, a repair uses all tables and logs, loses none of their records, and

@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // small returns an in-memory store with one damaged block, and the number of its readable messages.

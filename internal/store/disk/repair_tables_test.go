@@ -19,7 +19,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // layered creates a store with a large table, and above it a small one that spans all keys, with

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // backlogs fills queues in turn, with bodies that cannot be compressed.

@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // badSector is a disk that fails every read of one byte of one file.

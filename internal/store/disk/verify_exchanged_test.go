@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // An intact manifest or log from another store, or from an older copy of this one, is damage. A

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // world is a store in memory whose Apply returns when its batches are durable.

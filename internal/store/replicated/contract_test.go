@@ -16,8 +16,8 @@ import (
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // world is a group whose members all lose power at once. Each Open favours another member, so a

@@ -16,7 +16,7 @@ import (
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 var addresses = []string{"a", "b", "c"}

@@ -23,8 +23,8 @@ import (
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // put stores the messages from..to of a queue, each in a write of its own. Bodies do not compress.

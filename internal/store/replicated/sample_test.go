@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/integrity"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 var update = flag.Bool("update", false, "write the sample, if there is none")

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/sqlstore"
 	"hopwire/internal/store/storetest"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 var tables = []string{"state", "lease", "message", "entry", "dedup", "job"}

@@ -10,8 +10,8 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // shortLease is long enough for a renewal on a busy machine.

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/sqlstore"
-	"hopwire/test/wait"
+	"hopwire/test/kit/wait"
 )
 
 // broker is an open store with what its callbacks have reported.

@@ -17,10 +17,10 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/mysql"
 	"hopwire/internal/store/sqlstore"
-	"hopwire/test/mariadb"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 func TestWrongSettingsForMySQLFailTheOpenWithOneLine(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // refusal returns why a broker that does not wait cannot open the store.

@@ -12,11 +12,11 @@ import (
 	"hopwire/internal/store/mysql"
 	"hopwire/internal/store/postgres"
 	"hopwire/internal/store/sqlstore"
-	"hopwire/test/mariadb"
-	"hopwire/test/need"
-	dbserver "hopwire/test/postgres"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/mariadb"
+	"hopwire/test/kit/need"
+	dbserver "hopwire/test/kit/postgres"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // server is what the servers of both dialects can do.

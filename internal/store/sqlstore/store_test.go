@@ -14,7 +14,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
-	dbserver "hopwire/test/postgres"
+	dbserver "hopwire/test/kit/postgres"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

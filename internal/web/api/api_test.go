@@ -13,8 +13,8 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/server"
-	"hopwire/test/golden"
-	"hopwire/test/inproc"
+	"hopwire/test/kit/golden"
+	"hopwire/test/kit/inproc"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")

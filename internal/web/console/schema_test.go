@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hopwire/internal/web/api"
-	"hopwire/test/golden"
+	"hopwire/test/kit/golden"
 )
 
 var update = flag.Bool("update", false, "rewrite the console's types of the API")

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 // These configurations send an ActiveMQ's log to its directory. 5.17 uses log4j 1, and 6.3 log4j 2.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // linkDelay is that of each link in each direction. Loopback alone hides most races.

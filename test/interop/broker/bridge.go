@@ -2,8 +2,8 @@ package broker
 
 import (
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // AwaitBridgeEnd waits until ActiveMQ has released the client ids of a connector's bridge with a

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/child"
-	"hopwire/test/rundir"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/rundir"
+	"hopwire/test/kit/wait"
 )
 
 // Kind is a broker implementation.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"hopwire/test/rundir"
+	"hopwire/test/kit/rundir"
 )
 
 // binary returns the path of a Hopwire broker's executable.

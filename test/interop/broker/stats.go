@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/jms"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // Stats are the counters of one destination, from the statistics plugin.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/test/child"
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/wait"
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 // startPair starts two brokers with a duplex bridge and default settings.

@@ -3,7 +3,7 @@ package frameworks
 import (
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 const example = "../../../examples/spring-boot/src/main/"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestCamelRoutesWorkAcrossABridgeAndAKill(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // backlog is the number of messages in each queue.

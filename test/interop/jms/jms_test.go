@@ -10,9 +10,9 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
-	"hopwire/test/must"
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 type versionTest func(*testing.T, *jms.Driver, *broker.Broker)

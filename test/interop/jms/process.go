@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/test/need"
-	"hopwire/test/wait"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 //go:embed java/*.java

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/need"
+	"hopwire/test/kit/need"
 )
 
 func TestTheJMSConformanceTestsPassBehindALoadBalancer(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 //go:embed java

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // TestCandidatesDifferNowhere runs classes that are not yet on the list, and prints a list entry

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // page is the documentation page that holds the list of tests.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"hopwire/test/certs"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 )
 
 // changed returns a certificate in PEM with other bytes. A trust store checks no signature.

@@ -9,8 +9,8 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"hopwire/test/certs"
-	"hopwire/test/must"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
 )
 
 // Without a password the checksum of a file is not verified, so that mutations reach its content.

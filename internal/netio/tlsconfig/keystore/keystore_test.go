@@ -13,9 +13,9 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"hopwire/test/certs"
-	"hopwire/test/must"
-	"hopwire/test/need"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
 )
 
 // content lists the common names of a store's keys with their chains, and of what it trusts.

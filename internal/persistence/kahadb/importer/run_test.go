@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 var queue = message.Destination{Kind: message.Queue, Name: "Q"}

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // nearlyFull is a policy without spare space.

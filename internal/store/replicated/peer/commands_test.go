@@ -7,7 +7,7 @@ import (
 	"net"
 	"testing"
 
-	"hopwire/test/must"
+	"hopwire/test/kit/must"
 )
 
 // echoing opens a member's port that returns what it gets on a connection for commands.

@@ -17,10 +17,10 @@ import (
 
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/store/replicated"
-	"hopwire/test/certs"
-	"hopwire/test/need"
-	"hopwire/test/proxy"
-	"hopwire/test/wait"
+	"hopwire/test/kit/certs"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/proxy"
+	"hopwire/test/kit/wait"
 )
 
 // node is a network that keeps what it receives, and echoes streams.
