@@ -7,7 +7,7 @@ import (
 	"hopwire/test/kit/must"
 )
 
-func TestN241AClientGoesWhereItsBrokerSendsIt(t *testing.T) {
+func TestAClientGoesWhereItsBrokerSendsIt(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.failover(""))
 	p.Send(&openwire.ConnectionControl{ReconnectTo: b.uri()})

@@ -26,7 +26,7 @@ func (w *world) moved() int64 {
 	return out.Expiration - m.Expiration
 }
 
-func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
+func TestExpirationsMoveWithThePeersClock(t *testing.T) {
 	for _, c := range []struct {
 		adjust             string
 		hello, answer      int64         // the peer's lead in the handshake and in the reply

@@ -93,7 +93,7 @@ func TestStatusShowsTheLastErrorOfEachAddress(t *testing.T) {
 
 // B032: whichever part of the handshake the peer omits, the bridge retries, reports the cause and
 // leaks nothing.
-func TestB032HalfAHandshakeIsRetried(t *testing.T) {
+func TestHalfAHandshakeIsRetried(t *testing.T) {
 	link := func(w *world) {
 		w.link = &fakeLink{}
 		w.dialer.last().up(w.link, Hello{Remote: "netB:61616"})
@@ -311,7 +311,7 @@ func TestStopWhileDialling(t *testing.T) {
 	}
 }
 
-func TestB029NoDemandSignalIsDegraded(t *testing.T) {
+func TestNoDemandSignalIsDegraded(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) {
 		o.StaticallyIncluded = []message.Destination{queue("S")}
 	})
@@ -377,7 +377,7 @@ func TestProbeSeesItsOwnConnection(t *testing.T) {
 	}
 }
 
-func TestB029AdvisoriesThatMayNotBeReadDegrade(t *testing.T) {
+func TestAdvisoriesThatMayNotBeReadDegrade(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{

@@ -32,7 +32,7 @@ func TestConduitMergesConsumersOfAQueue(t *testing.T) {
 	w.demands()
 }
 
-func TestN002WithoutConduitEachConsumerHasItsOwn(t *testing.T) {
+func TestWithoutConduitEachConsumerHasItsOwn(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.ConduitSubscriptions = false })
 	w.connect(Hello{})
 	c := consumer(1, "Q")
@@ -48,7 +48,7 @@ func TestN002WithoutConduitEachConsumerHasItsOwn(t *testing.T) {
 	same(t, "selectors", selectors, []string{"", "color=red"})
 }
 
-func TestB031TopicConsumersAreAlwaysMerged(t *testing.T) {
+func TestTopicConsumersAreAlwaysMerged(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.ConduitSubscriptions = false })
 	w.connect(Hello{})
 	w.consume(1, "topic://T")
@@ -75,7 +75,7 @@ func TestBridgesOfThePeerStaySeparateOnQueues(t *testing.T) {
 	}
 }
 
-func TestB030WildcardConsumersMeetIncludes(t *testing.T) {
+func TestWildcardConsumersMeetIncludes(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) {
 		o.DynamicallyIncluded = []message.Destination{queue("wc.foo"), queue("x.*")}
 	})
@@ -98,7 +98,7 @@ func TestCompositeConsumersAreSplit(t *testing.T) {
 	w.demands("queue://b")
 }
 
-func TestN018StaticListIsOneMoreConsumer(t *testing.T) {
+func TestStaticListIsOneMoreConsumer(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) {
 		o.StaticallyIncluded = []message.Destination{queue("S"), queue("no")}
 		o.Excluded = []message.Destination{queue("no")}
@@ -114,7 +114,7 @@ func TestN018StaticListIsOneMoreConsumer(t *testing.T) {
 	}
 }
 
-func TestN017StaticBridgeAsksForNoAdvisories(t *testing.T) {
+func TestStaticBridgeAsksForNoAdvisories(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) {
 		o.StaticBridge = true
 		o.StaticallyIncluded = []message.Destination{queue("S")}

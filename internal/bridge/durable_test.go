@@ -28,7 +28,7 @@ func TestListOfSubscribersWithoutPathsObeysTheTTLAndMakesNoEcho(t *testing.T) {
 	}
 }
 
-func TestN116AnOldWireFormatGetsNoListOfSubscribers(t *testing.T) {
+func TestAnOldWireFormatGetsNoListOfSubscribers(t *testing.T) {
 	for version, want := range map[int]bool{11: false, 12: true} {
 		w := newWorld(t, func(o *options.Options) { o.SyncDurableSubs = true })
 		w.connect(Hello{Version: version})

@@ -241,7 +241,7 @@ func TestTheRateLimitOfOneDestinationDoesNotDelayOthers(t *testing.T) {
 	}
 }
 
-func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
+func TestSelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
 	red := func() *message.ConsumerInfo {
 		c := consumer(1, "Q")
 		c.Selector = "color=red"

@@ -304,7 +304,7 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 	remark(message.RemoteWindowFull, 0, "")
 }
 
-func TestB038ReplyToARequesterThatIsGone(t *testing.T) {
+func TestReplyToARequesterThatIsGone(t *testing.T) {
 	w := newWorld(t, func(o *options.Options) { o.AdvisoryForFailedForward = true })
 	w.connect(Hello{})
 	w.consume(1, "temp-queue://ID:c:1:1")
@@ -333,7 +333,7 @@ func TestAClientMessageOfTypeAdvisoryIsSentSynchronously(t *testing.T) {
 	same(t, "local broker, after", w.local.take(), []string{"acked queue://Q 1"})
 }
 
-func TestN076N152BodiesAreCompressedOnceAndStaySo(t *testing.T) {
+func TestBodiesAreCompressedOnceAndStaySo(t *testing.T) {
 	body := bytes.Repeat([]byte("body"), 900)
 	for kind := message.BytesBody; kind <= message.TextBody; kind++ {
 		m := text("Q", 1)

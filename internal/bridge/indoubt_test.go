@@ -23,7 +23,7 @@ func inDoubtEntries(n int) []network.InDoubtEntry {
 	return out
 }
 
-func TestB037AHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
+func TestAHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")

@@ -238,7 +238,7 @@ func timedSender(h *testBroker, peer *message.BrokerInfo) func(times [2]int64) *
 	}
 }
 
-func TestB035SlowProducerClockIsLoggedOnce(t *testing.T) {
+func TestSlowProducerClockIsLoggedOnce(t *testing.T) {
 	var logged []event.Event
 	h := startBroker(t, nil, func(o *Options) {
 		o.Observe = func(e event.Event) { logged = append(logged, e) }
@@ -259,7 +259,7 @@ func TestB035SlowProducerClockIsLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestB035TimeStampingPluginUsesBrokerClock(t *testing.T) {
+func TestTimeStampingPluginUsesBrokerClock(t *testing.T) {
 	const now = 1_000_000
 	type plugin = policy.TimeStamping
 	slow, fast := [2]int64{now - 600_000, now - 540_000}, [2]int64{now + 600_000, now + 660_000}

@@ -191,7 +191,7 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	}
 }
 
-func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
+func TestAnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 	t.Parallel()
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,

@@ -13,7 +13,7 @@ import (
 	"hopwire/test/kit/need"
 )
 
-func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
+func TestConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	for _, name := range []string{"open", "shut"} {
 		s, err := hopwire.Parse(name, `<broker xmlns="http://activemq.apache.org/schema/core"

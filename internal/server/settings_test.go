@@ -63,7 +63,7 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 	elsewhere := map[string]string{
 		"uri":        "it is where the bridge leads",
 		"autoStart":  "TestConnectorsWithoutAutoStartStayClosedAndStopped",
-		"sslContext": "TestN252EachNetworkConnectorMayHaveItsOwnSSLContext in test/mesh",
+		"sslContext": "TestEachNetworkConnectorMayHaveItsOwnSSLContext in test/mesh",
 
 		"tokenEndpoint":      "TestABridgeAsksForItsScopeAndAudience in test/tokens",
 		"tokenScope":         "the same",

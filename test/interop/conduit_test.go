@@ -20,14 +20,14 @@ type split struct {
 	remote    []int // how many the two on b get, sorted
 }
 
-func TestN001AConduitSharesWithTheLocalConsumerByHalves(t *testing.T) {
+func TestAConduitSharesWithTheLocalConsumerByHalves(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, split{
 		conduit: true, consumers: 2, first: []int{0, 2, 4}, local: 15, remote: []int{7, 8},
 	}.play)
 }
 
-func TestN002WithoutConduitEachRemoteConsumerCounts(t *testing.T) {
+func TestWithoutConduitEachRemoteConsumerCounts(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, split{
 		conduit: false, consumers: 3, first: []int{0, 3, 6}, local: 10, remote: []int{10, 10},

@@ -33,7 +33,7 @@ func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
 	})
 }
 
-func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
+func TestBrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
 	need.Soak(t) // need.Multicast cannot predict how Java treats the interfaces and host names
 	eachPair(t, func(t *testing.T, p pair) {
 		uri := need.MulticastURI(t)
@@ -80,7 +80,7 @@ func spreadAtLeast(t *testing.T, percent int, clients []located, brokers ...stri
 	})
 }
 
-func TestN211N212N220FailoverClientsFollowTheCluster(t *testing.T) {
+func TestFailoverClientsFollowTheCluster(t *testing.T) {
 	need.Soak(t)
 	eachPair(t, func(t *testing.T, p pair) {
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Listener: balancing,
@@ -120,7 +120,7 @@ func informing(t *testing.T, updates string) (a, b *broker.Broker) {
 	return a, b
 }
 
-func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
+func TestAClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
 	a, b := informing(t, `updateClusterClients="true"`)
 	file := filepath.Join(t.TempDir(), "brokers")
 	write := func(list string) {
@@ -140,7 +140,7 @@ func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
 	conns[0].Consumer("queue://Q").Wait(2, wait.Timeout)
 }
 
-func TestN213JavaClientsFollowThreeBrokersInEachVariant(t *testing.T) {
+func TestJavaClientsFollowThreeBrokersInEachVariant(t *testing.T) {
 	need.Soak(t)
 	for name, v := range map[string]struct{ client, transport, listener, connector string }{
 		"backup":            {client: "?backup=true&backupPoolSize=2&useExponentialBackOff=false"},
@@ -172,7 +172,7 @@ func TestN213JavaClientsFollowThreeBrokersInEachVariant(t *testing.T) {
 	}
 }
 
-func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
+func TestClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 	need.Soak(t)
 	for _, variant := range []string{"plain", "priorityURIs", "three", "updates"} {
 		t.Run(variant, func(t *testing.T) {
@@ -217,7 +217,7 @@ func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 	}
 }
 
-func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
+func TestAFanoutClientSendsToAllBrokers(t *testing.T) {
 	need.Soak(t)
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
@@ -243,7 +243,7 @@ func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
 }
 
 // No broker sends reconnectTo on its own, so the proxy injects it.
-func TestN241AJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
+func TestAJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
 	need.Soak(t)
 	link := proxy.Start(t, broker.Start(t, broker.Hopwire, broker.Options{}).Addr())
 	conn := jms.Start(t, jms.V5).Connect("failover:(" + link.URL() + ")?randomize=false")

@@ -29,7 +29,7 @@ func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
 		Props: schedule("DELAY", anHour)})
 }
 
-func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testing.T) {
+func TestADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testing.T) {
 	t.Parallel()
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true,

@@ -14,7 +14,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
+func TestJavaClientsReadWhatABridgeCompressed(t *testing.T) {
 	t.Parallel()
 	onePair(t, pair{broker.Hopwire, broker.Hopwire}, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
@@ -40,7 +40,7 @@ func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
 	})
 }
 
-func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
+func TestIdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 	need.Soak(t)
 	idle := need.Shorten(time.Minute, 10*time.Second)
 	eachPair(t, func(t *testing.T, p pair) {

@@ -67,7 +67,7 @@ func waitSubscribed(t *testing.T, b *broker.Broker, topic string, n int) {
 	})
 }
 
-func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *testing.T) {
+func TestWhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *testing.T) {
 	t.Parallel()
 	eachMixedWay(t, "hopwire to activemq one-way", broker.Connector{},
 		func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy) {
@@ -97,7 +97,7 @@ func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *tes
 		})
 }
 
-func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
+func TestSubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 	t.Parallel()
 	eachMixedWay(t, "activemq to hopwire duplex", broker.Connector{
 		Attributes: `syncDurableSubs="true"`,
@@ -146,7 +146,7 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 	})
 }
 
-func TestN089AProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
+func TestAProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
 	need.Soak(t)
 	t.Parallel()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {

@@ -93,7 +93,7 @@ func replaying(delay time.Duration) string {
 		delay.Milliseconds())
 }
 
-func TestN030MessagesFollowTheirConsumerBack(t *testing.T) {
+func TestMessagesFollowTheirConsumerBack(t *testing.T) {
 	t.Parallel()
 	eachWay(t, []way{duplexA, duplexB, twoOneWay}, func(t *testing.T, p pair, w way) {
 		if p.a.Real() && p.b.Real() {
@@ -107,7 +107,7 @@ func TestN030MessagesFollowTheirConsumerBack(t *testing.T) {
 
 const replayDelay = 3 * time.Second
 
-func TestN033ReplayDelayEndsByItself(t *testing.T) {
+func TestReplayDelayEndsByItself(t *testing.T) {
 	pairSubtests(t, func(t *testing.T, p pair) {
 		if p.b.Real() {
 			need.NotApplicable(t, "ActiveMQ looks at a refused message only when something else happens")
@@ -122,7 +122,7 @@ func TestN033ReplayDelayEndsByItself(t *testing.T) {
 	})
 }
 
-func TestN033MessagesComeBackSoonAfterTheReplayDelay(t *testing.T) {
+func TestMessagesComeBackSoonAfterTheReplayDelay(t *testing.T) {
 	need.Idle(t)
 	t.Parallel()
 	took := replayLate(t, pair{broker.Hopwire, broker.Hopwire}, duplexA)
@@ -202,7 +202,7 @@ func tally(t *testing.T, n int, consumers ...*jms.Consumer) (lost, twice []int) 
 
 func few(list []int) []int { return list[:min(len(list), 20)] }
 
-func TestN001DuplexBridgesShareAsOneWayOnes(t *testing.T) {
+func TestDuplexBridgesShareAsOneWayOnes(t *testing.T) {
 	t.Parallel()
 	eachWay(t, []way{duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		const queue, n = "Q.TEST", 30
@@ -227,7 +227,7 @@ func TestN001DuplexBridgesShareAsOneWayOnes(t *testing.T) {
 	})
 }
 
-func TestN070RepliesCrossTheBridge(t *testing.T) {
+func TestRepliesCrossTheBridge(t *testing.T) {
 	t.Parallel()
 	eachWay(t, []way{twoOneWay, duplexA, duplexB}, func(t *testing.T, p pair, w way) {
 		a, b := linked(t, p, w, broker.Options{}, "")
@@ -244,7 +244,7 @@ func TestN070RepliesCrossTheBridge(t *testing.T) {
 	})
 }
 
-func TestN070RepliesCrossThreeBrokers(t *testing.T) {
+func TestRepliesCrossThreeBrokers(t *testing.T) {
 	t.Parallel()
 	c := broker.Start(t, broker.Hopwire, broker.Options{Name: "c"})
 	to := func(peer *broker.Broker) []broker.Connector {

@@ -11,7 +11,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
+func TestCutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 	t.Parallel()
 	eachPair(t, func(t *testing.T, p pair) {
 		const queue, batch, cuts = "Q.CUT", 200, 3
@@ -50,7 +50,7 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 	})
 }
 
-func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
+func TestABridgeComesBackWithItsPeer(t *testing.T) {
 	t.Parallel()
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue = "Q.BACK"

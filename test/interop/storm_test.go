@@ -44,10 +44,10 @@ const (
 	latency    = 20 * time.Millisecond
 )
 
-// TestN065FaultsNeitherLoseNorDouble sends 10,000 persistent messages over a bridge and breaks
+// TestFaultsNeitherLoseNorDouble sends 10,000 persistent messages over a bridge and breaks
 // first the link, then the sender, then the receiver. Consumers start receiving only afterwards, so
 // only the receiving broker can have removed duplicates.
-func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
+func TestFaultsNeitherLoseNorDouble(t *testing.T) {
 	t.Parallel()
 	for _, p := range pairs {
 		if p.a.Real() && p.b.Real() {
@@ -90,7 +90,7 @@ func faults(t *testing.T, p pair, w way) {
 	s.cross("Q.RECEIVER", 3000, most, func() { s.kill(s.b) })
 }
 
-func TestN066ACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
+func TestACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
 	t.Parallel()
 	s := startStorm(t, pair{broker.Hopwire, broker.Hopwire}, oneWay)
 	s.cross("Q.SENDER", 2000, 0, func() { s.midst(); s.a.Restart() })

@@ -9,7 +9,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestN227ABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing.T) {
+func TestABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing.T) {
 	need.Soak(t)
 	eachPair(t, func(t *testing.T, p pair) {
 		const queue, topic = "Consumer.G.VirtualTopic.T", "VirtualTopic.T"

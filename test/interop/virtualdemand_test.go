@@ -12,7 +12,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestN021ConsumersBehindVirtualDestinationsAreDemand(t *testing.T) {
+func TestConsumersBehindVirtualDestinationsAreDemand(t *testing.T) {
 	t.Parallel()
 	pairSubtests(t, func(t *testing.T, p pair) {
 		for _, w := range []way{oneWay, duplexB} {

@@ -46,7 +46,7 @@ func spread(t *testing.T, apps []*app, nodes ...*node) {
 	})
 }
 
-func TestN211N212ClientsSpreadToANewBrokerAndSurviveTheirOwn(t *testing.T) {
+func TestClientsSpreadToANewBrokerAndSurviveTheirOwn(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b")
 	a.listener, b.listener = balancing, balancing
 	apps := clients(t, 10, a.start())
@@ -56,7 +56,7 @@ func TestN211N212ClientsSpreadToANewBrokerAndSurviveTheirOwn(t *testing.T) {
 	spread(t, apps, b)
 }
 
-func TestN213N214ClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
+func TestClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
 	for _, i := range []int{2, 0} {
 		nodes := cluster(t, "a", "b", "c")
 		for _, n := range nodes {
@@ -71,7 +71,7 @@ func TestN213N214ClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
 	}
 }
 
-func TestN213ClientsAreNotSentToThePortsOfBridgesNorBeyondTheFilter(t *testing.T) {
+func TestClientsAreNotSentToThePortsOfBridgesNorBeyondTheFilter(t *testing.T) {
 	var nodes, bridgePorts []*node
 	for _, name := range []string{"a", "b", "c", "other"} {
 		nodes, bridgePorts = append(nodes, plan(t, name)), append(bridgePorts, plan(t, name))
@@ -89,7 +89,7 @@ func TestN213ClientsAreNotSentToThePortsOfBridgesNorBeyondTheFilter(t *testing.T
 	spread(t, apps, nodes[:3]...)
 }
 
-func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
+func TestClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
 	nodes := cluster(t, "a", "b")
 	a, b := nodes[0], nodes[1].start()
 	a.data = t.TempDir()
@@ -113,7 +113,7 @@ func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
 	until(t, "50", func() string { return fmt.Sprint(a.destination("queue://Q").InFlight) })
 }
 
-func TestN217N210AClientKeepsItsOwnListBesideTheBrokers(t *testing.T) {
+func TestAClientKeepsItsOwnListBesideTheBrokers(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b")
 	a.listener = balancing
 	publisher := clients(t, 1, a.start(), b)[0]

@@ -15,7 +15,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {
+func TestAStoppedConnectorHoldsMessages(t *testing.T) {
 	b := plan(t, "b").start()
 	a := plan(t, "a").link(static(b), `autoStart="false"`).start()
 	take := dial(t, b.url).consume("queue://Q")
@@ -32,7 +32,7 @@ func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {
 	}
 }
 
-func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
+func TestConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 	b, c := plan(t, "b").start(), plan(t, "c").start()
 	a := plan(t, "a").link(static(c)).start()
 	for _, name := range []string{"NC1", "NC2"} {
@@ -50,7 +50,7 @@ func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 	}
 }
 
-func TestN202AnInvalidConnectorIsRefusedWithItsReason(t *testing.T) {
+func TestAnInvalidConnectorIsRefusedWithItsReason(t *testing.T) {
 	a := plan(t, "a").link(static(plan(t, "b"))).start()
 	for text, want := range map[string]string{
 		element("static:(tcp://h:1)"):          "already has a network connector NC",
@@ -69,7 +69,7 @@ func TestN202AnInvalidConnectorIsRefusedWithItsReason(t *testing.T) {
 	a.shows("down")
 }
 
-func TestN124N125N127OneBridgeFollowsWhicheverAddressAnswers(t *testing.T) {
+func TestOneBridgeFollowsWhicheverAddressAnswers(t *testing.T) {
 	for _, form := range []string{"static:(failover:%s?maxReconnectAttempts=0)", "masterslave:%s"} {
 		x, y := plan(t, "Pair"), plan(t, "Pair")
 		x.data = t.TempDir()
@@ -85,13 +85,13 @@ func TestN124N125N127OneBridgeFollowsWhicheverAddressAnswers(t *testing.T) {
 	}
 }
 
-func TestN081N256TheLongestTimeoutAndAColonInANameDoNoHarm(t *testing.T) {
+func TestTheLongestTimeoutAndAColonInANameDoNoHarm(t *testing.T) {
 	b := plan(t, "BrokerB").start()
 	a := plan(t, "BrokerA:Colon").link("static:(" + b.url + "?connectionTimeout=2147483647)").start()
 	crosses(t, a.url, b.url)
 }
 
-func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
+func TestADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 	b := plan(t, "b").start()
 	a := plan(t, "a").link(static(b), `duplex="true"`).start()
 	for _, n := range []*node{a, b, a, b, a, b} {
@@ -107,7 +107,7 @@ func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 	}
 }
 
-func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
+func TestAConnectorToItsOwnBrokerRests(t *testing.T) {
 	a := plan(t, "a")
 	a.link(static(a) + "&amp;maxReconnectDelay=3600000").start().logs("SELF_CONNECT")
 	wait.For(t, wait.Timeout, "at rest", func() (string, bool) {
@@ -117,7 +117,7 @@ func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
 	})
 }
 
-func TestN149N163ABridgeThroughAForwarderComesBack200Times(t *testing.T) {
+func TestABridgeThroughAForwarderComesBack200Times(t *testing.T) {
 	t.Run("nio", func(t *testing.T) { comesBack200Times(t, "nio") })
 	t.Run("nio+ssl", func(t *testing.T) {
 		need.Slow(t)
@@ -156,7 +156,7 @@ func noMoreThan(t *testing.T, goroutines int) {
 	})
 }
 
-func TestN222PeersThatCannotBeResolvedLeaveNothingBehind(t *testing.T) {
+func TestPeersThatCannotBeResolvedLeaveNothingBehind(t *testing.T) {
 	a := plan(t, "a").link("static:(tcp://x..invalid:1,tcp://y..invalid:1)?initialReconnectDelay=1"+
 		"&amp;useExponentialBackOff=false", `duplex="true"`).start()
 	before := runtime.NumGoroutine()
@@ -164,7 +164,7 @@ func TestN222PeersThatCannotBeResolvedLeaveNothingBehind(t *testing.T) {
 	noMoreThan(t, before+10)
 }
 
-func TestN250N251PeersComeInAnyOrderAndNoneWaitsForOneThatHangs(t *testing.T) {
+func TestPeersComeInAnyOrderAndNoneWaitsForOneThatHangs(t *testing.T) {
 	a, b, c := plan(t, "a"), plan(t, "b"), plan(t, "c")
 	hanging := proxy.Start(t, strings.TrimPrefix(plan(t, "d").start().url, "tcp://"))
 	hanging.Stall(proxy.Up | proxy.Down)
@@ -177,7 +177,7 @@ func TestN250N251PeersComeInAnyOrderAndNoneWaitsForOneThatHangs(t *testing.T) {
 	a.shows(strings.Fields("b c" + strings.Repeat(" down", 7))...)
 }
 
-func TestN151N136ABridgeHasAUserAtEachEnd(t *testing.T) {
+func TestABridgeHasAUserAtEachEnd(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b")
 	as := func(n *node) string { return n.url + "?jms.password=p&jms.userName=" + n.name }
 	for _, n := range []*node{a, b} {
@@ -200,7 +200,7 @@ func TestN151N136ABridgeHasAUserAtEachEnd(t *testing.T) {
 	}
 }
 
-func TestN077AProgramSeesABridgeStartForwardAndStop(t *testing.T) {
+func TestAProgramSeesABridgeStartForwardAndStop(t *testing.T) {
 	b := plan(t, "b").start()
 	a := plan(t, "a").link(static(b)).start()
 	crosses(t, a.url, b.url)
@@ -228,7 +228,7 @@ func TestABridgeGivesUpAfterMaxReconnectAttemptsUntilItIsStarted(t *testing.T) {
 	crosses(t, a.url, b.url)
 }
 
-func TestN159AnAcceptorCountsBothDirectionsAndCannotBeStoppedLocally(t *testing.T) {
+func TestAnAcceptorCountsBothDirectionsAndCannotBeStoppedLocally(t *testing.T) {
 	hub := plan(t, "hub").start()
 	shop := plan(t, "shop").link(static(hub), `duplex="true"`).start()
 	dial(t, hub.url).consume("queue://UP")
@@ -246,7 +246,7 @@ func TestN159AnAcceptorCountsBothDirectionsAndCannotBeStoppedLocally(t *testing.
 	}
 }
 
-func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
+func TestACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
 	hub := plan(t, "hub").start()
 	link := proxy.Start(t, strings.TrimPrefix(hub.url, "tcp://"))
 	shop := plan(t, "shop").link("static:("+link.URL()+")", `duplex="true"`).start()
@@ -265,7 +265,7 @@ func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
 	}
 }
 
-func TestN187N252N319UnsupportedConnectorsAreNamedAndTheRestRuns(t *testing.T) {
+func TestUnsupportedConnectorsAreNamedAndTheRestRuns(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b").start()
 	a.networks = `<ldapNetworkConnector name="directory" uri="ldap://h:389"/>`
 	a.elements = `<jmsBridgeConnectors><jmsQueueConnector/></jmsBridgeConnectors>`

@@ -34,7 +34,7 @@ func meshed(nodes []*node) {
 	}
 }
 
-func TestN208ThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
+func TestThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
 	const topic = "topic://T"
 	nodes := group(t, 3, `networkTTL="1"`) // otherwise the awaited demand may be a temporary detour
 	meshed(nodes)
@@ -55,7 +55,7 @@ func TestN208ThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
 	}
 }
 
-func TestN257ManyBrokersByMulticastLeaveAndComeBack(t *testing.T) {
+func TestManyBrokersByMulticastLeaveAndComeBack(t *testing.T) {
 	half := 3
 	if need.Soaks() {
 		half = 10
@@ -92,7 +92,7 @@ func TestAConnectorThatFindsNobodyExplainsIt(t *testing.T) {
 	}
 }
 
-func TestN209ADiscoveredBridgeComesBackAfterAFrozenLink(t *testing.T) {
+func TestADiscoveredBridgeComesBackAfterAFrozenLink(t *testing.T) {
 	uri := need.MulticastURI(t)
 	b := plan(t, "b")
 	link := proxy.Start(t, strings.TrimPrefix(b.url, "tcp://"))

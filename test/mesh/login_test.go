@@ -188,7 +188,7 @@ func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
 	dial(t, a.as("dora"))
 }
 
-func TestN191N207ABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
+func TestABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
 	ca := certs.NewCA(t, "ca")
 	app := ca.ClientConfig(ca.Issue("CN=app"))
 	prepare := func(name, known string) *node {

@@ -13,7 +13,7 @@ import (
 
 const follows = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/></plugins>`
 
-func TestN318ConnectorsFollowTheFile(t *testing.T) {
+func TestConnectorsFollowTheFile(t *testing.T) {
 	a, b, c, d := plan(t, "a"), plan(t, "b").start(), plan(t, "c").start(), plan(t, "d").start()
 	a.elements = follows
 	a.start()

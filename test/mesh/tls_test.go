@@ -94,7 +94,7 @@ func TestADuplexBridgeWithClientCertificatesCarriesMessagesBothWays(t *testing.T
 	}
 }
 
-func TestN252EachNetworkConnectorMayHaveItsOwnSSLContext(t *testing.T) {
+func TestEachNetworkConnectorMayHaveItsOwnSSLContext(t *testing.T) {
 	east, west := certs.NewCA(t, "East"), certs.NewCA(t, "West")
 	e := plan(t, "e").secure(east.Issue("CN=e", certs.Loopback), east).with("needClientAuth=true")
 	w := plan(t, "w").secure(west.Issue("CN=w", certs.Loopback), west).with("needClientAuth=true")
@@ -219,7 +219,7 @@ func TestACertificateThatIsItselfTrustedIsPresented(t *testing.T) {
 	refused(t, n.url, ca.ClientConfig(ca.Issue("CN=alice")), "the peer refused our certificate")
 }
 
-func TestN124OneBridgeOverTLSFollowsWhicheverAddressAnswers(t *testing.T) {
+func TestOneBridgeOverTLSFollowsWhicheverAddressAnswers(t *testing.T) {
 	id := certs.SelfSigned(t, "CN=n", certs.Loopback)
 	x, y := plan(t, "Pair").secure(id, id), plan(t, "Pair").secure(id, id)
 	b := plan(t, "b").link("static:(failover:" + list(x, y) + "?maxReconnectAttempts=0)" + quickly)

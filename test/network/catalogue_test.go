@@ -50,8 +50,11 @@ func TestTheCatalogueNamesTestsThatExistAndIsItsPage(t *testing.T) {
 			if tests[name] == "" {
 				t.Errorf("%s: there is no %s", f[1], name)
 			}
-			links = append(links, fmt.Sprintf("[%s](../../%s)", filepath.Base(tests[name]),
-				tests[name]))
+			label := name
+			if strings.HasPrefix(name, "Test") {
+				label = filepath.Base(tests[name])
+			}
+			links = append(links, fmt.Sprintf("[%s](../../%s)", label, tests[name]))
 		}
 		last = f[1]
 		results[f[5]]++
@@ -82,13 +85,13 @@ func catalogue(t *testing.T) (lines []string) {
 // testsOfTheTree maps each script and test function to its file.
 func testsOfTheTree(t *testing.T) map[string]string {
 	files, function := map[string]string{}, regexp.MustCompile(`\nfunc (Test\w+)`)
-	err := fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(root), ".", func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, "_test.go") {
 			for _, f := range function.FindAllStringSubmatch(read(t, root+"/"+path), -1) {
 				files[f[1]] = path
 			}
-		} else if filepath.Dir(path) == "test/network" {
-			files[d.Name()] = path
+		} else if name, isScript := strings.CutPrefix(path, "test/network/"); isScript {
+			files[name] = path
 		}
 		return err
 	})

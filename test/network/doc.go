@@ -1,10 +1,12 @@
 // Package network holds the network scripts. Each script sets up a network of brokers, acts on it,
 // and contains the expected output, so the scripts are the readable reference for behaviour.
 //
-// A file tests one rule and is named for its scenario. n001.txt is N001 of the catalogue of
-// ActiveMQ's network behaviour, and b026.txt is B026, a problem that users have reported. Where
-// Hopwire deliberately differs from the catalogue, the file's comment says so. Numbers from n600 on
-// are Hopwire's own rules.
+// A script tests one rule, is named for it, and is in the folder of its subject. To run one:
+// go test ./test/network -run Scripts/replay/cannot-flap. A number in its first line, N001 to N329,
+// refers to the catalogue of ActiveMQ's network behaviour (the folder catalogue), and one such as
+// B026 to a problem that users have reported. Where Hopwire deliberately differs from the
+// catalogue, the comment says so. Higher numbers only let scripts cite each other, and a new script
+// needs none.
 //
 // The scripts run in the simulated world of package sim: brokers and bridges are the real code,
 // while time and connections are simulated. An hour of simulated time takes milliseconds, and the

@@ -32,7 +32,7 @@ func (s *story) prints(t *testing.T, want string) {
 	}
 }
 
-func TestN115AThousandSubscribersOfAHundredTopicsAreSynced(t *testing.T) {
+func TestAThousandSubscribersOfAHundredTopicsAreSynced(t *testing.T) {
 	for _, kind := range []string{"", "activemq"} {
 		var s story
 		s.add("broker a; broker b %s; link a=b syncDurableSubs=true dynamic=(topic://T.>)", kind)
@@ -83,7 +83,7 @@ func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T)
 	}
 }
 
-func TestN160AConnectorThatIsStoppedAndStartedForwardsAgain(t *testing.T) {
+func TestAConnectorThatIsStoppedAndStartedForwardsAgain(t *testing.T) {
 	var s story
 	s.add("broker a; broker b; link a->b; sub b Q as C; sub b topic://T as D durable=s; run 2s")
 	const send = "run 1s; send a Q; send a topic://T; run 1s; got C D"
@@ -98,7 +98,7 @@ func TestN160AConnectorThatIsStoppedAndStartedForwardsAgain(t *testing.T) {
 	s.prints(t, "C got 3: m0-m4/2\nD got 3: m1-m5/2\n")
 }
 
-func TestN223ARefusedLoginIsOneFailureWhateverTheNumberOfNetworkDurables(t *testing.T) {
+func TestARefusedLoginIsOneFailureWhateverTheNumberOfNetworkDurables(t *testing.T) {
 	var s story
 	s.add("broker a; broker b; link a->b name=F1")
 	for i := range 50 {

@@ -12,12 +12,12 @@ import (
 
 // TestNetworkScripts plays every script and compares its transcript.
 func TestNetworkScripts(t *testing.T) {
-	files, err := filepath.Glob("*.txt")
+	files, err := filepath.Glob("*/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts here: %v", err)
 	}
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(file, ".txt"), func(t *testing.T) {
+		t.Run(strings.TrimSuffix(filepath.ToSlash(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
 			s := script.New(script.Options{Capture: true})
 			datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {

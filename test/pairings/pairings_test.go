@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +20,10 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-const timeout = 5 * time.Minute
+const (
+	timeout = 5 * time.Minute
+	scripts = "../network/"
+)
 
 // A pairing assigns Hopwire (H) or ActiveMQ (A) to each broker of a network. The first pairing of
 // each list is all Hopwire, and the last all ActiveMQ.
@@ -70,23 +74,21 @@ type play struct {
 	answers      []answer
 }
 
-func TestN326ScriptsHoldInEveryPairing(t *testing.T) { playScripts(t, pairs) }
+func TestScriptsHoldInEveryPairing(t *testing.T) { playScripts(t, pairs) }
 
 func TestScriptsOfThreeBrokersHoldWithActiveMQAtEachPlace(t *testing.T) { playScripts(t, triples) }
 
 // playScripts plays the scripts whose networks have as many brokers as the pairings.
 func playScripts(t *testing.T, pairings []string) {
 	need.Soak(t)
-	files, err := filepath.Glob("../network/n[0-3]*.txt")
-	must.OK(t, err)
 	h := startHost(t)
-	for _, file := range need.Sample(files, 10) {
+	for _, file := range need.Sample(cataloguedScripts(t), 10) {
 		text, err := os.ReadFile(file)
 		must.OK(t, err)
 		commands, err := script.Commands(string(text))
 		must.OK(t, err)
 		if networkSize(commands) == len(pairings[0]) {
-			name := strings.TrimSuffix(filepath.Base(file), ".txt")
+			name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(file), scripts), ".txt")
 			t.Run(name, func(t *testing.T) {
 				if why := cmp.Or(unplayed[name], needsSimulation(commands)); why != "" {
 					need.NotApplicable(t, why)
@@ -96,6 +98,21 @@ func playScripts(t *testing.T, pairings []string) {
 			})
 		}
 	}
+}
+
+// cataloguedScripts returns the scripts of scenarios that come from ActiveMQ. Their first line has
+// a number below N400.
+func cataloguedScripts(t *testing.T) (files []string) {
+	numbered := regexp.MustCompile(`^# N[0-3]\d\d\b`)
+	for _, file := range must.Get(filepath.Glob(scripts + "*/*.txt"))(t) {
+		if numbered.Match(must.Get(os.ReadFile(file))(t)) {
+			files = append(files, file)
+		}
+	}
+	if len(files) == 0 {
+		t.Fatal("no script has a number of the catalogue in its first line")
+	}
+	return files
 }
 
 // networkSize returns the smallest n such that a script links its brokers only within consecutive

@@ -63,7 +63,7 @@ func numbered(i int) message.Destination {
 	return message.Destination{Kind: message.Queue, Name: fmt.Sprint("Q", i)}
 }
 
-func TestN147RelaysKeepMovingAndInOrder(t *testing.T) {
+func TestRelaysKeepMovingAndInOrder(t *testing.T) {
 	m, got := plainMesh(t, 4, "prefetchSize", "1"), 0
 	for i, n := range m.Nodes() {
 		c := m.client(n)
@@ -89,7 +89,7 @@ func TestN147RelaysKeepMovingAndInOrder(t *testing.T) {
 	}
 }
 
-func TestN161SubscribersLeaveNoDemand(t *testing.T) {
+func TestSubscribersLeaveNoDemand(t *testing.T) {
 	m := plainMesh(t, 2, "dynamicOnly", "true")
 	var stays *sim.Client
 	for i := range 100 {
@@ -107,7 +107,7 @@ func TestN161SubscribersLeaveNoDemand(t *testing.T) {
 	m.closeAll([]*sim.Client{stays})
 }
 
-func TestN248SixBrokersWith25ConsumersEach(t *testing.T) {
+func TestSixBrokersWith25ConsumersEach(t *testing.T) {
 	for _, d := range []message.Destination{topic, queue} {
 		m := plainMesh(t, 6)
 		var all []*sim.Consumer
@@ -130,7 +130,7 @@ func TestN248SixBrokersWith25ConsumersEach(t *testing.T) {
 	}
 }
 
-func TestN289SelectiveSubscribersOfManyProducers(t *testing.T) {
+func TestSelectiveSubscribersOfManyProducers(t *testing.T) {
 	rounds, colors := 1, []string{"RED", "BLUE"}
 	if need.FullSoak() {
 		rounds = 100
@@ -156,7 +156,7 @@ func TestN289SelectiveSubscribersOfManyProducers(t *testing.T) {
 	}
 }
 
-func TestN303AConsumerForEachMessageLeavesNoDemand(t *testing.T) {
+func TestAConsumerForEachMessageLeavesNoDemand(t *testing.T) {
 	m := plainMesh(t, 2)
 	c := m.client(m.Nodes()[1])
 	for range 100 {
@@ -169,7 +169,7 @@ func TestN303AConsumerForEachMessageLeavesNoDemand(t *testing.T) {
 	m.closeAll(nil)
 }
 
-func TestN329AStormOfConsumersEndsInTheRightDemand(t *testing.T) {
+func TestAStormOfConsumersEndsInTheRightDemand(t *testing.T) {
 	m := plainMesh(t, 2, "duplex", "true")
 	a, b := m.Nodes()[0], m.Nodes()[1]
 	clients := []*sim.Client{m.client(a), m.client(b)}

@@ -127,7 +127,7 @@ func TestEveryJavaClassStandsForAnElement(t *testing.T) {
 	}
 }
 
-func TestN144AConnectorHasTheDefaultsOfActiveMQ6(t *testing.T) {
+func TestAConnectorHasTheDefaultsOfActiveMQ6(t *testing.T) {
 	for pair := range strings.FieldsSeq(`name=NC duplex=false staticBridge=false dynamicOnly=false
 		conduitSubscriptions=true conduitNetworkQueueSubscriptions=false useVirtualDestSubs=false
 		syncDurableSubs=false bridgeTempDestinations=true decreaseNetworkConsumerPriority=true
