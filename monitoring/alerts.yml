@@ -1,5 +1,5 @@
 # Prometheus alert rules for Hopwire. They expect a scrape job named hopwire.
-# docs/operating/monitoring.md describes the metrics.
+# docs/reference/metrics.md describes the metrics.
 groups:
   - name: hopwire
     rules:

@@ -229,6 +229,7 @@ from_debian_and_maven() {
   jars spring-boot "Spring Boot" examples
   jars frameworks "Camel and Atomikos"
   jars jolokia "Jolokia's agent and client"
+  jars jmx-agents "the JMX agents of Datadog and OpenTelemetry"
   keycloak
 }
 

@@ -73,7 +73,7 @@ func furnish(s *site) {
 var accidental = regexp.MustCompile(`ID[:_][\w.-]+-\d+-\d+-\d+([:_-]\d+)*|` +
 	`(127\.0\.0\.1|localhost)[:_]\d+|\d{4}-\d\d-\d\d[ T][\d:.]+Z?`)
 
-// internal matches the MBeans that Hopwire does not have; see docs/operating/monitoring.md.
+// internal matches the MBeans that Hopwire does not have; see docs/reference/jolokia.md.
 var internal = regexp.MustCompile(
 	`ActiveMQ\.Advisory|service=Log4J|service=PersistenceAdapter|clientId=out_`)
 
@@ -194,7 +194,7 @@ func members(s *site) (byClass map[string]map[string]string, examples map[string
 
 // compareClasses requires that Hopwire invents nothing, and that the manual lists what it lacks.
 func compareClasses(activeMQ, hopwire *site) {
-	t, manual := hopwire.t, readFile(hopwire.t, "docs/operating/monitoring.md")
+	t, manual := hopwire.t, readFile(hopwire.t, "docs/reference/jolokia.md")
 	theirs, _ := members(activeMQ)
 	ours, examples := members(hopwire)
 	for class, list := range ours {

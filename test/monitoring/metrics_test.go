@@ -153,13 +153,13 @@ func TestAScrapeHasWhatTheDashboardTheRulesAndTheManualName(t *testing.T) {
 	for _, use := range slices.Concat(rules, queries) {
 		s.checkUse(use)
 	}
-	manual := readFile(t, "docs/operating/monitoring.md")
+	manual := readFile(t, "docs/reference/metrics.md")
 	for name := range s.labels {
 		short := regexp.MustCompile(`^(activemq_(queue_|topic_)?|hopwire_(bridge_)?)`).
 			ReplaceAllString(name, "")
 		if short != name && !strings.Contains(manual, "`"+short+"`") &&
 			!strings.Contains(manual, "`"+name+"`") {
-			t.Errorf("docs/operating/monitoring.md does not have %s", name)
+			t.Errorf("docs/reference/metrics.md does not have %s", name)
 		}
 	}
 }

@@ -43,8 +43,7 @@ var brokerElements = []*Element{
 		Doc: "JMX settings. Hopwire serves ActiveMQ's MBeans through Jolokia only",
 		Attributes: []Attribute{
 			missing("createConnector", Bool, "", unserved("no JMX port is opened, so JMX tools cannot "+
-				"connect over RMI", "use /metrics, /api/jolokia or Jolokia's JMX adapter on the HTTP port")).
-				without("false"),
+				"connect over RMI", useJolokia)).without("false"),
 			missing("connectorPort", Int, "1099", harmless("it applies to the JMX port only")),
 		}},
 	sslContext,

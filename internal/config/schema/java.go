@@ -9,8 +9,8 @@ type JavaGap struct {
 const (
 	noJMX = "there is no JMX port, so JConsole, JMX exporters and the activemq command cannot " +
 		"connect over RMI"
-	useJolokia = "use /metrics, /api/jolokia or Jolokia's JMX adapter on the HTTP port " +
-		"(docs/operating/monitoring.md)"
+	useJolokia = "use /metrics, or connect Datadog, OpenTelemetry and other JMX tools through " +
+		"/api/jolokia (docs/operating/monitoring.md#jmx-tools)"
 	ownTLS = "Hopwire's own rules for TLS apply"
 	seeTLS = "set enabledProtocols and enabledCipherSuites on the connectors " +
 		"(docs/security/tls.md)"

@@ -209,8 +209,10 @@ var protocolOptions = map[string][]Attribute{
 		attr("activeMQSubscriptionPrefetch", Int, "0", Supported,
 			"MQTT: the prefetch size of every subscription. 0 means the default for its kind"),
 	},
-	"amqp": append([]Attribute{amqpTransformer, amqpProducerCredit, amqpIdleTimeout},
-		amqpWireFormatOptions()...),
+	"amqp": append([]Attribute{amqpTransformer, amqpProducerCredit, amqpIdleTimeout,
+		attr("rejectFailedDeliveries", Bool, "false", Supported, "AMQP: delivery-failed and a rollback "+
+			"count as rejected, so that [the broker retries later](../messaging/retries.md)").own(),
+	}, amqpWireFormatOptions()...),
 }
 
 // commonProtocolOptions are those that all three have.

@@ -48,6 +48,7 @@ type Settings struct {
 	producerCredit uint32 // maximum number of unconfirmed messages per link
 	idleTimeout    time.Duration
 	allowNonSASL   bool
+	rejectFailed   bool // rejectFailedDeliveries
 }
 
 // SettingsOf validates the options of a connector's URI.
@@ -77,6 +78,7 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 	}
 	s.outbound.LikeActiveMQ = converter.MapsLikeActiveMQ(o)
 	s.allowNonSASL = strings.EqualFold(option("allowNonSaslConnections"), "true")
+	s.rejectFailed = strings.EqualFold(option("rejectFailedDeliveries"), "true")
 	switch strings.ToLower(option("transformer")) { // as in ActiveMQ, any other name means native
 	case "jms":
 		s.transformer = mapping.JMS

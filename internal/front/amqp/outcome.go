@@ -170,21 +170,34 @@ func (d *delivery) sendSettled(outcome codec.State) {
 
 // apply passes an outcome to the broker. done may be nil.
 func (d *delivery) apply(outcome codec.State, done func(*message.Throwable)) {
-	cause := "AMQP outcome modified, with undeliverable-here"
 	switch {
 	case outcome.Outcome == codec.Accepted:
 		d.to.s.c.client.Acknowledge(d.Receipt, done)
 		d.forget()
-		return
 	case outcome.Outcome == codec.Rejected:
-		cause = "AMQP outcome rejected"
+		cause := "AMQP outcome rejected"
 		if outcome.Error != nil {
 			cause += strings.ToValidUTF8(fmt.Sprintf(": %.1000s", outcome.Error), "\uFFFD")
 		}
-	case !outcome.UndeliverableHere:
+		d.reject(cause, done)
+	case outcome.UndeliverableHere:
+		d.reject("AMQP outcome modified, with undeliverable-here", done)
+	case outcome.DeliveryFailed && d.isRejectedIfFailed():
+		d.reject("AMQP outcome modified, with delivery-failed", done)
+	default:
 		d.giveBack(outcome.DeliveryFailed, done)
-		return
 	}
+}
+
+// isRejectedIfFailed reports whether rejectFailedDeliveries applies. A message of a non-durable
+// topic subscription is exempt: the broker has no copy to deliver later, so it would be lost.
+func (d *delivery) isRejectedIfFailed() bool {
+	return d.to.s.c.rejectFailed && d.published == nil && !d.to.info.Browser
+}
+
+// reject gives up on the message, which the redeliveryPlugin or the dead letter strategy then
+// takes. done may be nil.
+func (d *delivery) reject(cause string, done func(*message.Throwable)) {
 	ack := d.Ack(message.PoisonAck)
 	ack.PoisonCause = &message.Throwable{Class: "java.lang.Throwable", Message: cause}
 	d.to.s.c.client.Execute(ack, done)

@@ -164,7 +164,12 @@ func (tx *transaction) applyOutcomes() {
 func (tx *transaction) undoOutcomes() {
 	for _, d := range tx.deliveries {
 		d.tx = nil
-		if d.settled {
+		switch {
+		case !d.settled:
+		case d.isRejectedIfFailed():
+			// This fails only if the link has ended, which has returned the message already.
+			d.reject("AMQP transaction rolled back", func(*message.Throwable) {})
+		default:
 			d.giveBack(true, nil)
 		}
 	}

@@ -96,6 +96,27 @@ func TestAnUnsettledDeliveryStaysWithItsClientAfterARollback(t *testing.T) {
 	holds(t, b, "q", "")
 }
 
+func TestWithRejectFailedDeliveriesARollbackUsesUpARetry(t *testing.T) {
+	b := start(t, "?transport.rejectFailedDeliveries=true", `<plugins><redeliveryPlugin>
+		<redeliveryPolicyMap><redeliveryPolicyMap><defaultEntry>
+		<redeliveryPolicy maximumRedeliveries="1" initialRedeliveryDelay="10"/>
+		</defaultEntry></redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin></plugins>`)
+	publish(t, b, "q", "m")
+	p := connect(t, b)
+	coordinator := p.coordinator()
+	p.receiver(source("q"), 5)
+	tx := p.declare(coordinator)
+	p.send(settle(p.message("m", 0).id, in(tx, codec.Accepted)))
+	p.end(coordinator, tx, true)
+	id := p.message("m", 1).id
+
+	tx = p.declare(coordinator)
+	p.send(settle(id, in(tx, codec.Accepted)))
+	p.end(coordinator, tx, true)
+	p.sync()
+	holds(t, b, "ActiveMQ.DLQ", "m")
+}
+
 func TestATransactionEndsWithItsCoordinator(t *testing.T) {
 	b := start(t, "", "")
 	for name, end := range map[string]func(*peer){

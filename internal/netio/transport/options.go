@@ -152,8 +152,9 @@ var protocolOptions = map[string]bool{
 	"defaultKeepAlive":    true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
 	"activeMQSubscriptionPrefetch": true, "allowLinkStealing": true, "compositeTopics": true,
 	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
-	"activeMQMapping": true, // STOMP and AMQP
-	"auto.protocols":  true, "websocket.allowedOrigins": true,
+	"rejectFailedDeliveries": true,
+	"activeMQMapping":        true, // STOMP and AMQP
+	"auto.protocols":         true, "websocket.allowedOrigins": true,
 }
 
 // harmless are ActiveMQ's options for mechanisms that Hopwire does not have.

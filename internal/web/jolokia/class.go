@@ -194,7 +194,7 @@ func (c *class) attribute(name string) (*attribute, error) {
 	}
 	if slices.Contains(c.omitted, name) {
 		return nil, noAttribute("No such attribute: %s (Hopwire has no value for it; see"+
-			" docs/operating/monitoring.md)", name)
+			" docs/reference/jolokia.md)", name)
 	}
 	return nil, noAttribute("No such attribute: %s", name)
 }
@@ -215,7 +215,7 @@ func (c *class) operation(signature string, count int) (*operation, error) {
 	}
 	if known == nil {
 		return nil, noOperation("%s is not an operation of this MBean in Hopwire; see "+
-			"docs/operating/monitoring.md", name)
+			"docs/reference/jolokia.md", name)
 	}
 	return nil, badRequest("%s does not fit the %d given arguments; there is %s", signature, count,
 		strings.Join(known, " and "))

@@ -88,7 +88,7 @@ var omittedOfDestination = strings.Fields(`AdvancedMessageStatisticsEnabled
 	DuplicateFromStoreCount EnableAudit EnqueuedMessageBrokerInTime EnqueuedMessageClientId
 	EnqueuedMessageId EnqueuedMessageTimestamp MaxAuditDepth MaxPageSize MaxProducersToAudit
 	MaxUncommittedExceededCount MemoryUsagePortion Options SendDuplicateFromStoreToDLQ
-	SlowConsumerStrategy TempUsageLimit TempUsagePercentUsage UseCache`)
+	SlowConsumerStrategy UseCache`)
 
 var topicClass = &class{name: jmxPackage + "TopicView", description: "A topic",
 	attributes: destinationAttributes, operations: sendOperations, omitted: omittedOfDestination}
@@ -124,6 +124,9 @@ var destinationAttributes = []attribute{
 		func(d destination, bytes int64) error {
 			return d.v.ops.SetLimit(d.v.ctx, operate.MemoryLimit, d.Name, bytes)
 		}),
+	// All destinations share the broker's temp store, as in ActiveMQ.
+	attr("TempUsageLimit", func(d destination) int64 { return d.v.status().TempLimitBytes }),
+	attr("TempUsagePercentUsage", func(d destination) int { return tempPercent(d.v) }),
 	attr("AverageEnqueueTime", func(d destination) float64 { return d.EnqueueMs.Average() }),
 	attr("MinEnqueueTime", func(d destination) int64 { return d.EnqueueMs.Min }),
 	attr("MaxEnqueueTime", func(d destination) int64 { return d.EnqueueMs.Max }),

@@ -1,5 +1,5 @@
 // Package jolokia serves ActiveMQ's MBeans over Jolokia's HTTP protocol, so that monitoring tools
-// and scripts that were written for ActiveMQ work unchanged. docs/operating/monitoring.md lists the
+// and scripts that were written for ActiveMQ work unchanged. docs/reference/jolokia.md lists the
 // differences.
 //
 // There is no registry of MBeans. Each HTTP request has a view, which finds the families of MBeans

@@ -2,7 +2,7 @@
 //
 // The names that begin with activemq_ are those that the Prometheus JMX exporter's example
 // configuration gives to ActiveMQ's attributes, so that existing dashboards work. Those that begin
-// with hopwire_ have no counterpart there. docs/operating/monitoring.md lists both.
+// with hopwire_ have no counterpart there. docs/reference/metrics.md lists both.
 //
 // Each scrape reads the management model; the broker keeps no metrics of its own. The broker's
 // families are written straight to the response, because a registry would allocate, check and sort

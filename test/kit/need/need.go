@@ -124,7 +124,7 @@ func Missing() (lines []string) {
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
-		{"MariaDB", mariaDB()},
+		{"MariaDB", mariaDB()}, {"JMXAgents", jars("jmx-agents")},
 		{"JDBC", jars("jdbc")}, {"Helm", helm()}, {"Promtool", promtool()}, {"Root", root()}} {
 		if x.why != "" {
 			lines = append(lines, "need."+x.name+": "+x.why)
@@ -198,6 +198,13 @@ func Frameworks(t testing.TB) string {
 func Jolokia(t testing.TB) string {
 	t.Helper()
 	return require(t, "Jolokia", jars("jolokia"))
+}
+
+// JMXAgents requires Java, Datadog's JMXFetch and OpenTelemetry's Java agent, and returns the
+// directory of their jars.
+func JMXAgents(t testing.TB) string {
+	t.Helper()
+	return require(t, "JMXAgents", jars("jmx-agents"))
 }
 
 // Keycloak requires Java and that identity provider, and returns its directory.
