@@ -169,7 +169,7 @@ mutants:
 interop:
 	go test -count 1 -timeout 30m ./test/mainjob ./test/interop/...
 
-# ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/reference/activemq-tests.md.
+# ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/contributing/activemq-tests.md.
 unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 

@@ -16,7 +16,7 @@ func withPlugins(list ...plugin.Plugin) func(*Options) {
 	return func(o *Options) { o.Plugins = list }
 }
 
-// firstBroker is the example of docs/about/extending.md.
+// firstBroker is the example of docs/contributing/extending.md.
 type firstBroker struct{ broker string }
 
 func (p *firstBroker) Start(h *plugin.Host) {

@@ -13,7 +13,7 @@
 // loop: a plugin must not block, start goroutines, or use any clock but the Runtime's.
 //
 // The packages below this one are the built-in plugins. Package broker lists them in plugins.go,
-// and docs/about/extending.md shows how to add one.
+// and docs/contributing/extending.md shows how to add one.
 package plugin
 
 import (

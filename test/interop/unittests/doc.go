@@ -3,7 +3,7 @@
 // left out.
 //
 // The sources are not in this repository. $ACTIVEMQ_SOURCES must name a checkout of the tag
-// activemq-5.17.2, or the test is skipped. docs/reference/activemq-tests.md lists the tests.
+// activemq-5.17.2, or the test is skipped. docs/contributing/activemq-tests.md lists the tests.
 //
 // Those tests create a broker in their own JVM, with new BrokerService() or a vm: URL. The java
 // directory has a stub of that class, which starts nothing, and vm: and tcp: transports that

@@ -280,7 +280,7 @@ func Sources(t testing.TB) string {
 	t.Helper()
 	dir := os.Getenv("ACTIVEMQ_SOURCES")
 	if dir == "" {
-		t.Skipf("need.Sources: ACTIVEMQ_SOURCES is not set; see docs/reference/activemq-tests.md")
+		t.Skipf("need.Sources: ACTIVEMQ_SOURCES is not set; see docs/contributing/activemq-tests.md")
 	}
 	if _, err := os.Stat(filepath.Join(dir, "activemq-unit-tests")); err != nil {
 		t.Fatalf("need.Sources: ACTIVEMQ_SOURCES: %v", err)
