@@ -133,6 +133,7 @@ func TestOpenTelemetrysJMXRulesReadTheirMetricsByTheRecipe(t *testing.T) {
 		want = append(want, regexp.QuoteMeta("name=activemq."+name+","))
 	}
 	s.expectOutput(want, "-javaagent:"+onlyFile(t, s.agents, "opentelemetry-javaagent-*.jar"),
+		"-Dotel.javaagent.enabled=true", // it takes the launcher of source files for a tool of the JDK
 		"-Dotel.javaagent.configuration-file="+settings, "-Dotel.traces.exporter=none",
 		"-Dotel.logs.exporter=none", "-Dotel.metric.export.interval=1000",
 		"-Dotel.instrumentation.common.default-enabled=false", "-Dotel.jmx.enabled=true",
