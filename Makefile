@@ -1,4 +1,4 @@
-# CONTRIBUTING.md says what each target is for.
+# "make help" lists the main targets, and CONTRIBUTING.md all of them.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 
 # Each package with tests is in one of unit, scripted and system, so a new one cannot be forgotten.
@@ -52,22 +52,30 @@ marked = set -f; tests=$$(scripts/marked-tests.sh $(4) '$(1)' $(2)) && $(gotest)
 slowflags  = $(assertions) -timeout 30m -count 1 $(order)
 slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted)),-timeout 20m -count 1)
 
-micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
-
 # The profile that guides the compiler in releases. Benchmarks and the full soak use it too.
 pgo = cmd/hopwire/release.pgo
 
-# $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
-measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
-	go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
-	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
-table = out/$(or $(OUT),$@).md
-
-.PHONY: build dist profile test test-core test-slow test-unraced test-system test-timed test-all race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests bench bench-manual bench-backlog bench-scaling bench-management bench-spans bench-peers bench-tail bench-stored bench-chart bench-micro soak soak-short failover devices platforms scale shops fleet clients sizing deps deps-bench
+.PHONY: help build dist site test test-core test-slow test-unraced test-system test-timed test-all \
+	race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests soak \
+	soak-short failover devices platforms deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
 		-ldflags "-X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)" ./cmd/...
+
+help:
+	@echo 'make build      the binary, into bin/'
+	@echo 'make test       the quick tests, which need only Go'
+	@echo 'make deps       installs what the other tests and the linters need; as root on Debian'
+	@echo 'make lint       the linters, and the check of the exported API'
+	@echo 'make test-all   every test but the long runs'
+	@echo 'make dist       archives, packages, images and the site of the manual, into out/dist'
+	@echo
+	@echo 'CONTRIBUTING.md has the other targets. The measurements are in scripts/measure.mk.'
+
+site:
+	scripts/site.sh out/site
+	@echo 'open out/site/index.html'
 
 # TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all of them.
 dist:
@@ -173,83 +181,6 @@ interop:
 unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 
-# Renews the CPU profile with which releases and benchmarks are compiled.
-profile:
-	rm -rf out/profiles && mkdir -p out/profiles
-	CGO_ENABLED=0 go build -trimpath -tags profile -o out/hopwire ./cmd/hopwire
-	HOPWIRE_PROFILES=$(CURDIR)/out/profiles HOPWIRE_PGO=off \
-		$(MAKE) bench BASE=out/hopwire MEASURE=4s OUT=profile ROWS=1,5,9,11,13,20,40,50,60,63
-	cd out && go tool pprof -proto -symbolize=none hopwire profiles/* >release.pgo
-	mv out/release.pgo $(pgo)
-
-# BASE names another hopwire binary, which then stands in ActiveMQ's place.
-bench: export HOPWIRE_BASE = $(abspath $(BASE))
-bench:
-	@$(call measure,Targets,-rows '$(ROWS)' -backlog $(or $(BACKLOG),100000))
-
-bench-backlog:
-	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
-	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
-
-# The figures of docs/about/performance.md. Row 92 has no peers, because ActiveMQ runs out of memory.
-# Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
-bench-manual: ROUNDS ?= 5
-bench-manual:
-	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=3,5,6,7,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70,mysql
-	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
-	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
-	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
-	$(MAKE) bench-tail
-	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
-	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
-	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
-	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
-	$(MAKE) bench-chart
-	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail stored large behind) >out/$@.md
-
-# Draws the tables that bench-peers and bench-tail have left in out/.
-bench-chart:
-	go test -C test/bench -run '^TestDrawChart$$' -count 1 -chart '$(CURDIR)/out'
-	@echo out/$@.svg
-
-# ROWS=devices measures only the MQTT devices.
-bench-scaling:
-	@$(call measure,Scaling,-rows '$(ROWS)')
-
-# What OpenTelemetry's spans cost at 1 % sampling.
-bench-spans: ROUNDS ?= 40
-bench-spans:
-	@$(call measure,Spans)
-
-bench-management:
-	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
-
-# PEERS selects the columns, such as "nats,artemis". BASE names another hopwire binary, which gets one too.
-# ROWS=protocols compares Hopwire's protocols with core NATS and with each other.
-# ROWS=replicated, or some of 80 to 84, compares groups of three; BACKLOG is for its rows 82 to 84.
-bench-peers: export HOPWIRE_BASE = $(abspath $(BASE))
-bench-peers:
-	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
-
-# PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
-bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))
-bench-tail: MEASURE ?= 60s
-bench-tail:
-	@$(call measure,Tail,-peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
-
-# PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
-bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))
-bench-stored: MEASURE ?= 60s
-bench-stored:
-	@$(call measure,Stored,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
-
-# BASE names a copy of an earlier out/bench-micro.txt to compare with.
-bench-micro:
-	@mkdir -p out
-	go test -p 1 -timeout 0 -run '^$$' -bench '$(or $(BENCH),.)' -benchmem -benchtime $(or $(MEASURE),200ms) \
-		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
-	$(cache)/bin/benchstat $(BASE) out/$@.txt
-
 # STORE is postgresql, mysql or replicated. FAULT selects the faults whose names contain a text, such as "kill".
 failover:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -run 'NoConfirmedMessage/$(STORE)' ./test/failover \
@@ -267,24 +198,6 @@ platforms:
 	$(if $(DIST),,$(MAKE) dist TARGETS="linux/amd64 linux/arm64 windows/amd64")
 	go test -C test/platforms -count 1 -v -timeout 0 -run '$(CASE)' \
 		-dist '$(abspath $(or $(DIST),out/dist))' $(FLAGS)
-
-# FLAGS are those of test/scale, such as -stay.
-scale: shops fleet clients
-
-shops:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureShops$$' \
-		-spokes $(or $(SPOKES),1000) $(FLAGS)
-
-fleet:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureFleet$$' \
-		-devices $(or $(DEVICES),15000) $(FLAGS)
-
-clients:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureRoamingClients$$' \
-		-clients $(or $(CLIENTS),15000) $(FLAGS)
-
-sizing:
-	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
 
 soak: export HOPWIRE_PGO ?= $(pgo)
 soak: export HOPWIRE_SOAK = 1
@@ -311,5 +224,4 @@ soak-short:
 deps:
 	scripts/deps.sh
 
-deps-bench:
-	scripts/deps.sh bench
+include scripts/measure.mk

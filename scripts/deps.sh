@@ -9,7 +9,8 @@
 # ~/.cache/hopwire).
 #
 # "deps.sh bench" installs the peers of `make bench-peers` instead, which no test needs: ActiveMQ Artemis,
-# the NATS server and, if micromamba is installed, RabbitMQ.
+# the NATS server and, if micromamba is installed, RabbitMQ. "deps.sh site" installs only mdBook, and
+# needs no root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cache=${HOPWIRE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hopwire}
@@ -130,6 +131,20 @@ helm() {
   fi
 }
 
+# Debian has no mdBook, which builds the manual's site.
+mdbook() {
+  local to=$cache/mdbook version=0.5.2
+  current "$to" $version && return
+  if ! command -v micromamba >/dev/null; then
+    say "mdBook is left out, because micromamba is not installed; make dist needs it"
+    return
+  fi
+  say "mdBook to $to"
+  rm -rf "$to"
+  micromamba create -q -y -p "$to" -c conda-forge --override-channels mdbook=$version </dev/null
+  echo $version >"$to/.stamp"
+}
+
 # Debian has no kube-apiserver, and building it takes too long.
 kubernetes() {
   local to=$cache/kubernetes packages=(kubernetes-server=1.34.3 etcd=3.4.16)
@@ -205,6 +220,11 @@ rabbitmq() {
   echo $version >"$to/.stamp"
 }
 
+if [ "${1:-}" = site ]; then
+  mdbook
+  exit
+fi
+
 if [ "${1:-}" = bench ]; then
   packages
   artemis
@@ -218,6 +238,7 @@ from_debian_and_maven() {
   packages
   helm
   kubernetes
+  mdbook
   promtool
   console
   jars jms6 "the Jakarta JMS client"

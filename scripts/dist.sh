@@ -1,8 +1,8 @@
 #!/bin/bash
 # dist.sh OUT [OS/ARCH...] builds an archive and an SBOM for each target; a Debian package, an RPM and
-# a container image for each Linux target; the Helm chart; and SHA256SUMS for everything in OUT. It
-# needs Go, GNU tar and sha256sum. The program is compiled by the toolchain that go.mod names, or by
-# $HOPWIRE_TOOLCHAIN (such as "local").
+# a container image for each Linux target; the Helm chart; the manual as a static site; and SHA256SUMS
+# for everything in OUT. It needs Go, mdBook, GNU tar and sha256sum. The program is compiled by the
+# toolchain that go.mod names, or by $HOPWIRE_TOOLCHAIN (such as "local").
 set -euo pipefail
 umask 022
 mkdir -p "${1:?usage: dist.sh OUT [OS/ARCH...]}"
@@ -57,6 +57,10 @@ archive() {
     *) (cd "$1" && tar --sort=name --owner=0 --group=0 --numeric-owner -c -- *) | gzip -n >"$2" ;;
   esac
 }
+
+# The site is first, so that a broken link stops the build before the long compilations.
+scripts/site.sh "$work/site/hopwire-manual-$version"
+archive "$work/site" "$out/hopwire-manual-$version.tar.gz"
 
 # The files that are the same for all targets. The program itself generates some of them.
 host=$work/host-hopwire

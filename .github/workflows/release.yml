@@ -37,6 +37,10 @@ jobs:
         run: |
           GOBIN=~/.cache/hopwire/bin go -C tools install golang.org/x/vuln/cmd/govulncheck
           make vuln VULNDB=https://vuln.go.dev
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: scripts/deps.sh site
       - run: make dist
       - name: Draft the release, with its section of the changelog
         env:

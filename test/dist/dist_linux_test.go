@@ -137,6 +137,7 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 		return
 	}
 	need.ActiveMQ(t)
+	need.MdBook(t)
 	out := need.ShortDir(t)
 	must.OK(t, os.Chmod(out, 0o755))
 	build := exec.Command("../../scripts/dist.sh", out, "linux/"+runtime.GOARCH)
@@ -151,6 +152,10 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 		`.*\.cdx\.json: OK\n`, "sh", "-c", "cd "+out+"; sha256sum -c SHA256SUMS")
 
 	t.Run("archive", func(t *testing.T) { testArchive(t, out) })
+	t.Run("manual", func(t *testing.T) {
+		newShell(t, brokerUser).expect(0, `/docs/start/tutorial\.html\n`, "tar", "-tzf",
+			filepath.Join(out, "hopwire-manual-"+hopwire.Version+".tar.gz"))
+	})
 	t.Run("deb", func(t *testing.T) { testPackage(t, out) })
 	t.Run("rpm", func(t *testing.T) { testRPM(t, out) })
 	t.Run("image", func(t *testing.T) { sandbox.Repeat(t, out) })

@@ -1,4 +1,4 @@
 // Package docs tests the manual: its links lead somewhere, its index lists every page, the pages
-// that the sources name exist, the XML of its how-tos is served, and the tutorial works as it is
-// written.
+// that the sources name exist, the XML of its how-tos is served, the tutorial and the Go
+// client's examples work as they are written, and the static site can be searched offline.
 package docs

@@ -134,7 +134,7 @@ func TestEveryPageHasOneTitleAndNoHeadingTwice(t *testing.T) {
 
 // Error messages, comments and packaged files send their readers to the manual.
 func TestEveryPageThatASourceNamesExists(t *testing.T) {
-	sources := files(t, ".", ".go", ".yml", ".yaml", ".xml", ".sh", ".service")
+	sources := files(t, ".", ".go", ".yml", ".yaml", ".xml", ".sh", ".mk", ".service")
 	named := 0
 	for _, source := range append(sources, "Makefile", "Dockerfile", ".ci/run") {
 		text := read(t, source)

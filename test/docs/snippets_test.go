@@ -21,9 +21,11 @@ var xmlBlock = regexp.MustCompile("(?ms)^```xml\n(\\s*<(\\w+).*?)^```")
 var howTos = []string{
 	"docs/networks/*.md",
 	"docs/messaging/dead-letters.md",
+	"docs/messaging/virtual-destinations.md",
 	"docs/operating/system-usage.md",
 	"docs/protocols/failover.md",
 	"docs/protocols/mqtt.md",
+	"docs/start/deployments.md",
 }
 
 // parents names the element that a reader pastes an element into, if that is not <broker>.

@@ -12,17 +12,17 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// host is the git server in the README. Git is told to read a directory in its place.
+// host is the git server in the manual. Git is told to read a directory in its place.
 const host = "git.example.com"
 
-// recipe matches the README's commands that fetch the module.
+// recipe matches the manual's commands that fetch the module.
 var recipe = regexp.MustCompile(`(?m)^    export GOPRIVATE=.*\n(    .*\n)+`)
 
-func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
+func TestAnotherModuleFetchesThisOneAsTheManualSays(t *testing.T) {
 	root := need.Commit(t, "HEAD")
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil || !recipe.Match(readme) {
-		t.Fatalf("the README has no commands that match %s: %v", recipe, err)
+	page, err := os.ReadFile(filepath.Join(root, "docs/protocols/go.md"))
+	if err != nil || !recipe.Match(page) {
+		t.Fatalf("the manual has no commands that match %s: %v", recipe, err)
 	}
 	serve(t, root)
 	// As in `make build`, so that the libraries are not compiled again.
@@ -43,7 +43,7 @@ func TestAnotherModuleFetchesThisOneAsTheREADMESays(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, program, "go", "mod", "init", "shop")
-	run(t, program, "sh", "-ec", string(recipe.Find(readme)))
+	run(t, program, "sh", "-ec", string(recipe.Find(page)))
 
 	// The other tests compile and run exactly these files.
 	fetched := sources(t, program, "hopwire", "hopwire/client")

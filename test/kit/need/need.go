@@ -59,6 +59,8 @@ func pgBouncer() probe { return file("/usr/sbin/pgbouncer") }
 func haproxy() probe   { return program("haproxy", "/usr/sbin/haproxy") }
 func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
+func mdBook() probe { return program("mdbook", filepath.Join(Cache(), "mdbook", "bin", "mdbook")) }
+
 func kubeAPIServer() probe {
 	return file(filepath.Join(Cache(), "kubernetes", "bin", "kube-apiserver"))
 }
@@ -124,7 +126,7 @@ func Missing() (lines []string) {
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", postgreSQL()}, {"PgBouncer", pgBouncer()},
-		{"MariaDB", mariaDB()}, {"JMXAgents", jars("jmx-agents")},
+		{"MariaDB", mariaDB()}, {"JMXAgents", jars("jmx-agents")}, {"MdBook", mdBook()},
 		{"JDBC", jars("jdbc")}, {"Helm", helm()}, {"Promtool", promtool()}, {"Root", root()}} {
 		if x.why != "" {
 			lines = append(lines, "need."+x.name+": "+x.why)
@@ -248,6 +250,12 @@ func Mosquitto(t testing.TB, name string) string {
 func Helm(t testing.TB) string {
 	t.Helper()
 	return require(t, "Helm", helm())
+}
+
+// MdBook requires the generator of the manual's site, which scripts/site.sh runs.
+func MdBook(t testing.TB) {
+	t.Helper()
+	require(t, "MdBook", mdBook())
 }
 
 // Promtool requires Prometheus's promtool, and returns its path.

@@ -1,0 +1,111 @@
+# The measurements, which the Makefile includes. CONTRIBUTING.md describes them under "Benchmarks".
+
+.PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
+	bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet clients sizing \
+	deps-bench
+
+micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
+
+# $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
+measure = mkdir -p out && HOPWIRE_PGO=$(or $(HOPWIRE_PGO),$(pgo)) \
+	go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/$(table)' \
+	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat $(table)
+table = out/$(or $(OUT),$@).md
+
+# Renews the CPU profile with which releases and benchmarks are compiled.
+profile:
+	rm -rf out/profiles && mkdir -p out/profiles
+	CGO_ENABLED=0 go build -trimpath -tags profile -o out/hopwire ./cmd/hopwire
+	HOPWIRE_PROFILES=$(CURDIR)/out/profiles HOPWIRE_PGO=off \
+		$(MAKE) bench BASE=out/hopwire MEASURE=4s OUT=profile ROWS=1,5,9,11,13,20,40,50,60,63
+	cd out && go tool pprof -proto -symbolize=none hopwire profiles/* >release.pgo
+	mv out/release.pgo $(pgo)
+
+# BASE names another hopwire binary, which then stands in ActiveMQ's place.
+bench: export HOPWIRE_BASE = $(abspath $(BASE))
+bench:
+	@$(call measure,Targets,-rows '$(ROWS)' -backlog $(or $(BACKLOG),100000))
+
+bench-backlog:
+	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
+	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
+
+# The figures of docs/about/performance.md. Row 92 has no peers, because ActiveMQ runs out of memory.
+# Rows 1 and 9 are last, because that step fails if a peer syncs less often than it confirms.
+bench-manual: ROUNDS ?= 5
+bench-manual:
+	$(MAKE) bench ROUNDS=$(ROUNDS) ROWS=3,5,6,7,10,15,11,13,latency,mixed,footprint,20,stomp,amqp,60,63,70,mysql
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
+	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
+	$(MAKE) bench-tail
+	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
+	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
+	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
+	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
+	$(MAKE) bench-chart
+	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail stored large behind) >out/$@.md
+
+# Draws the tables that bench-peers and bench-tail have left in out/.
+bench-chart:
+	go test -C test/bench -run '^TestDrawChart$$' -count 1 -chart '$(CURDIR)/out'
+	@echo out/$@.svg
+
+# ROWS=devices measures only the MQTT devices.
+bench-scaling:
+	@$(call measure,Scaling,-rows '$(ROWS)')
+
+# What OpenTelemetry's spans cost at 1 % sampling.
+bench-spans: ROUNDS ?= 40
+bench-spans:
+	@$(call measure,Spans)
+
+bench-management:
+	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
+
+# PEERS selects the columns, such as "nats,artemis". BASE names another hopwire binary, which gets one too.
+# ROWS=protocols compares Hopwire's protocols with core NATS and with each other.
+# ROWS=replicated, or some of 80 to 84, compares groups of three; BACKLOG is for its rows 82 to 84.
+bench-peers: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-peers:
+	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
+bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-tail: MEASURE ?= 60s
+bench-tail:
+	@$(call measure,Tail,-peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# PEERS selects among activemq and artemis. BACKLOG=10000000 makes the backlogs of large bodies 20 GB.
+bench-stored: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-stored: MEASURE ?= 60s
+bench-stored:
+	@$(call measure,Stored,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# BASE names a copy of an earlier out/bench-micro.txt to compare with.
+bench-micro:
+	@mkdir -p out
+	go test -p 1 -timeout 0 -run '^$$' -bench '$(or $(BENCH),.)' -benchmem -benchtime $(or $(MEASURE),200ms) \
+		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
+	$(cache)/bin/benchstat $(BASE) out/$@.txt
+
+# FLAGS are those of test/scale, such as -stay.
+scale: shops fleet clients
+
+shops:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureShops$$' \
+		-spokes $(or $(SPOKES),1000) $(FLAGS)
+
+fleet:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureFleet$$' \
+		-devices $(or $(DEVICES),15000) $(FLAGS)
+
+clients:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureRoamingClients$$' \
+		-clients $(or $(CLIENTS),15000) $(FLAGS)
+
+sizing:
+	HOPWIRE_SOAK=1 go test -C test/scale -v -timeout 0 -run '^TestMeasureOneBroker$$'
+
+deps-bench:
+	scripts/deps.sh bench

@@ -1,0 +1,3 @@
+module hopwire/tools/site
+
+go 1.26.0
