@@ -3,7 +3,7 @@
 import { pathToFileURL } from "node:url";
 import { desktop, launch } from "./browser.js";
 
-const [directory, entry, query] = process.argv.slice(2);
+const [directory, entry = "", query = ""] = process.argv.slice(2);
 const browser = await launch();
 try {
   const page = await browser.newPage({ viewport: desktop, offline: true });
@@ -12,6 +12,7 @@ try {
   page.on("requestfailed", (request) => {
     if (!request.url().startsWith("file:")) console.log("request to", request.url());
   });
+  /** @param {import("playwright-core").Locator} link */
   const follow = async (link) => {
     await Promise.all([page.waitForEvent("load"), link.click()]);
     return page.locator("main h1").innerText();
