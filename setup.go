@@ -53,6 +53,14 @@ func (s *Setup) Relative() string { return s.impl.Relative() }
 // directory.
 func (s *Setup) InUse() bool { return s.impl.InUse() }
 
+// Content says with which messages the broker would start, in words that begin with "imports",
+// "starts empty", "opens its existing store" or "cannot import". To count the messages of an import
+// it reads all of ActiveMQ's data, and meanwhile passes lines to progress, which may be nil. It
+// fails only if ctx ends.
+func (s *Setup) Content(ctx context.Context, progress func(line string)) (string, error) {
+	return s.impl.Content(ctx, progress)
+}
+
 // Connectors returns the transport connectors that the broker will open. Port 0 stands for any free
 // port.
 func (s *Setup) Connectors() []Connector { return s.impl.Connectors() }

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"hopwire/internal/domain/message"
@@ -75,4 +77,34 @@ func TestAnAdapterWithoutADirectoryIsLookedForWhereActiveMQKeepsIt(t *testing.T)
 		t.Fatal(err)
 	}
 	expect(t, exitDone, `the first start imports their messages`, "start", "--check", "b.xml")
+}
+
+func TestACheckSaysWithWhichMessagesTheBrokerStarts(t *testing.T) {
+	// ActiveMQ has run in its installation, on a file with a relative directory.
+	home := t.TempDir()
+	queue := message.Destination{Kind: message.Queue, Name: "Q"}
+	kahaDB := filepath.Join(home, "store")
+	jt.Write(t, kahaDB, map[int][]byte{1: jt.File(jt.Tx{}.Add(jt.Message(queue, 1, "m")))})
+	file := filepath.Join(home, "conf", "activemq.xml")
+	if err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file,
+		[]byte(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="b">
+		<persistenceAdapter><kahaDB directory="store"/></persistenceAdapter></broker>`), 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Chdir(t.TempDir())
+	stranded := `has 1 KahaDB journal .* outside the store`
+	expect(t, exitDone, `the broker starts empty.*`+stranded+`.*start Hopwire in the directory `+
+		regexp.QuoteMeta(home), "start", "--check", file)
+	expect(t, exitFailed, stranded, "check", file) // for its lack of a connector
+	if err := errors.Join(os.Mkdir("store", 0o700),
+		os.WriteFile("store/format", []byte("hopwire store 8\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `opens its existing store.*`+stranded+`.*have not been imported`,
+		"start", "--check", file)
+
+	t.Chdir(home)
+	expect(t, exitDone, `the broker imports 1 message, `, "start", "--check", file)
 }

@@ -111,7 +111,7 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 	c.printUnused(s.Out, setups)
 	c.printUnusedHTTP(s.Out, setups)
 	if c.Check {
-		return printChecked(s.Out, setups)
+		return printChecked(ctx, s.Out, setups)
 	}
 	return c.runBrokers(ctx, s.Out, setups, manager, log.Release)
 }

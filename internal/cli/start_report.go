@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -13,13 +14,20 @@ import (
 )
 
 // printChecked describes the brokers as a start would, with its warnings.
-func printChecked(out io.Writer, setups []*hopwire.Setup) error {
+func printChecked(ctx context.Context, out io.Writer, setups []*hopwire.Setup) error {
 	for _, setup := range setups {
 		warnings, err := setup.Check()
 		if err != nil {
 			return err
 		}
 		terminal.Fprintf(out, "%s", describe(setup, setup))
+		content, err := setup.Content(ctx, func(line string) {
+			terminal.Fprintf(out, "  counting  %s\n", line)
+		})
+		if err != nil {
+			return err
+		}
+		terminal.Fprintf(out, "  messages  the broker %s\n", content)
 		for _, line := range warnings {
 			terminal.Fprintf(out, "  warning   %s\n", line)
 		}

@@ -17,6 +17,8 @@ type KahaDBPaths struct {
 	Scheduler string
 	Multi     bool     // the adapter is mKahaDB
 	Others    []string // the directories of its filtered adapters
+	// Elsewhere is never imported, only reported: it may be another broker's.
+	Elsewhere []OtherKahaDB
 }
 
 // kahaDBPaths never reports a problem: earlier versions started without reading these settings.

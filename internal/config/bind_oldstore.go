@@ -149,17 +149,13 @@ func (b *builder) filteredLevelDB(multi *bean) (old []oldFiles) {
 }
 
 // inInstallation returns the other places that relative directories may stand for. They are below
-// ActiveMQ's working directory, which is usually its installation, bin, or the directory of a
-// service wrapper in bin.
+// ActiveMQ's working directory.
 func (b *builder) inInstallation(old []oldFiles) (more []oldFiles) {
-	for _, root := range []string{b.directories["activemq.base"], b.directories["activemq.home"]} {
-		bin := filepath.Join(root, "bin")
-		for _, working := range append(readableSubdirectories(bin), root, bin) {
-			for _, f := range old {
-				dir := filepath.Join(working, f.dir)
-				if f.dir != "" && !filepath.IsAbs(f.dir) && isDirectory(dir) {
-					more = append(more, oldFiles{f.store, dir, f.names})
-				}
+	for _, working := range b.workingDirectories() {
+		for _, f := range old {
+			dir := filepath.Join(working, f.dir)
+			if f.dir != "" && !filepath.IsAbs(f.dir) && isDirectory(dir) {
+				more = append(more, oldFiles{f.store, dir, f.names})
 			}
 		}
 	}

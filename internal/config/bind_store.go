@@ -116,6 +116,7 @@ func (b *builder) keepStore(former string, at Pos, p *Persistence) {
 	b.Notice(at, Warning, Differs, "the store's directory is %s, but an earlier version of Hopwire "+
 		"created the store in %s", p.Directory, former).So("the broker goes on using the existing store").
 		Fix("stop the broker, and move the store's files to %s", p.Directory)
+	p.KahaDB.Elsewhere = append(p.KahaDB.Elsewhere, OtherKahaDB{Dir: absolute(p.Directory)})
 	p.Directory = former
 }
 

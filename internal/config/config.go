@@ -44,6 +44,8 @@ type Options struct {
 	guess     string // ${activemq.base} if it had to be guessed; otherwise ""
 	installed bool   // the file is on the disk, where it may belong to an installation of ActiveMQ
 	root      string // see startscript.Installation
+	former    bool   // the directories are chosen as up to 0.4.0; see withFormerDirectories
+	moved     bool   // they may differ from those
 }
 
 func (o *Options) withDefaults() *Options {
@@ -155,6 +157,10 @@ type Broker struct {
 	PopulateUserID         bool          // populateJMSXUserID
 	MaxUncommitted         int           // sends per transaction; 0 is no limit
 	CommitWithoutFailed    bool
+	MaxOpenTransactions    *int // nil is no limit
+	MaxOpenLocal           *int // maxOpenLocalTransactionsPerConnection; nil is no limit
+	ScopeXAByUser          bool
+	TakeoverByAnyUser      bool // connectionTakeoverSameUserOnly is false
 	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
 	AnonymousAdvisories    bool // anonymousProducerAdvisorySupport
 	MonitorSplits          bool // monitorConnectionSplits
@@ -338,6 +344,7 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 	b.file(root, c)
 	if len(c.Brokers) > 0 {
 		b.keepStoreWithoutJava(root, c.Broker())
+		b.addOtherKahaDBs(&c.Broker().Persistence)
 	}
 	b.reportJava()
 	b.warnNewer()
@@ -354,6 +361,12 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 	for _, name := range slices.Sorted(maps.Keys(o.Defines)) {
 		if _, isDirectory := directories[name]; !isDirectory && !doc.Asked(name) {
 			c.Unused = append(c.Unused, name)
+		}
+	}
+	if o.moved {
+		now, _ := usable(c, log.Problems)
+		if former := b.withFormerDirectories(root, path, now); former != nil {
+			return former, nil
 		}
 	}
 	return c, log.Problems

@@ -29,6 +29,9 @@ func (o *Options) environment(file string, log *finding.Log) (spring.Environment
 	*startscript.Java) {
 	env := spring.Environment{Defines: o.Defines, Directories: o.paths(file), LookupEnv: o.LookupEnv,
 		ReadFile: o.ReadFile}
+	if !o.former {
+		o.followScripts(env.Directories, log)
+	}
 	java := &startscript.Java{Options: startscript.FromEnvironment(o.LookupEnv)}
 	if o.installed && runtime.GOOS != "windows" { // activemq.bat reads no such file
 		java = o.readEnvFile(env.Directories, log)
@@ -46,15 +49,15 @@ func (o *Options) environment(file string, log *finding.Log) (spring.Environment
 
 // readEnvFile reads the env file of ActiveMQ's installation, and applies it to the directories.
 func (o *Options) readEnvFile(directories map[string]string, log *finding.Log) *startscript.Java {
-	in := startscript.Installation{Directories: map[string]string{}, Root: o.root}
-	for property, variable := range directoryVariables {
-		in.Directories[variable] = directories[property]
-	}
-	java := startscript.Read(in, o.LookupEnv, log)
+	java := startscript.Read(o.installation(directories), o.LookupEnv, log)
+	isHomeSet := o.given("activemq.home") != "" || java.Directories["ACTIVEMQ_HOME"] != ""
 	for property, variable := range directoryVariables {
 		if dir := java.Directories[variable]; dir != "" && o.given(property) == "" {
 			directories[property] = dir
 		}
+	}
+	if o.isDebian(directories) && !o.former && !isHomeSet {
+		directories["activemq.home"] = directories["activemq.base"]
 	}
 	// The script derives the other directories before it reads the file, so they stay. A guess is no
 	// basis for them, however.

@@ -62,7 +62,7 @@ func TestTheEnvFileGivesPlaceholdersAndDirectories(t *testing.T) {
 			"none /mq/data/plain"},
 		"Debian": {"etc/activemq/instances-enabled/main", set{
 			"usr/share/activemq/activemq-options": `ACTIVEMQ_BASE="ROOT/lib/$INSTANCE"`}, nil,
-			"none /lib/main/data/plain"},
+			"none /var/lib/activemq/data/plain"},
 		"a store from before the file was read": {"mq/conf", set{"mq/bin/env": named + moved,
 			"mq/data/plain/KahaDB/format": "hopwire store 8\n"}, nil, "none /mq/data/plain"},
 	} {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -267,6 +268,11 @@ func (s *Setup) Check() (warnings []string, err error) {
 		return nil, err
 	}
 	return slices.Concat(warnings, s.options.loginWarnings(c), more), nil
+}
+
+// Content says with which messages the broker would start; see configcheck.Content.
+func (s *Setup) Content(ctx context.Context, progress func(line string)) (string, error) {
+	return configcheck.Content(ctx, s.config.Broker(), progress)
 }
 
 // Connectors returns the transport connectors that the broker will open.

@@ -56,23 +56,12 @@ func Read(in Installation, lookupEnv LookupEnv, log *finding.Log) *Java {
 	return &Java{Options: FromEnvironment(lookupEnv)}
 }
 
-// DebianInstance returns the name of the instance of Debian's package that has its configuration
-// in ACTIVEMQ_CONF, or "".
-func (in Installation) DebianInstance() string {
-	conf := in.Directories["ACTIVEMQ_CONF"]
-	if strings.HasPrefix(filepath.Dir(conf), in.Root+"/etc/activemq/instances-") {
-		return filepath.Base(conf)
-	}
-	return ""
-}
-
 // candidates returns the env files that exist, in the order in which the start script tries them.
 func (in Installation) candidates(lookupEnv LookupEnv) (paths []string) {
 	bin := filepath.Join(in.Directories["ACTIVEMQ_HOME"], "bin")
 	switch {
 	case in.DebianInstance() != "":
-		paths = []string{filepath.Join(in.Directories["ACTIVEMQ_CONF"], "options"),
-			in.Root + "/usr/share/activemq/activemq-options"}
+		paths = in.debianOptions()
 	case bin == "/bin", bin == "/usr/bin": // where env is the system's program
 		return nil
 	case exists(filepath.Join(bin, "activemq")): // without it, these files are another broker's

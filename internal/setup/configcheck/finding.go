@@ -56,6 +56,7 @@ const (
 	StoreGuessed   Rule = "base-guessed"
 	StoreLimit     Rule = "store-limit"
 	KahaDBData     Rule = "kahadb-data"
+	KahaDBStranded Rule = "kahadb-stranded"
 	NeverConnects  Rule = "never-connects"
 	JavaHeap       Rule = "java-heap"
 	NeverAnnounced Rule = "never-announced"

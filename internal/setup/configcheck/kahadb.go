@@ -24,13 +24,7 @@ func ImportPending(b *config.Broker) bool {
 // with them.
 func kahaDBData(b *config.Broker, dir string) []Finding {
 	files, _ := kahadb.Find(settings.KahaDB(b)) // a start reports a directory that cannot be read
-	count, size := files.Size()
-	amount := fmt.Sprintf("%d MiB", size>>20)
-	if size < 1<<20 {
-		amount = fmt.Sprintf("%d KiB", (size+1<<10-1)>>10)
-	}
-	f := Finding{Rule: KahaDBData, Text: fmt.Sprintf("the directory %s has %s (%s)", files.Source.Dir,
-		plural.Of(count, "KahaDB journal"), amount)}
+	f := Finding{Rule: KahaDBData, Text: describeJournals(files)}
 	cleanUp := "delete them with hopwire import --clean-up " + importer.Arguments(files.Source, dir)
 	deleteKahaDB := cleanUp + " --accept-loss"
 	switch importer.StateOf(dir, files) {
@@ -62,4 +56,43 @@ func kahaDBData(b *config.Broker, dir string) []Finding {
 			" messages with hopwire drain; then " + deleteKahaDB
 	}
 	return []Finding{f}
+}
+
+// strandedKahaDB finds ActiveMQ's journal files in a directory that the broker does not use.
+func strandedKahaDB(b *config.Broker, dir string) (out []Finding) {
+	paths := b.Persistence.KahaDB
+	if paths == nil || len(paths.Elsewhere) == 0 || importer.WasImported(dir) || ImportPending(b) {
+		return nil
+	}
+	for _, other := range paths.Elsewhere {
+		// A directory that cannot be read is no evidence.
+		files, _ := kahadb.Find(kahadb.Source{Dir: other.Dir, Multi: paths.Multi})
+		if importer.StateOf(other.Dir, files) != importer.Pending {
+			continue
+		}
+		f := Finding{Rule: KahaDBStranded, Text: describeJournals(files) + ", outside the store " + dir,
+			Consequence: "the broker starts empty, without their messages",
+			Fix:         "if they are this broker's, " + other.Fix}
+		if importer.HasStore(dir) {
+			f.Consequence = "their messages have not been imported, and are not delivered"
+			f.Fix = "if the store has no messages that you need, stop the broker and move " + dir + " away"
+			if other.Fix != "" {
+				f.Fix += ", then " + other.Fix
+			}
+			f.Fix += "; the next start imports them. Otherwise run ActiveMQ on them with another port," +
+				" move its messages with hopwire drain, and delete " + other.Dir
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+func describeJournals(files *kahadb.Files) string {
+	count, size := files.Size()
+	amount := fmt.Sprintf("%d MiB", size>>20)
+	if size < 1<<20 {
+		amount = fmt.Sprintf("%d KiB", (size+1<<10-1)>>10)
+	}
+	return fmt.Sprintf("the directory %s has %s (%s)", files.Source.Dir,
+		plural.Of(count, "KahaDB journal"), amount)
 }

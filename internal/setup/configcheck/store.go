@@ -42,7 +42,8 @@ func Store(b *config.Broker, beside []string) (out []Finding) {
 			Consequence: "the store " + dir + " is emptied at every start",
 			Fix:         "remove the attribute if messages must survive a restart"})
 	}
-	out = slices.Concat(out, kahaDBData(b, dir), renamedStores(b.Name, dir, beside))
+	out = slices.Concat(out, kahaDBData(b, dir), strandedKahaDB(b, dir),
+		renamedStores(b.Name, dir, beside))
 	for i := range out {
 		out[i].Level, out[i].Pos = Risk, b.Pos
 	}

@@ -162,3 +162,6 @@ func Arguments(s kahadb.Source, to string) string {
 	}
 	return text
 }
+
+// WasImported reports whether an import has made a store in a directory.
+func WasImported(dir string) bool { return exists(dir, receiptName) }

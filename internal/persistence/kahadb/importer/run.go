@@ -28,9 +28,14 @@ type Options struct {
 	OnlyJobs bool
 	// Progress is called with a line every progressPeriod. It may be nil.
 	Progress func(line string)
+
+	whileRunning bool // see Estimate
 }
 
 const progressPeriod = 2 * time.Second
+
+// ErrLocked is wrapped by the error for KahaDB files that a broker is using.
+var ErrLocked = errors.New("a broker has locked the directory")
 
 // ErrStoreExists is wrapped by the error for a directory that has a Hopwire store.
 var ErrStoreExists = errors.New("already has a Hopwire store")
@@ -100,12 +105,19 @@ func DryRun(ctx context.Context, files *kahadb.Files, o Options) (*Report, error
 	return copyAll(ctx, content, discard{}, o)
 }
 
+// Estimate is DryRun for the files of an ActiveMQ that is running. It misses what that has not
+// written yet, and may take a write in progress for damage.
+func Estimate(ctx context.Context, files *kahadb.Files, o Options) (*Report, error) {
+	o.whileRunning = true
+	return DryRun(ctx, files, o)
+}
+
 type discard struct{}
 
 func (discard) Apply([]*store.Batch) error { return nil }
 
 func read(ctx context.Context, files *kahadb.Files, o Options) (*kahadb.Content, error) {
-	if err := checkIdle(files, o.Dir); err != nil {
+	if err := checkIdle(files, o.Dir); err != nil && !o.whileRunning {
 		return nil, err
 	}
 	_, total := files.Size()
@@ -152,8 +164,8 @@ func checkIdle(files *kahadb.Files, own string) error {
 			continue
 		}
 		if exists(dir, integrity.LockName) && disk.InUse(dir) {
-			return message.Errorf(message.Unavailable, "a broker has locked %s, or this user cannot read"+
-				" its lock file: stop the broker first", dir)
+			return &message.Error{Kind: message.Unavailable, Cause: ErrLocked, Text: "a broker has locked " +
+				dir + ", or this user cannot read its lock file: stop the broker first"}
 		}
 	}
 	return nil

@@ -1,0 +1,54 @@
+package config
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The directories are those that Debian 12's scripts pass to Java.
+func TestTheDataOfADebianInstanceIsWhereItsScriptsPutIt(t *testing.T) {
+	type set = map[string]string
+	const (
+		conf    = "etc/activemq/instances-enabled/main"
+		state   = "var/lib/activemq/"
+		format  = "/plain/KahaDB/format"
+		journal = "/plain/KahaDB/db-1.log"
+		store   = "hopwire store 8\n"
+	)
+	base := set{"ACTIVEMQ_BASE": "ROOT/" + state + "main"}
+	for name, c := range map[string]struct {
+		files, env      set
+		data, elsewhere string
+	}{
+		"the package's options":   {set{}, nil, state + "data", ""},
+		"an own base":             {set{conf + "/options": "ACTIVEMQ_BASE=ROOT/x"}, nil, state + "data", ""},
+		"an exported base":        {set{conf + "/options": "export ACTIVEMQ_BASE=ROOT/x"}, nil, "x/data", ""},
+		"own data":                {set{conf + "/options": "ACTIVEMQ_DATA=ROOT/y"}, nil, "y", ""},
+		"/etc/default":            {set{"etc/default/activemq": "export ACTIVEMQ_DATA=ROOT/y"}, nil, "y", ""},
+		"the variable's old name": {set{}, set{"ACTIVEMQ_DATA_DIR": "ROOT/y"}, "y", ""},
+		"a base in the environment": {set{state + "data" + journal: ""}, base, state + "main/data",
+			state + "data"},
+		"data in the environment": {set{state + "data" + journal: ""}, set{"ACTIVEMQ_DATA": "ROOT/y"},
+			"y", ""},
+		"a store of 0.4.0": {set{state + "main/data" + format: store}, nil, state + "main/data",
+			state + "data"},
+		"that and another instance's": {set{state + "main/data" + format: store,
+			state + "data" + format: store}, nil, state + "main/data", state + "data"},
+		"that, moved away": {set{state + "main/data/plain/tmp_storage/x": ""}, nil, state + "data", ""},
+	} {
+		c.files["usr/share/activemq/activemq-options"] = `ACTIVEMQ_BASE="ROOT/` + state + `$INSTANCE"`
+		config, root := loadInstalled(t, conf, c.files, c.env)
+		dataOf := func(dir string) string {
+			return strings.TrimPrefix(filepath.Dir(filepath.Dir(dir)), root+"/")
+		}
+		p, elsewhere := config.Broker().Persistence, ""
+		for _, other := range p.KahaDB.Elsewhere {
+			elsewhere += dataOf(other.Dir)
+		}
+		if dataOf(p.Directory) != c.data || dataOf(p.TempDirectory) != c.data || elsewhere != c.elsewhere {
+			t.Errorf("%s: the store is %s, the temp store %s, and KahaDB may be in %q; want %s and %q",
+				name, p.Directory, p.TempDirectory, elsewhere, c.data, c.elsewhere)
+		}
+	}
+}
