@@ -79,7 +79,8 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,
-			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups, isOutdated: o.IsOutdated},
+			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups,
+			anyTakeover: o.TakeoverByAnyUser, isOutdated: o.IsOutdated},
 		dispatched: o.Dispatched, separator: o.MessagePlugins.PathSeparator,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
@@ -149,7 +150,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 			FailAfter: o.SendFailIfNoSpaceAfter, PopulateUserID: o.PopulateUserID,
 			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories})
 	b.transactions = txn.New(rt, b.journal, b.dests, b.ingress, txn.Config{Recovered: o.Recovered,
-		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed})
+		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed,
+		Limits: o.TransactionLimits, ScopeByUser: o.ScopeXAByUser && o.Authenticator != nil})
 	b.advisories = advisory.New(advisory.Deps{Runtime: rt, Dests: b.dests, Conns: b.conns,
 		Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress, Channels: b.channels},
 		advisory.Config{Guarded: b.access.Enabled(),

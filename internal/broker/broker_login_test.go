@@ -396,3 +396,17 @@ func TestPendingLoginsAreLimited(t *testing.T) {
 	}
 	h.wantLogins(1, 1)
 }
+
+func TestAnotherUserTakesOverAConnectionOnlyIfThatIsAllowed(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		h := startBroker(t, nil, func(o *Options) {
+			o.Authenticator = acceptAll{}
+			o.TakeoverByAnyUser = allowed
+		})
+		ann := h.connect("id", "client", "ann", nil)
+		bob := h.connect("id", "client", "bob", nil)
+		if ann.gone != allowed || bob.conn.Opened != allowed {
+			t.Errorf("allowed = %t: ann is gone: %t, bob is in: %t", allowed, ann.gone, bob.conn.Opened)
+		}
+	}
+}

@@ -23,6 +23,7 @@ type logins struct {
 	background    func(work, done func())      // Options.Background
 	byCertificate bool                         // Options.CertificateLogin
 	peerGroups    []string                     // Options.PeerGroups
+	anyTakeover   bool                         // Options.TakeoverByAnyUser
 	isOutdated    func(message.Principal) bool // Options.IsOutdated
 	pending       int
 	arrived       uint64 // logins since the start
@@ -273,7 +274,7 @@ func (c *Connection) findReplaced(info *message.ConnectionInfo,
 	as message.Principal) (replaced []*conn.Conn, err error) {
 	b, cn := c.b, c.conn
 	if old := b.conns.ByID(info.ID); old != nil {
-		if old.Principal.User != as.User {
+		if old.Principal.User != as.User && !b.logins.anyTakeover {
 			return nil, message.Errorf(message.Denied, "Connection %s belongs to another user", info.ID)
 		}
 		replaced = append(replaced, old)

@@ -77,10 +77,14 @@ type Options struct {
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string
+	// TakeoverByAnyUser lets a login replace another user's connection with the same id.
+	TakeoverByAnyUser bool
 
 	MaxUncommitted      int  // maxUncommittedCount
 	CommitWithoutFailed bool // rollbackOnlyOnAsyncException=false
 	Recovered           txn.RecoveredStrategy
+	TransactionLimits   txn.Limits
+	ScopeXAByUser       bool // scopeXaTransactionsByUser; it needs an Authenticator
 
 	Authenticator  Authenticator
 	Authorizer     Authorizer

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/broker/plugin/slowconsumer"
 	"hopwire/internal/broker/plugin/statistics"
 	"hopwire/internal/broker/plugin/timestamp"
+	"hopwire/internal/broker/plugin/wildcards"
 )
 
 // plugins returns the plugins of a broker in the order in which they start. Interceptors and
@@ -24,6 +25,9 @@ func (o *Options) plugins() (list []plugin.Plugin) {
 	}
 	if m.Logging != nil {
 		list = append(list, logging.New(*m.Logging))
+	}
+	if m.Wildcards != nil { // before any that creates destinations
+		list = append(list, &wildcards.Plugin{Rules: m.Wildcards})
 	}
 	list = append(list, &maxdestinations.Plugin{})
 	if m.ForcePersistent != nil {

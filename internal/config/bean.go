@@ -75,6 +75,14 @@ func (n *bean) int(name string) int {
 	return int(v)
 }
 
+// optionalLimit returns nil for a negative number, which stands for no limit.
+func (n *bean) optionalLimit(name string) *int {
+	if limit := n.int(name); limit >= 0 {
+		return &limit
+	}
+	return nil
+}
+
 func (n *bean) size(name string) int64 {
 	v, _ := schema.ParseSize(n.raw(name))
 	return v

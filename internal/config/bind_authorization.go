@@ -137,7 +137,8 @@ func (b *builder) groupClassMatches(n *bean, jaas bool) bool {
 			users = "a login module"
 		}
 		b.Risk(n.at("groupClass"), "groupClass on <%s> is %s", n.el.Name, class).
-			So("the entry matches no user of %s", users).Fix("remove groupClass")
+			So("the entry matches no user of %s", users).
+			Fix("if its names are groups, set groupClass to %s", groupPrincipal)
 	}
 	return matches
 }

@@ -28,6 +28,10 @@ func (b *builder) broker(n *bean) *Broker {
 		RejectDurableConsumers:     n.bool("rejectDurableConsumers"),
 		PopulateUserID:             n.bool("populateJMSXUserID"),
 		MaxUncommitted:             n.int("maxUncommittedCount"),
+		MaxOpenTransactions:        n.optionalLimit("maxOpenTransactions"),
+		MaxOpenLocal:               n.optionalLimit("maxOpenLocalTransactionsPerConnection"),
+		ScopeXAByUser:              n.bool("scopeXaTransactionsByUser"),
+		TakeoverByAnyUser:          !n.bool("connectionTakeoverSameUserOnly"),
 		MakeTempsOnSend:            n.bool("allowTempAutoCreationOnSend"),
 		AnonymousAdvisories:        n.bool("anonymousProducerAdvisorySupport"),
 		MonitorSplits:              n.bool("monitorConnectionSplits"),
@@ -72,6 +76,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.plugins(n, out)
 	out.SupplyBridgePasswords()
 	b.peerGroups(n, out)
+	b.wildcardRights(n, out)
 	out.Scheduler = b.scheduler(n)
 	return out
 }

@@ -58,13 +58,18 @@ func (b *builder) transport(n *bean) *Transport {
 	case s.Status != schema.Supported:
 		b.notOpened(at, name, u, s)
 		return nil
-	case u.OnlyOpenWire():
-		return b.openedTransport(n, u)
 	}
-	// Files with mistakes in the other connectors have always been accepted.
+	addresses, allowFile := b.addressLists(n)
 	var t *Transport
-	if b.Tolerate("connector "+name+" is not opened", func() { t = b.openedTransport(n, u) }) {
-		return nil
+	bind := func() { t = b.openedTransport(n, u) }
+	if u.OnlyOpenWire() {
+		bind()
+	} else if b.Tolerate("connector "+name+" is not opened", bind) {
+		return nil // files with mistakes in the other connectors have always been accepted
+	}
+	if t != nil {
+		t.Addresses = addresses
+		t.AllowFile = allowFile
 	}
 	return t
 }
@@ -87,8 +92,14 @@ func (b *builder) openedTransport(n *bean, u *URI) *Transport {
 		URI:          u,
 		LinkStealing: n.bool("allowLinkStealing") || options["server"].bool("allowLinkStealing"),
 		Quota:        quota(n),
+		TLS:          b.sslContext(n.one("sslContext")),
 		AutoStart:    n.bool("autoStart"),
 		DiscoveryURI: n.text("discoveryUri"),
+	}
+	if t.TLS != nil && !u.Encrypted() {
+		b.Risk(n.one("sslContext").pos, "connector %s has an <sslContext>, but no TLS", name).
+			So("its clients connect unencrypted, as in ActiveMQ").
+			Fix("change the scheme to %s", uri.WithTLS(u.Scheme))
 	}
 	if !t.AutoStart {
 		b.Risk(n.at("autoStart"), "connector %s is not opened, because autoStart is false", name).

@@ -9,9 +9,9 @@ func (b *builder) peerGroups(n *bean, out *Broker) {
 	switch at := n.at("peerGroups"); {
 	case out.PeerGroups == nil:
 		b.Problem(at, "peerGroups on <broker> is empty").
-			Fix("name the groups of the bridges' users, or remove it to let every user be a peer")
+			Fix("name the groups of the bridges' users")
 	case out.Auth == nil && out.JAAS == nil:
 		b.Problem(at, "peerGroups on <broker> needs an authentication plugin, which gives users their"+
-			" groups").Fix("add one, or remove peerGroups")
+			" groups").Fix("add one, such as <simpleAuthenticationPlugin>")
 	}
 }

@@ -143,8 +143,9 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 		Extension:    n.bool("usePrefetchExtension"),
 	}
 	e.GC = policy.GC{Inactive: n.bool("gcInactiveDestinations"),
-		WithNetworkConsumers: n.bool("gcWithNetworkConsumers"),
-		After:                n.millis("inactiveTimeoutBeforeGC")}
+		WithNetworkConsumers:  n.bool("gcWithNetworkConsumers"),
+		WithWildcardConsumers: n.bool("gcWithOnlyWildcardConsumers"),
+		After:                 n.millis("inactiveTimeoutBeforeGC")}
 	if n.has("inactiveTimoutBeforeGC") {
 		e.GC.After = n.millis("inactiveTimoutBeforeGC")
 	}

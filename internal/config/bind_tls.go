@@ -18,6 +18,14 @@ func (b *Broker) FilesOf(n *Network) keystore.Files {
 	return b.TLS
 }
 
+// FilesFor returns the files that a transport connector uses for TLS.
+func (b *Broker) FilesFor(t *Transport) keystore.Files {
+	if t.TLS != nil {
+		return *t.TLS
+	}
+	return b.TLS
+}
+
 // SSLContext is a set of files that a broker needs, and where the file asks for them.
 type SSLContext struct {
 	Pos Pos
@@ -40,7 +48,11 @@ func (b *Broker) SSLContexts() (out []SSLContext) {
 		add(b.tlsPos, b.TLS, false)
 	}
 	for _, t := range b.Transports {
-		if t.AutoStart && t.URI.Encrypted() {
+		switch {
+		case !t.AutoStart || !t.URI.Encrypted():
+		case t.TLS != nil:
+			add(t.Pos, *t.TLS, !t.URI.OnlyOpenWire())
+		default:
 			add(b.tlsPos, b.TLS, !t.URI.OnlyOpenWire())
 		}
 	}
@@ -82,14 +94,14 @@ func (b *builder) brokerKeys(n *bean, out *Broker) {
 // dropWithoutKeys drops the transport connectors that lack a certificate.
 func (b *builder) dropWithoutKeys(out *Broker) {
 	out.Transports = slices.DeleteFunc(out.Transports, func(t *Transport) bool {
-		switch o := t.URI.TLS(); {
+		switch o, files := t.URI.TLS(), out.FilesFor(t); {
 		case !t.URI.Encrypted():
-		case out.TLS.KeyStore == "":
+		case files.KeyStore == "":
 			b.Unserved(t.Pos, "connector %s is not opened, because there is no key store", t.Name).
 				So("clients cannot connect to %s", t.URI).
 				Fix("set keyStore in <sslContext>, or else -D javax.net.ssl.keyStore=FILE")
 			return true
-		case (o.NeedClientAuth || o.WantClientAuth) && out.TLS.TrustStore == "":
+		case (o.NeedClientAuth || o.WantClientAuth) && files.TrustStore == "":
 			b.Unserved(t.Pos, "connector %s asks for client certificates, but there is no trust store",
 				t.Name).So("no client certificate is accepted").
 				Fix("set trustStore in <sslContext>, or else -D javax.net.ssl.trustStore=FILE")

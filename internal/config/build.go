@@ -73,7 +73,14 @@ func (b *builder) belongs(name string, from *schema.Element, within *schema.Prop
 	return schema.Belongs(name, from, within, attribute)
 }
 
-const seeReference = "remove it, or look up the name in docs/reference/configuration.md"
+// The fixes for what Hopwire does not know. They never advise its removal, because it may be what
+// keeps the broker safe.
+const (
+	seeReference = "look up the name in docs/reference/configuration.md; if it restricts access, " +
+		"keep this broker on ActiveMQ"
+	unlessItRestricts = "keep this broker on ActiveMQ, unless you know that it restricts no access " +
+		"and that you can do without it"
+)
 
 // use reports a setting that is not supported, and returns whether its content counts.
 func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
@@ -168,7 +175,7 @@ func (b *builder) looseText(n *spring.Node, name string) {
 func (b *builder) mayHoldRestriction(element string) bool {
 	switch element {
 	case "broker", "transportConnector", "networkConnector", "sslContext", "excludedDestinations",
-		"dynamicallyIncludedDestinations":
+		"dynamicallyIncludedDestinations", "transportConnectorPolicy", "remoteAddressConnectorPolicy":
 		return true
 	}
 	return b.pluginDepth > 0
@@ -181,7 +188,7 @@ var templateMarker = regexp.MustCompile(`@[\w.-]+@|%[\w.-]+%|__\w+__|\{[{%]|<%|[
 // text is not shown, because it may be a secret.
 func (b *builder) textForElements(n *spring.Node) {
 	b.Problem(n.Pos, "<%s> contains text, but takes only elements", n.Name).
-		Fix("fill in the template's marker, or remove the text")
+		Fix("put the elements that it stands for in its place, or make it a comment if it is one")
 }
 
 // empty returns an element without settings: all defaults.
@@ -207,6 +214,9 @@ func (b *builder) xmlAttribute(to *bean, a spring.Attr) {
 	case a.NS == "" && slices.Contains(lifeCycleAttributes, a.Name), a.NS == spring.InstanceNS,
 		a.NS == "xml", to.el.Open && !known && to.el.Property(a.Name) == nil,
 		a.Value == "#null" && known:
+	case a.NS != "" && to.el.Guards:
+		b.Problem(a.Pos, "attribute %s on <%s> belongs to another XML namespace", a.Name, to.el.Name).
+			Fix("write it without its prefix")
 	case a.NS != "":
 		b.Risk(a.Pos, "attribute %s on <%s> belongs to another XML namespace", a.Name, to.el.Name).
 			So("it has no effect").Fix("remove its prefix")
@@ -410,7 +420,8 @@ func (b *builder) member(to *bean, c *spring.Node, p *schema.Property) {
 
 func (b *builder) add(to *bean, c *spring.Node, p *schema.Property, el *schema.Element) {
 	if !p.List && len(to.props[p.Name]) > 0 {
-		b.Problem(c.Pos, "<%s> takes one element, and this is the second", p.Name).Fix("remove one")
+		b.Problem(c.Pos, "<%s> takes one element, and this is the second", p.Name).
+			Fix("merge them into one")
 		return
 	}
 	member := b.bean(c, to.el.Member(el))

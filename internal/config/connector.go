@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/netio/address/iplist"
 	"hopwire/internal/netio/discovery"
 	"hopwire/internal/netio/tlsconfig/keystore"
 )
@@ -18,6 +19,10 @@ type Transport struct {
 	LinkStealing bool // a new connection with the same client id closes the old one
 
 	Quota *message.Quota // of each connection; nil for none
+
+	TLS       *keystore.Files // its own <sslContext>; nil uses the broker's
+	Addresses *iplist.Policy  // who may connect; nil admits everybody
+	AllowFile string          // the file of its allowList, or ""
 
 	AutoStart    bool   // false: the port stays closed
 	Implied      bool   // the file has no uri for it; see Broker.AmazonMQ

@@ -46,6 +46,10 @@ func (b *builder) springSetting(to *bean, s spring.Setting) {
 // unknownProperty warns of a setting that the element does not have. In a <bean>, a typo of a
 // property that restricts access keeps the broker from starting, as it does in ActiveMQ.
 func (b *builder) unknownProperty(to *bean, s spring.Setting, what string) {
+	if to.el.Guards {
+		b.Problem(s.Pos, "unknown property %s", what).Fix("%s", b.attributeHint(to.el, s.Name))
+		return
+	}
 	var restricting []string
 	for _, p := range to.el.Properties {
 		if p.Name == "plugins" || slices.Contains(accessProperties, p.Name) {
@@ -160,7 +164,7 @@ func (b *builder) javaBean(to *bean, c *spring.Node, p *schema.Property) {
 
 // accessProperties are the properties whose members decide about access.
 var accessProperties = []string{"map", "users", "authorizationEntries",
-	"tempDestinationAuthorizationEntry"}
+	"tempDestinationAuthorizationEntry", "transportConnectorPolicy"}
 
 // foreignBean reports a member of a property that only a JVM could run.
 func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what string) {
@@ -174,8 +178,12 @@ func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what 
 	case strings.HasPrefix(p.Name, "persistence"):
 		b.Problem(at, "%s is not supported: Hopwire cannot run Java code", what).
 			Fix(`use <kahaDB directory="..."/>, and move the waiting messages over a bridge`)
-	case slices.Contains(accessProperties, p.Name), to.el.Name == "authorizationMap", intercepts &&
-		schema.DecidesAccess(class):
+	case to.el.Name == "transportConnector" && p.Name != "publishedAddressPolicy":
+		// In place of its own sslContext, the connector would trust whom the broker's does.
+		b.Notice(at, Restricting, Unserved, "%s restricts access and is not supported", what).
+			So("its restrictions would not be enforced").Fix("use <%s>, or %s", p.Elements[0], keep)
+	case slices.Contains(accessProperties, p.Name), to.el.Name == "authorizationMap", to.el.Guards,
+		intercepts && schema.DecidesAccess(class):
 		b.Notice(at, Restricting, Unserved, "%s restricts access and is not supported", what).
 			So("its restrictions would not be enforced").
 			Fix("use <simpleAuthenticationPlugin> and <authorizationPlugin> with users and rights in the " +
@@ -183,7 +191,7 @@ func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what 
 	case intercepts:
 		b.Notice(at, UnknownPlugin, Unserved, "%s is not supported", what).
 			So("Hopwire cannot run Java code, and cannot tell whether it protects the broker").
-			Fix("remove it, or " + keep)
+			Fix(unlessItRestricts)
 	default:
 		b.Unserved(at, "%s is not supported", what).
 			So("Hopwire cannot run Java code, and goes on without it").

@@ -29,6 +29,9 @@ func (c *Config) NeedRestart(now *Config) (names []string) {
 				paths = []string{"plugins/authorizationPlugin"}
 			}
 			names = append(names, paths...)
+		case name == "transportConnectors":
+			names = append(names, slices.DeleteFunc(a.source.paths(b.source, name),
+				func(path string) bool { return strings.Contains(path, "/transportConnectorPolicy") })...)
 		default:
 			names = append(names, a.source.paths(b.source, name)...)
 		}

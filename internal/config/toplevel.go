@@ -124,14 +124,14 @@ func (b *builder) besideBroker(n *spring.Node) {
 	case el != nil && !foreign:
 		b.Notice(n.Pos, NotSupported, Risk, "%s is outside <broker>, and nothing that is supported "+
 			"refers to it", what).So("it has no effect").
-			Fix("%s", cmp.Or(b.belongs(el.Name, nil, nil, false), "remove it"))
+			Fix("%s", cmp.Or(b.belongs(el.Name, nil, nil, false), "move it into <broker>"))
 	case n.Name == "commandAgent":
 		b.Unserved(n.Pos, "%s is not supported", what).
 			So("commands sent to the topic ActiveMQ.Agent get no reply").Fix("use the hopwire command")
 	case n.Name == "bean", foreign:
 		b.Notice(n.Pos, NotSupported, Differs, "%s is not supported", what).
 			So("Hopwire cannot run Java code, so whatever it does is missing").
-			Fix("check that the broker works without it, then remove it")
+			Fix(unlessItRestricts)
 	default:
 		near := b.suggest(n.Name, []string{"broker", "bean", "import"}, "")
 		fix := cmp.Or(b.belongs(n.Name, nil, nil, false), near, seeReference)

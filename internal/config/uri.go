@@ -127,6 +127,8 @@ func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*b
 	switch {
 	case len(u.Members) > 0 && strings.HasPrefix(name, "wireFormat."):
 		fix = "move it inside the parentheses, to the address that it is for"
+	case known["server"] != nil && isAddressListOption(name):
+		fix = "list the addresses in <transportConnectorPolicy><remoteAddressConnectorPolicy>"
 	case a != nil:
 		fix = "did you mean " + near + "?"
 	case at.File == brokerURIName && schema.ElementNamed("broker").Attribute(name) != nil:
@@ -138,6 +140,13 @@ func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*b
 		return
 	}
 	b.Risk(at, "unknown option %s of %s", name, u).So("it has no effect").Fix("%s", fix)
+}
+
+// isAddressListOption reports whether an option looks like a list of addresses. ActiveMQ has none
+// in a URI, so a file with one has always admitted everybody.
+func isAddressListOption(name string) bool {
+	name = strings.ToLower(name)
+	return strings.HasSuffix(name, "allowlist") || strings.HasSuffix(name, "denylist")
 }
 
 // nearestOption returns the option that name is a typo of, or that differs from it by a prefix.

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/netio/address/iplist"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/transport"
@@ -135,6 +136,12 @@ func (l *Listener) Use() transport.Use { return l.socket.Use() }
 
 // Refused returns how many connections were refused because there were too many.
 func (l *Listener) Refused() int64 { return l.socket.Refused() }
+
+// Addresses returns the lists of the addresses that may connect, or nil.
+func (l *Listener) Addresses() *iplist.Policy { return l.socket.Addresses() }
+
+// SetAddresses replaces those lists, and returns how many connections it has closed for them.
+func (l *Listener) SetAddresses(p *iplist.Policy) int { return l.socket.SetAddresses(p) }
 
 // Close stops accepting. Open connections continue.
 func (l *Listener) Close() { _ = l.socket.Close() }

@@ -81,7 +81,7 @@ func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.L
 	err error) {
 	o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
 	if o.Protocol, err = registry.Protocol(t.URI.Scheme); err == nil && t.URI.Encrypted() {
-		o.Keys, err = b.keys.Get(b.config.TLS)
+		o.Keys, err = b.keys.Get(b.config.FilesFor(t))
 	}
 	if err == nil {
 		l, err = front.Listen(o)
@@ -92,6 +92,7 @@ func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.L
 	if err != nil {
 		return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
 	}
+	l.SetAddresses(t.Addresses)
 	return l, nil
 }
 

@@ -17,7 +17,7 @@ func isVirtualSetting(name string) bool { return slices.Contains(config.VirtualS
 
 // reloader applies changes of the configuration file to a running broker
 // (runtimeConfigurationPlugin). Policies, destinations, network connectors, virtual destinations,
-// users and rights can change; anything else needs a restart.
+// address lists, users and rights can change; anything else needs a restart.
 type reloader struct {
 	b         *Broker
 	started   *config.Config // what the broker was started with
@@ -64,6 +64,7 @@ func (r *reloader) check(ctx context.Context) {
 
 func (r *reloader) apply(ctx context.Context, s *Setup) {
 	b, old, now := r.b, r.last, s.config.Broker()
+	b.changeAddressLists(now)
 	changed, fixed := old.Differences(now), r.lastError != ""
 	later := r.started.NeedRestart(s.config)
 	if len(changed) == 0 && !fixed && slices.Equal(later, r.postponed) {
@@ -127,6 +128,9 @@ func (r *reloader) read() (*Setup, error) {
 	}
 	if name := c.Broker().Name; name != r.b.Name() {
 		return nil, errors.New("the file now configures another broker, " + name)
+	}
+	if err := r.b.checkAllowFiles(c.Broker()); err != nil {
+		return nil, err
 	}
 	return newSetup(c, r.b.options)
 }

@@ -63,6 +63,12 @@ var limitCases = map[string]limitCase{
 					GlobalTransactionID: fmt.Append(nil, i), BranchQualifier: []byte("b")}})
 		})
 	}, user: "client hog", fix: "complete each XA transaction"},
+	"localTransactions": {attributes: `maxOpenLocalTransactionsPerConnection="10"`,
+		fill: repeatFrame(10, "BEGIN\ntransaction:t%d\n"),
+		user: "client hog", fix: "raise maxOpenLocalTransactionsPerConnection"},
+	"openTransactions": {attributes: `maxOpenTransactions="10"`,
+		fill: repeatFrame(10, "BEGIN\ntransaction:t%d\n"),
+		user: "client hog", fix: "raise maxOpenTransactions"},
 	"uncommitted": {attributes: `maxUncommittedCount="10"`, fill: func(s *limitScene, percent int) {
 		if s.count == 0 {
 			s.frame("BEGIN\ntransaction:t\n", "")

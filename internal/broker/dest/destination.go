@@ -139,8 +139,10 @@ func (d *Destination) markUsedBy(subscriber *message.ConsumerInfo) {
 
 // KeptBy reports whether an attached subscriber of some destination counts as a user of d. A
 // wildcard does not keep a topic, because it finds the topic again when a message creates it.
+// With gcWithOnlyWildcardConsumers it does not keep a queue either.
 func (d *Destination) KeptBy(subscribed message.Destination) bool {
-	return d.Name.Kind != message.Topic || subscribed == d.Name ||
+	wildcardsKeep := d.Name.Kind != message.Topic && !d.Policy.GC.WithWildcardConsumers
+	return wildcardsKeep || subscribed == d.Name ||
 		(subscribed.IsComposite() && slices.Contains(subscribed.Split(), d.Name))
 }
 

@@ -61,6 +61,15 @@ var (
 	TransactionsLimit = &LimitKind{Name: "transactions", Title: "transactions of a connection",
 		Noun: "open transactions", Holder: "a connection", Effect: "can begin no more transactions",
 		Part: "broker", Reason: message.TransactionLimit}
+	LocalTransactionsLimit = &LimitKind{Name: "localTransactions",
+		Title: "local transactions of a connection", Setting: "maxOpenLocalTransactionsPerConnection",
+		Attributes: []string{"broker.maxOpenLocalTransactionsPerConnection"},
+		Noun:       "open transactions", Holder: "a connection", Effect: "can begin no more transactions",
+		Part: "broker", Reason: message.TransactionLimit}
+	OpenTransactionsLimit = &LimitKind{Name: "openTransactions", Title: "open transactions",
+		Setting: "maxOpenTransactions", Attributes: []string{"broker.maxOpenTransactions"},
+		Noun: "open transactions", Holder: "the broker", Effect: "refuses new transactions",
+		Part: "broker", Reason: message.TransactionLimit}
 	BranchesLimit = &LimitKind{Name: "xaBranches", Title: "XA branches",
 		Noun: "XA branches", Holder: "the broker", Effect: "refuses new XA transactions",
 		Part: "broker", Reason: message.TransactionLimit}
@@ -117,7 +126,8 @@ var (
 var LimitKinds = []*LimitKind{MemoryLimit, DestinationMemoryLimit, StoreLimit, StoreShareLimit,
 	DestinationStoreLimit, FilteredStoreLimit, StoreDiskLimit, TempLimit, TempDiskLimit,
 	SchedulerLimit, ConnectionsLimit, OpenFilesLimit, ConsumersLimit, ProducersLimit,
-	TransactionsLimit, BranchesLimit, UncommittedLimit, DestinationsLimit}
+	TransactionsLimit, LocalTransactionsLimit, OpenTransactionsLimit, BranchesLimit,
+	UncommittedLimit, DestinationsLimit}
 
 // Limit is a row of the table.
 type Limit struct {

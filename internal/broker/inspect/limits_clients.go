@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -91,6 +92,11 @@ func (j *judge) clientUsage() Usage {
 		}
 	}
 	r.Limits[branches].Used = int64(j.Transactions.Stats().Branches)
+	if limit := j.Transactions.Limits().Open; limit != nil && *limit > 0 {
+		open := r.row(OpenTransactionsLimit, "", *limit)
+		r.Limits[open].Used = int64(j.Transactions.Open())
+		r.Limits[open].Release = cmp.Or(r.Limits[open].Release, r.Limits[branches].Release)
+	}
 	for connector, o := range r.largest {
 		use := r.Connections[connector]
 		use.Largest.Name = o.String()
@@ -120,8 +126,15 @@ func (j *judge) readClient(r *clientReading, c *conn.Conn) {
 		r.offer(ProducersLimit, c.Remote.Connector, q.Producers, c, producers, heldProducers.Fix)
 	}
 	tx := j.TransactionsOf(c)
-	r.offer(TransactionsLimit, "", txn.MaxPerConnection, c, tx.Open,
-		"commit or roll back each transaction")
+	const endEach = "commit or roll back each transaction"
+	r.offer(TransactionsLimit, "", j.Transactions.PerConnection(), c, tx.Open, endEach)
+	limits := j.Transactions.Limits()
+	if limits.Local != nil {
+		r.offer(LocalTransactionsLimit, "", *limits.Local, c, tx.Local, endEach)
+	}
+	if limits.Open != nil {
+		r.offer(OpenTransactionsLimit, "", *limits.Open, c, tx.Local+tx.Branches, endEach)
+	}
 	r.offer(BranchesLimit, "", txn.MaxBranches, c, tx.Branches, "complete each XA transaction")
 	// A batch of just the allowed size passes the limit's last percents each time.
 	if l := r.offer(UncommittedLimit, "", j.Transactions.MaxUncommitted(), c, tx.MostSends,

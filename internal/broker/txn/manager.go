@@ -15,6 +15,9 @@ type Config struct {
 	// (rollbackOnlyOnAsyncException=false).
 	CommitWithoutFailed bool
 	Recovered           RecoveredStrategy
+	Limits              Limits
+	// ScopeByUser keeps an XA branch to the user who began it (scopeXaTransactionsByUser).
+	ScopeByUser bool
 }
 
 // RecoveredStrategy says what happens to the prepared XA branches that a start finds
@@ -28,7 +31,8 @@ const (
 	RollbackRecovered
 )
 
-// MaxPerConnection is how many transactions a connection may have open.
+// MaxPerConnection is how many transactions a connection may have open, unless Limits.Local is
+// higher.
 const MaxPerConnection = 4096
 
 // Manager holds the transactions of one broker.
@@ -40,6 +44,7 @@ type Manager struct {
 	ingress *ingress.Ingress
 
 	begun     uint64 // transactions since the start
+	local     int    // open local transactions
 	branches  map[message.TransactionID]*Tx
 	sending   map[*Set]bool // the connections that have ever sent in a transaction
 	preparing []*Tx

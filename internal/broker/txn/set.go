@@ -16,8 +16,10 @@ import (
 type Set struct {
 	m        *Manager
 	conn     *conn.Conn
-	open     map[message.TransactionID]*Tx // begun by this connection and not prepared
-	branches map[*Tx]bool                  // XA branches that it has begun, joined or prepared
+	open     map[message.TransactionID]*Tx   // begun by this connection and not prepared
+	branches map[*Tx]bool                    // XA branches that it has begun, joined or prepared
+	local    int                             // the local transactions in open
+	refused  map[message.TransactionID]error // begins beyond Config.Limits; see limits.go
 	commands commandCount
 	consumes func(message.SessionID) bool
 }
@@ -33,7 +35,7 @@ func (s *Set) find(id message.TransactionID) *Tx {
 	if !id.XA {
 		return s.open[id]
 	}
-	if tx := s.m.branches[id]; tx != nil && tx.isOpenTo(s.conn.Rights) {
+	if tx := s.m.branches[id]; tx != nil && s.mayUse(tx) {
 		return tx
 	}
 	return nil
@@ -48,7 +50,9 @@ func (s *Set) Find(id message.TransactionID) consumer.Transaction {
 }
 
 // NotStarted implements consumer.Transactions.
-func (s *Set) NotStarted(id message.TransactionID) error { return notStarted(id) }
+func (s *Set) NotStarted(id message.TransactionID) error {
+	return cmp.Or(s.refused[id], notStarted(id))
+}
 
 func notStarted(id message.TransactionID) error {
 	if id.XA {
@@ -62,6 +66,9 @@ func (s *Set) Handle(cmd *message.TransactionInfo) {
 	c := s.conn
 	if err := c.CheckOpen(c.ID); err != nil {
 		c.Answer(cmd, err)
+		return
+	}
+	if s.answerRefused(cmd) {
 		return
 	}
 	if cmd.ID.XA || cmd.Type == message.Recover {
@@ -98,11 +105,15 @@ func (s *Set) begin(id message.TransactionID) error {
 		return nil
 	case id.IsZero():
 		return message.Errorf(message.Protocol, "a transaction needs an id")
-	case len(s.open) >= MaxPerConnection:
+	case len(s.open) >= s.m.PerConnection():
 		s.m.rt.Count(message.TransactionLimit)
 		return message.Errorf(message.Limit, "connection %s has reached the limit of %d open"+
-			" transactions: commit or roll back some", s.conn.ID, MaxPerConnection)
+			" transactions: commit or roll back some", s.conn.ID, s.m.PerConnection())
 	}
+	if err := s.checkLimits(id); err != nil {
+		return err
+	}
+	s.countLocal(id, 1)
 	s.open[id] = s.m.newTx(s, id)
 	return nil
 }
@@ -112,7 +123,7 @@ func (s *Set) Send(send *ingress.Send) {
 	id := send.Message.Transaction
 	tx := s.find(id)
 	if tx == nil || tx.pending != nil {
-		send.Refuse(notStarted(id))
+		send.Refuse(s.NotStarted(id))
 		return
 	}
 	if !tx.IsOpen() {

@@ -310,7 +310,8 @@ func (tx *Tx) uncharge() {
 
 // unregister makes the transaction unknown to commands.
 func (tx *Tx) unregister() {
-	if tx.owner != nil {
+	if tx.owner != nil && tx.owner.open[tx.id] != nil {
+		tx.owner.countLocal(tx.id, -1)
 		delete(tx.owner.open, tx.id)
 	}
 	if tx.branch != nil {

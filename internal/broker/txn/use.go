@@ -5,6 +5,7 @@ import "time"
 // Use is what one connection has of the limits of transactions.
 type Use struct {
 	Open     int // see MaxPerConnection
+	Local    int // see Limits.Local
 	Branches int // see MaxBranches
 	// MostSends counts the sends of its largest open transaction, and Idle is the time since the last
 	// of them. Both are 0 without maxUncommittedCount.
@@ -14,7 +15,7 @@ type Use struct {
 
 // Use returns the connection's present use.
 func (s *Set) Use() Use {
-	u := Use{Open: len(s.open), Branches: len(s.branches)}
+	u := Use{Open: len(s.open), Local: s.local, Branches: len(s.branches)}
 	if s.m.cfg.MaxUncommitted == 0 {
 		return u
 	}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 // back.
 const (
 	xaRollback  = 100 // XA_RBROLLBACK
+	xaOther     = 104 // XA_RBOTHER
 	xaTransient = 107 // XA_RBTRANSIENT
 	xaMixed     = 5   // XA_HEURMIX
 	xaFailed    = -3  // XAER_RMERR
@@ -63,7 +65,7 @@ type branch struct {
 	decidedBy    *conn.Conn                    // that sent the last prepare, commit or rollback
 	deferred     []deferredCommand
 	sentTo       []message.Destination // the first few, in this run
-	work         *work                 // nil without authorization
+	work         *work                 // nil without authorization and ScopeByUser
 
 	group      *journal.Group // of the prepare, until it is durable
 	voted      func(error)    // answers the prepare
@@ -234,7 +236,7 @@ func (s *Set) vote(cmd *message.TransactionInfo, vote int32) {
 func (s *Set) recover(cmd *message.TransactionInfo) {
 	r := &message.Response{Correlation: cmd.CommandID, Shape: message.DataArrayResponse}
 	for _, tx := range s.m.prepared {
-		if tx.isOpenTo(s.conn.Rights) {
+		if s.mayUse(tx) {
 			r.Array = append(r.Array, tx.id)
 		}
 	}
@@ -259,7 +261,7 @@ func (s *Set) beginXA(id message.TransactionID) error {
 			" roll back some", MaxBranches)
 	}
 	if err := s.begin(id); err != nil {
-		return xaError(xaFailed, "%s", err)
+		return cmp.Or(s.refused[id], xaError(xaFailed, "%s", err))
 	}
 	tx := s.open[id]
 	tx.branch = &branch{}

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -24,7 +25,7 @@ const maxWorkNames = 64
 // they have used. Transaction managers may recover under another login, so a prepared branch is
 // also open to a user who could have done the same work. It is stored as JSON.
 type work struct {
-	Users []string              `json:"users"`
+	Users []string              `json:"users"` // the first has begun the branch
 	Sends []message.Destination `json:"sends"`
 	Acks  []message.Destination `json:"acks"`
 	// TooMany means that Sends or Acks is incomplete. Only Users may then use the branch.
@@ -41,14 +42,14 @@ func (tx *Tx) work() *work {
 
 // noteUser records that a connection's user takes part in an open branch.
 func (tx *Tx) noteUser(c *conn.Conn) {
-	if tx.branch == nil || c.Rights == nil || !tx.IsOpen() {
+	if tx.branch == nil || !tx.IsOpen() || (c.Rights == nil && !tx.m.cfg.ScopeByUser) {
 		return
 	}
 	if tx.branch.work == nil {
 		tx.branch.work = &work{}
 	}
 	if w := tx.branch.work; len(w.Users) < maxWorkNames {
-		w.Users = lists.AppendOnce(w.Users, c.Rights.User())
+		w.Users = lists.AppendOnce(w.Users, c.Principal.User)
 	}
 }
 
@@ -62,6 +63,15 @@ func (w *work) add(list *[]message.Destination, name message.Destination) {
 			*list = append(*list, d)
 		}
 	}
+}
+
+// mayUse reports whether the connection's user may see, join and complete a branch.
+func (s *Set) mayUse(tx *Tx) bool { return !s.isOutOfScope(tx) && tx.isOpenTo(s.conn.Rights) }
+
+// isOutOfScope reports whether ScopeByUser hides a branch from the connection's user.
+func (s *Set) isOutOfScope(tx *Tx) bool {
+	w := tx.work()
+	return s.m.cfg.ScopeByUser && w != nil && len(w.Users) > 0 && w.Users[0] != s.conn.Principal.User
 }
 
 // isOpenTo reports whether a user may see, join and complete a transaction. An open branch is
@@ -86,10 +96,17 @@ func hasOnAll(r *access.Rights, right access.Right, names []message.Destination)
 
 // checkRights returns an error if the connection's user may not use a branch, which may be nil.
 func (s *Set) checkRights(tx *Tx) error {
-	if tx == nil || tx.isOpenTo(s.conn.Rights) {
+	if tx == nil || s.mayUse(tx) {
 		return nil
 	}
 	w := tx.work()
+	if s.isOutOfScope(tx) {
+		user := "user " + access.ShownName(s.conn.Principal.User)
+		s.m.rt.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Count: 1,
+			Of: user + " XA", Text: user + " may not use transaction " + tx.id.String() +
+				": scopeXaTransactionsByUser keeps it to user " + access.ShownName(w.Users[0])})
+		return notStarted(tx.id) // as in ActiveMQ, which does not reveal that it exists
+	}
 	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
 	return s.conn.Rights.DenyStored("use transaction "+tx.id.String(), first,
 		"it is the work of user "+strings.Join(w.Users, ", ")+"; another needs its rights, or admin")

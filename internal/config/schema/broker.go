@@ -168,6 +168,16 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"ActiveMQ's limit on the size of a decompressed body").since(600),
 	attr("maxUncommittedCount", Int, "0", Supported, "a transaction with more sends than this is "+
 		"rolled back. 0 means no limit").from(0).since(600),
+	attr("maxOpenTransactions", Int, "-1", Supported, "how many transactions may be open or "+
+		"prepared on the broker. -1 means no limit, and 0 allows none").from(-1).strict().since(600),
+	attr("maxOpenLocalTransactionsPerConnection", Int, "-1", Supported, "how many transactions "+
+		"other than XA a connection may have open. -1 means 4,096").from(-1).strict().since(600),
+	attr("scopeXaTransactionsByUser", Bool, "false", Supported, "only the user who began an XA "+
+		"transaction may use and recover it. In ActiveMQ 6.4 the default is true").since(600),
+	attr("connectionTakeoverSameUserOnly", Bool, "true", Supported,
+		"only the same user may reconnect with the id of a connection that is still open").since(600),
+	attr("connectionTakeoverTimeout", Millis, "10000", NoEffect,
+		"a connection that is taken over closes at once").since(600),
 	attr("rollbackOnlyOnAsyncException", Bool, "true", Supported, "a failed asynchronous send makes "+
 		"its transaction roll back. If false, the transaction commits without it"),
 	attr("vmConnectorURI", Text, "", NoEffect, "a bridge needs no connection to its own broker"),
@@ -181,7 +191,9 @@ var brokerAttributes = slices.Concat([]Attribute{
 	tolerated(Bool, "populateUserNameInMBeans startAsync start useShutdownHook restartAllowed "+
 		"systemExitOnShutdown useLoggingForShutdownErrors shutdownOnMasterFailure "+
 		"shutdownOnSlaveFailure destroyApplicationContextOnStop destroyApplicationContextOnShutdown "+
-		"supportFailOver"),
+		"supportFailOver invalidConnectionUserIdTakeoverStatisticEnabled "+
+		"invalidTransactionIdStatisticEnabled invalidXATransactionOwnerIdStatisticEnabled "+
+		"openTransactionLimitExceededStatisticEnabled"),
 	tolerated(Int, "systemExitOnShutdownExitCode taskRunnerPriority persistenceThreadPriority "+
 		"storeOpenWireVersion"),
 	tolerated(Millis, "mbeanInvocationTimeout waitForSlaveTimeout"),

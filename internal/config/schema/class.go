@@ -75,6 +75,9 @@ var constructors = map[string][]string{
 	"authorizationMap":           {"authorizationEntries"},
 	"simpleAuthenticationPlugin": {"users"},
 
+	"wildcardAuthorizationPlugin": {"map"},
+	"wildcardAuthorizationMap":    {"entries"},
+
 	"retainedMessageSubscriptionRecoveryPolicy": {"wrapped"},
 }
 

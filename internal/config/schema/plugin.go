@@ -13,7 +13,8 @@ var pluginNames = []string{"simpleAuthenticationPlugin", "jaasAuthenticationPlug
 	"traceBrokerPathPlugin", "redeliveryPlugin", "destinationPathSeparatorPlugin",
 	"destinationsPlugin", "connectionDotFilePlugin", "destinationDotFilePlugin",
 	"virtualSelectorCacheBrokerPlugin", "udpTraceBrokerPlugin", "multicastTraceBrokerPlugin",
-	"runtimeConfigurationPlugin", "partitionBrokerPlugin", "camelRoutesBrokerPlugin"}
+	"runtimeConfigurationPlugin", "partitionBrokerPlugin", "camelRoutesBrokerPlugin",
+	"wildcardAuthorizationPlugin"}
 
 var timeStampingAttributes = append([]Attribute{
 	attr("zeroExpirationOverride", Millis, "0", Supported,
@@ -109,8 +110,8 @@ var pluginElements = []*Element{
 		"sends a trace of commands over multicast",
 		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
-		Doc: "reloads policies, destinations, network connectors, virtual destinations, users and " +
-			"rights from the file",
+		Doc: "reloads policies, destinations, network connectors, virtual destinations, address " +
+			"lists, users and rights from the file",
 		Attributes: []Attribute{
 			attr("checkPeriod", Millis, "0", Supported,
 				"how often the file is read, at least 100. 0 means never"),

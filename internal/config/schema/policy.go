@@ -287,6 +287,8 @@ var policyAttributes = []Attribute{
 		"an older spelling of inactiveTimeoutBeforeGC"),
 	attr("gcWithNetworkConsumers", Bool, "false", Supported,
 		"the consumers of bridges do not keep a destination in use"),
+	attr("gcWithOnlyWildcardConsumers", Bool, "false", Supported,
+		"consumers of a wildcard do not keep a queue in use. They never keep a topic").since(600),
 	attr("advisoryForConsumed", Bool, "false", Supported,
 		"reports consumed messages on ActiveMQ.Advisory.MessageConsumed.*"),
 	attr("advisoryForDelivery", Bool, "false", Supported,

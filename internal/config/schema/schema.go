@@ -100,6 +100,8 @@ type Element struct {
 	Properties []Property
 	// Open elements accept any attribute and content, and ignore those that are not listed.
 	Open bool
+	// Guards elements restrict access, so none of their settings may be skipped.
+	Guards bool
 }
 
 // Elements returns every known element of activemq.xml, sorted by name. The result must not be
@@ -122,7 +124,7 @@ var (
 func init() {
 	for _, table := range [][]*Element{brokerElements, policyElements, networkElements,
 		transportElements, storeElements, pluginElements, messagePluginElements, schedulerElements,
-		destinationElements, jdbcElements, oldStoreElements} {
+		wildcardElements, destinationElements, jdbcElements, oldStoreElements} {
 		for _, e := range table {
 			elementByName[e.Name] = e
 			sortedElements = append(sortedElements, e)

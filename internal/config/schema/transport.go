@@ -46,8 +46,20 @@ var transportElements = []*Element{
 		}, Properties: []Property{
 			one("publishedAddressPolicy", Supported, "the address that is advertised to clients and peers",
 				"publishedAddressPolicy"),
+			one("sslContext", Supported, "keys and certificates in place of the broker's", "sslContext"),
+			one("transportConnectorPolicy", Supported, "the addresses that may connect",
+				"remoteAddressConnectorPolicy"),
 			missingChild("messageAuthorizationPolicy", noMessageRules).with(Restricts),
 			one("taskRunnerFactory", NoEffect, "", "taskRunnerFactory"),
+		}},
+	{Name: "remoteAddressConnectorPolicy", Doc: "the addresses that may connect", Guards: true,
+		Attributes: []Attribute{
+			attr("allowList", Text, "", Supported, "the only addresses that may connect: CIDR blocks "+
+				"separated by commas, or file:PATH with one on each line. By default all").since(600),
+			attr("denyList", Text, "", Supported,
+				"addresses that may not connect, even if allowList has them").since(600),
+			attr("enabled", Bool, "true", Supported, "if false, the lists do not apply"),
+			attr("name", Text, "remoteAddress", NoEffect, "the log names the connector"),
 		}},
 	{Name: "publishedAddressPolicy", Doc: "the address that is advertised to clients and peers",
 		Attributes: []Attribute{
@@ -286,6 +298,7 @@ var wireFormatOptions = []Attribute{
 		"the delay before the first check for inactivity").intFrom(0),
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
 		"limit unless this is set. For no limit, set maxFrameSizeEnabled=false").from(1),
+	attr("maxThrowableCauseDepth", Int, "32", NoEffect, "a fixed limit applies"),
 	attr("maxFrameSizeEnabled", Bool, "true", Supported, "if false, frames have no size limit"),
 	attr("offeredInactivityDuration", Millis, "", Supported, "a lower maxInactivityDuration for "+
 		"the other side alone, which then notices sooner that this broker has gone silent").

@@ -181,7 +181,7 @@ func (d *Document) importFiles(n *Node, depth int) {
 		name := address.Shown(n.Get("resource"))
 		d.unread = append(d.unread, name)
 		d.log.Risk(n.Pos, "cannot import %s (%v)", name, Cause(err)).
-			So("its beans and placeholders are missing").Fix("correct the import, or remove it")
+			So("its beans and placeholders are missing").Fix("correct the import")
 	}
 }
 

@@ -35,18 +35,23 @@ func Cause(err error) error {
 }
 
 // ReadRegularFile is ReadFile without pipes, which can be read only once.
-func ReadRegularFile(path string) ([]byte, error) {
+func ReadRegularFile(path string) ([]byte, error) { return ReadLargeFile(path, MaxFileBytes) }
+
+// ReadLargeFile is ReadRegularFile with another limit.
+func ReadLargeFile(path string, maxBytes int) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, unfit(path, "not a regular file")
 	}
-	return ReadFile(path)
+	return readUpTo(path, maxBytes)
 }
 
-var tooLong = fmt.Sprintf("larger than %d bytes", MaxFileBytes)
+func largerThan(maxBytes int) string { return fmt.Sprintf("larger than %d bytes", maxBytes) }
 
 // ReadFile reads a configuration or property file, which may be a pipe, up to the size limit. It
 // blocks on a pipe without a writer, so the caller must limit the time.
-func ReadFile(path string) ([]byte, error) {
+func ReadFile(path string) ([]byte, error) { return readUpTo(path, MaxFileBytes) }
+
+func readUpTo(path string, maxBytes int) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -62,9 +67,9 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxFileBytes+1))
-	if err == nil && len(data) > MaxFileBytes {
-		err = unfit(path, tooLong)
+	data, err := io.ReadAll(io.LimitReader(f, int64(maxBytes)+1))
+	if err == nil && len(data) > maxBytes {
+		err = unfit(path, largerThan(maxBytes))
 	}
 	return data, err
 }

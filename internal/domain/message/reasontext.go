@@ -121,7 +121,8 @@ var consumerReasons = []ReasonText{
 			" `hopwire transactions` lists the prepared branches."},
 	{TransactionLimit, "too many transactions, or too many sends in one",
 		"finish some transactions, or commit in smaller batches",
-		"A connection may have 4,096 open transactions, and a broker 10,000 XA branches. A" +
+		"A connection may have 4,096 open transactions, and a broker 10,000 XA branches." +
+			" `maxOpenTransactions` and `maxOpenLocalTransactionsPerConnection` set other limits. A" +
 			" transaction that reaches `maxUncommittedCount` is rolled back."},
 	{SlowConsumer, "a slow consumer was aborted",
 		"speed up the consumer, or relax the slowConsumerStrategy",

@@ -138,9 +138,10 @@ type Prefetch struct {
 
 // GC has the settings for removing destinations without producers, consumers and messages.
 type GC struct {
-	Inactive             bool          // gcInactiveDestinations; default false
-	After                time.Duration // inactiveTimeoutBeforeGC; default 60 s
-	WithNetworkConsumers bool          // ignore network consumers; default false
+	Inactive              bool          // gcInactiveDestinations; default false
+	After                 time.Duration // inactiveTimeoutBeforeGC; default 60 s
+	WithNetworkConsumers  bool          // ignore network consumers; default false
+	WithWildcardConsumers bool          // ignore consumers of wildcards; default false
 }
 
 // Advisory enables optional advisories. All default to false.

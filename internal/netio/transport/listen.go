@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"strings"
@@ -34,6 +35,8 @@ type Listener struct {
 	log  *slog.Logger
 	open atomic.Int64
 	use  useCounts
+
+	screen screen
 
 	handshakes *handshakes // nil without TLS
 
@@ -76,7 +79,8 @@ func NewListener(l net.Listener, u URI, o Options, log *slog.Logger) *Listener {
 		log = slog.New(slog.DiscardHandler)
 	}
 	return &Listener{uri: u, opt: o, l: l, log: log, files: OpenFileLimit,
-		use: useCounts{byHost: map[string]int{}}}
+		use:    useCounts{byHost: map[string]int{}},
+		screen: screen{admitted: map[net.Conn]netip.Addr{}}}
 }
 
 // Addr returns the listening address.
@@ -158,6 +162,12 @@ func (l *Listener) report(err error, pause time.Duration) {
 }
 
 func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
+	// This comes first, so that a refused address takes no place of maximumConnections. The client of
+	// a load balancer is known only after its header.
+	if !l.opt.isProxy(c.RemoteAddr()) && !l.admitsAddress(c, c.RemoteAddr()) {
+		c.Close()
+		return
+	}
 	n, limit := l.open.Add(1), l.files()
 	switch most := l.opt.MaximumConnections; {
 	case most > 0 && n > int64(most):
@@ -177,6 +187,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 	l.use.addToHost(host, 1)
 	conn.release = func() {
 		l.use.addToHost(host, -1)
+		l.screen.forget(c)
 		l.open.Add(-1)
 	}
 	handle(conn)
@@ -184,6 +195,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 
 // refuse closes a connection that exceeds a limit.
 func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
+	l.screen.forget(c)
 	l.open.Add(-1)
 	refused := l.refused.Add(1)
 	if time.Since(l.lastRefusal) >= reportEvery {

@@ -52,6 +52,11 @@ func parseProxies(text string, to *[]netip.Prefix) (allowed string) {
 	return ""
 }
 
+// isProxy reports whether the connections from an address begin with a header.
+func (o *Options) isProxy(from net.Addr) bool {
+	return slices.ContainsFunc(o.Proxies, func(p netip.Prefix) bool { return p.Contains(ipOf(from)) })
+}
+
 // proxies reads the headers of one listener's connections.
 type proxies struct {
 	listener *Listener
@@ -61,22 +66,20 @@ type proxies struct {
 
 // start passes a connection on: at once if it is not from a listed address, else after its header.
 func (p *proxies) start(c *Conn, handle func(*Conn)) {
-	from, _ := c.RemoteAddr().(*net.TCPAddr)
-	if !slices.ContainsFunc(c.opt.Proxies, func(listed netip.Prefix) bool {
-		return listed.Contains(from.AddrPort().Addr().Unmap().WithZone(""))
-	}) {
+	if !c.opt.isProxy(c.RemoteAddr()) {
 		handle(c)
 		return
 	}
 	if !p.group.Go("PROXY header", func(ctx context.Context) error {
 		stop := context.AfterFunc(ctx, func() { c.Close() })
 		err := c.readProxyHeader()
-		if stop() && err == nil {
+		switch {
+		case !stop():
+		case err != nil:
+			p.report(c, err)
+		case p.listener.admitsAddress(c.Conn, c.RemoteAddr()):
 			handle(c)
 			return nil
-		}
-		if ctx.Err() == nil {
-			p.report(c, err)
 		}
 		c.Close()
 		return nil

@@ -50,8 +50,8 @@ func KeyStores(b *config.Broker) (out []Finding) {
 func trustedCertificates(b *config.Broker, used config.SSLContext, c *keystore.Context,
 ) (out []Finding) {
 	use := x509.ExtKeyUsageServerAuth
-	if used.Files == b.TLS && slices.ContainsFunc(Opened(b), func(t *config.Transport) bool {
-		return t.URI.TLS().NeedClientAuth || t.URI.TLS().WantClientAuth
+	if slices.ContainsFunc(Opened(b), func(t *config.Transport) bool {
+		return used.Files == b.FilesFor(t) && (t.URI.TLS().NeedClientAuth || t.URI.TLS().WantClientAuth)
 	}) {
 		use = x509.ExtKeyUsageClientAuth
 	}
@@ -91,7 +91,8 @@ func (r *Report) checkTLS(b *topology.Bridge) {
 // predictHandshake verifies each side's certificate as the other will, if this machine has the
 // files of both.
 func (r *Report) predictHandshake(b *topology.Bridge, d topology.Dial) (text, fix string) {
-	own, peer := r.credentials(b.Owner().FilesOf(b.Connector)), r.credentials(d.Peer.TLS)
+	own := r.credentials(b.Owner().FilesOf(b.Connector))
+	peer := r.credentials(d.Peer.FilesFor(d.Listener))
 	if own == nil || peer == nil {
 		return "", ""
 	}

@@ -73,6 +73,9 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
+		TransactionLimits:   txn.Limits{Open: c.MaxOpenTransactions, Local: c.MaxOpenLocal},
+		ScopeXAByUser:       c.ScopeXAByUser,
+		TakeoverByAnyUser:   c.TakeoverByAnyUser,
 
 		LastRun:                c.LastRun,
 		RoamingClients:         c.RoamingClients,

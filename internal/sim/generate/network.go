@@ -133,7 +133,8 @@ func (g *generator) brokerOptions() string {
 			pick(g.dice, 15_000, 30_000, 100_000)) +
 		when(g.has(LowMemory) && g.Seed%3 == 1, "policy.storeLimit=20000") +
 		when(g.has(Resend) && g.Seed%3 == 0, "policy.maxProducersToAudit=1") +
-		when(g.has(Sweeps), "gc=%v%s", g.millis(1000, 2000, 10_000), when(g.some(50), "gcNetworks"))
+		when(g.has(Sweeps), "gc=%v%s", g.millis(1000, 2000, 10_000),
+			when(g.some(50), "gcNetworks policy.gcWithOnlyWildcardConsumers=true"))
 }
 
 // virtual returns a broker's virtual destinations, or "" if the defaults suffice.
