@@ -531,6 +531,8 @@ func (s fakeSelector) Identifiers() []string {
 	return []string{name}
 }
 
+func (fakeSelector) Lookup() message.Lookup { return nil }
+
 func fakeSelectors(text string) (selectorset.Selector, error) {
 	if !strings.Contains(text, "=") {
 		return nil, fmt.Errorf("bad selector")

@@ -140,7 +140,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
 		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,
 		OfflineTimeout: o.OfflineDurableTimeout, OfflineCheck: o.OfflineDurableCheck,
-		MissingRereads: o.MissingRereads, StoreFilters: o.StoreFilters,
+		MissingRereads: o.MissingRereads, StoreFilters: o.StoreFilters, MinIndexed: o.MinIndexed,
 		CachedSelectors: o.Stored.CachedSelectors, NetworkDurables: o.Stored.NetworkDurables})
 	b.access = access.New(rt, b.dests, o.Authorizer, o.Authenticator != nil)
 	b.consumers = consumer.New(rt, b.journal, b.dests, o.RejectDurableConsumers)

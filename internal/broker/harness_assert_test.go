@@ -20,7 +20,7 @@ func (h *testBroker) checkAccounts() error {
 	resident := int64(0)
 	for _, d := range h.b.dests.All() {
 		if d.Queue != nil {
-			resident += d.Queue.ResidentBytes()
+			resident += d.Queue.ResidentBytes() + d.Queue.IndexBytes()
 		}
 		resident += d.RecoveryBytes()
 	}

@@ -32,6 +32,8 @@ type testBroker struct {
 	events    []event.Event
 	rnd       uint64
 
+	messagesRead int // from the store
+
 	// Faults.
 	failingReads     int                  // this many of the next reads fail
 	unreadableSeqs   map[store.Seq]bool   // damaged messages

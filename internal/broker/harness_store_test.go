@@ -51,6 +51,7 @@ func (h *testBroker) Page(r store.PageRequest, done func([]store.Stored, error))
 					Damage: message.Errorf(message.Corrupt, "%d is damaged", st.Seq)}
 			}
 		}
+		h.messagesRead += len(page)
 		done(page, err)
 	})
 }

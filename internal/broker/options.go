@@ -59,6 +59,8 @@ type Options struct {
 	Shrink uint
 	// HubLinks replaces network.HubLinks for the routes of spokes, so that tests need few brokers.
 	HubLinks int
+	// MinIndexed replaces the depth from which a queue has indexes, so that tests need few messages.
+	MinIndexed int64
 
 	CreateTempsOnSend bool // allowTempAutoCreationOnSend
 	// GuardTemps lets only the owner of a temporary destination consume from it, unless its policy has

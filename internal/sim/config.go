@@ -16,20 +16,24 @@ import (
 	"hopwire/internal/setup/topology"
 )
 
+// minIndexed lets selectors use indexes on the short queues of a simulation.
+const minIndexed = 2
+
 // options returns the core's options that are the same at every start.
 func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	url := "sim://" + c.Name
 	if c.File == nil {
 		return broker.Options{Name: c.Name, ID: id, URL: url, Persistent: true, Advisories: true,
 			Policies: c.Policies, MemoryLimitBytes: c.MemoryLimit, AckLinger: journal.DefaultLinger,
-			HubLinks: c.HubLinks,
-			Virtual:  policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
+			HubLinks: c.HubLinks, MinIndexed: minIndexed,
+			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
 	}
 	b := c.File.Broker()
 	o := settings.Broker(b, id, url)
 	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.HubLinks = c.HubLinks
+	o.MinIndexed = minIndexed
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
 	// The groups of JAAS users are not in the file, nor are the rights in a directory.
 	if b.Authorization != nil && b.Authorization.LDAP == nil && b.JAAS == nil {

@@ -12,6 +12,7 @@ import (
 type Selector interface {
 	Matches(m *message.Message) bool
 	Identifiers() []string
+	Lookup() message.Lookup
 }
 
 // changedByPeer lists the headers that a peer may change in a message.
@@ -61,6 +62,9 @@ func (c *entry) reachable(m *message.Message) bool {
 type Set struct {
 	list []*entry
 	by   map[string]*entry
+
+	lookup    message.Lookup
+	hasLookup bool // lookup is that of the present list
 }
 
 // Len is the number of different selectors.
@@ -80,6 +84,7 @@ func (s *Set) Add(text string, parsed Selector, path []message.BrokerID) (wider 
 		}
 		s.by[text] = c
 		s.list = append(s.list, c)
+		s.hasLookup = false
 	}
 	all := s.by[""]
 	wider = !c.has(path) && (all == nil || !all.has(path))
@@ -108,12 +113,30 @@ func (s *Set) Remove(text string, path []message.BrokerID) {
 		s.list[last].place = c.place
 		s.list[c.place] = s.list[last]
 		s.list = slices.Delete(s.list, last, last+1)
+		s.hasLookup = false
 	}
 }
 
 // Matches reports whether any member's selector matches the message.
 func (s *Set) Matches(m *message.Message) bool {
 	return slices.ContainsFunc(s.list, func(c *entry) bool { return c.matches(m) })
+}
+
+// Lookup returns the alternatives of all selectors, or nil if one selector has none.
+func (s *Set) Lookup() message.Lookup {
+	if s.hasLookup {
+		return s.lookup
+	}
+	s.hasLookup = true
+	s.lookup = nil
+	for _, c := range s.list {
+		if c.selector == nil || c.selector.Lookup() == nil {
+			s.lookup = nil
+			break
+		}
+		s.lookup = append(s.lookup, c.selector.Lookup()...)
+	}
+	return s.lookup
 }
 
 // Refuse returns why no member takes the message, or "" if one does. Unreachable members do not

@@ -23,6 +23,10 @@ func (c color) Matches(m *message.Message) bool {
 
 func (color) Identifiers() []string { return []string{"color"} }
 
+func (c color) Lookup() message.Lookup {
+	return message.Lookup{{{Field: "color", Keys: []message.Key{message.StringKey(c.name)}}}}
+}
+
 type member struct {
 	text string
 	path []message.BrokerID
@@ -125,4 +129,27 @@ func TestSelectorsOnHeadersThatThePeerChangesAreNotPortable(t *testing.T) {
 type reads string
 
 func (reads) Matches(*message.Message) bool { return true }
+func (reads) Lookup() message.Lookup        { return nil }
 func (r reads) Identifiers() []string       { return []string{string(r)} }
+
+func TestTheLookupFollowsTheMembers(t *testing.T) {
+	var s Set
+	want := func(after string, alternatives int) {
+		t.Helper()
+		if got := len(s.Lookup()); got != alternatives {
+			t.Errorf("after %s: %d alternatives, want %d", after, got, alternatives)
+		}
+	}
+	s.Add("red", color{name: "red"}, nil)
+	want("one selector", 1)
+	s.Add("blue", color{name: "blue"}, nil)
+	want("a second selector", 2)
+	s.Add("", nil, nil)
+	want("a member without a selector", 0)
+	s.Remove("", nil)
+	s.Add("other", reads("other"), nil)
+	want("a selector without a lookup", 0)
+	s.Remove("other", nil)
+	s.Remove("red", nil)
+	want("all but one have left", 1)
+}

@@ -106,6 +106,14 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	return d.rates.decide(dest, c.Now())
 }
 
+// Lookup describes the messages that Decide may let cross, for the indexes of a queue.
+func (d *demandSub) Lookup() message.Lookup {
+	if d.Dest.IsTopic() {
+		return nil
+	}
+	return d.Selectors.Lookup()
+}
+
 // cannotCarry returns why this link cannot carry a message, or "" if it can.
 func (s *Session) cannotCarry(m *message.Message) message.Reason {
 	if limit := s.hello.MaxFrame; limit > 0 && m.Size()+frameMargin > limit {

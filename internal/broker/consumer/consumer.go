@@ -308,6 +308,14 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 	return v
 }
 
+// Lookup implements queue.Selective.
+func (c *Consumer) Lookup() message.Lookup {
+	if c.durable != nil {
+		return nil
+	}
+	return c.selector.Lookup()
+}
+
 func (c *Consumer) mayRead(e *queue.Entry) bool {
 	topic := e.Message.Destination
 	return !c.isOutOfScope(topic) && c.conn.Rights.Has(access.Read, topic)

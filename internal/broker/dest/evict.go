@@ -37,6 +37,16 @@ func newEviction(limitBytes, residentBytes int64) eviction {
 	return eviction{target: target, next: target, idleStep: residentBytes / idleDivisor}
 }
 
+// setEvictionTarget follows a change of the memory limit or of the indexes. Config.ResidentBytes is
+// for messages alone.
+func (r *Registry) setEvictionTarget() {
+	resident := r.cfg.ResidentBytes
+	if resident > 0 {
+		resident += r.indexBytes
+	}
+	r.eviction.target = newEviction(r.cfg.MemoryLimitBytes, resident).target
+}
+
 // EvictForBlockedSends schedules an eviction pass if sends are blocked. It is called when more
 // entries have become evictable.
 func (r *Registry) EvictForBlockedSends() {
@@ -58,9 +68,15 @@ func (r *Registry) EvictForBlockedSends() {
 // ForceEviction makes the next call of Evict run a pass if memory is short at all.
 func (r *Registry) ForceEviction() { r.eviction.next = r.eviction.target }
 
-// Evict frees memory if it is short. It is called at the end of each loop iteration. A pass that
-// frees too little is not repeated until memory has grown again.
+// Evict frees memory if it is short. It is called at the end of each loop iteration.
 func (r *Registry) Evict() {
+	r.evictEntries()
+	r.dropIndexesIfShort()
+}
+
+// evictEntries pages entries out. A pass that frees too little is not repeated until memory has
+// grown again.
+func (r *Registry) evictEntries() {
 	e := &r.eviction
 	if e.target == 0 {
 		return

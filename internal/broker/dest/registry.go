@@ -42,6 +42,8 @@ type Config struct {
 	// MissingRereads is how often, a second apart, a queue reads again before it writes off stored
 	// messages that it cannot find. A database may show them later.
 	MissingRereads int
+	// MinIndexed replaces defaultMinIndexed, unless it is 0.
+	MinIndexed int64
 
 	// The results of ReadCachedSelectors and ReadNetworkDurables.
 	CachedSelectors virtual.Cache
@@ -80,6 +82,7 @@ type Registry struct {
 	temps         temps
 	eviction      eviction
 	recoveryBytes int64 // kept by topics for retroactive consumers
+	indexBytes    int64 // of the queues' indexes
 	stamp         int64 // see Seniority
 	comparisons   int64 // see Stats
 	expiring      bool  // an expiry scan is running
@@ -111,7 +114,7 @@ func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
 func (r *Registry) SetMemoryLimit(bytes int64) {
 	r.cfg.MemoryLimitBytes = bytes
 	r.Memory.SetLimit(bytes)
-	r.eviction.target = newEviction(bytes, r.cfg.ResidentBytes).target
+	r.setEvictionTarget()
 	r.ForceEviction()
 	r.Temp.target, r.Temp.next = newTempStore(r).target, 0
 }

@@ -97,6 +97,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 		} else {
 			d.ReportDrops(reason, "all its messages ("+plural.Of(n, "message")+"): "+why, n)
 		}
+		d.Queue.DropIndexes()
 		r.firstSeq = max(r.firstSeq, d.Queue.NextPosition())
 	}
 	r.Memory.Add(-d.Usage.Used())

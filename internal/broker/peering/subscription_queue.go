@@ -76,6 +76,14 @@ func (n *subscription) resume() {
 	n.drainBacklog()
 }
 
+// Lookup implements queue.Selective.
+func (n *subscription) Lookup() message.Lookup {
+	if f, ok := n.sub.Filter.(queue.Selective); ok && n.durable == nil {
+		return f.Lookup()
+	}
+	return nil
+}
+
 // DecideEntry implements queue.Subscriber.
 func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
 	p, m := n.p, e.Message

@@ -26,6 +26,9 @@ func (q *Queue) Check() error {
 	if err := q.checkEvictable(); err != nil {
 		return err
 	}
+	if err := q.checkIndexes(); err != nil {
+		return err
+	}
 	if q.woken || q.paused {
 		return nil
 	}
@@ -120,7 +123,7 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 	case v.Outcome == message.Deliver && !q.hasTimedRetry(c, p):
 		return fmt.Errorf("%s: entry %d could be delivered (network %v) but was skipped",
 			q.Destination, e.Seq, c.Network)
-	case v.Outcome == message.Deliver:
+	case v.Outcome == message.Deliver, c.isRuledOut(e):
 		return nil
 	case v.Wake == message.WakeAt && !q.hasTimedRetry(c, p):
 		return fmt.Errorf("%s: entry %d is refused for %s and has no timed retry",

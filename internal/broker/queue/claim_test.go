@@ -32,6 +32,9 @@ func (quiet) ReadPage(*Queue, uint64, uint64)         {}
 func (quiet) Refused(*Cursor, *Entry, message.Reason) {}
 func (quiet) Expire(*Queue, *Entry)                   {}
 func (quiet) Deliverable(*Cursor, *Entry) bool        { return true }
+func (quiet) MinIndexed() int64                       { return 1 }
+func (quiet) ChargeIndex(int64) bool                  { return false }
+func (quiet) BacklogFits() bool                       { return false }
 func (quiet) RaiseMark(s *Cursor, seq uint64)         { s.SetMark(seq + 1000) }
 
 // taker is a subscription that records the entries it takes. It has capacity for room entries, and

@@ -60,6 +60,8 @@ type Cursor struct {
 	// Gate, if not nil, is asked after Subscriber.Gate. It applies to this queue alone.
 	Gate func() message.Decision
 
+	selective Selective // Sub, or nil
+
 	turn      uint64 // round-robin order within a priority; lowest first
 	weight    int    // consecutive entries per turn; 0 means 1
 	got       int    // entries taken in the current turn
@@ -131,6 +133,7 @@ func (c *Cursor) Rescan() {
 		return
 	}
 	c.queue.cancelCursorRetries(c)
+	c.queue.beginSearch(c)
 	for l := range int8(listCount) {
 		c.rewindFrom(l, 0)
 	}
@@ -211,12 +214,19 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 		b, l := i/listCount, int8(i%listCount)
 		at := c.position(b, l)
 		for advance := true; limit > 0; limit-- {
+			indexed := l == main && len(q.indexes) > 0
+			if indexed {
+				at = c.nextCandidate(b, at)
+			}
 			e := q.band(b).lists[l].next(at)
 			if g, ok := q.pagedOutIn(b, at); ok && l == main && (e == nil || g.from < e.key) {
 				pagedOut, advance = true, false
 			}
 			if e == nil {
 				break
+			}
+			if indexed {
+				q.extendIndexes(e)
 			}
 			at = e.key + 1
 			if e.Message.Expired(wall) {

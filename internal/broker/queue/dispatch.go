@@ -13,6 +13,9 @@ import (
 func (q *Queue) Dispatch(budget *Budget) {
 	q.woken = false
 	budget.countEvaluations(1)
+	if len(q.indexes) > 0 {
+		q.dropOversizedIndexes()
+	}
 	q.offerAll(budget)
 	if !q.paused {
 		q.pausedAt = 0
@@ -134,7 +137,7 @@ func (q *Queue) dispatchRetries(c *Cursor, b int, now time.Duration, budget *Bud
 		e := q.listAt(p).get(p.key)
 		if e == nil {
 			if p.list == main && q.pagedOut.has(p.key) {
-				q.want(&c.reader, p.key)
+				q.want(pageRequest{by: &c.reader, from: p.key})
 				return true
 			}
 			c.retries = c.retries[1:]
@@ -211,6 +214,9 @@ func (c *Cursor) admitsRedelivery(e *Entry) bool {
 func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
 	q.host.Refused(c, e, v.Reason)
 	q.releaseRefusedGroup(c, e)
+	if v.Wake != message.WakeNever && c.isRuledOut(e) {
+		return // its selectors would refuse the retry, and an index would have skipped the entry
+	}
 	switch v.Wake {
 	case message.WakeConsumers:
 		mark := q.rewindKey(c, e, v)
@@ -316,6 +322,10 @@ func (c *Cursor) leavePass() {
 func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 	joined := q.startPass(b, l)
 	for joined && len(q.ready) > 0 && !budget.Exhausted() {
+		indexed := len(q.indexes) > 0 && l == main
+		if indexed {
+			q.skipRefused(budget)
+		}
 		e := q.band(b).lists[l].next(q.pass.at)
 		if l == main {
 			g, pagedOut := q.pagedOutIn(b, q.pass.at)
@@ -328,6 +338,9 @@ func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
 		if e == nil {
 			q.pass.at = q.band(b).next
 			break
+		}
+		if indexed {
+			q.extendIndexes(e)
 		}
 		budget.countEntry()
 		key := e.key
@@ -397,11 +410,12 @@ func (q *Queue) endPass() {
 func (q *Queue) waitForPage(key uint64) bool {
 	low := noKey
 	b := q.pass.band
+	single := q.needsOnly(key)
 	for _, c := range q.ready {
 		switch {
 		case !c.inPass:
 		case c.pos(b)[main] <= key:
-			q.want(&c.reader, key)
+			q.want(pageRequest{by: &c.reader, from: key, single: single})
 			c.leavePass()
 			c.advanceTo(b, main, key)
 		default:
@@ -415,7 +429,7 @@ func (q *Queue) waitForPage(key uint64) bool {
 // offerToReady offers the current entry of the pass to the cursors that have not seen it, in
 // round-robin order, until one takes it.
 func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
-	q.preferFewestGroups(e)
+	preferred, ready := q.preferFewestGroups(e), len(q.ready)
 	b := q.pass.band
 	owned := e.Message.GroupID != "" || q.owner != nil
 	i := 0
@@ -437,6 +451,9 @@ func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 		if !c.ready { // an Isolator has left the list
 			i--
 		}
+	}
+	if allRefused := i == ready; allRefused && preferred > 0 {
+		q.undoPreference(preferred)
 	}
 	budget.countEvaluations(i + 1)
 }

@@ -41,6 +41,14 @@
 // restarts the pass. A Budget limits the work per loop iteration, but one entry is always offered
 // to all subscriptions before the clock is checked.
 //
+// # Indexes
+//
+// A new cursor would have to see the whole backlog. If its selector compares a field with a value,
+// and the queue is deep, the queue creates an index of that field. The first pass fills it, and
+// from then on it follows the entries that come and go. A pass skips the entries that the indexes
+// rule out for all its cursors, without reading them from the store. The subscribers still decide
+// about every other entry, so an index can be dropped at any time. See index.go.
+//
 // # Covers
 //
 // A stored entry goes to a client only if the store shows that it may have (Host.Deliverable). The

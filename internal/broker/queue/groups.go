@@ -193,11 +193,12 @@ func (q *Queue) retryFreedGroups() {
 }
 
 // preferFewestGroups spreads groups over consumers. If the entry starts a group, it moves the ready
-// cursor with the fewest groups to the front of the highest priority.
-func (q *Queue) preferFewestGroups(e *Entry) {
+// cursor with the fewest groups to the front of the highest priority. It returns where that cursor
+// was.
+func (q *Queue) preferFewestGroups(e *Entry) (from int) {
 	if e.Message.GroupID == "" || e.Message.GroupSequence != 1 &&
 		q.groups.owner(e.Message.GroupID) != nil {
-		return
+		return 0
 	}
 	best := 0
 	for i, c := range q.ready {
@@ -213,4 +214,13 @@ func (q *Queue) preferFewestGroups(e *Entry) {
 		copy(q.ready[1:best+1], q.ready[:best])
 		q.ready[0] = c
 	}
+	return best
+}
+
+// undoPreference reverses preferFewestGroups. An entry that all cursors refuse must not change
+// their turns, because an index may skip it.
+func (q *Queue) undoPreference(from int) {
+	c := q.ready[0]
+	copy(q.ready[:from], q.ready[1:from+1])
+	q.ready[from] = c
 }

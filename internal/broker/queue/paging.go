@@ -93,6 +93,7 @@ func (q *Queue) TakeStored(e *Entry, owner any) bool {
 	e.markLoaded()
 	e.list = main
 	q.resident += e.Message.Size()
+	q.unindex(e)
 	q.hold(e, owner)
 	return true
 }
@@ -202,6 +203,9 @@ func (q *Queue) evictRefused() {
 	if len(q.cursors) == 0 || q.pendingIn(main) < q.evictRefusedAt {
 		return
 	}
+	if q.scannedAgain && len(q.indexes) == 0 && q.host.BacklogFits() {
+		return // the next consumer is likely to read them again
+	}
 	for _, c := range q.cursors {
 		if len(c.retries) > 0 && !q.pagedOut.has(c.retries[0].key) {
 			return // the entry was paged in for this retry
@@ -222,6 +226,7 @@ func (q *Queue) evictRefused() {
 			}
 		}
 		q.addPagedOut(left)
+		q.scanned = q.scanned || len(left) > 0
 		l.compact()
 	}
 	q.evictRefusedAt = 2*q.pendingIn(main) + PageEntries
@@ -308,19 +313,20 @@ func (q *Queue) Explain(e *Entry, f func(c *Cursor, v message.Decision)) {
 type reader struct{ last uint64 } // value of Queue.pages at its last read
 
 type pageRequest struct {
-	by   *reader
-	from uint64
+	by     *reader
+	from   uint64
+	single bool // the page is that one entry
 }
 
-// want registers a request for the page that starts at from. It returns false if a read is in
-// progress or that page has just failed. Dispatch starts one read when it ends. It serves the
-// reader that has waited longest, so that one selector's search cannot starve other subscriptions.
-func (q *Queue) want(by *reader, from uint64) bool {
-	if q.reading || q.failedPages[from] {
+// want registers a request for a page. It returns false if a read is in progress or that page has
+// just failed. Dispatch starts one read when it ends. It serves the reader that has waited longest,
+// so that one selector's search cannot starve other subscriptions.
+func (q *Queue) want(r pageRequest) bool {
+	if q.reading || q.failedPages[r.from] {
 		return false
 	}
-	if q.wanted.by == nil || by.last < q.wanted.by.last {
-		q.wanted = pageRequest{by, from}
+	if q.wanted.by == nil || r.by.last < q.wanted.by.last {
+		q.wanted = r
 	}
 	return true
 }
@@ -328,7 +334,7 @@ func (q *Queue) want(by *reader, from uint64) bool {
 // RequestPage requests the page that starts at a paged-out sequence, even if no subscription needs
 // it. It does nothing if a read is in progress or that page has just failed.
 func (q *Queue) RequestPage(seq uint64) {
-	if q.pagedOut.has(seq) && q.want(&q.reader, seq) {
+	if q.pagedOut.has(seq) && q.want(pageRequest{by: &q.reader, from: seq}) {
 		q.wake()
 	}
 }
@@ -355,7 +361,10 @@ func (q *Queue) startRead() {
 			c.reader.last = q.pages
 		}
 	}
-	from, to := q.pageAt(w.from)
+	from, to := w.from, w.from+1
+	if !w.single {
+		from, to = q.pageAt(w.from)
+	}
 	q.reading, q.asked = true, q.pagedOut.covered(from, to)
 	q.host.ReadPage(q, from, to)
 }

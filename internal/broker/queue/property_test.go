@@ -32,6 +32,8 @@ type kinds struct {
 	groups []string
 	delay  int // the longest, in seconds
 	alone  bool
+	// selectors are those of the subscriptions. They read JMSCorrelationID and JMSType.
+	selectors []string
 }
 
 func anyKinds(t *rapid.T) kinds {
@@ -42,12 +44,18 @@ func anyKinds(t *rapid.T) kinds {
 	if rapid.Bool().Draw(t, "delays") {
 		k.delay = 3
 	}
+	k.selectors = []string{""}
+	if rapid.Bool().Draw(t, "selectors") {
+		k.selectors = someSelectors
+	}
 	return k
 }
 
 func (k kinds) message(t *rapid.T) *message.Message {
 	return &message.Message{Persistent: rapid.Bool().Draw(t, "stored"),
 		Priority:      rapid.SampledFrom([]uint8{0, 4, 4, 9}).Draw(t, "JMSPriority"),
+		CorrelationID: rapid.SampledFrom([]string{"", "a", "a", "b", "c", "d"}).Draw(t, "id"),
+		Type:          rapid.SampledFrom([]string{"x", "y"}).Draw(t, "type"),
 		GroupID:       rapid.SampledFrom(k.groups).Draw(t, "group"),
 		GroupSequence: rapid.SampledFrom([]int32{0, 0, 0, 1, -1}).Draw(t, "number")}
 }
@@ -56,6 +64,7 @@ func (k kinds) sub(t *rapid.T) (*testSub, Traits) {
 	return &testSub{
 			step:     rapid.Uint64Range(1, 4).Draw(t, "step"),
 			delay:    time.Duration(rapid.IntRange(0, k.delay).Draw(t, "delay")) * time.Second,
+			selector: mustParse(rapid.SampledFrom(k.selectors).Draw(t, "selector")),
 			consumer: rapid.Bool().Draw(t, "consumer"),
 			room:     rapid.IntRange(0, 5).Draw(t, "room"),
 		}, Traits{Priority: rapid.IntRange(-1, 1).Draw(t, "priority"),
@@ -72,6 +81,7 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 		w := newWorld()
 		defer func() { spilled += w.spooled }()
 		w.q.SetPolicy(anyPolicy(t))
+		w.indexRoom = rapid.SampledFrom([]int64{20 * IndexBytesPerEntry, 1 << 20}).Draw(t, "room")
 		k := anyKinds(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"send":       func(t *rapid.T) { w.send(t, k) },
@@ -263,7 +273,8 @@ func (w *world) checkRest(t *rapid.T) {
 			if v.Outcome == message.Deliver && !w.waitsBefore(s, c.list, c.key) {
 				t.Fatalf("copy %d waits although %+v would take it", c.Seq, s.Traits)
 			}
-			if v.Wake == message.WakeAt && w.q.timer == nil && !w.waitsBefore(s, c.list, c.key) {
+			hasTimer := w.q.timer != nil || s.isRuledOut(c)
+			if v.Wake == message.WakeAt && !hasTimer && !w.waitsBefore(s, c.list, c.key) {
 				t.Fatalf("copy %d waits for a time without a timer", c.Seq)
 			}
 		})
@@ -276,6 +287,9 @@ func (w *world) checkRest(t *rapid.T) {
 				t.Fatalf("stored copy %d waits although a subscription would take it", seq)
 			}
 		}
+	}
+	if got := w.q.IndexBytes(); got != w.indexBytes {
+		t.Fatalf("the indexes have %d bytes, but %d are charged", got, w.indexBytes)
 	}
 	if err := w.q.Check(); err != nil {
 		t.Fatal(err)

@@ -30,6 +30,13 @@ type Host interface {
 	// the store would show that the entry may have been delivered. If not yet, the host calls
 	// Queue.ResumeDispatch once that is so.
 	Deliverable(c *Cursor, e *Entry) bool
+	// MinIndexed returns the number of pending entries from which a selector gets an index.
+	MinIndexed() int64
+	// ChargeIndex charges memory for indexes, or releases it if bytes is negative. It returns false,
+	// and charges nothing, if there is no room.
+	ChargeIndex(bytes int64) bool
+	// BacklogFits reports whether all entries could be in memory without any eviction.
+	BacklogFits() bool
 }
 
 // Queue holds the entries of one queue and offers them to its subscriptions.
@@ -64,6 +71,12 @@ type Queue struct {
 	heldCount      int   // number of held entries; each is in a held list of its band
 	resident       int64 // bytes of the entries in memory, pending or held
 	evictableBytes int64 // the part of resident that could be evicted
+
+	indexes []*index // the one that was last searched is first
+	// expiresOnlyInDispatch means that nothing else removes expired entries (expireMessagesPeriod=0).
+	expiresOnlyInDispatch bool
+	scanned               bool // evictRefused has paged out entries of the present backlog
+	scannedAgain          bool // and a cursor has been attached since
 
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue
@@ -104,14 +117,16 @@ func New(d message.Destination, env loop.Env, host Host, first uint64) *Queue {
 func (q *Queue) SetPolicy(e *policy.Entry) {
 	q.groups, q.strict = newGroups(e.Groups), e.Dispatch.StrictOrder
 	q.prioritized = e.Dispatch.Prioritized
+	q.expiresOnlyInDispatch = e.Expiry.Period == 0
 	q.start = delayedStart{consumers: e.Dispatch.ConsumersBeforeStart,
 		time: e.Dispatch.TimeBeforeStart}
 }
 
 // ChangePolicy applies those differences between two policies that a queue in use can follow: in
-// strict order, the delayed start, and the filter of bridges.
+// strict order, expiry, the delayed start, and the filter of bridges.
 func (q *Queue) ChangePolicy(old, e *policy.Entry) {
 	q.strict = e.Dispatch.StrictOrder
+	q.expiresOnlyInDispatch = e.Expiry.Period == 0
 	q.changeStart(e.Dispatch.ConsumersBeforeStart, e.Dispatch.TimeBeforeStart)
 	for _, c := range q.cursors {
 		if c.Network && old.Bridge != e.Bridge {
@@ -227,12 +242,18 @@ func (q *Queue) place(e *Entry, list int8, key uint64) {
 	e.list, e.key, e.held = list, key, false
 	q.bandAt(key).lists[list].add(key, e)
 	q.countEvictable(e)
+	if len(q.indexes) > 0 && list == main {
+		q.indexPlaced(e)
+	}
 }
 
 // unplace removes a pending entry from its list.
 func (q *Queue) unplace(e *Entry) {
 	q.bandAt(e.key).lists[e.list].remove(e.key)
 	q.uncountEvictable(e)
+	if len(q.indexes) > 0 && e.list == main {
+		q.unindex(e)
+	}
 	if len(q.timedRetries) > 0 {
 		q.cancelEntryRetries(location{e.list, e.key})
 	}
@@ -436,6 +457,10 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 	if q.byPriority != nil {
 		c.addPriorityBands()
 	}
+	c.selective, _ = sub.(Selective)
+	q.beginSearch(c)
+	q.scanned = q.scanned && q.Pending() > PageEntries
+	q.scannedAgain = q.scanned
 	q.cursors = append(q.cursors, c)
 	q.insertReady(c)
 	q.offerOwnership(c)
@@ -571,6 +596,9 @@ func (q *Queue) PlaceAll(entries []*Entry) {
 		slices.SortFunc(wait, bySeq)
 	}
 	q.placeAll(wait)
+	for _, e := range wait {
+		q.indexPlaced(e)
+	}
 	q.eachBandOf(wait, func(b int, entries []*Entry) {
 		for _, c := range q.cursors {
 			c.addRetries(b, entries)

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/selector"
 )
 
 // clock is an Env whose time the test moves.
@@ -66,6 +67,10 @@ type testHost struct {
 	bad     map[uint64]bool // cannot be read
 	known   uint64          // entries at positions below it are deliverable
 	asked   uint64          // the value of known that Deliverable has requested
+
+	indexRoom  int64 // bytes
+	indexBytes int64
+	loaded     int // entries read
 }
 
 func (h *testHost) Wake(*Queue) { h.woken = true }
@@ -82,6 +87,16 @@ func (h *testHost) Deliverable(_ *Cursor, c *Entry) bool {
 	return false
 }
 func (*testHost) Refused(*Cursor, *Entry, message.Reason) {}
+
+func (*testHost) MinIndexed() int64 { return 2 }
+func (*testHost) BacklogFits() bool { return false }
+func (h *testHost) ChargeIndex(bytes int64) bool {
+	if bytes > 0 && h.indexBytes+bytes > h.indexRoom {
+		return false
+	}
+	h.indexBytes += bytes
+	return true
+}
 
 func (h *testHost) Expire(q *Queue, c *Entry) { h.expired++; q.Remove(c) }
 
@@ -126,6 +141,7 @@ func (h *testHost) load(g seqRange) {
 			Arrived: h.stored[s].Arrived, Spilled: h.stored[s].Spilled})
 		complete = s + 1
 	}
+	h.loaded += len(entries)
 	h.q.Loaded(g.from, complete, entries)
 }
 
@@ -135,6 +151,7 @@ type testSub struct {
 	step     uint64
 	delay    time.Duration
 	consumer bool // refuse until the consumers change
+	selector *selector.Selector
 	room     int
 	slot     *Cursor
 	took     []*Entry
@@ -149,7 +166,7 @@ func (s *testSub) Gate(time.Duration) message.Decision {
 }
 
 func (s *testSub) DecideEntry(c *Entry, now time.Duration) message.Decision {
-	if c.Seq%s.step != 0 {
+	if c.Seq%s.step != 0 || !s.selector.Matches(message.View{Message: c.Message}) {
 		return message.Refused(message.SelectorNoMatch)
 	}
 	if at := c.Arrived + s.delay; now < at {
@@ -161,6 +178,8 @@ func (s *testSub) DecideEntry(c *Entry, now time.Duration) message.Decision {
 	}
 	return message.Decision{}
 }
+
+func (s *testSub) Lookup() message.Lookup { return s.selector.Lookup() }
 
 func (s *testSub) Take(c *Entry) bool {
 	s.took = append(s.took, c)

@@ -101,6 +101,8 @@ type Delivery struct {
 
 // Filter decides whether a message may cross now. Gate and Decide only read the message and the
 // bridge's state; their one side effect is that they may request a keep-alive.
+//
+// A Filter may also implement queue.Selective, so that a deep queue can use its indexes.
 type Filter interface {
 	// Gate is called once per loop iteration, before any message is examined. A refusal excludes the
 	// whole subscription from dispatch until its retry trigger fires.

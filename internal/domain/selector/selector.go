@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"hopwire/internal/domain/message"
 )
 
 // Limits on a selector's text, checked before and while it is parsed.
@@ -63,6 +65,7 @@ type Selector struct {
 	warnings []string
 	wild     bool
 	terms    []term // for an Index
+	lookup   message.Lookup
 }
 
 // SyntaxError describes an invalid selector. Clients receive it as an InvalidSelectorException.
@@ -104,7 +107,7 @@ func Parse(text string) (*Selector, error) {
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
-		wild: p.wild, terms: termsOf(root)}, nil
+		wild: p.wild, terms: termsOf(root), lookup: lookupOf(root)}, nil
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.

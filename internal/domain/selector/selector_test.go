@@ -25,8 +25,8 @@ func lines(t *testing.T, path string) []string {
 	return slices.DeleteFunc(all, func(l string) bool { return strings.HasPrefix(l, "#") })
 }
 
-// message reads testdata/message.txt.
-func message(t *testing.T) fields {
+// sampleMessage reads testdata/message.txt.
+func sampleMessage(t *testing.T) fields {
 	t.Helper()
 	m := fields{}
 	for _, line := range lines(t, "testdata/message.txt") {
@@ -98,7 +98,7 @@ func outcome(text string, m Fields) string {
 
 // The golden file was made by running ActiveMQ 5.17.2's own parser over testdata/selectors.txt.
 func TestSelectorsPickWhatActiveMQPicks(t *testing.T) {
-	m := message(t)
+	m := sampleMessage(t)
 	for _, line := range lines(t, "testdata/activemq.golden") {
 		theirs, text, _ := strings.Cut(line, "\t")
 		text = strings.ReplaceAll(text, `\n`, "\n")
