@@ -16,9 +16,9 @@ type StoreFilter struct {
 	Limit          Limit // zero for none
 }
 
-// storeFilters binds the filters of an mKahaDB if any has a limit. Earlier releases started without
-// reading them, so a mistake is a warning, and then no limit is applied: without the filter that
-// has the mistake, its destinations would fall under the limit of another.
+// storeFilters binds the filters of an mKahaDB if their limits apply. A mistake is a warning, and
+// then no limit is applied: without the filter that has the mistake, its destinations would fall
+// under the limit of another.
 func (b *builder) storeFilters(adapter *bean) (filters []StoreFilter) {
 	if adapter == nil || adapter.el.Name != "mKahaDB" {
 		return nil
@@ -27,6 +27,13 @@ func (b *builder) storeFilters(adapter *bean) (filters []StoreFilter) {
 		So("all destinations share one store in its directory").
 		Fix("make sure that this directory has space for all of them")
 	if !b.hasUsage(adapter) {
+		return nil
+	}
+	if !adapter.bool("applyUsage") {
+		// A limit would block the producers of a file that has worked with an earlier release.
+		b.Notice(adapter.pos, Warning, Differs, "the <usage> of a <filteredKahaDB> is not applied").
+			So("its destinations may fill the whole store").
+			Fix(`add applyUsage="true" to <mKahaDB>, once each limit is above your largest backlog`)
 		return nil
 	}
 	before := len(b.Problems)

@@ -9,8 +9,9 @@ import (
 
 func parseFilters(t *testing.T, filters string) *Config {
 	t.Helper()
-	c, err := parse(t, "", `<persistenceAdapter><mKahaDB><filteredPersistenceAdapters>`+filters+
-		`</filteredPersistenceAdapters></mKahaDB></persistenceAdapter>`, Options{})
+	c, err := parse(t, "", `<persistenceAdapter><mKahaDB applyUsage="true">
+		<filteredPersistenceAdapters>`+filters+`</filteredPersistenceAdapters>
+		</mKahaDB></persistenceAdapter>`, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,19 @@ func TestTheLimitOfAFilteredKahaDBIsReadInEachSpelling(t *testing.T) {
 	}
 }
 
-// Earlier releases accepted these files, because they did not read the filters.
+// Earlier releases ignored the limit, so it must not begin to block producers with an upgrade.
+func TestTheLimitOfAFilteredKahaDBAppliesOnlyOnRequest(t *testing.T) {
+	c, err := parse(t, "", `<persistenceAdapter><mKahaDB><filteredPersistenceAdapters>
+		<filteredKahaDB>`+oneKiB+`</filteredKahaDB>
+		</filteredPersistenceAdapters></mKahaDB></persistenceAdapter>`, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.Broker().Persistence.Filters; got != nil || !hasNotice(c, `add applyUsage="true"`) {
+		t.Errorf("filters = %v and notices = %v, want none and the setting", got, c.Notices)
+	}
+}
+
 func TestAMistakeInAFilteredKahaDBIsAWarningAndNoLimitApplies(t *testing.T) {
 	for _, filter := range []string{
 		`<filteredKahaDB queue="a"><usage><storeUsage limit="much"/></usage></filteredKahaDB>`,

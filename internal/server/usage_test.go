@@ -93,7 +93,8 @@ var limitCases = map[string]limitCase{
 		user: "queue://hog", fix: "storeUsageHighWaterMark"},
 	"destinationStore": {content: policyXML(`storeLimit="100kb"`),
 		fill: sendUntil("persistent:true\n"), user: "queue://hog", fix: "raise the storeLimit"},
-	"filteredStore": {content: `<persistenceAdapter><mKahaDB><filteredPersistenceAdapters>
+	"filteredStore": {content: `<persistenceAdapter><mKahaDB applyUsage="true">
+		<filteredPersistenceAdapters>
 		<filteredKahaDB queue="*"><usage><storeUsage limit="100kb"/></usage></filteredKahaDB>
 		</filteredPersistenceAdapters></mKahaDB></persistenceAdapter>`,
 		fill: sendUntil("persistent:true\n"), user: "queue://hog", fix: "raise the <usage>"},

@@ -35,10 +35,13 @@ func TestTheUsageOfAFilteredKahaDBLimitsItsDestinations(t *testing.T) {
 	for name, kind := range map[string]broker.Kind{"Hopwire": broker.Hopwire,
 		"ActiveMQ": broker.ActiveMQ6} {
 		t.Run(name, func(t *testing.T) {
-			if kind != broker.Hopwire {
+			file := filteredLimits
+			if kind == broker.Hopwire {
+				file = strings.Replace(file, "<mKahaDB ", `<mKahaDB applyUsage="true" `, 1)
+			} else {
 				need.Reference(t)
 			}
-			b := broker.Start(t, kind, broker.Options{Config: filteredLimits})
+			b := broker.Start(t, kind, broker.Options{Config: file})
 			session := jms.Start(t, jms.V5).Connect(b.URL()).Session(jms.Auto)
 			const most = 100 // nearly twice the limit
 			taken := func(queue string) (n int) {

@@ -5,10 +5,14 @@ import "slices"
 const storeDirectory = "the directory of the store. By default KahaDB in the broker's directory"
 
 var mKahaDB = &Element{Name: "mKahaDB", Open: true,
-	Doc:        "several stores, chosen by destination. Hopwire keeps all in one store",
-	Attributes: []Attribute{attr("directory", Text, "", Supported, storeDirectory)},
+	Doc: "several stores, chosen by destination. Hopwire keeps all in one store",
+	Attributes: []Attribute{
+		attr("directory", Text, "", Supported, storeDirectory),
+		attr("applyUsage", Bool, "false", Supported, "the usage of each filteredKahaDB limits its "+
+			"destinations, as in ActiveMQ. Otherwise it is ignored").own(),
+	},
 	Properties: []Property{many("filteredPersistenceAdapters", Supported,
-		"their limits are applied", "filteredKahaDB")}}
+		"only their limits count, with applyUsage", "filteredKahaDB")}}
 
 // An mKahaDB is read in two parts. Earlier releases did not read its filters, so their mistakes
 // must not refuse the file.

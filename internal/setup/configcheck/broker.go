@@ -17,7 +17,7 @@ import (
 // them.
 func Broker(b *config.Broker) []Finding {
 	return slices.Concat(openListeners(b), UnsupportedDiscovery(b), selfBridges(b), unknownUsers(b),
-		loginFiles(b), tokenEndpoints(b), memoryLimit(b), storeLimits(b))
+		loginFiles(b), tokenEndpoints(b), memoryLimit(b))
 }
 
 // openListeners finds ports that other machines can use without a login.

@@ -54,7 +54,6 @@ const (
 	StoreRenamed   Rule = "store-renamed"
 	StoreRelative  Rule = "store-relative"
 	StoreGuessed   Rule = "base-guessed"
-	StoreLimit     Rule = "store-limit"
 	KahaDBData     Rule = "kahadb-data"
 	KahaDBStranded Rule = "kahadb-stranded"
 	NeverConnects  Rule = "never-connects"

@@ -56,7 +56,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		AckLinger:         journal.DefaultLinger,
 		ResidentBytes:     residentBytes >> memlimit.Available().Shrink(),
 		StoreLimitBytes:   StoreLimit(c),
-		StoreFilters:      StoreFilters(c),
+		StoreFilters:      storeFilters(c),
 		TempLimitBytes:    TempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
 		Reloads:           c.CheckPeriod > 0,
@@ -115,8 +115,8 @@ func StoreLimit(c *config.Broker) int64 {
 	return diskLimit(c, c.Usage.Store, c.Persistence.Directory)
 }
 
-// StoreFilters returns the filters of an mKahaDB, with their limits in bytes.
-func StoreFilters(c *config.Broker) (all []policy.StoreFilter) {
+// storeFilters returns the filters of an mKahaDB, with their limits in bytes.
+func storeFilters(c *config.Broker) (all []policy.StoreFilter) {
 	for _, f := range c.Persistence.Filters {
 		all = append(all, policy.StoreFilter{Destination: f.Destination, Source: f.Pos.String(),
 			LimitBytes:     diskLimit(c, f.Limit, c.Persistence.Directory),
