@@ -260,7 +260,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/setup/{configcheck,topology}/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/platform,
-            hopwire/internal/config/uri,
+            hopwire/internal/config/datasource, hopwire/internal/config/spring,
+            hopwire/internal/config/uri, hopwire/internal/java, hopwire/internal/security/loginconfig,
             hopwire/internal/base/plural, hopwire/internal/broker/access, hopwire/internal/config$,
             hopwire/internal/domain/message, hopwire/internal/domain/network,
             hopwire/internal/domain/policy, hopwire/internal/netio/address,
@@ -281,7 +282,7 @@ linters:
         test-kit: # small tests use these, and must not link the server through them
           <<: *layer
           files: ["!$test",
-            "${config-path}/test/{child,golden,must,need,openwireraw,proxy,rundir,wait}/**"]
+            "${config-path}/test/kit/{child,golden,must,need,openwireraw,proxy,rundir,wait}/**"]
           allow: [hopwire/openwire, hopwire/test/kit/must,
             hopwire/test/kit/need, hopwire/test/kit/wait]
         main:

@@ -14,7 +14,7 @@
   <!-- Takes the values of the placeholders from -D options and from the environment. -->
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
 
-  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="hub"
+  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="hub" schedulerSupport="true"
           dataDirectory="data/replicated-${member:1}">
     <persistenceAdapter>
       <replicatedStore bind="tcp://127.0.0.1:6162${member:1}" securityToken="${REPLICATION_TOKEN:}"

@@ -23,6 +23,8 @@ type checkCommand struct {
 	Path pathQuestion      `placeholder:"QUEUE FROM TO" help:"Print the route of a queue."`
 	Host map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
 
+	Production bool `help:"Also go through the checklist for production."`
+
 	configFlags
 	OneHop bool `help:"@startOneHop"`
 
@@ -54,6 +56,9 @@ var verdictCodes = map[configcheck.Verdict]command.ExitStatus{
 
 // Run checks the files and prints the report.
 func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.Production && c.Path.given {
+		return command.UsageError("--production and --path are different questions; give one")
+	}
 	files, err := c.read(ctx)
 	if err != nil {
 		return err
@@ -74,8 +79,14 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 		}
 		return command.ExitStatus(exitFailed)
 	}
+	if c.Production {
+		report.CheckProduction()
+	}
 	if err := checkreport.Report(s.Out, report, o); err != nil {
 		return err
+	}
+	if report.Verdict() == configcheck.Served && !report.IsReady() {
+		return command.ExitStatus(exitFailed)
 	}
 	return verdictCodes[report.Verdict()]
 }

@@ -114,8 +114,11 @@ const description = "Hopwire is a message broker that replaces ActiveMQ Classic 
 	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
 	" lock or a broker)."
 
-// vars are the values of ${name} in struct tags.
-var vars = kong.Vars{"version": about(), "brokerURL": "tcp://localhost:61616"}
+// vars returns the values of ${name} in struct tags.
+func vars() kong.Vars {
+	return kong.Vars{"version": about(), "brokerURL": messaging.LocalURL,
+		"clientURL": messaging.DefaultURL()}
+}
 
 // newParser builds kong's model of the command line.
 func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
@@ -123,7 +126,7 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 		kong.Name("hopwire"),
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
-		vars,
+		vars(),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(command.DecodeDuration)),
 		kong.PostBuild(command.ExpandHelp),
 		kong.PostBuild(command.GroupCommands),

@@ -4,48 +4,112 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"hopwire/internal/base/terminal"
+	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
 )
 
 // initCommand is hopwire init.
 type initCommand struct {
-	Dir string `arg:"" name:"dir" help:"The broker's directory. It is created if needed."`
+	Dir string `arg:"" name:"dir" help:"The directory for the files. It is created if needed."`
 
-	Replicated bool `help:"Write the files of three members that replicate one store."`
+	Replicated bool     `xor:"task" help:"Write the files of members that replicate one store."`
+	Mesh       bool     `xor:"task" help:"Write the files of brokers that are bridged. Needs --hosts."`
+	Hosts      nameList `placeholder:"HOST,..." help:"@initHosts"`
+	Alias      nameList `placeholder:"NAME,..." help:"@initAlias"`
+	Add        nameList `xor:"task" placeholder:"HOST,..." help:"Add hosts to the cluster."`
+	Renew      bool     `xor:"task" help:"Renew the certificates of the cluster in DIR."`
 }
 
-// Run writes a new configuration.
-func (c *initCommand) Run(_ context.Context, s *command.Streams) error {
-	if c.Dir == "" {
-		return command.UsageError("the directory name is empty; use . for the current directory")
+// nameList is the names of a flag that can be repeated, and takes several between commas.
+type nameList []string
+
+// Decode implements kong.MapperValue. It refuses an empty list, as from an unset variable, which
+// would select another task.
+func (l *nameList) Decode(ctx *kong.DecodeContext) error {
+	var text string
+	if err := ctx.Scan.PopValueInto("value", &text); err != nil {
+		return err
 	}
+	names := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	if len(names) == 0 {
+		return errors.New("the list is empty; write it as mq1,mq2,mq3")
+	}
+	*l = append(*l, names...)
+	return nil
+}
+
+// Run writes a new configuration, or changes that of a cluster.
+func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
+	hasHosts, adds := len(c.Hosts) > 0, len(c.Add) > 0
+	var err error
+	switch {
+	case c.Dir == "":
+		return command.UsageError("the directory name is empty; use . for the current directory")
+	case hasHosts && (adds || c.Renew):
+		return command.UsageError("--hosts is for a new cluster; --add and --renew know the hosts")
+	case len(c.Alias) > 0 && !hasHosts && !c.Renew:
+		return command.UsageError("--alias needs --hosts or --renew")
+	case c.Mesh && !hasHosts:
+		return command.UsageError("--mesh needs the machines' names, as in --hosts mq1,mq2,mq3")
+	case len(c.Hosts) > 1 && !c.Mesh && !c.Replicated:
+		return command.UsageError("say how the hosts work together: --replicated, so that messages" +
+			" survive the loss of a host, or --mesh, so that all hosts serve clients")
+	case hasHosts:
+		err = c.createCluster(s.Out)
+	case adds:
+		err = c.addHosts(ctx, s.Out)
+	case c.Renew:
+		err = c.renewCertificates(s.Out)
+	default:
+		err = c.writeLocal(s.Out)
+	}
+	return initError(err)
+}
+
+// initError gives an error its kind, and so its exit code.
+func initError(err error) error {
+	if at, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, os.ErrExist) {
+		return command.UsageError(at.Path + " already exists, so nothing was written; choose another" +
+			" directory, or move that away")
+	}
+	if _, ok := errors.AsType[cluster.InputError](err); ok {
+		return command.UsageError(err.Error())
+	}
+	if err != nil {
+		return command.FileError{Err: fmt.Errorf("cannot write the configuration: %w", err)}
+	}
+	return nil
+}
+
+// writeLocal writes the files of brokers that listen on loopback only.
+func (c *initCommand) writeLocal(out io.Writer) error {
 	write := scaffold.Write
 	if c.Replicated {
 		write = scaffold.WriteGroup
 	}
 	paths, err := write(c.Dir)
-	if at, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, os.ErrExist) {
-		return command.UsageError(at.Path + " already exists, so nothing was written; choose another" +
-			" directory")
-	}
 	if err != nil {
-		return command.FileError{Err: fmt.Errorf("cannot write the configuration: %w", err)}
+		return err
 	}
 	for _, path := range paths {
-		terminal.Fprintln(s.Out, "created", path)
+		terminal.Fprintln(out, "created", path)
 	}
 	if !c.Replicated {
-		terminal.Fprintln(s.Out, "To run the broker: hopwire start", paths[0])
+		terminal.Fprintln(out, "To run the broker: hopwire start", paths[0])
 		return nil
 	}
-	terminal.Fprintln(s.Out, "To run the group, start each member in a process of its own:")
+	terminal.Fprintln(out, "To run the group, start each member in a process of its own:")
 	for _, path := range paths {
-		terminal.Fprintln(s.Out, "  hopwire start", shellQuote(path))
+		terminal.Fprintln(out, "  hopwire start", shellQuote(path))
 	}
-	terminal.Fprintln(s.Out, "Clients connect to", scaffold.GroupURL)
+	terminal.Fprintln(out, "Clients connect to", scaffold.GroupURL)
 	return nil
 }

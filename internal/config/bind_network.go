@@ -218,6 +218,12 @@ func (b *builder) links(n *bean, c *Network) bool {
 			Fix(`add one, such as uri="static:(tcp://host:port)"`)
 		return false
 	}
+	if list, _, _ := strings.Cut(n.text(attribute), "?"); list == "static:()" {
+		// ActiveMQ starts on it, and the first host of a mesh has nobody to dial.
+		b.Harmless(n.at(attribute), "network connector %s lists no address", c.Name).
+			So("it makes no bridge; other brokers can still dial this one")
+		return false
+	}
 	at, u := n.at(attribute), b.uri(n, attribute)
 	if u == nil {
 		return false

@@ -24,6 +24,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 		p.Replication = b.replication(n, adapter)
 		if adapter.has("directory") {
 			p.Directory = b.directory(adapter, "directory")
+			p.HasOwnDirectory = true
 		}
 	case adapter.el.Name == "kahaDB":
 		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
@@ -34,6 +35,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	case adapter.el.Name == "mKahaDB":
 		if adapter.has("directory") {
 			p.Directory = b.directory(adapter, "directory")
+			p.HasOwnDirectory = true
 		}
 	}
 	if n.has("tmpDataDirectory") {

@@ -202,6 +202,8 @@ type Broker struct {
 type Persistence struct {
 	Memory    bool   // no store: persistent="false" or memoryPersistenceAdapter
 	Directory string // of the store; may be relative to the working directory
+	// HasOwnDirectory says that the adapter names Directory, so it does not follow the broker's name.
+	HasOwnDirectory bool
 	// TempDirectory is the parent of the temp store's directory. It may be relative too.
 	TempDirectory string
 	// PurgeRecoveredXA (purgeRecoveredXATransactionStrategy) is COMMIT or ROLLBACK for XA transactions

@@ -23,6 +23,7 @@ type Web struct {
 	Admins, Readers []string
 	Clients         WebClients
 	Files           *WebFiles // nil without a file server
+	PublicURL       string    // as --http-public-url, which replaces it
 }
 
 // WebFiles is the file server for blob messages.
@@ -82,7 +83,7 @@ func (b *builder) web(n *spring.Node, broker *Broker) *Web {
 			Fix("use Hopwire's console, or run the application elsewhere against /api/jolokia")
 	}
 	w := &Web{Pos: n.Pos, Ports: s.Ports, Admins: s.Admins, Readers: s.Readers, Clients: s.Clients,
-		Files: s.Files}
+		Files: s.Files, PublicURL: s.PublicURL}
 	if s.Files != nil {
 		users := "the realm"
 		if !s.Authenticates && (w.IsLoopback() || s.Users == "" && s.Realm == "") {

@@ -16,9 +16,8 @@ func (b *Broker) consoleURL() operate.ConsoleURL {
 	if len(served) == 0 {
 		return ""
 	}
-	o := &b.options.HTTP
 	// An address that is not valid gives no link. Check has refused an invalid PublicURL.
-	address, _ := operate.ParseConsoleURL(cmp.Or(o.PublicURL, withHostName(served[0])))
+	address, _ := operate.ParseConsoleURL(cmp.Or(b.http.plan.PublicURL, withHostName(served[0])))
 	return address
 }
 

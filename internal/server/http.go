@@ -64,7 +64,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows,
 		Messages: o.Messages || o.MessageSessions, MessageSessions: o.MessageSessions,
-		PublicURL: o.PublicURL, Log: b.log,
+		PublicURL: plan.PublicURL, Log: b.log,
 		NotReady:  func() string { return h.notReady(b, waiting) },
 		NotLive:   func() string { return h.notLive(b) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}

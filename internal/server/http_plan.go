@@ -117,7 +117,9 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 			return nil, nil, fmt.Errorf("%w: --http %s: %w", ErrRefused, address.Shown(o.Address), err)
 		}
 		plan.Ports, plan.Clients = []config.WebPort{port}, config.WebClients{}
+		plan.PublicURL = "" // the file's names the file's port
 	}
+	plan.PublicURL = cmp.Or(o.PublicURL, plan.PublicURL)
 	if len(plan.Ports) == 0 {
 		return nil, nil, nil
 	}

@@ -18,6 +18,12 @@ type report struct {
 	Findings       []finding           `json:"findings"`
 	NewlyReachable []configcheck.Reach `json:"newlyReachable"`
 	Notes          []string            `json:"notes"`
+	Production     *production         `json:"production,omitempty"`
+}
+
+type production struct {
+	Ready bool               `json:"ready"`
+	Items []configcheck.Item `json:"items"`
 }
 
 type file struct {
@@ -62,6 +68,9 @@ func reportJSON(r *configcheck.Report, o Options) report {
 	out := report{Verdict: r.Verdict(), Findings: findingsJSON(o.shown(r.Findings)),
 		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...),
 		Notes:          append([]string{}, r.Notes...)}
+	if r.Production != nil {
+		out.Production = &production{Ready: r.IsReady(), Items: r.Production}
+	}
 	for _, f := range r.Files {
 		entry := file{File: f.Path, Verdict: configcheck.VerdictOf(f.Findings),
 			HTTP: f.HTTP()}

@@ -47,7 +47,9 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 		if file := f.Config.EnvFile; file != "" {
 			terminal.Fprintf(w, "    Takes Java options and directories from %s.\n", file)
 		}
-		printHTTP(w, f)
+		if r.Production == nil {
+			printHTTP(w, f)
+		}
 	}
 	for _, note := range r.Notes {
 		prefix := "note: "
@@ -58,6 +60,29 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 	}
 	terminal.Fprintln(w, summary(r.Findings, o))
 	_, err := terminal.Fprintln(w, r.Verdict())
+	if err != nil || r.Production == nil {
+		return err
+	}
+	return printProduction(w, r)
+}
+
+// printProduction prints the checklist and, as the last line, its verdict.
+func printProduction(w io.Writer, r *configcheck.Report) error {
+	terminal.Fprintln(w)
+	for _, item := range r.Production {
+		result := "ok"
+		if !item.Passed {
+			result = "FAILED"
+		}
+		terminal.Fprintf(w, "%-6s  %s\n", result, item.Text)
+	}
+	terminal.Fprintln(w, "Files cannot show backups, monitoring, free space or the flags of hopwire"+
+		" start; see docs/operating/checklist.md.")
+	verdict := "ready for production"
+	if !r.IsReady() {
+		verdict = "not " + verdict
+	}
+	_, err := terminal.Fprintln(w, verdict)
 	return err
 }
 

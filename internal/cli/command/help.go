@@ -27,12 +27,16 @@ func ExpandHelp(k *kong.Kong) error {
 // kong would parse all of those for every flag, which takes a third of the start-up time.
 var flagHelp = map[string]string{
 	"anyBrokerURL": "The broker's URL: tcp://host:port, ssl://host:port or failover:(...). Alias:" +
-		" --amqurl.",
+		" --amqurl. $HOPWIRE_BROKER_URL replaces the default. For its addresses, $HOPWIRE_BROKER_USER," +
+		" $HOPWIRE_BROKER_PASSWORD and $HOPWIRE_BROKER_CA give the login and the trust store.",
+	"initHosts": "The names or IP addresses by which brokers and clients reach the machines," +
+		" separated by commas.",
+	"initAlias": "Further names for every certificate, such as that of a load balancer.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
 
 	"verifyURLs": "The address of each broker, as tcp://host:port or ssl://host:port, or your" +
-		" clients' failover: URL. Default: tcp://localhost:61616.",
+		" clients' failover: URL. Default: $HOPWIRE_BROKER_URL, or tcp://localhost:61616.",
 	"verifyRedeploy": "The mean time after which a client closes and connects anew; 0 is never.",
 	"verifyWait":     "At the end, give up on missing messages when none has arrived for this long.",
 	"verifyOnly": "Run only these: queue, transactions, groups, requests, durable, virtual-topic," +
@@ -198,7 +202,9 @@ running, or the store of the named configuration is in use.`,
 	"check": "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
 		" risks. Several files are also checked as a network. Nothing is written and no port is" +
 		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
-		" refused (2). With --path the exit code is 0 if there is a route and 1 if there is none.",
+		" refused (2). With --path the exit code is 0 if there is a route and 1 if there is none." +
+		"\n\nWith --production the checklist follows, and the last line is ready for production" +
+		" (0) or not ready for production (1, or 2 for a refused file).",
 	"completion": `To load the completions into the current shell:
 
     source <(hopwire completion bash)
@@ -263,7 +269,19 @@ the ports, the scheduler and the console of hopwire start without a file, all on
 its data in DIR/data. Existing files are never overwritten.
 
 With --replicated it writes DIR/conf/member-1.xml to member-3.xml instead. They share a random
-token, so only their owner can read them.`,
+token, so only their owner can read them.
+
+With --hosts it writes a cluster for production: a folder for each host, one for applications, and
+one to keep private. The brokers have TLS, logins, rights and a console. docs/start/production.md
+is the guide.
+
+    hopwire init --replicated --hosts mq1,mq2,mq3 prod   messages survive the loss of a host
+    hopwire init --mesh --hosts mq1,mq2,mq3 prod         all hosts serve clients
+    hopwire init --hosts mq1 prod                        one broker
+    hopwire init --add mq4 prod                          also tells a running replicated group
+    hopwire init --renew prod                            new certificates for the hosts
+
+A file that --add or --renew updates is first saved below DIR/admin/replaced.`,
 	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
 brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see
 them.`,

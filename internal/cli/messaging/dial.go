@@ -48,6 +48,7 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 	if err != nil {
 		return nil, nil, err
 	}
+	user, password = loginFor(uri, user, password)
 	w := &waitNotice{out: errOut}
 	options := append(w.options(), withTLS, client.WithErrorHandler(func(err error) {
 		if !errors.Is(err, client.ErrUnavailable) { // a lost connection fails the command anyway
@@ -69,7 +70,7 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 	}
 	var refused *client.BrokerError
 	switch {
-	case errors.Is(err, client.ErrUnavailable) && uri == "tcp://localhost:61616":
+	case errors.Is(err, client.ErrUnavailable) && uri == LocalURL:
 		return nil, nil, message.Errorf(message.Unavailable, "%w; for a broker at another address, give"+
 			" --brokerUrl (hopwire status lists the addresses)", err)
 	case errors.Is(err, client.ErrUnavailable):

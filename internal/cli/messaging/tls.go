@@ -39,8 +39,9 @@ func (f *tlsFlags) open(urls ...string) (err error) {
 	or := func(flag, property string) string {
 		return cmp.Or(flag, startscript.Property("javax.net.ssl."+property))
 	}
+	trusted := cmp.Or(f.TrustStore, variableFor(strings.Join(urls, " "), trustVariable))
 	files := keystore.Files{KeyPassword: f.KeyPassword, KeyFile: f.KeyFile,
-		KeyStore: or(f.KeyStore, "keyStore"), TrustStore: or(f.TrustStore, "trustStore"),
+		KeyStore: or(f.KeyStore, "keyStore"), TrustStore: or(trusted, "trustStore"),
 		KeyStorePassword:   or(f.StorePassword, "keyStorePassword"),
 		TrustStorePassword: or(f.TrustPassword, "trustStorePassword")}
 	if files.KeyStore == "" && files.KeyFile != "" {

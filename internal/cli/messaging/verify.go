@@ -117,9 +117,10 @@ func (c *Verify) start(ctx context.Context, view *verifyView) (*verify.Run, erro
 		c.URLs = append(c.URLs, c.BrokerURL)
 	}
 	if len(c.URLs) == 0 {
-		c.URLs = []string{"tcp://localhost:61616"}
+		c.URLs = []string{DefaultURL()}
 	}
 	urls := strings.Join(c.URLs, " ")
+	c.User, c.Password = loginFor(urls, c.User, c.Password)
 	withTLS, err := c.option(urls)
 	if err != nil {
 		return nil, err

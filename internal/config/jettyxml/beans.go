@@ -13,11 +13,12 @@ import (
 type bean struct {
 	object
 	settings []spring.Setting
+	id       string
 }
 
 func (r *reader) beanOf(n *spring.Node) bean {
 	class, settings := r.doc.Definition(n)
-	b := bean{object{class: simpleName(class), pos: n.Pos}, settings}
+	b := bean{object{class: simpleName(class), pos: n.Pos}, settings, n.Get("id")}
 	b.get = func(names ...string) string {
 		for _, name := range names {
 			if s := b.setting(name); s != nil {
@@ -154,6 +155,8 @@ func (r *reader) readBeans() {
 		switch {
 		case b.class == "JettyServerBean":
 			r.readConfigure(b.object)
+		case b.class == "ServerConnector" && b.id == ownConnector:
+			r.addOwnConnector(b)
 		case b.class == "ServerConnector", strings.HasSuffix(b.class, "ChannelConnector"),
 			strings.HasSuffix(b.class, "SocketConnector"):
 			r.addPort(b.object, r.sslOf(b))
@@ -166,6 +169,22 @@ func (r *reader) readBeans() {
 		default:
 			r.addObject(b.object)
 		}
+	}
+}
+
+// addOwnConnector reads Hopwire's own bean, which may also name its key store, its users and its
+// public address. Jetty would need six more beans for that.
+func (r *reader) addOwnConnector(b bean) {
+	ssl := r.sslOf(b)
+	if b.setting("keyStorePath") != nil {
+		ssl = &b.object
+	}
+	r.addPort(b.object, ssl)
+	r.PublicURL = b.get("publicUrl")
+	if b.setting("users") != nil {
+		r.Users, r.Realm = r.locate(b.object, "users"), ""
+		r.addConstraint("/*", "*", true)
+		r.addConstraint("*.action", "admin,admins", true)
 	}
 }
 

@@ -37,6 +37,7 @@ type Server struct {
 	Admins, Readers []string
 	Clients         Clients
 	Files           *FileServer // nil without one
+	PublicURL       string      // only Hopwire's own bean has one
 	// Applications are the web applications other than /admin, /api and /fileserver.
 	Applications []Application
 }

@@ -15,6 +15,7 @@ func (r *Report) checkClients() {
 			r.checkRoaming(n)
 			continue
 		}
+		r.checkLeftOut(n)
 		open := Opened(n.Broker)
 		i := slices.IndexFunc(open, func(t *config.Transport) bool { return t.Cluster != nil })
 		if i < 0 {
@@ -28,16 +29,39 @@ func (r *Report) checkClients() {
 	}
 }
 
+// checkLeftOut finds a broker without roamingClients that is linked to several brokers with it,
+// as in a mesh. A spoke of one such broker is a common design.
+func (r *Report) checkLeftOut(n *topology.Node) {
+	roaming := map[*topology.Node]bool{}
+	for _, b := range slices.Concat(n.Out, n.In) {
+		for _, end := range []*topology.Node{b.From, b.To} {
+			if hasRoamingPeer(end) { // checkRoaming reports the others
+				roaming[end] = true
+			}
+		}
+	}
+	if len(roaming) > 1 {
+		r.add(Risk, ClientsStay, n.Pos,
+			"this broker lacks roamingClients, but several of its peers have it",
+			"a client that moves to or from it does not get what one broker would give",
+			`set roamingClients="true" here too, unless its clients never use another broker`)
+	}
+}
+
+// hasRoamingPeer reports whether a broker and one of its peers both have roamingClients.
+func hasRoamingPeer(n *topology.Node) bool {
+	return slices.ContainsFunc(slices.Concat(n.Out, n.In), func(b *topology.Bridge) bool {
+		return b.From.RoamingClients && b.To.RoamingClients
+	})
+}
+
 // checkRoaming finds a broker whose roamingClients has no effect.
 func (r *Report) checkRoaming(n *topology.Node) {
 	bridges := slices.Concat(n.Out, n.In)
-	hasRoamingPeer := slices.ContainsFunc(bridges, func(b *topology.Bridge) bool {
-		return b.From.RoamingClients && b.To.RoamingClients
-	})
 	hasUnknownPeer := slices.ContainsFunc(r.network.Unresolved, func(u topology.Unresolved) bool {
 		return u.Owner == n
 	})
-	if len(bridges) > 0 && !hasRoamingPeer && !hasUnknownPeer {
+	if len(bridges) > 0 && !hasRoamingPeer(n) && !hasUnknownPeer {
 		r.add(Risk, ClientsStay, n.Pos,
 			"this broker has roamingClients, but none of its peers has",
 			"its client ids and durable subscriptions stay apart from those of the other brokers",

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/netio/address"
 	"hopwire/internal/setup/settings"
 )
@@ -23,6 +24,9 @@ type File struct {
 	// Config is what could be read, also of a file with errors; nil if that is nothing.
 	Config   *config.Config
 	Findings []Finding
+
+	isComplete bool              // Config was read without errors
+	sources    map[string][]byte // the content of the XML and its property files, by path
 }
 
 // HTTP returns the addresses at which the web server of the file's jetty.xml will be served.
@@ -42,8 +46,17 @@ const doesNotStart = "the broker does not start"
 
 // Read checks one file. A file that cannot be read is a finding, too.
 func Read(path string, o Options) *File {
+	sources := map[string][]byte{}
+	read := o.ReadFile
+	if read == nil {
+		read = spring.ReadFile
+	}
+	o.ReadFile = func(path string) (data []byte, err error) {
+		sources[path], err = read(path)
+		return sources[path], err
+	}
 	c, problems := config.Inspect(path, o.Options)
-	f := &File{Path: path, Config: c}
+	f := &File{Path: path, Config: c, isComplete: c != nil && len(problems) == 0, sources: sources}
 	if config.IsBrokerURI(path) {
 		f.Path = address.Shown(path) // it may have passwords
 	}

@@ -23,6 +23,8 @@ type Report struct {
 	NewReach []Reach
 	// Notes are paragraphs about what the files cannot show. They do not affect the verdict.
 	Notes []string
+	// Production is the checklist, after CheckProduction.
+	Production []Item
 
 	network *topology.Network
 	keys    map[keystore.Files]*tlsconfig.Credentials // nil for files that cannot be read

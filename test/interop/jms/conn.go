@@ -203,6 +203,13 @@ func (c *Conn) WaitFault(within time.Duration) *Error {
 	return c.Faults()[0]
 }
 
+// Interrupted returns how often a failover: connection has lost its broker.
+func (c *Conn) Interrupted() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.interrupts
+}
+
 // WaitResumed waits until a failover: connection was interrupted and resumed n times in all.
 func (c *Conn) WaitResumed(n int, within time.Duration) {
 	c.t.Helper()

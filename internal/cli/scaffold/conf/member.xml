@@ -14,11 +14,11 @@
     activemq.data is the directory "data" beside "conf", unless ACTIVEMQ_DATA is set.
   -->
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"
-          dataDirectory="${activemq.data}">
+          dataDirectory="${activemq.data}" schedulerSupport="true">
 
     <!--
-      To survive the loss of a machine, give each member its own before the first start: replace
-      127.0.0.1 in members and bind. Connections over tcp are not encrypted.
+      These members share one machine, for a trial. Given the option hosts, "hopwire init" writes
+      a secured group for three machines.
     -->
     <persistenceAdapter>
       <replicatedStore directory="${activemq.data}/member-@N@" bind="@BIND@"

@@ -1,0 +1,181 @@
+package cluster
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"hopwire/internal/config/spring"
+)
+
+// Create writes a new cluster into dir. If one of its files exists, nothing is written and the
+// error matches os.ErrExist.
+func Create(dir string, kind Kind, hosts, aliases []string, now time.Time,
+) (*Cluster, Result, error) {
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, Result{}, err
+	}
+	c := &Cluster{Dir: dir, Kind: kind, name: brokerName(filepath.Base(absolute))}
+	if err := c.addHosts(hosts); err != nil {
+		return nil, Result{}, err
+	}
+	if err := c.addAliases(aliases); err != nil {
+		return nil, Result{}, err
+	}
+	if n := len(c.Hosts); kind == Replicated && (n == 1 || n%2 == 0) {
+		return nil, Result{}, inputErrorf("a replicated group needs a majority of its hosts, so give"+
+			" it three or five, not %d", n)
+	}
+	files, err := c.newFiles(now)
+	if err != nil {
+		return nil, Result{}, err
+	}
+	result, err := write(dir, now, files, nil)
+	return c, result, err
+}
+
+// newFiles returns all files of a new cluster, with new secrets.
+func (c *Cluster) newFiles(now time.Time) ([]file, error) {
+	ca, err := newAuthority(c.name, now)
+	if err != nil {
+		return nil, err
+	}
+	caKey, err := keyPEM(ca.key)
+	if err != nil {
+		return nil, err
+	}
+	trustStore, err := ca.trustStore()
+	if err != nil {
+		return nil, err
+	}
+	appPassword := rand.Text()
+	consolePassword := rand.Text()
+	credentials := fill("host/credentials.properties", "@APP@", appPassword, "@BRIDGE@", rand.Text())
+	if c.Kind == Replicated {
+		credentials += "group.token=" + rand.Text() + "\n"
+	}
+	common := []file{
+		publicFile("activemq.xml", c.brokerXML()),
+		publicFile("ca.pem", ca.certificatePEM()),
+		secretFile("credentials.properties", credentials),
+		secretFile("console-users.properties", fill("host/console-users.properties",
+			"@ADMIN@", consolePassword, "@PROMETHEUS@", rand.Text())),
+	}
+	hostFiles, err := c.hostFiles(c.Hosts, common, ca, now)
+	return slices.Concat([]file{
+		c.record(),
+		secretFile(keyFile, caKey),
+		publicFile(CAFile, ca.certificatePEM()),
+		secretFile(ConsolePasswordFile, consolePassword+"\n"),
+		secretFile(passwordFile, appPassword+"\n"),
+		publicFile(applicationsFolder+"/ca.pem", ca.certificatePEM()),
+		publicFile(applicationsFolder+"/truststore.p12", string(trustStore)),
+	}, c.programs(), hostFiles), err
+}
+
+// hostFiles returns the folders of some hosts. The paths of common are names in a conf directory.
+func (c *Cluster) hostFiles(hosts []string, common []file, ca *authority, now time.Time,
+) (files []file, err error) {
+	for _, host := range hosts {
+		for _, f := range common {
+			f.path = confPath(host, f.path)
+			files = append(files, f)
+		}
+		key, err := ca.issue(host, c.Aliases, now)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, key, c.hostProperties(host))
+	}
+	return append(files, c.memberLists(hosts)...), nil
+}
+
+// Add writes the folders of further hosts, which it appends to c.Hosts, and puts them into the
+// lists of members and the applications' URL. After an error, c must not be used.
+func (c *Cluster) Add(hosts []string, now time.Time) (Result, error) {
+	ca, err := openAuthority(c.Dir, now)
+	if err != nil {
+		return Result{}, err
+	}
+	common, err := c.commonFiles()
+	if err != nil {
+		return Result{}, err
+	}
+	before := len(c.Hosts)
+	if err := c.addHosts(hosts); err != nil {
+		return Result{}, err
+	}
+	fresh, err := c.hostFiles(c.Hosts[before:], common, ca, now)
+	if err != nil {
+		return Result{}, err
+	}
+	updated := slices.Concat(c.memberLists(c.Hosts[:before]), c.programs(), []file{c.record()})
+	return write(c.Dir, now, fresh, updated)
+}
+
+// commonFiles reads the files that all hosts share from the folder of the oldest host, so that a
+// new host gets the users, rights and policies that were added there.
+func (c *Cluster) commonFiles() (files []file, err error) {
+	first := c.ConfigFile(c.Hosts[0])
+	if _, err := os.Stat(first); errors.Is(err, fs.ErrNotExist) {
+		return nil, inputErrorf("%s does not exist, and a new host gets a copy of that directory;"+
+			" copy it back from %s", first, c.Hosts[0])
+	}
+	conf := filepath.Dir(first)
+	entries, err := os.ReadDir(conf)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		if slices.Contains([]string{hostKeyFile, hostFile, membersFile}, entry.Name()) {
+			continue
+		}
+		path := filepath.Join(conf, entry.Name())
+		info, err := os.Stat(path)
+		if err != nil {
+			return nil, err
+		}
+		if !info.Mode().IsRegular() {
+			return nil, inputErrorf("%s is not a file, so it cannot be copied for the new host; move it"+
+				" away, and copy it by hand", path)
+		}
+		data, err := spring.ReadRegularFile(path)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file{entry.Name(), data, info.Mode().Perm()})
+	}
+	return files, nil
+}
+
+// Renew gives every host a new key and certificate, which also have some further aliases. The
+// authority stays, so applications need no change.
+func (c *Cluster) Renew(aliases []string, now time.Time) (Result, error) {
+	ca, err := openAuthority(c.Dir, now)
+	if err != nil {
+		return Result{}, err
+	}
+	var updated []file
+	if len(aliases) > 0 {
+		if err := c.addAliases(aliases); err != nil {
+			return Result{}, err
+		}
+		updated = append(updated, c.record())
+	}
+	for _, host := range c.Hosts {
+		key, err := ca.issue(host, c.Aliases, now)
+		if err != nil {
+			return Result{}, err
+		}
+		updated = append(updated, key)
+	}
+	return write(c.Dir, now, nil, updated)
+}
+
+// Expiry returns when a certificate that is issued now expires.
+func Expiry(now time.Time) time.Time { return now.Add(hostValidity) }

@@ -1,0 +1,222 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/config"
+	"hopwire/internal/config/spring"
+	"hopwire/internal/java/properties"
+)
+
+// Kind says how the hosts work together.
+type Kind string
+
+// The kinds.
+const (
+	Replicated Kind = "replicated" // one store, and one master that serves the clients
+	Mesh       Kind = "mesh"       // a store on each host, and a bridge between any two
+)
+
+// The ports of every host. The templates repeat them.
+const (
+	openWirePort = 61617
+	brokersPort  = 61619
+	consolePort  = 8161
+)
+
+// The folders beside those of the hosts.
+const (
+	adminFolder        = "admin"
+	applicationsFolder = "applications"
+)
+
+// The files of the admin folder, as paths in a cluster's directory.
+const (
+	recordFile = adminFolder + "/cluster.properties"
+	keyFile    = adminFolder + "/ca.key"
+	// CAFile has the authority's certificate.
+	CAFile = adminFolder + "/ca.pem"
+	// ConsolePasswordFile has the password of ConsoleUser.
+	ConsolePasswordFile = adminFolder + "/console-password"
+)
+
+// ConsoleUser may change the brokers through their HTTP ports.
+const ConsoleUser = "admin"
+
+const (
+	maxHosts   = config.MaxMembers
+	maxAliases = 100
+)
+
+// InputError is a mistake in the names that the user has given.
+type InputError string
+
+func (e InputError) Error() string { return string(e) }
+
+func inputErrorf(format string, args ...any) error {
+	return InputError(fmt.Sprintf(format, args...))
+}
+
+// Cluster describes the brokers of one directory.
+type Cluster struct {
+	Dir  string
+	Kind Kind
+	// Hosts are the names or IP addresses by which brokers and clients reach the hosts, oldest first.
+	Hosts []string
+	// Aliases are further names in every certificate, such as that of a load balancer.
+	Aliases []string
+
+	name string // the brokerName of a replicated group
+}
+
+// Open reads the description that Create has left in dir.
+func Open(dir string) (*Cluster, error) {
+	path := filepath.Join(dir, recordFile)
+	data, err := spring.ReadRegularFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, inputErrorf("%s does not exist; name the directory that hopwire init --hosts"+
+			" has written", path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	text, err := spring.Text(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	values := properties.Decode(text)
+	c := &Cluster{Dir: dir, Kind: Kind(strings.TrimSpace(values["kind"])),
+		name: brokerName(values["name"])}
+	if c.Kind != Replicated && c.Kind != Mesh {
+		return nil, inputErrorf("%s: kind is %.40q; write %s or %s", path, c.Kind, Replicated, Mesh)
+	}
+	list := func(key string) []string {
+		return strings.FieldsFunc(values[key], func(r rune) bool { return r == ',' || r == ' ' })
+	}
+	if err := errors.Join(c.addHosts(list("hosts")), c.addAliases(list("aliases"))); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return c, nil
+}
+
+// record returns the file that Open reads.
+func (c *Cluster) record() file {
+	return publicFile(recordFile, fmt.Sprintf("# What hopwire init --add and --renew know about this"+
+		" cluster. Take out a host that has left.\nkind=%s\nname=%s\nhosts=%s\naliases=%s\n",
+		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ",")))
+}
+
+// brokerName reduces a text to the characters that ActiveMQ keeps in a broker's name.
+func brokerName(text string) string {
+	name := regexp.MustCompile(`[^a-zA-Z0-9._-]+`).ReplaceAllString(strings.TrimSpace(text), "-")
+	if name = strings.Trim(name, "-."); name == "" || len(name) > 63 {
+		return "hopwire"
+	}
+	return name
+}
+
+// canonical returns a host name or an IP address in the one spelling that the files use.
+func canonical(text string) (string, error) {
+	name := strings.ToLower(strings.TrimSpace(text))
+	if ip, err := netip.ParseAddr(strings.Trim(name, "[]")); err == nil {
+		if ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "" {
+			return "", inputErrorf("%s is not the address of one host; give the one that clients dial",
+				ip)
+		}
+		return ip.Unmap().String(), nil
+	}
+	name = strings.TrimSuffix(name, ".")
+	// The last label begins with a letter, so that a mistyped IP address is not taken for a name.
+	const rest = `([a-z0-9-]{0,61}[a-z0-9])?`
+	valid := regexp.MustCompile(`^([a-z0-9]` + rest + `\.)*[a-z]` + rest + `$`)
+	if len(name) > 253 || !valid.MatchString(name) {
+		return "", inputErrorf("%.80q is not a host name or an IP address; write it without scheme or"+
+			" port, with letters, digits, dots and hyphens, and separate names by commas", text)
+	}
+	return name, nil
+}
+
+func (c *Cluster) addHosts(names []string) error {
+	if n := len(c.Hosts) + len(names); len(names) == 0 || n > maxHosts {
+		return inputErrorf("the cluster would have %d hosts; it can have 1 to %d", n, maxHosts)
+	}
+	for _, text := range names {
+		host, err := canonical(text)
+		switch {
+		case err != nil:
+			return err
+		case slices.Contains(c.Hosts, host):
+			return inputErrorf("the cluster would have the host %s twice; name each host once", host)
+		case host == adminFolder || host == applicationsFolder:
+			return inputErrorf("%s is the name of another folder; give that host with its domain", host)
+		case len(c.Hosts) > 0 && isLoopback(host) != isLoopback(c.Hosts[0]):
+			return inputErrorf("%s and %s cannot reach each other, because only one is on loopback;"+
+				" give the names that other machines use", c.Hosts[0], host)
+		}
+		c.Hosts = append(c.Hosts, host)
+	}
+	return nil
+}
+
+func (c *Cluster) addAliases(names []string) error {
+	for _, text := range names {
+		alias, err := canonical(text)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(c.Aliases, alias) {
+			c.Aliases = append(c.Aliases, alias)
+		}
+		if len(c.Aliases) > maxAliases {
+			return inputErrorf("a certificate can have at most %d aliases", maxAliases)
+		}
+	}
+	return nil
+}
+
+func isLoopback(host string) bool {
+	ip, _ := netip.ParseAddr(host) // the zero address is not on loopback
+	return host == "localhost" || ip.IsLoopback()
+}
+
+// folderOf returns the name of a host's folder. scp and Windows take a colon for a separator.
+func folderOf(host string) string { return strings.ReplaceAll(host, ":", "_") }
+
+// ConfigFile returns the path of a host's activemq.xml.
+func (c *Cluster) ConfigFile(host string) string {
+	return filepath.Join(c.Dir, confPath(host, "activemq.xml"))
+}
+
+func confPath(host, name string) string { return folderOf(host) + "/conf/" + name }
+
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// sslAddresses lists a port of some hosts, as in a composite URI.
+func sslAddresses(hosts []string, port int) string {
+	var all []string
+	for _, host := range hosts {
+		all = append(all, "ssl://"+hostPort(host, port))
+	}
+	return strings.Join(all, ",")
+}
+
+// ClientURL returns the URL for OpenWire clients. Without its option, ActiveMQ's client would wait
+// 30 s for an address that does not answer.
+func (c *Cluster) ClientURL() string {
+	return "failover:(" + sslAddresses(c.Hosts, openWirePort) + ")?nested.connectionTimeout=2000"
+}
+
+// ConsoleURL returns the address of a host's console and API.
+func ConsoleURL(host string) string { return "https://" + hostPort(host, consolePort) }
+
+// MemberAddress returns a host's address as a member of a replicated group.
+func MemberAddress(host string) string { return hostPort(host, brokersPort) }

@@ -1,0 +1,10 @@
+// Package cluster writes the folders of hopwire init --hosts, and later adds hosts to them and
+// renews their certificates. It opens no connection.
+//
+//	DIR/HOST/conf     what one host needs. Only host.properties and host.pem differ between hosts
+//	DIR/applications  the trust store, the password, and a first program in each language
+//	DIR/admin         the certificate authority's key, the list of hosts, the console's password
+//
+// No file is lost: one that gets a new content is first saved below DIR/admin/replaced.
+// docs/start/production.md is the guide.
+package cluster

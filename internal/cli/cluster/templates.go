@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"embed"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The templates have their variables between two @. Package text/template would keep the linker
+// from dropping unused methods.
+//
+//go:embed templates
+var templates embed.FS
+
+// The files of a host's conf directory that are not the same on all hosts, or change later.
+const (
+	hostKeyFile  = "host.pem"
+	hostFile     = "host.properties"
+	membersFile  = "members.properties"
+	passwordFile = applicationsFolder + "/password"
+)
+
+// fill returns a template with each of some variables replaced by the value that follows it.
+func fill(name string, pairs ...string) string {
+	text, err := templates.ReadFile("templates/" + name)
+	if err != nil {
+		panic(err) // the names are constants
+	}
+	return strings.NewReplacer(pairs...).Replace(string(text))
+}
+
+// brokerXML returns the activemq.xml of every host.
+func (c *Cluster) brokerXML() string {
+	part := func(name string) string { return fill("host/" + name + ".xml") }
+	if c.Kind == Replicated {
+		const members = "        <value>file:${activemq.conf}/" + membersFile + "</value>\n"
+		return fill("host/activemq.xml", "@MEMBERS_FILE@\n", members, "@ATTRIBUTES@", "",
+			"@KIND@\n", part("replicated"), "@BRIDGE_CONNECTOR@\n", "")
+	}
+	return fill("host/activemq.xml", "@MEMBERS_FILE@\n", "", "@ATTRIBUTES@", ` roamingClients="true"`,
+		"@KIND@\n", part("mesh"), "@BRIDGE_CONNECTOR@\n", part("mesh-connector"))
+}
+
+// hostProperties returns the values in which a host differs from the others.
+func (c *Cluster) hostProperties(host string) file {
+	inURL := strings.TrimSuffix(hostPort(host, 0), ":0")
+	listen := "0.0.0.0"
+	if isLoopback(host) { // a trial, with all brokers on one machine
+		listen = inURL
+	}
+	name := c.name
+	if c.Kind == Mesh {
+		name = host
+	}
+	text := fill("host/host.properties", "@HOST@", inURL, "@LISTEN@", listen, "@NAME@", name)
+	if c.Kind == Mesh {
+		// So a new host changes no file of the others.
+		older := c.Hosts[:slices.Index(c.Hosts, host)]
+		text += "# This host dials the hosts that came before it. Those after it dial this one.\n" +
+			"host.peers=" + sslAddresses(older, brokersPort) + "\n"
+	}
+	return publicFile(confPath(host, hostFile), text)
+}
+
+// memberLists returns each host's list of the members of a replicated group.
+func (c *Cluster) memberLists(hosts []string) (files []file) {
+	if c.Kind != Replicated {
+		return nil
+	}
+	text := fmt.Sprintf("# The group's members. A member reads this only while its store is empty.\n"+
+		"group.members=%s\n", sslAddresses(c.Hosts, brokersPort))
+	for _, host := range hosts {
+		files = append(files, publicFile(confPath(host, membersFile), text))
+	}
+	return files
+}
+
+// programs returns the files for applications that name the hosts. None of them has a secret.
+func (c *Cluster) programs() (files []file) {
+	var quoted []string
+	for _, host := range c.Hosts {
+		quoted = append(quoted, strconv.Quote(host))
+	}
+	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
+		"hello.mjs", "hello.go"} {
+		// With its own ending, the tools of this repository would take a template for a source.
+		text := fill("applications/"+name+".txt", "@URL@", c.ClientURL(),
+			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.Hosts, ", "),
+			"@TRUST_STORE_PASSWORD@", trustStorePassword)
+		files = append(files, publicFile(applicationsFolder+"/"+name, text))
+	}
+	return files
+}

@@ -1,0 +1,114 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!--
+  This file is the same on every host; host.properties has what differs. After a change, run
+  "hopwire check" on it, and copy it to all hosts. Users, rights and policies apply within seconds.
+  The log names any other change, which needs a restart of one host after another.
+-->
+<beans xmlns="http://www.springframework.org/schema/beans">
+
+  <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer">
+    <property name="locations">
+      <list>
+        <value>file:${activemq.conf}/host.properties</value>
+        <value>file:${activemq.conf}/credentials.properties</value>
+@MEMBERS_FILE@
+      </list>
+    </property>
+  </bean>
+
+  <!--
+    activemq.data is the directory "data" beside "conf"; in the packages, /var/lib/hopwire/data.
+    Only the users in peerGroups may connect as a bridge.
+  -->
+  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="${host.brokerName}"
+          dataDirectory="${activemq.data}" schedulerSupport="true"
+          peerGroups="bridges"@ATTRIBUTES@>
+
+    <destinationPolicy>
+      <policyMap>
+        <policyEntries>
+          <!-- Messages follow a consumer that moves to another broker, even to ActiveMQ. -->
+          <policyEntry queue=">">
+            <networkBridgeFilterFactory>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+            </networkBridgeFilterFactory>
+          </policyEntry>
+        </policyEntries>
+      </policyMap>
+    </destinationPolicy>
+
+@KIND@
+
+    <plugins>
+      <runtimeConfigurationPlugin checkPeriod="2000"/>
+
+      <!-- Give each application a user of its own, with its password in credentials.properties. -->
+      <simpleAuthenticationPlugin>
+        <users>
+          <authenticationUser username="app" password="${app.password}" groups="applications"/>
+          <authenticationUser username="bridge" password="${bridge.password}" groups="bridges"/>
+        </users>
+      </simpleAuthenticationPlugin>
+
+      <!--
+        The group "applications" may use every queue and topic. A user in another group may use
+        only what an entry grants to that group, such as:
+          <authorizationEntry queue="orders.>" read="shop" write="shop" admin="shop"/>
+        admin is the right to create and remove a destination.
+      -->
+      <authorizationPlugin>
+        <map>
+          <authorizationMap>
+            <authorizationEntries>
+              <authorizationEntry queue=">" read="applications,bridges"
+                                  write="applications,bridges" admin="applications,bridges"/>
+              <authorizationEntry topic=">" read="applications,bridges"
+                                  write="applications,bridges" admin="applications,bridges"/>
+              <!-- Java clients subscribe to these when they connect. -->
+              <authorizationEntry topic="ActiveMQ.Advisory.TempQueue" read="*"/>
+              <authorizationEntry topic="ActiveMQ.Advisory.TempTopic" read="*"/>
+            </authorizationEntries>
+          </authorizationMap>
+        </map>
+      </authorizationPlugin>
+    </plugins>
+
+    <!-- A running broker picks up a new host.pem. -->
+    <sslContext>
+      <sslContext keyStore="${activemq.conf}/host.pem" trustStore="${activemq.conf}/ca.pem"/>
+    </sslContext>
+
+    <!-- Producers wait at these limits, which suit a host with 2 GiB of memory and 40 GB of disk. -->
+    <systemUsage>
+      <systemUsage>
+        <memoryUsage><memoryUsage limit="512 mb"/></memoryUsage>
+        <storeUsage><storeUsage limit="10 gb"/></storeUsage>
+        <tempUsage><tempUsage limit="2 gb"/></tempUsage>
+        <jobSchedulerUsage><jobSchedulerUsage limit="1 gb"/></jobSchedulerUsage>
+      </systemUsage>
+    </systemUsage>
+
+    <!--
+      Remove the protocols that you do not use. With offeredInactivityDuration, OpenWire clients
+      leave a host that has gone silent after about 5 s.
+    -->
+    <transportConnectors>
+      <transportConnector name="openwire"
+          uri="ssl://${host.listen}:61617?wireFormat.offeredInactivityDuration=2000"/>
+      <transportConnector name="stomp"
+          uri="stomp+ssl://${host.listen}:61614?transport.activeMQUnsubscribe=true"/>
+      <transportConnector name="mqtt" uri="mqtt+ssl://${host.listen}:8883"/>
+      <transportConnector name="amqp" uri="amqp+ssl://${host.listen}:5671"/>
+@BRIDGE_CONNECTOR@
+    </transportConnectors>
+  </broker>
+
+  <!-- The console, the API and the metrics. -->
+  <bean id="hopwireConsole" class="org.eclipse.jetty.server.ServerConnector" abstract="true">
+    <property name="host" value="${host.listen}"/>
+    <property name="port" value="8161"/>
+    <property name="keyStorePath" value="${activemq.conf}/host.pem"/>
+    <property name="users" value="${activemq.conf}/console-users.properties"/>
+    <property name="publicUrl" value="https://${host.name}:8161/"/>
+  </bean>
+</beans>

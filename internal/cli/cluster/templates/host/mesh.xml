@@ -1,0 +1,13 @@
+    <!--
+      Every host serves clients, and has a bridge to each other host. When a link breaks, the
+      messages that were in it wait a day for its return before they may be delivered twice.
+    -->
+    <networkConnectors>
+      <networkConnector name="mesh" uri="static:(${host.peers})" duplex="true" routing="true"
+          userName="bridge" password="${bridge.password}" inDoubtTimeout="86400000"/>
+    </networkConnectors>
+
+    <!-- A message is on the disk of one host, and waits while that host is down. -->
+    <persistenceAdapter>
+      <kahaDB directory="${activemq.data}/store"/>
+    </persistenceAdapter>
