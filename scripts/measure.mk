@@ -1,8 +1,8 @@
 # The measurements, which the Makefile includes. CONTRIBUTING.md describes them under "Benchmarks".
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
-	bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet clients sizing \
-	deps-bench
+	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
+	clients sizing deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -69,6 +69,14 @@ bench-management:
 bench-peers: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-peers:
 	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)' -backlog $(or $(BACKLOG),1000000))
+
+# What JMS applications commonly do, beside ActiveMQ 6 and Artemis. ROWS selects patterns, such as
+# "xa,pick". BRIDGES=0 or 1 selects one broker or two. PEERS and BASE are as for bench-peers.
+bench-patterns: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-patterns: ROUNDS ?= 3
+bench-patterns: MEASURE ?= 5s
+bench-patterns:
+	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -bridges '$(BRIDGES)')
 
 # PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
 bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))

@@ -35,7 +35,8 @@ func measuring(t *testing.T) *lab {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
-	p := plan{rounds: *roundsFlag, measure: *measureFlag, backlog: *backlogFlag, shrink: 1}
+	p := plan{rounds: *roundsFlag, measure: *measureFlag, backlog: *backlogFlag, shrink: 1,
+		roaming: os.Getenv("ROAMING") != ""}
 	return newLab(t, p, file, os.Stdout)
 }
 

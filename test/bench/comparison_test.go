@@ -124,10 +124,13 @@ func (l *lab) compare(c peerCase, rivals []rival) []samples {
 	return all
 }
 
-// printCase prints a line for CPU and one for the rate. The first samples are Hopwire's.
-func (l *lab) printCase(c peerCase, all []samples) {
-	number, title := fmt.Sprint(c.number), c.title
-	for _, q := range []quantity{cpu, rate} {
+// factorLegend explains the cells of printCase.
+const factorLegend = "× is the factor by which Hopwire is better: below 1 it is worse. " +
+	"JIT marks a JVM that was still compiling."
+
+// printCase prints a line for each quantity. The first samples are Hopwire's.
+func (l *lab) printCase(number, title string, all []samples, quantities ...quantity) {
+	for _, q := range quantities {
 		ours := all[0].median(q)
 		cells := []string{number, title, q.name, all[0].show(q)}
 		for _, s := range all[1:] {
@@ -155,10 +158,9 @@ func (l *lab) comparison(keys []string, cases []peerCase) {
 	}
 	l.columns(columns...)
 	for _, c := range cases {
-		l.printCase(c, l.compare(c, rivals))
+		l.printCase(fmt.Sprint(c.number), c.title, l.compare(c, rivals), cpu, rate)
 	}
-	fmt.Fprint(l.out, "\n× is the factor by which Hopwire is better: below 1 it is worse. "+
-		"JIT marks a JVM that was still compiling.\n\n")
+	fmt.Fprint(l.out, "\n", factorLegend, "\n\n")
 	stored := slices.ContainsFunc(cases, func(c peerCase) bool { return c.load.Persistent })
 	for _, r := range rivals {
 		fmt.Fprintf(l.out, "* %s: %s.", r.name, r.terms)
@@ -204,8 +206,9 @@ func TestPeersAndTheirCasesAreChosenByName(t *testing.T) {
 
 func TestAPeersCellHasTheFactorByWhichHopwireIsBetter(t *testing.T) {
 	var out strings.Builder
-	newLab(t, brief, &out, io.Discard).printCase(peerCase{row: row{number: 1, title: "a"}}, []samples{
-		{{cpu: 4, rate: 200}}, {{cpu: 2, rate: 400}}, nil, {{cpu: 20, rate: 50, jit: 30}}})
+	newLab(t, brief, &out, io.Discard).printCase("1", "a", []samples{
+		{{cpu: 4, rate: 200}}, {{cpu: 2, rate: 400}}, nil, {{cpu: 20, rate: 50, jit: 30}}},
+		cpu, rate)
 	const want = `| 1 | a | CPU | 4.00 µs | 2.00 µs ×0.50 |  | 20.0 µs ×5.00 (JIT 30.0 %) |
 |  |  | rate | 200 k/s | 400 k/s ×0.50 |  | 50.0 k/s ×4.00 |
 `

@@ -9,6 +9,9 @@
 // A comparison runs the rows that need only one broker on the brokers of other makers too, the
 // peers. The rows of the replicated store compare three processes of each kind.
 //
+// A pattern is something that JMS applications commonly do. The real JMS client plays it, with its
+// default settings, on one broker and over a bridge.
+//
 // The rows of stored backlogs start a new broker for each measurement.
 //
 // The tail latency is measured on one broker after the other, each alone on the machine.

@@ -14,6 +14,7 @@ type quantity struct{ name, unit string }
 // The units of rates, the only quantities for which higher is better.
 const (
 	perSecond          = "k/s"
+	onePerSecond       = "/s"
 	megabytesPerSecond = "MB/s"
 )
 
@@ -44,7 +45,7 @@ func (q quantity) show(v float64) string { return digits(v) + " " + q.unit }
 
 // ratio returns the factor by which ours is better than theirs.
 func (q quantity) ratio(theirs, ours float64) float64 {
-	if q.unit == perSecond || q.unit == megabytesPerSecond {
+	if strings.HasSuffix(q.unit, onePerSecond) {
 		return ours / theirs
 	}
 	return theirs / ours

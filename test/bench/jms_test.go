@@ -16,8 +16,7 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// jmsClient is a JVM that runs java/Transacted.java. It is reused for all brokers, so it stays
-// warm.
+// jmsClient is a JVM that runs a program of java/. It is reused for all brokers, so it stays warm.
 type jmsClient struct {
 	cmd    *exec.Cmd
 	orders io.Writer
@@ -25,9 +24,9 @@ type jmsClient struct {
 	stderr strings.Builder
 }
 
-func (l *lab) startJMS() *jmsClient {
+func (l *lab) startJMS(jars, program string) *jmsClient {
 	c := &jmsClient{cmd: exec.CommandContext(l.t.Context(), "java", "-Xmx512m", "-XX:+UseSerialGC",
-		"-cp", filepath.Join(need.ActiveMQ(l.t), "lib", "*"), "java/Transacted.java")}
+		"-cp", filepath.Join(jars, "*"), program)}
 	if l.tested {
 		c.cmd.Env = append(c.cmd.Environ(), "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1")
 	}
@@ -51,7 +50,7 @@ func (l *lab) startJMS() *jmsClient {
 // encoding and the marshalling cache.
 func transacted(l *lab, k broker.Kind) figures {
 	if l.jms == nil {
-		l.jms = l.startJMS()
+		l.jms = l.startJMS(filepath.Join(need.ActiveMQ(l.t), "lib"), "java/Transacted.java")
 	}
 	c, b := l.jms, l.chain(k)[0]
 	defer context.AfterFunc(l.step(), func() { _ = c.cmd.Cancel() })() // makes the next count fail

@@ -25,6 +25,7 @@ type plan struct {
 	measure time.Duration // per load, after a warm-up of a quarter of this time
 	backlog int           // messages
 	shrink  int           // divides the numbers of connections, queues and messages in flight
+	roaming bool          // Hopwire has roamingClients
 	tested  bool          // use the test builds of the brokers: quick to build and start, but slow
 }
 
@@ -40,6 +41,7 @@ type lab struct {
 	chains map[string][]*broker.Broker
 	pids   []int      // of the long-lived processes
 	jms    *jmsClient // nil until it is needed
+	player *jmsClient // of patterns; the same
 	names  int
 }
 
@@ -70,6 +72,15 @@ func (l *lab) options() broker.Options {
 			`<policyEntry queue="prioritized.&gt;" prioritizedMessages="true"/>`}
 }
 
+// optionsOf is options with the settings that only some kinds of broker have.
+func (l *lab) optionsOf(k broker.Kind) broker.Options {
+	o := l.options()
+	if l.roaming && k == broker.Hopwire {
+		o.Attributes = `roamingClients="true"`
+	}
+	return o
+}
+
 // chain returns brokers of the given kinds, each with a bridge to the next. They run until the test
 // ends. Chains with a common suffix share those brokers, so that fewer JVMs need warming up.
 func (l *lab) chain(kinds ...broker.Kind) []*broker.Broker {
@@ -77,7 +88,7 @@ func (l *lab) chain(kinds ...broker.Kind) []*broker.Broker {
 	if len(kinds) == 0 || l.chains[key] != nil {
 		return l.chains[key]
 	}
-	o, rest := l.options(), l.chain(kinds[1:]...)
+	o, rest := l.optionsOf(kinds[0]), l.chain(kinds[1:]...)
 	if len(rest) > 0 {
 		o.Connectors = []broker.Connector{
 			{Name: "hop", URI: broker.Static(rest[0]), Attributes: `networkTTL="4"`}}
@@ -91,7 +102,7 @@ func (l *lab) chain(kinds ...broker.Kind) []*broker.Broker {
 // fresh starts a broker on an empty store and returns it with its start-up time. The caller must
 // discard it.
 func (l *lab) fresh(k broker.Kind) (*broker.Broker, time.Duration) {
-	b := broker.New(l.t, k, l.options())
+	b := broker.New(l.t, k, l.optionsOf(k))
 	return b, l.start(b)
 }
 
@@ -166,6 +177,9 @@ func (l *lab) heading() {
 		time.Now().UTC().Format("2006-01-02 15:04 MST"), runtime.NumCPU(), model,
 		float64(system.Totalram)*float64(system.Unit)/(1<<30), float64(system.Loads[0])/(1<<16),
 		runtime.Version(), l.rounds, l.measure)
+	if l.roaming {
+		fmt.Fprint(l.out, "Hopwire has roamingClients.\n\n")
+	}
 }
 
 // columns prints the header of a table.

@@ -166,13 +166,19 @@ func (l *lab) play(g group, kinds []broker.Kind, all map[side]samples) {
 
 // title returns the display name of a kind of broker. ActiveMQ's version is read from its log.
 func (l *lab) title(k broker.Kind) string {
-	switch k {
-	case broker.Hopwire:
-		return "Hopwire"
-	case broker.Base:
-		return "base"
+	if k.Real() {
+		return titleOf(l.chain(k)[0])
 	}
-	return regexp.MustCompile(`ActiveMQ \d[\d.]+`).FindString(l.chain(k)[0].Log(1 << 30))
+	return ownTitles[k]
+}
+
+var ownTitles = map[broker.Kind]string{broker.Hopwire: "Hopwire", broker.Base: "base"}
+
+func titleOf(b *broker.Broker) string {
+	if !b.Kind().Real() {
+		return ownTitles[b.Kind()]
+	}
+	return regexp.MustCompile(`ActiveMQ \d[\d.]+`).FindString(b.Log(1 << 30))
 }
 
 func (l *lab) printRow(r row, theirs, ours samples) {

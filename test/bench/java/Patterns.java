@@ -1,0 +1,475 @@
+import jakarta.jms.BytesMessage;
+import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.Destination;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import jakarta.jms.TemporaryQueue;
+import jakarta.jms.TextMessage;
+import jakarta.jms.Topic;
+import jakarta.jms.XASession;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Scanner;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import javax.transaction.xa.XAResource;
+import javax.transaction.xa.Xid;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
+import org.apache.activemq.command.ActiveMQDestination;
+import org.apache.activemq.command.ActiveMQQueue;
+import org.apache.activemq.command.ActiveMQTopic;
+
+/**
+ * Plays what JMS applications commonly do, with the client's default settings. It answers each
+ * input line with a number, or with "failed" and the reason:
+ *
+ * <pre>
+ * prepare PATTERN NEAR-URL FAR-URL NAME SHRINK   opens the clients and fills the queues
+ * run MILLISECONDS                               answers with the number of operations
+ * end                                            closes the clients and deletes the queues
+ * </pre>
+ *
+ * Messages travel from the near broker to the far one, which may be the same. SHRINK divides the
+ * depth of backlogs.
+ */
+public class Patterns {
+    static final int KIB = 1024, PATIENCE_SECONDS = 90;
+    static final byte[] NOISE = new byte[16 << 20];
+    static final ExecutorService THREADS = Executors.newCachedThreadPool();
+
+    /** A step of one thread, which returns how many operations it has done. */
+    interface Step extends Callable<Integer> {}
+
+    interface Edit {
+        void apply(Message m, int n) throws JMSException;
+    }
+
+    record Branch(byte[] getGlobalTransactionId, byte[] getBranchQualifier, int getFormatId)
+            implements Xid {}
+
+    final String near, far, name;
+    final int shrink;
+    final List<Step> steps = new ArrayList<>();
+    final List<Connection> connections = new ArrayList<>();
+    final List<ActiveMQQueue> queues = new ArrayList<>();
+    final List<AutoCloseable> subscriptions = new ArrayList<>();
+    /** Has a permit for each delivery that senders may be ahead of the listeners. */
+    final Semaphore room = new Semaphore(0);
+    int ahead;
+
+    Patterns(String near, String far, String name, int shrink) {
+        this.near = near;
+        this.far = far;
+        this.name = name;
+        this.shrink = shrink;
+    }
+
+    public static void main(String[] args) {
+        new SplittableRandom().nextBytes(NOISE);
+        Patterns p = null;
+        for (Scanner in = new Scanner(System.in); in.hasNextLine(); ) {
+            String[] words = in.nextLine().split(" ");
+            try {
+                long answer = 0;
+                switch (words[0]) {
+                    case "prepare" -> {
+                        p = new Patterns(words[2], words[3], words[4], Integer.parseInt(words[5]));
+                        p.prepare(words[1]);
+                    }
+                    case "run" -> answer = p.run(Long.parseLong(words[1]));
+                    default -> p.end();
+                }
+                System.out.println(answer);
+            } catch (Exception e) {
+                System.out.println("failed " + e.toString().replace('\n', ' '));
+            }
+        }
+        System.exit(0);
+    }
+
+    void prepare(String pattern) throws Exception {
+        switch (pattern) {
+            case "send" -> senders(1, KIB, 1000);
+            case "senders" -> senders(40, KIB, 1000);
+            case "large" -> senders(1, 2 * KIB * KIB, 10);
+            case "connect" -> connectionPerSend();
+            case "listener" -> ring(3, this::transactedRelay);
+            case "uncached" -> ring(3, this::uncachedRelay);
+            case "xa" -> ring(1, this::xaRelay);
+            case "reply" -> requests(null);
+            case "correlation" -> requests(queue("deep.replies"));
+            case "pick" -> picks(n -> "number = " + n);
+            case "scan" -> picks(n -> "number BETWEEN " + n + " AND " + n);
+            case "durable" -> fanOut(false);
+            case "virtual" -> fanOut(true);
+            case "groups" -> workers("work", (m, n) -> m.setStringProperty("JMSXGroupID", "g" + n));
+            case "priorities" -> workers("prioritized", (m, n) -> {});
+            case "scheduled" ->
+                    workers("work", (m, n) -> m.setLongProperty("AMQ_SCHEDULED_DELAY", 50));
+            default -> throw new IllegalArgumentException("no pattern " + pattern);
+        }
+    }
+
+    /** Repeats each step in a thread of its own, and then waits until all messages have arrived. */
+    long run(long millis) throws Exception {
+        long end = System.nanoTime() + millis * 1_000_000;
+        AtomicLong done = new AtomicLong();
+        List<Future<?>> threads = new ArrayList<>();
+        for (Step step : steps) {
+            threads.add(THREADS.submit(() -> {
+                long giveUp = end + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+                while (System.nanoTime() < (done.get() == 0 ? giveUp : end)) {
+                    done.addAndGet(step.call());
+                }
+                return null;
+            }));
+        }
+        for (Future<?> thread : threads) {
+            thread.get();
+        }
+        awaitRoom(ahead);
+        room.release(ahead);
+        if (done.get() == 0) {
+            throw new TimeoutException("no message has arrived");
+        }
+        return done.get();
+    }
+
+    void end() throws Exception {
+        for (AutoCloseable subscription : subscriptions) {
+            subscription.close();
+        }
+        for (Connection c : connections) {
+            c.close();
+        }
+        for (String url : List.of(near, far)) {
+            try (Connection c = new ActiveMQConnectionFactory(url).createConnection()) {
+                for (ActiveMQDestination q : queues) {
+                    try {
+                        ((ActiveMQConnection) c).destroyDestination(q);
+                    } catch (JMSException stillUsedByABridge) {
+                        // The next measurement has other queues.
+                    }
+                }
+            }
+        }
+    }
+
+    // The patterns.
+
+    /** Senders that wait for each confirmation, and one listener. */
+    void senders(int count, int size, int mayBeAhead) throws Exception {
+        Queue work = queue("work");
+        allowAhead(mayBeAhead);
+        listen(session(far, false).createConsumer(work));
+        for (int i = 0; i < count; i++) {
+            addSender(work, size, 1);
+        }
+    }
+
+    /** JmsTemplate without a pool. */
+    void connectionPerSend() throws Exception {
+        Queue work = queue("work");
+        allowAhead(1000);
+        listen(session(far, false).createConsumer(work));
+        ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(near);
+        steps.add(() -> {
+            awaitRoom(1);
+            try (Connection c = factory.createConnection()) {
+                Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+                s.createProducer(work).send(message(s, KIB));
+            }
+            return 1;
+        });
+    }
+
+    interface Relay {
+        Step open(String url, Queue from, Queue to) throws Exception;
+    }
+
+    /** Relays on both brokers pass messages to and fro, so that neither side runs out of them. */
+    void ring(int relaysPerSide, Relay relay) throws Exception {
+        Queue out = queue("out"), back = queue("back");
+        for (int i = 0; i < relaysPerSide; i++) {
+            steps.add(relay.open(far, out, back));
+            steps.add(relay.open(near, back, out));
+        }
+        fill(out, 200, (m, n) -> {});
+    }
+
+    /** Spring's listener container with sessionTransacted. */
+    Step transactedRelay(String url, Queue from, Queue to) throws Exception {
+        Session s = session(url, true);
+        MessageConsumer consumer = s.createConsumer(from);
+        MessageProducer producer = s.createProducer(to);
+        return () -> relayOne(s, consumer, producer);
+    }
+
+    /** The same with CACHE_SESSION, which opens a consumer for each message. */
+    Step uncachedRelay(String url, Queue from, Queue to) throws Exception {
+        Session s = session(url, true);
+        MessageProducer producer = s.createProducer(to);
+        return () -> {
+            try (MessageConsumer consumer = s.createConsumer(from)) {
+                return relayOne(s, consumer, producer);
+            }
+        };
+    }
+
+    static int relayOne(Session s, MessageConsumer from, MessageProducer to) throws JMSException {
+        if (from.receive(20) == null) {
+            return 0;
+        }
+        to.send(message(s, KIB));
+        s.commit();
+        return 1;
+    }
+
+    Step xaRelay(String url, Queue from, Queue to) throws Exception {
+        var connection = new ActiveMQXAConnectionFactory(url).createXAConnection();
+        connections.add(connection);
+        connection.start();
+        XASession s = connection.createXASession();
+        XAResource resource = s.getXAResource();
+        MessageConsumer consumer = s.createConsumer(from);
+        MessageProducer producer = s.createProducer(to);
+        AtomicLong number = new AtomicLong();
+        return () -> {
+            String id = from.getQueueName() + number.incrementAndGet();
+            Xid xid = new Branch(id.getBytes(), new byte[] {1}, 1);
+            resource.start(xid, XAResource.TMNOFLAGS);
+            boolean received = consumer.receive(20) != null;
+            if (received) {
+                producer.send(message(s, KIB));
+            }
+            resource.end(xid, XAResource.TMSUCCESS);
+            if (!received) {
+                resource.rollback(xid);
+                return 0;
+            }
+            resource.prepare(xid);
+            resource.commit(xid, false);
+            return 1;
+        };
+    }
+
+    /** Non-persistent requests. Without a shared queue, each reply has a new temporary queue. */
+    void requests(Queue shared) throws Exception {
+        Queue service = queue("service");
+        serve(service);
+        if (shared != null) {
+            fill(shared, 5000 / shrink, (m, n) -> m.setJMSCorrelationID("stale-" + n));
+        }
+        Session s = session(near, false);
+        MessageProducer producer = s.createProducer(service);
+        producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+        AtomicLong number = new AtomicLong();
+        steps.add(() -> {
+            String id = "request-" + number.incrementAndGet();
+            Queue replies = shared != null ? shared : s.createTemporaryQueue();
+            String selector = shared != null ? "JMSCorrelationID = '" + id + "'" : null;
+            try (MessageConsumer consumer = s.createConsumer(replies, selector)) {
+                Message request = message(s, KIB);
+                request.setJMSCorrelationID(id);
+                request.setJMSReplyTo(replies);
+                producer.send(request);
+                receive(consumer);
+            }
+            if (replies instanceof TemporaryQueue temporary) {
+                temporary.delete();
+            }
+            return 1;
+        });
+    }
+
+    void serve(Queue service) throws JMSException {
+        Session s = session(far, false);
+        MessageProducer producer = s.createProducer(null);
+        producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+        s.createConsumer(service).setMessageListener(request -> {
+            try {
+                Message reply = message(s, KIB);
+                reply.setJMSCorrelationID(request.getJMSCorrelationID());
+                producer.send(request.getJMSReplyTo(), reply);
+            } catch (JMSException e) {
+                e.printStackTrace(); // the requester fails for lack of a reply
+            }
+        });
+    }
+
+    /** Takes random messages from a deep queue, and replaces them after each hundredth of it. */
+    void picks(IntFunction<String> selector) throws Exception {
+        int depth = 20_000 / shrink, batch = Math.max(1, depth / 100);
+        Queue deep = queue("deep.orders");
+        fill(deep, depth, (m, n) -> m.setIntProperty("number", n));
+        List<Integer> waiting = new ArrayList<>(IntStream.range(0, depth).boxed().toList());
+        List<Integer> taken = new ArrayList<>();
+        Session picking = session(far, false), refilling = session(near, true);
+        MessageProducer producer = refilling.createProducer(deep);
+        steps.add(() -> {
+            int number = waiting.remove(ThreadLocalRandom.current().nextInt(waiting.size()));
+            try (MessageConsumer consumer = picking.createConsumer(deep, selector.apply(number))) {
+                receive(consumer);
+            }
+            taken.add(number);
+            if (taken.size() == batch) {
+                sendBatch(refilling, producer, batch,
+                        (m, n) -> m.setIntProperty("number", taken.get(n)));
+                waiting.addAll(taken);
+                taken.clear();
+            }
+            return 1;
+        });
+    }
+
+    /** One sender, and 20 durable subscribers or queues of a virtual topic. */
+    void fanOut(boolean virtual) throws Exception {
+        int receivers = 20;
+        Topic topic = new ActiveMQTopic((virtual ? "VirtualTopic." : "news.") + name);
+        Set<MessageConsumer> reached = ConcurrentHashMap.newKeySet();
+        allowAhead(100 * receivers);
+        for (int i = 0; i < receivers; i++) {
+            Session s = connect(far, name + "-" + i).createSession(false, Session.AUTO_ACKNOWLEDGE);
+            MessageConsumer consumer = virtual
+                    ? s.createConsumer(queue("Consumer.r" + i + ".VirtualTopic"))
+                    : s.createDurableSubscriber(topic, "all");
+            consumer.setMessageListener(m -> {
+                if (m instanceof TextMessage) {
+                    reached.add(consumer);
+                } else {
+                    room.release();
+                }
+            });
+            if (!virtual) {
+                subscriptions.add(consumer);
+                subscriptions.add(() -> s.unsubscribe("all"));
+            }
+        }
+        // A topic keeps nothing for subscribers that the near broker has not heard of yet.
+        Session s = session(near, false);
+        MessageProducer probes = s.createProducer(topic);
+        for (int tries = 0; reached.size() < receivers; tries++) {
+            if (tries == 50 * PATIENCE_SECONDS) {
+                throw new TimeoutException(reached.size() + " receivers get messages");
+            }
+            probes.send(s.createTextMessage());
+            Thread.sleep(20);
+        }
+        addSender(topic, KIB, receivers);
+    }
+
+    /** Transactions of 100 messages, with all priorities, for ten listeners. */
+    void workers(String prefix, Edit edit) throws Exception {
+        Queue work = queue(prefix);
+        allowAhead(5000);
+        for (int i = 0; i < 10; i++) {
+            listen(session(far, false).createConsumer(work));
+        }
+        Session s = session(near, true);
+        MessageProducer producer = s.createProducer(work);
+        steps.add(() -> {
+            awaitRoom(100);
+            sendBatch(s, producer, 100, edit);
+            return 100;
+        });
+    }
+
+    // What the patterns share.
+
+    Queue queue(String prefix) {
+        ActiveMQQueue q = new ActiveMQQueue(prefix + "." + name);
+        queues.add(q);
+        return q;
+    }
+
+    Connection connect(String url, String clientId) throws JMSException {
+        Connection c = new ActiveMQConnectionFactory(url).createConnection();
+        connections.add(c);
+        if (clientId != null) {
+            c.setClientID(clientId);
+        }
+        c.start();
+        return c;
+    }
+
+    Session session(String url, boolean transacted) throws JMSException {
+        return connect(url, null).createSession(transacted, Session.AUTO_ACKNOWLEDGE);
+    }
+
+    void allowAhead(int deliveries) {
+        ahead = deliveries;
+        room.release(deliveries);
+    }
+
+    void awaitRoom(int deliveries) throws Exception {
+        if (!room.tryAcquire(deliveries, PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+            int missing = ahead - room.availablePermits();
+            throw new TimeoutException(missing + " deliveries are missing");
+        }
+    }
+
+    void listen(MessageConsumer consumer) throws JMSException {
+        consumer.setMessageListener(m -> room.release());
+    }
+
+    void addSender(Destination to, int size, int receivers) throws JMSException {
+        Session s = session(near, false);
+        MessageProducer producer = s.createProducer(to);
+        steps.add(() -> {
+            awaitRoom(receivers);
+            producer.send(message(s, size));
+            return 1;
+        });
+    }
+
+    void fill(Queue q, int count, Edit edit) throws JMSException {
+        Session s = session(near, true);
+        MessageProducer producer = s.createProducer(q);
+        for (int from = 0; from < count; from += 1000) {
+            int first = from;
+            sendBatch(s, producer, Math.min(1000, count - from),
+                    (m, n) -> edit.apply(m, first + n));
+        }
+    }
+
+    static void sendBatch(Session s, MessageProducer to, int count, Edit edit) throws JMSException {
+        for (int n = 0; n < count; n++) {
+            Message m = message(s, KIB);
+            edit.apply(m, n);
+            to.send(m, DeliveryMode.PERSISTENT, n % 10, 0);
+        }
+        s.commit();
+    }
+
+    static void receive(MessageConsumer consumer) throws Exception {
+        if (consumer.receive(PATIENCE_SECONDS * 1000L) == null) {
+            throw new TimeoutException("no message for " + consumer.getMessageSelector());
+        }
+    }
+
+    /** Returns a message whose body does not compress. */
+    static Message message(Session s, int size) throws JMSException {
+        BytesMessage m = s.createBytesMessage();
+        m.writeBytes(NOISE, ThreadLocalRandom.current().nextInt(NOISE.length - size), size);
+        return m;
+    }
+}
