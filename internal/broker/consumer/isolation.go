@@ -24,8 +24,8 @@ import (
 // An application may wait for more messages before it acknowledges. Each wait therefore ends after
 // a time, which doubles with each failure so that a slow crash is found in the end.
 const (
-	minPatience = 10 * time.Second
-	maxPatience = minPatience << maxDoublings
+	minProgressWait = 10 * time.Second
+	maxProgressWait = minProgressWait << maxDoublings
 
 	maxDoublings = 6
 )
@@ -82,7 +82,7 @@ func (c *Consumer) AdmitRedelivery(e *queue.Entry) bool {
 	c.endIsolation()
 	x := &isolation{last: failures >= max(2, limit-1)}
 	c.isolation = x
-	c.awaitProgress(minPatience<<min(failures-1, maxDoublings), c.m.rt.Mono())
+	c.awaitProgress(minProgressWait<<min(failures-1, maxDoublings), c.m.rt.Mono())
 	if c.window.Len() > 0 {
 		return false
 	}
@@ -113,17 +113,17 @@ func (c *Consumer) application() *application {
 }
 
 // awaitProgress makes the consumer impatient once it has acknowledged nothing for that long.
-func (c *Consumer) awaitProgress(patience, since time.Duration) {
+func (c *Consumer) awaitProgress(timeout, since time.Duration) {
 	x, rt := c.isolation, c.m.rt
-	x.timer = rt.After(since+patience-rt.Mono(), func() {
-		if c.slow.lastAck > since && c.slow.lastAck+patience > rt.Mono() {
-			c.awaitProgress(patience, c.slow.lastAck)
+	x.timer = rt.After(since+timeout-rt.Mono(), func() {
+		if c.slow.lastAck > since && c.slow.lastAck+timeout > rt.Mono() {
+			c.awaitProgress(timeout, c.slow.lastAck)
 			return
 		}
 		x.stopBlocking()
 		x.impatient, x.acked = true, c.acked
 		// A consumer that hangs must not void the trials of its application for ever.
-		x.timer = rt.After(maxPatience, func() { c.m.stopCounting(x) })
+		x.timer = rt.After(maxProgressWait, func() { c.m.stopCounting(x) })
 		c.resume()
 	})
 }

@@ -38,14 +38,14 @@ func (s *series) add(d traffic.Departure) {
 	s.count += d.Count
 }
 
-// patience returns the silence after which the series has ended.
-func (s series) patience() time.Duration {
+// maxIdleGap returns the silence after which the series has ended.
+func (s series) maxIdleGap() time.Duration {
 	usual := (s.last - s.first) / time.Duration(max(1, s.count-1))
 	return min(max(3*usual, minLossPause), maxLossPause)
 }
 
 func (s series) goesOn(now time.Duration) bool {
-	return s.count >= minLosses && s.last-s.first >= maxWait && now-s.last <= s.patience()
+	return s.count >= minLosses && s.last-s.first >= maxWait && now-s.last <= s.maxIdleGap()
 }
 
 // skewedSender finds a sender whose clock makes its messages expire on arrival.
@@ -116,7 +116,7 @@ func (j *judge) onlyExit(d *dest.Destination, how traffic.How) (lost series, isS
 			taken.add(x)
 		}
 	}
-	isRead := taken.count > 0 && j.now-taken.last <= lost.patience()
+	isRead := taken.count > 0 && j.now-taken.last <= lost.maxIdleGap()
 	return lost, !isRead && lost.goesOn(j.now)
 }
 

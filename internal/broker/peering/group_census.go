@@ -28,8 +28,8 @@ const (
 	linkCost     = time.Millisecond
 	entryCost    = 5 * time.Microsecond
 	maxCostPause = 2 * time.Second
-	// orderPatience is how long idle consumers wait for an earlier message that does not move.
-	orderPatience = 20 * time.Second
+	// maxOrderWait is how long idle consumers wait for an earlier message that does not move.
+	maxOrderWait = 20 * time.Second
 )
 
 // groupClaims are the buckets that a broker's consumers hold, and those that it has asked for.
@@ -213,7 +213,7 @@ func (o *groupOrder) end() {
 	examined := d.Queue.Len()
 	for _, h := range o.heard {
 		examined = max(examined, h.Resident)
-		if h.stalled < orderPatience {
+		if h.stalled < maxOrderWait {
 			o.elsewhere.join(h.Oldest)
 		}
 	}

@@ -110,7 +110,7 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 	p.dests.ShareVirtualQueues(v.isSharedWith)
 }
 
-// isSharedWith reports whether a peer with roamingClients is told of a queue.
+// isSharedWith reports whether a queue is advertised to a peer with roamingClients.
 func (v *virtualQueues) isSharedWith(peer message.BrokerID, name message.Destination) bool {
 	return v.p.clients.IsNeighbour(peer) &&
 		slices.ContainsFunc(v.p.channels.All(), func(l *channels.Link) bool {

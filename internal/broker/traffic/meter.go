@@ -11,10 +11,10 @@ const (
 	// minPause is the shortest time between two events that counts as a pause.
 	minPause = time.Second
 	// A series has ended after at least this silence: arrivals, and the work of a consumer.
-	minArrivalPatience = 2 * time.Second
-	minWorkPatience    = 10 * time.Second
-	// maxPatience is the silence after which any series has ended.
-	maxPatience = 15 * time.Minute
+	minArrivalGap = 2 * time.Second
+	minWorkGap    = 10 * time.Second
+	// maxIdleGap is the longest pause that a rate may span.
+	maxIdleGap = 15 * time.Minute
 )
 
 // Meter measures the recent rate of a series of events. The zero value has seen none.
@@ -33,7 +33,7 @@ type mark struct {
 
 // Add records n events.
 func (m *Meter) Add(now time.Duration, n int64) {
-	if !m.started || now-m.latest.at > maxPatience {
+	if !m.started || now-m.latest.at > maxIdleGap {
 		m.restart(now)
 	}
 	if gap := now - m.latest.at; gap >= minPause {
@@ -73,7 +73,7 @@ func (m *Meter) Pause() time.Duration { return max(m.pauses[0], m.pauses[1]) }
 
 // Stalled reports whether a consumer has been silent for much longer than it usually is.
 func (m *Meter) Stalled(now time.Duration) bool {
-	return m.Silence(now) > min(max(minWorkPatience, 3*m.Pause()), maxPatience)
+	return m.Silence(now) > min(max(minWorkGap, 3*m.Pause()), maxIdleGap)
 }
 
 // WorkRate returns a consumer's events per second, or 0 if it is stalled.
@@ -88,7 +88,7 @@ func (m *Meter) WorkRate(now time.Duration) float64 {
 // be repeated, so it takes two pauses to make it wait for the next.
 func (m *Meter) ArrivalRate(now time.Duration) float64 {
 	usual := min(m.pauses[0], m.pauses[1])
-	if m.Silence(now) > min(max(minArrivalPatience, 2*usual), maxPatience) {
+	if m.Silence(now) > min(max(minArrivalGap, 2*usual), maxIdleGap) {
 		return 0
 	}
 	return m.perSecond(now)

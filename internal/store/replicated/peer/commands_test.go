@@ -23,8 +23,8 @@ func echoing(t *testing.T, token string) (n Network, address string) {
 
 func TestOnlyAMemberWithTheTokenMaySendCommands(t *testing.T) {
 	_, master := echoing(t, "token")
-	stranger, _ := echoing(t, "other")
-	if _, err := stranger.DialCommands(t.Context(), master); !errors.Is(err, errToken) {
+	outsider, _ := echoing(t, "other")
+	if _, err := outsider.DialCommands(t.Context(), master); !errors.Is(err, errToken) {
 		t.Errorf("with another token: %v, want %v", err, errToken)
 	}
 
