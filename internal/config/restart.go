@@ -32,6 +32,12 @@ func (c *Config) NeedRestart(now *Config) (names []string) {
 		case name == "transportConnectors":
 			names = append(names, slices.DeleteFunc(a.source.paths(b.source, name),
 				func(path string) bool { return strings.Contains(path, "/transportConnectorPolicy") })...)
+		case name == "persistenceAdapter":
+			// A running group has its own record of its members.
+			names = append(names, slices.DeleteFunc(a.source.paths(b.source, name), func(path string) bool {
+				list := strings.TrimPrefix(path, "persistenceAdapter/replicatedStore/")
+				return list == "members" || list == "learners"
+			})...)
 		default:
 			names = append(names, a.source.paths(b.source, name)...)
 		}

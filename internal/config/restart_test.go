@@ -148,3 +148,19 @@ func TestEachChangeThatNeedsARestartIsNamed(t *testing.T) {
 		t.Errorf("for a web server that has moved, and then changed: %s", got)
 	}
 }
+
+func TestANewListOfMembersNeedsNoRestart(t *testing.T) {
+	read := func(attributes string) *Config {
+		c, err := parse(t, "", `<persistenceAdapter><replicatedStore bind="tcp://127.0.0.1:1" `+
+			attributes+`/></persistenceAdapter>`, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	got := read(`members="127.0.0.1:1"`).
+		NeedRestart(read(`members="127.0.0.1:1,127.0.0.1:2" learners="127.0.0.1:3" weight="2"`))
+	if want := []string{"persistenceAdapter/replicatedStore/weight"}; !slices.Equal(got, want) {
+		t.Errorf("a restart is needed for %q, want %q", got, want)
+	}
+}

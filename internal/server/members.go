@@ -39,10 +39,10 @@ func groupOf(s *member.Status) *manage.Group {
 		if m.Address == s.Address && s.Problem.Kind != member.Excluded {
 			g.Role = string(m.Role)
 		}
-		if m.Role == member.RoleLearner {
+		if m.Role == member.RoleLearner || m.IsNew {
 			continue
 		}
-		voters++ // also one that is joining, because it usually takes the place of a lost voter
+		voters++ // also one that is joining, because it takes the place of a lost voter
 		if m.Role != member.RoleJoining && m.Condition == member.OK {
 			working++
 		}

@@ -46,6 +46,15 @@ func TestHealthWarnsOfEachMemberInTroubleAndOfTheLastSpareVoter(t *testing.T) {
 	}
 }
 
+func TestAMemberThatHasNeverVotedTakesNoSpareVoterAway(t *testing.T) {
+	members := []member.Info{{Role: member.RoleMaster, Condition: member.OK},
+		{Role: member.RoleSlave, Condition: member.OK}, {Role: member.RoleSlave, Condition: member.OK},
+		{Role: member.RoleJoining, Condition: member.Unreachable, IsNew: true}}
+	if spare := groupOf(&member.Status{Members: members}).SpareVoters; spare != 1 {
+		t.Errorf("spare voters = %d, want 1", spare)
+	}
+}
+
 func TestAMasterStartsAgainUnlessItWasAskedToStopOrHasFailed(t *testing.T) {
 	b := &Broker{log: slog.New(slog.DiscardHandler)}
 	lost, broken := fmt.Errorf("deposed: %w", ErrLeaseLost), errors.New("broken")

@@ -34,6 +34,8 @@ type Info struct {
 	Address   string
 	Role      Role
 	Condition Condition
+	// IsNew means that it was added to a running group and has never voted, so no majority needs it.
+	IsNew bool
 	// Lag is the number of committed log entries, about one for each write, that it lacks. The master
 	// knows it exactly, and the others to within a tick. It is 0 for a member that was never heard.
 	Lag     uint64
@@ -164,6 +166,7 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 			info.Role = RoleLearner
 		case r != nil && r.Group == 0, g != nil && g.joins(s):
 			info.Role = RoleJoining
+			info.IsNew = g != nil && g.Formed && s.Voter == 0
 		default:
 			info.Role = RoleSlave
 		}
