@@ -111,7 +111,8 @@ func TestTheChecklistReadsTheLoginModules(t *testing.T) {
 		{ldap + `"ldap://b" connectionProtocol=ssl;`, "", ""},
 	} {
 		conf := newCluster(t, "--hosts", "a") + "/a/conf/"
-		editFile(t, conf+"activemq.xml", "<simpleAuthenticationPlugin>", "<jaasAuthenticationPlugin/><!--")
+		editFile(t, conf+"activemq.xml", "<simpleAuthenticationPlugin>",
+			"<jaasAuthenticationPlugin/><!--")
 		editFile(t, conf+"activemq.xml", "</simpleAuthenticationPlugin>", "-->")
 		for name, text := range map[string]string{"login.config": "activemq-domain {" + c.modules + "};",
 			"u": "ann=" + c.password, "g": "applications=ann"} {

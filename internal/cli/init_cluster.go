@@ -29,7 +29,8 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		printHostFolder(out, created, host)
 	}
 	applications := filepath.Join(c.Dir, "applications")
-	terminal.Fprintf(out, "created %s: give it to your applications; see its README.md\n", applications)
+	terminal.Fprintf(out, "created %s: give it to your applications; see its README.md\n",
+		applications)
 	terminal.Fprintf(out, "created %s: keep it private, because it has the authority's key\n",
 		filepath.Join(c.Dir, "admin"))
 	terminal.Fprintln(out)

@@ -132,7 +132,8 @@ func TestARefusedInitChangesNothing(t *testing.T) {
 			t.Fatalf("init %s has changed the files", flags)
 		}
 	}
-	expect(t, exitUsage, `name the directory that hopwire init --hosts`, "init", "--renew", t.TempDir())
+	expect(t, exitUsage, `name the directory that hopwire init --hosts`, "init", "--renew",
+		t.TempDir())
 	must.OK(t, os.Remove(dir+"/admin/ca.key"))
 	expect(t, exitUsage, `authority is needed.*ca.key`, "init", "--renew", dir)
 }

@@ -127,7 +127,8 @@ func onLoopback(host string) bool { return uri.OnLoopback(net.JoinHostPort(host,
 
 // reachable returns the transport connectors that other machines can reach.
 func reachable(b *config.Broker) []*config.Transport {
-	return slices.DeleteFunc(Opened(b), func(t *config.Transport) bool { return onLoopback(t.URI.Host) })
+	return slices.DeleteFunc(Opened(b),
+		func(t *config.Transport) bool { return onLoopback(t.URI.Host) })
 }
 
 const inClearText = "passwords and messages cross the network in clear text"
@@ -200,7 +201,7 @@ func peersAreNamed(f *File) []Finding {
 	}
 	return []Finding{{Pos: b.Pos, Text: "broker " + b.Name + " has no peerGroups",
 		Consequence: "every client may connect as a bridge, under any broker's name",
-		Fix:         `set peerGroups="bridges" on <broker>, and put only the bridges' users into that group`}}
+		Fix:         `set peerGroups="bridges" on <broker>, with only the bridges' users in that group`}}
 }
 
 func consoleIsClosed(f *File) (out []Finding) {
