@@ -51,6 +51,9 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 			`<transportConnector name="b" uri="ws://127.0.0.1:2?websocket.allowedOrigins=a/b"/>` +
 			`</transportConnectors>`, "",
 			`^[^\n]*not served: connector b: .*is not a web site.* 0 risks\npartly served\n\z`, 1},
+		{`<transportConnectors><transportConnector name="a"` +
+			` uri="amqp://127.0.0.1:1?transport.rejectFailedDeliveries=true"/></transportConnectors>`, "",
+			`risk: connector a has rejectFailedDeliveries without a redeliveryPlugin.*\nserved\n\z`, 0},
 		{`<unclosed>`, "", `m.xml:1: error: .*\nrefused\n\z`, 2},
 	} {
 		file := simFile(t, "m.xml", `<broker persistent="false">`+c.inside+`</broker>`)

@@ -100,10 +100,10 @@ func playScripts(t *testing.T, pairings []string) {
 	}
 }
 
-// cataloguedScripts returns the scripts of scenarios that come from ActiveMQ. Their first line has
-// a number below N400.
+// cataloguedScripts returns the scripts that are compared with ActiveMQ, by the number in their
+// first line: the scenarios below N400, which come from ActiveMQ, and those from N1000 on.
 func cataloguedScripts(t *testing.T) (files []string) {
-	numbered := regexp.MustCompile(`^# N[0-3]\d\d\b`)
+	numbered := regexp.MustCompile(`^# N([0-3]\d\d|1\d\d\d)\b`)
 	for _, file := range must.Get(filepath.Glob(scripts + "*/*.txt"))(t) {
 		if numbered.Match(must.Get(os.ReadFile(file))(t)) {
 			files = append(files, file)

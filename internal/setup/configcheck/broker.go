@@ -17,7 +17,7 @@ import (
 // them.
 func Broker(b *config.Broker) []Finding {
 	return slices.Concat(openListeners(b), UnsupportedDiscovery(b), selfBridges(b), unknownUsers(b),
-		loginFiles(b), tokenEndpoints(b), memoryLimit(b))
+		loginFiles(b), tokenEndpoints(b), memoryLimit(b), missingRetries(b))
 }
 
 // openListeners finds ports that other machines can use without a login.
@@ -130,6 +130,26 @@ func unknownUsers(b *config.Broker) (out []Finding) {
 					n.Name, n.UserName, err),
 				Consequence: "its bridges have none of the rights that the authorizationPlugin grants",
 				Fix:         "give it the userName and password of a user of the simpleAuthenticationPlugin"})
+		}
+	}
+	return out
+}
+
+// missingRetries finds the connectors that reject a failed delivery, which no plugin retries.
+func missingRetries(b *config.Broker) (out []Finding) {
+	if b.Scheduler != nil && b.Scheduler.Redelivery != nil {
+		return nil
+	}
+	rejects := func(o config.Option) bool {
+		return strings.TrimPrefix(o.Name, "transport.") == "rejectFailedDeliveries" &&
+			strings.EqualFold(o.Value, "true")
+	}
+	for _, t := range Opened(b) {
+		if slices.ContainsFunc(t.URI.Options, rejects) {
+			out = append(out, Finding{Level: Risk, Rule: NoRetries, Pos: t.Pos,
+				Text:        "connector " + t.Name + " has rejectFailedDeliveries without a redeliveryPlugin",
+				Consequence: "a message becomes a dead letter at its first failed delivery",
+				Fix:         "add the plugin; see docs/messaging/retries.md"})
 		}
 	}
 	return out

@@ -57,6 +57,7 @@ const (
 	KahaDBData     Rule = "kahadb-data"
 	KahaDBStranded Rule = "kahadb-stranded"
 	NeverConnects  Rule = "never-connects"
+	NoRetries      Rule = "no-retries"
 	JavaHeap       Rule = "java-heap"
 	NeverAnnounced Rule = "never-announced"
 
