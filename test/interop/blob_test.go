@@ -22,9 +22,12 @@ func TestJavaClientsSendBlobsWithALoginInThePath(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Flags: []string{
 		"--http", http, "--http-fileserver", dir, "--http-fileserver-limit", "2mb",
 		"--http-users", certs.File(t, "users", []byte("app: k3y, fileserver"))}})
-	const want = "no login: refused\nbefore the host: refused\nin the path: received\n" +
+	const rest = "no login: refused\nbefore the host: refused\nin the path: received\n" +
 		"Authenticator: refused\nAuthenticator, download: from ActiveMQ\n"
-	for _, jars := range []string{filepath.Join(need.ActiveMQ(t), "lib"), need.JMS6(t)} {
+	for jars, want := range map[string]string{
+		filepath.Join(need.ActiveMQ(t), "lib"): "default protocols: received\n" + rest,
+		need.JMS6(t):                           "default protocols: refused\n" + rest,
+	} {
 		out, err := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-cp",
 			filepath.Join(jars, "*"), "testdata/Blobs.java", b.URL(), http).CombinedOutput()
 		got := ""

@@ -11,7 +11,7 @@ import (
 // Version is a generation of the JMS client.
 type Version int
 
-// The generations: V5 is the javax client 5.17 of Debian's ActiveMQ, V6 the jakarta client 6.3.
+// The generations: V5 is the javax client 5.17 of Debian's ActiveMQ, V6 the jakarta client 6.4.
 const (
 	V5 Version = iota
 	V6

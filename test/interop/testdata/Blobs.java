@@ -17,9 +17,12 @@ public class Blobs {
             System.exit(1);
         });
         String broker = args[0], files = args[1] + "/fileserver/";
+        String withLogin = "http://" + files + "login/app/k3y/";
+        roundTrip("default protocols", broker, withLogin);
+        System.setProperty("org.apache.activemq.blob.allowedProtocols", "http");
         roundTrip("no login", broker, "http://" + files);
         roundTrip("before the host", broker, "http://app:k3y@" + files);
-        roundTrip("in the path", broker, "http://" + files + "login/app/k3y/");
+        roundTrip("in the path", broker, withLogin);
         Authenticator.setDefault(new Authenticator() {
             protected PasswordAuthentication getPasswordAuthentication() {
                 return new PasswordAuthentication("app", "k3y".toCharArray());
