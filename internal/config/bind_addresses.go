@@ -32,17 +32,17 @@ func (e addressEntry) String() string {
 	return fmt.Sprintf("%.60q", e.text)
 }
 
-// addressLists binds a connector's <transportConnectorPolicy>. allowFile is the file of its
-// allowList, or "". The policy is nil if there is none, or it is not enabled.
-func (b *builder) addressLists(connector *bean) (_ *iplist.Policy, allowFile string) {
+// addressLists binds a connector's <transportConnectorPolicy>. It returns nil if there is none, or
+// it is not enabled.
+func (b *builder) addressLists(connector *bean) *iplist.Policy {
 	n := connector.one("transportConnectorPolicy")
 	if n == nil {
-		return nil, ""
+		return nil
 	}
 	if !n.bool("enabled") {
 		b.Risk(n.at("enabled"), "<%s> is not enabled", n.el.Name).So("every address may connect").
 			Fix(`set enabled="true" to apply its lists`)
-		return nil, ""
+		return nil
 	}
 	problems := len(b.Problems)
 	allowed, allowFile := b.addressEntries(n, "allowList")
@@ -51,12 +51,17 @@ func (b *builder) addressLists(connector *bean) (_ *iplist.Policy, allowFile str
 	switch {
 	case len(allowed) > 0:
 		p.Allow = b.addressSet("allowList", allowed)
-	case n.has("allowList") && len(b.Problems) == problems:
+	case len(b.Problems) > problems:
+	case allowFile != "": // as a failed export leaves it, and as it is while a program rewrites it
+		b.Notice(n.at("allowList"), Restricting, Risk, "allowList: %s has no entries", allowFile).
+			So("every address that is not denied could connect").
+			Fix("list the networks of the clients and peers, or 0.0.0.0/0 and ::/0 for all")
+	case n.has("allowList"):
 		b.Risk(n.at("allowList"), "allowList has no entries").
 			So("every address that is not denied may connect, as in ActiveMQ").
 			Fix("list the networks of the clients and peers, such as 10.0.0.0/8")
 	}
-	return p, allowFile
+	return p
 }
 
 // addressEntries returns the entries of a list, and the file that they are from, if any.

@@ -72,6 +72,7 @@ func TestNoMistakeInAnAddressListWidensTheAccess(t *testing.T) {
 		"not enabled":    {element("enabled", "false"), "12", "every address may connect"},
 		"invalid denial": {element("denyList", "10.0.0.*"), "no start", "could connect"},
 		"no file":        {allow("file:/no/such/file"), "no start", "cannot read /no/such/file"},
+		"an empty file":  {allow(listFile(t, "# all")), "no start", "has no entries"},
 		"a URL":          {allow("https://mq/list"), "no start", "another kind than file:"},
 		"too many":       {allow(entries(maxAddressEntries + 1)), "no start", "more than 100000"},
 		"too large":      {allow(padded(maxAddressFileBytes + 1)), "no start", "larger than 10485760"},

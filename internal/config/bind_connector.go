@@ -59,7 +59,7 @@ func (b *builder) transport(n *bean) *Transport {
 		b.notOpened(at, name, u, s)
 		return nil
 	}
-	addresses, allowFile := b.addressLists(n)
+	addresses := b.addressLists(n)
 	var t *Transport
 	bind := func() { t = b.openedTransport(n, u) }
 	if u.OnlyOpenWire() {
@@ -69,7 +69,6 @@ func (b *builder) transport(n *bean) *Transport {
 	}
 	if t != nil {
 		t.Addresses = addresses
-		t.AllowFile = allowFile
 	}
 	return t
 }

@@ -22,7 +22,6 @@ type Transport struct {
 
 	TLS       *keystore.Files // its own <sslContext>; nil uses the broker's
 	Addresses *iplist.Policy  // who may connect; nil admits everybody
-	AllowFile string          // the file of its allowList, or ""
 
 	AutoStart    bool   // false: the port stays closed
 	Implied      bool   // the file has no uri for it; see Broker.AmazonMQ

@@ -136,7 +136,7 @@ func TestAChangedAddressFileAppliesAtOnceAndAFaultyOneNever(t *testing.T) {
 			t.Errorf("the list %q admits the address", text)
 		}
 	}
-	if !strings.Contains(log.String(), "has become empty") {
+	if !strings.Contains(log.String(), "has no entries") {
 		t.Errorf("the log does not name the empty list:\n%s", log)
 	}
 	reload("127.0.0.1/32\n")

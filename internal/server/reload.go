@@ -129,9 +129,6 @@ func (r *reloader) read() (*Setup, error) {
 	if name := c.Broker().Name; name != r.b.Name() {
 		return nil, errors.New("the file now configures another broker, " + name)
 	}
-	if err := r.b.checkAllowFiles(c.Broker()); err != nil {
-		return nil, err
-	}
 	return newSetup(c, r.b.options)
 }
 

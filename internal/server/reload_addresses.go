@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"reflect"
 
 	"hopwire/internal/config"
@@ -18,20 +17,6 @@ func (b *Broker) changeAddressLists(now *config.Broker) {
 		closed := l.SetAddresses(t.Addresses)
 		b.log.Info("address lists reloaded", "connector", l.config.Name, "closed", closed)
 	}
-}
-
-// checkAllowFiles returns an error if the file of an allowList has become empty. That would admit
-// everybody, and is what a reader sees while a program rewrites the file.
-func (b *Broker) checkAllowFiles(now *config.Broker) error {
-	for _, l := range b.listeners {
-		t, current := successorOf(l.config, now), l.Addresses()
-		isEmpty := t != nil && t.AllowFile != "" && t.Addresses.Allow == nil
-		if isEmpty && current != nil && current.Allow != nil {
-			return fmt.Errorf("%s: the allowList of connector %s has become empty, which would admit"+
-				" every address; if you mean that, list 0.0.0.0/0 and ::/0", t.AllowFile, t.Name)
-		}
-	}
-	return nil
 }
 
 // successorOf returns a connector as a newer file has it, or nil. Its name or its address may have
