@@ -162,7 +162,7 @@ linters:
             hopwire/internal/base/platform, hopwire/internal/base/rungroup,
             hopwire/internal/broker$, hopwire/internal/broker/conn,
             hopwire/internal/broker/mqttsession, hopwire/internal/domain/message,
-            hopwire/internal/domain/network,
+            hopwire/internal/domain/network, hopwire/internal/netio/address/iplist,
             hopwire/internal/front, hopwire/internal/netio/session,
             hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport,
             hopwire/internal/netio/wire, hopwire/openwire]

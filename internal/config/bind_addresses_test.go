@@ -65,9 +65,10 @@ func TestNoMistakeInAnAddressListWidensTheAccess(t *testing.T) {
 		"most entries": {allow(entries(maxAddressEntries)), "1", ""},
 		"most bytes":   {allow(padded(maxAddressFileBytes)), "1", ""},
 
-		"no length":      {allow("10.0.0.1"), "1", "write it as 10.0.0.1/32"},
-		"one invalid":    {allow("mq1,10.0.0.1/32"), "1", `"mq1" is not a block`},
-		"only invalid":   {allow(listFile(t, "\nsecret")), "", "list.txt:2:1: warning: allowList: this line"},
+		"no length":   {allow("10.0.0.1"), "1", "write it as 10.0.0.1/32"},
+		"one invalid": {allow("mq1,10.0.0.1/32"), "1", `"mq1" is not a block`},
+		"only invalid": {allow(listFile(t, "\nsecret")), "",
+			"list.txt:2:1: warning: allowList: this line"},
 		"an empty list":  {allow(""), "12", "allowList has no entries"},
 		"not enabled":    {element("enabled", "false"), "12", "every address may connect"},
 		"invalid denial": {element("denyList", "10.0.0.*"), "no start", "could connect"},

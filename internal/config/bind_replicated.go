@@ -157,8 +157,8 @@ func (x *replicationBinder) ownAddresses() (bind, advertise *URI) {
 func (x *replicationBinder) checkOptions(bind *URI) {
 	for _, o := range bind.Options {
 		if name := uri.TLSOptionName(o); name == "" || !bind.Encrypted() {
-			x.refuse("bind", advice.New("option "+o.Name+" has no effect here", "only ssl:// takes options: "+
-				strings.Join(tlsconfig.OptionNames, ", ")))
+			x.refuse("bind", advice.New("option "+o.Name+" has no effect here",
+				"only ssl:// takes options: "+strings.Join(tlsconfig.OptionNames, ", ")))
 		} else if !new(tlsconfig.Options).Set(name, o.Value) {
 			x.refuse("bind", advice.New("option "+o.Name+" is not valid", "write true or false"))
 		}

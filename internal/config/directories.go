@@ -72,7 +72,9 @@ func (b *builder) withFormerDirectories(root *spring.Node, path string, now *Con
 		}
 		return nil
 	}
-	if !hasStore(was.Directory) {
+	// A member has no store while it fetches a copy, but only Hopwire makes its directory.
+	isMember := was.Replication != nil && isDirectory(was.Directory)
+	if !hasStore(was.Directory) && !isMember {
 		return nil
 	}
 	// This holds even if the right directory has a store too, which may be another instance's.

@@ -21,11 +21,14 @@ func TestTheDataOfADebianInstanceIsWhereItsScriptsPutIt(t *testing.T) {
 		files, env      set
 		data, elsewhere string
 	}{
-		"the package's options":   {set{}, nil, state + "data", ""},
-		"an own base":             {set{conf + "/options": "ACTIVEMQ_BASE=ROOT/x"}, nil, state + "data", ""},
-		"an exported base":        {set{conf + "/options": "export ACTIVEMQ_BASE=ROOT/x"}, nil, "x/data", ""},
-		"own data":                {set{conf + "/options": "ACTIVEMQ_DATA=ROOT/y"}, nil, "y", ""},
-		"/etc/default":            {set{"etc/default/activemq": "export ACTIVEMQ_DATA=ROOT/y"}, nil, "y", ""},
+		"the package's options": {set{}, nil, state + "data", ""},
+		"an own base": {set{conf + "/options": "ACTIVEMQ_BASE=ROOT/x"}, nil,
+			state + "data", ""},
+		"an exported base": {set{conf + "/options": "export ACTIVEMQ_BASE=ROOT/x"}, nil,
+			"x/data", ""},
+		"own data": {set{conf + "/options": "ACTIVEMQ_DATA=ROOT/y"}, nil, "y", ""},
+		"/etc/default": {set{"etc/default/activemq": "export ACTIVEMQ_DATA=ROOT/y"}, nil,
+			"y", ""},
 		"the variable's old name": {set{}, set{"ACTIVEMQ_DATA_DIR": "ROOT/y"}, "y", ""},
 		"a base in the environment": {set{state + "data" + journal: ""}, base, state + "main/data",
 			state + "data"},
@@ -46,7 +49,8 @@ func TestTheDataOfADebianInstanceIsWhereItsScriptsPutIt(t *testing.T) {
 		for _, other := range p.KahaDB.Elsewhere {
 			elsewhere += dataOf(other.Dir)
 		}
-		if dataOf(p.Directory) != c.data || dataOf(p.TempDirectory) != c.data || elsewhere != c.elsewhere {
+		if dataOf(p.Directory) != c.data || dataOf(p.TempDirectory) != c.data ||
+			elsewhere != c.elsewhere {
 			t.Errorf("%s: the store is %s, the temp store %s, and KahaDB may be in %q; want %s and %q",
 				name, p.Directory, p.TempDirectory, elsewhere, c.data, c.elsewhere)
 		}

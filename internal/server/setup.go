@@ -272,7 +272,11 @@ func (s *Setup) Check() (warnings []string, err error) {
 
 // Content says with which messages the broker would start; see configcheck.Content.
 func (s *Setup) Content(ctx context.Context, progress func(line string)) (string, error) {
-	return configcheck.Content(ctx, s.config.Broker(), progress)
+	content := configcheck.Content(ctx, s.config.Broker(), progress)
+	if ctx.Err() != nil {
+		return "", context.Cause(ctx)
+	}
+	return content, nil
 }
 
 // Connectors returns the transport connectors that the broker will open.

@@ -11,7 +11,8 @@ var wildcardElements = []*Element{
 			"wildcardAuthorizationEntry", "compositeAuthorizationEntry")}},
 	{Name: "wildcardAuthorizationEntry", Doc: "allows the wildcards that its patterns cover",
 		Guards: true, Attributes: wildcardEntryAttributes},
-	{Name: "compositeAuthorizationEntry", Doc: "allows the members of composites that its patterns cover",
+	{Name: "compositeAuthorizationEntry",
+		Doc:    "allows the members of composites that its patterns cover",
 		Guards: true, Attributes: wildcardEntryAttributes},
 }
 

@@ -98,7 +98,8 @@ type reader struct {
 // declarations is refused. The error is a Problem.
 func ReadXML(file string, data []byte) (*Node, error) {
 	if len(data) > MaxFileBytes {
-		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1}, "the file is "+largerThan(MaxFileBytes),
+		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1},
+			"the file is "+largerThan(MaxFileBytes),
 			"check that this is the right file")
 	}
 	data, wide, err := fromUTF16(data)

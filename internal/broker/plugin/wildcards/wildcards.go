@@ -73,8 +73,8 @@ func (p *Plugin) check(c *conn.Conn, use policy.WildcardUse, d message.Destinati
 	}
 	err := message.Errorf(message.Denied, "User %s is not authorized to %s a composite or wildcard"+
 		" destination: %s", c.Principal.User, verbs[use], name)
-	p.host.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d, Count: 1,
-		Of: "user " + c.Principal.User + " " + verbs[use],
+	p.host.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d,
+		Count: 1, Of: "user " + c.Principal.User + " " + verbs[use],
 		Text: err.Error() + " (client " + c.ClientID + " at " + c.Remote.Address +
 			"; wildcardAuthorizationPlugin has no entry for it)"})
 	return err
