@@ -148,7 +148,9 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
+	stopFollowing := b.reloader.followAsSlave(slave)
 	st, id, err := s.openStore(slave, c, b.keys, fatal, b.fence.Release)
+	stopFollowing()
 	if err != nil {
 		b.http.close()
 		return err

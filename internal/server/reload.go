@@ -49,6 +49,35 @@ func (b *Broker) watchFile(ctx context.Context) error {
 	return nil
 }
 
+// followAsSlave keeps the last valid content of the file while the broker waits for its store,
+// until stop is called. If the file is invalid at the takeover, the users and rights must be those
+// that the master had, and not those of the slave's start.
+func (r *reloader) followAsSlave(x *slave) (stop func()) {
+	if !r.b.followsFile() {
+		return func() {}
+	}
+	g := rungroup.New(context.Background())
+	g.Go("file of a slave", func(ctx context.Context) error {
+		rungroup.Every(ctx, r.b.config.CheckPeriod, func() {
+			s, err := r.read()
+			if err == nil {
+				r.lastValid.Store(s)
+				x.noteFileError("")
+				return
+			}
+			what := "the file is invalid, so a takeover would use its last valid content: " + err.Error()
+			if isNew := x.noteFileError(what); isNew {
+				r.refuse(what)
+			}
+		})
+		return nil
+	})
+	return func() {
+		g.Stop()
+		_ = g.Wait() // it returns no error
+	}
+}
+
 func (r *reloader) check(ctx context.Context) {
 	s, err := r.read()
 	if err != nil {

@@ -43,6 +43,8 @@ type slave struct {
 	over     bool           // opening the store has succeeded or failed
 	listened bool           // the control socket is open, or is not to be tried again
 	view     *member.Status // of its group; nil without one
+	// fileError says why the configuration file cannot be reloaded, or is "".
+	fileError string
 	// sawMaster means that another broker was the master during the wait, so its end is a failover.
 	sawMaster bool
 	dial      persistence.CommandDialer // set before the first view
@@ -127,6 +129,15 @@ func (x *slave) note(kind, line string) {
 	}
 }
 
+// noteFileError records the state of the configuration file, and reports whether it has changed.
+func (x *slave) noteFileError(line string) (changed bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	changed = x.fileError != line
+	x.fileError = line
+	return changed
+}
+
 func (x *slave) waitsForLock() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -198,10 +209,14 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 	locked := lockedAt(x.setup.StoreDirectory())
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	var warnings []string
+	if x.fileError != "" {
+		warnings = append(warnings, x.fileError)
+	}
 	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
 		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
 		Database: x.setup.Database(), Waits: x.line, WaitKind: x.kind, Group: groupOf(x.view),
-		LockedAt: locked}, nil
+		LockedAt: locked, Warnings: warnings}, nil
 }
 
 // Operations implements operate.Subject.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hopwire/client"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/postgres"
 	"hopwire/test/kit/wait"
 )
@@ -143,6 +144,53 @@ func TestANewMasterAppliesTheChangesOfItsFileFirst(t *testing.T) {
 		end(t, b)
 		if n := b.networks; len(n) != 1 || n[0].Name != "new" || n[0].started {
 			t.Errorf("want only the new connector, and not started:\n%s", log)
+		}
+	}
+}
+
+func TestASlaveWithAnInvalidFileTakesOverWithItsLastValidUsers(t *testing.T) {
+	t.Parallel()
+	path := file(t, `dataDirectory="`+t.TempDir()+`"`, `<plugins>
+		<runtimeConfigurationPlugin checkPeriod="100"/><simpleAuthenticationPlugin><users>
+		<authenticationUser username="ann" password="old" groups="g"/></users>
+		</simpleAuthenticationPlugin></plugins>`)
+	edit := func(old, text string) {
+		content := strings.Replace(string(must.Get(os.ReadFile(path))(t)), old, text, 1)
+		must.OK(t, os.WriteFile(path+".new", []byte(content), 0o600))
+		must.OK(t, os.Rename(path+".new", path))
+	}
+	master := must.Get(must.Get(Load(path, quiet(func(string) {})))(t).Open(t.Context()))(t)
+	log := &wait.Output{}
+	waiting := must.Get(Load(path, quiet(func(line string) { fmt.Fprint(log, line) })))(t)
+	opened := make(chan *Broker, 1)
+	go func() {
+		b, _ := waiting.Open(t.Context()) // nil after an error
+		opened <- b
+	}()
+
+	edit(`"old"`, `"new"`)
+	wait.For(t, wait.Timeout, "the slave to read the new password", func() (string, bool) {
+		s := waiting.reloaded.Load()
+		return log.String(), s != nil && s.config.Broker().Auth.Users[0].Password == "new"
+	})
+	edit("<plugins>", "<plugins><misspelt/>")
+	wait.For(t, wait.Timeout, "the slave's warning", func() (string, bool) {
+		return log.String(), strings.Contains(log.String(), "NOT_RELOADED")
+	})
+	end(t, master)
+	b := <-opened
+	if b == nil {
+		t.Fatalf("the slave did not take over:\n%s", log)
+	}
+	defer end(t, b)
+	for password, want := range map[string]bool{"old": false, "new": true} {
+		conn, err := client.Dial(t.Context(), "tcp://b", client.WithDialer(b.Dial),
+			client.WithLogin("ann", password))
+		if err == nil {
+			must.OK(t, conn.Close(t.Context()))
+		}
+		if got := err == nil; got != want {
+			t.Errorf("the password %q gets in: %v, want %v", password, got, want)
 		}
 	}
 }

@@ -18,7 +18,8 @@ type Health struct {
 	Member   string               `json:"member,omitempty"` // its address in a replicated store
 	Healthy  bool                 `json:"healthy"`
 	Problems manage.List[Problem] `json:"problems"`
-	// Warnings are about a slow store, and the members of a replicated one. The broker stays healthy.
+	// Warnings are about a slow store, the members of a replicated one, and a slave's invalid file. The
+	// broker stays healthy.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -37,6 +38,9 @@ func HealthOf(s *manage.Status) Health {
 	}
 	if s.Group != nil {
 		h.Member, h.Problems, h.Warnings = s.Group.Address, groupProblems(s), groupWarnings(s.Group)
+	}
+	if s.Waits != "" { // a running broker has findings in their place
+		h.Warnings = append(h.Warnings, s.Warnings...)
 	}
 	switch {
 	case s.Waits == "":
