@@ -108,8 +108,8 @@ func (s *Session) Commit(ctx context.Context) error {
 			return fmt.Errorf("%w: %d of the received messages went back to the queue: %w", ErrRolledBack,
 				lost, ErrSlowConsumer)
 		}
-		return fmt.Errorf("%w: %d of the messages received before the failover "+
-			"were not redelivered", ErrRolledBack, stale)
+		return fmt.Errorf("%w: %d of its messages were received before a failover, "+
+			"and are delivered again", ErrRolledBack, stale)
 	}
 	select {
 	case err := <-results:

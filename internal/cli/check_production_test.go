@@ -156,3 +156,14 @@ func TestOneBrokerOfAMeshWithoutRoamingClientsIsARisk(t *testing.T) {
 	expect(t, exitDone, `b/conf/activemq.xml:\d+: risk: this broker lacks roamingClients.* 1 risk\b`,
 		append([]string{"check"}, files...)...)
 }
+
+func TestAHostWithAnOutdatedPasswordIsNotReady(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"--replicated", "--mesh"} {
+		dir := newCluster(t, kind, "--hosts", "a,b,c")
+		editFile(t, dir+"/a/conf/credentials.properties", "app.password=", "app.password=new")
+		files := must.Get(filepath.Glob(dir + "/*/conf/activemq.xml"))(t)
+		expect(t, exitFailed, `differ in their users.*\nnot ready for production\n\z`,
+			append([]string{"check", "--production"}, files...)...)
+	}
+}

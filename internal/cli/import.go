@@ -95,8 +95,8 @@ func (c *importCommand) find(out io.Writer) (*kahadb.Files, error) {
 		return nil, command.UsageError(c.Dir + " has the files of both kahaDB and mKahaDB: use" +
 			" hopwire start, which takes those that the configuration selects, or move the others away")
 	case !single && !source.Multi && c.CleanUp:
-		return nil, command.UsageError(c.Dir + " has no KahaDB journal (db-*.log); if you have deleted" +
-			" that, delete the directory of ActiveMQ's scheduler too")
+		return nil, command.UsageError(c.Dir + " has no KahaDB journal (db-*.log), so nothing is left" +
+			" to delete; if you have deleted it by hand, ActiveMQ's scheduler may have its own")
 	case !single && !source.Multi:
 		return nil, command.UsageError(c.Dir + " has no KahaDB journal (db-*.log): name the" +
 			" directory of <kahaDB> or <mKahaDB>")

@@ -111,5 +111,6 @@ func (c *initCommand) writeLocal(out io.Writer) error {
 		terminal.Fprintln(out, "  hopwire start", shellQuote(path))
 	}
 	terminal.Fprintln(out, "Clients connect to", scaffold.GroupURL)
+	terminal.Fprintln(out, "This group is a trial on one machine. For real machines, add --hosts.")
 	return nil
 }

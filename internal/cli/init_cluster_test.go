@@ -107,7 +107,7 @@ func TestARefusedInitChangesNothing(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--mesh --hosts x,y":                    `cluster.properties already exists`,
 		"--add c,d":                             `host.properties already exists`,
-		"--add c,A":                             `the host a twice`,
+		"--add c,A":                             `a is already one of the hosts`,
 		"--add c,d,e,f,g,h,i,j,k,l,m,n,o,p":     `16 hosts; it can have 1 to 15`,
 		"--add localhost":                       `only one is on loopback`,
 		"--add admin":                           `another folder`,

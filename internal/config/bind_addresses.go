@@ -132,7 +132,7 @@ func (b *builder) addressSet(list string, entries []addressEntry) *iplist.Set {
 			andMoreEntries(all)).So("Hopwire applies it").Fix("write it as %s", block)
 	}
 	if all := byForm[iplist.Invalid]; len(all) > 0 {
-		kind, consequence := Warning, "it admits nobody"
+		kind, consequence := Warning, "that entry is ignored, and the others apply"
 		switch {
 		case list == "denyList":
 			kind, consequence = Restricting, "the addresses that it stands for could connect"

@@ -181,7 +181,8 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 	}
 	index := make(map[string]int)
 	for _, u := range n.many("users") {
-		user := User{Name: u.text("username"), Password: u.raw("password"), Groups: u.list("groups")}
+		user := User{Pos: u.pos, Name: u.text("username"), Password: u.raw("password"),
+			Groups: u.list("groups")}
 		if len(user.Groups) == 0 && b.compat >= 6 {
 			user.Groups = []string{everybody}
 		}

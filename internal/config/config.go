@@ -277,6 +277,7 @@ type Rights struct {
 
 // User is one authenticationUser.
 type User struct {
+	Pos            Pos
 	Name, Password string
 	Groups         []string
 }

@@ -89,6 +89,7 @@ func followProduction(t *testing.T, kind string) {
 
 	java := o.connectJava()
 	sent := java.Send("queue://java", 50, "before {}")
+	o.addUser()
 	o.section("Add a host")
 	o.awaitFourthHost()
 	before := o.certificates()
@@ -181,6 +182,23 @@ func (o *operator) checkLogins() {
 		if out := o.shell("! (" + script + ")"); !strings.Contains(out, want) {
 			o.t.Errorf("%s printed %q, want a refusal with %q", script, out, want)
 		}
+	}
+}
+
+// addUser adds a user with the rights of the file's example.
+func (o *operator) addUser() {
+	o.shell(`cd prod/mq1/conf; echo shop.password=x7Kq2mZp >> credentials.properties
+		user='<authenticationUser username="shop" password="${shop.password}" groups="shop"/>'
+		entry=$(grep -o '<authorizationEntry queue="orders.*' activemq.xml)
+		sed -i "s,<users>,&$user,; s,<authorizationEntries>,&$entry," activemq.xml`)
+	o.section("Add a user, or change rights and limits")
+	const send = ". prod/applications/env.sh; hopwire send --user shop --password x7Kq2mZp "
+	// In a mesh, each command may reach another host.
+	for script, want := range map[string]string{"orders.new x": "sent", "other x": "not authorized"} {
+		wait.For(o.t, wait.Timeout, send+script+" to print "+want, func() (string, bool) {
+			out := o.shell(send + script + " || true")
+			return out, strings.Contains(out, want)
+		})
 	}
 }
 

@@ -155,7 +155,7 @@ func (c *Cluster) addHosts(names []string) error {
 		case err != nil:
 			return err
 		case slices.Contains(c.Hosts, host):
-			return inputErrorf("the cluster would have the host %s twice; name each host once", host)
+			return inputErrorf("%s is already one of the hosts; name each host once", host)
 		case host == adminFolder || host == applicationsFolder:
 			return inputErrorf("%s is the name of another folder; give that host with its domain", host)
 		case len(c.Hosts) > 0 && isLoopback(host) != isLoopback(c.Hosts[0]):

@@ -74,7 +74,7 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 		return nil, nil, message.Errorf(message.Unavailable, "%w; for a broker at another address, give"+
 			" --brokerUrl (hopwire status lists the addresses)", err)
 	case errors.Is(err, client.ErrUnavailable):
-		return nil, nil, message.Errorf(message.Unavailable, "%w", err)
+		return nil, nil, message.Errorf(message.Unavailable, "%w%s", err, f.variablesHint(uri))
 	case errors.As(err, &refused):
 		return nil, nil, fmt.Errorf("%w%s", err, loginHint(refused, user, strings.Contains(uri, "ssl:")))
 	case ctx.Err() != nil:

@@ -52,3 +52,13 @@ func loginFor(url, user, password string) (string, string) {
 	}
 	return user, password
 }
+
+// variablesHint explains why the trust store of the variables was not used for url, or returns "".
+func (f *tlsFlags) variablesHint(url string) string {
+	isLeftOut := os.Getenv(trustVariable) != "" && variableFor(url, trustVariable) == ""
+	if !isLeftOut || f.keys == nil || f.TrustStore != "" {
+		return ""
+	}
+	return " ($" + trustVariable + " and the login are only for the addresses in $" + urlVariable +
+		"; give --ca, --user and --password)"
+}

@@ -1,6 +1,7 @@
 package configcheck
 
 import (
+	"maps"
 	"slices"
 
 	"hopwire/internal/config"
@@ -13,6 +14,7 @@ func (r *Report) checkClients() {
 	for _, n := range r.network.Nodes {
 		if n.RoamingClients {
 			r.checkRoaming(n)
+			r.checkSameUsers(n)
 			continue
 		}
 		r.checkLeftOut(n)
@@ -46,6 +48,36 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 			"a client that moves to or from it does not get what one broker would give",
 			`set roamingClients="true" here too, unless its clients never use another broker`)
 	}
+}
+
+// checkSameUsers finds a broker whose clients could not log in to a peer to which they may move, or
+// the reverse. Bridges may have their own users on each broker.
+func (r *Report) checkSameUsers(n *topology.Node) {
+	for _, b := range n.Out {
+		if b.Reverse || !b.To.RoamingClients || maps.Equal(clientLogins(n), clientLogins(b.To)) {
+			continue
+		}
+		r.add(Risk, UsersDiffer, n.Pos,
+			"this broker and the one in "+lineOf(b.To.Pos)+" differ in their users or passwords",
+			"whether a client gets in depends on the broker that it reaches",
+			"give all brokers with roamingClients the same users")
+		return
+	}
+}
+
+// clientLogins returns the passwords in the file, by user, without those of peerGroups.
+func clientLogins(n *topology.Node) map[string]string {
+	logins := map[string]string{}
+	if n.Auth == nil {
+		return logins
+	}
+	isPeerGroup := func(group string) bool { return slices.Contains(n.PeerGroups, group) }
+	for _, u := range n.Auth.Users {
+		if !slices.ContainsFunc(u.Groups, isPeerGroup) {
+			logins[u.Name] = u.Password
+		}
+	}
+	return logins
 }
 
 // hasRoamingPeer reports whether a broker and one of its peers both have roamingClients.

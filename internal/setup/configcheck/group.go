@@ -91,6 +91,10 @@ func disagreement(a, b *config.Broker) Finding {
 		return Finding{Text: "differ in brokerName or brokerId",
 			Consequence: "after a failover, peers take the master for another broker",
 			Fix:         "give all members the same"}
+	case slices.Contains(a.Differences(b), "plugins"):
+		return Finding{Text: "differ in their users, passwords, rights or other plugins",
+			Consequence: "who may do what changes with a failover",
+			Fix:         "give all members the same <plugins> and property files"}
 	case x.ElectionTimeout != y.ElectionTimeout:
 		return Finding{Text: "differ in electionTimeout",
 			Consequence: "the time of a failover depends on which member is the master",

@@ -54,7 +54,7 @@ func clientsLogIn(f *File) (out []Finding) {
 		}
 		for _, u := range b.Auth.Users {
 			if isWeak(u.Name, u.Password) {
-				out = append(out, weakPassword(b.Pos, "user "+u.Name))
+				out = append(out, weakPassword(u.Pos, "user "+u.Name))
 			}
 		}
 	}
