@@ -44,7 +44,7 @@ type Options struct {
 	guess     string // ${activemq.base} if it had to be guessed; otherwise ""
 	installed bool   // the file is on the disk, where it may belong to an installation of ActiveMQ
 	root      string // see startscript.Installation
-	former    bool   // the directories are chosen as up to 0.4.0; see withFormerDirectories
+	former    bool   // the directories are chosen as up to 0.4.0; see inspectAsFormerly
 	moved     bool   // they may differ from those
 }
 
@@ -367,9 +367,9 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 		}
 	}
 	if o.moved {
-		now, _ := usable(c, log.Problems)
-		if former := b.withFormerDirectories(root, path, now); former != nil {
-			return former, nil
+		former, problems := b.inspectAsFormerly(root, path)
+		if former != nil && keepsFormerDirectories(former, c, len(problems) > 0, len(log.Problems) > 0) {
+			return former, problems
 		}
 	}
 	return c, log.Problems

@@ -51,40 +51,53 @@ func (o *Options) followScripts(directories map[string]string, log *finding.Log)
 	}
 }
 
-// withFormerDirectories returns the configuration as Hopwire read it up to 0.4.0, without
-// followScripts, if the broker has run that way or can only run that way. Otherwise it returns nil.
-// now is the present reading, or nil if that has problems.
-func (b *builder) withFormerDirectories(root *spring.Node, path string, now *Config) *Config {
+// inspectAsFormerly reads the file as Hopwire did up to 0.4.0, without followScripts.
+func (b *builder) inspectAsFormerly(root *spring.Node, path string) (*Config, Problems) {
 	o := *b.opts
 	o.former, o.moved = true, false
 	o.ReadFile = b.doc.Read
-	former, problems := inspectTree(root, path, &o)
-	switch {
-	case len(problems) > 0:
-		return nil
-	case now == nil:
-		return former
-	}
+	return inspectTree(root, path, &o)
+}
+
+// keepsFormerDirectories reports whether a broker has run with the former reading of its file, or
+// can only run that way. If that decides where its store is, it adds a notice to former.
+//
+// An existing store decides first. A problem in one reading, such as a file that only the other
+// finds, must stop the broker, and not move it to another store.
+func keepsFormerDirectories(former, now *Config, formerFails, nowFails bool) bool {
 	was, is := &former.Broker().Persistence, &now.Broker().Persistence
-	if !was.OnDisk() || !is.OnDisk() || was.Directory == is.Directory {
-		if usesFormerFiles(former, now) {
-			return former
-		}
-		return nil
+	storeMoves := was.OnDisk() && is.OnDisk() && was.Directory != is.Directory
+	switch {
+	case storeMoves && wasUsed(was):
+		// This holds even if the right directory has a store too, which may be another instance's.
+		was.KahaDB.Elsewhere = []OtherKahaDB{{Dir: is.Directory}}
+		former.Notices = append(former.Notices, keptStoreNotice(former.Broker().Pos, was, is))
+		return true
+	case formerFails, storeMoves && wasUsed(is):
+		return false
 	}
-	// A member has no store while it fetches a copy, but only Hopwire makes its directory.
-	isMember := was.Replication != nil && isDirectory(was.Directory)
-	if !hasStore(was.Directory) && !isMember {
-		return nil
-	}
-	// This holds even if the right directory has a store too, which may be another instance's.
-	was.KahaDB.Elsewhere = []OtherKahaDB{{Dir: is.Directory}}
-	former.Notices = append(former.Notices, Notice{Pos: former.Broker().Pos, Kind: Warning,
-		Impact: Differs, Text: "ActiveMQ's scripts put the store into " + is.Directory +
+	return nowFails || (!storeMoves && usesFormerFiles(former, now))
+}
+
+// wasUsed reports whether Hopwire has run on a store's directory. A member has no store while it
+// fetches a copy, but only Hopwire makes its directory.
+func wasUsed(p *Persistence) bool {
+	return hasStore(p.Directory) || (p.Replication != nil && isDirectory(p.Directory))
+}
+
+func keptStoreNotice(at Pos, was, is *Persistence) Notice {
+	n := Notice{Pos: at, Kind: Warning, Impact: Differs,
+		Text: "ActiveMQ's scripts put the store into " + is.Directory +
 			", but an earlier version of Hopwire created it in " + was.Directory,
 		Consequence: "the broker goes on using the existing store",
-		Fix:         "to keep it there, name that directory in the file"})
-	return former
+		Fix:         "to keep it there, name that directory in the file"}
+	if hasStore(is.Directory) {
+		n.Impact = Risk
+		n.Text = "there are two stores, in " + was.Directory + " and in " + is.Directory
+		n.Consequence = "the broker uses the first, and the messages of the second are not delivered"
+		n.Fix = "name this broker's directory in the file"
+	}
+	return n
 }
 
 // usesFormerFiles reports whether a broker has left its temp store or its blobs in a directory that

@@ -2,6 +2,7 @@ package config
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -54,5 +55,56 @@ func TestTheDataOfADebianInstanceIsWhereItsScriptsPutIt(t *testing.T) {
 			t.Errorf("%s: the store is %s, the temp store %s, and KahaDB may be in %q; want %s and %q",
 				name, p.Directory, p.TempDirectory, elsewhere, c.data, c.elsewhere)
 		}
+	}
+}
+
+// loadDebian loads an instance whose file needs the list ${activemq.data}/allowed.
+func loadDebian(t *testing.T, files map[string]string) (*Config, error) {
+	t.Helper()
+	const file = "etc/activemq/instances-enabled/main/activemq.xml"
+	files["usr/share/activemq/activemq-options"] = `ACTIVEMQ_BASE="ROOT/var/lib/activemq/$INSTANCE"`
+	files[file] = `<beans>
+		<bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
+		<broker><persistenceAdapter><kahaDB directory="${activemq.data}/s"/></persistenceAdapter>
+		<transportConnectors><transportConnector uri="tcp://localhost:0"><transportConnectorPolicy>
+		<remoteAddressConnectorPolicy allowList="file:${activemq.data}/allowed"/>
+		</transportConnectorPolicy></transportConnector></transportConnectors></broker></beans>`
+	root := install(t, files)
+	return Load(filepath.Join(root, file), Options{root: root,
+		LookupEnv: func(string) (string, bool) { return "", false }})
+}
+
+const (
+	formerData  = "var/lib/activemq/main/data"
+	presentData = "var/lib/activemq/data"
+)
+
+func TestAMissingFileDoesNotMoveABrokerToAnotherStore(t *testing.T) {
+	for used, other := range map[string]string{formerData: presentData, presentData: formerData} {
+		c, err := loadDebian(t, map[string]string{used + "/s/format": "hopwire store 8\n",
+			other + "/allowed": "10.0.0.0/8"})
+		if err == nil {
+			t.Errorf("the store is in %s, but the broker opens %s", used, c.Broker().Persistence.Directory)
+		} else if want := used + "/allowed"; !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %q, want one about %s", err, want)
+		}
+	}
+}
+
+func TestAStoreInBothDirectoriesIsARisk(t *testing.T) {
+	files := map[string]string{}
+	for _, data := range []string{formerData, presentData} {
+		files[data+"/s/format"] = "hopwire store 8\n"
+		files[data+"/allowed"] = "10.0.0.0/8"
+	}
+	c, err := loadDebian(t, files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	namesOther := func(n Notice) bool {
+		return n.Impact == Risk && strings.Contains(n.Text, presentData+"/s")
+	}
+	if !slices.ContainsFunc(c.Notices, namesOther) {
+		t.Errorf("notices = %v, want a risk that names the unused store", c.Notices)
 	}
 }

@@ -14,8 +14,23 @@ const placeholderBroker = `<beans><bean class="org.springframework.beans.factory
 // loadInstalled writes files below a new root, and loads the activemq.xml in conf.
 func loadInstalled(t *testing.T, conf string, files, env map[string]string) (*Config, string) {
 	t.Helper()
-	root := t.TempDir()
 	files[conf+"/activemq.xml"] = placeholderBroker
+	root := install(t, files)
+	c, err := Load(filepath.Join(root, conf, "activemq.xml"), Options{root: root,
+		LookupEnv: func(name string) (string, bool) {
+			value, set := env[name]
+			return strings.ReplaceAll(value, "ROOT", root), set
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c, root
+}
+
+// install writes files below a new directory, whose path replaces ROOT in them.
+func install(t *testing.T, files map[string]string) (root string) {
+	t.Helper()
+	root = t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -26,15 +41,7 @@ func loadInstalled(t *testing.T, conf string, files, env map[string]string) (*Co
 			t.Fatal(err)
 		}
 	}
-	c, err := Load(filepath.Join(root, conf, "activemq.xml"), Options{root: root,
-		LookupEnv: func(name string) (string, bool) {
-			value, set := env[name]
-			return strings.ReplaceAll(value, "ROOT", root), set
-		}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c, root
+	return root
 }
 
 func TestTheEnvFileGivesPlaceholdersAndDirectories(t *testing.T) {
