@@ -50,6 +50,7 @@ func editFile(t *testing.T, path, old, text string) {
 func TestEachMistakeFailsItsItemOfTheChecklist(t *testing.T) {
 	t.Parallel()
 	const xml, store = "activemq.xml", `<kahaDB directory="${activemq.data}/store"/>`
+	const md5OfPassword = "5f4dcc3b5aa765d61d8327deb882cf99"
 	for _, c := range []struct{ file, old, text, want string }{
 		{xml, store, `<kahaDB/>`, "store"},
 		{xml, store, `<kahaDB directory="store"/>`, "store"},
@@ -66,10 +67,15 @@ func TestEachMistakeFailsItsItemOfTheChecklist(t *testing.T) {
 		{xml, `${app.password}`, `x7Kq2mZ`, "login"},
 		{xml, `${app.password}`, `x7Kq2mZp`, ""},
 		{xml, `${app.password}`, `Change-Me`, "login"},
+		{xml, `"app" password="${app.password}"`, `"Warehouse" password="Warehouse"`, "login"},
 		{xml, `peerGroups="bridges"`, ``, "peers"},
 		{xml, `<property name="users"`, `<property name="other"`, "console"},
 		{xml, `<property name="keyStorePath"`, `<property name="other"`, "console"},
 		{"console-users.properties", "prometheus: ", "user: user, user\n#", "console findings"},
+		{"console-users.properties", "prometheus: ", "ann: x7Kq2mZ, admin\n#", "console"},
+		{"console-users.properties", "prometheus: ", "ann: x7Kq2mZp, admin\n#", ""},
+		{"console-users.properties", "prometheus: ", "ann: MD5:" + md5OfPassword + ", admin\n#",
+			"console"},
 		{xml, `schedulerSupport=`, `deleteAllMessagesOnStartup="true" schedulerSupport=`, "findings"},
 		{xml, `schedulerSupport=`, `unknown=`, "findings"},
 	} {
@@ -124,14 +130,55 @@ func TestTheChecklistReadsTheLoginModules(t *testing.T) {
 	}
 }
 
-func TestASecretFailsTheChecklistIfEveryUserCanReachAndReadIt(t *testing.T) {
-	t.Parallel()
+// newReachableHost returns the conf directory of a new host, which every user can reach.
+func newReachableHost(t *testing.T) (conf string) {
+	t.Helper()
 	dir := newCluster(t, "--hosts", "a")
-	conf := dir + "/a/conf/"
+	conf = dir + "/a/conf/"
 	temporary := filepath.Dir(dir)
 	for _, parent := range []string{conf, dir + "/a", dir, temporary, filepath.Dir(temporary)} {
 		must.OK(t, os.Chmod(parent, 0o755))
 	}
+	return conf
+}
+
+func TestTheChecklistFindsAPasswordThatIsWrittenWithEscapes(t *testing.T) {
+	t.Parallel()
+	for file, password := range map[string]string{
+		"activemq.xml":    "x7Kq&amp;2mZp",
+		"host.properties": "${escaped}",
+	} {
+		conf := newReachableHost(t)
+		editFile(t, conf+"activemq.xml", "${app.password}", password)
+		editFile(t, conf+"host.properties", "host.listen=", `escaped=x7Kq\:2mZp`+"\nhost.listen=")
+		must.OK(t, os.Chmod(conf+file, 0o644))
+		if got := failedItems(t, conf+"activemq.xml"); !slices.Equal(got, []string{"secrets"}) {
+			t.Errorf("failed items = %q with a password in a readable %s, want secrets", got, file)
+		}
+	}
+}
+
+func TestTheChecklistReadsTheRightsInADirectory(t *testing.T) {
+	t.Parallel()
+	for url, want := range map[string]string{
+		"ldap://b":  "encryption secrets",
+		"ldaps://b": "secrets",
+	} {
+		file := newReachableHost(t) + "activemq.xml"
+		editFile(t, file, "<!-- Java clients subscribe to these when they connect. -->", "")
+		editFile(t, file, "<authorizationMap>", `<cachedLDAPAuthorizationMap connectionURL="`+url+
+			`" connectionUsername="ann" connectionPassword="x7Kq2mZp"/><!--`)
+		editFile(t, file, "</authorizationMap>", "-->")
+		must.OK(t, os.Chmod(file, 0o644))
+		if got := strings.Join(failedItems(t, file), " "); got != want {
+			t.Errorf("with %s the failed items are %q, want %q", url, got, want)
+		}
+	}
+}
+
+func TestASecretFailsTheChecklistIfEveryUserCanReachAndReadIt(t *testing.T) {
+	t.Parallel()
+	conf := newReachableHost(t)
 	secret := []string{"credentials.properties", "console-users.properties", "host.pem"}
 	for _, name := range append(secret, "activemq.xml", "host.properties", "ca.pem") {
 		must.OK(t, os.Chmod(conf+name, 0o644))

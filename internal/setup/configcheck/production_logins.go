@@ -1,9 +1,9 @@
 package configcheck
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
+	"html"
 	"maps"
 	"net/url"
 	"os"
@@ -23,10 +23,15 @@ import (
 // minPassword is the shortest password that passes, as in NIST SP 800-63B.
 const minPassword = 8
 
+// guesses returns the passwords that an intruder tries first, in lower case.
+func guesses(user string) []string {
+	return []string{strings.ToLower(user), "password", "password1", "changeit", "changeme",
+		"change-me", "activemq", "admin123", "12345678", "123456789"}
+}
+
 func isWeak(user, password string) bool {
-	examples := []string{user, "password", "changeit", "changeme", "change-me", "activemq"}
 	return len(password) < minPassword || jetty.IsStock(user, password) ||
-		slices.Contains(examples, strings.ToLower(password))
+		slices.Contains(guesses(user), strings.ToLower(password))
 }
 
 func weakPassword(at config.Pos, whose string) Finding {
@@ -112,7 +117,7 @@ func weakUsers(path string) (users []string) {
 	return users
 }
 
-// weakConsoleUsers returns the console's users who have one of ActiveMQ's stock passwords.
+// weakConsoleUsers returns the console's users whose password is weak.
 func weakConsoleUsers(w *config.Web) (users []string) {
 	for _, m := range passwordModules(w.JAAS) {
 		users = append(users, weakUsers(usersFile(w.JAAS, m))...)
@@ -122,27 +127,54 @@ func weakConsoleUsers(w *config.Web) (users []string) {
 	}
 	realm, err := settings.UsersFile(w.Users).Read()
 	if err != nil {
-		return nil // webServer reports it
+		return users // webServer reports it
 	}
-	return realm.StockUsers()
+	stock := realm.StockUsers()
+	text, _ := config.ReadRegularFile(w.Users) // it has just been read
+	lines := properties.Decode(strings.TrimPrefix(string(text), "\uFEFF"))
+	for _, user := range slices.Sorted(maps.Keys(lines)) {
+		written, _, _ := strings.Cut(lines[user], ",")
+		password, _ := jetty.Deobfuscate(strings.TrimSpace(written)) // a damaged one admits nobody
+		// A hash does not show the length of its password, so only guessing finds a weak one.
+		logsInWeakly := func(guess string) bool {
+			_, ok := realm.Check(user, guess)
+			return ok && isWeak(user, guess)
+		}
+		tries := append(guesses(user), password)
+		if slices.Contains(stock, user) || slices.ContainsFunc(tries, logsInWeakly) {
+			users = append(users, user)
+		}
+	}
+	return users
 }
 
-// directoriesInClearText finds the login modules that send passwords to LDAP without TLS.
+// directoriesInClearText finds the login modules and the rights that use LDAP without TLS.
 func directoriesInClearText(b *config.Broker) (out []Finding) {
-	modules := passwordModules(b.JAAS)
-	for _, m := range modules {
-		isPlain := func(text string) bool {
-			u, err := url.Parse(text)
-			return err == nil && u.Scheme == "ldap" && !onLoopback(u.Hostname())
-		}
-		if !strings.EqualFold(m.Options["connectionProtocol"], "ssl") &&
-			slices.ContainsFunc(strings.Fields(m.Options["connectionURL"]), isPlain) {
+	for _, m := range passwordModules(b.JAAS) {
+		if dialsPlainLDAP(m.Options) {
 			out = append(out, Finding{Pos: config.Pos{File: b.JAAS.File, Line: m.Line},
 				Text:        "the login module dials its directory without TLS",
 				Consequence: "the users' passwords cross the network in clear text", Fix: "use ldaps://"})
 		}
 	}
+	if a := b.Authorization; a != nil && a.LDAP != nil && dialsPlainLDAP(a.LDAP.Attributes()) {
+		out = append(out, Finding{Pos: a.LDAP.Pos,
+			Text:        "the rights are read from a directory without TLS",
+			Consequence: "its password and the rights cross the network in clear text",
+			Fix:         "use ldaps://"})
+	}
 	return out
+}
+
+// dialsPlainLDAP reports whether the options of an LDAP client let it dial another machine without
+// TLS.
+func dialsPlainLDAP(options map[string]string) bool {
+	isPlain := func(text string) bool {
+		u, err := url.Parse(text)
+		return err == nil && u.Scheme == "ldap" && !onLoopback(u.Hostname())
+	}
+	return !strings.EqualFold(options["connectionProtocol"], "ssl") &&
+		slices.ContainsFunc(strings.Fields(options["connectionURL"]), isPlain)
 }
 
 func secretsArePrivate(f *File) (out []Finding) {
@@ -176,7 +208,7 @@ func secretFiles(f *File) (paths []string) {
 	for _, j := range realms {
 		for _, m := range passwordModules(j) {
 			paths = append(paths, usersFile(j, m))
-			if m.Options["connectionPassword"] != "" {
+			if m.Options["connectionPassword"] != "" || m.Options["consoleClientSecret"] != "" {
 				paths = append(paths, j.File)
 			}
 		}
@@ -184,12 +216,21 @@ func secretFiles(f *File) (paths []string) {
 	// The XML and its property files count if a password stands in them, and not only its name.
 	secrets := passwordsOf(b)
 	for path, text := range f.sources {
-		if slices.ContainsFunc(secrets, func(s string) bool { return bytes.Contains(text, []byte(s)) }) {
+		if containsAny(string(text), secrets) {
 			paths = append(paths, path)
 		}
 	}
 	slices.Sort(paths)
 	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return path == "" })
+}
+
+// containsAny reports whether one of some values stands in a file, as it is or with the escapes of
+// XML or of a property file.
+func containsAny(text string, values []string) bool {
+	readings := slices.AppendSeq([]string{text, html.UnescapeString(text)},
+		maps.Values(properties.Decode(text)))
+	all := strings.Join(readings, "\n")
+	return slices.ContainsFunc(values, func(value string) bool { return strings.Contains(all, value) })
 }
 
 // passwordsOf returns the passwords and tokens of a broker's settings.
@@ -204,6 +245,9 @@ func passwordsOf(b *config.Broker) (all []string) {
 	}
 	if r := b.Persistence.Replication; r != nil {
 		all = append(all, r.Token)
+	}
+	if a := b.Authorization; a != nil && a.LDAP != nil {
+		all = append(all, a.LDAP.Attributes()["connectionPassword"])
 	}
 	if d := b.Persistence.Database; d != nil {
 		all = append(all, d.Password)
