@@ -114,11 +114,8 @@ const description = "Hopwire is a message broker that replaces ActiveMQ Classic 
 	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
 	" lock or a broker)."
 
-// vars returns the values of ${name} in struct tags.
-func vars() kong.Vars {
-	return kong.Vars{"version": about(), "brokerURL": messaging.LocalURL,
-		"clientURL": messaging.DefaultURL()}
-}
+// vars are the values of ${name} in struct tags.
+var vars = kong.Vars{"version": about(), "brokerURL": messaging.LocalURL}
 
 // newParser builds kong's model of the command line.
 func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
@@ -126,7 +123,8 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 		kong.Name("hopwire"),
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
-		vars(),
+		vars,
+		kong.Resolvers(kong.ResolverFunc(messaging.ResolveURL)),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(command.DecodeDuration)),
 		kong.PostBuild(command.ExpandHelp),
 		kong.PostBuild(command.GroupCommands),

@@ -137,7 +137,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 	heir := broker.Start(t, broker.Hopwire, broker.Options{Name: "heir"})
 	listed, _ := play(t, "drain", b.URL(), "--check", "--to", heir.URL())
 	quiet(t, "drain", listed)
-	parser, err := kong.New(&grammar{}, vars())
+	parser, err := kong.New(&grammar{}, vars)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -205,3 +205,14 @@ func TestRenewReplacesOnlyTheHostsKeysAndKeepsTheirAliases(t *testing.T) {
 	}
 	expectReady(t, dir)
 }
+
+func TestTheURLOfTheEnvironmentIsOnlyForDialling(t *testing.T) {
+	t.Setenv("HOPWIRE_BROKER_URL", "fromvariable://${unset}:1?jms.password=x7Kq2mZp")
+	expect(t, exitDone, `^hopwire \d`, "version")
+	expect(t, exitDone, `--brokerUrl="tcp://localhost:61616"`, "send", "--help")
+	t.Setenv("HOPWIRE_BROKER_URL", "fromvariable://a:1")
+	expect(t, exitUsage, `fromvariable`, "send", "q", "text")
+	expect(t, exitUsage, `fromvariable`, "browse", "q")
+	expect(t, exitUsage, `fromvariable`, "verify")
+	expect(t, exitUsage, `fromflag`, "send", "q", "text", "--amqurl", "fromflag://a:1")
+}

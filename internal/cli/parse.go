@@ -34,7 +34,7 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 		}
 		switch flag := step.Flag.Target.Interface().(type) {
 		case kong.VersionFlag:
-			err = flag.BeforeReset(parser, vars())
+			err = flag.BeforeReset(parser, vars)
 		case interface{ BeforeReset(*kong.Context) error }: // --help, whose type is not exported
 			err = flag.BeforeReset(parsed)
 		}
@@ -43,6 +43,9 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 		}
 	}
 	if err := parsed.Reset(); err != nil { // sets the defaults, and the values of the environment
+		return nil, err
+	}
+	if err := parsed.Resolve(); err != nil {
 		return nil, err
 	}
 	if _, err := parsed.Apply(); err != nil {

@@ -24,7 +24,7 @@ import (
 type Browse struct {
 	Args     []string `arg:"" optional:"" name:"dest" help:"@browseDest"`
 	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
-	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${clientURL}" help:"@browseURL"`
+	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
 	User     string   `placeholder:"NAME" help:"User name."`
 	Password string   `placeholder:"PASSWORD" help:"Password."`
 	Selector string   `short:"s" placeholder:"SELECTOR" help:"@messagesSelector"`

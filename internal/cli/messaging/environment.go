@@ -1,11 +1,12 @@
 package messaging
 
 import (
-	"cmp"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/alecthomas/kong"
 )
 
 // The variables that name some brokers, and say how to reach them. The applications' folder of
@@ -20,8 +21,16 @@ const (
 // LocalURL is the address of a broker with the default settings on this machine.
 const LocalURL = "tcp://localhost:61616"
 
-// DefaultURL returns the URL of a command that is given none.
-func DefaultURL() string { return cmp.Or(os.Getenv(urlVariable), LocalURL) }
+// ResolveURL is a kong.ResolverFunc that puts urlVariable in place of the default of a client's
+// URL. As a default itself, the value would be shown by --help, with any password in it, and kong
+// would expand it for every command.
+func ResolveURL(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	isClientURL := flag.HasDefault && (flag.Name == "brokerUrl" || flag.Name == "amqurl")
+	if url := os.Getenv(urlVariable); isClientURL && url != "" {
+		return url, nil
+	}
+	return nil, nil
+}
 
 // variableFor returns a variable's value if all addresses of url are among those of urlVariable,
 // and otherwise "". So the password reaches no other broker, and no port without TLS by mistake.

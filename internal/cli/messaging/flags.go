@@ -62,7 +62,7 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 
 // dialFlags are the options of commands that connect as a client.
 type dialFlags struct {
-	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${clientURL}" help:"@anyBrokerURL"`
+	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"@anyBrokerURL"`
 	User      string `name:"user" placeholder:"NAME" help:"User name."`
 	Password  string `name:"password" placeholder:"PASSWORD" help:"Password."`
 	tlsFlags

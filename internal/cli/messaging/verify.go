@@ -1,10 +1,12 @@
 package messaging
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -117,7 +119,7 @@ func (c *Verify) start(ctx context.Context, view *verifyView) (*verify.Run, erro
 		c.URLs = append(c.URLs, c.BrokerURL)
 	}
 	if len(c.URLs) == 0 {
-		c.URLs = []string{DefaultURL()}
+		c.URLs = []string{cmp.Or(os.Getenv(urlVariable), LocalURL)}
 	}
 	urls := strings.Join(c.URLs, " ")
 	c.User, c.Password = loginFor(urls, c.User, c.Password)
