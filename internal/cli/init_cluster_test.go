@@ -163,6 +163,7 @@ func TestANewHostOfAMeshGetsTheEditedFilesAndChangesNoOtherHost(t *testing.T) {
 	file := dir + "/a/conf/activemq.xml"
 	edited := strings.Replace(treeOf(t, dir)["a/conf/activemq.xml"], "10 gb", "7 gb", 1)
 	must.OK(t, os.WriteFile(file, []byte(edited), 0o600))
+	must.OK(t, os.WriteFile(dir+"/a/conf/host.pem.bak", []byte("key"), 0o600))
 	before := treeOf(t, dir)
 	expect(t, exitDone, `ssl://a:61617,ssl://b:61617,ssl://c:61617`, "init", "--add", "b,c", dir)
 	after := treeOf(t, dir)
@@ -173,6 +174,9 @@ func TestANewHostOfAMeshGetsTheEditedFilesAndChangesNoOtherHost(t *testing.T) {
 	}
 	if after["c/conf/activemq.xml"] != edited {
 		t.Error("the new host lacks the edit")
+	}
+	if after["c/conf/host.pem.bak"] != "" {
+		t.Error("the new host has another host's key")
 	}
 	expectReady(t, dir)
 }

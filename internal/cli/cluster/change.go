@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/config/spring"
@@ -132,7 +133,9 @@ func (c *Cluster) commonFiles() (files []file, err error) {
 		return nil, err
 	}
 	for _, entry := range entries {
-		if slices.Contains([]string{hostKeyFile, hostFile, membersFile}, entry.Name()) {
+		// This includes a copy such as host.pem.bak, which has that host's key.
+		isOwn := func(name string) bool { return strings.HasPrefix(entry.Name(), name) }
+		if slices.ContainsFunc([]string{hostKeyFile, hostFile, membersFile}, isOwn) {
 			continue
 		}
 		path := filepath.Join(conf, entry.Name())
