@@ -390,3 +390,36 @@ func TestIncompleteBranchIsNotCommittedAtStart(t *testing.T) {
 			h.unreadableEvents())
 	}
 }
+
+func TestOnlyACommitOfALargeBranchOrBeyondTheLimitReadsItsMessages(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	g := h.connect("g", "g", "", nil)
+	branches := 0
+	prepareOne := func(size int) message.TransactionID {
+		branches++
+		tx := xid(branches)
+		g.xaSteps(tx, begin, "ok")
+		m := g.newLargeMessage("g", queueQ, int64(branches), size, true)
+		m.Transaction = tx
+		g.mustDo(m)
+		g.xaSteps(tx, prepare, "vote 0")
+		return tx
+	}
+	wantReads := func(what string, tx message.TransactionID, want int) {
+		t.Helper()
+		before := h.messagesRead
+		g.xaSteps(tx, commit2, "ok")
+		if got := h.messagesRead - before; got != want {
+			t.Errorf("the commit of %s read %d messages, want %d", what, got, want)
+		}
+	}
+	wantReads("a large branch", prepareOne(64<<10), 1)
+	var waiting []message.TransactionID
+	for range 65 { // one more than fit into 4 MiB
+		waiting = append(waiting, prepareOne(63<<10))
+	}
+	wantReads("the branch beyond the limit", waiting[64], 1)
+	wantReads("the last branch within it", waiting[63], 0)
+	wantReads("a branch that takes its place", prepareOne(63<<10), 0)
+	h.wantQueueSize(queueQ, 4)
+}

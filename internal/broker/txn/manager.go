@@ -50,6 +50,7 @@ type Manager struct {
 	preparing []*Tx
 	prepared  []*Tx // in order, until their outcome is durable
 	knownIDs  int   // the sum of len(branch.sent)
+	keptBytes int64 // the sum of branch.kept.bytes
 
 	large         []*spill // whose commits are in progress
 	unstoredBytes int64    // the sum of spill.unstoredBytes

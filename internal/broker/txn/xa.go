@@ -72,6 +72,7 @@ type branch struct {
 	preparedAt int64          // wall clock
 	storeID    store.DestID   // under which its messages are stored; 0 if there is no store
 	stored     int64          // messages stored there
+	kept       keptMessages   // the same, if they are still in memory
 	lost       int64          // messages that a repair or a read could not recover
 	acked      int            // messages that it has acknowledged
 	withheld   []store.AckRef // those of them that were acknowledged in the previous run
@@ -104,6 +105,8 @@ func (m *Manager) unregisterBranch(tx *Tx) {
 	if m.branches[tx.id] == tx {
 		delete(m.branches, tx.id)
 		m.knownIDs -= len(tx.branch.sent)
+		m.keptBytes -= tx.branch.kept.bytes
+		tx.branch.kept = keptMessages{}
 		tx.dropWork()
 	}
 	for _, s := range tx.branch.participants {
@@ -346,6 +349,8 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 	x.storeID, x.stored = m.journal.NewID(), int64(len(messages))
 	if tx.spill != nil {
 		x.storeID = tx.spill.id
+	} else {
+		x.kept = m.keep(messages)
 	}
 	x.group = m.journal.Separately(func() {
 		m.journal.PutPrepared(x.storeID, &store.Prepared{ID: tx.id, Time: x.preparedAt, Acks: acks,

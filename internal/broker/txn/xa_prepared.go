@@ -17,6 +17,33 @@ import (
 // readBytes is the page size for reading a branch's messages back.
 const readBytes = 4 << 20
 
+// The messages of a prepared branch do not count toward memoryUsage, because it may wait for days.
+// Most are small and are committed at once, so they stay in memory within these limits, which saves
+// the commit a read.
+const (
+	maxKeptBranchBytes = 64 << 10
+	maxKeptBytes       = 4 << 20
+)
+
+// keptMessages has all stored messages of a prepared branch, or none.
+type keptMessages struct {
+	all   []*message.Message
+	bytes int64
+}
+
+// keep returns the messages of a branch that is being prepared, if they may stay in memory.
+func (m *Manager) keep(messages []*message.Message) keptMessages {
+	var bytes int64
+	for _, msg := range messages {
+		bytes += msg.Size()
+	}
+	if bytes > maxKeptBranchBytes || m.keptBytes+bytes > maxKeptBytes>>m.rt.Shrink {
+		return keptMessages{}
+	}
+	m.keptBytes += bytes
+	return keptMessages{messages, bytes}
+}
+
 // complete commits or rolls back a prepared branch, and calls done when that is durable. After an
 // error other than partialError the branch stays prepared.
 func (tx *Tx) complete(commit bool, done func(error)) {
@@ -84,7 +111,13 @@ func (tx *Tx) commitRead(sends []*ingress.Send, completed func(), failed func(er
 
 // readBack reads the stored messages of a branch or chunk. It leaves out those that cannot be
 // decoded. It fails if a range is unreadable, because a repair may recover that.
-func (tx *Tx) readBack(done func([]*ingress.Send, error)) { tx.readFrom(1, nil, done) }
+func (tx *Tx) readBack(done func([]*ingress.Send, error)) {
+	var sends []*ingress.Send
+	for _, m := range tx.branch.kept.all {
+		sends = append(sends, tx.restore(m))
+	}
+	tx.readFrom(store.Seq(len(sends)+1), sends, done)
+}
 
 func (tx *Tx) readFrom(from store.Seq, sends []*ingress.Send, done func([]*ingress.Send, error)) {
 	x, m := tx.branch, tx.m
@@ -116,7 +149,7 @@ func (tx *Tx) readFrom(from store.Seq, sends []*ingress.Send, done func([]*ingre
 }
 
 func (tx *Tx) appendSends(sends []*ingress.Send, page []store.Stored) []*ingress.Send {
-	x, m := tx.branch, tx.m
+	m := tx.m
 	for i := range page {
 		s := &page[i]
 		if s.Message == nil {
@@ -127,10 +160,16 @@ func (tx *Tx) appendSends(sends []*ingress.Send, page []store.Stored) []*ingress
 					s.Damage.Error()})
 			continue
 		}
-		mayResend := x.resenders == nil || x.resenders[s.Message.ID.Producer.Connection]
-		sends = append(sends, m.ingress.Restored(s.Message.Clone(), x.storeID, mayResend, x.resent))
+		sends = append(sends, tx.restore(s.Message))
 	}
 	return sends
+}
+
+// restore makes a send of a stored message of the branch.
+func (tx *Tx) restore(m *message.Message) *ingress.Send {
+	x := tx.branch
+	mayResend := x.resenders == nil || x.resenders[m.ID.Producer.Connection]
+	return tx.m.ingress.Restored(m.Clone(), x.storeID, mayResend, x.resent)
 }
 
 func (tx *Tx) reportUnreadable(s *store.Stored) error {
