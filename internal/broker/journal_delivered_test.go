@@ -233,6 +233,26 @@ func TestOnlyAConsumerThatKeepsWaitingGetsALead(t *testing.T) {
 	}
 }
 
+func TestAConsumerEarnsItsLeadOnceForAllPriorities(t *testing.T) {
+	const count, perPeriod = 1000, 200
+	waits := func(prioritized bool) int {
+		h := startBroker(t, nil, func(o *Options) {
+			o.Policies = &policy.Map{Default: policy.NewEntry()}
+			o.Policies.Default.Dispatch.Prioritized = prioritized
+		})
+		p := h.connect("p", "p", "", nil)
+		for n := range int64(count) {
+			m := p.newMessage("p", queueQ, n+1)
+			m.Priority = uint8(n % 10)
+			p.mustDo(m)
+		}
+		return consumeOneByOne(h, count-1, journal.ReviewPeriod/perPeriod)
+	}
+	if plain, got := waits(false), waits(true); got > plain+10 {
+		t.Errorf("%d waits with priorities, want at most %d and one for each priority", got, plain)
+	}
+}
+
 func TestCommitReachesAWaitingConsumerAfterOneSync(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	p, g := h.connect("p", "p", "", nil), h.connect("c", "c", "", nil)

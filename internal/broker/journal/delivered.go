@@ -49,13 +49,13 @@ type deliveredMark struct {
 	// Since the last review:
 	asked   bool // a delivery has asked for the cover
 	widened bool // the cover has grown
-	waits   int  // deliveries that had to wait for the cover
 }
 
 // deliveries is the part of a State that tracks what clients may have received.
 type deliveries struct {
 	marks    []deliveredMark // by band; only as long as necessary
 	reviewed bool            // it is in reviews.due
+	waits    int             // deliveries that had to wait for a cover since the last review
 	// expectedIn is the number of the batch for which ExpectDelivery last widened the cover, plus 1.
 	expectedIn int64
 }
@@ -119,13 +119,26 @@ func (j *Journal) MayDeliver(d *State, e *queue.Entry) bool {
 		m.awaited = queue.Range{}
 		return true
 	}
-	m.waits++
-	if m.lead > 0 || m.waits >= WaitsBeforeLead {
-		m.lead = min(max(1, 2*m.lead), maxLead)
+	d.waits++
+	switch {
+	case m.lead > 0:
+		m.lead = min(2*m.lead, maxLead)
+	case d.longestLead() > 0: // the same consumers would need as many waits again to earn it
+		m.lead = d.longestLead()
+	case d.waits >= WaitsBeforeLead:
+		m.lead = 1
 	}
 	m.awaited = j.widen(d, m, e)
 	j.WhenDurable(d.Queue.ResumeDispatch)
 	return false
+}
+
+// longestLead returns the longest lead in any band.
+func (d *State) longestLead() (lead int) {
+	for band := range d.marks {
+		lead = max(lead, d.marks[band].lead)
+	}
+	return lead
 }
 
 // isSafe reports whether no crash can leave an entry of the current cover uncovered in the store.
@@ -218,6 +231,7 @@ func (j *Journal) endPeriod() {
 // are about to. It reports whether the queue has delivered in this period.
 func (j *Journal) review(d *State) (active bool) {
 	q := d.Queue
+	d.waits = 0
 	for band := range d.marks {
 		m := &d.marks[band]
 		if !m.asked && m.current.Below() == 0 {
@@ -254,7 +268,6 @@ func (m *deliveredMark) beginPeriod(q *queue.Queue) (ahead queue.Range) {
 	}
 	m.asked = false
 	m.widened = false
-	m.waits = 0
 	m.awaited = queue.Range{}
 	return ahead
 }
