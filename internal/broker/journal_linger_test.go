@@ -156,3 +156,17 @@ func TestAPolicyLeavesRoomForASecondMessageToAPeerThatLingers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheCloseOfAQueuesConsumerEndsTheLinger(t *testing.T) {
+	for from, left := range map[message.Destination]int{topicNamed("T"): 1, queueNamed("other"): 0} {
+		h := startLingering(t)
+		g := h.connect("g", "g", "", nil)
+		closing, id := g.consume("g", from), g.consume("g", queueQ)
+		g.produce("g", queueQ, 1)
+		g.ackAsync(id, queueQ, g.delivered[0], message.TransactionID{})
+		g.mustDo(&message.RemoveInfo{Object: closing})
+		if got := len(h.storedMessages(queueQ)); got != left {
+			t.Errorf("after a consumer of %s has closed, %d messages are stored, want %d", from, got, left)
+		}
+	}
+}

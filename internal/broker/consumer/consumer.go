@@ -337,10 +337,19 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 		x.TargetConsumer != c.info.ID {
 		return message.Refused(message.NotTarget)
 	}
-	if c.selector != nil && !c.selector.Matches(message.View{Message: m, Redelivery: redelivery}) {
+	if c.selector != nil && !c.m.selects(c.selector, m, redelivery) {
 		return message.Refused(message.SelectorNoMatch)
 	}
 	return message.Decision{}
+}
+
+// selects evaluates a selector. It reuses one View, because passing a new one would allocate for
+// each message of a scan.
+func (m *Manager) selects(s *selector.Selector, msg *message.Message, redelivery int32) bool {
+	m.view = message.View{Message: msg, Redelivery: redelivery}
+	matches := s.Matches(&m.view)
+	m.view.Message = nil
+	return matches
 }
 
 // Take implements queue.Subscriber.
@@ -505,7 +514,11 @@ func (c *Consumer) close(report lastSeen) {
 		}
 	}
 	c.returnAll(report)
-	m.journal.Hurry() // no further acknowledgements will join the batch
+	// No further acknowledgements will join the batch. Those of a topic's consumer are not stored, and
+	// each connection of a JMS client has one, for advisories.
+	if len(c.cursors) > 0 {
+		m.journal.Hurry()
+	}
 	for _, x := range c.cursors {
 		if c.durable == nil {
 			c.teach(x.dest)

@@ -97,6 +97,8 @@ type Manager struct {
 
 	expendables  expendables
 	applications map[appKey]*application // nil until the first trial; see isolation.go
+
+	view message.View // see selects
 }
 
 // queueState is this package's state for one queue.

@@ -17,6 +17,7 @@ type entryList struct {
 	items []listItem // items[start:] are in use; items[start] is not a hole
 	start int
 	live  int
+	last  int // where next has last found an entry; only a hint
 }
 
 // find returns the index of the first item, hole or not, whose key is at least key.
@@ -39,8 +40,14 @@ func (l *entryList) find(key uint64) int {
 
 // next returns the first entry whose key is at least key, or nil.
 func (l *entryList) next(key uint64) *Entry {
-	for i := l.find(key); i < len(l.items); i++ {
+	i := l.last + 1
+	// A scan asks for the key after its last entry, which find would search for if keys are missing.
+	if continues := i > l.start && i <= len(l.items) && l.items[i-1].key+1 == key; !continues {
+		i = l.find(key)
+	}
+	for ; i < len(l.items); i++ {
 		if e := l.items[i].entry; e != nil {
+			l.last = i
 			return e
 		}
 	}
