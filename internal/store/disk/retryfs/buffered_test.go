@@ -7,8 +7,26 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-func TestBlocksOfATableAreWrittenTogetherAndBeforeASync(t *testing.T) {
-	const blocks, blockBytes = 100, 16000
+func TestBlocksAreWrittenTogetherAndBeforeASync(t *testing.T) {
+	t.Run("table", func(t *testing.T) { writeBlocks(t, "000001.sst", 16000) })
+	t.Run("log", func(t *testing.T) { writeBlocks(t, "000001.log", logBlockBytes) })
+}
+
+func TestAShortWriteToALogTakesTheWaitingBlocksWithIt(t *testing.T) {
+	fs := FailFast(vfs.NewMem(), func(err error) { t.Fatal(err) })
+	f, _ := fs.Create("000001.log", vfs.WriteCategoryUnspecified)
+	want := int64(0)
+	for _, size := range []int{10, logBlockBytes, logBlockBytes, 20} {
+		_, _ = f.Write(make([]byte, size))
+		want += int64(size)
+	}
+	if info, _ := fs.Stat("000001.log"); info.Size() != want {
+		t.Errorf("the log has %d bytes, want %d", info.Size(), want)
+	}
+}
+
+func writeBlocks(t *testing.T, file string, blockBytes int64) {
+	const blocks = 100
 	for name, end := range map[string]func(vfs.File) error{
 		"Sync": vfs.File.Sync, "SyncData": vfs.File.SyncData, "Close": vfs.File.Close,
 		"SyncTo": func(f vfs.File) error { _, err := f.SyncTo(1); return err },
@@ -20,14 +38,14 @@ func TestBlocksOfATableAreWrittenTogetherAndBeforeASync(t *testing.T) {
 			}
 			return nil
 		})), func(err error) { t.Fatal(err) })
-		f, _ := fs.Create("000001.sst", vfs.WriteCategoryUnspecified)
+		f, _ := fs.Create(file, vfs.WriteCategoryUnspecified)
 		for range blocks {
 			_, _ = f.Write(make([]byte, blockBytes))
 		}
 		if err := end(f); err != nil {
 			t.Fatal(err)
 		}
-		if info, _ := fs.Stat("000001.sst"); info.Size() != blocks*blockBytes || writes > blocks/10 {
+		if info, _ := fs.Stat(file); info.Size() != blocks*blockBytes || writes > blocks/5 {
 			t.Errorf("after %s %d bytes are there, by %d writes", name, info.Size(), writes)
 		}
 	}

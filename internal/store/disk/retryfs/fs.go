@@ -119,6 +119,8 @@ func (fs FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 		return &compactionFile{bufferedFile: buffered(f), fs: fs, name: name}, nil
 	case strings.HasSuffix(name, ".sst") || integrity.IsBlob(name):
 		return buffered(f), nil
+	case strings.HasSuffix(name, ".log"):
+		f = &logFile{File: f}
 	}
 	return fs.Ledger.Opened(fs, name, f)
 }
@@ -156,7 +158,7 @@ func (fs FS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File,
 	if err != nil {
 		return nil, err
 	}
-	return fs.Ledger.Opened(fs, name, f)
+	return fs.Ledger.Opened(fs, name, &logFile{File: f})
 }
 
 // OpenDir implements vfs.FS. Pebble opens a directory only to sync it.

@@ -37,6 +37,9 @@ type SpaceMonitor struct {
 	halted  sync.Once
 	used    atomic.Int64 // the store's size at the last tick, plus the bytes written since
 	free    atomic.Int64 // -1 if unknown
+	// measuredAt is when free was measured, as the time since created.
+	measuredAt atomic.Int64
+	created    time.Time
 	// logs is the size of the write-ahead logs at the last tick, plus the bytes written since. A flush
 	// or a restart writes their content again before it deletes them, so as much space must stay free.
 	logs  atomic.Int64
@@ -56,7 +59,7 @@ type SpaceMonitor struct {
 
 // NewSpaceMonitor returns a monitor for the file system that holds o.Dir.
 func NewSpaceMonitor(fsys vfs.FS, o Options) *SpaceMonitor {
-	s := &SpaceMonitor{fs: fsys, opts: o, stop: make(chan struct{}),
+	s := &SpaceMonitor{fs: fsys, opts: o, stop: make(chan struct{}), created: time.Now(),
 		ticks: make(chan struct{}, 1), soon: make(chan struct{}, 1)}
 	usage, err := fsys.GetDiskUsage(o.Dir)
 	s.reserve = o.ReserveBytes
@@ -81,6 +84,7 @@ func (s *SpaceMonitor) MeasureFree() int64 {
 		free = int64(min(usage.AvailBytes, 1<<62))
 	}
 	s.free.Store(free)
+	s.measuredAt.Store(int64(time.Since(s.created)))
 	return free
 }
 
@@ -126,9 +130,19 @@ func (s *SpaceMonitor) Needs() int64 { return s.reserve + s.logs.Load() }
 // Full reports whether the free space is known and below a limit.
 func Full(free, limit int64) bool { return free >= 0 && free < limit }
 
+// A measurement that has found ampleBytes to spare stands for ampleTime, in which no disk can be
+// filled by writing. That saves most writes of the store a system call.
+const (
+	ampleBytes = 4 << 30
+	ampleTime  = 50 * time.Millisecond
+)
+
 // Refuses reports whether the disk is too full for a put of this size.
 func (s *SpaceMonitor) Refuses(size int64) bool {
-	if Full(s.MeasureFree(), s.reserve/2+s.logs.Load()+2*size) {
+	needed := s.reserve/2 + s.logs.Load() + 2*size
+	isRecent := time.Since(s.created)-time.Duration(s.measuredAt.Load()) < ampleTime
+	isAmple := isRecent && s.Free() >= needed+ampleBytes
+	if !isAmple && Full(s.MeasureFree(), needed) {
 		s.wanted.Store(2 * size)
 		s.refused.Store(true)
 		return true

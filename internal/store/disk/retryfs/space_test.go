@@ -2,6 +2,7 @@ package retryfs
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -77,5 +78,22 @@ func TestFlushesThatFreeNothingBecomeRare(t *testing.T) {
 		if n := flushesIn(6); n != 6 {
 			t.Errorf("%s: %d of 6 flushes after a put was taken", name, n)
 		}
+	}
+}
+
+func TestOnlyAmpleSpaceIsNotMeasuredForEachPut(t *testing.T) {
+	for free, stands := range map[uint64]bool{ampleBytes + 52: true, ampleBytes + 51: false} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := &leaving{vfs.NewMem(), free}
+			s := NewSpaceMonitor(disk, Options{ReserveBytes: 100})
+			disk.free = 0
+			if refuses := s.Refuses(1); refuses == stands {
+				t.Errorf("with %d bytes free a moment ago, Refuses = %v", free, refuses)
+			}
+			<-time.After(ampleTime)
+			if !s.Refuses(1) {
+				t.Errorf("with %d bytes free %v ago, Refuses = false, want true", free, ampleTime)
+			}
+		})
 	}
 }
