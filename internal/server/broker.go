@@ -183,7 +183,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return err
 	}
 	b.store = st
-	b.timedStore = &timedStore{Store: st, opened: time.Now()}
+	b.timedStore = newTimedStore(st)
 	b.loop = loop.New()
 	// Not Do: running the loop on the committing goroutine cost 8 % more CPU for confirmed sends.
 	b.committer = store.NewCommitter(b.timedStore, b.loop.Post)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk"
 	"hopwire/internal/store/latency"
 	"hopwire/internal/store/replicated"
 )
@@ -18,8 +19,15 @@ type timedStore struct {
 	meter latency.Meter
 }
 
-// Apply implements store.Store.
-func (s *timedStore) Apply(batches []*store.Batch) error {
+func newTimedStore(s store.Store) *timedStore {
+	if embedded, ok := s.(*disk.Store); ok {
+		s = disk.Direct{Store: embedded}
+	}
+	return &timedStore{Store: s, opened: time.Now()}
+}
+
+// ApplyDirectly implements store.DirectApplier.
+func (s *timedStore) ApplyDirectly(batches []*store.Batch, abandon func(error)) error {
 	var bytes int64
 	for _, b := range batches {
 		bytes += b.Bytes
@@ -27,7 +35,7 @@ func (s *timedStore) Apply(batches []*store.Batch) error {
 	s.mu.Lock()
 	s.meter.Begin(time.Since(s.opened), bytes)
 	s.mu.Unlock()
-	err := s.Store.Apply(batches)
+	err := store.ApplyDirectly(s.Store, batches, abandon)
 	s.mu.Lock()
 	s.meter.End(time.Since(s.opened))
 	s.mu.Unlock()

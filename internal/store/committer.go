@@ -51,6 +51,22 @@ type Committer struct {
 	applied  uint64 // batches applied or refused; the rest is in commits or in Apply
 }
 
+// DirectApplier is a Store whose Apply writes on another goroutine, only so that it can return when
+// a failed disk has blocked the write forever.
+type DirectApplier interface {
+	// ApplyDirectly is Apply on the caller's goroutine. If the store fails meanwhile, it may never
+	// return. It then calls abandon with the error, on another goroutine.
+	ApplyDirectly(batches []*Batch, abandon func(error)) error
+}
+
+// ApplyDirectly calls that method if the store is a DirectApplier, and otherwise Apply.
+func ApplyDirectly(s Store, batches []*Batch, abandon func(error)) error {
+	if direct, ok := s.(DirectApplier); ok {
+		return direct.ApplyDirectly(batches, abandon)
+	}
+	return s.Apply(batches)
+}
+
 type commit struct {
 	batch *Batch
 	done  func(error)
@@ -122,7 +138,8 @@ func (c *Committer) Close(ctx context.Context) error {
 	defer c.mu.Unlock()
 	c.closing = true
 	c.wakeAll()
-	for c.running > 0 && ctx.Err() == nil {
+	// After a fatal error, the committing goroutine may be blocked forever.
+	for c.running > 0 && c.fatal == nil && ctx.Err() == nil {
 		c.toClose.Wait()
 	}
 	if !c.stopped {
@@ -264,7 +281,7 @@ func (c *Committer) take() []commit {
 // applies the leading batches without puts on their own, because they may free space.
 func (c *Committer) apply(batches []*Batch) (n int, err error) {
 	for n < len(batches) {
-		err := c.store.Apply(batches[n:])
+		err := ApplyDirectly(c.store, batches[n:], c.fail)
 		if err == nil {
 			return len(batches), nil
 		}
@@ -275,7 +292,7 @@ func (c *Committer) apply(batches []*Batch) (n int, err error) {
 		if message.KindOf(err) != message.Limit || first == n || first == len(batches) {
 			return n, err
 		}
-		if err := c.store.Apply(batches[n:first]); err != nil {
+		if err := ApplyDirectly(c.store, batches[n:first], c.fail); err != nil {
 			return n, err
 		}
 		n = first
@@ -326,13 +343,17 @@ func (c *Committer) answer(work []commit) {
 	c.settle(len(work))
 }
 
+// fail ends all commits. Only its first call has an effect.
 func (c *Committer) fail(err error) {
 	c.mu.Lock()
-	c.fatal = err
+	isFirst := c.fatal == nil
+	if isFirst {
+		c.fatal = err
+	}
 	c.commits = nil
 	c.wakeAll()
 	c.mu.Unlock()
-	if c.OnFatal != nil {
+	if isFirst && c.OnFatal != nil {
 		c.post(func() { c.OnFatal(err) })
 	}
 }

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -28,6 +29,7 @@ type applier struct {
 	writes map[store.DestID]*destWrite
 	order  []*destWrite // the values of writes, in order of first use
 	putTo  []*destWrite // destinations to which the current batch put messages or references
+	puts   []*store.Op  // see sortedPuts
 	refs   bool         // the current batch put references
 	format int          // the lowest store format that can hold these writes
 
@@ -76,6 +78,15 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	return s.write(batches, writeMode{sync: !s.opts.Volatile, format: formatQueues})
 }
 
+// Direct is a Store that is also a store.DirectApplier. Store itself is none, because a type that
+// embeds it and replaces Apply, as a replicated store must, would then be bypassed.
+type Direct struct{ *Store }
+
+// ApplyDirectly implements store.DirectApplier.
+func (s Direct) ApplyDirectly(batches []*store.Batch, abandon func(error)) error {
+	return s.write(batches, writeMode{sync: !s.opts.Volatile, format: formatQueues, abandon: abandon})
+}
+
 // writeMode is what differs between Apply and the writes of a replica.
 type writeMode struct {
 	sync   bool
@@ -84,15 +95,20 @@ type writeMode struct {
 	// space, nor for a dedup number, whose check depends on when the store was opened.
 	committed bool
 	agree     func() (*store.Batch, error) // see ApplyAgreed; may be nil
+	abandon   func(error)                  // see ApplyDirectly; may be nil
 }
 
 func (s *Store) write(batches []*store.Batch, mode writeMode) error {
 	if err := s.acquireDB(); err != nil {
 		return err
 	}
-	defer s.releaseDB()
 	s.applyMu.Lock()
-	defer s.applyMu.Unlock()
+	abandoned := false
+	defer func() {
+		if !abandoned {
+			s.endWrite()
+		}
+	}()
 	if !mode.committed {
 		if err := s.checkSpace(batches); err != nil {
 			return err
@@ -113,7 +129,7 @@ func (s *Store) write(batches []*store.Batch, mode writeMode) error {
 		s.splitter.updateBorders()
 		s.space.Wrote(int64(b.Len()))
 		s.applying.Store(true)
-		err = s.onWriter(func() error {
+		commit := func() error {
 			if err := s.raiseFormat(a.format); err != nil {
 				return err
 			}
@@ -121,7 +137,12 @@ func (s *Store) write(batches []*store.Batch, mode writeMode) error {
 				return s.db.Apply(b, pebble.Sync)
 			}
 			return s.db.Apply(b, pebble.NoSync)
-		})
+		}
+		if mode.abandon == nil {
+			err = s.onWriter(commit)
+		} else {
+			abandoned, err = s.onCaller(commit, mode.abandon)
+		}
 		if s.hasFailed() {
 			return s.failure // pebble may still be using the batch, so it is not closed
 		}
@@ -133,6 +154,12 @@ func (s *Store) write(batches []*store.Batch, mode writeMode) error {
 	}
 	_ = b.Close() // only frees memory
 	return err
+}
+
+// endWrite releases the locks of a write.
+func (s *Store) endWrite() {
+	s.applyMu.Unlock()
+	s.releaseDB()
 }
 
 // checkSpace returns a Limit error for batches that are too large, or for the disk too full.
@@ -212,10 +239,8 @@ func (a *applier) add(batches []*store.Batch) error {
 	a.sweepOrphans()
 	for _, b := range batches {
 		a.setRoles(b)
-		for i := range b.Ops {
-			if err := a.op(&b.Ops[i]); err != nil {
-				return err
-			}
+		if err := a.addOps(b.Ops); err != nil {
+			return err
 		}
 		if err := a.checkPuts(b); err != nil {
 			return err
@@ -236,6 +261,47 @@ func (a *applier) add(batches []*store.Batch) error {
 		a.writeWindows(w)
 	}
 	return nil
+}
+
+// addOps adds the operations of one batch. Its messages go first, in the order of their keys: a
+// memtable takes a key that follows the previous one several times faster, and the messages of
+// different priorities or queues arrive mixed.
+func (a *applier) addOps(ops []store.Op) error {
+	first := a.sortedPuts(ops)
+	defer clear(first)
+	for _, op := range first {
+		if err := a.op(op); err != nil {
+			return err
+		}
+	}
+	for i := range ops {
+		if ops[i].Kind == store.PutMessage && len(first) > 0 {
+			continue
+		}
+		if err := a.op(&ops[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sortedPuts returns all PutMessage operations in the order of their keys, or none if they must keep
+// their places.
+func (a *applier) sortedPuts(ops []store.Op) []*store.Op {
+	a.puts = a.puts[:0]
+	for i := range ops {
+		switch ops[i].Kind {
+		case store.PutMessage:
+			a.puts = append(a.puts, &ops[i])
+		case store.DropDestination, store.DeleteRange: // it would delete a later put
+			clear(a.puts)
+			return nil
+		}
+	}
+	slices.SortFunc(a.puts, func(x, y *store.Op) int {
+		return cmp.Or(cmp.Compare(x.Dest, y.Dest), cmp.Compare(x.Seq, y.Seq))
+	})
+	return a.puts
 }
 
 // setRoles finds the roles of the destinations that a batch creates. It runs first, because a

@@ -35,6 +35,7 @@ func (s *Store) stop(why error, notify func(error)) {
 		if notify != nil {
 			notify(s.failure)
 		}
+		s.abandonWrite()
 	})
 }
 

@@ -216,6 +216,43 @@ func TestAFailedWriteOrSyncStopsTheStore(t *testing.T) {
 	}
 }
 
+func TestACommitterWhoseWriteHangsReportsTheFailureAndCloses(t *testing.T) {
+	d := newFaultyDisk()
+	s := d.open(t)
+	posted := make(chan func(), 10)
+	c := store.NewCommitter(disk.Direct{Store: s}, func(f func()) bool {
+		posted <- f
+		return true
+	})
+	var results []error
+	note := func(err error) { results = append(results, err) }
+	c.OnFatal = note
+	batch := &store.Batch{Ops: []store.Op{{Kind: store.PutMeta, Name: "m", Value: []byte("v")}}}
+	c.Commit(batch, note)
+	(<-posted)()
+
+	d.set(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSyncData {
+			return syscall.EIO
+		}
+		return nil
+	})
+	c.Commit(batch, func(error) { t.Error("a commit was answered although its sync failed") })
+	(<-posted)()
+	if len(results) != 2 || results[0] != nil || !errors.Is(results[1], syscall.EIO) {
+		t.Fatalf("results = %v, want one success and then EIO", results)
+	}
+	for what, err := range map[string]error{
+		"Committer.Close": c.Close(t.Context()),
+		"Apply":           s.Apply([]*store.Batch{batch}), // needs the locks of the write that hangs
+		"Close":           s.Close(),
+	} {
+		if !errors.Is(err, syscall.EIO) {
+			t.Errorf("%s = %v, want EIO", what, err)
+		}
+	}
+}
+
 func TestCloseDoesNotWaitForSpace(t *testing.T) {
 	d := newFaultyDisk()
 	s := d.open(t)

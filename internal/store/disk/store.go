@@ -46,6 +46,8 @@ type Store struct {
 	failOnce sync.Once
 	failed   chan struct{} // closed after failure is set
 	failure  error
+	// abandonable is set while a write is in onCaller. Whoever clears it owns the write's locks.
+	abandonable atomic.Pointer[func(error)]
 
 	closing sync.Once
 	use     sync.RWMutex // read-locked while db is in use; Close takes the write lock
@@ -206,8 +208,9 @@ func (s *Store) inspect(fs vfs.FS) (ledger integrity.LedgerState, err error) {
 	return s.verifyFiles(fs, s.databaseDir(fs))
 }
 
-// writeLoop is the goroutine that makes all writes to pebble. It blocks forever when pebble gives
-// up (see logger.Fatalf), so a goroutine that waits for it must also watch s.failed.
+// writeLoop is the goroutine that writes to pebble for callers that must return. It blocks forever
+// when pebble gives up (see logger.Fatalf), so a goroutine that waits for it must also watch
+// s.failed.
 func (s *Store) writeLoop(context.Context) error {
 	for f := range s.jobs {
 		f()
@@ -231,6 +234,25 @@ func (s *Store) onWriter(f func() error) error {
 		return err
 	case <-s.failed:
 		return s.failure
+	}
+}
+
+// onCaller is onWriter without the two changes of goroutine, for a write whose caller may block
+// forever. If the store fails meanwhile, abandonWrite releases the write's locks instead of the
+// caller.
+func (s *Store) onCaller(f func() error, abandon func(error)) (abandoned bool, err error) {
+	s.abandonable.Store(&abandon)
+	if !s.hasFailed() {
+		err = f()
+	}
+	return s.abandonable.Swap(nil) == nil, err
+}
+
+// abandonWrite gives up the write that is in onCaller, if any. The store must have failed.
+func (s *Store) abandonWrite() {
+	if abandon := s.abandonable.Swap(nil); abandon != nil {
+		s.endWrite()
+		(*abandon)(s.failure)
 	}
 }
 
