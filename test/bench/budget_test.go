@@ -41,6 +41,25 @@ var budgets = []budget{
 // machine, so these budgets for each broker only fail if the sharing is lost.
 const sharedCalls, sharedSyncs = 0.5, 0.25
 
+// waitingBudget has the system calls for one confirmed send, or for one commit of a send, to a queue
+// without a consumer. The floor is one read, one write and one sync of the log, and one write of the
+// response.
+var waitingBudget = []struct {
+	what, call string
+	most       float64
+}{
+	{"reads of the socket", `read\(\d+<socket`, 2.2}, // the second finds it empty
+	{"writes to the log", `write\(\d+<[^>]*\.log>`, 1.2},
+	{"syncs", `f(data)?sync\(`, 1.2},
+	{"writes to the ledger", `pwrite64\(`, 1.2}, // by it, a start notices a log that was cut short
+	{"writes to the socket", `write\(\d+<socket`, 1.2},
+}
+
+// waitingSwitches is the most goroutine switches for the same. There are five: to the reader, which
+// runs the loop, to the committer, to pebble's log writer, back to the committer, and to the loop,
+// which answers. The floor is one, at which the reader would wait for the disk.
+const waitingSwitches = 5.9
+
 // writesOfABody is the most bytes that are written for each byte of a backlog of large bodies.
 const writesOfABody = 2.3
 

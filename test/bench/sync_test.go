@@ -70,6 +70,9 @@ func (l *lab) verifySyncs(name string, o load.Options) string {
 	if n < syncedSends*(len(o.PIDs)/2+1) {
 		l.t.Errorf("%s confirms sends that it has not synced: %d syncs for %d", name, n, syncedSends)
 	}
-	return fmt.Sprintf("%d fsync or fdatasync for %d confirmed sends without a consumer.",
-		n, syncedSends)
+	o.Window = windowed.Window
+	shared, err := l.syncsDuring(o.PIDs, func() { l.fill(o, syncedSends) })
+	must.OK(l.t, err)
+	return fmt.Sprintf("%d fsync or fdatasync for %d confirmed sends without a consumer, and %d"+
+		" with %d sends in flight.", n, syncedSends, shared, o.Window)
 }

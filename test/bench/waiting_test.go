@@ -1,0 +1,140 @@
+package bench
+
+import (
+	"fmt"
+	"net"
+	"regexp"
+	"runtime/metrics"
+	"strings"
+	"testing"
+
+	"hopwire/internal/server"
+	"hopwire/openwire"
+	"hopwire/test/kit/inproc"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/openwireraw"
+)
+
+// waiter is a client that waits for the broker after each persistent message.
+type waiter struct {
+	*openwireraw.Conn
+	t        *testing.T
+	id       *openwire.ConnectionId
+	producer *openwire.ProducerId
+	sent     int64
+}
+
+var answered = openwire.BaseCommand{CommandID: 1, ResponseRequired: true}
+
+func dialWaiter(t *testing.T, address string) *waiter {
+	socket, err := net.Dial("tcp", address)
+	must.OK(t, err)
+	t.Cleanup(func() { socket.Close() })
+	w := &waiter{Conn: openwireraw.Greet(t, socket, openwireraw.Hello()), t: t,
+		id:       &openwire.ConnectionId{Value: "waiter"},
+		producer: &openwire.ProducerId{ConnectionID: "waiter", SessionID: 1, Value: 1}}
+	w.call(&openwire.ConnectionInfo{BaseCommand: answered, ConnectionID: w.id, ClientID: "waiter"})
+	w.call(&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: "waiter", Value: 1}},
+		&openwire.ProducerInfo{BaseCommand: answered, ProducerID: w.producer})
+	return w
+}
+
+// call sends commands in one write, and waits for the response to the last.
+func (w *waiter) call(commands ...openwire.DataStructure) {
+	w.Send(commands...)
+	for {
+		answer, err := w.Next()
+		must.OK(w.t, err)
+		switch answer := answer.(type) {
+		case *openwire.Response, *openwire.IntegerResponse:
+			return
+		case *openwire.ExceptionResponse:
+			w.t.Fatalf("the broker has refused a command: %+v", answer.Exception)
+		}
+	}
+}
+
+func (w *waiter) message() *openwire.Message {
+	w.sent++
+	return &openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: w.producer, Persistent: true,
+		Destination: &openwire.Destination{Type: openwire.TypeQueue, PhysicalName: "unread"},
+		MessageID:   &openwire.MessageId{ProducerID: w.producer, ProducerSequenceID: w.sent},
+		Priority:    4, Content: make([]byte, 1024)}
+}
+
+func (w *waiter) send() {
+	m := w.message()
+	m.BaseCommand = answered
+	w.call(m)
+}
+
+func (w *waiter) commit() {
+	m := w.message()
+	m.TransactionID = &openwire.LocalTransactionId{ConnectionID: w.id, Value: w.sent}
+	begin := openwire.TransactionInfo{ConnectionID: w.id, TransactionID: m.TransactionID,
+		Type: openwire.TransactionBegin}
+	commit := begin
+	commit.BaseCommand, commit.Type = answered, openwire.TransactionCommitOnePhase
+	w.call(&begin, m, &commit)
+}
+
+// waitingSteps are what waitingBudget and waitingSwitches apply to.
+var waitingSteps = map[string]func(*waiter){"send": (*waiter).send, "commit": (*waiter).commit}
+
+// goroutineSwitches returns how often a goroutine of this process has been made to run. The runtime
+// records every eighth time.
+func goroutineSwitches() (n float64) {
+	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
+	metrics.Read(sample)
+	for _, count := range sample[0].Value.Float64Histogram().Counts {
+		n += 8 * float64(count)
+	}
+	return n
+}
+
+func TestAWaitingClientStaysWithinItsBudgetOfSystemCalls(t *testing.T) {
+	need.Linux(t)
+	const steps = 300
+	for name, step := range waitingSteps {
+		t.Run(name, func(t *testing.T) {
+			c := startCounted(t, budget{})
+			w := dialWaiter(t, c.way[0].Addr())
+			step(w)
+			calls, err := c.l.trace([]int{c.way[0].PID()}, "%desc,%net", func() {
+				for range steps {
+					step(w)
+				}
+			})
+			need.Feature(t, err == nil, fmt.Sprint("strace, and the right to use it: ", err))
+			for _, b := range waitingBudget {
+				found := regexp.MustCompile(`(?m)^\d+ +`+b.call).FindAllString(calls, -1)
+				c.within(b.what, float64(len(found))/steps, b.most)
+			}
+		})
+	}
+}
+
+// The broker runs in this process, so the test must not run beside others.
+func TestAWaitingClientStaysWithinItsBudgetOfGoroutineSwitches(t *testing.T) {
+	const steps = 2000
+	for name, step := range waitingSteps {
+		t.Run(name, func(t *testing.T) {
+			b := inproc.Start(t, fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core">
+			<persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
+			<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
+			</broker>`, t.TempDir()), server.Options{})
+			w := dialWaiter(t, strings.TrimPrefix(b.Connectors()[0].Address, "tcp://"))
+			before := goroutineSwitches()
+			for range steps {
+				step(w)
+			}
+			const ofTheClient = 1
+			got := (goroutineSwitches()-before)/steps - ofTheClient
+			t.Logf("goroutine switches: %.2f of %.2f", got, waitingSwitches)
+			if got > waitingSwitches {
+				t.Errorf("%.2f goroutine switches, and the budget is %.2f", got, waitingSwitches)
+			}
+		})
+	}
+}
