@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/domain/selector"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 )
@@ -54,17 +55,17 @@ func startPicker(t *testing.T, depth int64, change func(*Options, *policy.Entry)
 
 // pick opens a consumer, consumes message n, or none if n is 0, and closes the consumer. It returns
 // the number of messages that were read from the store.
-func (p picker) pick(selector string, n int64) (read int) {
+func (p picker) pick(text string, n int64) (read int) {
 	p.h.t.Helper()
 	p.delivered, p.redeliveries = nil, nil
 	before := p.h.messagesRead
-	id := p.consumeWith("c", p.q, 1000, selector)
+	id := p.consumeWith("c", p.q, 1000, text)
 	want := ""
 	if n > 0 {
 		want = fmt.Sprint(n)
 	}
 	if got := deliveredSequences(p.testClient); got != want {
-		p.h.t.Fatalf("%s got %q, want %q", selector, got, want)
+		p.h.t.Fatalf("%s got %q, want %q", text, got, want)
 	}
 	if n > 0 {
 		p.ackFirst(id, p.q)
@@ -86,7 +87,7 @@ func TestAnEqualityReadsOneMessageAtAnyDepth(t *testing.T) {
 				p := startPicker(t, depth, func(_ *Options, e *policy.Entry) {
 					e.Dispatch.Prioritized = prioritized
 				}, func(m *message.Message) { id = m.ID })
-				for i, selector := range []func(n int64) string{
+				for i, textFor := range []func(n int64) string{
 					func(n int64) string { return fmt.Sprintf("JMSCorrelationID = 'c%d'", n) },
 					func(n int64) string { return fmt.Sprint("order = ", n) },
 					func(n int64) string {
@@ -94,21 +95,36 @@ func TestAnEqualityReadsOneMessageAtAnyDepth(t *testing.T) {
 						return fmt.Sprintf("JMSMessageID = '%s'", id)
 					},
 				} {
-					p.pick(selector(depth+1), 0) // builds the index
+					p.pick(textFor(depth+1), 0) // builds the index
 					if q := p.h.b.dests.Find(p.q).Queue; q.PagedOut() < depth/3 {
 						t.Fatalf("%d messages are paged out, want a third", q.PagedOut())
 					}
 					for _, n := range []int64{depth / 2, depth / 3, depth / 5} {
-						if read := p.pick(selector(n+int64(i)), n+int64(i)); read > 1 {
-							t.Errorf("%s read %d messages, want at most 1", selector(n), read)
+						if read := p.pick(textFor(n+int64(i)), n+int64(i)); read > 1 {
+							t.Errorf("%s read %d messages, want at most 1", textFor(n), read)
 						}
 					}
-					if read := p.pick(selector(depth+2), 0); read != 0 {
+					if read := p.pick(textFor(depth+2), 0); read != 0 {
 						t.Errorf("a selector without a match read %d messages, want 0", read)
 					}
 				}
 				must.OK(t, p.h.checkAccounts())
 			})
+		}
+	}
+}
+
+func TestABridgeIsAskedOnlyAboutTheMessagesThatItsSelectorsMayMatch(t *testing.T) {
+	p := startPicker(t, 5000, nil, nil)
+	for i, n := range []int{4000, 3000, 2000} {
+		e := &testBridge{selector: must.Get(selector.Parse(fmt.Sprint("order = ", n)))(t)}
+		p.h.subscribeBridge("ID:p", p.q, e)
+		if len(e.forwarded) != 1 || e.forwarded[0].Seq != uint64(n) {
+			t.Fatalf("forwarded = %v, want message %d", e.forwarded, n)
+		}
+		// The first builds the index. A claimed message is decided twice.
+		if i > 0 && e.decisions > 2 {
+			t.Errorf("the bridge decided %d times, want at most 2", e.decisions)
 		}
 	}
 }

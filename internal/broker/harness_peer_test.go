@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
 )
 
 var (
@@ -27,6 +28,7 @@ func askerOnOurLink(peer message.BrokerID) network.Asker {
 // is set.
 type testBridge struct {
 	decide      func(network.Candidate) message.Decision
+	selector    *selector.Selector // of its remote consumers; may be nil
 	decisions   int
 	forwarded   []message.EntryRef
 	closeReason string
@@ -37,6 +39,8 @@ func (*testBridge) Gate(time.Duration) message.Decision { return message.Decisio
 
 func (*testBridge) Took(message.Destination, network.Replay, time.Duration) {}
 
+func (e *testBridge) Lookup() message.Lookup { return e.selector.Lookup() }
+
 func (e *testBridge) Closed(why string) { e.closeReason = why }
 
 func (e *testBridge) Deliver(d network.Delivery) bool {
@@ -46,6 +50,9 @@ func (e *testBridge) Deliver(d network.Delivery) bool {
 
 func (e *testBridge) Decide(c network.Candidate) message.Decision {
 	e.decisions++
+	if !e.selector.Matches(message.View{Message: c.Message()}) {
+		return message.Refused(message.SelectorNoMatch)
+	}
 	if e.decide == nil {
 		return message.Decision{}
 	}

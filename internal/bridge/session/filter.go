@@ -106,7 +106,7 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	return d.rates.decide(dest, c.Now())
 }
 
-// Lookup describes the messages that Decide may let cross, for the indexes of a queue.
+// Lookup implements network.SelectiveFilter.
 func (d *demandSub) Lookup() message.Lookup {
 	if d.Dest.IsTopic() {
 		return nil

@@ -68,12 +68,13 @@ func (d *demandSub) pathIsStale() bool {
 }
 
 var (
-	_ network.Sink        = (*demandSub)(nil)
-	_ network.Closer      = (*demandSub)(nil)
-	_ network.Namer       = (*demandSub)(nil)
-	_ network.ConsumerSet = (*demandSub)(nil)
-	_ network.Filter      = (*demandSub)(nil)
-	_ network.Remarker    = (*demandSub)(nil)
+	_ network.Sink            = (*demandSub)(nil)
+	_ network.Closer          = (*demandSub)(nil)
+	_ network.Namer           = (*demandSub)(nil)
+	_ network.ConsumerSet     = (*demandSub)(nil)
+	_ network.Filter          = (*demandSub)(nil)
+	_ network.SelectiveFilter = (*demandSub)(nil)
+	_ network.Remarker        = (*demandSub)(nil)
 )
 
 // onMemberAdded updates the subscriptions that a remote consumer has joined: it opens new ones and

@@ -78,7 +78,7 @@ func (n *subscription) resume() {
 
 // Lookup implements queue.Selective.
 func (n *subscription) Lookup() message.Lookup {
-	if f, ok := n.sub.Filter.(queue.Selective); ok && n.durable == nil {
+	if f, ok := n.sub.Filter.(network.SelectiveFilter); ok && n.durable == nil {
 		return f.Lookup()
 	}
 	return nil

@@ -101,8 +101,6 @@ type Delivery struct {
 
 // Filter decides whether a message may cross now. Gate and Decide only read the message and the
 // bridge's state; their one side effect is that they may request a keep-alive.
-//
-// A Filter may also implement queue.Selective, so that a deep queue can use its indexes.
 type Filter interface {
 	// Gate is called once per loop iteration, before any message is examined. A refusal excludes the
 	// whole subscription from dispatch until its retry trigger fires.
@@ -112,6 +110,12 @@ type Filter interface {
 	// Took reports that a message of dest was handed to the sink, for rate limits. p is the
 	// destination's policy.
 	Took(dest message.Destination, p Replay, now time.Duration)
+}
+
+// SelectiveFilter is a Filter that knows its remote consumers' selectors.
+type SelectiveFilter interface {
+	// Lookup describes the messages that Decide may let cross, for the indexes of a deep queue.
+	Lookup() message.Lookup
 }
 
 // Candidate is one queue entry as a Filter sees it.
