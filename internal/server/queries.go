@@ -29,6 +29,7 @@ func (mg *management) Overview(ctx context.Context) (*operate.Overview, error) {
 	for i := range o.Status.Bridges {
 		o.Status.Bridges[i].Demands = nil
 	}
+	o.LoopBusyMs = mg.b.loop.Busy().Milliseconds()
 	return o, nil
 }
 

@@ -42,7 +42,7 @@ func (c *chain) startArchive(period time.Duration) (check func() int) {
 
 	return func() int {
 		stop()
-		_, session := openSession(t, c.hub)
+		_, session := openSession(t, c.hub, client.AutoAck)
 		_, err := session.Consume(ctx, queues, a.ledger.receiver("hub"))
 		ok(t, err)
 		a.waitDelivered()

@@ -2,6 +2,7 @@ package scale
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -46,55 +47,99 @@ func liveBytes(t *testing.T, dir, name string) float64 {
 	return pprofNumber(t, filepath.Join(dir, name+".heap"), `of (\d+)B total`, "-unit=B")
 }
 
-func openSession(t *testing.T, b *broker.Broker) (*client.Conn, *client.Session) {
+func openSession(t *testing.T, b *broker.Broker,
+	mode client.AckMode) (*client.Conn, *client.Session) {
 	t.Helper()
 	ctx := t.Context()
 	conn, err := client.Dial(ctx, b.URL())
 	ok(t, err)
 	t.Cleanup(func() { _ = conn.Close(ctx) }) // ctx has ended, so this cuts the connection
-	session, err := conn.Session(ctx, client.AutoAck)
+	session, err := conn.Session(ctx, mode)
 	ok(t, err)
 	return conn, session
 }
 
-// pump passes messages of 1 KiB through four queues, each with a producer and a consumer, as fast
-// as it can. A persistent producer has up to 100 unconfirmed.
-func pump(t *testing.T, b *broker.Broker, messages int, persistent bool) {
-	t.Helper()
-	const pairs = 4
-	var received atomic.Int64
-	var producers sync.WaitGroup
-	ctx := t.Context()
+// loopLoad is a load whose share of the event loop is measured. It has four destinations, each with
+// one producer.
+type loopLoad struct {
+	name      string
+	messages  int // in a full run
+	bodyBytes int
+	// subscribers is their number for each topic, or 0 for queues with one consumer each.
+	subscribers int
+	mode        client.AckMode // of the producers
+	send        func(context.Context, *client.Session, *client.Producer, *client.Message) error
+}
+
+func sendTransient(ctx context.Context, _ *client.Session, p *client.Producer,
+	m *client.Message) error {
+	return p.Send(ctx, m, client.NonPersistent())
+}
+
+func loopLoads(t *testing.T) []loopLoad {
 	report := func(err error) {
 		if err != nil {
 			t.Error(err)
 		}
 	}
-	for i := range pairs {
-		queue := client.Queue(fmt.Sprint("Q.", persistent, ".", i))
-		_, from := openSession(t, b)
-		_, err := from.Consume(ctx, queue, func(context.Context, *client.Message) error {
-			received.Add(1)
-			return nil
-		})
-		ok(t, err)
-		_, to := openSession(t, b)
-		p, err := to.Producer(ctx, queue, client.Window(100))
+	inFlight := func(ctx context.Context, _ *client.Session, p *client.Producer,
+		m *client.Message) error {
+		return p.SendAsync(ctx, m, report)
+	}
+	confirmed := func(ctx context.Context, _ *client.Session, p *client.Producer,
+		m *client.Message) error {
+		return p.Send(ctx, m)
+	}
+	committed := func(ctx context.Context, s *client.Session, p *client.Producer,
+		m *client.Message) error {
+		return errors.Join(p.Send(ctx, m), s.Commit(ctx))
+	}
+	return []loopLoad{
+		{"non-persistent", 600_000, bodyBytes, 0, client.AutoAck, sendTransient},
+		{"topics with 10 subscribers", 100_000, bodyBytes, 10, client.AutoAck, sendTransient},
+		{"persistent, 100 in flight", 200_000, bodyBytes, 0, client.AutoAck, inFlight},
+		{"the same with 64 KiB", 20_000, 64 << 10, 0, client.AutoAck, inFlight},
+		{"each send confirmed", 40_000, bodyBytes, 0, client.AutoAck, confirmed},
+		{"each send committed", 40_000, bodyBytes, 0, client.Transacted, committed},
+	}
+}
+
+// pump passes some messages of a load through a broker, as fast as it can.
+func pump(t *testing.T, b *broker.Broker, load loopLoad, messages int) {
+	t.Helper()
+	const destinations = 4
+	var received atomic.Int64
+	var producers sync.WaitGroup
+	ctx, receivers := t.Context(), max(1, load.subscribers)
+	for i := range destinations {
+		to := client.Queue(fmt.Sprint("load.", i))
+		if load.subscribers > 0 {
+			to = client.Topic(to.PhysicalName)
+		}
+		for range receivers {
+			_, from := openSession(t, b, client.AutoAck)
+			_, err := from.Consume(ctx, to, func(context.Context, *client.Message) error {
+				received.Add(1)
+				return nil
+			})
+			ok(t, err)
+		}
+		_, session := openSession(t, b, load.mode)
+		p, err := session.Producer(ctx, to, client.Window(100))
 		ok(t, err)
 		producers.Go(func() {
-			m := client.NewBytes(make([]byte, bodyBytes))
-			for range messages / pairs {
-				if persistent {
-					report(p.SendAsync(ctx, m, report))
-				} else {
-					report(p.Send(ctx, m, client.NonPersistent()))
+			m := client.NewBytes(make([]byte, load.bodyBytes))
+			for range messages / destinations {
+				if err := load.send(ctx, session, p, m); err != nil {
+					t.Error(err)
+					return
 				}
 			}
 		})
 	}
 	producers.Wait()
 	wait.For(t, maxWait, "all received", func() (string, bool) {
-		return fmt.Sprint(received.Load()), received.Load() == int64(messages)
+		return fmt.Sprint(received.Load()), received.Load() == int64(messages*receivers)
 	})
 }
 
@@ -106,7 +151,7 @@ func TestMeasureOneBroker(t *testing.T) {
 	b := broker.Start(t, profiled(t, dir), broker.Options{Persistent: true, Bench: true})
 
 	const queues = 20_000
-	conn, _ := openSession(t, b)
+	conn, _ := openSession(t, b, client.AutoAck)
 	saveProfile(t, b, dir, "empty")
 	for i := range queues {
 		ok(t, conn.AddDestination(t.Context(), client.Queue(fmt.Sprint("empty.", i))))
@@ -117,20 +162,17 @@ func TestMeasureOneBroker(t *testing.T) {
 
 	b.Kill9()
 	b = broker.Start(t, b.Kind(), broker.Options{Persistent: true, Bench: true})
-	for _, load := range []struct {
-		name     string
-		messages int
-	}{
-		{"non-persistent", need.Shorten(600_000, 120_000)},
-		{"persistent", need.Shorten(200_000, 40_000)},
-	} {
-		saveProfile(t, b, dir, "before")
-		before := usageOf(t, b.PID())
-		pump(t, b, load.messages, load.name == "persistent")
-		each := (usageOf(t, b.PID()).cpu - before.cpu) / time.Duration(load.messages)
-		saveProfile(t, b, dir, load.name)
-		share := loopShare(t, dir, load.name)
-		fmt.Printf("%s: %v of CPU a message, %.0f %% on the loop; derived: at most %.0f a second,"+
-			" on %.1f cores\n", load.name, each, 100*share, 1/(share*each.Seconds()), 1/share)
+	for _, load := range loopLoads(t) {
+		t.Run(load.name, func(t *testing.T) {
+			messages := need.Shorten(load.messages, load.messages/5)
+			saveProfile(t, b, dir, "before")
+			before := usageOf(t, b.PID())
+			pump(t, b, load, messages)
+			each := (usageOf(t, b.PID()).cpu - before.cpu) / time.Duration(messages)
+			saveProfile(t, b, dir, "load")
+			share := loopShare(t, dir, "load")
+			fmt.Printf("%s: %v of CPU a message, %.0f %% on the loop; derived: at most %.0f a second,"+
+				" on %.1f cores\n", load.name, each, 100*share, 1/(share*each.Seconds()), 1/share)
+		})
 	}
 }

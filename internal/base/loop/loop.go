@@ -23,6 +23,7 @@ type Loop struct {
 	wake  chan struct{} // capacity 1; signals work for Run
 	// began is the monotonic time at which the running iteration began, plus 1; 0 between iterations.
 	began atomic.Int64
+	spent atomic.Int64 // see Busy
 
 	mu     sync.Mutex
 	posted []func()
@@ -205,8 +206,13 @@ func (l *Loop) iterate() bool {
 	for _, f := range l.onIteration {
 		f()
 	}
+	l.spent.Add(int64(time.Since(l.start) - began))
 	return true
 }
+
+// Busy returns the time that all finished iterations have taken. It may be called from any
+// goroutine.
+func (l *Loop) Busy() time.Duration { return time.Duration(l.spent.Load()) }
 
 // Stalled returns for how long the running iteration has lasted, or 0 if there is none. However
 // many events wait, an iteration takes about a millisecond, unless one of them hangs or is far too

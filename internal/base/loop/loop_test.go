@@ -317,3 +317,18 @@ func TestOneEventRunsAtATimeWhoeverRunsIt(t *testing.T) {
 		t.Errorf("%d events ran of %d", ran, 4*each)
 	}
 }
+
+func TestBusyCountsEventsAndHooksButNotWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := run(t)
+		<-time.After(time.Minute)
+		l.Post(func() {
+			<-time.After(time.Second)
+			l.OnIteration(func() { <-time.After(2 * time.Second) })
+		})
+		<-time.After(time.Minute)
+		if got := l.Busy(); got != 3*time.Second {
+			t.Errorf("Busy() = %v, want 3s", got)
+		}
+	})
+}

@@ -15,6 +15,8 @@ type Overview struct {
 	Counts Counts        `json:"counts"`
 	Health Health        `json:"health"`
 	NowMs  int64         `json:"nowMs"` // the broker's clock, since 1970
+	// LoopBusyMs is for how long the event loop has run. Only the metrics show it.
+	LoopBusyMs int64 `json:"-"`
 }
 
 // Counts are sums over a broker's destinations. Advisory topics are left out.

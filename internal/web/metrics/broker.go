@@ -21,6 +21,9 @@ func writeBroker(t *text, s *snapshot) {
 	count := func(name, help string, n int64) { t.single("hopwire_"+name, counter, help, float64(n)) }
 	level := func(name, help string, n int64) { t.single("hopwire_"+name, gauge, help, float64(n)) }
 	t.single("hopwire_uptime_seconds", gauge, "Time since the store was opened.", seconds(b.UptimeMs))
+	t.single("hopwire_loop_busy_seconds_total", counter,
+		"Time for which the event loop has run. At a rate near 1, more cores do not help.",
+		seconds(s.LoopBusyMs))
 	count("dispatched_total", "Messages dispatched.", b.Totals.Dispatched)
 	count("expired_total", "Messages that expired.", b.Totals.Expired)
 	count("dead_letters_total", "Messages moved to a dead letter queue.", b.Totals.DeadLetters)
