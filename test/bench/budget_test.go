@@ -41,9 +41,9 @@ var budgets = []budget{
 // machine, so these budgets for each broker only fail if the sharing is lost.
 const sharedCalls, sharedSyncs = 0.5, 0.25
 
-// waitingBudget has the system calls for one confirmed send, or for one commit of a send, to a queue
-// without a consumer. The floor is one read, one write and one sync of the log, and one write of the
-// response.
+// waitingBudget has the system calls for one confirmed send, or for one commit of a send, to a
+// queue without a consumer. The floor is one read, one write and one sync of the log, and one write
+// of the response.
 var waitingBudget = []struct {
 	what, call string
 	most       float64

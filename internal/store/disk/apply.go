@@ -285,8 +285,8 @@ func (a *applier) addOps(ops []store.Op) error {
 	return nil
 }
 
-// sortedPuts returns all PutMessage operations in the order of their keys, or none if they must keep
-// their places.
+// sortedPuts returns all PutMessage operations in the order of their keys, or none if they must
+// keep their places.
 func (a *applier) sortedPuts(ops []store.Op) []*store.Op {
 	a.puts = a.puts[:0]
 	for i := range ops {

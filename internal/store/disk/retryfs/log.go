@@ -11,8 +11,8 @@ import (
 const logBlockBytes = 32 << 10
 
 // logFile is a write-ahead log. Pebble writes a large batch block by block, which costs the kernel
-// half as much again as writes of bufferBytes. So whole blocks wait for the rest of their batch: for
-// a shorter write, or for a sync.
+// half as much again as writes of bufferBytes. So whole blocks wait for the rest of their batch:
+// for a shorter write, or for a sync.
 type logFile struct {
 	vfs.File
 	blocks *bufio.Writer // nil while no block waits
