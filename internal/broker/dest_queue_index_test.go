@@ -202,13 +202,12 @@ func TestASearchExpiresMessagesIfNothingElseDoes(t *testing.T) {
 	}
 }
 
-func TestABacklogThatIsScannedRepeatedlyStaysInMemoryIfItFits(t *testing.T) {
+func TestABacklogThatIsScannedStaysInMemoryIfItFits(t *testing.T) {
 	for resident, fits := range map[int64]bool{64 << 20: true, 2 << 20: false} {
 		p := startPicker(t, 10_000, func(o *Options, _ *policy.Entry) { o.ResidentBytes = resident }, nil)
 		p.pick("order < 0", 0)
-		p.pick("order < 0", 0)
 		if read := p.pick("order < 0", 0); (read == 0) != fits {
-			t.Errorf("with %d bytes for messages, the third scan read %d of them", resident, read)
+			t.Errorf("with %d bytes for messages, the second scan read %d of them", resident, read)
 		}
 	}
 }

@@ -203,8 +203,8 @@ func (q *Queue) evictRefused() {
 	if len(q.cursors) == 0 || q.pendingIn(main) < q.evictRefusedAt {
 		return
 	}
-	if q.scannedAgain && len(q.indexes) == 0 && q.host.BacklogFits() {
-		return // the next consumer is likely to read them again
+	if len(q.indexes) == 0 && q.host.BacklogFits() {
+		return // the next consumer with such a selector would read them all again
 	}
 	for _, c := range q.cursors {
 		if len(c.retries) > 0 && !q.pagedOut.has(c.retries[0].key) {
@@ -226,7 +226,6 @@ func (q *Queue) evictRefused() {
 			}
 		}
 		q.addPagedOut(left)
-		q.scanned = q.scanned || len(left) > 0
 		l.compact()
 	}
 	q.evictRefusedAt = 2*q.pendingIn(main) + PageEntries

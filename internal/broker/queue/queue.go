@@ -75,8 +75,6 @@ type Queue struct {
 	indexes []*index // the one that was last searched is first
 	// expiresOnlyInDispatch means that nothing else removes expired entries (expireMessagesPeriod=0).
 	expiresOnlyInDispatch bool
-	scanned               bool // evictRefused has paged out entries of the present backlog
-	scannedAgain          bool // and a cursor has been attached since
 
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue
@@ -459,8 +457,6 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 	}
 	c.selective, _ = sub.(Selective)
 	q.beginSearch(c)
-	q.scanned = q.scanned && q.Pending() > PageEntries
-	q.scannedAgain = q.scanned
 	q.cursors = append(q.cursors, c)
 	q.insertReady(c)
 	q.offerOwnership(c)
