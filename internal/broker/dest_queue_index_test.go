@@ -86,7 +86,12 @@ func TestAnEqualityReadsOneMessageAtAnyDepth(t *testing.T) {
 				var id message.MessageID
 				p := startPicker(t, depth, func(_ *Options, e *policy.Entry) {
 					e.Dispatch.Prioritized = prioritized
-				}, func(m *message.Message) { id = m.ID })
+				}, func(m *message.Message) {
+					id = m.ID
+					if depth > 50_000 { // the store in memory is slow to insert among so many
+						m.Priority = uint8(9 - (id.Sequence-1)*10/depth)
+					}
+				})
 				for i, textFor := range []func(n int64) string{
 					func(n int64) string { return fmt.Sprintf("JMSCorrelationID = 'c%d'", n) },
 					func(n int64) string { return fmt.Sprint("order = ", n) },
