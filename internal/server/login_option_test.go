@@ -18,7 +18,9 @@ func TestTheLoginOptionReplacesTheStockUserAndKeepsItsGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []config.User{{Name: "ann", Password: "a", Groups: []string{"users"}},
+	want := []config.User{
+		{Pos: config.Pos{File: "a.xml", Line: 4, Col: 6}, Name: "ann", Password: "a",
+			Groups: []string{"users"}},
 		{Name: "app", Password: "p", Groups: []string{"admins"}}}
 	if got := s.config.Broker().Auth.Users; !reflect.DeepEqual(got, want) {
 		t.Errorf("the users are %v, want %v", got, want)

@@ -115,8 +115,10 @@ func TestAWaitingClientStaysWithinItsBudgetOfSystemCalls(t *testing.T) {
 	}
 }
 
-// The broker runs in this process, so the test must not run beside others.
+// The count is that of the whole process, and includes timers and preemption. So the test must not
+// run beside others, or on a busy machine.
 func TestAWaitingClientStaysWithinItsBudgetOfGoroutineSwitches(t *testing.T) {
+	need.Idle(t)
 	const steps = 2000
 	for name, step := range waitingSteps {
 		t.Run(name, func(t *testing.T) {

@@ -18,8 +18,8 @@ type Health struct {
 	Member   string               `json:"member,omitempty"` // its address in a replicated store
 	Healthy  bool                 `json:"healthy"`
 	Problems manage.List[Problem] `json:"problems"`
-	// Warnings are about a slow store, the members of a replicated one, and a slave's invalid file. The
-	// broker stays healthy.
+	// Warnings are about a slow store, the members of a replicated one, and a slave's invalid file.
+	// The broker stays healthy.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

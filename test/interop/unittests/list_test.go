@@ -15,7 +15,7 @@ import (
 )
 
 // page is the documentation page that holds the list of tests.
-var page = filepath.Join("..", "..", "..", "docs", "reference", "activemq-tests.md")
+var page = filepath.Join("..", "..", "..", "docs", "contributing", "activemq-tests.md")
 
 // class is one class of the list.
 type class struct {
