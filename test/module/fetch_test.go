@@ -12,7 +12,7 @@ import (
 	"hopwire/test/kit/need"
 )
 
-// host is the git server in the manual. Git is told to read a directory in its place.
+// host is the git server in the manual. Git reads a directory in its place.
 const host = "git.example.com"
 
 // recipe matches the manual's commands that fetch the module.
