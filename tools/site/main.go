@@ -31,10 +31,12 @@ print = { enable = false }
 search = { use-boolean-and = true }
 `
 
-// style makes room for the manual's tables and its lines of code.
+// style makes room for the manual's tables and its lines of code. A browser would break
+// a flag in a table's cell after its hyphens.
 const style = `:root { --content-max-width: 920px; }
 table { margin: 0; }
 table td, table thead th { padding: 4px 10px; text-align: left; vertical-align: top; }
+table code { white-space: nowrap; }
 pre > code { line-height: 1.3; }
 `
 
