@@ -126,6 +126,65 @@ func TestAPeerIsNotHeldUpByLingering(t *testing.T) {
 	}
 }
 
+// stream forwards n messages, one every 100 µs, as far as the peer's window allows. A sync takes
+// 150 µs. It returns the syncs, and how long the peer was held up.
+func (l *lingerLoad) stream(n, window int) (syncs int, heldUp time.Duration) {
+	const step = 100 * time.Microsecond
+	before := l.b.journal.Batches()
+	l.aroundAnswer = func(answer func()) { l.After(150*time.Microsecond, answer) }
+	defer func() { l.aroundAnswer = nil }()
+	for last := l.sent + int64(n); l.sent < last; {
+		if unconfirmed := int(l.sent) - 1 - l.confirmed; unconfirmed < window {
+			l.forward(peerP)
+		} else {
+			heldUp += step
+		}
+		l.advance(step)
+	}
+	return int(l.b.journal.Batches() - before), heldUp
+}
+
+func TestAStreamFromAPeerSharesItsSyncs(t *testing.T) {
+	l := startLingerLoad(t)
+	l.stream(1000, 1000)
+	if syncs, _ := l.stream(160, 1000); syncs > 11 {
+		t.Errorf("syncs for 160 messages = %d, want one for each 16", syncs)
+	}
+}
+
+func TestAPeerWithASmallWindowDoesNotKeepWaitingForTheLinger(t *testing.T) {
+	for _, window := range []int{2, 3, 15, 16} {
+		l := startLingerLoad(t)
+		l.stream(1000, 1000) // as before a reload that lowers the peer's queuePrefetch
+		l.stream(100, window)
+		const n = 1000
+		syncs, heldUp := l.stream(n, window)
+		if most := time.Duration(syncs) * 200 * time.Microsecond; heldUp > most {
+			t.Errorf("window %d: held up for %v, want at most the %v of the syncs", window, heldUp, most)
+		}
+	}
+}
+
+func TestALaterMessageOfAPeerDoesNotProlongTheWaitOfTheFirst(t *testing.T) {
+	l := startLingerLoad(t)
+	l.stream(1000, 1000)
+	l.advance(time.Millisecond)
+	for before := l.b.journal.Batches(); l.b.journal.Batches() == before; {
+		l.forward(peerP)
+	}
+	confirmed := l.confirmed
+	l.forward(peerP)
+	l.advance(journal.DefaultLinger - time.Millisecond)
+	l.forward(peerP)
+	if l.confirmed != confirmed {
+		t.Fatal("two messages do not linger")
+	}
+	l.advance(time.Millisecond)
+	if got := l.confirmed - confirmed; got != 2 {
+		t.Errorf("confirmed = %d, want 2", got)
+	}
+}
+
 // With a window of one that the peer does not know of, every message would linger there.
 func TestAPolicyLeavesRoomForASecondMessageToAPeerThatLingers(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -30,13 +30,16 @@ type linger struct {
 	forwarded      int           // deletions of forwarded messages in the collected batch
 	forwardedUntil time.Duration // replaces until if the batch has nothing else
 	patientWaits   int           // callbacks in the collected batch that are no reason to write it
+	peers          peerWindow
 }
 
 // delayFlush reports whether the collected batch should wait, and if so schedules its flush.
 func (j *Journal) delayFlush() bool {
 	l, now, until := &j.linger, j.rt.Mono(), j.lingersUntil()
 	if until <= now {
-		*l = linger{delay: l.delay, until: now + l.delay, alarm: l.alarm}
+		isHurried := l.until == 0
+		l.peers.endBatch(!isHurried && l.until <= now)
+		*l = linger{delay: l.delay, until: now + l.delay, alarm: l.alarm, peers: l.peers}
 		return false
 	}
 	if l.alarm <= now || l.alarm > until {
@@ -78,23 +81,6 @@ func (j *Journal) hasWaiters() bool {
 
 // AllowLinger declares that nobody waits for the open write group.
 func (j *Journal) AllowLinger() { j.open.mayLinger = true }
-
-// LingerIfAlone declares that the callbacks of the open write group can wait, if the batch has no
-// other group. A message that is consumed meanwhile then costs one sync instead of two. A second
-// such group ends the wait, so a sender that may have two messages unconfirmed is never held up.
-func (j *Journal) LingerIfAlone() {
-	if len(j.next.groups) != 1 || j.next.groups[0] != j.open {
-		j.Hurry()
-		return
-	}
-	j.AllowLinger()
-	j.linger.until = j.rt.Mono() + j.linger.delay
-	for _, w := range j.next.waits {
-		if w.group == j.open {
-			j.linger.patientWaits++
-		}
-	}
-}
 
 // countForwarded counts the deletion of a message that a peer has confirmed.
 func (j *Journal) countForwarded() {

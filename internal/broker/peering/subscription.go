@@ -114,7 +114,7 @@ func (p *Peering) windowOf(s *network.Subscription) int {
 	least := 1
 	if s.Hopwire {
 		// The peer knows only prefetchSize, and delays the confirmation of a single message if that
-		// allows a second one. See journal.LingerIfAlone.
+		// allows a second one. See journal.LingerForPeer.
 		least = 2
 	}
 	return min(asked, max(least, p.dests.Policies().Find(d).Window(d, asked, false, false)))
