@@ -19,6 +19,7 @@ const (
 	SlowBytes    = slowBytes
 
 	MaxQueuedBytes = maxQueuedBytes
+	MaxGrownStacks = maxGrownStacks
 )
 
 func (s *Session) Hub() *Hub                { return s.cfg.Hub }
@@ -27,6 +28,7 @@ func (s *Session) Closed() bool             { return s.closed }
 func (s *Session) UnsentMessages() int64    { return s.unsent[messages].Load() }
 func (s *Session) UnsentAnswers() int64     { return s.unsent[answers].Load() }
 func (h *Hub) PreLoginBytes() *atomic.Int64 { return &h.preLoginBytes }
+func (h *Hub) GrownStacks() *atomic.Int32   { return &h.grownStacks }
 func (h *Hub) QueuedBytes() *atomic.Int64   { return &h.pressure.queuedBytes }
 
 // OtherFrame stands for a large frame that another session of the hub is reading.

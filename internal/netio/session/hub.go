@@ -22,6 +22,7 @@ type Hub struct {
 	fence         *Fence                 // may be nil
 	decoded       func(*message.Message) // may be nil
 	preLoginBytes atomic.Int64           // bytes reserved by Stream.ReserveBeforeLogin
+	grownStacks   atomic.Int32           // see maxGrownStacks
 
 	mu      sync.Mutex
 	closing int             // closed sessions that are still writing

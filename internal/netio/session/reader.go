@@ -17,6 +17,9 @@ const (
 	// setupBatches is how many batches a client usually needs to log in and to subscribe. After any of
 	// them it may stay idle for a long time.
 	setupBatches = 8
+	// maxGrownStacks is how many sessions of a hub may keep a grown stack during those batches. A
+	// client that connects for a single send then never pays for a new goroutine.
+	maxGrownStacks = 16
 )
 
 // goRead continues to read on a new goroutine. The handshake and the loop's work make a stack grow
@@ -32,10 +35,11 @@ func (s *Session) goRead() {
 // runReader is a reader goroutine. It either starts its successor or ends the session.
 func (s *Session) runReader(context.Context) error {
 	var err error
-	if s.reader == nil {
-		err = s.handshake()
-	} else {
+	if s.reader != nil {
 		err = s.read()
+	} else if err = s.handshake(); err == nil && s.reserveStack() {
+		err = s.read()
+		s.releaseStack()
 	}
 	if err == nil {
 		s.goRead()
@@ -108,16 +112,33 @@ func (s *Session) read() error {
 		if !s.post(b) {
 			return errLoopGone
 		}
-		switch {
-		case err != nil:
+		if err != nil || worked && s.leavesStack(idle) {
 			return err
-		case worked && s.batches < setupBatches:
-			s.batches++
-			return nil
-		case worked && idle:
-			return nil
 		}
 	}
+}
+
+// leavesStack counts a batch, and reports whether the reader should now move to a new goroutine.
+func (s *Session) leavesStack(peerIdle bool) bool {
+	if s.batches == setupBatches {
+		return peerIdle
+	}
+	s.batches++
+	return peerIdle || !s.keepsStack || s.batches == setupBatches
+}
+
+// reserveStack reports whether the session may keep its first goroutine; see maxGrownStacks.
+func (s *Session) reserveStack() bool {
+	s.keepsStack = true
+	if s.cfg.Hub.grownStacks.Add(1) > maxGrownStacks {
+		s.releaseStack()
+	}
+	return s.keepsStack
+}
+
+func (s *Session) releaseStack() {
+	s.cfg.Hub.grownStacks.Add(-1)
+	s.keepsStack = false
 }
 
 // post passes a batch to the loop. It reports false if the loop has stopped.

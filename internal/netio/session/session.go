@@ -116,6 +116,7 @@ type Session struct {
 	reader       Reader      // nil before the handshake
 	unwatchGroup func() bool // undoes the closing of the session when its group stops
 	batches      int         // passed to the loop so far, counted up to setupBatches
+	keepsStack   bool        // it is counted in Hub.grownStacks
 	trickle      ackTrickle
 
 	writer     *transport.Writer
