@@ -98,6 +98,8 @@ type Config struct {
 	GuessedBase string
 	// Unused lists the names in Options.Defines that no placeholder uses, sorted.
 	Unused []string
+
+	foundFiles int // key stores and the like that exist; they are opened later
 }
 
 // Broker returns the broker to run: the one whose bean is called broker, else the first.
@@ -356,6 +358,7 @@ func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems)
 		return nil, log.Problems
 	}
 	c.Notices = log.Notices
+	c.foundFiles = doc.Found()
 	for name, dir := range directories {
 		if doc.Asked(name) && name != "activemq.conf" && strings.HasPrefix(dir, o.guess) {
 			c.GuessedBase = o.guess

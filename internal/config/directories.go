@@ -100,8 +100,9 @@ func keptStoreNotice(at Pos, was, is *Persistence) Notice {
 	return n
 }
 
-// usesFormerFiles reports whether a broker has left its temp store or its blobs in a directory that
-// the present reading would abandon. Its service may also be unable to write anywhere else.
+// usesFormerFiles reports whether a broker has its temp store, its blobs or a key store in a
+// directory that the present reading would abandon. Its service may also be unable to write
+// anywhere else.
 func usesFormerFiles(former, now *Config) bool {
 	blobs := func(c *Config) string {
 		if c.Web == nil || c.Web.Files == nil {
@@ -110,7 +111,7 @@ func usesFormerFiles(former, now *Config) bool {
 		return c.Web.Files.Dir
 	}
 	isLeft := func(was, is string) bool { return was != is && isDirectory(was) }
-	return isLeft(blobs(former), blobs(now)) ||
+	return former.foundFiles > now.foundFiles || isLeft(blobs(former), blobs(now)) ||
 		isLeft(former.Broker().Persistence.TempDirectory, now.Broker().Persistence.TempDirectory)
 }
 

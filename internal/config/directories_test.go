@@ -108,3 +108,25 @@ func TestAStoreInBothDirectoriesIsARisk(t *testing.T) {
 		t.Errorf("notices = %v, want a risk that names the unused store", c.Notices)
 	}
 }
+
+func TestABrokerWithoutAStoreOnDiskStillFindsItsKeyStore(t *testing.T) {
+	const file = "etc/activemq/instances-enabled/main/activemq.xml"
+	for _, data := range []string{formerData, presentData} {
+		root := install(t, map[string]string{
+			"usr/share/activemq/activemq-options": `ACTIVEMQ_BASE="ROOT/var/lib/activemq/$INSTANCE"`,
+			data + "/broker.ks":                   "",
+			file: `<beans>
+			<bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
+			<broker persistent="false"><sslContext>
+			<sslContext keyStore="${activemq.data}/broker.ks" keyStorePassword="secret"/>
+			</sslContext></broker></beans>`})
+		c, err := Load(filepath.Join(root, file), Options{root: root,
+			LookupEnv: func(string) (string, bool) { return "", false }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := c.Broker().TLS.KeyStore, filepath.Join(root, data, "broker.ks"); got != want {
+			t.Errorf("key store = %s, want %s", got, want)
+		}
+	}
+}

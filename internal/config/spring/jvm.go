@@ -34,5 +34,11 @@ func (d *Document) Locate(location string) (string, error) {
 	default:
 		path = filepath.Join(conf, path)
 	}
+	if _, err := os.Stat(path); err == nil {
+		d.found++
+	}
 	return filepath.Abs(path)
 }
+
+// Found returns how many of the files that Locate was asked for exist.
+func (d *Document) Found() int { return d.found }
