@@ -99,7 +99,7 @@ type Config struct {
 	// Unused lists the names in Options.Defines that no placeholder uses, sorted.
 	Unused []string
 
-	foundFiles int // key stores and the like that exist; they are opened later
+	foundFiles []string // key stores and the like that exist; they are opened later
 }
 
 // Broker returns the broker to run: the one whose bean is called broker, else the first.

@@ -111,7 +111,8 @@ func usesFormerFiles(former, now *Config) bool {
 		return c.Web.Files.Dir
 	}
 	isLeft := func(was, is string) bool { return was != is && isDirectory(was) }
-	return former.foundFiles > now.foundFiles || isLeft(blobs(former), blobs(now)) ||
+	isFileLeft := func(path string) bool { return !slices.Contains(now.foundFiles, path) }
+	return slices.ContainsFunc(former.foundFiles, isFileLeft) || isLeft(blobs(former), blobs(now)) ||
 		isLeft(former.Broker().Persistence.TempDirectory, now.Broker().Persistence.TempDirectory)
 }
 

@@ -115,6 +115,7 @@ func TestABrokerWithoutAStoreOnDiskStillFindsItsKeyStore(t *testing.T) {
 		root := install(t, map[string]string{
 			"usr/share/activemq/activemq-options": `ACTIVEMQ_BASE="ROOT/var/lib/activemq/$INSTANCE"`,
 			data + "/broker.ks":                   "",
+			presentData + "/broker.ks":            "",
 			file: `<beans>
 			<bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
 			<broker persistent="false"><sslContext>

@@ -41,7 +41,7 @@ type Document struct {
 	used      map[*Node]bool
 	files     map[string][]byte
 	bytesRead int
-	found     int // see Found
+	found     []string // see Found
 	imported  map[string]bool
 	unread    []string // imports that failed
 	asked     map[string]bool

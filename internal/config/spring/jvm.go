@@ -35,10 +35,10 @@ func (d *Document) Locate(location string) (string, error) {
 		path = filepath.Join(conf, path)
 	}
 	if _, err := os.Stat(path); err == nil {
-		d.found++
+		d.found = append(d.found, path)
 	}
 	return filepath.Abs(path)
 }
 
-// Found returns how many of the files that Locate was asked for exist.
-func (d *Document) Found() int { return d.found }
+// Found returns the paths of the existing files that Locate was asked for.
+func (d *Document) Found() []string { return d.found }
