@@ -69,6 +69,7 @@ type lingerLoad struct {
 	id        message.ConsumerID
 	sent      int64
 	confirmed int
+	beside    func() // runs at each step of stream, unless it is nil
 }
 
 func startLingerLoad(t *testing.T) *lingerLoad {
@@ -139,6 +140,9 @@ func (l *lingerLoad) stream(n, window int) (syncs int, heldUp time.Duration) {
 		} else {
 			heldUp += step
 		}
+		if l.beside != nil {
+			l.beside()
+		}
 		l.advance(step)
 	}
 	return int(l.b.journal.Batches() - before), heldUp
@@ -161,6 +165,31 @@ func TestAPeerWithASmallWindowDoesNotKeepWaitingForTheLinger(t *testing.T) {
 		syncs, heldUp := l.stream(n, window)
 		if most := time.Duration(syncs) * 200 * time.Microsecond; heldUp > most {
 			t.Errorf("window %d: held up for %v, want at most the %v of the syncs", window, heldUp, most)
+		}
+	}
+}
+
+func TestAnotherStreamDoesNotHideAPeersSmallWindow(t *testing.T) {
+	for name, other := range map[string]struct {
+		peer  message.BrokerID
+		queue message.Destination
+	}{
+		"another peer":  {"ID:other", queueQ},
+		"another queue": {peerP.ID, queueNamed("other")},
+	} {
+		l, peer, steps := startLingerLoad(t), peerP, int64(0)
+		peer.ID = other.peer
+		l.beside = func() {
+			if steps++; steps%7 == 0 {
+				l.b.Receive(&message.Message{Destination: other.queue, Persistent: true,
+					BrokerPath: []message.BrokerID{peer.ID}, ID: message.MessageID{Sequence: steps,
+						Producer: message.ProducerID{Connection: "other"}}}, peer, func(error) {})
+				l.run()
+			}
+		}
+		syncs, heldUp := l.stream(1000, 2)
+		if most := time.Duration(syncs) * 200 * time.Microsecond; heldUp > most {
+			t.Errorf("%s: held up for %v, want at most the %v of the syncs", name, heldUp, most)
 		}
 	}
 }

@@ -185,7 +185,6 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.store = st
 	b.timedStore = newTimedStore(st)
 	b.loop = loop.New()
-	// Not Do: running the loop on the committing goroutine cost 8 % more CPU for confirmed sends.
 	b.committer = store.NewCommitter(b.timedStore, b.loop.Post)
 	b.committer.PostOrRun = b.loop.Do
 	b.committer.OnFatal = fatal

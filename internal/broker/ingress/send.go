@@ -272,7 +272,7 @@ func (in *Ingress) scheduleWrite(s *Send) {
 	switch p := s.Peer; {
 	case p != nil && p.Hopwire && p.Prefetch > 1 && s.Name.IsQueue():
 		// The peer keeps the message on its disk until the confirmation, and sends more meanwhile.
-		in.journal.LingerForPeer()
+		in.journal.LingerForPeer(p.ID, s.Name)
 	case s.producer != nil && s.producer.Info.WindowSize == 0 && !s.header.ResponseRequired:
 		in.journal.AllowLinger()
 	default:

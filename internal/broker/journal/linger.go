@@ -30,7 +30,7 @@ type linger struct {
 	forwarded      int           // deletions of forwarded messages in the collected batch
 	forwardedUntil time.Duration // replaces until if the batch has nothing else
 	patientWaits   int           // callbacks in the collected batch that are no reason to write it
-	peers          peerWindow
+	peers          peerWindows
 }
 
 // delayFlush reports whether the collected batch should wait, and if so schedules its flush.

@@ -18,7 +18,8 @@ const (
 	// them it may stay idle for a long time.
 	setupBatches = 8
 	// maxGrownStacks is how many sessions of a hub may keep a grown stack during those batches. A
-	// client that connects for a single send then never pays for a new goroutine.
+	// client that connects for a single send then never pays for a new goroutine. Silent
+	// sessions without keep-alives can use them all up, which costs only that saving.
 	maxGrownStacks = 16
 )
 
