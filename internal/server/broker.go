@@ -185,8 +185,8 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.store = st
 	b.timedStore = newTimedStore(st)
 	b.loop = loop.New()
+	// Not Do: running the loop on the committing goroutine saves a switch, but no CPU.
 	b.committer = store.NewCommitter(b.timedStore, b.loop.Post)
-	b.committer.PostOrRun = b.loop.Do
 	b.committer.OnFatal = fatal
 	events := eventlog.New(b.log, b.loop)
 	b.events = events

@@ -30,10 +30,6 @@ type Committer struct {
 	// OnFatal is called once, through post, with the error after which no commit is confirmed any
 	// more. It may be nil. Set it before the first use.
 	OnFatal func(error)
-	// PostOrRun, if not nil, is used in place of post to answer commits. It may run the function at
-	// once, as loop.Do does: the committing goroutine has nothing to do until the loop has seen the
-	// answer, so waking another would only cost time. Set it before the first use.
-	PostOrRun func(func()) bool
 
 	store Store
 	post  func(func()) bool
@@ -337,11 +333,7 @@ func (c *Committer) settle(n int) {
 
 // answer posts the success of applied commits, and then releases the reads that waited for them.
 func (c *Committer) answer(work []commit) {
-	post := c.post
-	if c.PostOrRun != nil {
-		post = c.PostOrRun
-	}
-	post(func() {
+	c.post(func() {
 		for _, w := range work {
 			w.done(nil)
 		}

@@ -55,10 +55,10 @@ var waitingBudget = []struct {
 	{"writes to the socket", `write\(\d+<socket`, 1.2},
 }
 
-// waitingSwitches is the most goroutine switches for the same. There are four: to the reader, which
-// runs the loop, to the committer, to pebble's log writer, and back to the committer, which runs
-// the loop again. The floor is one, at which the reader would wait for the disk.
-const waitingSwitches = 4.9
+// waitingSwitches is the most goroutine switches for the same. There are five: to the reader, which
+// runs the loop, to the committer, to pebble's log writer, back to the committer, and to the loop,
+// which answers. The floor is one, at which the reader would wait for the disk.
+const waitingSwitches = 5.9
 
 // writesOfABody is the most bytes that are written for each byte of a backlog of large bodies.
 const writesOfABody = 2.3
