@@ -37,6 +37,7 @@ const style = `:root { --content-max-width: 920px; }
 table { margin: 0; }
 table td, table thead th { padding: 4px 10px; text-align: left; vertical-align: top; }
 table code { white-space: nowrap; }
+p > code, li > code { display: inline-block; max-width: 100%; line-height: 1.2; }
 pre > code { line-height: 1.3; }
 `
 
