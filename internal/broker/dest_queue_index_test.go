@@ -77,6 +77,7 @@ func (p picker) pick(text string, n int64) (read int) {
 func (p picker) indexBytes() int64 { return p.h.b.dests.Find(p.q).Queue.IndexBytes() }
 
 func TestAnEqualityReadsOneMessageAtAnyDepth(t *testing.T) {
+	const ofSTOMP = "convert_string_expressions:"
 	for _, depth := range []int64{5000, 50_000, 1_000_000} {
 		for _, prioritized := range []bool{false, true} {
 			t.Run(fmt.Sprint(depth, " prioritized=", prioritized), func(t *testing.T) {
@@ -95,6 +96,8 @@ func TestAnEqualityReadsOneMessageAtAnyDepth(t *testing.T) {
 				for i, textFor := range []func(n int64) string{
 					func(n int64) string { return fmt.Sprintf("JMSCorrelationID = 'c%d'", n) },
 					func(n int64) string { return fmt.Sprint("order = ", n) },
+					func(n int64) string { return fmt.Sprintf("%sJMSCorrelationID = 'c%d'", ofSTOMP, n) },
+					func(n int64) string { return fmt.Sprintf("%sorder = '%d'", ofSTOMP, n) },
 					func(n int64) string {
 						id.Sequence = n
 						return fmt.Sprintf("JMSMessageID = '%s'", id)

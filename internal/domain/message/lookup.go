@@ -2,6 +2,7 @@ package message
 
 import (
 	"math"
+	"strconv"
 	"strings"
 )
 
@@ -21,12 +22,23 @@ type Key uint64
 // LargeFloatKey is the key of the floating-point values that equal several integers.
 const LargeFloatKey Key = 0
 
-// KeyOf returns the key of a result of View.Field. ok is false if the value equals no string and no
-// integer.
+// The keys of booleans, which a selector that converts can compare with any string.
+const (
+	falseKey Key = 2
+	trueKey  Key = 3
+)
+
+// KeyOf returns the key of a result of View.Field. ok is false unless the value is a string, a
+// boolean or a whole number.
 func KeyOf(value any) (k Key, ok bool) {
 	switch v := value.(type) {
 	case string:
 		return StringKey(v), true
+	case bool:
+		if v {
+			return trueKey, true
+		}
+		return falseKey, true
 	case int8:
 		return IntegerKey(int64(v)), true
 	case int16:
@@ -51,8 +63,14 @@ func floatKey(f, exact float64) (k Key, ok bool) {
 	return IntegerKey(int64(f)), f == math.Trunc(f)
 }
 
-// StringKey returns the key of a string, which is its FNV-1a hash.
+// StringKey returns the key of a string, which is its FNV-1a hash. The text of an integer has the
+// key of that integer, because the selectors of STOMP clients take the two as equal.
 func StringKey(s string) Key {
+	if hasOnlyDigits := strings.TrimLeft(s, "+-0123456789") == ""; hasOnlyDigits {
+		if n, err := strconv.ParseInt(s, 10, 64); err == nil {
+			return IntegerKey(n)
+		}
+	}
 	k := Key(14695981039346656037)
 	for i := range len(s) {
 		k = (k ^ Key(s[i])) * 1099511628211

@@ -9,6 +9,8 @@ import (
 type term struct {
 	field  string
 	values []key
+	// converts means that a string and a value of another kind can be equal; see converted.
+	converts bool
 }
 
 // key is a string, or an integer of any width.
@@ -49,14 +51,19 @@ func termsOf(n node) (terms []term) {
 	case *equal:
 		for _, sides := range [][2]node{{n.left, n.right}, {n.right, n.left}} {
 			field, isField := sides[0].(*identifier)
-			if l, ok := sides[1].(*literal); ok && isField && !n.negate && !n.convert {
+			if l, ok := sides[1].(*literal); ok && isField && !n.negate {
 				if k, ok := keyOf(l.value); ok {
-					return []term{{field.name, []key{k}}}
+					return []term{{field: field.name, values: []key{k}, converts: n.convert}}
 				}
 			}
 		}
 	}
 	return terms
+}
+
+// exactTermsOf is termsOf without the terms that convert, which an Index cannot look up.
+func exactTermsOf(n node) []term {
+	return slices.DeleteFunc(termsOf(n), func(t term) bool { return t.converts })
 }
 
 // Subscriber is what an Index holds. Its number is unique in the index and never changes.

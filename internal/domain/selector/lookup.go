@@ -1,10 +1,14 @@
 package selector
 
-import "hopwire/internal/domain/message"
+import (
+	"slices"
+
+	"hopwire/internal/domain/message"
+)
 
 // Lookup returns the equalities by which an index of messages finds those that may match. It knows
-// the forms that Index knows, and an OR of them. For other selectors, and for none, it returns nil.
-// The result must not be modified.
+// the forms that Index knows, also with conversion, and an OR of them. For other selectors, and for
+// none, it returns nil. The result must not be modified.
 func (s *Selector) Lookup() message.Lookup {
 	if s == nil {
 		return nil
@@ -20,8 +24,8 @@ func lookupOf(root node) (lookup message.Lookup) {
 	for _, n := range alternatives {
 		var all []message.Equality
 		for _, t := range termsOf(n) {
-			if message.IsIndexable(t.field) {
-				all = append(all, t.equality())
+			if e, ok := t.equality(); ok {
+				all = append(all, e)
 			}
 		}
 		if all == nil {
@@ -32,14 +36,28 @@ func lookupOf(root node) (lookup message.Lookup) {
 	return lookup
 }
 
-func (t term) equality() message.Equality {
-	e := message.Equality{Field: t.field}
+// equality returns the keys of all values that meet the term. ok is false if an index cannot find
+// them all.
+func (t term) equality() (e message.Equality, ok bool) {
+	e.Field = t.field
 	for _, k := range t.values {
-		if k.isInteger {
+		if k.isInteger { // a string that converts to the integer has its key too
 			e.Keys = append(e.Keys, message.IntegerKey(k.integer), message.LargeFloatKey)
-		} else {
-			e.Keys = append(e.Keys, message.StringKey(k.text))
+			continue
+		}
+		e.Keys = append(e.Keys, message.StringKey(k.text))
+		if !t.converts {
+			continue
+		}
+		for _, kind := range []any{false, float32(0), float64(0)} {
+			other, hasKey := message.KeyOf(converted(k.text, kind))
+			if !hasKey {
+				return e, false
+			}
+			if !slices.Contains(e.Keys, other) {
+				e.Keys = append(e.Keys, other)
+			}
 		}
 	}
-	return e
+	return e, message.IsIndexable(t.field)
 }

@@ -16,10 +16,16 @@ func (m oneValue) Field(string) any { return m.value }
 func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 	values := []any{nil, true, "", "7", "x", int8(7), int16(7), int32(7), int64(7), int32(-7),
 		float32(7), 7.0, 7.5, float32(1 << 24), float64(1 << 24), float64(1 << 53), int64(1<<53 + 1),
-		math.Copysign(0, -1), math.NaN(), math.Inf(1), float32(math.MaxInt64)}
-	for _, text := range []string{"a = 7", "7 = a", "a = 0", "a = '7'", "a = ''", "a IN ('x', '7')",
+		math.Copysign(0, -1), math.NaN(), math.Inf(1), float32(math.MaxInt64), false,
+		"007", "+7", " 7", "-0", "TRUE", "9007199254740993", int32(1<<24 + 1), 1e30}
+	texts := []string{"a = 7", "7 = a", "a = 0", "a = '7'", "a = ''", "a IN ('x', '7')",
 		"a = 16777217", "a = 9007199254740993", "a = 9223372036854775807", "a = 'x' OR b = 7",
-		"a = 7 AND b > 1"} {
+		"a = 7 AND b > 1", "a = '007'", "a = ' 7'", "a = 'TRUE'", "a = '9007199254740993'"}
+	for _, text := range append(slices.Clone(texts), "a = '7.0'", "a = '1e30'", "a = '16777217'",
+		"a = 'inf'") {
+		texts = append(texts, convertPrefix+text)
+	}
+	for _, text := range texts {
 		s, err := Parse(text)
 		if err != nil {
 			t.Fatal(err)
@@ -46,7 +52,7 @@ func TestALookupFindsEveryValueThatItsSelectorMatches(t *testing.T) {
 func TestSelectorsThatNeedAScanHaveNoLookup(t *testing.T) {
 	for _, text := range []string{"", "a <> 7", "NOT (a = 7)", "a = 7 OR b > 1", "a LIKE 'x%'",
 		"a = b", "a = 7.5", "a = TRUE", "a NOT IN ('x')", "JMSXDeliveryCount = 1",
-		"convert_string_expressions:a = 7"} {
+		convertPrefix + "a = '7.5'", convertPrefix + "a = 'nan'"} {
 		s, err := Parse(text)
 		if err != nil {
 			t.Fatal(err)

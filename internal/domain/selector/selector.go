@@ -107,7 +107,7 @@ func Parse(text string) (*Selector, error) {
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
-		wild: p.wild, terms: termsOf(root), lookup: lookupOf(root)}, nil
+		wild: p.wild, terms: exactTermsOf(root), lookup: lookupOf(root)}, nil
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.
