@@ -2,8 +2,8 @@ package disk_test
 
 import (
 	"bytes"
+	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/store/disk/repair"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
 )
 
 // withBlobFiles returns a closed store whose messages 1 to 10 and 11 to 20 are in two blob files,
@@ -168,10 +169,13 @@ func TestARewriteThatMeetsADamagedBodyKeepsTheOthersAndEndsWithTheirFile(t *test
 	if s.Space().Damaged {
 		t.Error("the store reports the damage of a deleted file")
 	}
-	left := allInDB(t, dir, "*.blob")
-	if read, _ := f.all(1, 100); len(read) != 5 || len(left) != 1 || slices.Contains(blobs, left[0]) {
-		t.Errorf("%d messages are left, in %d files from %s on", len(read), len(left),
-			filepath.Base(left[0]))
+	// A reader in the background can keep an obsolete file for a moment.
+	wait.For(t, wait.Timeout, "one new blob file", func() (string, bool) {
+		left := allInDB(t, dir, "*.blob")
+		return fmt.Sprint(left, ", after ", blobs), len(left) == 1 && !slices.Contains(blobs, left[0])
+	})
+	if read, _ := f.all(1, 100); len(read) != 5 {
+		t.Errorf("%d messages are left, want 5", len(read))
 	}
 }
 
