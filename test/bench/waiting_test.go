@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
-	"runtime/metrics"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -82,13 +82,17 @@ func (w *waiter) commit() {
 // waitingSteps are what waitingBudget and waitingSwitches apply to.
 var waitingSteps = map[string]func(*waiter){"send": (*waiter).send, "commit": (*waiter).commit}
 
-// goroutineSwitches returns how often a goroutine of this process has been made to run. The runtime
-// records every eighth time.
-func goroutineSwitches() (n float64) {
-	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
-	metrics.Read(sample)
-	for _, count := range sample[0].Value.Float64Histogram().Counts {
-		n += 8 * float64(count)
+// goroutineWaits returns how often a goroutine of this process has waited for another one, while
+// the block profile was on. The scheduler's own metric is no use here: it records every eighth
+// switch of a goroutine, which in a regular cycle is always the same step.
+func goroutineWaits() (n float64) {
+	var records []runtime.BlockProfileRecord
+	size, fits := runtime.BlockProfile(nil)
+	for ; !fits; size, fits = runtime.BlockProfile(records) {
+		records = make([]runtime.BlockProfileRecord, 2*size)
+	}
+	for _, r := range records[:size] {
+		n += float64(r.Count)
 	}
 	return n
 }
@@ -115,11 +119,13 @@ func TestAWaitingClientStaysWithinItsBudgetOfSystemCalls(t *testing.T) {
 	}
 }
 
-// The count is that of the whole process, and includes timers and preemption. So the test must not
-// run beside others, or on a busy machine.
+// The count is that of the whole process, and includes timers. So the test must not run beside
+// others, or on a busy machine.
 func TestAWaitingClientStaysWithinItsBudgetOfGoroutineSwitches(t *testing.T) {
 	need.Idle(t)
 	const steps = 2000
+	runtime.SetBlockProfileRate(1)
+	defer runtime.SetBlockProfileRate(0)
 	for name, step := range waitingSteps {
 		t.Run(name, func(t *testing.T) {
 			b := inproc.Start(t, fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core">
@@ -127,12 +133,12 @@ func TestAWaitingClientStaysWithinItsBudgetOfGoroutineSwitches(t *testing.T) {
 			<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
 			</broker>`, t.TempDir()), server.Options{})
 			w := dialWaiter(t, strings.TrimPrefix(b.Connectors()[0].Address, "tcp://"))
-			before := goroutineSwitches()
+			before := goroutineWaits()
 			for range steps {
 				step(w)
 			}
-			const ofTheClient = 1
-			got := (goroutineSwitches()-before)/steps - ofTheClient
+			const toTheReader = 1 // the profile leaves out waits for a socket
+			got := (goroutineWaits()-before)/steps + toTheReader
 			t.Logf("goroutine switches: %.2f of %.2f", got, waitingSwitches)
 			if got > waitingSwitches {
 				t.Errorf("%.2f goroutine switches, and the budget is %.2f", got, waitingSwitches)
