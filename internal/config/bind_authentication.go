@@ -1,6 +1,7 @@
 package config
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +15,9 @@ const loginConfigProperty = "java.security.auth.login.config"
 
 // loginPlaceholder finds the system properties that login.config uses.
 var loginPlaceholder = regexp.MustCompile(`\$\{([^}\n]+)\}`)
+
+// loginPath finds the paths in login.config that begin with one of ActiveMQ's directories.
+var loginPath = regexp.MustCompile(`\$\{(activemq\.(?:base|data|home))\}([^"';\n]*)`)
 
 const maxLoginPlaceholders = 1000
 
@@ -115,5 +119,25 @@ func (b *builder) loginConfig(at Pos) *JAAS {
 			j.properties[string(m[1])] = value
 		}
 	}
+	b.noteLoginFiles(string(text), j.properties)
 	return j
+}
+
+// noteLoginFiles records the files that login.config names below ActiveMQ's directories, so that
+// the broker does not leave them behind; see usesFormerFiles.
+func (b *builder) noteLoginFiles(text string, properties map[string]string) {
+	for _, m := range loginPath.FindAllStringSubmatch(text, maxLoginPlaceholders) {
+		path := properties[m[1]] + strings.ReplaceAll(m[2], "${/}", "/")
+		if !isDirectory(path) {
+			b.doc.NoteFile(path)
+			continue
+		}
+		// This is a baseDir, and other options name the files in it.
+		entries, _ := os.ReadDir(path)
+		for _, e := range entries {
+			if !e.IsDir() && strings.Contains(text, e.Name()) {
+				b.doc.NoteFile(filepath.Join(path, e.Name()))
+			}
+		}
+	}
 }

@@ -100,9 +100,9 @@ func keptStoreNotice(at Pos, was, is *Persistence) Notice {
 	return n
 }
 
-// usesFormerFiles reports whether a broker has its temp store, its blobs or a key store in a
-// directory that the present reading would abandon. Its service may also be unable to write
-// anywhere else.
+// usesFormerFiles reports whether a broker has its temp store, its blobs, a key store or login
+// files in a directory that the present reading would abandon. Its service may also be unable to
+// write anywhere else.
 func usesFormerFiles(former, now *Config) bool {
 	blobs := func(c *Config) string {
 		if c.Web == nil || c.Web.Files == nil {

@@ -131,3 +131,27 @@ func TestABrokerWithoutAStoreOnDiskStillFindsItsKeyStore(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokerWithoutAStoreOnDiskStillFindsItsUsers(t *testing.T) {
+	const conf = "etc/activemq/instances-enabled/main"
+	for _, data := range []string{formerData, presentData} {
+		root := install(t, map[string]string{
+			"usr/share/activemq/activemq-options": `ACTIVEMQ_BASE="ROOT/var/lib/activemq/$INSTANCE"`,
+			data + "/logins/users.properties":     "",
+			formerData + "/logins/notes.txt":      "",
+			conf + "/login.config": `activemq { org.apache.activemq.jaas.PropertiesLoginModule required
+			baseDir="${activemq.data}/logins"
+			org.apache.activemq.jaas.properties.user="users.properties"; };`,
+			conf + "/activemq.xml": `<beans><broker persistent="false"><plugins>
+			<jaasAuthenticationPlugin configuration="activemq"/></plugins></broker></beans>`})
+		c, err := Load(filepath.Join(root, conf, "activemq.xml"), Options{root: root,
+			LookupEnv: func(string) (string, bool) { return "", false }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := c.Broker().JAAS.Properties()["activemq.data"]
+		if want := filepath.Join(root, data); got != want {
+			t.Errorf("activemq.data = %s, want %s", got, want)
+		}
+	}
+}

@@ -34,11 +34,16 @@ func (d *Document) Locate(location string) (string, error) {
 	default:
 		path = filepath.Join(conf, path)
 	}
-	if _, err := os.Stat(path); err == nil {
-		d.found = append(d.found, path)
-	}
+	d.NoteFile(path)
 	return filepath.Abs(path)
 }
 
-// Found returns the paths of the existing files that Locate was asked for.
+// NoteFile records a file that the broker opens later, if the file exists.
+func (d *Document) NoteFile(path string) {
+	if _, err := os.Stat(path); err == nil {
+		d.found = append(d.found, path)
+	}
+}
+
+// Found returns the paths of the existing files that were passed to Locate or NoteFile.
 func (d *Document) Found() []string { return d.found }
