@@ -180,7 +180,8 @@ func TestAnotherStreamDoesNotHideAPeersSmallWindow(t *testing.T) {
 		l, peer, steps := startLingerLoad(t), peerP, int64(0)
 		peer.ID = other.peer
 		l.beside = func() {
-			if steps++; steps%7 == 0 {
+			steps++
+			if steps%7 == 0 {
 				l.b.Receive(&message.Message{Destination: other.queue, Persistent: true,
 					BrokerPath: []message.BrokerID{peer.ID}, ID: message.MessageID{Sequence: steps,
 						Producer: message.ProducerID{Connection: "other"}}}, peer, func(error) {})

@@ -15,7 +15,7 @@ import (
 const (
 	// leastPeerWindow is what every peer with a prefetchSize above 1 allows; see peering.windowOf.
 	leastPeerWindow = 2
-	// maxPeerWindow is where a larger batch no longer saves much.
+	// maxPeerWindow limits how many messages of a peer a sync waits for. More would save little.
 	maxPeerWindow = 16
 	// proofsPerStep slows the growth, because the message that seems to prove a larger window may be
 	// from another subscription.

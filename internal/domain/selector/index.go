@@ -9,7 +9,7 @@ import (
 type term struct {
 	field  string
 	values []key
-	// converts means that a string and a value of another kind can be equal; see converted.
+	// converts is set if the selector converts strings, so that '7' equals 7; see converted.
 	converts bool
 }
 
