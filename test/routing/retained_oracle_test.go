@@ -224,11 +224,42 @@ func (r *retainedRun) pass(skew *time.Duration) {
 	r.Run(3 * time.Minute)
 }
 
+// commitAndCrash retains a message in a JMS transaction, and crashes the broker when the client has
+// the confirmation.
+func (r *retainedRun) commitAndCrash(n *sim.Node) {
+	r.payloads++
+	payload := fmt.Sprint(r.payloads)
+	topic := fmt.Sprint("m/", n.Name(), "/", r.Rand().IntN(3))
+	var flag message.Message
+	if err := flag.SetProperties(message.Property{Name: "ActiveMQ.Retain", Value: true}); err != nil {
+		r.t.Fatal(err)
+	}
+	to := message.Destination{Kind: message.Topic, Name: strings.ReplaceAll(topic, "/", ".")}
+	text := append([]byte{0, 0, 0, byte(len(payload))}, payload...) // with its length, as in JMS
+	// The confirmation must arrive before the next write ends.
+	n.Slow(500 * time.Millisecond)
+	c := r.Client("committer" + payload)
+	c.Connect(n)
+	c.Begin()
+	c.Send(sim.MessageSpec{To: to, Body: text, Properties: flag.Properties}, func(error) {})
+	c.Commit(func(err error) {
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		r.values[topic] = retainedValue{payload: payload, at: n}
+		n.Crash(false, 0)
+		n.Slow(0)
+	})
+}
+
 // takeDown crashes or stops a broker. Each of its devices dies, moves or is returned.
 func (r *retainedRun) takeDown(n *sim.Node) (returning []*willOwner) {
-	if r.Rand().IntN(2) == 0 {
+	switch r.Rand().IntN(3) {
+	case 0:
 		n.Crash(false, 0)
-	} else {
+	case 1:
+		r.commitAndCrash(n)
+	default:
 		n.Stop(func() {})
 	}
 	r.Run(10 * time.Second)

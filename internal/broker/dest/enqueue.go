@@ -202,6 +202,9 @@ type Staged struct {
 	owner   Transaction
 	entries []Ref
 	later   []Target // for topics and message handlers
+
+	retained []message.Destination // the topics for which the commit stores a retained message
+	number   int64                 // orders such commits; 0 if retained is empty
 }
 
 // Ref is a queue entry and its queue.
@@ -266,6 +269,7 @@ func (s *Staged) Put(t Target) {
 		s.later = append(s.later, t)
 		d.Pin()
 		d.storeForDurables(m, Deposit{staged: s})
+		s.storeRetained(t)
 		return
 	}
 	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)
@@ -312,6 +316,9 @@ func (s *Staged) Release() {
 		t.Dest.Unpin()
 		s.countOverLimit(t.Dest)
 		s.r.publishCommitted(t.Dest, t.Message)
+	}
+	for _, topic := range s.retained {
+		s.r.hooks.Retainer.DeleteStaged(s.number, topic)
 	}
 }
 

@@ -28,6 +28,11 @@ type Hooks struct {
 type Retainer interface {
 	// RetainedTime returns the Arrival for a message that is to be retained, or 0.
 	RetainedTime(topic message.Destination, ageMicros int64) int64
+	// StoreStaged stores a retained message with its commit, and replaces an earlier one of that
+	// commit and topic. Later commits have higher numbers. DeleteStaged is called when the commit has
+	// taken effect.
+	StoreStaged(commit int64, t Target)
+	DeleteStaged(commit int64, topic message.Destination)
 	// EvictCopy removes a topic's retained message if it is a copy of another broker's.
 	// EvictOldestCopy removes any such copy, and reports whether there was one.
 	EvictCopy(topic message.Destination)

@@ -54,6 +54,20 @@ func (d *Destination) retains(m *message.Message) bool {
 	return d.Name.Kind == message.Topic && len(m.Content) > 0 && recovery.Marked(m)
 }
 
+// storeRetained adds a persistent message to the commit's write if it replaces or clears its
+// topic's retained message.
+func (s *Staged) storeRetained(t Target) {
+	isStored := t.Message.Persistent && s.r.rt.Persistent && t.Dest.Name.Kind == message.Topic
+	if !isStored || !recovery.Marked(t.Message) || s.r.handlerFor(t) != nil {
+		return
+	}
+	if s.number == 0 {
+		s.number = s.r.rt.NextSequence()
+	}
+	s.retained = append(s.retained, t.Dest.Name)
+	s.r.hooks.Retainer.StoreStaged(s.number, t)
+}
+
 // RetainedOnlyFor reports whether a new subscriber gets nothing from the topic's past except the
 // retained message. With alwaysRetroactive, the operator has asked for more on its behalf.
 func (d *Destination) RetainedOnlyFor(info *message.ConsumerInfo) bool {
