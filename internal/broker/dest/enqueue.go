@@ -77,7 +77,7 @@ func (d *Destination) publish(m *message.Message) {
 	d.countEnqueued(m.Size())
 	r.rt.Counts.Enqueued++
 	m = d.keepForRecovery(m)
-	if d.Unsubscribed() {
+	if d.Unsubscribed() && !d.passesOn(m) {
 		d.CountDeparture(traffic.DroppedFor(message.NoConsumer), 1)
 		d.Trace(trace.Dropped, message.NoConsumer, m)
 	}

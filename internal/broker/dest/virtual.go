@@ -85,6 +85,20 @@ func (d *Destination) VirtualTargets() []virtual.Target {
 	return d.fanOut.targets
 }
 
+// passesOn reports whether a topic offers a message to other destinations. If a virtual topic's
+// queue then skips the message, Feeds counts that on the queue.
+func (d *Destination) passesOn(m *message.Message) bool {
+	if d.fanOut == nil || len(d.VirtualTargets()) < 2 { // the topic itself is a target
+		return false
+	}
+	if slices.ContainsFunc(d.VirtualTargets(), func(t virtual.Target) bool { return t.By != nil }) {
+		return true
+	}
+	// It is a composite, whose selectors decide.
+	all := func(virtual.Target) bool { return true }
+	return len(d.r.virtual.table.Resolve(m, []virtual.Target{{To: d.Name}}, all)) > 1
+}
+
 // Expand returns every name under which a message that is sent to name may end up.
 func (r *Registry) Expand(name message.Destination) (names []message.Destination) {
 	for _, member := range name.Split() {
