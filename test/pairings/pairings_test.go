@@ -141,9 +141,10 @@ func networkSize(commands []script.Command) int {
 
 func needsSimulation(commands []script.Command) (why string) {
 	for _, c := range commands {
-		if verbs[c.Verb] == nil && !slices.Contains(skippedQueries, c.Verb) ||
-			c.Options["rights"] != "" ||
-			command(c).has("live") {
+		isUnknown := verbs[c.Verb] == nil && !slices.Contains(skippedQueries, c.Verb)
+		// The applications here use OpenWire, which has no shared subscriptions.
+		isShared := c.Options["shared"] != ""
+		if isUnknown || isShared || c.Options["rights"] != "" || command(c).has("live") {
 			return "only the simulation can play: " + c.Text
 		}
 	}
