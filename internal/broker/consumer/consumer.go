@@ -273,7 +273,7 @@ func (c *Consumer) Gate(time.Duration) message.Decision {
 	if c.isolated() {
 		return message.RefusedUntilReady(message.Isolated)
 	}
-	if !c.socketHasRoom() || c.m.rt.Evacuating() { // a stop has cut the deliveries
+	if !c.socketHasRoom() || c.m.rt.Stopping() { // a stop has cut the deliveries
 		return message.RefusedUntilReady(message.LinkFull)
 	}
 	return message.Decision{}
