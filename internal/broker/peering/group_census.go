@@ -93,6 +93,7 @@ type censusState struct {
 	heard     map[message.BrokerID]*heardBroker
 	elsewhere backlogHeads // of all brokers together
 	horizon   horizon
+	forwards  map[network.Bucket]oldestForward // as of the last census
 	// routeEndedAt is when the consumers of another broker last left the queue, or 0.
 	routeEndedAt time.Duration
 
@@ -100,6 +101,12 @@ type censusState struct {
 	// granted are the wanted buckets of the last census, which began at grantedTo.
 	granted   network.Buckets
 	grantedTo time.Duration
+}
+
+// oldestForward is the oldest message of a bucket that this broker's bridges have under way.
+type oldestForward struct {
+	order   sendOrder
+	stalled time.Duration // how long idle consumers have waited for it
 }
 
 // horizon is a timestamp after which all brokers have sent their messages the same way.
@@ -209,7 +216,7 @@ func (o *groupOrder) end() {
 	if lost := p.lostLink; lost.peer != "" && lost.at >= c.began && c.reports[lost.peer] == nil {
 		p.awaitRelink(d, lost.peer)
 	}
-	o.elsewhere = c.own
+	o.elsewhere = o.trackForwards(c)
 	examined := d.Queue.Len()
 	for _, h := range o.heard {
 		examined = max(examined, h.Resident)
@@ -229,6 +236,29 @@ func (o *groupOrder) end() {
 	o.pause = min(max(2*o.pause, minQueryPause), maxCensusPause)
 	o.isRepeated = false
 	o.wake()
+}
+
+// trackForwards records the forwards that a census has found, and returns those that later messages
+// wait for. It leaves out the stalled ones, because a full peer can block a forward without end.
+func (o *groupOrder) trackForwards(c *census) backlogHeads {
+	var waited time.Duration
+	if o.isRepeated && o.hasIdleConsumer() {
+		waited = min(o.p.rt.Mono()-o.endedAt, maxCostPause)
+	}
+	before := o.forwards
+	o.forwards = map[network.Bucket]oldestForward{}
+	awaited := backlogHeads{}
+	for b, order := range c.own {
+		f := oldestForward{order: order}
+		if last, has := before[b]; has && last.order == order {
+			f.stalled = last.stalled + waited
+		}
+		o.forwards[b] = f
+		if f.stalled < maxOrderWait {
+			awaited[b] = order
+		}
+	}
+	return awaited
 }
 
 // hearReports replaces what the other brokers have said before.

@@ -70,11 +70,18 @@ type groupOrder struct {
 	// lanes has the path by which the last message of each producer's connection has come.
 	lanes map[message.ConnectionID][]message.BrokerID
 	// These have the earliest message that waits of each producer and each group, for rule 3.
-	delayed       map[message.ProducerID]sendOrder
+	delayed       map[message.ProducerID]producerDelay
 	delayedGroups map[string]sendOrder
 
 	lateMessages
 	censusState
+}
+
+// producerDelay describes the waiting messages of a producer. With priorities, the first in the
+// queue's order need not have the lowest sequence number.
+type producerDelay struct {
+	first          sendOrder
+	lowestSequence int64
 }
 
 // bucketOrder is what a queue knows about the messages of one bucket.
@@ -111,7 +118,7 @@ func (p *Peering) orderOf(d *dest.Destination) *groupOrder {
 	}
 	o := &groupOrder{p: p, dest: d, buckets: map[network.Bucket]*bucketOrder{},
 		lanes:   map[message.ConnectionID][]message.BrokerID{},
-		delayed: map[message.ProducerID]sendOrder{}, delayedGroups: map[string]sendOrder{},
+		delayed: map[message.ProducerID]producerDelay{}, delayedGroups: map[string]sendOrder{},
 		lateMessages: newLateMessages(), censusState: newCensusState()}
 	if d.Queue.Len() > 1 { // the others may be in the store, and of any age
 		o.unseen = sendOrder{Band: message.Bands, Time: p.rt.Wall()}
@@ -392,9 +399,14 @@ func (o *groupOrder) delay(m *message.Message) {
 		o.p.consumers.CountDelays(1)
 	}
 	order := sendOrderOf(o.dest, m)
-	if first, has := o.delayed[m.ID.Producer]; !has || order.before(first) {
-		o.delayed[m.ID.Producer] = order
+	x, has := o.delayed[m.ID.Producer]
+	if !has || order.before(x.first) {
+		x.first = order
 	}
+	if !has || m.ID.Sequence < x.lowestSequence {
+		x.lowestSequence = m.ID.Sequence
+	}
+	o.delayed[m.ID.Producer] = x
 	if first, has := o.delayedGroups[m.GroupID]; !has || order.before(first) {
 		o.delayedGroups[m.GroupID] = order
 	}
@@ -405,8 +417,8 @@ func (o *groupOrder) isDelayed(m *message.Message) bool {
 	if first, has := o.delayedGroups[m.GroupID]; has && first.before(order) {
 		return true
 	}
-	first, has := o.delayed[m.ID.Producer]
-	return has && first.before(order) && first.Sequence < m.ID.Sequence
+	x, has := o.delayed[m.ID.Producer]
+	return has && x.first.before(order) && x.lowestSequence < m.ID.Sequence
 }
 
 func (o *groupOrder) endDelays() {

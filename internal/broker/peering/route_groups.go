@@ -254,6 +254,10 @@ func (n *subscription) decideGroup(d *dest.Destination, e *queue.Entry,
 		k.awaited = n.p.rt.Roaming // maxGroupMoves takes the place of the growing delay
 		return n.sub.Filter.Decide(k), true
 	}
+	// No change of the owner helps if this bridge can never take the message, as beyond its TTL.
+	if v := n.sub.Filter.Decide(k); dest.IsFinalRefusal(v) {
+		return v, true
+	}
 	return message.RefusedUntilConsumersChange(message.GroupElsewhere), true
 }
 

@@ -100,14 +100,17 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 		d = p.dests.Find(m.Destination)
 	}
 	v := n.decideQueued(d, e, now)
-	if m.GroupID != "" && !dest.IsFinalRefusal(v) && n.overtakesReturned(d, m, now) {
+	if m.GroupID == "" || dest.IsFinalRefusal(v) {
+		return v
+	}
+	if p.awaitsDoubt(d, m) || n.overtakesReturned(d, m, now) {
 		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
 }
 
-// decideQueued is the dispatch decision for an entry of a queue, whatever its place among the late
-// messages of its group.
+// decideQueued is the dispatch decision for an entry of a queue, whatever messages of its group are
+// late or in doubt.
 func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	p, m := n.p, e.Message
@@ -116,9 +119,6 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	}
 	if p.cfg.MonitorSplits && n.consumersMovedHere() {
 		return message.RefusedUntilConsumersChange(message.ConsumerMoved)
-	}
-	if p.awaitsDoubt(d, m) {
-		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	isLeased := m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info)
 	if isLeased {
