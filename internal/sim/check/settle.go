@@ -41,8 +41,10 @@ type place struct {
 // backlog is the content of a non-empty queue.
 type backlog struct {
 	place
-	size  int64
-	waits []message.Reason
+	size     int64
+	inFlight int
+	blocked  int // sends that wait for room in the queue
+	waits    []message.Reason
 }
 
 // Settle runs the second phase, after the faults have ended. All messages must arrive, first at
@@ -150,7 +152,8 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 		}
 		for _, d := range status.Destinations {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
-				backlogs = append(backlogs, backlog{place{n, d.Name}, d.Size, d.Waits})
+				backlogs = append(backlogs, backlog{place: place{n, d.Name}, size: d.Size,
+					inFlight: d.InFlight, blocked: d.Parked, waits: d.Waits})
 			}
 			if d.Scheduled > 0 {
 				other = fmt.Sprintf("messages to %s stay scheduled on %s: %v", d.Name, n.Name(), d.Waits)
@@ -238,11 +241,27 @@ func (g gathering) complaint() *Violation {
 		g.ensureConsumer(place{g.At, b.dest})
 	}
 	for _, b := range backlogs {
+		if b.isBlockedByPeers(backlogs) {
+			continue // the full queues are classified instead
+		}
 		if k := g.classify(b); k != "" {
 			return b.violation(k, g.At)
 		}
 	}
 	return nil
+}
+
+// isBlockedByPeers reports whether all the messages have been forwarded, and wait for room in the
+// same queue of other brokers. To give them to another consumer would duplicate them.
+func (b backlog) isBlockedByPeers(all []backlog) bool {
+	blocked := 0
+	for _, x := range all {
+		// Queues that only wait for each other are stuck.
+		if x.dest == b.dest && x.node != b.node && x.size > int64(x.inFlight) {
+			blocked += x.blocked
+		}
+	}
+	return b.size == int64(b.inFlight) && b.inFlight <= blocked
 }
 
 // classify returns the kind of violation if a backlog stays where it is, or "" if it may.

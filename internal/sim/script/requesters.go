@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
+	"hopwire/internal/sim/check"
 )
 
 // requester is an application that keeps one temporary queue while it fails over between brokers.
@@ -107,22 +108,32 @@ func (s *Script) checkRequesters() {
 }
 
 func (s *Script) checkRequester(r *requester) {
-	arrived := map[message.MessageID]bool{}
+	var arrived []message.MessageID
 	control := r.c.Temp()
 	r.c.Consume(sim.ConsumerSpec{From: control,
-		Handle: func(m *message.Message) { arrived[m.ID] = true }})
+		Handle: func(m *message.Message) { arrived = append(arrived, m.ID) }})
 	s.w.Run(5 * time.Second)
 	for _, n := range s.w.Nodes() {
 		responder := s.w.Client(r.c.Name() + "-" + n.Name())
 		if !responder.Connect(n) {
 			continue
 		}
-		toNew := responder.Send(sim.MessageSpec{To: control}, func(error) {})
-		toOld := responder.Send(sim.MessageSpec{To: r.temp}, func(error) {})
-		s.w.Run(5 * time.Second)
-		if arrived[toNew] && !slices.Contains(r.ids(), toOld) {
-			s.monitor.Unreachable(r.temp, n)
+		var toNew, toOld []message.MessageID
+		for range check.ProbeReplies {
+			toNew = append(toNew, responder.Send(sim.MessageSpec{To: control}, func(error) {}))
+			toOld = append(toOld, responder.Send(sim.MessageSpec{To: r.temp}, func(error) {}))
 		}
+		s.w.Run(5 * time.Second)
+		s.monitor.CompareReplies(r.temp, n, countArrived(toOld, r.ids()), countArrived(toNew, arrived))
 		responder.Close()
 	}
+}
+
+func countArrived(sent, arrived []message.MessageID) (n int) {
+	for _, id := range sent {
+		if slices.Contains(arrived, id) {
+			n++
+		}
+	}
+	return n
 }
