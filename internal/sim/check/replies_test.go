@@ -4,17 +4,18 @@ import "testing"
 
 func TestAnOldTemporaryQueueMustBeAsReachableAsANewOne(t *testing.T) {
 	for _, c := range []struct {
-		atOld, atNew int
+		atOld, atNew replies
 		isViolation  bool
 	}{
-		{ProbeReplies, ProbeReplies, false},
-		{ProbeReplies - 1, ProbeReplies, true},
-		{0, 1, true},
-		{1, ProbeReplies - 1, false},
-		{0, 0, false},
+		{replies{arrived: 6}, replies{arrived: 6}, false},
+		{replies{arrived: 5}, replies{arrived: 6}, true},
+		{replies{arrived: 4, outOfHops: 2}, replies{arrived: 6}, false},
+		{replies{arrived: 4, outOfHops: 1}, replies{arrived: 6}, true},
+		{replies{outOfHops: 6}, replies{arrived: 1}, true},
+		{replies{}, replies{}, false},
 	} {
-		if got := isLessReachable(c.atOld, c.atNew); got != c.isViolation {
-			t.Errorf("%d replies at the old one and %d at the new: got %t", c.atOld, c.atNew, got)
+		if got := c.atOld.isWorseThan(c.atNew); got != c.isViolation {
+			t.Errorf("%+v: got %t", c, got)
 		}
 	}
 }

@@ -43,7 +43,7 @@ type backlog struct {
 	place
 	size     int64
 	inFlight int
-	blocked  int // sends that wait for room in the queue
+	blocked  int // sends that wait to enter the queue
 	waits    []message.Reason
 }
 
@@ -251,17 +251,30 @@ func (g gathering) complaint() *Violation {
 	return nil
 }
 
-// isBlockedByPeers reports whether all the messages have been forwarded, and wait for room in the
-// same queue of other brokers. To give them to another consumer would duplicate them.
+// isBlockedByPeers reports whether all the messages are in flight, and the full queues of that name
+// block enough sends to account for all such backlogs. To give a blocked forward to another
+// consumer would duplicate it.
 func (b backlog) isBlockedByPeers(all []backlog) bool {
-	blocked := 0
+	unexplained := 0
 	for _, x := range all {
-		// Queues that only wait for each other are stuck.
-		if x.dest == b.dest && x.node != b.node && x.size > int64(x.inFlight) {
-			blocked += x.blocked
+		switch {
+		case x.dest != b.dest:
+		case x.isAllInFlight(): // even if it is full: queues that only wait for each other are stuck
+			unexplained += x.inFlight
+		case x.isFull():
+			unexplained -= x.blocked
 		}
 	}
-	return b.size == int64(b.inFlight) && b.inFlight <= blocked
+	return b.isAllInFlight() && unexplained <= 0
+}
+
+func (b backlog) isAllInFlight() bool { return b.size == int64(b.inFlight) }
+
+func (b backlog) isFull() bool {
+	return slices.ContainsFunc(b.waits, func(r message.Reason) bool {
+		return r == message.DestinationFull || r == message.MemoryFull || r == message.StoreFull ||
+			r == message.TempFull
+	})
 }
 
 // classify returns the kind of violation if a backlog stays where it is, or "" if it may.

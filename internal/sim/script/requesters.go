@@ -108,10 +108,8 @@ func (s *Script) checkRequesters() {
 }
 
 func (s *Script) checkRequester(r *requester) {
-	var arrived []message.MessageID
 	control := r.c.Temp()
-	r.c.Consume(sim.ConsumerSpec{From: control,
-		Handle: func(m *message.Message) { arrived = append(arrived, m.ID) }})
+	r.c.Consume(sim.ConsumerSpec{From: control})
 	s.w.Run(5 * time.Second)
 	for _, n := range s.w.Nodes() {
 		responder := s.w.Client(r.c.Name() + "-" + n.Name())
@@ -124,16 +122,7 @@ func (s *Script) checkRequester(r *requester) {
 			toOld = append(toOld, responder.Send(sim.MessageSpec{To: r.temp}, func(error) {}))
 		}
 		s.w.Run(5 * time.Second)
-		s.monitor.CompareReplies(r.temp, n, countArrived(toOld, r.ids()), countArrived(toNew, arrived))
+		s.monitor.CompareReplies(r.temp, n, toOld, toNew)
 		responder.Close()
 	}
-}
-
-func countArrived(sent, arrived []message.MessageID) (n int) {
-	for _, id := range sent {
-		if slices.Contains(arrived, id) {
-			n++
-		}
-	}
-	return n
 }
