@@ -166,7 +166,8 @@ func (s *Session) BlindSpots() string {
 // checks as consumers.
 func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Message) {
 	ttl, isTemp := s.opts.ConsumerTTL, c.Destination.IsTemp()
-	if isTemp && c.Op == message.RemoveDestination {
+	removesTemp := isTemp && c.Op == message.RemoveDestination
+	if removesTemp {
 		ttl = -1 // a removal must reach every broker that has the destination, also through demand
 	}
 	if isTemp && c.Op == message.AddDestination && message.Visited(c.BrokerPath, s.self.ID) {
@@ -182,7 +183,7 @@ func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Messa
 	case ttl > -1 && len(c.BrokerPath) > 0 && len(c.BrokerPath) >= int(ttl):
 		s.counters.ignore(message.TTLConsumer)
 		return
-	case message.Visited(c.BrokerPath, s.self.ID),
+	case !removesTemp && message.Visited(c.BrokerPath, s.self.ID),
 		!isTemp && message.Visited(m.BrokerPath, s.self.ID):
 		s.counters.ignore(message.AlreadyVisited)
 		return

@@ -111,13 +111,20 @@ func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
 		if d != nil && d.Temp.Peer != from.ID {
 			return nil
 		}
+		if d == nil && message.Visited(info.BrokerPath, p.rt.ID) { // this broker's own removal
+			return nil
+		}
 		defer p.ingress.GiveUpReplies(name)
 		switch {
 		case d == nil:
 		case d.Temp.Owner != nil: // its owner has failed over to this broker
 			d.SetOwnerPath(nil)
 		case p.followConsumer(d, from.ID):
-			p.dests.Events.OwnerChanged.Notify(d)
+			// Another path to the same broker is not advertised. In a loop that advisory would come back,
+			// count as a removal, and cause the next one without end.
+			if !d.Temp.Withdrawn {
+				p.dests.Events.OwnerChanged.Notify(d)
+			}
 		default:
 			return d.RemoveTemp()
 		}
@@ -215,8 +222,9 @@ func (p *Peering) isEcho(from network.Peer, info *message.DestinationInfo, hops 
 }
 
 // tempAdvertised creates or updates the stand-in of a temporary destination. A path through the
-// current peer is ignored. Any other path replaces the current one, because the owner may have
-// failed over.
+// current peer is ignored. So is one to the same broker that is no shorter, or the brokers of a
+// loop could point at each other. Any other path replaces the current one, because the owner may
+// have failed over.
 func (p *Peering) tempAdvertised(name message.Destination, path []message.BrokerID) {
 	d, peer := p.dests.Find(name), path[len(path)-1]
 	if d == nil {
@@ -228,8 +236,11 @@ func (p *Peering) tempAdvertised(name message.Destination, path []message.Broker
 		if tp := p.tempPeers[peer]; tp != nil {
 			tp.since = p.rt.Mono() // the peer is still replaying its destinations
 		}
-	case t.Peer != "" && t.Peer != peer && !t.Unconfirmed && message.Visited(path, t.Peer):
-		return
+	case t.Peer != "" && t.Peer != peer && !t.Unconfirmed:
+		isNoBetter := t.Owner == nil && path[0] == t.Path[0] && len(path) >= len(t.Path)
+		if isNoBetter || message.Visited(path, t.Peer) {
+			return
+		}
 	}
 	changed := d.Temp.Owner == nil && !slices.Equal(d.Temp.Path, path)
 	d.SetOwnerPath(path)
