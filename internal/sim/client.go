@@ -31,6 +31,7 @@ type Client struct {
 	order       []*Consumer // oldest first
 	numbers     int64       // the last id given to a consumer, transaction or destination
 	sequence    int64
+	renewals    int64 // of the producer
 	tx          *Transaction
 	prepared    []message.TransactionID // the result of the last XA recovery
 	onDown      func()
@@ -130,7 +131,18 @@ func (c *Client) clientID() string {
 }
 
 func (c *Client) producer() message.ProducerID {
-	return message.ProducerID{Connection: c.id, Session: 1, Value: 1}
+	return message.ProducerID{Connection: c.id, Session: 1, Value: 1 + c.renewals}
+}
+
+// RenewProducer replaces the connection's producer, as Spring's JmsTemplate does for each message.
+func (c *Client) RenewProducer() {
+	if c.node == nil {
+		return
+	}
+	c.send(&message.RemoveInfo{Object: c.producer()})
+	c.renewals++
+	c.sequence = 0
+	c.send(&message.ProducerInfo{ID: c.producer()})
 }
 
 func (c *Client) send(cmd message.Command) int32 {

@@ -21,8 +21,8 @@ import (
 //     another broker (group_census.go). A bucket is settled again when no other broker has one of
 //     its messages from before the change. A steady flow therefore needs no census.
 //  2. A message that arrives behind later ones of its group leaves before them (group_late.go).
-//  3. A message does not overtake one of its producer or its group that waits for any of these
-//     reasons.
+//  3. A message does not overtake one of its connection or its group that waits for any of these
+//     reasons (group_delay.go).
 //
 // A message waits only for earlier ones, and bridges never wait for a census, so brokers cannot
 // wait for each other in a circle.
@@ -69,19 +69,10 @@ type groupOrder struct {
 	changes, linkChanges uint64
 	// lanes has the path by which the last message of each producer's connection has come.
 	lanes map[message.ConnectionID][]message.BrokerID
-	// These have the earliest message that waits of each producer and each group, for rule 3.
-	delayed       map[message.ProducerID]producerDelay
-	delayedGroups map[string]sendOrder
 
+	delays
 	lateMessages
 	censusState
-}
-
-// producerDelay describes the waiting messages of a producer. With priorities, the first in the
-// queue's order need not have the lowest sequence number.
-type producerDelay struct {
-	first          sendOrder
-	lowestSequence int64
 }
 
 // bucketOrder is what a queue knows about the messages of one bucket.
@@ -117,9 +108,8 @@ func (p *Peering) orderOf(d *dest.Destination) *groupOrder {
 		return nil
 	}
 	o := &groupOrder{p: p, dest: d, buckets: map[network.Bucket]*bucketOrder{},
-		lanes:   map[message.ConnectionID][]message.BrokerID{},
-		delayed: map[message.ProducerID]producerDelay{}, delayedGroups: map[string]sendOrder{},
-		lateMessages: newLateMessages(), censusState: newCensusState()}
+		lanes:  map[message.ConnectionID][]message.BrokerID{},
+		delays: newDelays(), lateMessages: newLateMessages(), censusState: newCensusState()}
 	if d.Queue.Len() > 1 { // the others may be in the store, and of any age
 		o.unseen = sendOrder{Band: message.Bands, Time: p.rt.Wall()}
 		if !d.Policy.Dispatch.Prioritized {
@@ -391,42 +381,6 @@ func (o *groupOrder) isInTurn(b network.Bucket, c *consumer.Consumer, e *queue.E
 	}
 	// A delayed message must not replace the wait of the one that delays it.
 	return !o.isDelayed(m) && !o.followsLate(m, selects)
-}
-
-// delay makes the later messages of m's producer and group wait for it, until the next wake.
-func (o *groupOrder) delay(m *message.Message) {
-	if len(o.delayed) == 0 {
-		o.p.consumers.CountDelays(1)
-	}
-	order := sendOrderOf(o.dest, m)
-	x, has := o.delayed[m.ID.Producer]
-	if !has || order.before(x.first) {
-		x.first = order
-	}
-	if !has || m.ID.Sequence < x.lowestSequence {
-		x.lowestSequence = m.ID.Sequence
-	}
-	o.delayed[m.ID.Producer] = x
-	if first, has := o.delayedGroups[m.GroupID]; !has || order.before(first) {
-		o.delayedGroups[m.GroupID] = order
-	}
-}
-
-func (o *groupOrder) isDelayed(m *message.Message) bool {
-	order := sendOrderOf(o.dest, m)
-	if first, has := o.delayedGroups[m.GroupID]; has && first.before(order) {
-		return true
-	}
-	x, has := o.delayed[m.ID.Producer]
-	return has && x.first.before(order) && x.lowestSequence < m.ID.Sequence
-}
-
-func (o *groupOrder) endDelays() {
-	if len(o.delayed) > 0 {
-		o.p.consumers.CountDelays(-1)
-		clear(o.delayed)
-		clear(o.delayedGroups)
-	}
 }
 
 // wake offers the messages again that have waited. Those that must wait further say so anew.

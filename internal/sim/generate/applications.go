@@ -166,6 +166,7 @@ func (g *generator) messageOptions() string {
 		when(g.has(Groups) && g.some(75), "group=g%d groupSeq=%d", g.IntN(3),
 			pick(g.dice, 0, 0, 0, 1, -1)) +
 		when(g.has(Transactions) && g.some(40), "%s", pick(g.dice, "commit", "commit", "rollback")) +
+		when(g.has(Groups) && !g.has(Resend) && g.Seed%4 == 1, "newProducer") +
 		g.priority() + g.delay()
 }
 

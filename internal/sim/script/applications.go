@@ -202,6 +202,9 @@ func (s *Script) send(l line) error {
 		return err
 	}
 	c := s.producer(l, n)
+	if l.has("newProducer") {
+		c.RenewProducer()
+	}
 	count, every := l.amount("n", 1, maxMessages), l.time("every", 0)
 	groups := l.amount("groups", 0, maxMessages)
 	spec, err := s.messageOf(l)
