@@ -34,3 +34,12 @@ func TestGroupsKeepTheOrderOfAConnectionWithAProducerForEachMessage(t *testing.T
 		}
 	}
 }
+
+func TestAProducerKeepsItsOrderBehindAnotherProducersGroup(t *testing.T) {
+	got, err := script.New(script.Options{}).Play(roamingPair +
+		"send a Q group=g\nsend a Q n=2 newProducer\nrun 5s\ngot C")
+	must.OK(t, err)
+	if got != "C got 3: m0-m2\n" {
+		t.Error(got)
+	}
+}

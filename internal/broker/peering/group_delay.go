@@ -57,7 +57,13 @@ func (d *delays) delayConnection(order sendOrder, producer message.ProducerID) {
 // followsOtherProducer leaves a single producer to producerDelay, whose numbers are exact.
 func (d *delays) followsOtherProducer(order sendOrder, producer message.ProducerID) bool {
 	c, has := d.delayedConnections[producer.Connection]
-	return has && (c.hasOtherProducers || c.producer != producer) && c.precedes(order, producer)
+	if !has || (!c.hasOtherProducers && c.producer == producer) {
+		return false
+	}
+	// Within a millisecond, only the first messages of producers have a known order. A guess could
+	// delay a message and let the next one of its group pass.
+	isSimultaneous := order.Band == c.first.Band && order.Time == c.first.Time
+	return c.precedes(order, producer) && (!isSimultaneous || order.Sequence == 1)
 }
 
 // delay makes the later messages of m's connection and group wait for it, until the next wake.
@@ -75,6 +81,9 @@ func (o *groupOrder) delay(m *message.Message) {
 	}
 	o.delayed[m.ID.Producer] = x
 	o.delayConnection(order, m.ID.Producer)
+	if m.GroupID == "" {
+		return
+	}
 	if first, has := o.delayedGroups[m.GroupID]; !has || order.before(first) {
 		o.delayedGroups[m.GroupID] = order
 	}
@@ -90,6 +99,15 @@ func (o *groupOrder) isDelayed(m *message.Message) bool {
 	}
 	x, has := o.delayed[m.ID.Producer]
 	return has && x.first.before(order) && x.lowestSequence < m.ID.Sequence
+}
+
+// admitsUngrouped reports whether a message without a group may leave. o may be nil.
+func (o *groupOrder) admitsUngrouped(m *message.Message) bool {
+	if o == nil || !o.isDelayed(m) {
+		return true
+	}
+	o.delay(m) // its own producer may have nothing waiting yet
+	return false
 }
 
 func (o *groupOrder) endDelays() {

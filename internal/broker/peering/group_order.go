@@ -320,8 +320,7 @@ func (h Hooks) MayTake(d *dest.Destination, c *consumer.Consumer, e *queue.Entry
 	now time.Duration) bool {
 	p, m := h.p, e.Message
 	if m.GroupID == "" {
-		o := p.knownOrder(d)
-		return o == nil || !o.isDelayed(m)
+		return p.knownOrder(d).admitsUngrouped(m)
 	}
 	if p.isHeld(d, m, nil) || p.awaitsDoubt(d, m) {
 		return false
