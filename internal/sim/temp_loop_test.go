@@ -38,7 +38,8 @@ func TestTheAdvisoriesOfATemporaryQueueEndInALoopWithATTL(t *testing.T) {
 			if !ok || d.Message == nil || d.Message.Destination.Name != "ActiveMQ.Advisory.TempQueue" {
 				return
 			}
-			if advisories++; advisories > maxAdvisories {
+			advisories++
+			if advisories > maxAdvisories {
 				t.Fatalf("seed %d: more than %d advisories", seed, maxAdvisories)
 			}
 		})
