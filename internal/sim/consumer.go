@@ -34,6 +34,9 @@ type ConsumerSpec struct {
 	Retroactive bool
 	Priority    int8
 	Durable     string // name of its durable subscription
+	// RejectsMarked makes it send each message that is marked as redelivered to the dead letter queue
+	// unseen, as ActiveMQ's client does in a transacted session with maximumRedeliveries=0.
+	RejectsMarked bool
 	// Shared makes the consumer a member of a shared subscription of JMS.
 	Shared network.JMSSubscription
 	// Refused, if not nil, is called if the broker refuses the consumer.
@@ -172,7 +175,30 @@ func (s *Consumer) work() {
 	}
 }
 
+// reject sends the poison acknowledgement of a message that the application has not seen.
+func (s *Consumer) reject(d *message.MessageDispatch) {
+	s.c.w.trace("%s: rejects %s %s redelivery=%d", s.c.name, d.Destination, d.Message.ID,
+		d.RedeliveryCounter)
+	s.c.send(PoisonAck(d))
+	if s.asksForEach() {
+		s.pull()
+	}
+}
+
+// PoisonAck returns the acknowledgement with which ActiveMQ's client rejects a message that has
+// been redelivered too often.
+func PoisonAck(d *message.MessageDispatch) *message.MessageAck {
+	cause := &message.Throwable{Class: "java.lang.Throwable", Message: "exceeds the redelivery policy"}
+	return &message.MessageAck{Consumer: d.Consumer, Destination: d.Destination,
+		Type: message.PoisonAck, First: d.Message.ID, Last: d.Message.ID, HasFirst: true, HasLast: true,
+		Count: 1, PoisonCause: cause}
+}
+
 func (s *Consumer) handle(d *message.MessageDispatch) {
+	if s.spec.RejectsMarked && d.RedeliveryCounter > 0 {
+		s.reject(d)
+		return
+	}
 	s.Got++
 	s.last = d.Message.BrokerSequence
 	x := s.c.w.ledger.delivered(d, s)

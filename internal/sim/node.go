@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -59,6 +60,8 @@ type Node struct {
 	process    *process // nil while it is down
 	starts     int
 	idSuffix   string        // see ReplaceDisk
+	disksLost  int           // see ReplaceDisk
+	saved      *savedStore   // see Backup; may be nil
 	iterations int           // summed over all processes
 	started    time.Duration // when the last process started
 	ended      time.Duration // when the last process ended
@@ -111,7 +114,8 @@ func (n *Node) ID() message.BrokerID { return message.BrokerID("ID:" + n.cfg.Nam
 // ReplaceDisk gives a broker that is down an empty store, and with it a new id.
 func (n *Node) ReplaceDisk() {
 	n.disk.store = mem.NewUnsynced()
-	n.idSuffix += "+"
+	n.disksLost++
+	n.idSuffix = strings.Repeat("+", n.disksLost)
 	n.options = n.cfg.options(n.ID())
 }
 

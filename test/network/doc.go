@@ -65,6 +65,8 @@
 //	    the broker starts again after that time.
 //	start a empty
 //	    Starts a broker that is down with an empty store, and so with a new id.
+//	backup a · start a restored
+//	    Saves the store as hopwire backup does; starts a broker that is down from its last backup.
 //	clock a ahead=-1h
 //	    Sets the skew of the broker's wall clock.
 //	lock a · unlock a
@@ -107,11 +109,12 @@
 //
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
 //	    [ack=client|manual|individual|transacted] [work=20ms] [max=5] [reply] [stays]
-//	    [exclusive] [retroactive] [priority=5] [user=u] [password=p]
+//	    [exclusive] [retroactive] [priority=5] [user=u] [password=p] [rejectsMarked]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
-//	    printed.
+//	    printed. rejectsMarked is maximumRedeliveries=0: a message that is marked as redelivered
+//	    becomes a dead letter unseen.
 //	sub b q.orders as CB1 poll=250ms [credit]
 //	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
 //	    time when it has found none. With credit, it asks by a drain, as AMQP has it.

@@ -83,8 +83,8 @@ func (s *Script) sub(l line) error {
 	spec := sim.ConsumerSpec{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
 		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
-		Retroactive: l.has("retroactive"),
-		Priority:    int8(l.amount("priority", 0, math.MaxInt8))}
+		Retroactive: l.has("retroactive"), RejectsMarked: l.has("rejectsMarked"),
+		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
 	if group := l.option("shared", ""); group != "" {
 		spec.Shared = network.NewJMSSubscription("", group, !l.has("nondurable"))
 		spec.Refused = func(err error) { s.printf("%s is refused: %v", name, err) }

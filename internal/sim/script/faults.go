@@ -48,12 +48,28 @@ func (s *Script) crash(l line) error {
 }
 
 func (s *Script) start(l line) error {
-	return s.at(l, func(n *sim.Node) {
-		if l.has("empty") && !n.Up() {
-			n.ReplaceDisk()
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	if l.has("empty") && !n.Up() {
+		n.ReplaceDisk()
+	}
+	if l.has("restored") && !n.Up() {
+		if err := n.Restore(); err != nil {
+			return err
 		}
-		n.Start()
-	})
+	}
+	n.Start()
+	return nil
+}
+
+func (s *Script) backup(l line) error {
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	return n.Backup()
 }
 
 func (s *Script) restart(l line) error {

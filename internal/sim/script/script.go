@@ -25,6 +25,7 @@ var verbs = map[string]func(*Script, line) error{
 	"adopt":           (*Script).orphan,
 	"ask":             (*Script).ask,
 	"attention":       (*Script).attention,
+	"backup":          (*Script).backup,
 	"broker":          (*Script).broker,
 	"browse":          (*Script).browse,
 	"captured":        (*Script).capturedBetween,
