@@ -152,7 +152,7 @@ func (m *Manager) Accepted() []*Acceptor { return slices.Clone(m.accepted) }
 // Detail returns an error text that supplements the reason code of Explain. It may be empty.
 func (a *Acceptor) Detail(d message.Destination) advice.Advice { return a.session.Detail(d) }
 
-// Limits on the number and age of remembered Away bridges.
+// Limits on the remembered Away bridges. The age is for peers that are not in the table of peers.
 const (
 	maxAway    = 2000
 	maxAwayAge = 12 * time.Hour
@@ -177,10 +177,10 @@ func (a *Away) Explain(d message.Destination) message.Reason {
 }
 
 // Away returns the lost inbound bridges, oldest first. A bridge is forgotten when its connector
-// reconnects, after maxAwayAge, or when there are more than maxAway.
+// reconnects, when its peer is retired, or when there are more than maxAway.
 func (m *Manager) Away() []*Away {
 	m.away = slices.DeleteFunc(m.away, func(a *Away) bool {
-		return m.env.Mono()-a.status.Since > maxAwayAge
+		return !m.local.KnownPeer(a.status.Peer.ID).IsExpected(m.env.Mono()-a.status.Since, maxAwayAge)
 	})
 	return slices.Clone(m.away)
 }

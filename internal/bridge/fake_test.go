@@ -603,3 +603,9 @@ func queue(name string) message.Destination {
 func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
+
+func (*fakeLocal) KnownPeer(id message.BrokerID) network.KnownPeer {
+	return network.KnownPeer{ID: id}
+}
+
+func (*fakeLocal) OnRetired(func(network.KnownPeer)) {}

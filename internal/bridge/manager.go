@@ -51,6 +51,7 @@ type Manager struct {
 	env     loop.Env
 	dialer  Dialer
 	observe Observer
+	roaming bool // Config.Roaming
 
 	sessions   *session.Group
 	connectors []*Connector // oldest first
@@ -62,7 +63,8 @@ type Manager struct {
 
 // NewManager returns a manager without bridges.
 func NewManager(c Config) *Manager {
-	m := &Manager{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe}
+	m := &Manager{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe,
+		roaming: c.Roaming}
 	if m.observe == nil {
 		m.observe = func(Event) {}
 	}
@@ -73,7 +75,13 @@ func NewManager(c Config) *Manager {
 		peers: map[message.BrokerID]*outage{}}
 	m.orphans = orphans{manager: m}
 	m.orphans.watch(orphanWait)
+	c.Local.OnRetired(m.onRetired)
 	return m
+}
+
+func (m *Manager) onRetired(p network.KnownPeer) {
+	m.outages.peerRetired(p, m.roaming)
+	m.orphans.watch(orphanWait)
 }
 
 // EndOthers ends the duplex links with a peer whose connection is not among links, because the peer

@@ -20,7 +20,8 @@ const (
 	orphanEvery = time.Hour
 )
 
-// orphanAway is how long an inbound or discovered peer is expected to return.
+// orphanAway is how long an inbound or discovered peer may be away before the operator is asked
+// about its subscriptions. With roamingClients, only its retirement makes them orphans.
 const orphanAway = time.Hour
 
 // Proxy is the name under which Orphan embeds its subscription. The public API reaches Orphan, so
@@ -104,11 +105,17 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 	if !p.Claimed() {
 		return o.unclaimedReason(p)
 	}
+	peer := m.local.KnownPeer(p.Peer)
+	// The successor of a replaced peer takes its subscriptions over.
+	if peer.State == network.PeerRetired && peer.Cause == network.Removed {
+		return p.PeerName + " is retired"
+	}
 	if p.Unlisted {
 		s := m.sessions.Find(func(s *session.Session) bool { return s.MayAdopt(p, "") })
 		switch {
 		case s != nil:
 			return s.Peer().Name + " is now connected by network connector " + s.Options().Name
+		case m.roaming && peer.State == network.PeerAway: // its subscribers may come to any broker
 		case m.env.Mono()-p.Since >= orphanAway:
 			return p.PeerName + " has been disconnected for over an hour, and no network connector" +
 				" names it"

@@ -151,6 +151,14 @@ func (o *outages) LinkRunning(s *session.Session) {
 	}
 }
 
+// peerRetired releases the messages in doubt toward a peer that will not answer for them.
+func (o *outages) peerRetired(p network.KnownPeer, roaming bool) {
+	x := cmp.Or(o.peers[p.ID], &outage{}) // the broker may not have called WatchInDoubt yet
+	if x.EndsWith(p.Cause, roaming) {
+		o.release(p.ID, p.Name+" is retired: "+p.Cause.Text())
+	}
+}
+
 // WatchInDoubt begins the outage of a peer toward which messages were in doubt when the broker
 // started. stored is the inDoubtTimeout that the peer's duplex connectors sent, or 0. The connector
 // that led to the peer is no longer known, so the longest timeout of all connectors applies.

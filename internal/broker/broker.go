@@ -94,6 +94,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.journal.RestoreRecords(o.Stored.Records, b.stateOf)
 	b.dests.Start(o.predeclared())
 	b.transactions.RestoreWork(o.Stored.Records)
+	b.peers.Restore(o.Stored.Records)
 	b.channels.Restore(o.Stored.Records)
 	b.StartVirtualQueues(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)

@@ -43,7 +43,7 @@ func (h surveyHost) Report(ctx context.Context, q survey.Question) (survey.Repor
 // lostPeers returns the Hopwire peers of the bridges that are down. It runs on the loop.
 func (mg *management) lostPeers() (peers []survey.Peer) {
 	for _, h := range mg.b.bridgeManager.Lost() {
-		if h.LastPeerHopwire {
+		if h.LastPeerHopwire && mg.b.core.KnownPeer(h.LastPeer).State != network.PeerRetired {
 			peers = append(peers, mg.lostPeer(h.LastPeer, h.LastPeerName, h.LastDuplex))
 		}
 	}

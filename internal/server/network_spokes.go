@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/peering"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 	"hopwire/internal/server/spokes"
 	"hopwire/internal/store"
@@ -79,8 +80,8 @@ func (sp *spokeTable) saveSpokes() {
 	}
 }
 
-// absentSpokes returns the spokes that have not come back, except those that the bridge manager or
-// the core lists as away.
+// absentSpokes returns the spokes that have not come back, except those that are retired, or that
+// the bridge manager or the core lists as away.
 func (sp *spokeTable) absentSpokes() []spokes.Spoke {
 	if sp.record.Len() == 0 {
 		return nil
@@ -92,8 +93,9 @@ func (sp *spokeTable) absentSpokes() []spokes.Spoke {
 	for _, x := range sp.b.core.Incoming() {
 		known[spokes.Key{Name: x.Peer.Name}] = true
 	}
-	return slices.DeleteFunc(sp.record.All(sp.b.loop.Wall()),
-		func(s spokes.Spoke) bool { return known[s.Key()] })
+	return slices.DeleteFunc(sp.record.All(sp.b.loop.Wall()), func(s spokes.Spoke) bool {
+		return known[s.Key()] || sp.b.core.KnownPeer(s.ID).State == network.PeerRetired
+	})
 }
 
 // absentBridges returns the duplex bridges of absentSpokes.
@@ -119,10 +121,11 @@ func (sp *spokeTable) sinceLeft(s *spokes.Spoke) time.Duration {
 	return time.Duration(max(0, sp.b.loop.Wall()-s.LeftMs)) * time.Millisecond
 }
 
-// recentSpokes returns those of absentSpokes that are not taken for retired yet.
+// recentSpokes returns those of absentSpokes that are expected back.
 func (sp *spokeTable) recentSpokes() []spokes.Spoke {
-	return slices.DeleteFunc(sp.absentSpokes(),
-		func(s spokes.Spoke) bool { return sp.sinceLeft(&s) > peering.LostBridgeTime })
+	return slices.DeleteFunc(sp.absentSpokes(), func(s spokes.Spoke) bool {
+		return !sp.b.core.KnownPeer(s.ID).IsExpected(sp.sinceLeft(&s), peering.LostBridgeTime)
+	})
 }
 
 func hasNoBacklog(x manage.Bridge) bool { return x.Backlog == 0 }

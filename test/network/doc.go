@@ -67,6 +67,9 @@
 //	    Starts a broker that is down with an empty store, and so with a new id.
 //	backup a · start a restored
 //	    Saves the store as hopwire backup does; starts a broker that is down from its last backup.
+//	retire a c [tries] · retire c leaving
+//	    Retires the peer c as hopwire retire does on a. With tries, a refusal is not printed. With
+//	    leaving, c retires itself and stops, as at the end of hopwire hand-over; it moves nothing.
 //	clock a ahead=-1h
 //	    Sets the skew of the broker's wall clock.
 //	lock a · unlock a
@@ -201,6 +204,7 @@
 //	trace a on|off · trace a m0
 //	                           switches tracing; the steps that a has recorded for a message
 //	links                      all connectors, with their message counts
+//	peers a                    whether each peer of a is linked, away or retired
 //	demand a q.orders          the demand that a's bridges have for a destination
 //	durables a [memory]        a broker's durable subscriptions and orphans
 //	networkDurables [topic://T]

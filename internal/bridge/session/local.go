@@ -74,6 +74,10 @@ type Local interface {
 	// has other subscribers than that peer. If the peer removed it as inactive, it also stays while it
 	// has messages.
 	Mirror(from network.Peer, info *message.DestinationInfo, inactive bool) error
+	// KnownPeer returns a row of the broker's table of peers. OnRetired adds a function that is called
+	// when a peer has been retired, and again after each start.
+	KnownPeer(id message.BrokerID) network.KnownPeer
+	OnRetired(f func(network.KnownPeer))
 	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure), and informs the broker that
 	// a link has started or stopped.
 	Advise(e network.Event)

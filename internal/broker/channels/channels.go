@@ -60,15 +60,16 @@ type Config struct {
 
 // New creates a table without links.
 func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Config) *Table {
-	return &Table{
+	t := &Table{
 		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
 			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{},
-			known: known{rt: rt, journal: j, names: map[message.BrokerID]string{},
-				lastByName: map[string]message.BrokerID{}}},
+			rt: rt, journal: j},
 		peerGroups: c.PeerGroups,
 		byChannel:  map[*network.Channel]*Link{},
 		handlers:   map[string]Handler{},
 	}
+	t.spreadNews()
+	return t
 }
 
 // Handle registers the handler of a kind of command. kind is one word.
@@ -85,11 +86,12 @@ func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	t.countChannel(c, 1)
-	t.remember(c.Peer, c.PeerName)
 	all := []string{">"}
 	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.peerGroups ||
 		rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)}
-	t.all, t.byChannel[c] = append(t.all, l), l
+	t.directory.ChannelOpened(c.Peer, c.PeerName, l.Trusted)
+	t.all = append(t.all, l)
+	t.byChannel[c] = l
 	t.Opened.Notify(l)
 }
 
@@ -103,6 +105,7 @@ func (t *Table) Close(c *network.Channel) {
 	t.all = slices.Concat(t.all[:i], t.all[i+1:])
 	delete(t.byChannel, c)
 	t.countChannel(c, -1)
+	t.directory.ChannelClosed(c.Peer)
 	t.Closed.Notify(l)
 }
 

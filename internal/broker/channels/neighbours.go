@@ -3,10 +3,16 @@ package channels
 import (
 	"slices"
 
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
 )
+
+// severalKey is that of a record which exists once the broker has had two peers at the same time.
+const severalKey = "neighbour/several"
 
 // Neighbours counts a broker's peers, and decides in which respects the broker acts as a spoke or
 // as a hub. A spoke has one peer, and asks it only for what it needs: RelaysRoutes,
@@ -15,9 +21,11 @@ import (
 //
 // The rules differ in which links they count, and in how long they remember a peer.
 type Neighbours struct {
-	directory *peers.Directory
-	hubLinks  int
-	known     known
+	rt         *core.Runtime
+	journal    *journal.Journal
+	directory  *peers.Directory
+	hubLinks   int
+	hadSeveral bool // see severalKey
 
 	bridges linkCounts // of any level, ActiveMQ's too, in either direction
 	level4  linkCounts
@@ -39,6 +47,16 @@ func (c linkCounts) add(peer message.BrokerID, by int) {
 		delete(c, peer)
 	}
 }
+
+// Restore reads what earlier runs have stored.
+func (n *Neighbours) Restore(records []store.Record) {
+	n.hadSeveral = slices.ContainsFunc(records, func(r store.Record) bool {
+		return r.Key == severalKey
+	})
+}
+
+// Directory returns the table that says whether a peer without a link still counts.
+func (n *Neighbours) Directory() *peers.Directory { return n.directory }
 
 // CountBridge records that a bridge of this broker or of a peer has started (1) or ended (-1).
 func (n *Neighbours) CountBridge(peer message.BrokerID, name string, by int) {
@@ -73,7 +91,7 @@ func (n *Neighbours) RelaysRoutes() bool { return len(n.bridges) > 1 || n.hadOth
 // has several peers. Once it has had two with different names, that stays so, also after a restart:
 // the other peers are then away, and its spokes must not take it for the other half of a pair.
 func (n *Neighbours) StoresAllRetained() bool {
-	if n.known.hadSeveral {
+	if n.hadSeveral {
 		return true
 	}
 	// ActiveMQ and older brokers count too, because they are served from this broker's topics.
@@ -82,9 +100,11 @@ func (n *Neighbours) StoresAllRetained() bool {
 	if len(n.level4) == 1 {
 		several = slices.ContainsFunc(n.directory.Links(), isOlder)
 	}
-	if several && (n.hadOtherName || len(n.known.lastByName) > 1) {
-		n.known.hadSeveral = true
-		n.known.put(severalKey, "true")
+	if several && (n.hadOtherName || n.directory.HasSeveralNames()) {
+		n.hadSeveral = true
+		if n.rt.Persistent {
+			n.journal.PutRecord(severalKey, []byte("true"), nil)
+		}
 	}
 	return several
 }

@@ -42,6 +42,7 @@ const (
 	DestinationRefused // a client may not create it because of maxDestinations
 	Logged             // by the loggingBrokerPlugin
 	WatchStarted       // by a Client, or By an operator
+	PeerRetired        // nothing waits for it any more
 )
 
 // Event is one occurrence that deserves a log line.

@@ -149,7 +149,7 @@ func (t *Table) RestoreWills(records []store.Record, d WillDeps) {
 
 // awaitPeers releases the restored wills once the other brokers can be asked about their clients.
 func (t *Table) awaitPeers(all []*restoredWill, started int64, waited time.Duration) {
-	if waited < linkTime && !t.wills.deps.Channels.AllLinked() {
+	if waited < linkTime && t.wills.deps.Channels.Directory().AnyAway() {
 		t.rt.After(time.Second, func() { t.awaitPeers(all, started, waited+time.Second) })
 		return
 	}
@@ -218,7 +218,7 @@ func (t *Table) endRestored(w *restoredWill, publish bool) {
 		delete(t.wills.restored, w.ClientID)
 	}
 	m := t.dateWill(w.message)
-	if !w.Local && t.wills.deps.Channels.HasKnown() {
+	if !w.Local && t.wills.deps.Channels.Directory().AnyCounts() {
 		silence := time.Duration(max(0, t.rt.Wall()-w.HeardAt)) * time.Millisecond
 		markWill(m, w.claim(), silence)
 		t.noteRetainedStatus(m.Destination)

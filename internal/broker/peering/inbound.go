@@ -205,7 +205,9 @@ func (p *Peering) Incoming() (out []IncomingStatus) {
 			out = append(out, s)
 		}
 	}
-	p.lost = slices.DeleteFunc(p.lost, func(l lostBridge) bool { return now-l.at > LostBridgeTime })
+	p.lost = slices.DeleteFunc(p.lost, func(l lostBridge) bool {
+		return !p.peers.Peer(l.status.Peer.ID).IsExpected(now-l.at, LostBridgeTime)
+	})
 	for _, l := range p.lost {
 		l.status.Since = now - l.at
 		out = append(out, l.status)

@@ -212,6 +212,7 @@ func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit i
 	delete(p.doubts.pages, peer)
 	p.wakeGroups(peer) // an operator may have removed what they wait for
 	p.forgetResolved(peer)
+	p.dropMarksIfRetired(peer)
 	done(nil)
 }
 

@@ -57,10 +57,16 @@ func (p *Peering) linksToAsk(question network.Control) (links []*channels.Link, 
 	return links, len(links) == len(neighbours)
 }
 
-// neighbours returns, sorted, the Hopwire brokers that have ever been linked with this one, and the
-// other brokers that are linked now.
+// neighbours returns, sorted, the Hopwire brokers that are linked or away, and the other brokers
+// that are linked now.
 func (p *Peering) neighbours() []message.BrokerID {
-	all := slices.Collect(p.channels.Known())
+	var all []message.BrokerID
+	for _, away := range p.peers.Peers(network.PeerAway) {
+		all = append(all, away.ID)
+	}
+	for _, l := range p.channels.All() {
+		all = append(all, l.Peer)
+	}
 	for _, l := range p.peers.Links() {
 		all = append(all, l.Peer.ID)
 	}

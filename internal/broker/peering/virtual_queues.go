@@ -171,7 +171,7 @@ func (v *virtualQueues) removed(d *dest.Destination) {
 // the queue from an application that has asked for it since.
 func (v *virtualQueues) used(c *consumer.Consumer) {
 	for _, name := range c.Members() {
-		if !v.covers(name) || !v.p.dests.Exists(name) || v.p.channels.AllLinked() {
+		if !v.covers(name) || !v.p.dests.Exists(name) || !v.p.peers.AnyAway() {
 			continue
 		}
 		if v.p.rt.Wall() >= v.byName[name.Name].Time+useStep {

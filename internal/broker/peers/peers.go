@@ -1,9 +1,3 @@
-// Package peers is a broker's directory of other brokers: which links are up, what the peers are
-// called, and on which day each peer last exchanged messages with this broker.
-//
-// The last-seen days are stored. They bound how long duplicate-detection records and forwarding
-// marks are kept for a peer that never returns, such as an ActiveMQ broker, which has a new id
-// after every restart.
 package peers
 
 import (
@@ -15,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/domain/message"
@@ -40,12 +35,25 @@ const unknown message.BrokerID = ""
 
 // Directory holds the known peers of one broker.
 type Directory struct {
+	// Retired is notified when a peer has been retired, and again after each start.
+	Retired core.Listeners[network.KnownPeer]
+	// Announced is notified of the news that the neighbours must hear.
+	Announced core.Listeners[News]
+
 	rt      *core.Runtime
 	journal *journal.Journal
 	links   []Link
 	record  Record
 	names   map[message.BrokerID]string
 	seen    map[message.BrokerID]*sighting
+
+	rows       map[message.BrokerID]*row
+	lastByName map[string]*row
+	inState    map[network.PeerState]int // counts the rows, except for PeerUnknown
+	// successors has, for a linked peer, a later one with the same name.
+	successors map[message.BrokerID]message.BrokerID
+	review     loop.Timer // see reviewAway
+	isLeaving  bool
 }
 
 // Link is a connected link of one of this broker's bridges.
@@ -82,7 +90,9 @@ func ReadLastSeen(st journal.MetaReader) (map[message.BrokerID]int64, error) {
 // New creates a directory from the result of ReadLastSeen.
 func New(rt *core.Runtime, j *journal.Journal, lastSeen map[message.BrokerID]int64) *Directory {
 	d := &Directory{rt: rt, journal: j, names: map[message.BrokerID]string{},
-		seen: map[message.BrokerID]*sighting{}}
+		seen: map[message.BrokerID]*sighting{}, rows: map[message.BrokerID]*row{},
+		lastByName: map[string]*row{}, inState: map[network.PeerState]int{},
+		successors: map[message.BrokerID]message.BrokerID{}}
 	if lastSeen == nil {
 		d.seen[unknown] = &sighting{day: d.today()}
 	}
@@ -116,8 +126,13 @@ func (d *Directory) UpdateLink(e network.Event) {
 // Links returns the connected links in the order of their start.
 func (d *Directory) Links() []Link { return d.links }
 
-// Name returns the name of a peer that has been linked since the start, else "".
-func (d *Directory) Name(id message.BrokerID) string { return d.names[id] }
+// Name returns the name of a peer that is in the table or has been linked since the start, else "".
+func (d *Directory) Name(id message.BrokerID) string {
+	if r := d.rows[id]; r != nil && r.IsPeer {
+		return r.Name
+	}
+	return d.names[id]
+}
 
 // Label returns "name (id)" for a peer whose name is known, else its id.
 func (d *Directory) Label(id message.BrokerID) string {

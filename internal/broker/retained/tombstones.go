@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A tombstone is needed while a peer may hold an older version: because the peer has been away, or
@@ -43,8 +44,10 @@ func (t *Table) newTombstoneSweep() *tombstoneSweep {
 		inStep[l.Peer] = inStep[l.Peer] || l.inStep
 	}
 	leftAt := map[message.BrokerID]uint64{}
-	for peer := range t.Channels.Known() { // the order has no effect
-		if !inStep[peer] {
+	for _, p := range t.Peers.Peers(network.PeerLinked, network.PeerAway, network.PeerRetired) {
+		// A peer that only time has retired may still bring an older version back.
+		mayReturn := p.State != network.PeerRetired || p.Cause == network.LongAway
+		if peer := p.ID; mayReturn && !inStep[peer] {
 			leftAt[peer] = max(t.leftAt[peer], t.restoredUpTo)
 			s.allInStep = false
 			s.sharedUpTo = max(s.sharedUpTo, leftAt[peer])

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/channels"
+	"hopwire/internal/broker/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -234,8 +235,11 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 // IsNeighbour reports whether a link to a peer takes part.
 func (w *Network) IsNeighbour(peer message.BrokerID) bool { return w.linkTo(peer) != nil }
 
-// IsKnown is channels.Neighbours.IsKnown.
-func (w *Network) IsKnown(peer message.BrokerID) bool { return w.channels.IsKnown(peer) }
+// IsKnown reports whether a peer is linked or away.
+func (w *Network) IsKnown(peer message.BrokerID) bool { return w.Directory().Counts(peer) }
+
+// Directory returns the table of peers.
+func (w *Network) Directory() *peers.Directory { return w.channels.Directory() }
 
 // carrierTo returns the newest link that forwards messages to a peer, or nil.
 func (w *Network) carrierTo(peer message.BrokerID) *neighbour {

@@ -89,7 +89,7 @@ func (w *Network) refuse(l *channels.Link) {
 // linked again or startWait is over.
 func (w *Network) AwaitPeers(linked func()) (waits bool) {
 	left := w.rt.Started + startWait - w.rt.Mono()
-	if w.scope == Alone || left <= 0 || w.wasLinked || w.channels.AllLinked() {
+	if w.scope == Alone || left <= 0 || w.wasLinked || !w.Directory().AnyAway() {
 		return false
 	}
 	if len(w.awaiting) == 0 {
@@ -102,7 +102,7 @@ func (w *Network) AwaitPeers(linked func()) (waits bool) {
 // noteLink ends AwaitPeers when the last of the known peers is back.
 func (w *Network) noteLink() {
 	isStarting := w.scope != Devices && !w.wasLinked && w.rt.Mono() < w.rt.Started+startWait
-	if isStarting && w.channels.AllLinked() {
+	if isStarting && !w.Directory().AnyAway() {
 		w.endAwait()
 	}
 }

@@ -321,6 +321,20 @@ func (g *group) askReturningPeer(l *link) {
 	}
 }
 
+// peerRetired releases the loans in doubt toward a peer that will not answer for them.
+func (t *Table) peerRetired(retired network.KnownPeer) {
+	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
+		g := t.byName[name]
+		if g == nil { // releasing another group's loans has ended it
+			continue
+		}
+		p := g.borrowerOf(retired.ID)
+		if p != nil && p.link == nil && p.absence.EndsWith(retired.Cause, t.Runtime.Roaming) {
+			g.giveUp(p)
+		}
+	}
+}
+
 // awaitPeer waits for what is left of the inDoubtTimeout of a peer that is away.
 func (g *group) awaitPeer(p *borrower) {
 	loop.Stop(&p.timer)

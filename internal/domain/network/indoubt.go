@@ -67,6 +67,13 @@ func (a *Absence) IsReplacedBy(link PeerAddress) bool {
 	return link.URI != "" && link == a.address && a.Timeout != NoTimeout
 }
 
+// EndsWith reports whether the peer's retirement ends the wait. Only with roamingClients is a name
+// known to belong to one broker.
+func (a *Absence) EndsWith(cause RetireCause, roaming bool) bool {
+	isLimited := a.Timeout != 0 && a.Timeout != NoTimeout
+	return cause == Removed || (cause == Replaced && roaming && isLimited)
+}
+
 // Asker is a peer that queries about messages in doubt, and thereby closes the connections that it
 // has abandoned.
 type Asker struct {

@@ -34,6 +34,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.DoubtResolved:       {slog.LevelInfo, "messages in doubt resolved"},
 	event.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
 	event.ConsumerWarning:     {slog.LevelWarn, "consumer warning"},
+	event.PeerRetired:         {slog.LevelInfo, "peer retired"},
 	event.PeerWarning:         {slog.LevelWarn, "peer warning"},
 	event.AccessDenied:        {slog.LevelWarn, "access denied"},
 	event.BridgeConnected:     {slog.LevelInfo, "inbound bridge connected"},

@@ -82,6 +82,8 @@ var verbs = map[string]func(*Script, line) error{
 	"request":         (*Script).request,
 	"reset":           (*Script).reset,
 	"restart":         (*Script).restart,
+	"retire":          (*Script).retire,
+	"peers":           (*Script).showPeers,
 	"run":             (*Script).run,
 	"send":            (*Script).send,
 	"settle":          (*Script).settle,

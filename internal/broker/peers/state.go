@@ -1,0 +1,365 @@
+package peers
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
+)
+
+// The keys of the records are these prefixes and a peer's id.
+const (
+	// namePrefix has the name of a peer that may return. Releases before 0.6.0 know only this record.
+	namePrefix = "neighbour/id/"
+	// rowPrefix has a rowRecord in JSON.
+	rowPrefix  = "neighbour/state/"
+	rowVersion = 1
+)
+
+const (
+	// maxRows limits the table, because any user may claim to be a peer.
+	maxRows = 10_000
+	// reviewEvery is the interval at which the peers that are away are looked at. The first look is
+	// that long after the start, so a network that was shut down for a month retires nobody.
+	reviewEvery = time.Hour
+	retentionMs = RetentionDays * 24 * 60 * 60 * 1000
+)
+
+// row is what the table knows of one broker.
+type row struct {
+	rowRecord
+	id       message.BrokerID
+	links    int
+	isStored bool // it has a rowRecord in the store
+}
+
+// rowRecord is the stored part of a row. A peer that comes and goes within reviewEvery has none.
+type rowRecord struct {
+	Version int `json:"version"`
+	// IsPeer is false for a broker of which this one has only heard that it is retired.
+	IsPeer bool   `json:"peer,omitempty"`
+	Name   string `json:"name,omitempty"`
+	// AwaySince is in milliseconds since the epoch, and 0 while it has a link.
+	AwaySince int64               `json:"awaySince,omitempty"`
+	Cause     network.RetireCause `json:"cause,omitempty"` // "" unless it is retired
+	// Latest is the latest news of it. Its ID is not stored.
+	Latest News `json:"latest,omitzero"`
+}
+
+// state may be called on nil.
+func (r *row) state() network.PeerState {
+	switch {
+	case r == nil || !r.IsPeer:
+		return network.PeerUnknown
+	case r.links > 0:
+		return network.PeerLinked
+	case r.Cause != "":
+		return network.PeerRetired
+	}
+	return network.PeerAway
+}
+
+func (r *row) snapshot() network.KnownPeer {
+	p := network.KnownPeer{ID: r.id, Name: r.Name, State: r.state(), Cause: r.Cause}
+	if p.State == network.PeerAway {
+		p.AwaySince = time.UnixMilli(r.AwaySince)
+	}
+	return p
+}
+
+// State returns the state of a peer.
+func (d *Directory) State(peer message.BrokerID) network.PeerState { return d.rows[peer].state() }
+
+// Peer returns the row of a peer. It has only the id if the state is network.PeerUnknown.
+func (d *Directory) Peer(id message.BrokerID) network.KnownPeer {
+	if r := d.rows[id]; r != nil {
+		return r.snapshot()
+	}
+	return network.KnownPeer{ID: id}
+}
+
+// Counts reports whether a peer is linked or away.
+func (d *Directory) Counts(peer message.BrokerID) bool {
+	state := d.State(peer)
+	return state == network.PeerLinked || state == network.PeerAway
+}
+
+// Peers returns the peers in any of the given states, sorted by name.
+func (d *Directory) Peers(states ...network.PeerState) (all []network.KnownPeer) {
+	for _, r := range d.rows {
+		if slices.Contains(states, r.state()) {
+			all = append(all, r.snapshot())
+		}
+	}
+	slices.SortFunc(all, func(x, y network.KnownPeer) int {
+		return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.ID, y.ID))
+	})
+	return all
+}
+
+// AnyAway reports whether a peer is away.
+func (d *Directory) AnyAway() bool { return d.inState[network.PeerAway] > 0 }
+
+// AnyCounts reports whether a peer is linked or away.
+func (d *Directory) AnyCounts() bool { return d.AnyAway() || d.inState[network.PeerLinked] > 0 }
+
+// HasSeveralNames reports whether the peers that are linked or away have more than one name.
+func (d *Directory) HasSeveralNames() bool {
+	names := 0
+	for _, r := range d.lastByName {
+		if d.Counts(r.id) {
+			names++
+		}
+		if names > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// change applies a change to a row, and keeps the counts.
+func (d *Directory) change(r *row, apply func()) {
+	d.inState[r.state()]--
+	apply()
+	d.inState[r.state()]++
+}
+
+// rowOf returns the row of a broker, and adds one if necessary. It returns nil if there is no room.
+func (d *Directory) rowOf(id message.BrokerID) *row {
+	if d.rows[id] == nil && (len(d.rows) < maxRows || d.forgetOneRetired()) {
+		d.rows[id] = &row{id: id}
+	}
+	return d.rows[id]
+}
+
+// forgetOneRetired removes the row that has not counted for the longest time, if there is one.
+func (d *Directory) forgetOneRetired() bool {
+	if d.inState[network.PeerLinked]+d.inState[network.PeerAway] == len(d.rows) {
+		return false
+	}
+	gone := slices.DeleteFunc(d.sortedRows(), func(r *row) bool { return d.Counts(r.id) })
+	d.forget(slices.MinFunc(gone, func(x, y *row) int {
+		return cmp.Compare(x.AwaySince, y.AwaySince)
+	}))
+	return true
+}
+
+func (d *Directory) sortedRows() []*row {
+	return slices.SortedFunc(maps.Values(d.rows), func(x, y *row) int {
+		return cmp.Compare(x.id, y.id)
+	})
+}
+
+func (d *Directory) forget(r *row) {
+	d.inState[r.state()]--
+	delete(d.rows, r.id)
+	if d.lastByName[r.Name] == r {
+		delete(d.lastByName, r.Name)
+	}
+	d.deleteRecord(namePrefix + string(r.id))
+	if r.isStored {
+		d.deleteRecord(rowPrefix + string(r.id))
+	}
+}
+
+// ChannelOpened records a link of network.DeviceLevel. isTrusted is channels.Link.Trusted.
+func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted bool) {
+	isNew := !d.Counts(peer)
+	if isNew {
+		defer d.replaceNamesake(d.lastByName[name], peer, isTrusted)
+	}
+	r := d.rowOf(peer)
+	if r == nil {
+		return
+	}
+	if isNew || r.Name != name {
+		d.setName(r, name)
+		d.putRecord(namePrefix+string(peer), []byte(name))
+	}
+	d.change(r, func() {
+		r.links++
+		r.IsPeer = true
+		r.AwaySince = 0
+		r.Cause = ""
+	})
+	if r.Latest.Retired {
+		d.announce(r, false)
+	} else if r.isStored {
+		d.store(r)
+	}
+}
+
+func (d *Directory) setName(r *row, name string) {
+	if d.lastByName[r.Name] == r {
+		delete(d.lastByName, r.Name)
+	}
+	r.Name = name
+	d.lastByName[name] = r
+}
+
+// replaceNamesake ends the peer that had a new peer's name. A broker without a store, or with a new
+// one, returns under its name with another id.
+func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrusted bool) {
+	switch {
+	case earlier == nil, earlier.id == peer, d.rows[earlier.id] != earlier:
+	case earlier.state() == network.PeerLinked:
+		// Its host may have died unnoticed, or two brokers have one name. The end of its link decides.
+		if isTrusted {
+			d.successors[earlier.id] = peer
+		}
+	case earlier.Cause == network.Removed:
+	case isTrusted:
+		d.replace(earlier)
+		// At once, so that what was kept for it is settled before its successor says anything.
+		d.Retired.Notify(earlier.snapshot())
+	default: // it could have chosen that name to harm the other, so nobody is told
+		d.forget(earlier)
+	}
+}
+
+// replace retires a peer that has a successor, and forgets its own predecessors: a broker without a
+// store has a new id at each start.
+func (d *Directory) replace(old *row) {
+	for _, r := range d.sortedRows() {
+		if r != old && r.Name == old.Name && r.Cause == network.Replaced {
+			d.forget(r)
+		}
+	}
+	d.markRetired(old, network.Replaced)
+}
+
+// ChannelClosed records the end of a link that ChannelOpened has reported.
+func (d *Directory) ChannelClosed(peer message.BrokerID) {
+	r := d.rows[peer]
+	if r.state() != network.PeerLinked { // the table was full
+		return
+	}
+	d.change(r, func() { r.links-- })
+	if r.links > 0 {
+		return
+	}
+	r.AwaySince = d.rt.Wall()
+	successor := d.successors[peer]
+	delete(d.successors, peer)
+	switch {
+	case r.Latest.Retired:
+		d.retire(r, network.Removed)
+	case d.rt.Roaming && d.State(successor) == network.PeerLinked:
+		// With roamingClients, brokers have different names. Elsewhere many are called localhost.
+		d.replace(r)
+		d.notifyRetired(r)
+	default:
+		d.reviewLater()
+	}
+}
+
+func (d *Directory) reviewLater() {
+	if d.review == nil && d.AnyAway() {
+		d.review = d.rt.After(reviewEvery, d.reviewAway)
+	}
+}
+
+// reviewAway stores since when peers have been away, and retires them after RetentionDays.
+func (d *Directory) reviewAway() {
+	d.review = nil
+	if d.rt.Stopping() {
+		return
+	}
+	for _, r := range d.sortedRows() {
+		switch {
+		case r.state() != network.PeerAway:
+		case d.rt.Wall()-r.AwaySince > retentionMs:
+			d.retire(r, network.LongAway)
+		default:
+			d.store(r)
+		}
+	}
+	d.reviewLater()
+}
+
+// store writes the rowRecord of a row, or deletes it if the record of the name says as much.
+func (d *Directory) store(r *row) {
+	key := rowPrefix + string(r.id)
+	r.isStored = r.AwaySince != 0 || r.Latest.Time != 0
+	if !r.isStored {
+		d.deleteRecord(key)
+		return
+	}
+	r.Version = rowVersion
+	value, _ := json.Marshal(r.rowRecord) // it cannot fail for these types
+	d.putRecord(key, value)
+}
+
+func (d *Directory) putRecord(key string, value []byte) {
+	if d.rt.Persistent {
+		d.journal.PutRecord(key, value, nil)
+	}
+}
+
+func (d *Directory) deleteRecord(key string) {
+	if d.rt.Persistent {
+		d.journal.DeleteRecord(key)
+	}
+}
+
+// Restore reads the table from a store's records. In a later event it notifies Retired of each peer
+// that is retired, because a crash may have undone what the listeners did.
+func (d *Directory) Restore(records []store.Record) {
+	names := map[message.BrokerID]string{}
+	for _, stored := range records {
+		if id, ok := strings.CutPrefix(stored.Key, namePrefix); ok {
+			names[message.BrokerID(id)] = string(stored.Value)
+		} else if id, ok := strings.CutPrefix(stored.Key, rowPrefix); ok {
+			d.restoreRow(message.BrokerID(id), stored.Value)
+		}
+	}
+	for id, name := range names {
+		r := cmp.Or(d.rows[id], &row{id: id})
+		d.rows[id] = r
+		r.IsPeer = true
+		r.Name = name
+		if r.Cause != "" && r.Cause != network.LongAway { // an older release has linked it since
+			r.rowRecord = rowRecord{IsPeer: true, Name: name}
+		}
+	}
+	for _, r := range d.sortedRows() {
+		d.resume(r)
+	}
+	d.reviewLater()
+}
+
+func (d *Directory) restoreRow(id message.BrokerID, value []byte) {
+	r := &row{id: id, isStored: true}
+	isReadable := json.Unmarshal(value, &r.rowRecord) == nil && r.Version == rowVersion
+	if !isReadable || (!r.IsPeer && d.isStale(r.Latest)) {
+		d.deleteRecord(rowPrefix + string(id))
+		return
+	}
+	// The record of its name says whether a peer that is not retired still counts.
+	r.IsPeer = r.Cause != ""
+	d.rows[id] = r
+}
+
+// resume puts a restored row into effect.
+func (d *Directory) resume(r *row) {
+	if !r.IsPeer {
+		return
+	}
+	d.inState[r.state()]++
+	r.AwaySince = cmp.Or(r.AwaySince, d.rt.Wall())
+	if d.lastByName[r.Name] == nil || r.Cause == "" {
+		d.lastByName[r.Name] = r
+	}
+	switch {
+	case r.Cause != "":
+		d.notifyRetired(r)
+	case r.Latest.Retired: // this broker ended before the peer's link did
+		d.retire(r, network.Removed)
+	}
+}

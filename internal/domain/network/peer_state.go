@@ -1,0 +1,63 @@
+package network
+
+import (
+	"time"
+
+	"hopwire/internal/domain/message"
+)
+
+// PeerState says whether a broker counts on a peer. Package broker/peers alone decides that.
+type PeerState string
+
+// The states of a peer.
+const (
+	// PeerUnknown is the state of a broker that has never had a link of DeviceLevel with this one,
+	// such as ActiveMQ.
+	PeerUnknown PeerState = ""
+	PeerLinked  PeerState = "linked"
+	PeerAway    PeerState = "away"    // it has no link, and is expected back
+	PeerRetired PeerState = "retired" // nothing waits for it, unless a link opens again
+)
+
+// RetireCause says why a peer is retired.
+type RetireCause string
+
+// The causes.
+const (
+	// Removed means that an operator has retired it on some broker, or that it has handed over.
+	Removed RetireCause = "removed"
+	// Replaced means that a trusted broker with another id, and so another store, has taken its name.
+	Replaced RetireCause = "replaced"
+	// LongAway means that it has been away for 30 days. Only a clock says that it will not return, so
+	// this cause must delete no message, and override no timeout that a user has set.
+	LongAway RetireCause = "longAway"
+)
+
+// Text describes the cause in a clause about the peer.
+func (c RetireCause) Text() string {
+	switch c {
+	case Removed:
+		return "it has handed over, or an operator has retired it"
+	case Replaced:
+		return "a broker with another store has taken its name"
+	case LongAway:
+		return "it has been away for 30 days"
+	}
+	return ""
+}
+
+// KnownPeer is a row of a broker's table of peers.
+type KnownPeer struct {
+	ID    message.BrokerID
+	Name  string
+	State PeerState
+	Cause RetireCause // set if it is retired
+	// AwaySince is when its last link ended at the latest. It is zero unless the peer is away.
+	AwaySince time.Time
+}
+
+// IsExpected reports whether a peer whose bridge has been down for some time is expected back. One
+// that is not in the table, such as ActiveMQ, cannot be retired, and is expected up to a limit.
+func (p KnownPeer) IsExpected(down, limit time.Duration) bool {
+	return p.State == PeerAway || (p.State != PeerRetired && down <= limit)
+}

@@ -1,0 +1,43 @@
+package script
+
+import (
+	"hopwire/internal/domain/network"
+)
+
+// retire acts like hopwire retire on one broker or, with leaving, like the end of a hand-over.
+func (s *Script) retire(l line) error {
+	if s.skipsWhileDown(l) {
+		return nil
+	}
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	if l.has("leaving") {
+		n.Leave(func() {})
+		return nil
+	}
+	peer, isQuiet := l.word(1), l.has("tries")
+	n.Retire(peer, func(err error) {
+		if err != nil && !isQuiet {
+			s.printf("refused: %v", err)
+		}
+	})
+	return nil
+}
+
+// showPeers prints a broker's table of peers.
+func (s *Script) showPeers(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	for _, p := range n.Core().KnownPeers() {
+		if p.State == network.PeerRetired {
+			s.printf("%s (%s): %s, %s", p.Name, p.ID, p.State, p.Cause)
+		} else {
+			s.printf("%s (%s): %s", p.Name, p.ID, p.State)
+		}
+	}
+	return nil
+}
