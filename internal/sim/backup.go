@@ -47,6 +47,7 @@ func (n *Node) Restore() error {
 		return err
 	}
 	n.disk.store = restored.CrashClone(0) // the broker opens it anew
+	n.disk.isRestored = true
 	n.idSuffix = n.saved.idSuffix
 	n.options = n.cfg.options(n.ID())
 	return nil

@@ -40,8 +40,9 @@ type end struct {
 	socket     *socket
 	side       int
 	name       string
-	env        *env                     // the receiving loop; nil for a client, which receives at once
-	onExecuted map[int32]func(*process) // run when the broker has handled the command of this id
+	env        *env                           // the receiving loop; nil for a client, which receives at once
+	onExecuted map[int32]func(*process)       // run when the broker has handled the command of this id
+	onDispatch func(*message.MessageDispatch) // see Socket.OnDispatch; may be nil
 	recv       func(message.Command)
 	down       func(error)
 	closed     bool          // closed locally, or the end has been noticed

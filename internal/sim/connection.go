@@ -150,6 +150,9 @@ func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *messag
 	if w := s.process.node.w; !w.isTail(c) { // what a watcher sees excuses no redelivery
 		w.ledger.dispatched(x, s.end.stint)
 	}
+	if f := s.end.other().onDispatch; f != nil {
+		f(x)
+	}
 	s.end.sendOwned(x)
 }
 

@@ -19,6 +19,9 @@ type Disk struct {
 	// acksAlwaysFit means that no transaction mixes sends with acknowledgements, so acknowledgements
 	// become durable even while sends wait for space.
 	acksAlwaysFit bool
+	// isRestored means that its messages were decoded from a backup. They may take less memory than
+	// their headers say, which the check of the store would report.
+	isRestored bool
 }
 
 // crash drops the unsynced batches, except for a random prefix.
@@ -107,7 +110,7 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 		s.onRefused(err, done)
 		return
 	}
-	if !s.env.w.opt.UncheckedStores {
+	if !s.env.w.opt.UncheckedStores && !s.disk.isRestored {
 		if err := s.disk.store.Check(); err != nil {
 			s.env.w.note("%s: %v", s.env.node.cfg.Name, err)
 		}

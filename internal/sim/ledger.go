@@ -88,6 +88,7 @@ type Ledger struct {
 	subscriptions []*Subscription
 	nonDurable    policy.List // the topics that other consumers have subscribed to
 
+	onForward []func(*message.Message)
 	onCross   []func(Crossing)
 	onDeliver []func(*Delivery)
 	onFinal   []func(*Delivery)
@@ -199,8 +200,14 @@ func (l *Ledger) arrivedAfterFailover(m *message.Message) {
 	}
 }
 
+// OnForward registers f for each message that a bridge sends, which may never arrive.
+func (l *Ledger) OnForward(f func(*message.Message)) { l.onForward = append(l.onForward, f) }
+
 // forwarded records that a bridge has sent a message.
 func (l *Ledger) forwarded(m *message.Message) {
+	for _, f := range l.onForward {
+		f(m)
+	}
 	if h := l.sends[m.ID]; h != nil {
 		h.Forwarded = true
 	}

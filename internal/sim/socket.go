@@ -27,6 +27,9 @@ func (w *World) Dial(client string, n *Node, receive func(message.Command), down
 // Send sends a command, which the caller must not use again.
 func (s *Socket) Send(cmd message.Command) { s.end.sendOwned(cmd) }
 
+// OnDispatch calls f when the broker dispatches a message, which may never arrive.
+func (s *Socket) OnDispatch(f func(*message.MessageDispatch)) { s.end.onDispatch = f }
+
 // Close closes the socket. The broker notices after the commands that were sent before.
 func (s *Socket) Close() { s.end.close() }
 

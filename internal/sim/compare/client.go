@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim"
+	"hopwire/internal/sim/script"
 )
 
 const (
@@ -19,6 +20,7 @@ const (
 
 // side is one of the two worlds in which a program runs.
 type side struct {
+	script      *script.Script
 	w           *sim.World
 	isSingle    bool
 	connections map[string]*connection // by application
@@ -43,8 +45,10 @@ type connection struct {
 	name     string
 	id       message.ConnectionID
 	clientID string
+	user     string // also the password
 	socket   *sim.Socket
-	lost     bool // the broker has closed the socket
+	line     *line // of the socket
+	lost     bool  // the broker has closed the socket
 
 	commands  int32
 	response  *message.Response // the latest one
@@ -52,6 +56,33 @@ type connection struct {
 	sequence  int64             // of the last message
 	temps     []message.Destination
 	receivers []*receiver
+	exposers  map[message.ConsumerID]func(*message.MessageDispatch) // also of closed consumers
+	sending   message.TransactionID                                 // zero unless its sends are in a transaction
+}
+
+// line follows what a broker dispatches to one socket.
+type line struct {
+	c          *connection
+	dispatched []*message.MessageDispatch
+	isCutOff   bool
+}
+
+func (l *line) onDispatch(d *message.MessageDispatch) {
+	l.dispatched = append(l.dispatched, d)
+	if l.isCutOff {
+		l.cutOff()
+	}
+}
+
+// cutOff records that the socket is broken, so that the broker cannot know what the client has had.
+func (l *line) cutOff() {
+	l.isCutOff = true
+	for _, d := range l.dispatched {
+		if expose := l.c.exposers[d.Consumer]; expose != nil {
+			expose(d)
+		}
+	}
+	l.dispatched = nil
 }
 
 // connect logs in on a broker, and restores what the connection had before.
@@ -63,8 +94,10 @@ func (c *connection) connect(broker string) (answer string) {
 	again := c.socket != nil
 	c.lost = false
 	c.socket = c.side.w.Dial(c.name, node, c.receive, func() { c.lost = true })
+	c.line = &line{c: c}
+	c.socket.OnDispatch(c.line.onDispatch)
 	answer = c.request(&message.ConnectionInfo{ID: c.id, ClientID: c.clientID, FaultTolerant: true,
-		FailoverReconnect: again})
+		FailoverReconnect: again, UserName: c.user, Password: c.user})
 	if answer != confirmed {
 		c.socket.Close()
 		return answer
@@ -144,6 +177,7 @@ func (c *connection) publish(m message.Message, properties ...message.Property) 
 	m.Producer = c.producer()
 	m.ID = message.MessageID{Producer: m.Producer, Sequence: c.sequence}
 	m.Persistent = true
+	m.Transaction = c.sending
 	m.Priority = 4
 	m.Body = message.TextBody
 	m.Timestamp = c.side.w.Wall()
@@ -151,6 +185,23 @@ func (c *connection) publish(m message.Message, properties ...message.Property) 
 		return err.Error()
 	}
 	return c.request(&m)
+}
+
+func (c *connection) begin() message.TransactionID {
+	c.numbers++
+	id := message.TransactionID{Connection: c.id, Value: c.numbers}
+	c.send(&message.TransactionInfo{Connection: c.id, ID: id, Type: message.Begin})
+	return id
+}
+
+// endSending ends the transaction of the sends.
+func (c *connection) endSending(commits bool) (answer string) {
+	end := &message.TransactionInfo{Connection: c.id, ID: c.sending, Type: message.Rollback}
+	if commits {
+		end.Type = message.CommitOnePhase
+	}
+	c.sending = message.TransactionID{}
+	return c.request(end)
 }
 
 func (c *connection) createTemp() (temp message.Destination, answer string) {
@@ -167,25 +218,36 @@ func (c *connection) deleteTemp(temp message.Destination) (answer string) {
 		Op: message.RemoveDestination})
 }
 
+// manner is how an application takes its messages.
+type manner struct {
+	listens       bool
+	isTransacted  bool // it commits each message
+	rejectsMarked bool // see sim.ConsumerSpec
+	handle        func(*message.MessageDispatch)
+	// expose, if not nil, is called for each message that the broker may have to deliver again.
+	expose func(*message.MessageDispatch)
+}
+
 // receiver is a consumer as the client library sees it.
 type receiver struct {
+	manner
 	c          *connection
 	info       message.ConsumerInfo
-	listens    bool
-	handle     func(*message.MessageDispatch)
 	prefetched []*message.MessageDispatch
 	pulling    bool
 	last       int64 // the broker's sequence of the last message taken
 }
 
 // consume opens a consumer. It returns nil if the broker does not confirm that.
-func (c *connection) consume(info message.ConsumerInfo, listens bool,
-	handle func(*message.MessageDispatch)) (r *receiver, answer string) {
+func (c *connection) consume(info message.ConsumerInfo, m manner) (r *receiver, answer string) {
 	c.numbers++
 	info.ID = message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}
 	info.DispatchAsync = true
-	r = &receiver{c: c, info: info, listens: listens, handle: handle,
-		last: message.LastDeliveredUnset}
+	r = &receiver{c: c, info: info, manner: m, last: message.LastDeliveredUnset}
+	if c.exposers == nil {
+		c.exposers = map[message.ConsumerID]func(*message.MessageDispatch){}
+	}
+	c.exposers[info.ID] = m.expose
 	c.receivers = append(c.receivers, r)
 	if answer = c.request(&info); answer != confirmed {
 		r.remove()
@@ -215,18 +277,58 @@ func (r *receiver) onDispatch(d *message.MessageDispatch) {
 
 // take hands the oldest prefetched message to the application, and acknowledges it.
 func (r *receiver) take() {
+	d := r.next()
+	r.handle(d)
+	switch {
+	case r.rejectsMarked && d.RedeliveryCounter > 0:
+		r.c.send(sim.PoisonAck(d))
+	case r.isTransacted:
+		tx := r.c.begin()
+		r.acknowledge(d, tx)
+		r.c.send(&message.TransactionInfo{Connection: r.c.id, ID: tx, Type: message.CommitOnePhase})
+	default:
+		r.acknowledge(d, message.TransactionID{})
+	}
+}
+
+func (r *receiver) next() *message.MessageDispatch {
 	d := r.prefetched[0]
 	r.prefetched = r.prefetched[1:]
 	r.last = d.Message.BrokerSequence
-	r.handle(d)
-	r.c.send(&message.MessageAck{Consumer: r.info.ID, Destination: d.Destination,
+	return d
+}
+
+func (r *receiver) acknowledge(d *message.MessageDispatch, tx message.TransactionID) {
+	r.c.send(&message.MessageAck{Consumer: r.info.ID, Destination: d.Destination, Transaction: tx,
 		Type: message.StandardAck, First: d.Message.ID, Last: d.Message.ID, HasFirst: true,
 		HasLast: true, Count: 1})
+}
+
+// abort receives up to n messages in a transaction, and rolls it back.
+func (r *receiver) abort(n int) (answer string) {
+	tx := r.c.begin()
+	for ; n > 0 && r.await(time.Second); n-- {
+		d := r.next()
+		if r.expose != nil {
+			r.expose(d)
+		}
+		r.acknowledge(d, tx)
+	}
+	return r.c.request(&message.TransactionInfo{Connection: r.c.id, ID: tx, Type: message.Rollback})
 }
 
 // receive is JMS's receive, or receiveNoWait if the timeout is 0. It reports whether it has taken a
 // message.
 func (r *receiver) receive(timeout time.Duration) bool {
+	if !r.await(timeout) {
+		return false
+	}
+	r.take()
+	return true
+}
+
+// await reports whether the consumer has a message within a time.
+func (r *receiver) await(timeout time.Duration) bool {
 	if r.info.PrefetchSize > 0 {
 		r.c.side.until(timeout, func() bool { return len(r.prefetched) > 0 })
 	} else if len(r.prefetched) == 0 {
@@ -238,9 +340,5 @@ func (r *receiver) receive(timeout time.Duration) bool {
 		r.c.send(pull)
 		r.c.side.until(timeout+answerTimeout, func() bool { return !r.pulling })
 	}
-	if len(r.prefetched) == 0 {
-		return false
-	}
-	r.take()
-	return true
+	return len(r.prefetched) > 0
 }

@@ -11,24 +11,38 @@
 // A program has one step on each line, and each step is awaited before the next. A step that is not
 // possible, such as the use of a closed consumer, is skipped. So any part of a program is one too.
 //
-//	network pair|line|triangle [delays=5ms,0s,20ms] [ttl] [roaming=false] [seed=7] [jitter=2ms]
-//	    Must come first. The brokers are a, b and c, and delays are those of a-b, b-c and c-a. The
-//	    connectors are duplex, or with ttl there is one in each direction, with a consumerTTL.
+//	network pair|line|triangle|hub [delays=5ms,0s,20ms] [ttl] [roaming=false] [seed=7] [jitter=2ms]
+//	    [file=mesh|chart|init|pair] [lists=excluded|included] [rules=all|a] [rights] [strict]
+//	    Must come first. The brokers are a, b and c, and delays are those of a-b, b-c and c-a. A hub
+//	    is b with the spokes a, c and d. The connectors are duplex, or with ttl there is one in each
+//	    direction, with a consumerTTL. file takes the policy and the connector from a file that
+//	    Hopwire gives its users. lists gives the connectors a list that lets everything pass. rules
+//	    gives those brokers the composite queues K and F, the composite topic K, and the mirrors
+//	    Mirror.*. rights turns authorization on. strict also judges each mark of redelivery, what
+//	    waits for a broker that is down, and what stays on the disks in the end.
 //	connect A on=b [id=ledger] · disconnect A
 //	failover A on=b [silent] [late]
 //	    Breaks the connection and restores it under the same ids. With silent, the old broker
 //	    notices only after 30 s. With late, the client waits 200 ms before it reconnects.
-//	consume A queue://Q as=C1 [durable=d] [color=red] [prefetch=0] [listen] · close C1
+//	consume A queue://Q as=C1 [durable=d] [color=red] [prefetch=0] [listen] [transacted]
+//	    [rejectsMarked] · close C1
 //	    color is a selector. A listener takes each message at once, and so does each non-durable
-//	    subscriber. Other consumers take messages only in receive and drain.
+//	    subscriber. Other consumers take messages only in receive and drain. rejectsMarked is
+//	    maximumRedeliveries=0.
+//	abort C1 [n=2]
+//	    Takes up to n messages in a transaction, rolls it back, and closes the consumer.
 //	receive C1 [n=2]
 //	    Takes up to n messages, and waits a second for each. Which those are is not compared.
 //	drain C1
 //	    Polls without waiting until the network has delivered all that one broker has.
 //	unsubscribe A d
+//	intrude ledger/d on=b [own|unsubscribe]
+//	    A user without rights connects with the client id of a durable subscription, and tries to open
+//	    it, to replace it by one of its own topic, or to remove it.
 //	temporary A as=T1 · delete T1
 //	    Creates a temporary queue with a listener; deletes it.
-//	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled]
+//	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled] [expires=2s]
+//	    [commit|rollback]
 //	    Sends persistent messages, which are named m0, m1 and so on. With groups, they belong to
 //	    that many message groups in turn. Scheduled messages are due when the program has ended.
 //	jobs A · cancel A [all]
@@ -37,10 +51,20 @@
 //	stop b [kill] [late] [on=c] · start b · restart b [kill] [late] [on=c]
 //	    The broker's clients fail over. On one broker, they only reconnect. A connection to a
 //	    broker that is down reaches the next one.
+//	backup b · start b [empty|restored] [early] · add [delay=5ms] [early]
+//	    A broker starts with an empty disk, or from its last backup. add links a new broker to all
+//	    others, or in a line and a hub to b. With early, publishers connect and send before the links
+//	    are up.
+//	retire b · handover b
+//	    Remove a broker that is down for good: with the loss of its disk, or as hopwire hand-over
+//	    does. That is possible only while its queues are empty.
+//	roaming off|on
+//	    Disconnects all clients, and changes roamingClients by a rolling restart. While it is off, the
+//	    steps that need it are skipped, and a durable subscriber stays on its broker.
 //	cut a-b · heal a-b · reset a-b
 //	    reset is a cut that heals at once. A cut or a stop may last only while no other does, and
 //	    only if the other brokers still reach each other.
 //	end [on=b]
 //	    Must come last. It ends the faults, drains and closes all consumers, and then drains each
-//	    queue and durable subscription on that broker.
+//	    queue and durable subscription on that broker. Each dead letter must then have a cause.
 package compare

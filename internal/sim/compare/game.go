@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim/script"
+	"hopwire/internal/sim/shipped"
 )
 
 const forever = time.Duration(math.MaxInt64)
@@ -31,6 +33,9 @@ type Outcome struct {
 // game is one program on both sides. It holds what is the same on both while they agree.
 type game struct {
 	topology
+	file            shipped.Settings
+	rules           string // the brokers that have the virtual destinations: "all", "a" or ""
+	isStrict        bool
 	single, network *side
 
 	applications []*application // those that are connected
@@ -43,6 +48,14 @@ type game struct {
 	hadFault     bool    // of a broker or a link
 	mayRepeat    bool    // a connection has been lost; see markedRepeat
 
+	absentDisk disk          // of the broker that is down
+	noticed    time.Duration // when all brokers know of the last fault
+	isLinking  bool          // a broker has started, and nothing has waited for its links yet
+	isPinned   bool          // the step roaming has turned the setting off
+	hadRestore bool
+	losses     []loss
+	backups    map[string]backup // by broker
+
 	verb       string   // of the current step
 	remarks    []string // about the current step, for the transcript
 	difference *Difference
@@ -50,6 +63,9 @@ type game struct {
 
 // verbs has the steps. Each reports whether it was possible.
 var verbs = map[string]func(*game, step) (played bool){
+	"abort":       (*game).abort,
+	"add":         (*game).add,
+	"backup":      (*game).backup,
 	"cancel":      (*game).cancel,
 	"close":       (*game).close,
 	"connect":     (*game).connect,
@@ -60,11 +76,15 @@ var verbs = map[string]func(*game, step) (played bool){
 	"drain":       (*game).drain,
 	"end":         (*game).end,
 	"failover":    (*game).failover,
+	"handover":    (*game).handOver,
 	"heal":        (*game).heal,
+	"intrude":     (*game).intrude,
 	"jobs":        (*game).jobs,
 	"receive":     (*game).receive,
 	"reset":       (*game).reset,
 	"restart":     (*game).restart,
+	"retire":      (*game).retire,
+	"roaming":     (*game).roaming,
 	"send":        (*game).send,
 	"start":       (*game).start,
 	"stop":        (*game).stop,
@@ -76,7 +96,7 @@ var verbs = map[string]func(*game, step) (played bool){
 // Play plays a program up to its first difference. The options apply to the network. A failed
 // assertion in a broker counts as a difference.
 func Play(p Program, o script.Options) (out Outcome) {
-	g := &game{temps: map[string]*temp{}}
+	g := &game{temps: map[string]*temp{}, backups: map[string]backup{}}
 	var transcript strings.Builder
 	for i, line := range p {
 		g.remarks = nil
@@ -124,6 +144,12 @@ func (g *game) do(s step, isFirst bool, o script.Options) (played bool) {
 		g.differs("mistake", "%q is not possible here", g.verb)
 		return true
 	}
+	if g.isPinned && !g.worksWithoutRoaming(s) {
+		return false
+	}
+	if !g.worksWhileLinking(s) {
+		g.finishLinking()
+	}
 	played = verb(g, s)
 	for _, note := range g.network.w.Notes() {
 		g.differs("incident", "%s", note)
@@ -133,8 +159,14 @@ func (g *game) do(s step, isFirst bool, o script.Options) (played bool) {
 
 func (g *game) begin(s step, o script.Options) {
 	g.topology = topologyOf(s)
-	single, network := g.scripts(s)
+	g.rules = s.option("rules")
+	g.isStrict = s.has("strict")
 	var err error
+	if g.file, err = g.readFile(); err != nil {
+		g.differs("mistake", "%v", err)
+		return
+	}
+	single, network := g.scripts(g.file)
 	if g.single, err = newSide(single, script.Options{}); err == nil {
 		g.network, err = newSide(network, o)
 	}
@@ -142,6 +174,7 @@ func (g *game) begin(s step, o script.Options) {
 		g.differs("mistake", "%v", err)
 		return
 	}
+	g.network.w.Ledger().OnForward(g.onForward)
 	g.awaitLinks()
 }
 
@@ -186,24 +219,61 @@ func (g *game) end(s step) (played bool) {
 	for _, c := range g.consumers {
 		g.catchUp(c)
 	}
-	for len(g.applications) > 0 {
-		g.disconnect(step{"disconnect", g.applications[0].name})
-	}
+	g.disconnectAll()
 	for _, from := range g.sources {
-		if from.isFleeting || from.hasEnded || g.difference != nil {
-			continue
+		if !from.isFleeting && !from.hasEnded {
+			g.empty(from, s.option("on"))
 		}
-		name := "end-" + from.clientID
-		g.connect(step{"connect", name, "on=" + s.option("on"), "id=" + from.clientID})
-		g.consume(step{"consume", name, from.destination.String(), "as=last " + from.name, "listen",
-			"durable=" + from.durable, "color=" + from.color})
+	}
+	for _, b := range slices.Concat(g.backlogs(g.single), g.backlogs(g.network)) {
+		isRead := slices.ContainsFunc(g.sources, func(from *source) bool {
+			return policy.Matches(from.destination, b.Destination)
+		})
+		if b.Subscription == nil && b.Destination != deadLetterQueue && !isRead {
+			g.empty(&source{name: b.Destination.String(), destination: b.Destination}, s.option("on"))
+		}
 	}
 	for _, c := range g.consumers {
 		g.catchUp(c)
 	}
 	g.pause(3 * newsTime) // for messages that one broker does not have
+	if slices.ContainsFunc(g.messages, func(m *sent) bool { return m.expires > 0 }) {
+		g.pause(expiryTime)
+	}
 	for _, from := range g.sources {
 		g.compareAll(from)
 	}
+	g.checkDeadLetters()
+	if g.isStrict && g.difference == nil {
+		g.checkLeftovers()
+	}
 	return true
+}
+
+func (g *game) disconnectAll() {
+	for len(g.applications) > 0 {
+		g.disconnect(step{"disconnect", g.applications[0].name})
+	}
+}
+
+// empty opens the last consumer of a source.
+func (g *game) empty(from *source, broker string) {
+	if g.difference != nil {
+		return
+	}
+	if g.isPinned && from.durable != "" {
+		broker = from.home
+	}
+	name := "end-" + from.clientID
+	if a := g.application(name); a != nil && from.durable != "" && a.broker != g.place(broker) {
+		// One client id has subscriptions on two brokers.
+		for _, c := range g.consumers {
+			g.catchUp(c)
+		}
+		g.pause(newsTime)
+		g.disconnect(step{"disconnect", name})
+	}
+	g.connect(step{"connect", name, "on=" + broker, "id=" + from.clientID})
+	g.consume(step{"consume", name, from.destination.String(), "as=last " + from.name, "listen",
+		"durable=" + from.durable, "color=" + from.color})
 }

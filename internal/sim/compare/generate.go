@@ -1,11 +1,14 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"hopwire/internal/sim/shipped"
 )
 
 // Feature is something that programs may use.
@@ -21,7 +24,8 @@ const (
 	Virtual   Feature = "virtual"  // the queues of a virtual topic
 	Temps     Feature = "temps"
 	Scheduled Feature = "scheduled"
-	ClientIDs Feature = "ids" // connects with an id that may be in use
+	ClientIDs Feature = "ids"   // connects with an id that may be in use
+	Rules     Feature = "rules" // composite destinations and mirrors
 )
 
 // The variations.
@@ -37,16 +41,38 @@ const (
 	Restarts    Feature = "restarts"
 	Outages     Feature = "outages" // a broker stays down for some steps
 	Kills       Feature = "kills"   // restarts and outages may begin with a crash
+
+	Transactions Feature = "transactions"
+	Expiry       Feature = "expiry"
+	Rejecting    Feature = "rejecting" // consumers with maximumRedeliveries=0
+	Lists        Feature = "lists"     // connectors have destination lists
+	Refusals     Feature = "refusals"  // a user without rights asks for durable subscriptions
+	Files        Feature = "files"     // the settings of the files that Hopwire gives its users
+	Hubs         Feature = "hubs"
+	Strict       Feature = "strict" // see the step network
+)
+
+// The events of maintenance.
+const (
+	Additions   Feature = "additions"
+	EarlyStarts Feature = "early" // a broker gets publications as soon as it has started
+	EmptyDisks  Feature = "empty"
+	Restores    Feature = "restores"
+	Retirements Feature = "retirements" // of a dead broker
+	HandOvers   Feature = "handovers"
+	Switches    Feature = "switches" // roamingClients is turned off and on
 )
 
 var (
 	subjects = []Feature{Queues, Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs,
-		Wildcards}
-	variations = []Feature{Polling, Selectors, Unsubscribe, TTLs, Silence, Kills}
-	faults     = []Feature{Failover, Resets, Cuts, Restarts, Outages}
+		Wildcards, Rules}
+	variations = []Feature{Polling, Selectors, Unsubscribe, TTLs, Silence, Kills,
+		Transactions, Expiry, Rejecting, Lists, Refusals, Files, Hubs, EarlyStarts}
+	faults = []Feature{Failover, Resets, Cuts, Restarts, Outages, Additions, EmptyDisks, Restores,
+		Retirements, HandOvers, Switches}
 
 	// Features lists them all.
-	Features = slices.Concat(subjects, variations, faults)
+	Features = slices.Concat(subjects, variations, faults, []Feature{Strict})
 )
 
 // generator writes one program. It follows what is open, so that few steps are skipped.
@@ -62,7 +88,10 @@ type generator struct {
 	temps     []string
 	colors    map[string]string // the selector of each durable subscription
 	absent    string
-	names     int // given so far
+	outage    Feature // for which the broker is down
+	backedUp  string  // the broker of the last backup
+	isPinned  bool    // roamingClients is off
+	names     int     // given so far
 }
 
 // Generate returns the program of a seed, which uses some of the given features. Those must include
@@ -77,12 +106,13 @@ func Generate(seed uint64, allowed []Feature) Program {
 		g.subjects = append(g.subjects, pick(g, possible...))
 	}
 	for _, f := range variations {
-		g.uses[f] = g.oneIn(2) && slices.Contains(allowed, f)
+		g.uses[f] = slices.Contains(allowed, f) && g.oneIn(2)
 	}
+	g.uses[Strict] = slices.Contains(allowed, Strict)
 	var chosen []Feature
 	hasFaults := g.oneIn(2)
 	for _, f := range faults {
-		if g.oneIn(2) && hasFaults && slices.Contains(allowed, f) {
+		if slices.Contains(allowed, f) && g.oneIn(2) && hasFaults {
 			chosen = append(chosen, f)
 		}
 	}
@@ -94,6 +124,9 @@ func Generate(seed uint64, allowed []Feature) Program {
 			g.action()
 		}
 	}
+	if slices.Contains(g.brokers, g.absent) {
+		g.endOutage()
+	}
 	g.add("end", "on="+pick(g, g.brokers...))
 	return g.program
 }
@@ -104,7 +137,15 @@ func (g *generator) oneIn(n int) bool { return g.rnd.IntN(n) == 0 }
 
 // maybe returns a word half of the time, if the program uses a feature.
 func (g *generator) maybe(f Feature, word string) string {
-	if g.oneIn(2) && g.uses[f] {
+	if g.uses[f] && g.oneIn(2) {
+		return word
+	}
+	return ""
+}
+
+// always returns a word if the program uses a feature.
+func (g *generator) always(f Feature, word string) string {
+	if g.uses[f] {
 		return word
 	}
 	return ""
@@ -121,7 +162,13 @@ func (g *generator) name(prefix string) string {
 }
 
 func (g *generator) network(seed uint64) {
-	s := step{"network", pick(g, "pair", "line", "triangle", "triangle"), g.maybe(TTLs, "ttl")}
+	shape := cmp.Or(g.maybe(Hubs, "hub"), pick(g, "pair", "line", "triangle", "triangle"))
+	s := step{"network", shape, g.maybe(TTLs, "ttl"), g.always(Refusals, "rights"),
+		g.always(Files, "file="+pick(g, shipped.Names...)), g.always(Strict, "strict"),
+		g.maybe(Lists, pick(g, "lists=excluded", "lists=included"))}
+	if slices.Contains(g.subjects, Rules) {
+		s = append(s, pick(g, "rules=all", "rules=all", "rules=all", "rules=a"))
+	}
 	g.topology = topologyOf(s)
 	var delays []string
 	for range g.links {
@@ -132,28 +179,92 @@ func (g *generator) network(seed uint64) {
 }
 
 func (g *generator) fault(f Feature) {
-	broker, link := pick(g, g.brokers...), pick(g, g.links...)
-	late, other := pick(g, "", "late"), "on="+pick(g, g.brokers...)
+	if len(g.links) == 0 {
+		f = Additions // only one broker is left
+	}
+	broker, late, other := pick(g, g.brokers...), pick(g, "", "late"), "on="+pick(g, g.brokers...)
 	switch {
+	case g.isPinned || (f == Switches && g.absent == ""):
+		g.switchRoaming()
 	case f == Failover:
 		g.add("failover", g.application(), other, g.maybe(Silence, "silent"), late)
 	case slices.Contains(g.links, g.absent):
 		g.add("heal", g.absent)
 		g.absent = ""
 	case g.absent != "":
-		g.add("start", g.absent)
-		g.absent = ""
+		g.endOutage()
 	case f == Resets:
-		g.add("reset", link)
+		g.add("reset", pick(g, g.links...))
 	case f == Restarts:
 		g.add("restart", broker, g.maybe(Kills, "kill"), late, other)
-	case f == Cuts && g.survives(link):
-		g.add("cut", link)
-		g.absent = link
-	case f == Outages && g.survives(broker):
-		g.add("stop", broker, g.maybe(Kills, "kill"), late, other)
-		g.absent = broker
+	case f == Cuts:
+		if link := pick(g, g.links...); g.survives(link) {
+			g.add("cut", link)
+			g.absent = link
+		}
+	case f == Additions:
+		if g.added < maxBrokers {
+			broker, _ = g.grow()
+			g.start(broker, "add", "delay="+pick(g, "0s", "5ms", "60ms"))
+		}
+	case f == Restores && g.backedUp == "":
+		g.add("backup", broker)
+		g.backedUp = broker
+	default:
+		if f == Restores {
+			broker = g.backedUp
+			g.backedUp = ""
+		}
+		if slices.Contains(g.brokers, broker) && g.survives(broker) {
+			g.add("stop", broker, g.maybe(Kills, "kill"), late, other)
+			g.absent = broker
+			g.outage = f
+			g.add("wait", pick(g, "10ms", "2s", "2s", "40s"))
+		}
 	}
+}
+
+func (g *generator) endOutage() {
+	broker := g.absent
+	g.absent = ""
+	switch g.outage {
+	case Retirements:
+		g.add("retire", broker)
+		g.remove(broker)
+	case HandOvers:
+		g.add("handover", broker)
+		g.add("start", broker) // if it has messages in queues
+		g.remove(broker)
+	case EmptyDisks:
+		g.start(broker, "start", broker, "empty")
+	case Restores:
+		g.start(broker, "start", broker, "restored")
+	default:
+		g.start(broker, "start", broker)
+	}
+}
+
+// start adds the step that starts a broker. A publisher may then not wait for its links.
+func (g *generator) start(broker string, words ...string) {
+	early := g.always(EarlyStarts, "early")
+	g.add(append(words, early)...)
+	if early != "" {
+		name := g.name("A")
+		g.add("connect", name, "on="+broker)
+		g.clientIDs[name] = ""
+		g.produce(name, pick(g, g.subjects...))
+	}
+}
+
+func (g *generator) switchRoaming() {
+	g.isPinned = !g.isPinned
+	if g.isPinned {
+		g.add("roaming off")
+	} else {
+		g.add("roaming on")
+	}
+	clear(g.clientIDs)
+	clear(g.consumers)
 }
 
 // connect connects a new application. If the id is in use, that application is refused.
@@ -203,6 +314,9 @@ func (g *generator) action() {
 		g.add("receive", pick(g, open...), pick(g, "", "n=2", "n=5"))
 	case n < 6 && len(open) > 0:
 		name := pick(g, open...)
+		if g.maybe(Transactions, "abort") != "" {
+			g.add("abort", name, pick(g, "", "n=3"))
+		}
 		g.add("close", name)
 		delete(g.consumers, name)
 	case n == 6 && len(g.clientIDs) > 0:
@@ -210,7 +324,7 @@ func (g *generator) action() {
 	case n == 7:
 		g.add("wait", pick(g, "10ms", "100ms", "2s"))
 	case n%2 == 0:
-		g.produce(pick(g, g.subjects...))
+		g.produce(g.application(), pick(g, g.subjects...))
 	default:
 		g.consume(pick(g, g.subjects...))
 	}
@@ -226,24 +340,31 @@ func (g *generator) topic() string {
 
 func (g *generator) color() string { return g.maybe(Selectors, pick(g, "color=red", "color=blue")) }
 
-func (g *generator) produce(subject Feature) {
+func (g *generator) produce(application string, subject Feature) {
 	count := pick(g, "", "n=2", "n=3", "n=8")
+	ending := g.maybe(Transactions, pick(g, "commit", "commit", "rollback"))
+	send := func(to string) {
+		g.add("send", application, to, count, g.color(), ending,
+			g.maybe(Expiry, pick(g, "expires=2s", "expires=20s")))
+	}
 	switch subject {
 	case Queues:
-		g.add("send", g.application(), "queue://Q", count, g.color())
+		send("queue://Q")
 	case Wildcards:
-		g.add("send", g.application(), pick(g, "queue://W.a", "queue://W.b"), count, g.color())
+		send(pick(g, "queue://W.a", "queue://W.b"))
 	case Groups:
-		g.add("send", g.application(), "queue://G",
+		g.add("send", application, "queue://G", ending,
 			pick(g, "n=2 groups=1", "n=4 groups=2", "n=6 groups=3", "n=40 groups=20"))
 	case Topics, Durables, Virtual:
-		g.add("send", g.application(), g.topic(), count, g.color())
+		send(g.topic())
+	case Rules:
+		send(pick(g, "queue://K", "queue://K", "queue://F", "topic://K", "queue://M"))
 	case Temps:
 		if len(g.temps) > 0 {
-			g.add("send", g.application(), pick(g, g.temps...), count)
+			g.add("send", application, pick(g, g.temps...), count)
 		}
 	case Scheduled:
-		g.add("send", g.application(), "queue://S", pick(g, "", "n=3"), "scheduled")
+		g.add("send", application, "queue://S", pick(g, "", "n=3"), "scheduled")
 	case ClientIDs:
 		g.connect(pick(g, "x", "y"))
 	}
@@ -263,6 +384,9 @@ func (g *generator) consume(subject Feature) {
 		g.open(g.application(), "queue://Consumer."+pick(g, "X", "X", "Y")+".VirtualTopic.V", g.manner())
 	case Durables:
 		g.durable()
+	case Rules:
+		g.open(g.application(), pick(g, "queue://K", "queue://K", "queue://K.copy", "queue://M",
+			"topic://K", "topic://T", "topic://Mirror.M"), g.manner())
 	case Temps:
 		if len(g.temps) > 0 && g.oneIn(3) {
 			g.add("delete", pick(g, g.temps...))
@@ -282,10 +406,10 @@ func (g *generator) consume(subject Feature) {
 
 // manner returns the options that say how a consumer takes its messages.
 func (g *generator) manner() string {
-	if polls := g.maybe(Polling, "prefetch=0"); polls != "" {
-		return polls
-	}
-	return pick(g, "listen", "listen", "listen prefetch=1", "", "prefetch=2")
+	prefetch := cmp.Or(g.maybe(Polling, "prefetch=0"),
+		pick(g, "listen", "listen", "listen prefetch=1", "", "prefetch=2"))
+	return prefetch + " " + cmp.Or(g.maybe(Rejecting, "transacted rejectsMarked"),
+		g.maybe(Transactions, "transacted"))
 }
 
 func (g *generator) open(application string, words ...string) {
@@ -303,6 +427,9 @@ func (g *generator) durable() {
 		application = ""
 	}
 	if application == "" {
+		if g.maybe(Refusals, "intrude") != "" {
+			g.add("intrude", id+"/"+name, "on="+pick(g, g.brokers...), pick(g, "", "own", "unsubscribe"))
+		}
 		application = g.connect(id)
 	}
 	color, exists := g.colors[id+name]

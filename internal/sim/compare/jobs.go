@@ -31,12 +31,12 @@ func (g *game) browse(c *connection) (jobs []job, answer string) {
 	if answer != confirmed {
 		return nil, answer
 	}
-	r, answer := c.consume(message.ConsumerInfo{Destination: replyTo, PrefetchSize: 1000}, true,
-		func(d *message.MessageDispatch) {
+	r, answer := c.consume(message.ConsumerInfo{Destination: replyTo, PrefetchSize: 1000},
+		manner{listens: true, handle: func(d *message.MessageDispatch) {
 			value, _ := d.Message.Property("scheduledJobId")
 			id, _ := value.(string)
 			jobs = append(jobs, job{g.messageOf(d), id})
-		})
+		}})
 	if answer != confirmed {
 		return nil, answer
 	}
@@ -92,7 +92,7 @@ func (g *game) cancel(s step) (played bool) {
 
 // awaitJobs runs both sides until all scheduled messages are due.
 func (g *game) awaitJobs() {
-	if slices.ContainsFunc(g.messages, func(m *sent) bool { return m.isScheduled }) {
+	if g.hasJobs() {
 		g.pause(scheduleDelay + newsTime)
 	}
 }

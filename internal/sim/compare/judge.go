@@ -20,6 +20,7 @@ const (
 // sent is a message of the program.
 type sent struct {
 	number      int
+	to          message.Destination
 	color       string
 	group       string
 	isScheduled bool
@@ -27,7 +28,18 @@ type sent struct {
 	// underWayUntil is the network's time by which it has reached all brokers that want it.
 	underWayUntil time.Duration
 	mayBeHeld     bool // a broker has gone down since it was sent
+
+	expires      time.Duration // on the network's clock; 0 for never
+	forwarded    time.Duration // when a bridge last sent it; 0 for never
+	wasInDoubt   bool          // it was on a link when a broker or a link failed
+	mayBeResend  bool          // it followed a failover, and not all brokers could be asked
+	mayBeDropped bool          // a durable subscription has ended since it was sent
+	isRestored   bool          // it is in a backup that has been restored
+	isRejected   bool          // a consumer of the network has made it a dead letter
+	isRolledBack bool
 }
+
+func (m *sent) is(other *message.Message) bool { return other.CorrelationID == m.String() }
 
 func (m *sent) String() string { return "m" + strconv.Itoa(m.number) }
 
@@ -51,9 +63,19 @@ func names(all []*sent) string {
 	return strings.Join(parts, " ")
 }
 
-func (g *game) messageOf(d *message.MessageDispatch) *sent {
-	number, _ := strconv.Atoi(strings.TrimPrefix(d.Message.CorrelationID, "m")) // see sent.String
+func (g *game) messageOf(d *message.MessageDispatch) *sent { return g.find(d.Message) }
+
+// find returns nil for a message that is not the program's.
+func (g *game) find(m *message.Message) *sent {
+	number, err := strconv.Atoi(strings.TrimPrefix(m.CorrelationID, "m")) // see sent.String
+	if err != nil {
+		return nil
+	}
 	return g.messages[number]
+}
+
+func (g *game) hasGroups() bool {
+	return slices.ContainsFunc(g.messages, func(m *sent) bool { return m.group != "" })
 }
 
 // underWay returns the messages that may still travel between brokers.
@@ -72,12 +94,19 @@ type source struct {
 	clientID, durable, color string
 	isFleeting               bool // it ends with its consumer
 	hasEnded                 bool
+	version                  int    // counts its beginnings and ends
+	home                     string // the broker of its last consumer
+	// isUncertain means that the subscription may have been lost or restored with a disk. That lasts
+	// until its subscriber returns.
+	isUncertain bool
+	consumedAt  map[string]time.Duration // when it last had a consumer, by broker
 
 	single, network []*sent              // what it has delivered on each side, without repeats
 	mayGet          []*sent              // on the network, although one broker does not deliver them
 	mayMiss         []*sent              // the opposite
 	handedOver      []*sent              // not held, although a broker has stopped since
 	leftBehind      []*sent              // they may wait for a broker that its subscriber has left
+	exposed         []*sent              // a consumer may have had them without acknowledging them
 	owners          map[string]*consumer // on the network, by message group
 }
 
@@ -87,6 +116,10 @@ func (g *game) source(name string) *source {
 		return nil
 	}
 	return g.sources[i]
+}
+
+func (g *game) isConsumed(from *source) bool {
+	return slices.ContainsFunc(g.consumers, func(c *consumer) bool { return c.source == from })
 }
 
 func (s *source) isVirtual() bool { return strings.HasPrefix(s.destination.Name, "Consumer.") }
@@ -110,6 +143,7 @@ func (s *source) begin(settings *source) {
 	s.destination = settings.destination
 	s.color = settings.color
 	s.hasEnded = false
+	s.version++
 }
 
 // progress is what a source has delivered up to some moment.
@@ -117,9 +151,13 @@ type progress struct{ single, network []*sent }
 
 func (s *source) progress() progress { return progress{s.single, s.network} }
 
-// end records that a durable subscription has dropped its backlog. Its consumer may have taken
-// other messages from it on each side, unless it was drained.
-func (s *source) end(at progress) {
+// endSubscription records that a durable subscription has dropped its backlog. Its consumer may have
+// taken other messages from it on each side, unless it was drained.
+func (g *game) endSubscription(s *source, at progress) {
+	s.version++
+	for _, m := range without(g.messages, at.network) {
+		m.mayBeDropped = true
+	}
 	s.mayGet = append(s.mayGet, without(at.network, at.single)...)
 	s.mayMiss = append(s.mayMiss, without(at.single, at.network)...)
 }
@@ -149,9 +187,16 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 		}
 		return
 	}
+	isMarked := d.RedeliveryCounter > 0
+	if isMarked && c.rejectsMarked {
+		m.isRejected = true
+	}
+	if isMarked && g.isStrict && !from.mayHaveDelivered(m) {
+		g.differs("mark in "+from.kind(), "%s has marked %s, which nobody can have had", from.name, m)
+	}
 	if slices.Contains(from.network, m) {
 		mayRepeat := g.mayRepeat || (from.isVirtual() && slices.Contains(from.mayGet, m))
-		if d.RedeliveryCounter == 0 || !mayRepeat { // see markedRepeat
+		if (!isMarked || !mayRepeat) && !m.isRestored { // see markedRepeat and restore
 			g.differs("repeat in "+from.kind(), "%s has delivered %s again, to %s, with %d redeliveries",
 				from.name, m, c.name, d.RedeliveryCounter)
 		}
@@ -174,7 +219,7 @@ func (g *game) checkOrder(from *source, m *sent) {
 	if slices.Contains(from.leftBehind, m) { // see outage
 		return
 	}
-	takesTwoPaths := g.hasTTL && len(g.links) == 3 && from.destination.IsTopic()
+	takesTwoPaths := g.hasTTL && g.hasLoop() && from.destination.IsTopic()
 	if takesTwoPaths { // see producerOrder
 		return
 	}
@@ -211,7 +256,7 @@ func (g *game) checkOwner(c *consumer, m *sent) {
 // that asks for nothing holds no message, unless it owns a group.
 func (g *game) catchUp(c *consumer) {
 	from := c.source
-	hasGroups := slices.ContainsFunc(g.messages, func(m *sent) bool { return m.group != "" })
+	hasGroups := g.hasGroups()
 	takeAll := func(s *side) (tookAny bool) {
 		for _, other := range g.consumers {
 			takesPart := other == c || other.prefetch > 0 || hasGroups
@@ -230,9 +275,8 @@ func (g *game) catchUp(c *consumer) {
 		}
 	}
 	missing := func() []*sent {
-		return slices.DeleteFunc(without(from.single, from.network, from.mayMiss), func(m *sent) bool {
-			isHeld := g.isOutage() && !from.isFleeting // see outage
-			return isHeld || (c.color != "" && c.color != m.color)
+		return slices.DeleteFunc(g.missing(from), func(m *sent) bool {
+			return g.isHeld(from, m) || (c.color != "" && c.color != m.color)
 		})
 	}
 	w := g.network.w
@@ -251,6 +295,22 @@ func (g *game) catchUp(c *consumer) {
 	}
 }
 
+// missing returns the messages that a source has yet to deliver on the network.
+func (g *game) missing(from *source) []*sent {
+	return slices.DeleteFunc(without(from.single, from.network, from.mayMiss), func(m *sent) bool {
+		hasExpired := m.expires > 0 && m.expires <= g.network.w.Now()
+		return hasExpired || g.mayBeLost(from, m)
+	})
+}
+
+// isHeld reports whether a message may wait for the broker that is down; see outage.
+func (g *game) isHeld(from *source, m *sent) bool {
+	if !g.isOutage() || from.isFleeting {
+		return false
+	}
+	return !g.isStrict || g.absentDisk.has(from, m) || m.wasInDoubt || m.group != ""
+}
+
 func (g *game) reportMissing(from *source, missing []*sent) {
 	g.differs("missing in "+from.kind(), "%s has not delivered %s; one broker: %s; the network: %s",
 		from.name, names(missing), names(from.single), names(from.network))
@@ -258,10 +318,14 @@ func (g *game) reportMissing(from *source, missing []*sent) {
 
 // compareAll compares what a source has delivered, once it is empty.
 func (g *game) compareAll(from *source) {
-	if missing := without(from.single, from.network, from.mayMiss); len(missing) > 0 {
+	if missing := g.missing(from); len(missing) > 0 {
 		g.reportMissing(from, missing)
 	}
-	if extra := without(from.network, from.single, from.mayGet); len(extra) > 0 {
+	// The clocks of the two sides differ, so a message may expire on one of them only.
+	extra := slices.DeleteFunc(without(from.network, from.single, from.mayGet), func(m *sent) bool {
+		return m.isRestored || (m.expires > 0 && !m.isRolledBack)
+	})
+	if len(extra) > 0 {
 		g.differs("extra in "+from.kind(), "%s has delivered %s; one broker: %s; the network: %s",
 			from.name, names(extra), names(from.single), names(from.network))
 	}

@@ -27,6 +27,11 @@ var (
 		"After a lost connection, a message may come again, marked as redelivered. One broker does" +
 			" that too, but with other messages. So may an early message in a new queue of a virtual" +
 			" topic."}
+	lostDisk = KnownDifference{"lost disk",
+		"The messages that were on a lost disk alone are lost. So is a durable subscription whose" +
+			" subscriber was last there, until that subscribes again."}
+	restore = KnownDifference{"restore",
+		"A restored backup brings back its messages and subscriptions, also those that have gone since."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
 	local   = KnownDifference{"local state",
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +
@@ -40,4 +45,4 @@ var (
 // KnownDifferences lists them all. The generated programs do not meet those from browser on, which
 // come from the tests with real clients behind a load balancer.
 var KnownDifferences = []KnownDifference{producerOrder, earlyMessage, tempNews, outage, rerouting,
-	markedRepeat, browser, local, delay, xa}
+	markedRepeat, lostDisk, restore, browser, local, delay, xa}

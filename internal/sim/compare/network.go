@@ -1,8 +1,6 @@
 package compare
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,86 +21,19 @@ const (
 	silentTime = 30 * time.Second
 )
 
-// topology is what the step network says.
-type topology struct {
-	brokers []string
-	links   []string // such as a-b
-	hasTTL  bool
-}
-
-func topologyOf(s step) topology {
-	t := topology{brokers: []string{"a", "b", "c"}, links: []string{"a-b", "b-c", "c-a"},
-		hasTTL: s.has("ttl")}
-	switch s.word(1) {
-	case "pair":
-		t.brokers = t.brokers[:2]
-		t.links = t.links[:1]
-	case "line":
-		t.links = t.links[:2]
-	}
-	return t
-}
-
-func (t *topology) isLine() bool { return len(t.links) == 2 }
-
-// survives reports whether the running brokers reach each other without a broker or a link.
-func (t *topology) survives(without string) bool {
-	if slices.Contains(t.links, without) {
-		return len(t.links) == 3 && !t.hasTTL
-	}
-	return without != "b" || !t.isLine()
-}
-
-// after returns the broker to which the clients of another one fail over.
-func (t *topology) after(broker string) string {
-	return t.brokers[(slices.Index(t.brokers, broker)+1)%len(t.brokers)]
-}
-
-// scripts returns the scripts that set up one broker and the network.
-func (t *topology) scripts(s step) (single, network string) {
-	world := fmt.Sprintf("world seed=%d jitter=%v\n", s.number("seed", 1),
-		duration(s.option("jitter")))
-	single = world + "broker a schedulerSupport=true\n"
-	network = world
-	for _, name := range t.brokers {
-		network += fmt.Sprintf("broker %s schedulerSupport=true roamingClients=%s\n", name,
-			cmp.Or(s.option("roaming"), "true"))
-	}
-	delays := step(strings.Split(s.option("delays"), ","))
-	for i, link := range t.links {
-		network += fmt.Sprintf("delay %s by=%v\n", link, duration(delays.word(i)))
-		from, to, _ := strings.Cut(link, "-")
-		if !t.hasTTL {
-			network += fmt.Sprintf("link %s=%s name=%s\n", from, to, to)
-			continue
-		}
-		hops := 1 // as in the sample of Amazon MQ
-		if t.isLine() {
-			hops = 2
-		}
-		const oneWay = "link %s->%s name=%[2]s consumerTTL=%d messageTTL=-1\n"
-		network += fmt.Sprintf(oneWay, from, to, hops) + fmt.Sprintf(oneWay, to, from, hops)
-	}
-	return single, network
-}
-
 func newSide(setup string, o script.Options) (*side, error) {
 	s := script.New(o)
 	_, err := s.Play(setup)
-	return &side{w: s.World(), isSingle: len(s.World().Nodes()) == 1,
+	return &side{script: s, w: s.World(), isSingle: len(s.World().Nodes()) == 1,
 		connections: map[string]*connection{}, receivers: map[string]*receiver{}}, err
 }
 
 // awaitLinks runs the network until all of its links are up, and have been for a while.
 func (g *game) awaitLinks() {
 	w := g.network.w
-	sockets := 1
-	if g.hasTTL {
-		sockets = 2
-	}
 	isDown := func(link string) bool {
 		from, to, _ := strings.Cut(link, "-")
-		since, isUp := w.CalmSince(w.Node(from), w.Node(to), sockets)
+		since, isUp := w.CalmSince(w.Node(from), w.Node(to), g.sockets(g.file))
 		return !isUp || w.Now()-since < newsTime
 	}
 	if !g.network.until(relinkTimeout, func() bool { return !slices.ContainsFunc(g.links, isDown) }) {
@@ -158,9 +89,11 @@ func (g *game) breakConnection(a *application, silently bool) {
 			socket.Close()
 		}
 	}
+	g.network.connections[a.name].line.cutOff()
 	g.mayRepeat = true
 	for _, c := range g.consumers {
 		if c.application == a {
+			g.noteConsumer(c)
 			c.source.disown(c)
 		}
 	}
@@ -173,6 +106,12 @@ func (g *game) reconnect(a *application, broker string, s step) {
 	a.broker = broker
 	a.moves++
 	g.both(func(s *side) string { return s.connections[a.name].connect(broker) })
+	a.resendsUntil = g.network.w.Now() + resendTime
+	for _, c := range g.consumers {
+		if c.application == a {
+			g.noteConsumer(c)
+		}
+	}
 }
 
 // place returns the broker that a connection reaches if it asks for the given one.
@@ -199,7 +138,7 @@ func (g *game) takeDown(s step) (played bool) {
 	}
 	g.flushFleeting()
 	g.absent = broker
-	g.hadFault = true
+	g.noteFault()
 	g.mayRepeat = true
 	for _, from := range g.sources {
 		g.noteHandover(from, s.has("kill"))
@@ -212,6 +151,7 @@ func (g *game) takeDown(s step) (played bool) {
 	}
 	node := g.network.w.Node(broker)
 	if s.has("kill") {
+		g.noteKill(broker)
 		node.Crash(false, 0)
 	} else {
 		node.Stop(func() {})
@@ -230,6 +170,10 @@ func (g *game) takeDown(s step) (played bool) {
 	if !g.network.until(relinkTimeout, func() bool { return !node.Up() }) {
 		g.differs("no stop", "%s has not stopped after %v", broker, relinkTimeout)
 	}
+	if !s.has("kill") {
+		g.noteFault() // its links have ended only now
+	}
+	g.absentDisk = node.Backlogs()
 	g.flushFleeting()
 	return true
 }
@@ -237,8 +181,7 @@ func (g *game) takeDown(s step) (played bool) {
 // noteHandover records which messages a broker that goes down must not keep from a source. A
 // durable subscription whose subscriber is connected stays in order through a clean stop.
 func (g *game) noteHandover(from *source, isKill bool) {
-	isConnected := slices.ContainsFunc(g.consumers, func(c *consumer) bool { return c.source == from })
-	if isKill || from.durable == "" || !isConnected {
+	if isKill || from.durable == "" || !g.isConsumed(from) {
 		from.handedOver = nil
 		return
 	}
@@ -253,15 +196,38 @@ func (g *game) start(s step) (played bool) {
 	if !g.isOutage() || s.word(1) != g.absent {
 		return false
 	}
-	g.network.w.Node(g.absent).Start()
+	command := "start " + g.absent
+	switch b, hasBackup := g.backups[g.absent]; {
+	case g.hasJobs():
+	case s.has("empty"):
+		command += " empty"
+		g.loseDisk(nil)
+		delete(g.backups, g.absent) // it has the old id
+	case s.has("restored") && hasBackup:
+		command += " restored"
+		g.noteRestore(b)
+	}
+	g.operate(command)
 	g.absent = ""
+	g.isLinking = true
+	if !s.has("early") {
+		g.finishLinking()
+	}
+	return true
+}
+
+// finishLinking waits for the links of a broker that has just started, if there is one.
+func (g *game) finishLinking() {
+	if !g.isLinking {
+		return
+	}
+	g.isLinking = false
 	g.awaitLinks()
 	for _, m := range g.messages {
 		if m.underWayUntil == forever {
 			m.underWayUntil = g.network.w.Now() + newsTime
 		}
 	}
-	return true
 }
 
 // isOutage reports whether a broker is down.
@@ -277,7 +243,7 @@ func (g *game) sever(s step) (played bool) {
 	}
 	g.flushSubscriptions()
 	g.absent = s.word(1)
-	g.hadFault = true
+	g.noteFault()
 	for _, m := range g.underWay() {
 		m.underWayUntil = g.network.w.Now() + detourTime
 	}

@@ -29,8 +29,8 @@ func connected(t *testing.T, s *side, name, broker string) *connection {
 func timeToOpen(t *testing.T, c *connection, from string) time.Duration {
 	to, _ := message.ParseDestination(from, message.Queue)
 	start := c.side.w.Now()
-	if _, answer := c.consume(message.ConsumerInfo{Destination: to, PrefetchSize: 1}, true,
-		func(*message.MessageDispatch) {}); answer != confirmed {
+	if _, answer := c.consume(message.ConsumerInfo{Destination: to, PrefetchSize: 1},
+		manner{listens: true, handle: func(*message.MessageDispatch) {}}); answer != confirmed {
 		t.Fatalf("consume %s: %s", from, answer)
 	}
 	return c.side.w.Now() - start

@@ -103,7 +103,8 @@ func Shrink(ctx context.Context, p Program) Outcome {
 
 // optional lists the flags and options that shrinking may remove.
 var optional = []string{"ttl", "delays", "jitter", "seed", "id", "silent", "color", "prefetch", "n",
-	"groups", "scheduled", "kill", "late"}
+	"groups", "scheduled", "kill", "late", "file", "rules", "rights", "lists", "expires", "commit",
+	"transacted", "rejectsMarked", "early", "empty", "restored", "delay"}
 
 // simpler returns the variants of a step that are a little simpler.
 func simpler(s step) (lines []string) {
@@ -118,8 +119,11 @@ func simpler(s step) (lines []string) {
 		if n, _ := strconv.Atoi(value); n > 1 && (name == "n" || name == "groups") {
 			with(i, name+"="+strconv.Itoa((n+1)/2))
 		}
-		if word == "line" || word == "triangle" {
+		if word == "line" || word == "triangle" || word == "hub" {
 			with(i, "pair")
+		}
+		if word == "hub" {
+			with(i, "line")
 		}
 		if name == "on" && value != "a" {
 			with(i, "on=a")

@@ -18,6 +18,8 @@ type application struct {
 	broker   string // in the network
 	number   int    // of its connection, among those of the program
 	moves    int    // how often it has failed over
+
+	resendsUntil time.Duration // until when the network may take its sends for resends
 }
 
 // consumer is an open consumer.
@@ -27,6 +29,8 @@ type consumer struct {
 	source      *source
 	color       string // its selector, or ""
 	prefetch    int
+
+	rejectsMarked bool // maximumRedeliveries=0
 }
 
 // temp is a temporary queue, which may have been deleted.
@@ -63,6 +67,9 @@ func (g *game) connect(s step) (played bool) {
 	a.clientID = cmp.Or(s.option("id"), id)
 	if g.both(func(side *side) string {
 		c := &connection{side: side, name: a.name, id: message.ConnectionID(id), clientID: a.clientID}
+		if g.settings.has("rights") {
+			c.user = "app"
+		}
 		side.connections[a.name] = c
 		return c.connect(a.broker)
 	}) {
@@ -78,7 +85,7 @@ func (g *game) disconnect(s step) (played bool) {
 	}
 	for _, c := range slices.Clone(g.consumers) {
 		if c.application == a {
-			g.retire(c)
+			g.release(c)
 		}
 	}
 	g.both(func(side *side) string { return side.connections[a.name].disconnect() })
@@ -103,7 +110,7 @@ func (g *game) consume(s step) (played bool) {
 	}
 	to, _ := message.ParseDestination(s.word(2), message.Queue)
 	c := &consumer{name: s.option("as"), application: a, color: s.option("color"),
-		prefetch: s.number("prefetch", 1000)}
+		prefetch: s.number("prefetch", 1000), rejectsMarked: s.has("rejectsMarked")}
 	wanted := &source{name: to.String(), destination: to}
 	switch durable := s.option("durable"); {
 	case durable != "":
@@ -137,18 +144,26 @@ func (g *game) consume(s step) (played bool) {
 	g.noteMove(c.source)
 	before := c.source.progress()
 	if !g.both(func(side *side) (answer string) {
-		side.receivers[c.name], answer = side.connections[a.name].consume(info, listens,
-			func(d *message.MessageDispatch) { g.delivered(side, c, d) })
+		m := manner{listens: listens, isTransacted: s.has("transacted"), rejectsMarked: c.rejectsMarked,
+			handle: func(d *message.MessageDispatch) { g.delivered(side, c, d) }}
+		if !side.isSingle {
+			m.expose = func(d *message.MessageDispatch) {
+				c.source.exposed = append(c.source.exposed, g.messageOf(d))
+			}
+		}
+		side.receivers[c.name], answer = side.connections[a.name].consume(info, m)
 		return answer
 	}) {
 		return true
 	}
 	g.consumers = append(g.consumers, c)
+	g.noteConsumer(c)
+	c.source.isUncertain = false
 	if old == nil {
 		g.sources = append(g.sources, wanted)
 	}
 	if replaces {
-		old.end(before)
+		g.endSubscription(old, before)
 	}
 	if isNew {
 		c.source.begin(wanted)
@@ -161,20 +176,31 @@ func (g *game) close(s step) (played bool) {
 	if c == nil {
 		return false
 	}
-	g.retire(c)
+	g.release(c)
 	g.both(func(side *side) string { return side.receivers[c.name].close() })
 	return true
 }
 
-// retire prepares the closing of a consumer. If its messages would be gone afterwards, its
+// abort takes messages in a transaction, rolls that back, and closes the consumer.
+func (g *game) abort(s step) (played bool) {
+	c := g.consumer(s.word(1))
+	if c == nil || g.network.receivers[c.name].listens {
+		return false
+	}
+	g.both(func(side *side) string { return side.receivers[c.name].abort(s.number("n", 1)) })
+	return g.close(s)
+}
+
+// release prepares the closing of a consumer. If its messages would be gone afterwards, its
 // application waits for them first.
-func (g *game) retire(c *consumer) {
+func (g *game) release(c *consumer) {
 	if c.source.isFleeting {
 		g.catchUp(c)
 		c.source.hasEnded = true
 	}
 	g.consumers = slices.DeleteFunc(g.consumers, func(x *consumer) bool { return x == c })
 	c.source.disown(c)
+	g.noteConsumer(c)
 }
 
 func (g *game) receive(s step) (played bool) {
@@ -205,15 +231,50 @@ func (g *game) unsubscribe(s step) (played bool) {
 	if a == nil || g.isOutage() { // see outage
 		return false
 	}
+	if from := g.source(a.clientID + "/" + s.word(2)); from != nil && from.isUncertain {
+		return false // see lostDisk
+	}
 	if g.both(func(side *side) string {
 		c := side.connections[a.name]
 		return c.request(&message.RemoveSubscriptionInfo{Connection: c.id, ClientID: a.clientID,
 			SubscriptionName: s.word(2)})
 	}) {
 		from := g.source(a.clientID + "/" + s.word(2))
-		from.end(from.progress())
+		g.endSubscription(from, from.progress())
 		from.hasEnded = true
 	}
+	return true
+}
+
+// intrude lets a user without rights ask for another's durable subscription.
+func (g *game) intrude(s step) (played bool) {
+	from := g.source(s.word(1))
+	if from == nil || from.durable == "" || from.hasEnded || from.isUncertain {
+		return false
+	}
+	if !g.settings.has("rights") || g.isOutage() { // see outage
+		return false
+	}
+	g.connections++
+	id := message.ConnectionID(fmt.Sprint("ID:guest-", g.connections))
+	g.both(func(side *side) (answer string) {
+		c := &connection{side: side, name: "guest", id: id, clientID: from.clientID, user: "guest"}
+		if answer = c.connect(g.place(s.option("on"))); answer != confirmed {
+			return answer
+		}
+		defer c.disconnect()
+		if s.has("unsubscribe") {
+			return c.request(&message.RemoveSubscriptionInfo{Connection: c.id, ClientID: c.clientID,
+				SubscriptionName: from.durable})
+		}
+		info := message.ConsumerInfo{Destination: from.destination, SubscriptionName: from.durable,
+			PrefetchSize: 1}
+		if s.has("own") {
+			info.Destination.Name = "GUEST"
+		}
+		_, answer = c.consume(info, manner{})
+		return answer
+	})
 	return true
 }
 
@@ -250,6 +311,9 @@ func (g *game) send(s step) (played bool) {
 		return false
 	}
 	to, _ := message.ParseDestination(s.word(2), message.Queue)
+	if g.rules != "" && g.rules != "all" && a.broker != g.rules {
+		return false // only the broker with the rules can be compared
+	}
 	if t != nil {
 		if isDeleted := t.isDeleted || !slices.Contains(g.applications, t.owner); isDeleted &&
 			g.hadFault { // see tempNews
@@ -258,32 +322,78 @@ func (g *game) send(s step) (played bool) {
 		to = t.name
 		g.pause(max(0, t.changed+newsTime-g.network.w.Now())) // see tempNews
 	}
-	var properties []message.Property
-	if color := s.option("color"); color != "" {
-		properties = append(properties, message.Property{Name: "color", Value: color})
-	}
-	if s.has("scheduled") {
-		properties = append(properties, message.Property{Name: ingress.DelayProperty,
-			Value: scheduleDelay.Milliseconds()})
-	}
 	first := len(g.messages)
-	for i := range s.number("n", 1) {
-		m := &sent{number: len(g.messages), color: s.option("color"), isScheduled: s.has("scheduled"),
-			producer: [2]int{a.number, a.moves}, underWayUntil: forever}
-		if groups := s.number("groups", 0); groups > 0 {
-			m.group = fmt.Sprint("g", i%groups)
+	isTransacted := s.has("commit") || s.has("rollback")
+	if isTransacted {
+		for _, side := range g.sides() {
+			c := side.connections[a.name]
+			c.sending = c.begin()
 		}
-		g.messages = append(g.messages, m)
+	}
+	for i := range s.number("n", 1) {
+		m := g.publish(a, to, s, i)
+		if !isTransacted {
+			g.noteConfirmed(m)
+		}
+	}
+	if isTransacted {
 		g.both(func(side *side) string {
-			return side.connections[a.name].publish(message.Message{Destination: to, GroupID: m.group,
-				CorrelationID: m.String()}, properties...)
+			return side.connections[a.name].endSending(s.has("commit"))
 		})
-		if g.absent == "" {
-			m.underWayUntil = g.network.w.Now() + newsTime
-		} else if !g.isOutage() {
-			m.underWayUntil = g.network.w.Now() + detourTime
+		for _, m := range g.messages[first:] {
+			g.noteConfirmed(m)
 		}
 	}
 	g.remarks = append(g.remarks, names(g.messages[first:]))
 	return true
+}
+
+// publish sends the i-th message of a step.
+func (g *game) publish(a *application, to message.Destination, s step, i int) *sent {
+	now := g.network.w.Now()
+	m := &sent{number: len(g.messages), to: to, color: s.option("color"),
+		isScheduled: s.has("scheduled"), isRolledBack: s.has("rollback"),
+		producer: [2]int{a.number, a.moves}, underWayUntil: forever,
+		mayBeResend: (g.hadFault || !g.isMesh) && now < a.resendsUntil}
+	if groups := s.number("groups", 0); groups > 0 {
+		m.group = fmt.Sprint("g", i%groups)
+	}
+	timeToLive := duration(s.option("expires"))
+	if timeToLive > 0 {
+		m.expires = now + timeToLive
+	}
+	var properties []message.Property
+	if m.color != "" {
+		properties = append(properties, message.Property{Name: "color", Value: m.color})
+	}
+	if m.isScheduled {
+		properties = append(properties, message.Property{Name: ingress.DelayProperty,
+			Value: scheduleDelay.Milliseconds()})
+	}
+	g.messages = append(g.messages, m)
+	for _, from := range g.sources {
+		if from.isUncertain { // see lostDisk
+			from.mayGet = append(from.mayGet, m)
+			from.mayMiss = append(from.mayMiss, m)
+		}
+	}
+	g.both(func(side *side) string {
+		out := message.Message{Destination: to, GroupID: m.group, CorrelationID: m.String()}
+		if timeToLive > 0 {
+			out.Expiration = side.w.Wall() + timeToLive.Milliseconds()
+		}
+		return side.connections[a.name].publish(out, properties...)
+	})
+	return m
+}
+
+// noteConfirmed records by when a message that has just been confirmed reaches all brokers.
+func (g *game) noteConfirmed(m *sent) {
+	switch {
+	case g.isLinking || g.isOutage(): // finishLinking sets it
+	case g.absent == "":
+		m.underWayUntil = g.network.w.Now() + newsTime
+	default:
+		m.underWayUntil = g.network.w.Now() + detourTime
+	}
 }
