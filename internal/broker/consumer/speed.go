@@ -75,10 +75,9 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	k.Room = k.Free + 1
 	k.Asked = c.request == requested
 	if k.Trial {
-		allowed := int(c.trial.allowance(now) - c.dispatched)
-		k.Excess = max(0, -allowed)
+		k.Excess = int(max(0, c.dispatched-c.trial.allowance(now)))
 		// The second spare message makes up for the one that a new bridge has not sent.
-		k.Room = min(k.Room+1, max(0, allowed))
+		k.Room = min(k.Room+1, int(c.trial.room(now, c.dispatched)))
 		k.Free = min(k.Free, k.Room)
 		k.PerHour = 0
 	}

@@ -59,6 +59,8 @@ type trial struct {
 	awaitsFirst bool
 	firstAt     time.Duration
 	finished    int
+	// found counts the messages beyond its allowance that it has found waiting on its own broker.
+	found int64
 	// limits means that the consumer's own queue also keeps to the allowance, so that the backlog is
 	// not hidden in its prefetch.
 	limits bool
@@ -103,6 +105,13 @@ func (t *trial) allowance(now time.Duration) int64 {
 	return 1 + int64(age/t.step) + min(int64(age/quickStep), t.quick)
 }
 
+// room returns how many more messages bridges may bring a consumer that has had some. Those that it
+// has found here use up no later step, or a job that reads until nothing comes would end beside a
+// backlog.
+func (t *trial) room(now time.Duration, dispatched int64) int64 {
+	return max(0, t.allowance(now)+t.found-dispatched)
+}
+
 // OnTrial reports whether the consumer may be one that lives for a single message.
 func (c *Consumer) OnTrial() bool { return c.trial.isOn(c.m.rt.Mono()) }
 
@@ -126,7 +135,9 @@ func (c *Consumer) countTrialMessage() {
 		t.awaitsFirst = false
 		t.began = now
 	}
-	if t.limits && t.isOn(now) {
+	if !t.limits {
+		t.found = max(t.found, c.dispatched-t.allowance(now))
+	} else if t.isOn(now) {
 		next := min(time.Duration(c.dispatched)*t.step, t.length)
 		c.m.rt.After(max(0, t.began+next-now), c.wakeQueues)
 	}
