@@ -21,6 +21,7 @@ type Client struct {
 	User, Password string
 
 	node  *Node // the broker it is connected to, or nil
+	first *Node // the broker on which its connection began
 	end   *end
 	conns int
 	id    message.ConnectionID
@@ -62,6 +63,7 @@ func (c *Client) Connect(n *Node) bool {
 	c.conns++
 	c.id = message.ConnectionID(fmt.Sprintf("ID:%s-%d", c.name, c.conns))
 	c.sequence, c.unconfirmed = 0, nil
+	c.first = n
 	c.open(n, false)
 	return true
 }
@@ -83,11 +85,17 @@ func (c *Client) Reconnect(n *Node) bool {
 	if n.process == nil || n.stopping {
 		return false
 	}
+	if n != c.first && !c.w.ledger.HasMoved(c.id) {
+		c.w.ledger.moved = append(c.w.ledger.moved, c.id)
+	}
 	c.open(n, true)
 	again := c.unconfirmed
 	c.unconfirmed = nil
 	for _, u := range again {
 		u.history.Resent = true
+		if n != u.history.At {
+			u.history.ResentElsewhere = true
+		}
 		c.submit(u)
 	}
 	return true

@@ -29,6 +29,8 @@ type History struct {
 	Finals      int  // how often it was consumed durably
 	Resent      bool // its producer sent it again
 	ResentLate  bool // it did so after the message had been dispatched or forwarded
+	// ResentElsewhere means that it did so on another broker than At.
+	ResentElsewhere bool
 	// AfterFailover means that it reached a broker with roamingClients soon after its client had
 	// failed over to it. That broker cannot tell it from a resend.
 	AfterFailover bool
@@ -74,6 +76,8 @@ type historyKey struct {
 
 // Ledger is the world's own record of all messages, independent of the brokers.
 type Ledger struct {
+	moved []message.ConnectionID // those that have failed over to another broker
+
 	w         *World
 	histories map[historyKey]*History
 	sends     map[message.MessageID]*History
@@ -171,6 +175,9 @@ func (l *Ledger) sent(m *message.Message, n *Node) *History {
 	l.Order = append(l.Order, h)
 	return h
 }
+
+// HasMoved reports whether a connection has failed over to another broker.
+func (l *Ledger) HasMoved(id message.ConnectionID) bool { return slices.Contains(l.moved, id) }
 
 func (l *Ledger) confirmed(h *History) { h.Confirmed, h.ConfirmedAt = true, l.w.now }
 

@@ -25,6 +25,9 @@ const (
 	returnStep = 250 * time.Millisecond
 )
 
+// rivalCheck is how often a reply that is left to another subscription is offered again.
+const rivalCheck = time.Second
+
 // frameMargin is the allowance for ids, path and headers on the wire, beyond Message.Size.
 const frameMargin = 1024
 
@@ -88,6 +91,10 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	}
 	if r := d.session.cannotCarry(m); r != "" {
 		return never(r, topic)
+	}
+	if dest.Kind == message.TempQueue && d.outOfReach(m) && d.hasRivalInReach(c) {
+		// The other subscription's paths can change without a new subscriber of the queue.
+		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
 	}
 	if visits > 0 {
 		if v := d.replay(c, visits); v.Outcome != message.Deliver {
@@ -295,6 +302,23 @@ func (d *demandSub) outOfReach(m *message.Message) bool {
 		}
 	}
 	return true
+}
+
+// hasRivalInReach reports whether another subscription takes a message to a consumer within the
+// TTL. In a loop, the subscriptions of all paths would otherwise take turns. A temporary queue has
+// one consumer, so nothing is gained by a path that is too long.
+func (d *demandSub) hasRivalInReach(c network.Candidate) bool {
+	for _, s := range d.session.group.byDemand[d.Dest] {
+		for _, x := range s.table.OfDestination(d.Dest) {
+			if x.State != demand.Active || !x.HasConsumers() || x.outOfReach(c.Message()) {
+				continue
+			}
+			if v := x.Decide(c); v.Outcome == message.Deliver || v.Wake != message.WakeNever {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // reaches reports whether the TTL lets a message travel along the path of a remote consumer.

@@ -1,11 +1,17 @@
 package dest
 
 import (
+	"time"
+
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/domain/message"
 )
+
+// FailoverTime is how long a temporary queue in a network outlives the lost connection of a
+// failover client. Its owner may be on its way to another broker, which has yet to say so.
+const FailoverTime = 10 * time.Second
 
 // Ownership says where the owner of a temporary destination is connected. If only Peer is set, the
 // destination is a remote temporary destination: a stand-in for one that exists on another broker.
@@ -28,6 +34,8 @@ type Ownership struct {
 	// CreatedBySend is set if allowTempAutoCreationOnSend created it and no owner has claimed it.
 	// Nobody will remove such a destination.
 	CreatedBySend bool
+	// awaitedUntil is the end of the last FailoverTime; monotonic.
+	awaitedUntil time.Duration
 	// Generation is the value of Registry.TempGeneration when the destination or its latest consumer
 	// was advertised.
 	Generation uint64
@@ -140,14 +148,20 @@ func (d *Destination) leaveOwner() {
 }
 
 // ReleaseTemps removes the temporary destinations of a connection that is closing. One whose owner
-// has already failed over to a peer stays, as a remote temporary destination.
-func (r *Registry) ReleaseTemps(c *conn.Conn) {
+// has already failed over to a peer stays, as a remote temporary destination. hasPeers says that
+// the owner has other brokers to fail over to.
+func (r *Registry) ReleaseTemps(c *conn.Conn, hasPeers bool) {
 	// The owner is on its way to another broker, and its replies must be accepted meanwhile.
 	willMove := r.rt.Evacuating() && c.FailsOver()
+	mayMove := hasPeers && c.Lost && c.FailsOver() && !r.rt.Stopping()
 	for len(r.temps.owned[c]) > 0 {
 		d := r.temps.owned[c][0]
 		r.Events.OwnerLeaving.Notify(d)
-		if d.Temp.Peer == "" && !willMove {
+		switch {
+		case d.Temp.Peer != "", willMove:
+		case mayMove && d.Name.IsQueue(): // a topic would accept replies and drop them
+			d.awaitOwner()
+		default:
 			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
 			continue
 		}
@@ -157,6 +171,24 @@ func (r *Registry) ReleaseTemps(c *conn.Conn) {
 			r.Events.OwnerChanged.Notify(d)
 		}
 	}
+}
+
+// awaitOwner keeps a temporary queue and its replies for the FailoverTime.
+func (d *Destination) awaitOwner() {
+	t, rt := &d.Temp, d.r.rt
+	until := rt.Mono() + FailoverTime
+	t.awaitedUntil = until
+	rt.After(FailoverTime, func() {
+		if d.Gone || t.awaitedUntil != until || t.Owner != nil || t.Peer != "" {
+			return
+		}
+		d.r.Events.OwnerLeaving.Notify(d)
+		if t.Peer == "" {
+			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
+		} else {
+			d.r.Events.OwnerChanged.Notify(d)
+		}
+	})
 }
 
 // RemoveTemp removes a temporary destination whose owner is gone.

@@ -148,6 +148,7 @@ func (n *subscription) forwardedCandidate(d *dest.Destination, e *queue.Entry,
 	awaited := n.isAwaited(d, e, now)
 	k := n.p.candidateOf(d, e, now)
 	k.awaited = awaited
+	k.followsOwner = d.Name.IsTemp() && n.sub.Hopwire && !d.Policy.Bridge.ForbidsReplay()
 	k.bridgesGaps = n.shares() // an idle consumer behind any other bridge could not ask for it
 	return k
 }

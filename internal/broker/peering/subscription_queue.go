@@ -317,6 +317,7 @@ type candidate struct {
 	shared       bool // it may go back, whatever the local consumers want; see decideShared
 	onlyStandbys bool // the local consumers are standbys of a remote exclusive consumer
 	awaited      bool // see isAwaited
+	followsOwner bool // it is a reply, and may go back to where its requester has moved
 	bridgesGaps  bool // a consumer that the queue expects counts as a local one
 }
 
@@ -342,7 +343,7 @@ func (k *candidate) Underway() bool { return k.underway }
 // Replay implements network.Candidate.
 func (k *candidate) Replay() network.Replay {
 	r := ReplayPolicy(k.dest.Policy)
-	r.WhenNoConsumers = r.WhenNoConsumers || k.shared
+	r.WhenNoConsumers = r.WhenNoConsumers || k.shared || k.followsOwner
 	r.Awaited = k.awaited
 	return r
 }

@@ -22,6 +22,10 @@ type tempPeer struct {
 	timer bool
 }
 
+// HasPeers reports whether a client may fail over to another broker that shares its temporary
+// destinations, now or when a link is back.
+func (p *Peering) HasPeers() bool { return len(p.tempPeers) > 0 || p.peers.AnyAway() }
+
 // TempPeerCount returns the number of peers whose temporary destinations are being tracked.
 func (p *Peering) TempPeerCount() int { return len(p.tempPeers) }
 
@@ -146,21 +150,23 @@ func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
 }
 
 // followConsumer keeps a temporary destination that a peer, or its local owner, has given up, if
-// another peer leads to a consumer of the owner. It reports whether there is such a peer. The owner
-// may have failed over to a broker whose advisories do not come this far.
+// a route still leads to a consumer of the owner. It reports whether there is such a route. The
+// owner may have failed over to a broker whose advisories do not come this far.
 func (p *Peering) followConsumer(d *dest.Destination, gaveUp message.BrokerID) bool {
 	for _, b := range d.Bridges {
 		s := b.Subscription()
 		peer := p.tempPeers[s.Peer]
-		if s.Peer == gaveUp || peer == nil || !leadsToOwner(s, d.Name) {
+		path := s.Info.BrokerPath
+		// A peer that the owner has only passed gives it up, and may still lead to its real broker.
+		endsWhereGivenUp := s.Peer == gaveUp && len(path) == 1
+		if endsWhereGivenUp || peer == nil || !leadsToOwner(s, d.Name) {
 			continue
 		}
-		path := s.Info.BrokerPath
 		hasMoved := len(d.Temp.Path) == 0 || d.Temp.Path[0] != path[0]
 		d.SetOwnerPath(path)
 		d.Temp.Unconfirmed = true
 		d.Temp.Routed = s.Routed
-		d.Temp.Withdrawn = !hasMoved
+		d.Temp.Withdrawn = !hasMoved || s.Peer == gaveUp
 		p.scheduleSweep(s.Peer, peer)
 		return true
 	}

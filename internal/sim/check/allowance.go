@@ -23,6 +23,7 @@ const (
 	ResentByActiveMQ Allowance = "twice: it passed ActiveMQ"
 	CopiesExpired    Allowance = "twice: each of its copies expired into the dead letter queue"
 	AuditTooSmall    Allowance = "twice: resent after it had left, with a small maxProducersToAudit"
+	RequestResent    Allowance = "twice: a requester repeated it on another broker"
 	MarkForgotten    Allowance = "unmarked: a broker ended that has persistJMSRedelivered=false"
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"
 	MarkedOnALink    Allowance = "marked: a link ended before the peer had confirmed it"

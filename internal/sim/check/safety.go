@@ -130,6 +130,8 @@ func mayRepeat(d *sim.Delivery) Allowance {
 		return CopiesExpired
 	case h.Released:
 		return ReleasedInDoubt
+	case isResentRequest(h):
+		return RequestResent
 	}
 	for _, n := range h.Visited {
 		switch {
@@ -274,6 +276,9 @@ type stream struct {
 
 func (c orderChecker) delivered(d *sim.Delivery) {
 	if c.settling || d.Redelivery > 0 || !orderedByDelay(d.History.Origin) {
+		return
+	}
+	if c.hasRequesterMoved(d.History.Origin) {
 		return
 	}
 	h := d.History

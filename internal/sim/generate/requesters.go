@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// requests is how many requests a requester spreads over a run.
+const requests = 10
+
 // requesters adds a requester that fails over between the brokers, when they fail and in between.
 // It has its own dice, so that the rest of a seed's script does not depend on it.
 func (g *generator) requesters() {
@@ -16,9 +19,8 @@ func (g *generator) requesters() {
 	for _, i := range d.Perm(len(g.brokers)) {
 		order = append(order, g.brokers[i])
 	}
-	// Requests on several brokers would have no order, and without roamingClients a resend could be
-	// doubled. The replies come from the final settle.
-	g.at(0, "request %s ASK as M n=0", strings.Join(order, ","))
+	g.at(0, "request %s ASK as M n=%d every=%v", strings.Join(order, ","), requests,
+		g.Length/requests)
 	for range d.IntN(4) {
 		g.at(d.within(g.Length), "move M noticed=%v", d.millis(0, 20, 3000))
 	}
