@@ -16,7 +16,7 @@
         <policyEntries>
           <policyEntry queue="&gt;">
             <networkBridgeFilterFactory>
-              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>
           </policyEntry>
         </policyEntries>

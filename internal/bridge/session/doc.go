@@ -43,9 +43,9 @@
 // Brokers never wait for each other's memory indefinitely. A forwarded message that is blocked by
 // flow control on a peer whose consumers have left is reclaimed with the same query (reclaim.go).
 //
-// A virtual topic's message lists the queues that it has already fed (network.FedQueue). Each link
-// keeps the entries whose copies can follow, and the peer does not feed those queues again
-// (virtual.go).
+// A message to a virtual destination lists the queues and topics that it has already fed
+// (network.FedQueue). Each link keeps the entries whose copies can follow, and the peer does not
+// feed those again (virtual.go).
 //
 // Under a TTL, a topic's dedup record also holds the number of hops that the message took. If the
 // message arrives again over fewer hops, that copy follows the first through the network durables

@@ -144,13 +144,16 @@ func (s *Session) reach(f network.FedQueue, m *message.Message) network.Reach {
 	return f.Reach.Over(network.Reach(max(0, o.ConsumerTTL-1)))
 }
 
-// seesConsumersOf reports whether the peer would advertise a consumer of a permitted queue to this
-// session.
-func (s *Session) seesConsumersOf(queue message.Destination) bool {
+// seesConsumersOf reports whether the peer would advertise a consumer of a permitted queue or topic
+// to this session.
+func (s *Session) seesConsumersOf(d message.Destination) bool {
+	kind := "Queue."
+	if d.IsTopic() {
+		kind = "Topic."
+	}
 	return !s.opts.StaticBridge && s.degraded == "" &&
 		(s.opts.DestinationFilter == "" || policy.Matches(s.opts.AdvisoryTopic(),
-			message.Destination{Kind: message.Topic,
-				Name: network.ConsumerAdvisory + "Queue." + queue.Name}))
+			message.Destination{Kind: message.Topic, Name: network.ConsumerAdvisory + kind + d.Name}))
 }
 
 // isVirtualAdvisory reports whether an advisory is about a consumer of a virtual destination.

@@ -180,6 +180,8 @@ type Events struct {
 	// OwnerLeaving is notified before a temporary destination ends with its connection. It stays if a
 	// listener sets a path to its owner.
 	OwnerLeaving core.Listeners[*Destination]
+	// SelectorsCached is notified when a consumer has changed the cached selectors of a queue.
+	SelectorsCached core.Listeners[message.Destination]
 	// DispatchEnded is notified after a queue's dispatch pass.
 	DispatchEnded core.Listeners[*Destination]
 	// Unsubscribed is notified after a durable subscription has been removed.

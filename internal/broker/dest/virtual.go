@@ -180,11 +180,9 @@ func (r *Registry) Resolve(m *message.Message, before store.DestID, f func(Targe
 		}
 		fed.annotate(targets[i], copies)
 	}
-	replaced := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&
-		!slices.ContainsFunc(copies, func(c virtual.Target) bool { return c.To == m.Destination })
 	for _, t := range targets {
-		if replaced || t.Dest.Name != m.Destination {
-			t.Readdress(replaced)
+		if t.Dest.Name != m.Destination {
+			t.Readdress(m.Destination.IsQueue())
 		}
 		f(t)
 	}
@@ -213,16 +211,17 @@ func (r *Registry) copiesOf(m *message.Message, before store.DestID,
 		return copies
 	}
 	copies = r.virtual.table.Resolve(m, copies, func(c virtual.Target) bool {
-		return r.Find(c.To).ID < before && fed.admits(c)
+		isTooNew := c.By != nil && r.Find(c.To).ID >= before
+		return !isTooNew && fed.admits(c)
 	})
-	if len(copies) == 0 {
+	if len(copies) == 0 && !fed.skipped {
 		forwarder.ReportDrops(message.SelectorNoMatch, m.ID.String()+": it matches no forwardTo"+
 			" destination; set sendWhenNotMatched to keep such messages", 1)
 	}
 	return copies
 }
 
-// Feeds reports whether a virtual topic's queue gets its copy of a message, and counts it if not.
+// Feeds reports whether the target of a rule gets its copy of a message, and counts it if not.
 func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 	switch reason := r.skipReason(c, m); reason {
 	case "":
@@ -238,6 +237,9 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 
 // skipReason returns why a virtual topic's rule gives a queue no copy of a message, or "".
 func (r *Registry) skipReason(c virtual.Target, m *message.Message) message.Reason {
+	if c.By == nil {
+		return ""
+	}
 	q := r.Find(c.To)
 	if c.By.SelectorAware && !q.hasSubscriberFor(m) && !r.virtual.selectors.Takes(c.To.Name, m) {
 		return message.SelectorNoMatch

@@ -11,18 +11,20 @@ import (
 	"hopwire/internal/domain/network"
 )
 
-// A virtual topic's queue that bridges carry is one queue across the network, and must get one copy
-// of each message. The first broker on the message's path that has the queue makes that copy, and
-// the topic message lists the queues already fed (network.FedQueues) for Hopwire peers. If a peer
-// sends both the topic message and the queue's copy without that list, the second arrival is
-// recognised from recent history.
+// The target of a rule is one destination across the network if bridges carry it, and must get one
+// copy of each message. The first broker on the message's path that has the rule makes that copy;
+// for a virtual topic, the first that also has the queue. The message lists the targets already fed
+// (network.FedQueues) for Hopwire peers. If a peer sends both the message and its copy without that
+// list, the second arrival is recognised from recent history.
 
-// feeding tracks which queues one message has fed.
+// feeding tracks which destinations one message has fed.
 type feeding struct {
 	r       *Registry
 	m       *message.Message
 	fed     []network.FedQueue
-	byQueue map[message.Destination]int // index in fed
+	byQueue map[message.Destination]int  // index in fed
+	copied  map[message.Destination]bool // the targets on this broker; see copiedFrom
+	skipped bool                         // a target has got its copy on another broker
 }
 
 func (r *Registry) newFeeding(m *message.Message) feeding {
@@ -36,29 +38,76 @@ func (r *Registry) newFeeding(m *message.Message) feeding {
 	return f
 }
 
-// admits reports whether a virtual topic's queue gets a copy on this broker.
+// MarkCopied lists the targets of this broker's rules as fed in a queue message, which must not be
+// shared. It is for a message that such rules have kept in its queue before, and have copied then.
+func (r *Registry) MarkCopied(m *message.Message) {
+	if !r.virtual.table.Forwards(m.Destination) {
+		return
+	}
+	// A dead letter, or a copy by another broker's rule, may have met the rules under another name.
+	from := m.OriginalDestination
+	if !from.IsZero() && !slices.Contains(r.Expand(from), m.Destination) {
+		return
+	}
+	isCopy := map[message.Destination]bool{}
+	var copies []network.FedQueue
+	isKept := false
+	admitAll := func(virtual.Target) bool { return true }
+	for _, c := range r.virtual.table.Resolve(m, []virtual.Target{{To: m.Destination}}, admitAll) {
+		if c.To == m.Destination {
+			isKept = true
+			continue
+		}
+		isCopy[c.To] = true
+		copies = append(copies, fedHere(c.To))
+	}
+	if !isKept { // the rules have changed since
+		return
+	}
+	others := slices.DeleteFunc(network.FedQueues(m), func(f network.FedQueue) bool {
+		return isCopy[f.Queue]
+	})
+	network.SetFedQueues(m, append(copies, others...))
+}
+
+// fedHere returns the entry for a copy that this broker has made.
+func fedHere(to message.Destination) network.FedQueue {
+	return network.FedQueue{Queue: to, Reach: network.Anywhere}
+}
+
+// admits reports whether the target of a rule gets a copy on this broker.
 func (f *feeding) admits(c virtual.Target) bool {
 	r, m := f.r, f.m
-	if len(m.BrokerPath) == 0 {
+	if _, isListed := f.byQueue[c.To]; !isListed && len(m.BrokerPath) == 0 {
 		return r.Feeds(c, m)
 	}
-	q := r.Find(c.To)
+	d := r.Get(c.To)
 	switch listed, arrived := f.fedElsewhere(c); {
 	case listed:
 	case arrived:
-		q.warnFedTwice()
+		d.warnFedTwice()
 	case r.Feeds(c, m):
-		q.fedByPeer = true
-		r.virtual.fedByPeers.Add(&m.ID, fedKey(m.BrokerPath[len(m.BrokerPath)-1], c.To), fedMessages)
-		if len(m.BrokerPath) > 1 {
-			r.virtual.fedFromAfar.Add(&m.ID, fedKey("", c.To), fedMessages)
-		}
+		d.rememberFed(m, c.Original)
 		return true
 	default:
 		return false
 	}
-	q.CountReason(message.FedElsewhere, 1)
+	f.skipped = true
+	d.CountReason(message.FedElsewhere, 1)
 	return false
+}
+
+// rememberFed records that a rule has copied a message from source, if a peer has forwarded it.
+func (d *Destination) rememberFed(m *message.Message, source message.Destination) {
+	path, v := m.BrokerPath, &d.r.virtual
+	if len(path) == 0 {
+		return
+	}
+	d.fedByPeer = true
+	v.fedByPeers.Add(&m.ID, d.copyKey(path[len(path)-1], source), fedMessages)
+	if len(path) > 1 && d.Name.IsQueue() {
+		v.fedFromAfar.Add(&m.ID, fedKey("", d.Name), fedMessages)
+	}
 }
 
 // ShareVirtualQueues sets the function that says whether a virtual topic's queue exists on a peer
@@ -83,9 +132,14 @@ func (f *feeding) mayBeFedTwice(c virtual.Target) bool {
 // fedElsewhere reports whether the message lists a copy that can reach all consumers of the queue,
 // or whether such a copy has already arrived.
 func (f *feeding) fedElsewhere(c virtual.Target) (listed, arrived bool) {
-	q, own := f.r.Find(c.To), f.m.Clone()
+	i, isListed := f.byQueue[c.To]
+	q := f.r.Find(c.To)
+	if q == nil {
+		return isListed, false
+	}
+	own := f.m.Clone()
 	own.Destination, own.OriginalDestination = c.To, c.Original
-	if i, ok := f.byQueue[c.To]; ok && !q.leadsBeyond(f.fed[i], own) {
+	if isListed && !q.leadsBeyond(f.fed[i], own) {
 		return true, false
 	}
 	return false, q.Dedup != nil &&
@@ -110,33 +164,70 @@ func (d *Destination) leadsBeyond(earlier network.FedQueue, m *message.Message) 
 	return beyond && !d.hasConsumerFor(m)
 }
 
-// annotate lists the fed queues in a topic message that may cross a bridge.
+// annotate lists the fed destinations in a copy that may cross a bridge.
 func (f *feeding) annotate(t Target, copies []virtual.Target) {
 	var all []network.FedQueue
-	if len(t.Dest.Shared) > 0 {
-		all = f.fed
-	}
-	if d := t.Dest; d.Name.IsTopic() && (len(d.Bridges) > 0 ||
-		slices.ContainsFunc(d.PeerBindings, func(h *Binding) bool { return h.Sub.Metadata.Peer != "" })) {
+	switch d := t.Dest; {
+	case d.Name.IsQueue(): // a bridge may come while the message waits
+		if d.Name == f.m.Destination {
+			all = slices.Clip(f.fed)
+		}
+		all = append(all, f.copiedFrom(d, copies)...)
+	case len(d.Bridges) > 0 || slices.ContainsFunc(d.PeerBindings, isForPeer):
 		all = slices.Clip(f.fed)
 		for _, c := range copies {
 			if c.By != nil {
-				all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere})
+				all = append(all, fedHere(c.To))
 			}
 		}
+		all = append(all, f.copiedFrom(d, copies)...)
+	case len(d.Shared) > 0:
+		all = f.fed
 	}
 	network.SetFedQueues(t.Message, all)
 }
 
-// PredictFed lists in a message that is being relayed the queues that the virtual topic is about to
-// feed on this broker.
+func isForPeer(h *Binding) bool { return h.Sub.Metadata.Peer != "" }
+
+// copiedFrom returns the entries that keep another broker's rules for d from repeating a copy. It
+// leaves out those that annotate adds anyway.
+func (f *feeding) copiedFrom(d *Destination, copies []virtual.Target) (all []network.FedQueue) {
+	if !d.IsVirtual() {
+		return nil
+	}
+	if f.copied == nil {
+		f.copied = make(map[message.Destination]bool, len(copies))
+		for _, c := range copies {
+			f.copied[c.To] = true
+		}
+	}
+	isTopic := d.Name.IsTopic()
+	hasEarlierEntries := isTopic || d.Name == f.m.Destination
+	for _, t := range d.VirtualTargets() {
+		switch i, isListed := f.byQueue[t.To]; {
+		case t.To == d.Name, isTopic && t.By != nil:
+		case f.copied[t.To]:
+			all = append(all, fedHere(t.To))
+		case isListed && !hasEarlierEntries:
+			all = append(all, f.fed[i])
+		}
+	}
+	return all
+}
+
+// PredictFed lists in a message that is being relayed the queues that the topic's rules are about
+// to feed on this broker. It lists no topic, because Readdress keeps such a copy from the brokers
+// that can make their own.
 func (d *Destination) PredictFed(m *message.Message) {
 	r := d.r
 	f := r.newFeeding(m)
 	sent := []virtual.Target{{To: d.Name, Original: m.OriginalDestination}}
-	f.annotate(Target{d, m}, r.virtual.table.Resolve(m, sent, func(c virtual.Target) bool {
+	copies := r.virtual.table.Resolve(m, sent, func(c virtual.Target) bool {
 		listed, arrived := f.fedElsewhere(c)
 		return !listed && !arrived && r.skipReason(c, m) == ""
+	})
+	f.annotate(Target{d, m}, slices.DeleteFunc(copies, func(c virtual.Target) bool {
+		return c.To.IsTopic()
 	}))
 }
 
@@ -155,12 +246,12 @@ func (d *Destination) RestoreFed(m *message.Message, detour int) {
 	network.SetFedQueues(m, all)
 }
 
-// WasFed reports whether the queue already got a copy of a message through its virtual topic, from
-// the same peer. A copy from another peer does not count: two brokers could each drop the other's
-// copy and leave none.
+// WasFed reports whether a rule has already given the destination a copy of a message that came
+// from the same peer. A copy from another peer does not count: two brokers could each drop the
+// other's copy and leave none.
 func (d *Destination) WasFed(peer message.BrokerID, m *message.Message) bool {
 	if !d.fedByPeer || message.Visited(m.BrokerPath, d.r.rt.ID) ||
-		!d.r.virtual.fedByPeers.HasID(&m.ID, fedKey(peer, m.Destination)) {
+		!d.r.virtual.fedByPeers.HasID(&m.ID, d.copyKey(peer, m.OriginalDestination)) {
 		return false
 	}
 	d.warnFedTwice()
@@ -168,13 +259,19 @@ func (d *Destination) WasFed(peer message.BrokerID, m *message.Message) bool {
 }
 
 func (d *Destination) warnFedTwice() {
-	if !d.warnedFed {
-		d.warnedFed = true
-		d.r.rt.Emit(event.Event{Kind: event.SendWarning, Dest: d.Name,
-			Text: "a peer forwards both this queue and its virtual topic, so a duplicate that arrives" +
-				" late or is consumed on another broker is not detected; exclude one of the two from the" +
-				` network connector, or set local="true" on the virtualTopic`})
+	if d.warnedFed {
+		return
 	}
+	d.warnedFed = true
+	const risk = ", so a duplicate that arrives late or is consumed on another broker is not" +
+		" detected; exclude one of the two from the network connector, or "
+	text := "a peer forwards both this destination and the one whose messages are copied to it" +
+		risk + "run Hopwire 0.6.0 or later on that peer"
+	if d.r.virtual.table.Feeder(d.Name) != nil {
+		text = "a peer forwards both this queue and its virtual topic" + risk +
+			`set local="true" on the virtualTopic`
+	}
+	d.r.rt.Emit(event.Event{Kind: event.SendWarning, Dest: d.Name, Text: text})
 }
 
 // RouteOrigin returns the broker to whose consumers a routed subscription leads, or "" for a
@@ -187,7 +284,7 @@ func RouteOrigin(s *network.Subscription) message.BrokerID {
 }
 
 // Readdress gives new target brokers to a copy that this broker has made of a peer's message. With
-// sole set, the copy replaces a queue message that no other broker can copy, and goes to all
+// sole set, it is the copy of a queue message, which no other broker copies, and goes to all
 // subscribers. Otherwise brokers that have the same virtual destination rules are left out, because
 // they make their own copy.
 func (t Target) Readdress(sole bool) {
@@ -218,4 +315,14 @@ const fedMessages = 4096
 // fedKey names the copies that a peer's messages have put into a destination.
 func fedKey(peer message.BrokerID, to message.Destination) string {
 	return string(peer) + " " + to.String()
+}
+
+// copyKey is fedKey for the copies from one source. A message and its dead letter have one id, and
+// each may be copied to a composite's target. Brokers may differ in setOriginalDestination, so the
+// source does not count for a virtual topic's queue.
+func (d *Destination) copyKey(peer message.BrokerID, source message.Destination) string {
+	if d.r.virtual.table.Feeder(d.Name) != nil {
+		return fedKey(peer, d.Name)
+	}
+	return fedKey(peer, d.Name) + " " + source.String()
 }

@@ -62,9 +62,33 @@ func (r *Registry) CacheSelectors(info *message.ConsumerInfo, remote network.Sel
 		for _, text := range texts {
 			if r.cachesSelectors(q) && r.virtual.selectors.Note(plugin, q.Name, text) {
 				r.saveSelectors()
+				r.Events.SelectorsCached.Notify(q)
 			}
 		}
 	}
+}
+
+// MergeSelectors adds a peer's cached selectors of a queue, and reports whether the cache has
+// changed. With singleSelectorPerDestination they replace the queue's own if they are later.
+func (r *Registry) MergeSelectors(queue message.Destination, texts []string,
+	areLater bool) (changed bool) {
+	if len(texts) == 0 || !r.cachesSelectors(queue) {
+		return false
+	}
+	plugin, cache := r.cfg.Virtual.Cache, r.virtual.selectors
+	if plugin.Single && len(cache[queue.Name]) > 0 {
+		if !areLater {
+			return false
+		}
+		r.forgetSelectors(queue)
+	}
+	for _, text := range texts {
+		if cache.Note(plugin, queue.Name, text) {
+			changed = true
+			r.saveSelectors()
+		}
+	}
+	return changed
 }
 
 // UncacheSelectors is called when a consumer that was passed to CacheSelectors closes.
@@ -76,6 +100,7 @@ func (r *Registry) UncacheSelectors(info *message.ConsumerInfo) {
 	for _, q := range info.Destination.Split() {
 		if r.cachesSelectors(q) && r.virtual.selectors.PlainLeft(plugin, q.Name) {
 			r.saveSelectors()
+			r.Events.SelectorsCached.Notify(q)
 		}
 	}
 }

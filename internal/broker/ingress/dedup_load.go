@@ -47,6 +47,10 @@ func (in *Ingress) loadDedup(s *Send) outcome {
 		if !m.Persistent && !s.Conn.Info.FailoverReconnect {
 			return proceed
 		}
+	} else if err := in.peering.CheckNotDeleted(s.Name, s.Peer.ID); err != nil {
+		// The check is here because this step creates the queue, also when it is retried.
+		s.Refuse(err)
+		return finished
 	}
 	d := s.Dest()
 	if !in.canCheck(d, s) {

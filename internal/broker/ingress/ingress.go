@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker/access"
@@ -71,6 +72,9 @@ type Peering interface {
 	PublishAdvisory(m *message.Message)
 	// ForwardsStatically reports whether a static bridge forwards a destination.
 	ForwardsStatically(name message.Destination) bool
+	// CheckNotDeleted returns an error if a peer's message would bring back a queue that has been
+	// deleted in the whole network.
+	CheckNotDeleted(queue message.Destination, peer message.BrokerID) error
 	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
 	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
 	// AskAboutSends asks the other brokers which of a user's messages they have stored, and calls done
@@ -193,6 +197,9 @@ func (in *Ingress) inspect(s *Send) error {
 	if s.Message.Extra != nil {
 		in.sanitizeFed(s)
 	}
+	if s.Peer != nil && s.Name.IsQueue() && s.hasMetRules() {
+		in.dests.MarkCopied(s.Message)
+	}
 	for _, i := range in.interceptors {
 		if err := i.InterceptSend(s.Message, s.Origin); err != nil {
 			return err
@@ -203,6 +210,15 @@ func (in *Ingress) inspect(s *Send) error {
 		in.warnOfClockSkew(s)
 	}
 	return in.classify(s)
+}
+
+// hasMetRules reports whether a peer's queue message has already met this broker's virtual
+// destinations. A replayed one has, and its list of fed queues cannot decide that: a TTL, a
+// destination list or ActiveMQ may have shortened it. A drain moves the queues of a broker that
+// this one replaces, and those of the copies with them.
+func (s *Send) hasMetRules() bool {
+	return message.Visited(s.Message.BrokerPath, s.in.rt.ID) ||
+		strings.HasPrefix(string(s.Peer.ID), network.DrainPrefix)
 }
 
 // sanitizeFed removes from a message's list of fed queues (network.FedQueues) those that its sender

@@ -75,6 +75,8 @@ type Deps struct {
 
 // Peering is the network state of one broker's core.
 type Peering struct {
+	virtualQueues *virtualQueues // nil without roamingClients
+
 	// LinkChanged is notified when a link of one of this broker's bridges starts or stops.
 	LinkChanged core.Listeners[network.Event]
 	// Borrow takes a peer's message for which network.IsLoan is true. The broker sets it.

@@ -206,10 +206,6 @@ func (k *candidate) mayTakeRoute(s *network.Subscription) bool {
 // mayReturn reports whether the message of a group may go back to a subscription's peer.
 func (k *candidate) mayReturn(s *network.Subscription) bool {
 	p, d := k.p, k.dest
-	// A broker with a mirror or a composite rule would copy a returning message a second time.
-	if d.IsVirtual() || p.isSideCopy(d, k.m) {
-		return false
-	}
 	if s.Routed {
 		return true
 	}

@@ -87,7 +87,8 @@ func (f *offerFilter) matches(e *queue.Entry) bool {
 }
 
 // decideShared reconsiders the refusal of a forwarded message that would have to go back, or that a
-// local consumer or another route wants.
+// local consumer or another route wants. Only a consumer that selects the message keeps it, also
+// without selectorAware: a policy that allows replay must not strand what no policy would.
 func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now time.Duration,
 	refusal message.Decision) message.Decision {
 	st, m := n.p.state.Get(d), e.Message
@@ -98,7 +99,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	if s == nil || !n.shares() {
 		return refusal
 	}
-	if back && n.p.mustNotReturn(d, m) {
+	if back && d.Policy.Bridge.ForbidsReplay() {
 		return refusal
 	}
 	k := n.forwardedCandidate(d, e, now)
@@ -117,11 +118,9 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 	}
 	// A group, or the queue of an exclusive consumer, must not be spread over consumers.
 	hasOneOwner := m.GroupID != "" || st.exclusive
-	// No local consumer selects the message, but the policy is not selectorAware.
-	keptByPolicy := !local && refusal.Reason == message.LocalConsumerPresent
 	needsOffer := wanted || n.bounces(st, m)
 	switch {
-	case wanted && hasOneOwner, keptByPolicy:
+	case wanted && hasOneOwner:
 		return stays
 	case s.way == network.WayClosed, back && s.way == network.WayOnward:
 		return stays // a broker on the way would not take it
@@ -135,11 +134,6 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 		return message.RefusedUntilConsumersChange(message.RemoteBusy)
 	}
 	return v
-}
-
-// mustNotReturn reports whether no offer can send a message to a broker that it has visited.
-func (p *Peering) mustNotReturn(d *dest.Destination, m *message.Message) bool {
-	return d.Policy.Bridge.ForbidsReplay() || p.isSideCopy(d, m)
 }
 
 // forwardedCandidate is candidateOf for a message that has come from a peer.
@@ -205,28 +199,6 @@ func (n *subscription) shares() bool {
 // broker. On links with a TTL it does not name its target.
 func (n *subscription) bounces(st *destState, m *message.Message) bool {
 	return len(st.pools) > 1 && m.GroupID == "" && !st.exclusive && n.leadsToSender(m)
-}
-
-// isSideCopy reports whether a composite destination that keeps its messages may have copied m to
-// the queue. Each broker on the message's path then has a copy of its own.
-func (p *Peering) isSideCopy(d *dest.Destination, m *message.Message) bool {
-	if m.OriginalDestination.IsZero() {
-		return false
-	}
-	from := p.dests.Find(m.OriginalDestination)
-	if from == nil || !from.IsVirtual() {
-		return false
-	}
-	var keeps, copies bool
-	for _, t := range from.VirtualTargets() {
-		if t.To == from.Name {
-			keeps = true
-		}
-		if t.To == d.Name && t.By == nil {
-			copies = true
-		}
-	}
-	return keeps && copies
 }
 
 // Refused implements queue.Pacer. It asks for an offer if the entry waits for one.
@@ -472,10 +444,9 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 	return r
 }
 
-// wayThrough returns which forwarded messages a queue accepts. One with a mirror or a composite
-// rule would copy a returning message a second time.
+// wayThrough returns which forwarded messages a queue accepts.
 func wayThrough(d *dest.Destination) network.Way {
-	if d.Policy.Bridge.ForbidsReplay() || d.IsVirtual() {
+	if d.Policy.Bridge.ForbidsReplay() {
 		return network.WayOnward
 	}
 	return network.WayBack

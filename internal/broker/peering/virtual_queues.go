@@ -25,9 +25,13 @@ import (
 // Neighbours tell each other the state of these queues when a link opens, and then each change.
 // The later state wins. A deleted queue's state is kept, or a broker that was away would bring the
 // queue back. A broker that still uses the queue answers a deletion with a later state of its own.
+//
+// A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, whichever
+// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones that
+// have changed last replace the others.
 
 const (
-	// virtualCommand has a virtualQueue in JSON.
+	// virtualCommand has a virtualUpdate in JSON.
 	virtualCommand = "virtual"
 	// virtualPrefix and a queue's name are the key of its record, a virtualRecord in JSON.
 	virtualPrefix        = "virtual/"
@@ -41,6 +45,8 @@ const (
 	deletedFor = peers.RetentionDays * 24 * 60 * 60 * 1000
 	// useStep is the least time between two records of a queue's use, in milliseconds.
 	useStep = 1000
+	// maxSentSelectors limits the bytes of a command with selectors, which is a string of OpenWire.
+	maxSentSelectors = 16 << 10
 	// A deletion waits for up to bridgeSteps times settleStep for the end of the queue's bridges. The
 	// news that its last consumer has closed may be taking a slower way.
 	bridgeSteps = int(2 * time.Second / settleStep)
@@ -55,6 +61,15 @@ type virtualQueue struct {
 	Deleted bool  `json:"deleted,omitempty"`
 	// Inactive means that gcInactiveDestinations has deleted it, which must delete no message.
 	Inactive bool `json:"inactive,omitempty"`
+	// SelectorTime is that of the last change of its cached selectors, counted like Time.
+	SelectorTime int64 `json:"selectorTime,omitempty"`
+}
+
+// virtualUpdate is the body of a virtualCommand.
+type virtualUpdate struct {
+	virtualQueue
+	// Selectors are the cached ones. "" matches every message.
+	Selectors []string `json:"selectors,omitempty"`
 }
 
 // replaces reports whether q is later than another state. Of two at one time, the queue exists.
@@ -88,6 +103,7 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 		return
 	}
 	v := &virtualQueues{p: p, byName: map[string]virtualQueue{}}
+	p.virtualQueues = v
 	v.restore(records)
 	for d := range p.dests.Named() {
 		if !v.covers(d.Name) {
@@ -103,6 +119,7 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 	}
 	p.dests.Events.Created.Add(v.created)
 	p.dests.Events.Removed.Add(v.removed)
+	p.dests.Events.SelectorsCached.Add(v.selectorsCached)
 	p.consumers.Events.Opened.Add(v.used)
 	p.consumers.Events.Closed.Add(v.used)
 	p.channels.Opened.Add(v.sendAll)
@@ -116,6 +133,21 @@ func (v *virtualQueues) isSharedWith(peer message.BrokerID, name message.Destina
 		slices.ContainsFunc(v.p.channels.All(), func(l *channels.Link) bool {
 			return l.Peer == peer && mayTell(l, name)
 		})
+}
+
+// CheckNotDeleted implements ingress.Peering. The message was under way when the queue was deleted.
+// It is refused and not dropped: the peer deletes it with its own queue, unless it has a later
+// state, which brings the queue back here.
+func (h Hooks) CheckNotDeleted(queue message.Destination, peer message.BrokerID) error {
+	v := h.p.virtualQueues
+	if v == nil || queue.Kind != message.Queue {
+		return nil
+	}
+	state := v.byName[queue.Name]
+	if !state.Deleted || state.Inactive || h.p.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
+		return nil
+	}
+	return message.Errorf(message.IllegalState, "%s was deleted while the message was under way", queue)
 }
 
 func (v *virtualQueues) restore(records []store.Record) {
@@ -180,8 +212,18 @@ func (v *virtualQueues) used(c *consumer.Consumer) {
 	}
 }
 
+// selectorsCached tells the peers of a consumer's selector. That is no reason for the queue to
+// exist, so its Time stays.
+func (v *virtualQueues) selectorsCached(name message.Destination) {
+	q := v.byName[name.Name]
+	q.Name = name.Name
+	q.SelectorTime = max(v.p.rt.Wall(), q.SelectorTime+1)
+	v.set(q, nil)
+}
+
 // change sets a state that begins on this broker.
 func (v *virtualQueues) change(q virtualQueue) {
+	q.SelectorTime = v.byName[q.Name].SelectorTime
 	q.Time = max(v.p.rt.Wall(), q.Time+1, v.byName[q.Name].Time+1)
 	v.set(q, nil)
 }
@@ -195,7 +237,7 @@ func (v *virtualQueues) set(q virtualQueue, from *channels.Link) {
 	}
 	for _, l := range v.p.channels.All() {
 		if l != from {
-			sendVirtualQueue(l, q)
+			v.send(l, q)
 		}
 	}
 }
@@ -203,22 +245,29 @@ func (v *virtualQueues) set(q virtualQueue, from *channels.Link) {
 func (v *virtualQueues) sendAll(l *channels.Link) {
 	for d := range v.p.dests.Named() {
 		if v.covers(d.Name) {
-			sendVirtualQueue(l, virtualQueue{Name: d.Name.Name, Time: v.byName[d.Name.Name].Time})
+			own := v.byName[d.Name.Name]
+			v.send(l, virtualQueue{Name: d.Name.Name, Time: own.Time, SelectorTime: own.SelectorTime})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.byName)) {
 		if q := v.byName[name]; q.Deleted {
-			sendVirtualQueue(l, q)
+			v.send(l, q)
 		}
 	}
 }
 
-// sendVirtualQueue sends the state of a queue, if the peer may forward to that.
-func sendVirtualQueue(l *channels.Link, q virtualQueue) {
-	if mayTell(l, q.destination()) {
-		body, _ := json.Marshal(q) // it cannot fail for these types
-		l.Send(virtualCommand, string(body))
+// send sends the state of a queue, if the peer may forward to that.
+func (v *virtualQueues) send(l *channels.Link, q virtualQueue) {
+	if !mayTell(l, q.destination()) {
+		return
 	}
+	u := virtualUpdate{q, v.p.dests.CachedSelectors(q.Name)}
+	body, _ := json.Marshal(u) // it cannot fail for these types
+	if len(body) > maxSentSelectors && len(u.Selectors) > 0 {
+		u.Selectors = []string{""} // the peer keeps too many messages, and loses none
+		body, _ = json.Marshal(u)
+	}
+	l.Send(virtualCommand, string(body))
 }
 
 func mayTell(l *channels.Link, name message.Destination) bool {
@@ -241,8 +290,12 @@ func carriesWhole(l *channels.Link, name message.Destination) bool {
 }
 
 func (v *virtualQueues) onCommand(l *channels.Link, body string) (valid bool) {
-	var q virtualQueue
-	if json.Unmarshal([]byte(body), &q) != nil || q.Time < 0 || q.Time > maxVirtualTime {
+	var u virtualUpdate
+	if json.Unmarshal([]byte(body), &u) != nil {
+		return false
+	}
+	q := u.virtualQueue
+	if min(q.Time, q.SelectorTime) < 0 || max(q.Time, q.SelectorTime) > maxVirtualTime {
 		return false
 	}
 	name := q.destination()
@@ -250,16 +303,37 @@ func (v *virtualQueues) onCommand(l *channels.Link, body string) (valid bool) {
 		return false
 	}
 	switch {
-	case !l.Forwards, !v.covers(name), !carriesWhole(l, name), !v.isNews(q):
+	case !l.Forwards, !v.covers(name), !carriesWhole(l, name):
 	case q.Deleted:
-		v.onDeleted(l, q)
-	case l.Rights.Has(access.Read, name) && l.Rights.CheckAutoCreate(name) == nil:
+		if v.isNews(q) {
+			v.onDeleted(l, q)
+		}
+	case l.Rights.Has(access.Read, name):
+		v.onExisting(l, u)
+	}
+	return true
+}
+
+// onExisting applies what is new in a peer's state of a queue that exists there.
+func (v *virtualQueues) onExisting(from *channels.Link, u virtualUpdate) {
+	name := u.destination()
+	own := v.byName[u.Name]
+	next := own
+	next.Name = u.Name
+	isNews := v.isNews(u.virtualQueue) && from.Rights.CheckAutoCreate(name) == nil
+	if isNews {
 		v.applying = name
 		v.p.dests.Get(name)
 		v.applying = message.Destination{}
-		v.set(q, l)
+		next = u.virtualQueue
+	} else if !v.p.dests.Exists(name) {
+		return
 	}
-	return true
+	next.SelectorTime = max(own.SelectorTime, u.SelectorTime)
+	areLater := u.SelectorTime > own.SelectorTime
+	if v.p.dests.MergeSelectors(name, u.Selectors, areLater) || areLater || isNews {
+		v.set(next, from)
+	}
 }
 
 // isNews reports whether a peer's state replaces this broker's.

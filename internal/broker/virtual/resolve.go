@@ -16,7 +16,8 @@ type Target struct {
 
 // Resolve applies the rules to a message sent to the given destinations, and returns where it is
 // enqueued. No destination appears twice. If rules form a cycle, the message stays at the start of
-// the cycle. admit decides for each consumer queue of a virtual topic whether it gets the message.
+// the cycle. admit decides for each target of a rule whether it gets the message. The rules of a
+// target that it refuses do not apply either.
 func (t *Table) Resolve(m *message.Message, sent []Target, admit func(Target) bool) []Target {
 	w := walk{Table: t, m: m, admit: admit, visited: map[message.Destination]state{}}
 	for _, c := range sent {
@@ -55,7 +56,7 @@ func (w *walk) visit(c Target) {
 	}
 	w.visited[c.To] = once
 	for _, mirror := range w.Mirrors(c.To) {
-		w.visit(Target{To: mirror, Original: c.Original})
+		w.offer(Target{To: mirror, Original: c.Original})
 	}
 	composites := w.composites(c.To)
 	stays := len(composites) == 0
@@ -73,12 +74,19 @@ func (w *walk) visit(c Target) {
 	}
 }
 
+// offer visits the target of a rule if it is admitted.
+func (w *walk) offer(c Target) {
+	if w.visited[c.To] != unvisited || w.admit(c) {
+		w.visit(c)
+	}
+}
+
 // forward visits the targets of a composite, and reports whether the message also stays at from.
 func (w *walk) forward(r *composite, from message.Destination) bool {
 	taken := false
 	for i, f := range r.ForwardTo {
 		if w.m == nil || r.selectors[i].Matches(message.View{Message: w.m}) {
-			w.visit(Target{To: f.To, Original: from})
+			w.offer(Target{To: f.To, Original: from})
 			taken = true
 		}
 	}
@@ -98,9 +106,7 @@ func (w *walk) feed(r *topicRule, from Target) {
 		original = from.To
 	}
 	for _, queue := range r.queuesOf(from.To.Name) {
-		if c := (Target{To: queue, Original: original, By: &r.VirtualTopic}); w.admit(c) {
-			w.visit(c)
-		}
+		w.offer(Target{To: queue, Original: original, By: &r.VirtualTopic})
 	}
 }
 

@@ -140,6 +140,18 @@ func TestTheLinkedBrokersOfAFedQueueKeepTheirBytes(t *testing.T) {
 	}
 }
 
+func TestAFedTopicKeepsItsBytes(t *testing.T) {
+	want := FedQueue{Queue: message.Destination{Kind: message.Topic, Name: "orders"}, Reach: ByRoutes}
+	m := &message.Message{}
+	SetFedQueues(m, []FedQueue{want})
+	if got, text := string(m.Extra.Cluster[0]), "fed t-2 orders"; got != text {
+		t.Errorf("marker = %q, want %q", got, text)
+	}
+	if got := FedQueues(m); len(got) != 1 || got[0] != want {
+		t.Errorf("fed destinations = %v, want %v", got, want)
+	}
+}
+
 func TestLevel5KeepsItsBytes(t *testing.T) {
 	b, c := HashOf("ID:b"), HashOf("ID:c")
 	want := Publication{Time: 1500 * time.Millisecond, Known: BrokerSet(b[:]) + BrokerSet(c[:])}

@@ -104,10 +104,11 @@ type Addresser interface {
 	Targets(m *message.Message, arrived time.Duration) []message.BrokerID
 }
 
-// FedQueue records, in a virtual topic's message, that a broker on its path has already put a copy
-// into a queue, and that bridges carry that copy to the queue's consumers. Feeding the queue again
-// would duplicate the message.
+// FedQueue records, in a message to a virtual destination, that a broker on its path has already
+// put a copy into a queue, and that bridges carry that copy to the queue's consumers. Feeding the
+// queue again would duplicate the message.
 type FedQueue struct {
+	// Queue is a topic if the copy is that of a mirror, or of a composite with a topic as its target.
 	Queue message.Destination
 	Reach Reach
 	// Detour is how many more hops that copy has made than this message, which is its Shortcut.
@@ -154,9 +155,10 @@ func (r Reach) Covers(s *Subscription) bool {
 
 // A FedQueue is sent after the Targets as "fed REACH QUEUE", "fed REACH+DETOUR QUEUE" or
 // "fed REACH+DETOUR@LINKED QUEUE". An older broker reads that as an unknown target. fedBytes limits
-// the total size per message.
+// the total size per message. A topic has fedTopic before REACH, so releases before 0.6.0 skip it.
 const (
 	fedPrefix = "fed "
+	fedTopic  = "t"
 	fedBytes  = 64 << 10
 )
 
@@ -196,6 +198,11 @@ func FedQueues(m *message.Message) (all []FedQueue) {
 	_, fed := cluster(m)
 	for _, text := range fed {
 		number, name, _ := strings.Cut(strings.TrimPrefix(string(text), fedPrefix), " ")
+		to := message.Destination{Kind: message.Queue, Name: name}
+		number, isTopic := strings.CutPrefix(number, fedTopic)
+		if isTopic {
+			to.Kind = message.Topic
+		}
 		number, more, _ := strings.Cut(number, "+")
 		more, linked, _ := strings.Cut(more, "@")
 		if len(linked)%brokerHashBytes != 0 {
@@ -203,8 +210,8 @@ func FedQueues(m *message.Message) (all []FedQueue) {
 		}
 		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
 		if n, err := strconv.Atoi(number); err == nil && name != "" {
-			all = append(all, FedQueue{Queue: message.Destination{Kind: message.Queue, Name: name},
-				Reach: Reach(n), Detour: int(detour), Linked: BrokerSet(linked)})
+			all = append(all, FedQueue{Queue: to, Reach: Reach(n), Detour: int(detour),
+				Linked: BrokerSet(linked)})
 		}
 	}
 	return all
@@ -222,7 +229,11 @@ func SetFedQueues(m *message.Message, all []FedQueue) {
 		if f.Reach == Nowhere {
 			continue
 		}
-		text := fedPrefix + strconv.Itoa(int(f.Reach))
+		text := fedPrefix
+		if f.Queue.IsTopic() {
+			text += fedTopic
+		}
+		text += strconv.Itoa(int(f.Reach))
 		if f.Detour > 0 || f.Linked != "" {
 			text += "+" + strconv.Itoa(f.Detour)
 		}

@@ -27,6 +27,7 @@ func (r *Report) checkNetwork() {
 	}
 	r.checkDirections()
 	r.checkQueues()
+	r.checkCopies()
 }
 
 func (r *Report) checkNames() {

@@ -90,6 +90,8 @@ const (
 	UsersDiffer     Rule = "users-differ"
 	NoReplay        Rule = "no-replay"
 	NewReach        Rule = "new-reach"
+	RulesDiffer     Rule = "rules-differ"
+	CopiedTwice     Rule = "copied-twice"
 	MembersDiffer   Rule = "members-differ"
 )
 

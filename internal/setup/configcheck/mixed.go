@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config"
+	"hopwire/internal/setup/topology"
 )
 
 // noteMixedNetwork says what a link to ActiveMQ or an older Hopwire lacks. It is a note and no
@@ -28,6 +29,10 @@ func (r *Report) noteMixedNetwork() {
 	if len(unknown) > 0 {
 		note = append(note, "Peers without a file here: "+listOf(unknown, maxListed)+".")
 	}
+	if slices.ContainsFunc(r.network.Nodes, hasCopyRule) {
+		note = append(note, "ActiveMQ and Hopwire before 0.6.0 copy a message again if they have the",
+			"same mirror, or the same composite that keeps the original.")
+	}
 	var serving []string
 	for _, n := range r.network.Nodes {
 		if slices.ContainsFunc(Opened(n.Broker), isMQTT) {
@@ -40,5 +45,7 @@ func (r *Report) noteMixedNetwork() {
 	}
 	r.Notes = append(r.Notes, strings.Join(note, "\n"))
 }
+
+func hasCopyRule(n *topology.Node) bool { return len(copyRules(n)) > 0 }
 
 func isMQTT(t *config.Transport) bool { return strings.HasPrefix(t.URI.Scheme, "mqtt") }

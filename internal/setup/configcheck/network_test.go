@@ -78,6 +78,14 @@ const mqtt = `<transportConnectors><transportConnector uri="tcp://127.0.0.9:6161
 	`<transportConnector uri="mqtt://127.0.0.9:1883"/></transportConnectors>`
 const virtual, noAdvisories = `useVirtualDestSubs="true" `, `advisorySupport="false"`
 
+// composite returns a rule that keeps the messages of queue q, and copies them to another queue.
+func composite(target string) string {
+	return `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>` +
+		`<compositeQueue name="q" forwardOnly="false"><forwardTo><queue physicalName="` + target +
+		`"/></forwardTo></compositeQueue></virtualDestinations></virtualDestinationInterceptor>` +
+		`</destinationInterceptors>`
+}
+
 func a(connectors ...string) testBroker { return testBroker{name: "a", connectors: connectors} }
 func b(connectors ...string) testBroker { return testBroker{name: "b", connectors: connectors} }
 func c(connectors ...string) testBroker { return testBroker{name: "c", connectors: connectors} }
@@ -166,6 +174,27 @@ var networkCases = []struct {
 		{name: "b", inside: users}}, []string{"login-refused 1.xml:2: broker b does not accept"}},
 	{"the right password", false, []testBroker{a(to("b", duplex+`userName="u" password="secret"`)),
 		{name: "b", inside: users}}, nil},
+	{"one composite on both brokers", false, []testBroker{
+		{name: "a", inside: composite("audit"), connectors: []string{to("b", duplex)}},
+		{name: "b", inside: composite("audit")}}, nil},
+	{"a composite on one broker", false,
+		[]testBroker{a(to("b", duplex)), {name: "b", inside: composite("audit")}},
+		[]string{"rules-differ 2.xml:1: the composite queue://q, but these peers lack it"}},
+	{"a composite whose queue is not bridged", false, []testBroker{
+		a(to("b", duplex, list("excluded", "q"))), {name: "b", inside: composite("audit")}}, nil},
+	{"composites with different targets", false, []testBroker{
+		{name: "a", inside: composite("audit"), connectors: []string{to("b", duplex)}},
+		{name: "b", inside: composite("log")}},
+		[]string{"rules-differ 1.xml:1: other targets: b", "rules-differ 2.xml:1: other targets: a"}},
+	{"a mirror on one broker", false, []testBroker{
+		a(to("b", duplex, list("dynamicallyIncluded", "q"))),
+		{name: "b", attributes: `useMirroredQueues="true"`}},
+		[]string{"rules-differ 2.xml:1: the mirror VirtualTopic.Mirror.NAME"}},
+	{"one composite on both brokers, without advisories", false, []testBroker{
+		{name: "a", inside: composite("audit"), connectors: []string{
+			to("b", duplex+`staticBridge="true"`, list("staticallyIncluded", "q"))}},
+		{name: "b", attributes: noAdvisories, inside: composite("audit")}},
+		[]string{"copied-twice 2.xml:1: a and b both have the composite queue://q"}},
 	{"an unknown host", false, []testBroker{a(to("elsewhere", duplex)), b()},
 		[]string{"default-ttl 1.xml:2: ", "unknown-peer 1.xml:2: tcp://elsewhere:61616 is none"}},
 	{"no connectors", false, []testBroker{a(), b()},

@@ -32,7 +32,7 @@
                consumer has moved there. Without this they would stay here. -->
           <policyEntry queue="&gt;">
             <networkBridgeFilterFactory>
-              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>
           </policyEntry>
         </policyEntries>

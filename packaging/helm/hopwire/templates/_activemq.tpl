@@ -45,7 +45,7 @@
           <!-- Messages follow a consumer that reconnects to another pod. -->
           <policyEntry queue=">">
             <networkBridgeFilterFactory>
-              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>
           </policyEntry>
           {{- end }}

@@ -30,7 +30,7 @@
           <!-- Messages follow a consumer that moves to another broker, even to ActiveMQ. -->
           <policyEntry queue=">">
             <networkBridgeFilterFactory>
-              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>
           </policyEntry>
         </policyEntries>
