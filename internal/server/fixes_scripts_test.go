@@ -173,8 +173,8 @@ var forwardingFixes = []fixCase{
 		"broker a; broker b replay delay=1m; " + cameFromA + "close X; sub a Q as C; run 5s",
 		"run 1m", 3}},
 	{message.LocalConsumerPresent, "select other messages, close them", played{"",
-		"broker a; broker b replay; " + cameFromA + "sub b Q as Y selector=(color='red'); run 1s;" +
-			" close X; sub a Q as C; run 5s", "close Y; run 5s", 3}},
+		"broker a activemq; broker b replay; " + cameFromA + "sub b Q as Y selector=(color='red');" +
+			" run 1s; close X; sub a Q as C; run 5s", "close Y; run 10s", 3}},
 	{message.RateLimit, "wait", played{"",
 		"broker a rate=1 per=1m; broker b; link a->b; sub b Q as C; " + threeMessages, "run 3m", 3}},
 	// The direct bridge to c is the best route, and is full.

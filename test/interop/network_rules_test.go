@@ -88,3 +88,22 @@ func TestRepliesFollowARequesterThatFailsOverWithoutRoamingClients(t *testing.T)
 	toA.Cut()
 	expectBodies(t, "the requester", replies, "reply0", "reply1", "reply2")
 }
+
+func TestADrainMovesCopiesAndMakesNone(t *testing.T) {
+	t.Parallel()
+	mostKinds(t, func(t *testing.T, k broker.Kind) {
+		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true, Elements: auditing})
+		fresh := broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Elements: auditing})
+		d := jms.Start(t, jms.V5)
+		d.Connect(old.URL()).Send("queue://orders", 2, "m{}")
+		conn := d.Connect(fresh.URL())
+		audit, mirror := conn.Consumer("queue://audit"), conn.Consumer("topic://Mirror.orders")
+		drain := broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "orders", "audit")
+		if out, err := drain.CombinedOutput(); err != nil {
+			t.Fatalf("hopwire drain: %v\n%s", err, out)
+		}
+		conn.Send("queue://orders", 1, "last")
+		expectBodies(t, "the audit queue", audit, "m0", "m1", "last")
+		expectBodies(t, "the mirror", mirror, "last")
+	})
+}
