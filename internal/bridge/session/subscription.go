@@ -269,6 +269,8 @@ func (s *Session) withdrawRoute(d *demandSub) {
 	if now := d.described; now.Routed && d.State.Closing() {
 		now.Routed = false
 		s.describe(d, now)
+	} else if s.group.roaming && d.Dest.IsQueue() && d.State.Closing() {
+		s.group.local.Wake(d.id) // its message groups need another owner now
 	}
 	d.route.review()
 }

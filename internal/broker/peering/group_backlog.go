@@ -43,7 +43,7 @@ func (h backlogHeads) add(d *dest.Destination, e *queue.Entry, counts func(*queu
 func (p *Peering) backlogFor(d *dest.Destination, asker message.BrokerID,
 	holds network.Buckets) backlogHeads {
 	routes := routesTo(d, asker)
-	if d.Queue.Suspended() || (len(routes) == 0 && !p.routesMayReturn(d)) {
+	if d.Queue.Suspended() || (len(routes) == 0 && !p.routesMayReturn(d, p.rt.Mono())) {
 		return nil
 	}
 	heads := backlogHeads{}

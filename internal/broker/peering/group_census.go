@@ -387,7 +387,7 @@ func (p *Peering) answerCensus(from message.BrokerID, name string, text []byte) 
 		return nil
 	}
 	d := p.dests.Find(message.Destination{Kind: message.Queue, Name: name})
-	if d != nil && (!d.IsPlainQueue() || (len(d.Bridges) == 0 && !p.routesMayReturn(d))) {
+	if d != nil && (!d.IsPlainQueue() || (len(d.Bridges) == 0 && !p.routesMayReturn(d, p.rt.Mono()))) {
 		d = nil // a queue that no bridge carries is not the asker's, whatever its name
 	}
 	r := groupReport{groupClaims: p.claimsOf(d)}
@@ -424,7 +424,7 @@ func (p *Peering) hearClaims(d *dest.Destination, from message.BrokerID, claims 
 }
 
 // routesMayReturn reports whether a queue may lack a route only because of a recent change.
-func (p *Peering) routesMayReturn(d *dest.Destination) bool {
+func (p *Peering) routesMayReturn(d *dest.Destination, at time.Duration) bool {
 	if !d.LeasesGroups() {
 		return false
 	}
@@ -432,5 +432,5 @@ func (p *Peering) routesMayReturn(d *dest.Destination) bool {
 	if o := p.knownOrder(d); o != nil {
 		changed = max(changed, o.routeEndedAt)
 	}
-	return p.rt.Mono()-changed < d.GroupLease()
+	return at-changed < d.GroupLease()
 }

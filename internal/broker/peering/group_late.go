@@ -16,12 +16,15 @@ import (
 type lateMessages struct {
 	late  map[string][]lateEntry // by group, oldest first
 	waits map[string]lateEntry   // by group: the entry for which a later message has been refused
+	// awaited has all such entries, by sequence. With several producers, a group may have several.
+	awaited map[uint64]lateEntry
 	// unseen is later than the messages that the queue had before its groupOrder.
 	unseen sendOrder
 }
 
 func newLateMessages() lateMessages {
-	return lateMessages{late: map[string][]lateEntry{}, waits: map[string]lateEntry{}}
+	return lateMessages{late: map[string][]lateEntry{}, waits: map[string]lateEntry{},
+		awaited: map[uint64]lateEntry{}}
 }
 
 type lateEntry struct {
@@ -91,7 +94,7 @@ func (p *Peering) endWaits(d *dest.Destination) {
 	if d.Queue.Len() == 0 {
 		clear(o.late) // a purge does not name its messages
 	}
-	for _, w := range o.waits {
+	for _, w := range o.awaited {
 		if e, pending := d.Queue.PendingEntry(w.seq); !pending || (w.isUnseen && e != nil) {
 			o.retryLate()
 			return
@@ -104,6 +107,7 @@ func (p *Peering) endWaits(d *dest.Destination) {
 func (o *groupOrder) retryLate() {
 	if len(o.waits) > 0 {
 		clear(o.waits)
+		clear(o.awaited)
 		o.wake()
 	}
 }
@@ -127,6 +131,7 @@ func (o *groupOrder) followsLate(m *message.Message, willTake func(*queue.Entry)
 		if e, pending := o.dest.Queue.PendingEntry(l.seq); pending && (e == nil || willTake(e)) {
 			l.isUnseen = e == nil
 			o.waits[m.GroupID] = l
+			o.awaited[l.seq] = l
 			return true
 		}
 	}

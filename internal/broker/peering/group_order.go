@@ -347,6 +347,9 @@ func (h Hooks) MayTake(d *dest.Destination, c *consumer.Consumer, e *queue.Entry
 		// A broker that is away keeps only its own groups waiting.
 		o.askAgain()
 		return false
+	case isNew && o.awaitsRelink():
+		// The group will most likely stay here, so the producer's later messages must not overtake it.
+		o.askAgain()
 	case o.isInTurn(b, c, e):
 		return true
 	}

@@ -52,6 +52,8 @@ type lease struct {
 	buckets network.Buckets
 	began   time.Duration
 	route   dest.Bridge // to that broker at the last check, or nil
+	// isGuess means that the broker is not known to hold the buckets; see awaitRelink.
+	isGuess bool
 }
 
 // bid is a broker that could own a group.
@@ -211,21 +213,29 @@ func (k *candidate) mayReturn(s *network.Subscription) bool {
 	}
 	// Without routing this is a replay, which each broker on the way may forbid.
 	pool := p.state.Get(d).pools[consumersBroker(s)]
-	return !d.Policy.Bridge.ForbidsReplay() && pool != nil && pool.subs[0].shares() && !pool.noWayBack
+	return !d.Policy.Bridge.ForbidsReplay() && pool != nil && shares(s) && !pool.noWayBack
 }
 
-// isReserved reports whether a broker that has no route at the moment may hold a bucket.
+// awaitsRelink reports whether new groups wait for a moment; see awaitRelink.
+func (o *groupOrder) awaitsRelink() bool {
+	return slices.ContainsFunc(o.p.state.Get(o.dest).leases, func(l *lease) bool { return l.isGuess })
+}
+
+// isReserved reports whether a broker that has no route at the moment has claimed a bucket.
 func (o *groupOrder) isReserved(b network.Bucket) bool {
 	p, d := o.p, o.dest
-	if slices.ContainsFunc(p.state.Get(d).leases, func(l *lease) bool { return l.buckets.Has(b) }) {
+	hasIt := func(l *lease) bool { return !l.isGuess && l.buckets.Has(b) }
+	if slices.ContainsFunc(p.state.Get(d).leases, hasIt) {
 		return true
 	}
 	for id, h := range o.heard {
 		best := bid{broker: p.rt.ID, claim: wantedClaim, ranked: p.rt.ID}
 		best.consider(bid{broker: id, claim: h.claimTo(b), ranked: id}, b)
 		// Where links carry a queue one way only, the route never comes, however often others change.
-		isOverdue := h.routelessSince > 0 && p.rt.Mono()-h.routelessSince >= d.GroupLease()
-		if best.broker == id && len(routesTo(d, id)) == 0 && p.routesMayReturn(d) && !isOverdue {
+		// The time is that of the last census, because only the end of one offers the messages again.
+		isOverdue := h.routelessSince > 0 && o.endedAt-h.routelessSince >= d.GroupLease()
+		mayReturn := p.routesMayReturn(d, o.endedAt) && !isOverdue
+		if best.broker == id && len(routesTo(d, id)) == 0 && mayReturn {
 			return true
 		}
 	}
@@ -236,25 +246,37 @@ func (o *groupOrder) isReserved(b network.Bucket) bool {
 // has no owner.
 func (n *subscription) decideGroup(d *dest.Destination, e *queue.Entry,
 	now time.Duration) (v message.Decision, decided bool) {
+	// maxGroupMoves takes the place of the growing delay, unless the brokers disagree on the owner.
+	isAwaited := n.p.rt.Roaming && (!n.wasTurnedBack(e.Message) || n.isAwaited(d, e, now))
 	k := n.p.candidateOf(d, e, now)
 	switch owner, known := k.groupOwner(); {
 	case known && owner.broker == "":
 		return v, false
-	case known && owner.broker == consumersBroker(n.sub) && n.p.leadsToOwners(n.sub) &&
-		!n.isDetour(k):
+	case known && owner.broker == consumersBroker(n.sub) && k.mayTakeRoute(n.sub) && !n.isDetour(k):
 		if s := n.pool(d); !n.sub.Routed && s != nil && s.way != network.WayBack &&
 			message.Visited(k.m.BrokerPath, n.sub.Peer) {
 			// This refusal asks for an offer, which says whether there is a way back.
 			return message.RefusedUntilConsumersChange(message.RemoteSilent), true
 		}
-		k.awaited = n.p.rt.Roaming // maxGroupMoves takes the place of the growing delay
-		return n.sub.Filter.Decide(k), true
+		k.awaited = isAwaited
+		if v = n.sub.Filter.Decide(k); n.p.rt.Roaming {
+			v = n.untilAwaited(d, e, now, v)
+		}
+		return v, true
 	}
 	// No change of the owner helps if this bridge can never take the message, as beyond its TTL.
 	if v := n.sub.Filter.Decide(k); dest.IsFinalRefusal(v) {
 		return v, true
 	}
 	return message.RefusedUntilConsumersChange(message.GroupElsewhere), true
+}
+
+// wasTurnedBack reports whether the peer has returned a message instead of passing it on to the
+// subscription's consumers. Its route to them may be ending, and would return the message again.
+func (n *subscription) wasTurnedBack(m *message.Message) bool {
+	hops := len(m.BrokerPath)
+	return hops >= 2 && m.BrokerPath[hops-1] == n.sub.Peer && m.BrokerPath[hops-2] == n.p.rt.ID &&
+		consumersBroker(n.sub) != n.sub.Peer
 }
 
 // isDetour reports whether a shorter path to the same consumers takes the message. Only links with
@@ -282,11 +304,12 @@ func (n *subscription) leaseGroups() {
 }
 
 func (p *Peering) addLease(d *dest.Destination, broker message.BrokerID, buckets network.Buckets,
-	length time.Duration) {
+	length time.Duration) *lease {
 	st := p.state.Get(d)
 	l := &lease{broker: broker, buckets: buckets, began: p.rt.Mono()}
 	st.leases = append(st.leases, l)
 	p.watchLease(d, l, length)
+	return l
 }
 
 // awaitRelink keeps new groups waiting for a moment for a broker whose last word may be lost. It
@@ -299,7 +322,7 @@ func (p *Peering) awaitRelink(d *dest.Destination, broker message.BrokerID) {
 	for b := range allBuckets {
 		all.Add(b)
 	}
-	p.addLease(d, broker, all, min(relinkTime, d.GroupLease()))
+	p.addLease(d, broker, all, min(relinkTime, d.GroupLease())).isGuess = true
 }
 
 // allBuckets iterates over all buckets.

@@ -190,9 +190,11 @@ func (n *subscription) pool(d *dest.Destination) *creditPool {
 }
 
 // shares reports whether the subscription is in a pool and its peer makes offers.
-func (n *subscription) shares() bool {
-	b, ok := n.sub.Sink.(network.Balancer)
-	return ok && n.sub.Prefetch > 0 && b.Shares()
+func (n *subscription) shares() bool { return shares(n.sub) }
+
+func shares(s *network.Subscription) bool {
+	b, ok := s.Sink.(network.Balancer)
+	return ok && s.Prefetch > 0 && b.Shares()
 }
 
 // bounces reports whether a message would go straight back although it may be on its way to a third

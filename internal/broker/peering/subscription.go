@@ -261,7 +261,7 @@ func (p *Peering) Wake(id message.ConsumerID) {
 	n.restoreTemp()
 	for _, c := range n.cursors {
 		c.Rescan()
-		if c.Exclusive.On {
+		if c.Exclusive.On || p.knownOrder(c.dest) != nil {
 			c.dest.Queue.ConsumersChanged() // other subscribers have left messages to this one
 		}
 	}
