@@ -38,6 +38,9 @@ func (n *Node) Restore() error {
 	if n.saved == nil {
 		return errors.New("there is no backup")
 	}
+	if n.isGone {
+		return nil
+	}
 	n.w.trace("%s: is restored from its backup", n.cfg.Name)
 	// A restore derives the next sequence from the time since 2025, which is after the world's epoch.
 	o := backup.RestoreOptions{Now: time.UnixMilli(n.w.Wall()).AddDate(2, 0, 0)}
@@ -46,8 +49,13 @@ func (n *Node) Restore() error {
 		o); err != nil {
 		return err
 	}
+	n.loseDisk()
+	n.births = append(n.births, n.w.now)
 	n.disk.store = restored.CrashClone(0) // the broker opens it anew
 	n.disk.isRestored = true
+	for _, h := range n.w.ledger.historiesIn(n.Backlogs()) {
+		h.Restored = true
+	}
 	n.idSuffix = n.saved.idSuffix
 	n.options = n.cfg.options(n.ID())
 	return nil

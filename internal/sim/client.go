@@ -36,7 +36,7 @@ type Client struct {
 	tx          *Transaction
 	prepared    []message.TransactionID // the result of the last XA recovery
 	onDown      func()
-	fixedID     bool          // every connection uses the same client id
+	fixedID     string        // the client id of every connection, or ""
 	unconfirmed []pendingSend // synchronous sends without a response yet
 	failover    bool          // it uses Reconnect
 }
@@ -119,8 +119,11 @@ func (c *Client) open(n *Node, again bool) {
 }
 
 // WithFixedID makes all connections use the same client id, as durable subscriptions require.
-func (c *Client) WithFixedID() *Client {
-	c.fixedID = true
+func (c *Client) WithFixedID() *Client { return c.WithID(c.name) }
+
+// WithID is WithFixedID for an id that other clients may use too.
+func (c *Client) WithID(id string) *Client {
+	c.fixedID = id
 	return c
 }
 
@@ -132,8 +135,8 @@ func (c *Client) user() string {
 }
 
 func (c *Client) clientID() string {
-	if c.fixedID {
-		return c.name
+	if c.fixedID != "" {
+		return c.fixedID
 	}
 	return fmt.Sprintf("%s-%d", c.name, c.conns)
 }
@@ -190,7 +193,8 @@ func (c *Client) receive(cmd message.Command) {
 			f(nil)
 		}
 	case *message.ConnectionError:
-		if c.fixedID && c.onDown != nil && strings.Contains(cmd.Exception.Class, "InvalidClientID") {
+		isInUse := strings.Contains(cmd.Exception.Class, "InvalidClientID")
+		if c.fixedID != "" && c.onDown != nil && isInUse {
 			c.end.close() // the broker has not yet noticed the end of the previous connection
 			c.onDisconnect(nil)
 			return

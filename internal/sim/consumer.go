@@ -268,6 +268,14 @@ func (w *World) Consumers() []*Consumer {
 	return slices.DeleteFunc(slices.Clone(w.consumers), (*Consumer).Closed)
 }
 
+// IsConnected reports whether an application with a fixed client id has a consumer and a sound
+// connection to a broker.
+func (w *World) IsConnected(clientID string, n *Node) bool {
+	return slices.ContainsFunc(w.consumers, func(s *Consumer) bool {
+		return !s.closed && s.c.fixedID == clientID && s.c.node == n && !s.c.end.gone()
+	})
+}
+
 func (s *Consumer) holds(h *History) bool {
 	return slices.ContainsFunc(s.open, func(d *Delivery) bool { return d.History == h })
 }

@@ -39,7 +39,7 @@ func (w *World) EndLastingFaults() {
 // copyLastingFaults causes the lasting faults in a world with the same brokers.
 func (w *World) copyLastingFaults(to *World) {
 	for _, n := range w.nodes {
-		if n.keptDown {
+		if n.keptDown || n.isGone {
 			to.Node(n.Name()).Crash(false, 0)
 		}
 	}

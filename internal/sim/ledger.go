@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,8 @@ type History struct {
 	AfterFailover bool
 	Forwarded     bool // a bridge has sent it or a copy, which may not have arrived
 	Released      bool // released from being in doubt without the peer's answer
+	OnLostDisk    bool // it, or a copy, was on a disk when that was lost
+	Restored      bool // it, or a copy, came back from a backup
 	Expires       bool
 	InTransit     time.Duration // the time that its copies spent between two brokers, in all
 	Visited       []*Node       // the brokers that it, or a copy, reached
@@ -53,17 +56,18 @@ type History struct {
 
 // Delivery is one receipt of a message by an application.
 type Delivery struct {
-	History    *History
-	Node       *Node
-	Client     string
-	Consumer   message.ConsumerID
-	Durable    string        // the name of its subscription
-	Dispatched time.Duration // when the broker sent it
-	At         time.Duration
-	Redelivery int32
-	Path       []message.BrokerID
-	Handled    bool // the broker processed the acknowledgement
-	Final      bool // the acknowledgement is durable
+	History     *History
+	Node        *Node
+	Client      string // its fixed client id, or else Application
+	Application string // the name of the client
+	Consumer    message.ConsumerID
+	Durable     string        // the name of its subscription
+	Dispatched  time.Duration // when the broker sent it
+	At          time.Duration
+	Redelivery  int32
+	Path        []message.BrokerID
+	Handled     bool // the broker processed the acknowledgement
+	Final       bool // the acknowledgement is durable
 	// Stale means that the connection had already broken, unnoticed, when the application received the
 	// message. The broker therefore delivers it again.
 	Stale bool
@@ -89,6 +93,7 @@ type Ledger struct {
 	// Transactions holds those of all applications, oldest first.
 	Transactions []*Transaction
 
+	diskLosses    []DiskLoss
 	subscriptions []*Subscription
 	nonDurable    policy.List // the topics that other consumers have subscribed to
 
@@ -235,7 +240,8 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	if h.Deliveries == nil {
 		l.reached++
 	}
-	x := &Delivery{History: h, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
+	x := &Delivery{History: h, Node: s.c.node, Client: cmp.Or(s.c.fixedID, s.c.name),
+		Application: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
 		Durable: s.spec.Durable, Dispatched: l.underway[d]}
 	delete(l.underway, d)
@@ -282,7 +288,7 @@ func (h *History) String() string {
 		h.Origin.Sent.Seconds())
 	for _, d := range h.Deliveries {
 		fmt.Fprintf(&s, "\n    %.3fs %s on %s got it by %v, redelivery=%d consumed=%v",
-			d.At.Seconds(), d.Client, nodeName(d.Node), d.Path, d.Redelivery, d.Final)
+			d.At.Seconds(), d.Application, nodeName(d.Node), d.Path, d.Redelivery, d.Final)
 	}
 	return s.String()
 }

@@ -70,6 +70,8 @@ type Node struct {
 	limited    bool          // its disk has a capacity
 	stopping   bool
 	keptDown   bool                   // see KeepDown
+	isGone     bool                   // see Discard
+	births     []time.Duration        // see BornBefore
 	locked     bool                   // it refuses the login of bridges
 	options    broker.Options         // the options that are the same at every start
 	acks       map[historyKey]lateAck // used with AckLag
@@ -94,7 +96,7 @@ type process struct {
 
 // Broker adds a broker to the world and starts it.
 func (w *World) Broker(cfg NodeConfig) *Node {
-	n := &Node{w: w, cfg: cfg, acks: map[historyKey]lateAck{},
+	n := &Node{w: w, cfg: cfg, acks: map[historyKey]lateAck{}, births: []time.Duration{w.now},
 		disk: &Disk{rnd: w.randFor(cfg.Name + " disk"), store: mem.NewUnsynced()}}
 	w.nodes = append(w.nodes, n)
 	n.options, n.connectors = cfg.options(n.ID()), cfg.connectors()
@@ -113,6 +115,11 @@ func (n *Node) ID() message.BrokerID { return message.BrokerID("ID:" + n.cfg.Nam
 
 // ReplaceDisk gives a broker that is down an empty store, and with it a new id.
 func (n *Node) ReplaceDisk() {
+	if n.isGone {
+		return
+	}
+	n.loseDisk()
+	n.births = append(n.births, n.w.now)
 	n.disk.store = mem.NewUnsynced()
 	n.disksLost++
 	n.idSuffix = strings.Repeat("+", n.disksLost)
@@ -232,7 +239,7 @@ func (n *Node) Authenticate(l access.Login) (message.Principal, error) {
 // members that are down, and the broker is up when one of them has become master.
 func (n *Node) Start() {
 	switch {
-	case n.keptDown:
+	case n.keptDown || n.isGone:
 	case n.group != nil:
 		n.group.Start()
 	case n.process == nil:

@@ -70,6 +70,8 @@
 //	retire a c [tries] · retire c leaving
 //	    Retires the peer c as hopwire retire does on a. With tries, a refusal is not printed. With
 //	    leaving, c retires itself and stops, as at the end of hopwire hand-over; it moves nothing.
+//	discard a
+//	    Crashes a broker for good, with its disk. settle retires it, if the script has not.
 //	clock a ahead=-1h
 //	    Sets the skew of the broker's wall clock.
 //	lock a · unlock a
@@ -112,12 +114,12 @@
 //
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
 //	    [ack=client|manual|individual|transacted] [work=20ms] [max=5] [reply] [stays]
-//	    [exclusive] [retroactive] [priority=5] [user=u] [password=p] [rejectsMarked]
+//	    [exclusive] [retroactive] [priority=5] [user=u] [password=p] [rejectsMarked] [id=ledger]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
 //	    printed. rejectsMarked is maximumRedeliveries=0: a message that is marked as redelivered
-//	    becomes a dead letter unseen.
+//	    becomes a dead letter unseen. id is the client id of a durable subscriber, by default its name.
 //	sub b q.orders as CB1 poll=250ms [credit]
 //	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
 //	    time when it has found none. With credit, it asks by a drain, as AMQP has it.
@@ -223,6 +225,9 @@
 //	    requires that a durable subscription, or a queue behind a virtual destination, which has
 //	    received a message from a broker misses no later one from there. Each transaction must have
 //	    all of its effects or none.
+//	guarantees roaming [kept=(topic://T)]
+//	    For brokers with roamingClients. kept then holds for the messages of all brokers, wherever the
+//	    subscriber moves, and only a fault may let two applications use one client id.
 //	guarantees thrifty=2
 //	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
 //	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.

@@ -59,6 +59,9 @@ type Extras struct {
 	// subscription or queue that received a message from a broker before Watch must receive all that
 	// are sent there later.
 	Kept []message.Destination
+	// Roaming says that the clients may use any broker. Kept then holds for the messages of all
+	// brokers, and a client id may have only one connection.
+	Roaming bool
 	// Thrifty, if not 0, is the number of links that a message may need to cross. It starts the checks
 	// of waste, which assume that nothing fails.
 	Thrifty int
@@ -94,6 +97,7 @@ type Monitor struct {
 	found     []Violation
 	allowed   Allowances
 	settling  bool
+	mesh      *mesh // nil without Extras.Roaming
 	consumers map[place]*sim.Client
 }
 
@@ -101,10 +105,16 @@ type Monitor struct {
 func Watch(w *sim.World, extras Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{}, allowed: Allowances{}}
 	x := baseChecker{m}
+	if extras.Roaming {
+		m.mesh = newMesh(x)
+	}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
 		duplicateChecker{x}, redeliveryChecker{x}, countChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, extras.Kept),
 		newDurableChecker(x), tailChecker{x}, transactionChecker{x}}
+	if m.mesh != nil {
+		m.checkers = append(m.checkers, m.mesh)
+	}
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
 			priorityChecker{x, map[feed]*lastDispatches{}})

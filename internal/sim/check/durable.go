@@ -60,6 +60,19 @@ func routedPairs(w *sim.World) (pairs []linkedPair, routed bool) {
 		if o.Duplex {
 			forwards[[2]*sim.Node{l.To, l.From}] = true
 		}
+	}
+	pairs = linkedPairs(w)
+	return pairs, !slices.ContainsFunc(pairs, func(p linkedPair) bool {
+		return !forwards[[2]*sim.Node{p.a, p.b}] || !forwards[[2]*sim.Node{p.b, p.a}]
+	})
+}
+
+// linkedPairs returns the brokers that have links, without those that are gone.
+func linkedPairs(w *sim.World) (pairs []linkedPair) {
+	for _, l := range w.Links() {
+		if l.To == nil || l.To.IsGone() || l.From.IsGone() {
+			continue
+		}
 		i := slices.IndexFunc(pairs, func(p linkedPair) bool {
 			return (p.a == l.From && p.b == l.To) || (p.a == l.To && p.b == l.From)
 		})
@@ -69,9 +82,7 @@ func routedPairs(w *sim.World) (pairs []linkedPair, routed bool) {
 		}
 		pairs[i].links++
 	}
-	return pairs, !slices.ContainsFunc(pairs, func(p linkedPair) bool {
-		return !forwards[[2]*sim.Node{p.a, p.b}] || !forwards[[2]*sim.Node{p.b, p.a}]
-	})
+	return pairs
 }
 
 func (c durableChecker) poll() {

@@ -20,6 +20,10 @@ func mayBeLost(h *sim.History) Allowance {
 	if h.Forfeit {
 		return LostByActiveMQ
 	}
+	isJobLost := h.Delay > 0 && h.At.LostDiskSince(h.Sent)
+	if h.OnLostDisk || h.Restored || isJobLost {
+		return DiskLost
+	}
 	for _, n := range h.Visited {
 		switch {
 		case n.EndedSince(h.Sent) && !n.Stores():
@@ -112,12 +116,20 @@ func newSubscriptionChecker(x baseChecker, kept []message.Destination) subscript
 	for _, h := range sent {
 		for d := range handled(h) {
 			if d.Final && slices.Contains(kept, h.Dest) && (d.Durable != "" || d.History.Dest.IsQueue()) {
-				p := place{h.At, h.Dest}
+				p := c.origin(h)
 				c.proofs[p] = append(c.proofs[p], d)
 			}
 		}
 	}
 	return c
+}
+
+// origin returns the key of the proofs for a message.
+func (c subscriptionChecker) origin(h *sim.History) place {
+	if c.mesh != nil {
+		return place{dest: h.Dest}
+	}
+	return place{h.At, h.Dest}
 }
 
 func (c subscriptionChecker) crossed(x sim.Crossing) {
@@ -148,9 +160,13 @@ func (c subscriptionChecker) detoured(h *sim.History, path []message.BrokerID) b
 
 func (c subscriptionChecker) end() {
 	for _, h := range c.w.Ledger().Order[c.from:] {
-		for _, d := range c.proofs[place{h.At, h.Dest}] {
+		for _, d := range c.proofs[c.origin(h)] {
 			s := sinkOf(d)
 			if !mustArrive(h) || h.Expires || reached(h, s) {
+				continue
+			}
+			if why := c.mesh.mayMiss(h, s); why != "" {
+				c.allowed[why]++
 				continue
 			}
 			if !c.detoured(h, d.Path) {

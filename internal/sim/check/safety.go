@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -94,7 +95,10 @@ func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
 		if outlivedAudit(d.History.Origin) {
 			return AuditTooSmall
 		}
-		excuse = mayRepeat(d)
+		if lostRecords(d.History.Origin) {
+			return RecordsLost
+		}
+		excuse = cmp.Or(mayRepeat(d), c.mesh.mayRepeat(earlier, d))
 		if excuse == "" || sameBrokerAndPath(earlier, d) {
 			c.violate(Twice, "%s", d.History)
 			return ""
@@ -107,6 +111,12 @@ func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
 // that remembers fewer producers than by default. One that is still queued has no such excuse.
 func outlivedAudit(h *sim.History) bool {
 	return h.ResentLate && h.At.Policy(h.Dest).MaxProducersToAudit < defaultProducersToAudit
+}
+
+// lostRecords reports whether a broker has lost what it knew of a message, or has got it back from a
+// backup.
+func lostRecords(h *sim.History) bool {
+	return slices.ContainsFunc(h.Visited, func(n *sim.Node) bool { return n.LostDiskSince(h.Sent) })
 }
 
 var defaultProducersToAudit = policy.NewEntry().MaxProducersToAudit
@@ -197,6 +207,12 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 	}
 	switch {
 	case !isRepeated || !exactlyOnce(d):
+	case lostRecords(h.Origin):
+		c.allowed[RecordsLost]++
+	case slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool {
+		return sameSink(o, d) && c.mesh.mayRepeat(o, d) == TwoInstances
+	}):
+		c.allowed[TwoInstances]++
 	case slices.ContainsFunc(h.Origin.Visited, forgets):
 		c.allowed[MarkForgotten]++
 	default:
@@ -227,6 +243,8 @@ func (c countChecker) delivered(d *sim.Delivery) {
 	case d.Node.EndedSince(h.Origin.Sent) && d.Node.HadDoubtSince(h.Origin.Sent):
 		// The stored high-water mark does not say which messages below it had been sent.
 		c.allowed[MarkedInDoubt]++
+	case d.Durable != "" && c.mesh.wasDisturbed(h):
+		c.allowed[MarkedAfterMove]++ // package compare judges these marks exactly
 	case h.Origin.AfterFailover:
 		c.allowed[MarkedAsResend]++
 	default:

@@ -130,6 +130,9 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 		other = "a branch that is to be committed is not"
 	}
 	for _, n := range m.w.Nodes() {
+		if n.IsGone() {
+			continue
+		}
 		if !n.Up() {
 			n.Start() // it was still stopping when the faults ended
 		}

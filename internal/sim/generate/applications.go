@@ -39,6 +39,7 @@ func (g *generator) applications() {
 	if g.has(Durables) {
 		g.durables()
 	}
+	g.roamers()
 	var brokers []string
 	for i := range g.Producers {
 		brokers = append(brokers, g.anyBroker())
@@ -170,7 +171,8 @@ func (g *generator) messageOptions() string {
 		g.priority() + g.delay()
 }
 
-// roaming gives a third of the plans with virtual topics or message groups roamingClients.
+// roaming gives roamingClients to a mesh, and to a third of the plans with virtual topics or message
+// groups.
 func (g *generator) roaming() string {
-	return when(g.has(VirtualTopics|Groups) && g.Seed%3 == 1, "roamingClients=true")
+	return when(g.Mesh != nil || (g.has(VirtualTopics|Groups) && g.Seed%3 == 1), "roamingClients=true")
 }

@@ -28,6 +28,9 @@ type generator struct {
 	targets []string    // the destinations that producers send to
 	kept    []string    // the targets whose subscriptions must miss nothing
 	ending  string      // further options of the final settle
+
+	events         []Event           // of a mesh
+	configurations map[string]string // what follows each broker's name in its command
 }
 
 // step is a command with its time.
@@ -39,7 +42,8 @@ type step struct {
 // Script generates the plan's script.
 func (p Plan) Script() Script {
 	p.reconcile()
-	g := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))}}
+	g := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))},
+		configurations: map[string]string{}}
 	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d flying=%d%s", p.Seed, g.millis(0, 1, 20),
 		g.millis(0, 5, 50), pick(g.dice, 1, 3, 50, 1000), pick(g.dice, 0, 0, 3, 40),
 		when(p.has(Transactions) && p.has(XA), "xa")+when(p.Given != nil, "trusted"))
@@ -49,6 +53,7 @@ func (p Plan) Script() Script {
 		g.network()
 	}
 	g.add("run 2s")
+	g.chooseEvents()
 	g.applications()
 	g.relays()
 	g.lastingFaults()
@@ -58,9 +63,10 @@ func (p Plan) Script() Script {
 	g.outages()
 	g.tails()
 	g.requesters()
+	g.maintenance()
 	ordered := p.Given == nil && !p.has(reordering) && !p.Replicated && !p.Outages &&
 		!p.Lasting && p.Consumers == 1 && g.tree()
-	g.add("guarantees%s%s", when(ordered, "ordered"),
+	g.add("guarantees%s%s%s", when(ordered, "ordered"), when(p.Mesh != nil, "roaming"),
 		when(len(g.kept) > 0, "kept=(%s)", strings.Join(g.kept, ",")))
 	slices.SortStableFunc(g.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	now := time.Duration(0)

@@ -27,10 +27,11 @@ func (g *generator) network() {
 			options = g.brokerOptions()
 		}
 		own := options + g.scheduler() + g.roaming()
-		g.add("broker %s%s%s%s%s", name, g.members(name, activeMQ)+when(g.Hubs, "hubLinks=1"),
+		g.configurations[name] = fmt.Sprint(g.members(name, activeMQ)+when(g.Hubs, "hubLinks=1"),
 			own+g.prioritize(name, own+g.virtual(name == fed)),
 			when(g.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", g.millis(5, 900, 900)),
-			g.virtual(name == fed))
+			g.virtual(name == fed), g.filePolicy())
+		g.add("broker %s%s", name, g.configurations[name])
 	}
 	g.links()
 }
@@ -64,7 +65,7 @@ func (g *generator) links() {
 // replays reports whether messages can go back over every link.
 func (g *generator) replays() bool {
 	unbalanced := func(line string) bool { return strings.Contains(line, "balanceQueues=false") }
-	return g.has(Replay) ||
+	return g.has(Replay) || g.File != nil ||
 		g.hasNoFilter() && !g.has(ActiveMQ) && !slices.ContainsFunc(g.lines, unbalanced)
 }
 
@@ -123,7 +124,18 @@ func (g *generator) paths(path []string, hops int) (n int) {
 // without Replay forbid it instead.
 func (g *generator) hasNoFilter() bool { return !g.has(Replay|Throttled) && g.Seed%2 == 0 }
 
+// filePolicy returns the line with the policy of the plan's file, if it has one.
+func (g *generator) filePolicy() string {
+	if g.File == nil || g.File.Policy == "" {
+		return ""
+	}
+	return "\n  " + g.File.Policy
+}
+
 func (g *generator) brokerOptions() string {
+	if g.File != nil {
+		return when(g.has(TempStore), "tempStore")
+	}
 	return when(g.has(Replay), "replay delay=%v", g.millis(0, 0, 0, 10, 500, 3000)) +
 		when(!g.has(Replay) && !g.hasNoFilter(), "replay=false") +
 		when(g.has(Selectors) && !g.hasNoFilter(), "selectorAware") +

@@ -10,6 +10,8 @@ package generate
 import (
 	"math/rand/v2"
 	"time"
+
+	"hopwire/internal/sim/shipped"
 )
 
 // Feature is a bit set of the features and faults that a script may contain.
@@ -121,6 +123,10 @@ type Plan struct {
 	Relays bool
 	// Lasting adds faults that do not heal. Draw never sets it; see withLastingFaults.
 	Lasting bool
+	// Mesh, if not nil, lets clients roam and adds maintenance. Draw never sets it; see withMesh.
+	Mesh *Mesh
+	// File, if not nil, has the policy of all brokers.
+	File *shipped.Settings
 	// Relapses makes brokers crash again as they start. Without it, they do so only by chance.
 	Relapses bool
 

@@ -21,6 +21,7 @@ type Search struct {
 	Replicated   bool      // see Plan
 	Relays       bool      // see Plan
 	Lasting      bool      // see Plan
+	Mesh         *Mesh     // see Plan
 	Workers      bool      // runs without faults, which check for waste
 	Options      script.Options
 }
@@ -62,6 +63,9 @@ func (s Search) Script(seed uint64) Script {
 	}
 	if s.Lasting {
 		p.withLastingFaults()
+	}
+	if s.Mesh != nil {
+		p.withMesh(s.Mesh)
 	}
 	return p.Script()
 }

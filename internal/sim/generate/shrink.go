@@ -22,6 +22,7 @@ type shrinker struct {
 	// keepNetwork means that the violation concerns this particular network. It would be trivial in
 	// one with fewer brokers or links.
 	keepNetwork bool
+	roams       bool // the script has "guarantees roaming"
 }
 
 // Shrink returns a short script that shows a violation of the same kind and reason as v. It removes
@@ -30,6 +31,9 @@ type shrinker struct {
 func Shrink(ctx context.Context, lines Script, v check.Violation, o script.Options) Script {
 	tries := 0
 	s := shrinker{lines: lines, keepNetwork: v.Kind == check.NoRoute || v.Kind == check.Stranded}
+	s.roams = slices.ContainsFunc(lines, func(command string) bool {
+		return strings.HasPrefix(command, "guarantees roaming")
+	})
 	s.shows = func(lines Script) (Script, bool) {
 		if tries++; tries > maxTries || ctx.Err() != nil {
 			return nil, false
@@ -88,7 +92,7 @@ func (s *shrinker) dropCommands(size int) {
 // simplify replaces command i by simpler ones as long as the violation remains.
 func (s *shrinker) simplify(i int) {
 	for again := true; again && i < len(s.lines) && !s.isFixed(s.lines[i]); {
-		again = slices.ContainsFunc(simpler(s.lines[i]), func(command string) bool {
+		again = slices.ContainsFunc(simpler(s.lines[i], s.roams), func(command string) bool {
 			lines := slices.Clone(s.lines)
 			lines[i] = command
 			return s.try(lines)
@@ -97,10 +101,10 @@ func (s *shrinker) simplify(i int) {
 }
 
 // needed lists the options without which a script would test something else.
-var needed = []string{"as", "name", "durable", "ttl", "excluded", "dynamic", "activemq"}
+var needed = []string{"as", "name", "durable", "ttl", "excluded", "dynamic", "activemq", "id"}
 
 // simpler returns the variants of a command that are one step simpler.
-func simpler(command string) (list []string) {
+func simpler(command string, roams bool) (list []string) {
 	if d, ok := runOf(command); ok {
 		for _, unit := range []time.Duration{d + 1, time.Second, time.Second / 10, time.Second / 100} {
 			if d%unit != 0 {
@@ -123,7 +127,8 @@ func simpler(command string) (list []string) {
 	options := cmp.Or(map[string]int{"world": 1, "sub": 3, "send": 3, "relay": 4}[words[0]], 2)
 	for i := options; i < len(words); i++ {
 		name, value, _ := strings.Cut(words[i], "=")
-		if slices.Contains(needed, name) || words[i-1] == "as" {
+		// Clients may roam only if all brokers have the setting.
+		if slices.Contains(needed, name) || (name == "roamingClients" && roams) || words[i-1] == "as" {
 			continue
 		}
 		list = append(list, with(i))

@@ -69,7 +69,7 @@ func (s *Script) sub(l line) error {
 	}
 	logIn(x.c, l)
 	if l.option("durable", "") != "" {
-		x.c.WithFixedID()
+		x.c.WithID(l.option("id", name))
 	}
 	x.leave()
 	if !l.has("stays") && !x.c.Connect(n) {

@@ -64,6 +64,8 @@ func (s *Script) start(l line) error {
 	return nil
 }
 
+func (s *Script) discard(l line) error { return s.at(l, (*sim.Node).Discard) }
+
 func (s *Script) backup(l line) error {
 	n, err := s.node(l.word(0))
 	if err != nil {

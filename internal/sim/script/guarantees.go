@@ -30,7 +30,8 @@ func (s *Script) guarantees(l line) error {
 	if s.monitor != nil {
 		return errors.New("the guarantees are already being checked")
 	}
-	extras := check.Extras{Ordered: l.has("ordered"), Thrifty: l.amount("thrifty", 0, maxMessages)}
+	extras := check.Extras{Ordered: l.has("ordered"), Roaming: l.has("roaming"),
+		Thrifty: l.amount("thrifty", 0, maxMessages)}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
 		extras.Kept = append(extras.Kept, destination(name))
 	}
@@ -51,6 +52,7 @@ func (s *Script) settle(l line) (err error) {
 	}
 	s.w.EndFaults()
 	s.w.Run(time.Second)
+	s.retireGoneBrokers()
 	s.checkRequesters()
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		x := s.clients[name]
@@ -58,6 +60,9 @@ func (s *Script) settle(l line) (err error) {
 		x.c.Close()
 		if x.spec.Durable != "" {
 			x.spec.Mode, x.spec.Work = sim.Auto, 0
+			if x.at.IsGone() {
+				x.at = s.survivor()
+			}
 			s.stay(x)
 		}
 	}
@@ -70,6 +75,28 @@ func (s *Script) settle(l line) (err error) {
 		s.printf("the guarantees hold")
 	}
 	return nil
+}
+
+// survivor returns the first broker that has not been discarded, or else the first.
+func (s *Script) survivor() *sim.Node {
+	i := slices.IndexFunc(s.w.Nodes(), func(n *sim.Node) bool { return !n.IsGone() })
+	return s.w.Nodes()[max(0, i)]
+}
+
+// retireGoneBrokers does what an operator must do for the brokers that have been discarded.
+func (s *Script) retireGoneBrokers() {
+	const noticeTime = time.Minute // until no link to them seems to be up
+	for _, gone := range s.w.Nodes() {
+		if !gone.IsGone() {
+			continue
+		}
+		s.w.Run(noticeTime)
+		for _, n := range s.w.Nodes() { // a broker with a new disk may not know it
+			if n.Up() {
+				n.Retire(gone.Name(), func(error) {})
+			}
+		}
+	}
 }
 
 // Violations returns the broken guarantees found so far.

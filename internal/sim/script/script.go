@@ -47,6 +47,7 @@ var verbs = map[string]func(*Script, line) error{
 	"delete":          (*Script).delete,
 	"demand":          (*Script).demand,
 	"departures":      (*Script).departures,
+	"discard":         (*Script).discard,
 	"disk":            (*Script).disk,
 	"drop":            (*Script).orphan,
 	"durables":        (*Script).durables,

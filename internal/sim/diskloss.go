@@ -1,0 +1,72 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// DiskLoss is the ledger's record of a disk that was replaced, restored or discarded.
+type DiskLoss struct {
+	Node     *Node
+	At       time.Duration
+	Backlogs []Backlog // what the disk had
+}
+
+// DiskLosses returns the lost disks, oldest first.
+func (l *Ledger) DiskLosses() []DiskLoss { return l.diskLosses }
+
+// loseDisk records that nobody will read the broker's disk again.
+func (n *Node) loseDisk() {
+	if n.group != nil {
+		return
+	}
+	ledger := n.w.ledger
+	loss := DiskLoss{Node: n, At: n.w.now, Backlogs: n.Backlogs()}
+	ledger.diskLosses = append(ledger.diskLosses, loss)
+	for _, h := range ledger.historiesIn(loss.Backlogs) {
+		h.OnLostDisk = true
+	}
+}
+
+// historiesIn returns the history of each message of some backlogs that an application has sent.
+func (l *Ledger) historiesIn(backlogs []Backlog) (all []*History) {
+	for _, b := range backlogs {
+		for _, m := range b.Messages {
+			if h := l.sends[m.ID]; h != nil {
+				all = append(all, h)
+			}
+		}
+	}
+	return all
+}
+
+// LostDiskSince reports whether the broker has lost a disk at or after t.
+func (n *Node) LostDiskSince(t time.Duration) bool {
+	return slices.ContainsFunc(n.w.ledger.diskLosses, func(loss DiskLoss) bool {
+		return loss.Node == n && loss.At >= t
+	})
+}
+
+// Discard crashes a broker for good, with its disk. Its peers learn nothing of that.
+func (n *Node) Discard() {
+	if n.isGone {
+		return
+	}
+	n.w.trace("%s: is gone", n.cfg.Name)
+	n.Crash(false, 0)
+	n.loseDisk()
+	n.isGone = true
+}
+
+// IsGone reports whether the broker has been discarded.
+func (n *Node) IsGone() bool { return n.isGone }
+
+// BornBefore returns the last time up to t at which the broker started with a new or restored store.
+func (n *Node) BornBefore(t time.Duration) (born time.Duration) {
+	for _, at := range n.births {
+		if at <= t {
+			born = at
+		}
+	}
+	return born
+}
