@@ -56,7 +56,7 @@ slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted))
 pgo = cmd/hopwire/release.pgo
 
 .PHONY: help build dist site test test-core test-slow test-unraced test-system test-timed test-all \
-	race lint api console lint-console fmt vuln fuzz sim pairings mutants interop unittests soak \
+	race lint api console lint-console fmt vuln fuzz sim searches pairings mutants interop unittests soak \
 	soak-short failover devices platforms deps
 
 build:
@@ -84,8 +84,8 @@ dist:
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
 busy = test test-core test-slow test-unraced test-system
-$(busy) test-timed soak-short interop sim fuzz lint api: export CGO_ENABLED = 0
-$(busy) test-timed soak-short race interop sim fuzz lint api: export GOFLAGS += -trimpath -vet=off
+$(busy) test-timed soak-short interop sim searches fuzz lint api: export CGO_ENABLED = 0
+$(busy) test-timed soak-short race interop sim searches fuzz lint api: export GOFLAGS += -trimpath -vet=off
 $(busy) race: export HOPWIRE_BUSY = 1
 test test-core: export HOPWIRE_QUICK = 1
 
@@ -167,6 +167,11 @@ sim:
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing -run AMovingDevice
 	HOPWIRE_SEEDS=$(or $(SEEDS),20000) go test -count 1 -timeout 0 ./test/routing \
 	  -run NetworkRetainsWhatOneBrokerWould
+
+# The full ranges of the simulation's seeds and of the comparison's programs, for a release.
+searches:
+	HOPWIRE_SEEDS=100000 go test -count 1 -timeout 0 ./internal/sim
+	HOPWIRE_SEEDS=20000 go test -count 1 -timeout 0 ./internal/sim/compare
 
 pairings:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings

@@ -19,8 +19,17 @@ jobs:
           fetch-depth: 0 # test/upgrade builds the releases from their commits
       - uses: ./.github/actions/setup
       - run: make deps soak-short
+  searches:
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make searches
   release:
-    needs: [ci, soak-short]
+    needs: [ci, soak-short, searches]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:

@@ -42,10 +42,45 @@ func playBalanced(p *program, s scenario) {
 	s.play(p)
 	got := strings.ReplaceAll(p.said.String(), p.name, "NAME")
 	// The known difference "order": what a consumer gives back comes from another broker.
-	if strings.Contains(p.want, "redelivered") && slices.Equal(sortedLines(got), sortedLines(p.want)) {
+	if slices.Equal(redeliveriesLast(got), redeliveriesLast(p.want)) {
 		return
 	}
 	p.compare("clients", s, got)
 }
 
-func sortedLines(text string) []string { return slices.Sorted(strings.Lines(text)) }
+// redeliveriesLast returns the lines of a transcript. In each list of messages, those that are marked
+// as redelivered are sorted and come last. All other lines keep their order.
+func redeliveriesLast(transcript string) (lines []string) {
+	var redelivered []string
+	endList := func() {
+		slices.Sort(redelivered)
+		lines = append(lines, redelivered...)
+		redelivered = nil
+	}
+	for line := range strings.Lines(transcript) {
+		switch isMessage := strings.HasPrefix(line, "  "); {
+		case isMessage && strings.Contains(line, " redelivered"):
+			redelivered = append(redelivered, line)
+		case isMessage:
+			lines = append(lines, line)
+		default:
+			endList()
+			lines = append(lines, line)
+		}
+	}
+	endList()
+	return lines
+}
+
+func TestOnlyRedeliveredMessagesMayMoveBehindALoadBalancer(t *testing.T) {
+	const want = "first: 3\n  m0 redelivered\n  m1\n  m2\nlast: 0\n"
+	for got, isAlike := range map[string]bool{
+		"first: 3\n  m1\n  m0 redelivered\n  m2\nlast: 0\n": true,
+		"first: 3\n  m0 redelivered\n  m2\n  m1\nlast: 0\n": false,
+		"first: 3\n  m1\n  m2\nlast: 0\n  m0 redelivered\n": false,
+	} {
+		if slices.Equal(redeliveriesLast(got), redeliveriesLast(want)) != isAlike {
+			t.Errorf("%q counts as %q: %v, want %v", got, want, !isAlike, isAlike)
+		}
+	}
+}

@@ -13,13 +13,28 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// outage is the time from the failure of a broker or a link until all links are up again.
+// outage is the time from the failure of a broker until all links are up again.
 type outage struct{ from, to time.Time }
+
+// linkFailure is a link between two brokers that has failed. They may have gone on sending into it
+// until noticed.
+type linkFailure struct {
+	ends          []string
+	from, noticed time.Time
+}
+
+// mayHaveHeld reports whether a message may have been on the link when that failed.
+func (f linkFailure) mayHaveHeld(a verify.Anomaly) bool {
+	// A backlog that follows its subscriber crosses the link on only a part of its way.
+	passedAnEnd := slices.Contains(f.ends, a.SentTo) || slices.Contains(f.ends, a.ReceivedFrom)
+	return passedAnEnd && a.Sent.Before(f.noticed) && a.Time.After(f.from)
+}
 
 // operations is a triangle that goes through the events of an ordinary week.
 type operations struct {
 	*site
-	outages, linkOutages []outage
+	outages      []outage
+	linkFailures []linkFailure
 }
 
 var ordinaryEvents = []struct {
@@ -33,10 +48,8 @@ var ordinaryEvents = []struct {
 		}
 	}},
 	{"a kill", func(o *operations, n *node) { o.restart(n, n.Kill9) }},
-	{"a cut link", func(o *operations, n *node) { o.breakLink(n, n.inbound.Cut) }},
-	{"a silent link", func(o *operations, n *node) {
-		o.breakLink(n, func() { n.inbound.Swallow(proxy.Both) })
-	}},
+	{"a cut link", func(o *operations, n *node) { o.breakLink(n, false) }},
+	{"a silent link", func(o *operations, n *node) { o.breakLink(n, true) }},
 	{"only redeployments", func(o *operations, _ *node) { o.awaitConfirmed(100) }},
 }
 
@@ -49,13 +62,25 @@ func (o *operations) restart(n *node, stop func()) {
 	o.outages = append(o.outages, outage{from, time.Now()})
 }
 
-func (o *operations) breakLink(n *node, fail func()) {
-	from := time.Now()
-	fail()
+// breakLink breaks the link over which the previous broker of the ring reaches n.
+func (o *operations) breakLink(n *node, silently bool) {
+	previous := o.nodes[(slices.Index(o.nodes, n)+len(o.nodes)-1)%len(o.nodes)]
+	f := linkFailure{ends: []string{previous.Name(), n.Name()}, from: time.Now()}
+	if silently {
+		n.inbound.Swallow(proxy.Both)
+	} else {
+		n.inbound.Cut()
+		previous.awaitBridges(o.t, 1)
+		n.awaitBridges(o.t, 1)
+		f.noticed = time.Now()
+	}
 	o.awaitConfirmed(1 + rand.N(60))
 	o.heal(n)
 	o.awaitLinks()
-	o.linkOutages = append(o.linkOutages, outage{from, time.Now()})
+	if silently {
+		f.noticed = time.Now()
+	}
+	o.linkFailures = append(o.linkFailures, f)
 }
 
 func (o *operations) awaitLinks() {
@@ -84,8 +109,11 @@ func (o *operations) isExcused(f verify.Finding, a verify.Anomaly) bool {
 		return overlaps(o.outages, a.Sent, a.Time.Add(replyTime))
 	case ledger.OutOfOrder:
 		// Only a group keeps its order when a failed link changes the route.
+		wasOnAFailedLink := slices.ContainsFunc(o.linkFailures, func(f linkFailure) bool {
+			return f.mayHaveHeld(a)
+		})
 		isOrdered := a.Application == verify.Groups ||
-			(a.Application == verify.Durable && !overlaps(o.linkOutages, a.Sent, a.Time))
+			(a.Application == verify.Durable && !wasOnAFailedLink)
 		return !isOrdered || f.Code == "REDELIVERED" || overlaps(o.outages, a.Sent, a.Time)
 	}
 	return false
