@@ -27,8 +27,8 @@ import (
 // queue back. A broker that still uses the queue answers a deletion with a later state of its own.
 //
 // A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, whichever
-// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones that
-// have changed last replace the others.
+// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones
+// that have changed last replace the others.
 
 const (
 	// virtualCommand has a virtualUpdate in JSON.
@@ -147,7 +147,8 @@ func (h Hooks) CheckNotDeleted(queue message.Destination, peer message.BrokerID)
 	if !state.Deleted || state.Inactive || h.p.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
 		return nil
 	}
-	return message.Errorf(message.IllegalState, "%s was deleted while the message was under way", queue)
+	return message.Errorf(message.IllegalState, "%s was deleted while the message was under way",
+		queue)
 }
 
 func (v *virtualQueues) restore(records []store.Record) {

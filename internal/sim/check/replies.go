@@ -34,8 +34,8 @@ func isResentRequest(h *sim.History) bool {
 	return h.ResentElsewhere && h.Message.ReplyTo.IsTemp()
 }
 
-// hasRequesterMoved reports whether a message is a request or a reply of a requester that has failed
-// over to another broker. Those of its old broker and of its new one have no order.
+// hasRequesterMoved reports whether a message is a request or a reply of a requester that has
+// failed over to another broker. Those of its old broker and of its new one have no order.
 func (m *Monitor) hasRequesterMoved(h *sim.History) bool {
 	temp := h.Dest
 	if !temp.IsTemp() && h.Message != nil {
