@@ -211,6 +211,10 @@ func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
 		}
 		return
 	}
+	if x.Class == message.DestinationRemoved.Class() {
+		s.onQueueDeleted(p, x)
+		return
+	}
 	reason := unsendableReason(x)
 	if reason != "" && s.setAside(p, reason, x) {
 		return

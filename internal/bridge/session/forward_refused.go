@@ -141,6 +141,23 @@ func (s *Session) setAside(p pending, r message.Reason, x *message.Throwable) bo
 	return true
 }
 
+// onQueueDeleted handles a message whose queue was deleted on the peer meanwhile. That is no fault,
+// and this broker is about to delete the queue too. No later message would end the suspension, so
+// it ends by itself.
+func (s *Session) onQueueDeleted(p pending, x *message.Throwable) {
+	queue := p.destination()
+	s.settle(p.sub, p.ref, network.Returned)
+	if !s.suspended.refuse(queue, message.NoDemand, x.Error(), s.group.env.Mono()) {
+		return
+	}
+	s.group.env.After(firstRetryDelay, func() {
+		delete(s.suspended, queue)
+		if s.phase == Running {
+			s.wakeAll(queue)
+		}
+	})
+}
+
 // onUnexpectedResponse handles a response that is late, or that concerns an asynchronous message.
 func (s *Session) onUnexpectedResponse(r *message.Response) {
 	reason := unsendableReason(r.Exception)

@@ -49,7 +49,7 @@ func (in *Ingress) loadDedup(s *Send) outcome {
 		}
 	} else if err := in.peering.CheckNotDeleted(s.Name, s.Peer.ID); err != nil {
 		// The check is here because this step creates the queue, also when it is retried.
-		s.Refuse(err)
+		in.refuseForDeleted(s, err)
 		return finished
 	}
 	d := s.Dest()
@@ -60,6 +60,17 @@ func (in *Ingress) loadDedup(s *Send) outcome {
 		d.Dedup.RaiseLimit(s.Peer.ID, recordLimit(d, s.Peer))
 	}
 	return proceed
+}
+
+// refuseForDeleted finishes a peer's send to a deleted queue. The peer has no copy of an
+// asynchronous one, and would take an error for a fault of the link.
+func (in *Ingress) refuseForDeleted(s *Send, err error) {
+	in.rt.Count(message.DestinationRemoved)
+	if s.Conn != nil && !s.ResponseRequired() {
+		s.Abandon()
+		return
+	}
+	s.Refuse(err)
 }
 
 // canCheck reports whether the memory has all that is needed to recognise a send as a duplicate.

@@ -147,8 +147,8 @@ func (h Hooks) CheckNotDeleted(queue message.Destination, peer message.BrokerID)
 	if !state.Deleted || state.Inactive || h.p.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
 		return nil
 	}
-	return message.Errorf(message.IllegalState, "%s was deleted while the message was under way",
-		queue)
+	return &message.Throwable{Class: message.DestinationRemoved.Class(), Kind: message.IllegalState,
+		Message: queue.String() + " was deleted while the message was under way"}
 }
 
 func (v *virtualQueues) restore(records []store.Record) {
