@@ -3,11 +3,14 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"hopwire/internal/domain/message"
 )
 
 // DiskLoss is the ledger's record of a disk that was replaced, restored or discarded.
 type DiskLoss struct {
 	Node     *Node
+	ID       message.BrokerID // that the broker had with it
 	At       time.Duration
 	Backlogs []Backlog // what the disk had
 }
@@ -21,7 +24,7 @@ func (n *Node) loseDisk() {
 		return
 	}
 	ledger := n.w.ledger
-	loss := DiskLoss{Node: n, At: n.w.now, Backlogs: n.Backlogs()}
+	loss := DiskLoss{Node: n, ID: n.ID(), At: n.w.now, Backlogs: n.Backlogs()}
 	ledger.diskLosses = append(ledger.diskLosses, loss)
 	for _, h := range ledger.historiesIn(loss.Backlogs) {
 		h.OnLostDisk = true

@@ -71,7 +71,7 @@
 //	    Retires the peer c as hopwire retire does on a. With tries, a refusal is not printed. With
 //	    leaving, c retires itself and stops, as at the end of hopwire hand-over; it moves nothing.
 //	discard a
-//	    Crashes a broker for good, with its disk. settle retires it, if the script has not.
+//	    Crashes a broker for good, with its disk. settle retires the id of each lost disk.
 //	clock a ahead=-1h
 //	    Sets the skew of the broker's wall clock.
 //	lock a · unlock a

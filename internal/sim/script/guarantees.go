@@ -83,17 +83,18 @@ func (s *Script) survivor() *sim.Node {
 	return s.w.Nodes()[max(0, i)]
 }
 
-// retireGoneBrokers does what an operator must do for the brokers that have been discarded.
+// retireGoneBrokers retires the broker ids that have gone with their disks, as an operator must. With
+// inDoubtTimeout="never", not even a successor under the same name releases what waits for one.
 func (s *Script) retireGoneBrokers() {
 	const noticeTime = time.Minute // until no link to them seems to be up
-	for _, gone := range s.w.Nodes() {
-		if !gone.IsGone() {
+	for _, loss := range s.w.Ledger().DiskLosses() {
+		if loss.ID == loss.Node.ID() && !loss.Node.IsGone() { // it was restored
 			continue
 		}
 		s.w.Run(noticeTime)
 		for _, n := range s.w.Nodes() { // a broker with a new disk may not know it
 			if n.Up() {
-				n.Retire(gone.Name(), func(error) {})
+				n.Retire(string(loss.ID), func(error) {})
 			}
 		}
 	}
