@@ -210,7 +210,7 @@ func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
 // followSubscribers creates the tables of that network.
 func (b *Broker) followSubscribers(clients *roaming.Network, o *Options) {
 	b.subscribers = mqttsession.NewSubscribers(mqttsession.Deps{Runtime: b.rt, Journal: b.journal,
-		Dests: b.dests, Conns: b.conns, Network: clients, Handovers: b.Peering},
+		Dests: b.dests, Conns: b.conns, Access: b.access, Network: clients, Handovers: b.Peering},
 		mqttsession.Config{FollowTimeout: o.FollowDurable, LastRun: o.LastRun},
 		func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) })
 	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())

@@ -327,7 +327,7 @@ func (c *Connection) changeDestination(info *message.DestinationInfo) error {
 func (c *Connection) answerDestinationInfo(info *message.DestinationInfo, err error) {
 	isNewTemp := err == nil && info.Op == message.AddDestination && info.Destination.IsTemp()
 	if isNewTemp && c.b.rt.Roaming && info.ResponseRequired && !c.conn.IsBridge {
-		c.b.network.WhenKnown(func() { c.conn.Answer(info, nil) })
+		c.b.network.WhenKnown(func(bool) { c.conn.Answer(info, nil) })
 		return
 	}
 	c.conn.Answer(info, err)

@@ -67,6 +67,8 @@
 //	    Starts a broker that is down with an empty store, and so with a new id.
 //	backup a · start a restored
 //	    Saves the store as hopwire backup does; starts a broker that is down from its last backup.
+//	start a lastRun
+//	    Starts a broker that is down as hopwire hand-over does, which moves its subscriptions.
 //	retire a c [tries] · retire c leaving
 //	    Retires the peer c as hopwire retire does on a. With tries, a refusal is not printed. With
 //	    leaving, c retires itself and stops, as at the end of hopwire hand-over; it moves nothing.

@@ -196,6 +196,7 @@ func (d *demandSub) metadata() network.DurableMetadata {
 		t.Groups = d.onlyGroups()
 	}
 	if s.hello.HopwireLevel > 0 {
+		t.Members = d.subscriberSum()
 		return t
 	}
 	t.Subscribers = slices.Clone(d.stored.remembered)
@@ -206,6 +207,22 @@ func (d *demandSub) metadata() network.DurableMetadata {
 		}
 	}
 	return t
+}
+
+// subscriberSum returns the value of network.DurableMetadata.Members.
+func (d *demandSub) subscriberSum() network.SubscriberSum {
+	s := d.session
+	if !s.group.roaming || d.stored.hasPlaceholder() {
+		return 0
+	}
+	var keys []network.DurableKey
+	for i := range d.Members {
+		// The messages for a durable route have their own targets.
+		if m := &d.Members[i]; len(m.Path) == 0 || !s.table.Routed {
+			keys = append(keys, network.DurableKey{ClientID: m.ClientID, Name: m.SubscriptionName})
+		}
+	}
+	return network.SumOf(keys)
 }
 
 // neverSuppressed reports whether the subscription must stay even if another path serves its

@@ -8,8 +8,9 @@ import (
 
 // Network is the other brokers. Package roaming implements it.
 type Network interface {
-	// WhenKnown calls done when they know this broker's consumers, or have not answered in time.
-	WhenKnown(done func())
+	// WhenKnown calls done when they know this broker's consumers, or with a doubt when one has not
+	// answered in time.
+	WhenKnown(done func(doubt bool))
 }
 
 // SetNetwork connects the other brokers.
@@ -41,9 +42,21 @@ func (c *Consumer) confirmWhenKnown() {
 			c.conn.Answer(c.info, nil)
 		}
 	}
-	if c.durable != nil {
+	s := c.durable
+	if s != nil {
 		due++
 		c.m.journal.WhenDurable(arrive)
 	}
-	c.m.network.WhenKnown(arrive)
+	// The other brokers keep a subscription's messages also while it has no consumer. A framework may
+	// open one for each message.
+	if s != nil && s.IsKnown {
+		arrive()
+		return
+	}
+	c.m.network.WhenKnown(func(doubt bool) {
+		if s != nil && !s.IsShared() {
+			s.IsKnown = !doubt
+		}
+		arrive()
+	})
 }

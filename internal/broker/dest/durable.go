@@ -45,6 +45,8 @@ type Durable struct {
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog
+	// IsKnown means that all brokers have confirmed since the start that they know the subscription.
+	IsKnown bool
 	// IsPart means that it holds messages for another subscription of its client, and ends with that.
 	IsPart bool
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not
@@ -61,8 +63,12 @@ type Durable struct {
 	others   []Consumer    // of a shared subscription, beside Consumer
 	began    instant       // see durable_start.go
 	owner    *access.Owner // may be nil; see durable_owner.go
-	doubt    doubt         // see durable_follow.go
+	doubt    doubt         // see durable_doubt.go
+	spares   spares        // see durable_spare.go
 	renamed  bool
+
+	holds        int    // see Hold
+	whenReleased func() // may be nil
 
 	local message.ConnectionID // whose messages noLocal excludes, or ""
 

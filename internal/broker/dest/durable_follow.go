@@ -15,7 +15,8 @@ import (
 
 // History knows what a subscriber has consumed on any broker.
 type History interface {
-	// Consumed is called in the write group that deletes a message which the client has acknowledged.
+	// Consumed is called in the write group that deletes a message which the client has acknowledged,
+	// or which has become a dead letter.
 	Consumed(e *queue.Entry)
 	// Repeats reports whether the client has had a message that is about to be delivered.
 	Repeats(e *queue.Entry) bool
@@ -33,62 +34,6 @@ func (d *Destination) noteAcknowledged(e *queue.Entry) {
 	if s := d.Durable; s != nil && s.History != nil {
 		s.History.Consumed(e)
 	}
-}
-
-// doubt says which of a subscription's messages its subscriber may have had on another broker.
-type doubt struct {
-	pendingUpTo uint64  // the position of the last such entry
-	since       instant // if not zero, messages from before it are marked when they arrive
-	// sentBefore marks a peer's messages that have an earlier timestamp. EndDoubt does not end that.
-	sentBefore int64
-}
-
-// DoubtPending marks the messages that the subscription has now as redelivered.
-func (s *Durable) DoubtPending() { s.doubt.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
-
-// Doubt is DoubtPending, and also for the older messages that arrive until EndDoubt.
-func (s *Durable) Doubt() {
-	rt := s.Dest.r.rt
-	s.DoubtPending()
-	s.doubt.since = instant{mono: rt.Mono(), wall: rt.Wall()}
-}
-
-// DoubtArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
-// time in ms since the epoch. Messages that are handed over have their own marks.
-func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
-
-// EndDoubt stops the marking of messages that arrive.
-func (s *Durable) EndDoubt() { s.doubt.since = instant{} }
-
-// MarkIfDoubted must be called before an entry is delivered or handed over. Marking it only then
-// spares reading a backlog from the store.
-func (s *Durable) MarkIfDoubted(e *queue.Entry) {
-	if message.Position(e.Seq) <= s.doubt.pendingUpTo {
-		s.Dest.MarkRedelivered(e)
-	}
-}
-
-// doubtsDeposit reports whether a peer's message may have been published before the doubt began.
-func (s *Durable) doubtsDeposit(k *Deposit) bool {
-	m, since := k.Message, s.doubt.since
-	if len(m.BrokerPath) == 0 {
-		return false
-	}
-	// A broker that restarts takes its messages for younger than they are, so the producer's clock
-	// counts too. If that is behind, some messages are marked needlessly.
-	isOldByProducer := m.Timestamp != 0 && m.Timestamp < max(since.wall, s.doubt.sentBefore)
-	isOldByAge := k.published != instant{} && since != instant{} && k.published.mono < since.mono
-	return isOldByProducer || isOldByAge
-}
-
-// Marked returns a copy from another subscription as this one must store it.
-func (s *Durable) Marked(m *message.Message) *message.Message {
-	if s.doubt.since == (instant{}) || m.RedeliveryCounter > 0 {
-		return m
-	}
-	m = m.Clone()
-	m.RedeliveryCounter = 1
-	return m
 }
 
 // namePrefix and a subscription's id are the key of the record that holds its name, if that is not
@@ -160,6 +105,7 @@ func (s *Durable) Postpone(m *message.Message, delay time.Duration) error {
 		return nil
 	}
 	s.History.Postponed(delay)
+	s.Dest.r.durables.postponed++
 	return m.SetProperties(message.Property{Name: clientIDProperty, Value: s.Key.ClientID},
 		message.Property{Name: subscriptionProperty, Value: s.Key.Name})
 }

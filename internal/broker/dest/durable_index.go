@@ -39,6 +39,7 @@ type durables struct {
 	earlierRuns   uint64 // the highest sequence that an earlier run can have put in a topic log
 	restored      bool   // the store had a client's subscription when the broker started
 	owned         bool   // the broker has an authorizer, so subscriptions get owners
+	postponed     uint64 // the calls of History.Postponed
 }
 
 func newDurables() durables {

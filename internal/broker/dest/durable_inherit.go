@@ -17,10 +17,7 @@ type inheritance struct {
 	seen     map[inherited]bool
 	sources  []inheritSource
 	next     uint64 // the sequence at which reading of sources[0] continues
-
-	// These are for CopyBacklog.
-	after  uint64
-	wanted func(*message.Message) bool
+	kept     *Kept  // set for CopyBacklog
 }
 
 // inheritSource is one band of another subscription. Its messages from sequence end on are
@@ -86,13 +83,22 @@ func (i *inheritance) fromMemory() {
 	}
 	slices.SortFunc(now, bySeq)
 	i.add(now)
-	if len(committing) > 0 {
-		slices.SortFunc(committing, bySeq)
-		i.s.Dest.r.journal.WhenAllDurable(func() {
-			if !i.s.Dest.Gone {
-				i.add(committing)
-			}
-		})
+	if len(committing) == 0 {
+		i.end()
+		return
+	}
+	slices.SortFunc(committing, bySeq)
+	i.s.Dest.r.journal.WhenAllDurable(func() {
+		if !i.s.Dest.Gone {
+			i.add(committing)
+		}
+		i.end()
+	})
+}
+
+func (i *inheritance) end() {
+	if i.kept != nil {
+		i.kept.end(i.s)
 	}
 }
 
@@ -100,10 +106,11 @@ func (i *inheritance) fromMemory() {
 func (i *inheritance) isNew(e *queue.Entry) bool {
 	m := e.Message
 	key := inherited{m.ID, m.Destination}
-	if !m.Persistent || i.seen[key] || i.bindings[m.Destination] == nil {
-		return false
+	isWanted := m.Persistent
+	if i.kept != nil {
+		isWanted = i.kept.wants(e)
 	}
-	if i.wanted != nil && (message.Position(e.Seq) <= i.after || !i.wanted(m)) {
+	if !isWanted || i.seen[key] || i.bindings[m.Destination] == nil {
 		return false
 	}
 	i.seen[key] = true
@@ -123,12 +130,17 @@ func (i *inheritance) step() {
 		if i.sources = i.sources[1:]; len(i.sources) > 0 {
 			i.beginSource()
 		} else {
-			i.s.Copying = false
+			i.end()
 		}
 		return
 	}
 	source.sub.Dest.ReadStored(i.next, source.end, func(page []*queue.Entry, next uint64) {
 		if d.Gone {
+			i.end()
+			return
+		}
+		if next == i.next && i.kept != nil { // the originals may be deleted after the copy
+			d.r.rt.After(copyRetry, i.step)
 			return
 		}
 		if next == i.next {
@@ -148,13 +160,16 @@ func (i *inheritance) add(entries []*queue.Entry) {
 	defer r.journal.End(r.journal.Begin())
 	for _, e := range entries {
 		m := e.Message
-		if m.Expired(r.rt.Wall()) {
+		if m.Expired(r.rt.Wall()) && !s.Dest.Queue.KeepsExpired {
 			continue // the source subscription counts it
 		}
 		if why := s.Refuses(m); why != "" {
 			s.Dest.Reasons[why]++
 			continue
 		}
-		i.bindings[m.Destination].Put(s.Marked(withoutTargets(m)), nil)
+		if i.kept != nil {
+			m = i.kept.copyOf(r, e)
+		}
+		i.bindings[m.Destination].Put(withoutTargets(m), nil)
 	}
 }

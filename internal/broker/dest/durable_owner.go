@@ -64,6 +64,17 @@ func (s *Durable) SetRights(r *access.Rights) {
 	s.updateScope()
 }
 
+// Owner returns the user of the subscription's latest consumer, or nil.
+func (s *Durable) Owner() *access.Owner { return s.owner }
+
+// ContinueOwner gives a new subscription the owner of the one that it continues, or none.
+func (s *Durable) ContinueOwner(owner *access.Owner) {
+	if s.Dest.r.durables.owned {
+		s.setOwner(owner)
+		s.updateScope()
+	}
+}
+
 // confirmOwner ends the provisional state of an owner who may read all that is left.
 func (s *Durable) confirmOwner() {
 	if o := s.owner; o != nil && o.Provisional && s.mayReadPending(o.Rights()) {

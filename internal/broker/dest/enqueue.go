@@ -298,7 +298,7 @@ func (s *Staged) Release() {
 	for _, x := range s.entries {
 		switch {
 		case x.Dest.Gone:
-		case x.Entry.Message.Expired(s.r.rt.Wall()):
+		case x.Entry.Message.Expired(s.r.rt.Wall()) && !x.Dest.Queue.KeepsExpired:
 			x.Dest.Expire(x.Entry)
 		default:
 			ready.Add(x.Dest, x.Entry)

@@ -43,7 +43,15 @@ func (d *Destination) Poison(e *queue.Entry, cause string) {
 // Reject is Poison for an entry that a client's consumer has given up on. Only such a message may
 // succeed if it is delivered again.
 func (d *Destination) Reject(e *queue.Entry, cause string) {
-	d.deadLetterEntry(e, DeadLetter{Cause: cause, Rejected: true, Redelivery: e.Redelivery})
+	defer d.r.journal.End(d.r.journal.Begin())
+	postponed := d.r.durables.postponed
+	d.DeadLetter(DeadLetter{Message: e.Message, Cause: cause, Rejected: true,
+		Redelivery: e.Redelivery})
+	// Another broker's copy must not bring it back, but the redeliveryPlugin may.
+	if d.r.durables.postponed == postponed {
+		d.noteAcknowledged(e)
+	}
+	d.RemoveEntry(e)
 }
 
 // deadLetterEntry removes an entry and stores its dead letter in one write group.
@@ -54,9 +62,14 @@ func (d *Destination) deadLetterEntry(e *queue.Entry, l DeadLetter) {
 	d.RemoveEntry(e)
 }
 
-// Expire dead-letters and removes an expired entry.
+// Expire dead-letters and removes an expired entry. A spare copy is only removed.
 func (d *Destination) Expire(e *queue.Entry) {
 	defer d.r.journal.End(d.r.journal.Begin())
+	if d.Durable != nil && d.Durable.expiresAsSpare(e) {
+		d.CountReason(message.DuplicateMessage, 1)
+		d.RemoveEntry(e)
+		return
+	}
 	d.countExpired(e.Message)
 	d.deadLetterEntry(e, DeadLetter{Cause: ExpiredCause(e.Message), Expired: true})
 }
@@ -66,6 +79,10 @@ func (d *Destination) Expire(e *queue.Entry) {
 func (d *Destination) ExpireOnArrival(m *message.Message, w journal.Waiter) bool {
 	if m.Expiration == 0 || !m.Expired(d.r.rt.Wall()) {
 		return false
+	}
+	if d.wantsOnlySpares(m) {
+		d.CountReason(message.DuplicateMessage, 1)
+		return true
 	}
 	d.countExpired(m)
 	cause := ExpiredCause(m)

@@ -66,7 +66,7 @@ type expiryScan struct {
 }
 
 func (d *Destination) scansExpiry() bool {
-	return d.Queue != nil && !d.Gone && d.Policy.Expiry.Period != 0
+	return d.Queue != nil && !d.Gone && d.Policy.Expiry.Period != 0 && !d.Queue.KeepsExpired
 }
 
 func (s *expiryScan) scanMemory() {

@@ -32,6 +32,9 @@ type arrival struct {
 	holders map[message.BrokerID]roaming.Route // the brokers that have made offers
 	end     loop.Timer                         // forgets what the successors have had
 
+	keptFirst bool // kept messages belong before the live part; see beginWithKept
+	isUnknown bool // other brokers may not know the subscription yet
+
 	// The state of lineage.Sources[0].
 	active   bool
 	number   uint64 // of its pull
@@ -158,7 +161,7 @@ func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
 			sources = append(sources, o.Sources...)
 		}
 	}
-	live := source{Broker: s.t.rt.ID, Stamp: livePart}
+	live := s.t.liveSource()
 	if i := slices.Index(sources, live); i >= 0 { // it has everything that the later ones have
 		sources = sources[:i]
 	}
@@ -167,8 +170,11 @@ func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
 		s.makeRoom(sub, before.Stamp)
 		// A frozen part that no offer lists must be drained too.
 		for _, p := range s.subscriptions[sub.Filter].Parts {
-			if x := (source{live.Broker, p.Stamp}); x != live && !slices.Contains(sources, x) {
-				sources = append(sources, x)
+			isListed := slices.ContainsFunc(sources, func(x source) bool {
+				return x.Broker == live.Broker && x.Stamp == p.Stamp
+			})
+			if p.Stamp != livePart && !isListed {
+				sources = append(sources, source{Broker: live.Broker, Stamp: p.Stamp})
 			}
 		}
 	}
@@ -275,7 +281,7 @@ func (s *Session) acceptLate(o *offer) {
 	s.mergeEnded(o)
 	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
 		s.keepOnly(definitionOf(sub), o)
-		s.endDoubt()
+		s.endDoubt(o)
 	}
 	if s.conn == nil && len(s.missing(o)) > 0 {
 		s.unsettle()
@@ -284,7 +290,8 @@ func (s *Session) acceptLate(o *offer) {
 	}
 	added := s.merge(o)
 	if s.jms != nil {
-		s.applyDoubt()
+		s.applyOffers(o)
+		s.placeKept(o)
 	}
 	s.unsettle()
 	s.save()
@@ -379,6 +386,9 @@ func (s *Session) endArrival() {
 func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp = s.header.Stamp
 	p.To = s.successors()
+	if s.jms != nil {
+		p.Doubt = s.doubtForPull()
+	}
 	p.Ended = map[string]roaming.Stamp{}
 	for filter := range p.To {
 		if stamp := s.ended[filter]; stamp != 0 {
@@ -397,6 +407,8 @@ func (s *Session) advance() {
 	}
 	from, reached := a.holders[h.Sources[0].Broker]
 	switch next := h.Sources[0]; {
+	case a.isUnknown && next.Broker != s.t.rt.ID && next.Kept, a.isUnknown && next == s.t.liveSource():
+		// Until then, the other brokers keep messages that the live part does not get.
 	case next.Broker == s.t.rt.ID:
 		s.drain(next.Stamp)
 	case reached:
@@ -406,7 +418,7 @@ func (s *Session) advance() {
 		a.final = next.Stamp != livePart || s.t.rt.Mono() >= a.since+overlap
 		s.pull(from, &pull{Only: &next, Number: a.number})
 		s.awaitProgress()
-	case s.conn != nil:
+	case s.conn != nil, s.t.network.Scope() == roaming.Alone:
 		s.nextSource()
 	}
 }
@@ -480,7 +492,7 @@ func (s *Session) drain(stamp roaming.Stamp) {
 		name := sub.part(stamp)
 		switch from, to := s.durable(name), s.durable(sub.Durable); {
 		case name == "": // this filter has no such part
-		case to != nil && to.Copying:
+		case to != nil && to.Copying, from != nil && from.Copying && from.Size() == 0:
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)

@@ -31,6 +31,8 @@ type lineage struct {
 
 	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
 	Follows roaming.Stamp `json:"follows,omitempty"`
+	// LeftAt is when the session left, in ms since the epoch. The successor gets later messages itself.
+	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
 
@@ -57,6 +59,7 @@ type claim struct {
 	doubt  bool          // as in roaming.Network.Flood
 
 	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
+	kept      []*offer      // in Subscribers; see kept.go
 	contested bool          // another broker has said that the session is connected there
 }
 
@@ -133,6 +136,7 @@ func (t *Table) ask(x *claim, ready func()) (waits bool) {
 // ClientIDs implements roaming.Sessions.
 func (t *Table) ClientIDs() []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(t.byClientID)), maps.Keys(t.claims))
+	all = append(all, t.directory.keptClientIDs()...)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -143,9 +147,18 @@ func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 		return x.Claim, true
 	}
 	if s := t.byClientID[clientID]; s != nil && s.roams() {
-		return s.claim(), true
+		c = s.claim()
+		held = true
 	}
-	return c, false
+	kept := t.directory.keptListings(clientID, "")
+	if len(kept) == 0 || t.network.Scope() != roaming.Clients {
+		return c, held
+	}
+	if !held { // a later session answers this, as it would answer an old copy
+		c = roaming.Claim{ClientID: clientID, State: roaming.Left, Stamp: kept[0].Stamp}
+	}
+	c.For = kept[0].peer
+	return c, true
 }
 
 // roams reports whether the session takes part in the network.
@@ -226,6 +239,8 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 			x.lost = true
 		}
 	}
+	t.directory.noteClaim(c, from)
+	t.offerKept(c, from)
 	s := t.sessionFor(c.ClientID, c.Login, from)
 	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
 		return // the link is about to end, which tells the claimant that a session may be here
@@ -253,6 +268,8 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	case s.suspectsTwin(c, from):
 		s.probeForTwin(c, from, answered)
 		return
+	case h.yieldsTo(c) && s.awaitsCheck(c):
+		s.offerForCheck(from)
 	case h.yieldsTo(c):
 		s.leave(c, from, answered)
 		return

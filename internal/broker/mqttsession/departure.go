@@ -2,6 +2,7 @@ package mqttsession
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -45,6 +46,10 @@ type departure struct {
 	search   time.Duration           // the next interval
 	timer    loop.Timer              // for the next search, or for the end
 
+	copyTimer loop.Timer // see awaitCopies
+	// expectsPull means that the successor is about to take the messages, or is taking them.
+	expectsPull bool
+
 	asked      bool // no pull has come since the latest question about the end
 	answered   bool // the successor has claimed the session since that question
 	wasCurrent bool // a successor has had all its messages, and no handover has failed since
@@ -69,6 +74,9 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		s.endMove()
 		h.Follows = c.Stamp
 		h.OfflineSince = t.rt.Wall()
+		if !hadLeft {
+			s.noteLeaving()
+		}
 		s.save()
 		s.depart()
 		s.departure.wasCurrent = wasCurrent && s.isEmpty()
@@ -100,9 +108,19 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 	}
 }
 
+func (s *Session) noteLeaving() {
+	s.header.LeftAt = s.t.rt.Wall()
+	for _, sub := range s.durableSubscriptions() {
+		// A part has copies of messages that the successor gets from an earlier source.
+		if d := s.durable(sub.Durable); d != nil {
+			d.SubscriberLeft()
+		}
+	}
+}
+
 // depart puts the session into the state "left", in which it takes no handovers itself.
 func (s *Session) depart() {
-	s.departure = &departure{search: firstSearch}
+	s.departure = &departure{search: firstSearch, expectsPull: true}
 	loop.Stop(&s.asking)
 	s.stopForwarding()
 	for _, sub := range s.durableSubscriptions() {
@@ -126,13 +144,14 @@ func (s *Session) describe(o *offer) {
 	o.Asks = true
 	if s.jms != nil {
 		o.User = s.header.User
+		o.Marks = true
 		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
 	}
 	for _, sub := range s.Subscriptions() {
 		o.Subscriptions = append(o.Subscriptions, sub.portable())
 	}
-	own := source{Broker: s.t.rt.ID, Stamp: livePart}
-	if len(s.header.Sources) > 0 { // it is still arriving, so its own subscriptions are frozen
+	own := s.t.liveSource()
+	if slices.Contains(s.header.Sources, own) { // it is still arriving, so its own subscriptions are frozen
 		own.Stamp = s.header.Stamp
 	}
 	o.Sources = append([]source{own}, s.header.Sources...)
@@ -174,11 +193,26 @@ func (s *Session) searchLater() {
 	d := s.departure
 	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
+		// A successor answers the first search. One that is absent must not keep messages from expiring.
+		if d.search > firstSearch && len(d.stops) == 0 && d.expectsPull {
+			d.expectsPull = false
+			s.freeze()
+		}
 		d.search = min(2*d.search, lastSearch)
 		s.t.network.Flood(s.claim(), nil)
 		s.searchLater()
 		s.endIfUnused()
+		s.endIfSuperseded()
 	})
+}
+
+// endIfSuperseded ends an empty session that has left, on a broker whose setting has been removed.
+func (s *Session) endIfSuperseded() {
+	isCurrent := s.t.byClientID[s.header.ClientID] == s
+	mayEnd := s.header.Taken && s.isEmpty() && s.t.rt.Wall() >= s.header.KeepUntil
+	if s.t.network.Scope() == roaming.Alone && isCurrent && mayEnd && !s.t.rt.Stopping() {
+		s.t.end(s)
+	}
 }
 
 // onPull starts the handovers that the successor asks for.
@@ -207,6 +241,11 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	s.forgetPacketIDs()
 	s.save()
 	loop.Stop(&s.expiry)
+	d.expectsPull = true
+	s.freeze()
+	if s.jms != nil {
+		s.followDoubt(p.Doubt)
+	}
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]
 		// The client has unsubscribed since. If it has subscribed again, that is a new subscription.
@@ -223,6 +262,7 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 		s.t.scheduleExpiry(s)
 		s.searchLater()
 		s.reportProgress()
+		s.awaitCopies()
 	} else if !wasForwardingAll { // a repeated pull must not put off the end
 		s.endAfter(s.t.cfg.FollowTimeout-s.t.endGap(), firstEcho)
 	}
@@ -241,7 +281,7 @@ func (d *departure) isRedirectedBy(p *pull, from roaming.Route) bool {
 func (s *Session) isEmpty() bool {
 	for _, sub := range s.durableSubscriptions() {
 		all, _ := s.durablesOf(sub)
-		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return d.Size() > 0 }) {
+		if slices.ContainsFunc(all, func(d *dest.Durable) bool { return !isDrained(d) }) {
 			return false
 		}
 	}
@@ -258,7 +298,9 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 		isMain := durable.Key.Name == sub.Durable
 		only := d.pull.Only
 		awaited := only != nil && (only.Stamp == stamps[i] || (isMain && only.Stamp == s.header.Stamp))
-		if awaited && durable.Size() > 0 {
+		if awaited && durable.Copying {
+			d.due[durable] = math.MaxInt64
+		} else if awaited && durable.Size() > 0 {
 			d.due[durable] = durable.Size()
 		}
 		running := d.stops[durable] != nil
@@ -289,7 +331,7 @@ func (s *Session) settled(durable *dest.Durable, err error) {
 		return
 	}
 	d.due[durable] = left - 1
-	if left == 1 || durable.Size() == 0 { // messages that expire are never settled
+	if left == 1 || isDrained(durable) { // messages that expire are never settled
 		delete(d.due, durable)
 	}
 	s.reportProgress()

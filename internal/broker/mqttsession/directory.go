@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -40,6 +39,14 @@ type directory struct {
 	// directory costs a network nothing.
 	active bool
 	relays bool // this broker has had two neighbours at the same time
+	review spareReview
+
+	// These let neighbours see that the store is an older one; see subscriber_restore.go.
+	run    uint64        // random
+	stored roaming.Stamp // the highest that the store has had at the start
+	erased roaming.Stamp // the highest of a session that has ended
+	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
+	wasEmptied bool
 }
 
 func newDirectory(t *Table) directory {
@@ -58,7 +65,15 @@ type peerEntry struct {
 	Relays bool `json:"relays,omitempty"` // as in directory
 	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
 	Lost int64 `json:"lost,omitempty"`
+	// Name finds its network durable subscriptions when they have passed to its replacement.
+	Name string `json:"name,omitempty"`
+	// Outdated means that it may have subscriptions that it has not listed; see kept_spare.go.
+	Outdated bool `json:"outdated,omitempty"`
 
+	// Run is listMark.Run of its last list.
+	Run uint64 `json:"run,omitempty"`
+
+	release  func()            // nil unless its messages are held until its list begins
 	heard    bool              // it has listed its sessions since this broker started
 	listings map[*listing]bool // false for those that the current list has not repeated yet
 }
@@ -70,8 +85,15 @@ type listing struct {
 	holds
 	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
 	After int64 `json:"after"`
+	// Listed is the Stamp that the neighbour has sent. Its later claims raise only Stamp.
+	Listed roaming.Stamp `json:"listed,omitempty"`
+	// Taken means that the subscriber's later broker gets all messages that are kept for the neighbour.
+	Taken bool `json:"taken,omitempty"`
+	// Forgotten means that the neighbour has returned with an older store.
+	Forgotten bool `json:"forgotten,omitempty"`
 
 	peer message.BrokerID
+	copy *dest.Durable // the part that gets the kept messages until Taken is set, or nil
 }
 
 type listingKey struct {
@@ -80,12 +102,13 @@ type listingKey struct {
 	group string
 }
 
-// directoryRecord has Entry or Listing.
+// directoryRecord has Entry, Listing or Erased.
 type directoryRecord struct {
 	Version int              `json:"version"`
 	Peer    message.BrokerID `json:"peer"`
 	Entry   *peerEntry       `json:"entry,omitempty"`
 	Listing *listing         `json:"listing,omitempty"`
+	Erased  roaming.Stamp    `json:"erased,omitempty"`
 }
 
 // holds tells a neighbour of one durable subscription of a session.
@@ -95,6 +118,13 @@ type holds struct {
 	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the session
 	Left  bool          `json:"left,omitempty"`
 	Gone  bool          `json:"gone,omitempty"`
+
+	// The rest lets the neighbour continue a subscription of Subscribers. It is sent from 0.6.0 on.
+	Subscribed roaming.Stamp `json:"subscribed,omitempty"` // Subscription.Stamp, and never 0
+	Selector   string        `json:"selector,omitempty"`
+	NoLocal    bool          `json:"noLocal,omitempty"`
+	User       string        `json:"user,omitempty"`  // as in offer
+	Owner      string        `json:"owner,omitempty"` // as in offer
 }
 
 // listMark is a note about all sessions of its sender.
@@ -103,6 +133,9 @@ type listMark struct {
 	Begins bool `json:"begins,omitempty"`
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
+	// Run and Stored are as in directory. They come with Begins, from 0.6.0 on.
+	Run    uint64        `json:"run,omitempty"`
+	Stored roaming.Stamp `json:"stored,omitempty"`
 }
 
 // announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
@@ -132,9 +165,16 @@ func (s *Session) announceAll() {
 
 func (s *Session) holdsNote(sub *Subscription) []byte {
 	h := &s.header
-	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: &holds{Topic: sub.Topic,
-		Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
-		Gone: s.subscriptions[sub.Filter] == nil}}.encode()
+	x := &holds{Topic: sub.Topic, Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
+		Gone: s.subscriptions[sub.Filter] == nil}
+	if s.t.network.Scope() == roaming.Clients && !x.Gone {
+		x.Subscribed = max(sub.Stamp, someStamp)
+		x.Selector = sub.Selector
+		x.NoLocal = sub.NoLocal
+		x.User = h.User
+		x.Owner = s.encodedOwner()
+	}
+	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
 }
 
 // group returns the name of a shared subscription, and "" for any other.
@@ -151,20 +191,89 @@ func (t *Table) LinksChanged(peer message.BrokerID) {
 	if t.rt.Stopping() || !d.active {
 		return
 	}
+	d.holdDrops()
 	if !t.network.IsNeighbour(peer) {
-		if p := d.peers[peer]; p != nil {
-			p.Lost = t.rt.Wall()
-			d.putPeer(peer)
-		}
+		d.lose(peer)
 		return
+	}
+	d.resetTaken(peer)
+	d.holdUntilListed(peer)
+	for _, id := range d.retiredPeers() { // the peer may replace one, and get its messages
+		t.adoptFrom(id)
 	}
 	if !d.relays && t.network.Neighbours() > 1 {
 		d.relays = true
 		t.network.TellAll(note{List: &listMark{Relays: true}}.encode())
 	}
 	// A link that ends may lose notes, so the list is repeated on a parallel one too.
-	t.network.Tell(peer, note{List: &listMark{Begins: true, Relays: d.relays}}.encode())
+	t.network.Tell(peer, note{List: d.firstMark()}.encode())
 	d.beginList(unsentList{peer, t.ClientIDs()})
+}
+
+func (d *directory) lose(peer message.BrokerID) {
+	p := d.peers[peer]
+	if p == nil {
+		return
+	}
+	p.Lost = d.t.rt.Wall()
+	d.putPeer(peer)
+	p.endHold()
+	if d.t.network.Scope() != roaming.Clients {
+		return
+	}
+	d.t.rt.Soon(func() { // when its bridge has taken back the unconfirmed messages
+		if d.isAbsent(peer) && !d.t.rt.Stopping() {
+			d.t.seekSuccessors(peer)
+		}
+	})
+}
+
+// forget removes the listings of a neighbour whose subscriptions no longer move.
+func (d *directory) forget(peer message.BrokerID) {
+	if d.t.network.IsNeighbour(peer) { // by another link
+		return
+	}
+	for _, l := range d.listingsOf(peer) {
+		d.remove(l)
+	}
+}
+
+func (d *directory) isAbsent(peer message.BrokerID) bool { return !d.t.network.IsNeighbour(peer) }
+
+// retiredPeers returns the neighbours that will not return with their listed subscriptions.
+func (d *directory) retiredPeers() (all []message.BrokerID) {
+	for id, p := range d.peers {
+		if len(p.listings) > 0 && d.isAbsent(id) && !d.t.network.IsKnown(id) {
+			all = append(all, id)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// listingsOf returns the listings of a neighbour, sorted.
+func (d *directory) listingsOf(peer message.BrokerID) []*listing {
+	if d.peers[peer] == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Keys(d.peers[peer].listings), compareListings)
+}
+
+func compareListings(a, b *listing) int {
+	return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic),
+		cmp.Compare(a.Group, b.Group), cmp.Compare(a.peer, b.peer))
+}
+
+// keptClientIDs returns the sessions that absent neighbours have listed, in Subscribers.
+func (d *directory) keptClientIDs() (all []string) {
+	for id, p := range d.peers {
+		if d.t.network.Scope() == roaming.Clients && d.isAbsent(id) {
+			for l := range p.listings {
+				all = append(all, l.ClientID)
+			}
+		}
+	}
+	return all
 }
 
 func (d *directory) beginList(l unsentList) {
@@ -232,7 +341,7 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
 	case n.List != nil:
 		d.onMark(from.Broker(), n.List)
-	case dest.CheckName(message.Destination{Kind: message.Topic, Name: n.Holds.Topic}) != nil:
+	case !n.Holds.valid():
 		return false
 	default:
 		d.onHolds(from.Broker(), n)
@@ -240,14 +349,24 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 	return true
 }
 
+func (h *holds) valid() bool {
+	return dest.CheckName(message.Destination{Kind: message.Topic, Name: h.Topic}) == nil &&
+		h.Stamp.Valid() && h.Subscribed.Valid()
+}
+
 func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 	if !d.active {
 		d.activate()
 	}
 	p := d.peer(peer)
+	if m.Begins {
+		d.adoptForgotten(peer, m)
+	}
 	if !m.Ends {
 		p.Relays = p.Relays || m.Relays
 		p.Lost = 0
+		p.Name = d.t.network.Directory().Peer(peer).Name
+		p.Outdated = false
 		p.heard = true
 		d.putPeer(peer)
 	}
@@ -255,17 +374,14 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 	for l, repeated := range p.listings {
 		if m.Begins {
 			p.listings[l] = false
-		} else if m.Ends && !repeated {
+		} else if m.Ends && !repeated && l.copy == nil {
 			outdated = append(outdated, l)
 		}
 	}
 	if m.Begins {
 		outdated = d.ofReplacedPeers()
 	}
-	slices.SortFunc(outdated, func(a, b *listing) int {
-		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic),
-			cmp.Compare(a.Group, b.Group), cmp.Compare(a.peer, b.peer))
-	})
+	slices.SortFunc(outdated, compareListings)
 	for _, l := range outdated {
 		d.remove(l)
 	}
@@ -274,11 +390,8 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 // ofReplacedPeers returns the listings of neighbours that have returned with a new store, as far as
 // no messages are kept for them. One without a store does so at each start.
 func (d *directory) ofReplacedPeers() (all []*listing) {
-	for id, p := range d.peers {
-		if d.t.network.IsNeighbour(id) || d.t.network.IsKnown(id) {
-			continue
-		}
-		for l := range p.listings {
+	for _, id := range d.retiredPeers() {
+		for l := range d.peers[id].listings {
 			if len(d.keptFor(l)) == 0 {
 				all = append(all, l)
 			}
@@ -298,14 +411,17 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 			return
 		}
 		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
-			peer: peer}
+			Listed: n.Holds.Stamp, peer: peer}
 		d.add(l)
-		d.put(d.keyOf(l), directoryRecord{Peer: peer, Listing: l})
+		d.putListing(l)
 	}
 	d.peer(peer).listings[l] = true
-	if l.holds != *n.Holds {
+	if l.holds != *n.Holds || l.Forgotten {
 		l.holds = *n.Holds
-		d.put(d.keyOf(l), directoryRecord{Peer: peer, Listing: l})
+		l.Listed = l.Stamp
+		l.Forgotten = false
+		l.Taken = false
+		d.putListing(l)
 	}
 }
 
@@ -335,33 +451,35 @@ func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != 
 
 // keptFor returns the network durable subscriptions that have the messages of a listing.
 func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
+	name := d.peer(l.peer).Name
+	mayBeReplaced := name != "" && d.t.network.Scope() == roaming.Clients &&
+		!d.t.network.IsKnown(l.peer)
 	for _, s := range d.t.networkDurablesOn(l.Topic) {
-		if s.Metadata.Peer == l.peer {
+		if s.Metadata.Peer == l.peer || (mayBeReplaced && s.Metadata.PeerName == name) {
 			all = append(all, s)
 		}
 	}
 	return all
 }
 
-// absentHolds reports whether a neighbour without a link has a session. One for which nothing is
-// kept any more does not count: the operator has given it up.
+// absentHolds reports whether a neighbour that is away has a session. One for which nothing is kept
+// any more does not count: the operator has given it up.
 func (d *directory) absentHolds(clientID, login string) bool {
 	for _, l := range d.byClientID[clientID] {
-		if l.Login == login && !d.t.network.IsNeighbour(l.peer) && len(d.keptFor(l)) > 0 {
+		isAway := d.isAbsent(l.peer) && d.t.network.IsKnown(l.peer)
+		if l.Login == login && isAway && len(d.keptFor(l)) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// lostRelayWithin reports whether a neighbour that passes messages on has become absent within a
-// time. One that has been away for peers.RetentionDays counts as retired, as it does elsewhere.
-// Otherwise the sessions that have left this broker would forward for ever.
+// lostRelayWithin reports whether a neighbour that passes messages on has gone away within a time,
+// and is not retired.
 func (d *directory) lostRelayWithin(age time.Duration) bool {
-	age = min(age, peers.RetentionDays*24*time.Hour)
 	since := d.t.rt.Wall() - age.Milliseconds()
-	for _, p := range d.peers {
-		if p.Relays && p.Lost != 0 && p.Lost >= since {
+	for id, p := range d.peers {
+		if p.Relays && p.Lost != 0 && p.Lost >= since && d.t.network.IsKnown(id) {
 			return true
 		}
 	}
@@ -393,6 +511,10 @@ func (d *directory) keyOf(l *listing) string {
 	return d.key(string(l.peer), l.ClientID, l.Topic, l.Group)
 }
 
+func (d *directory) putListing(l *listing) {
+	d.put(d.keyOf(l), directoryRecord{Peer: l.peer, Listing: l})
+}
+
 func (d *directory) putPeer(id message.BrokerID) {
 	d.put(d.key(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})
 }
@@ -408,6 +530,7 @@ func (d *directory) put(key string, r directoryRecord) {
 // restore reads the directory from a store's records. It drops what it cannot read, because the
 // neighbours list their sessions again.
 func (d *directory) restore(records []store.Record) {
+	d.wasEmptied = !d.t.network.Directory().AnyCounts()
 	for _, stored := range records {
 		if !strings.HasPrefix(stored.Key, d.t.records.directory) {
 			continue
@@ -420,14 +543,20 @@ func (d *directory) restore(records []store.Record) {
 		case r.Entry != nil:
 			p := d.peer(r.Peer)
 			p.Relays = r.Entry.Relays
+			p.Name = r.Entry.Name
+			p.Run = r.Entry.Run
+			p.Outdated = r.Entry.Outdated
 			p.Lost = cmp.Or(r.Entry.Lost, d.t.rt.Wall())
 		case r.Listing != nil:
 			r.Listing.peer = r.Peer
 			d.add(r.Listing)
+		default:
+			d.erased = r.Erased
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.peers)) {
 		d.putPeer(id)
 		d.active = true
+		d.holdDrops()
 	}
 }

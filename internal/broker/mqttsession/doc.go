@@ -69,6 +69,8 @@
 //     makes no progress for sourceTimeout, is overtaken. Its messages follow later.
 //  6. What the client has acknowledged or unsubscribed travels with the offer, so an older copy of
 //     the session brings neither back.
+//  7. An expired message becomes one dead letter at most, and none if the client has had it. The
+//     sources pass it on, and the successor decides (freeze in parts.go).
 //
 // # Outages
 //
@@ -81,6 +83,13 @@
 //     their way to it (doubt.go).
 //   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
 //     device whose broker has died therefore gets what waits for it on the next (failover.go).
+//
+// In Subscribers, the directory also makes a subscription independent of its broker:
+//
+//	kept.go                each neighbour of an absent broker is a source, wherever the subscriber is
+//	kept_spare.go          a neighbour stops keeping messages when all subscribers have moved
+//	subscriber_retire.go   others adopt the subscriptions of a broker that leaves, or loses its disk
+//	subscriber_restore.go  and those that a broker has forgotten, because it is restored from a backup
 //
 // # Records
 //

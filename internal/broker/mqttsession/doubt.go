@@ -86,7 +86,8 @@ func (t *Table) isCutOff(sub *Subscription) bool {
 func (t *Table) isCutOffOn(topic string) bool {
 	return slices.ContainsFunc(t.networkDurablesOn(topic), func(d *dest.Durable) bool {
 		m := &d.Metadata
-		absent := m.Routed && d.Bridge == nil && !t.network.IsNeighbour(m.Peer)
+		isRetired := t.network.Directory().State(m.Peer) == network.PeerRetired
+		absent := m.Routed && d.Bridge == nil && !t.network.IsNeighbour(m.Peer) && !isRetired
 		return absent && (len(m.Ways) > 0 || !t.directory.knows(m.Peer))
 	})
 }

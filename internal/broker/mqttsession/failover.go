@@ -39,7 +39,7 @@ func (s *Session) subscribedAnew(sub *Subscription) {
 		s.unsettle()
 		s.save()
 	}
-	if continues {
+	if continues && s.jms == nil { // see kept.go
 		s.copyBacklog(sub, l)
 	}
 }
@@ -75,7 +75,7 @@ func (s *Session) beginCopy(sub *Subscription, l *listing) (background bool) {
 		return false
 	}
 	isCurrent := func(m *message.Message) bool { return !s.t.network.IsStaleWill(m) }
-	return to.CopyBacklog(kept, l.After, isCurrent)
+	return to.CopyBacklog(dest.Kept{In: kept, After: l.After, Wanted: isCurrent})
 }
 
 // repeatCopies begins the copies again that a restart has interrupted. The session stays unsettled

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
@@ -31,6 +32,9 @@ type note struct {
 	Offer    *offer    `json:"offer,omitempty"`
 	Pull     *pull     `json:"pull,omitempty"`
 	Progress *progress `json:"progress,omitempty"`
+	// Kept and Yield are offers that precede the move; see kept.go and subscriber_retire.go.
+	Kept     *offer    `json:"kept,omitempty"`
+	Yield    *offer    `json:"yield,omitempty"`
 	Apart    bool      `json:"apart,omitempty"` // the client id belongs to different devices
 	Fragment *fragment `json:"fragment,omitempty"`
 	// Holds and List are for the directory of a neighbour.
@@ -65,6 +69,14 @@ type offer struct {
 	User string `json:"user,omitempty"`
 	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
 	Forgotten int64 `json:"forgotten,omitempty"`
+	// Marks means that the sender applies pull.Doubt.
+	Marks bool `json:"marks,omitempty"`
+	// Stays means that the session has not left, because the claim has another user.
+	Stays bool `json:"stays,omitempty"`
+	// Owner is the encoded access.Owner of the subscription, in Kept and Yield.
+	Owner string `json:"owner,omitempty"`
+	// Lost is, in Kept, how long ago the subscription's broker can last have got a message.
+	Lost time.Duration `json:"lost,omitempty"`
 
 	from roaming.Route // zero for the state of this broker's own session
 }
@@ -83,6 +95,8 @@ type source struct {
 	Broker message.BrokerID `json:"broker"`
 	// Stamp is as in part: livePart for those that get what is published on Broker.
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// Kept means that Broker has kept the messages for an absent neighbour.
+	Kept bool `json:"kept,omitempty"`
 }
 
 // pull is the successor's answer to an offer, once it has stored the subscriptions.
@@ -97,6 +111,14 @@ type pull struct {
 	All    bool    `json:"all,omitempty"`
 	// Ended is as in offer, for the filters in To. They were subscribed anew.
 	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
+	// Doubt, in Subscribers, says which messages to mark as redelivered.
+	Doubt *pullDoubt `json:"doubt,omitempty"`
+}
+
+// pullDoubt is a doubt between brokers, whose clocks may differ.
+type pullDoubt struct {
+	Age time.Duration `json:"age,omitempty"` // of doubt.lost
+	All bool          `json:"all,omitempty"`
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.
@@ -145,7 +167,13 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 	if n.Holds != nil || n.List != nil {
 		return t.directory.noted(&n, from)
 	}
+	if n.Kept != nil || n.Yield != nil {
+		return t.notedEarlyOffer(&n, from)
+	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
+	if n.Pull != nil && t.network.Scope() == roaming.Clients && !t.takesNoPart() {
+		s = t.onKeptPull(&n, from)
+	}
 	x := t.claims[n.ClientID]
 	if x != nil && x.Login != n.Login {
 		x = nil
@@ -167,7 +195,7 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 			if s != nil || t.byClientID[n.ClientID] == nil {
 				x.Born = max(x.Born, min(o.Born, x.Stamp))
 			}
-		} else if s != nil && !s.header.left() {
+		} else if s != nil && !s.header.left() && !o.Stays {
 			s.acceptLate(o)
 		}
 	case s == nil:
@@ -175,6 +203,30 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		s.onPull(n.Pull, from)
 	case n.Progress != nil:
 		s.onProgress(n.Progress)
+	}
+	return true
+}
+
+// notedEarlyOffer handles a note with Kept or Yield, and reports whether it is valid.
+func (t *Table) notedEarlyOffer(n *note, from roaming.Route) (valid bool) {
+	o := cmp.Or(n.Kept, n.Yield)
+	isValid := o.valid(n.ClientID) && o.validForSubscriber() && len(o.Subscriptions) == 1 &&
+		o.Expiry == Never && o.Lost >= 0
+	key := parseSessionID(n.ClientID)
+	if t.network.Scope() != roaming.Clients || !isValid || !mayFollow(key) ||
+		sessionID(key) != n.ClientID || n.Login != "" {
+		return false
+	}
+	o.from = from
+	s, x := t.sessionFor(n.ClientID, n.Login, from), t.claims[n.ClientID]
+	switch {
+	case t.takesNoPart():
+	case n.Kept == nil:
+		t.onYield(n, from)
+	case x != nil && len(x.kept) < maxOffers:
+		x.kept = append(x.kept, o)
+	case s != nil && !s.header.left():
+		s.acceptKept(o)
 	}
 	return true
 }

@@ -13,7 +13,7 @@ func TestTheRecordsOfAMovingSessionKeepTheirForm(t *testing.T) {
 			`"apartUntil":9,"merged":4,"sources":[{"broker":"a","stamp":4},{"broker":"b"}],` +
 			`"follows":6,"taken":true}`: &header{ClientID: "d", Expiry: 60, lineage: lineage{Login: "u",
 			Stamp: 5, Born: 1, Native: true, Pinned: true, ApartUntil: 9, Merged: 4,
-			Sources: []source{{"a", 4}, {"b", 0}}, Follows: 6, Taken: true}},
+			Sources: []source{{Broker: "a", Stamp: 4}, {Broker: "b", Stamp: 0}}, Follows: 6, Taken: true}},
 		`{"filter":"f","qos":1,"topic":"f","durable":"n",` +
 			`"parts":[{"name":"p","stamp":4}]}`: &Subscription{
 			Filter: "f", QoS: 1, Topic: "f", Durable: "n", Parts: []part{{Name: "p", Stamp: 4}}},

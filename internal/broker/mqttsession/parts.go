@@ -7,11 +7,12 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
 )
 
 // partPrefix begins the name of a durable subscription for which ActiveMQ's name is in use.
-const partPrefix = "MOVED:"
+const partPrefix = network.PartPrefix
 
 // livePart is the stamp of the part, or source, that gets what is published.
 const livePart roaming.Stamp = 0
@@ -24,6 +25,9 @@ type part struct {
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
 	// AwaitsCopy means that Durable is still getting a neighbour's backlog; see copyBacklog.
 	AwaitsCopy bool `json:"awaitsCopy,omitempty"`
+	// IsMarked means that it has kept messages, of which those that the subscriber may have had are
+	// marked already.
+	IsMarked bool `json:"isMarked,omitempty"`
 }
 
 func (s *Subscription) ownsDurable() bool { return s.Durable != "" && !s.Shared }
@@ -68,13 +72,27 @@ func (s *Session) durablesOf(sub *Subscription) (all []*dest.Durable, stamps []r
 	return all, stamps
 }
 
-// freeze lets only one durable subscription of each filter get what is published.
+// freeze lets only one durable subscription of each filter get what is published, and says which of
+// them may make dead letters of expired messages.
 func (s *Session) freeze() {
+	h := &s.header
+	// Without the setting, no message can follow. The successor collects the new ones.
+	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
+	var spareAfter int64
+	if h.left() && h.Taken {
+		spareAfter = h.LeftAt
+	}
 	for _, sub := range s.durableSubscriptions() {
 		all, stamps := s.durablesOf(sub)
 		for i, d := range all {
-			d.Frozen = stamps[i] != livePart
+			d.Frozen = stamps[i] != livePart || isSuperseded
 			d.IsPart = d.Key.Name != sub.Durable
+			d.SetSpareAfter(spareAfter)
+			if h.left() {
+				d.DeferExpiry(s.departure != nil && s.departure.expectsPull)
+			} else {
+				d.DeferExpiry(d.IsPart)
+			}
 		}
 	}
 }
@@ -102,9 +120,17 @@ func (s *Session) createForSubscriber(sub *Subscription, isPart bool) string {
 	if isPart {
 		name = partPrefix + strconv.FormatUint(uint64(s.t.journal.NextID()), 10) + ":" + name
 	}
-	if s.durable(name) == nil {
-		s.t.dests.CreateDurableFor(s.rights, sub.topic(), store.Subscription{ClientID: s.owner(),
-			Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
+	if s.durable(name) != nil {
+		return name
+	}
+	owner := s.jms.owner
+	if main := s.durable(s.jms.key.Name); main != nil {
+		owner = main.Owner()
+	}
+	s.t.dests.CreateDurableFor(s.rights, sub.topic(), store.Subscription{ClientID: s.owner(),
+		Name: name, Selector: sub.Selector, NoLocal: sub.NoLocal})
+	if s.rights == nil { // the subscriber has not been here since the start
+		s.durable(name).ContinueOwner(owner)
 	}
 	return name
 }

@@ -129,6 +129,7 @@ func (t *Table) Restore(records []store.Record) {
 		t.scheduleExpiry(s)
 		s.restoreMove()
 		t.directory.active = true
+		t.directory.stored = max(t.directory.stored, s.header.Stamp)
 	}
 }
 

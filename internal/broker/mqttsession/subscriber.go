@@ -32,17 +32,16 @@ import (
 const jmsFilter = "jms"
 
 // Subscribers has the durable subscriptions of one broker that follow their subscribers.
-type Subscribers struct {
-	t         *Table
-	advertise func(*message.ConsumerInfo)
-}
+type Subscribers struct{ t *Table }
 
 // subscriber is the further state of a session of Subscribers.
 type subscriber struct {
 	key       network.DurableKey
 	claimedBy uint64 // the Number of the connection that has claimed it last
 	contested bool   // another broker may have a consumer of it too
-	doubted   bool   // its consumer is about to open; see mayMissHistory
+	doubt     *doubt // nil unless a part of the history is missing
+	// owner is for the durable subscription of a session that is adopted without its client.
+	owner *access.Owner
 	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
 	// settled session keeps its history only in memory. forgotten is the latest such time of the
 	// session's earlier brokers.
@@ -55,8 +54,16 @@ type subscriber struct {
 // been created without a consumer.
 func NewSubscribers(d Deps, cfg Config, advertise func(*message.ConsumerInfo)) *Subscribers {
 	cfg.OfflineTimeout = 0 // package dest applies it to each subscription
-	x := &Subscribers{t: newTable(d, cfg, jmsRecords), advertise: advertise}
+	t := newTable(d, cfg, jmsRecords)
+	t.access = d.Access
+	t.advertise = advertise
+	x := &Subscribers{t}
 	d.Dests.Events.Unsubscribed.Add(x.unsubscribed)
+	d.Network.Declined.Add(t.directory.forget)
+	d.Network.Directory().Retired.Add(func(p network.KnownPeer) { t.adoptFrom(p.ID) })
+	if cfg.LastRun && d.Network.Scope() == roaming.Clients {
+		t.yieldAfter(firstYield, 0)
+	}
 	return x
 }
 
@@ -183,6 +190,7 @@ func (x *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 		s = t.adoptDurable(d)
 	}
 	cl := &claim{Claim: roaming.Claim{ClientID: id, State: roaming.Connecting}, conn: c}
+	cl.User = c.Rights.User()
 	switch {
 	case wanted != nil:
 		cl.wanted = subscriptionOf(wanted)
@@ -200,7 +208,16 @@ func (x *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	}
 	cl.Stamp = t.network.NextStamp(cl.beaten)
 	t.claims[id] = cl
-	echoed := func() { done(x.open(cl)) }
+	var echoed func()
+	echoed = func() {
+		asksAgain, err := t.checkUser(cl)
+		switch {
+		case err != nil:
+			done(err)
+		case !asksAgain || !t.ask(cl, echoed):
+			done(x.open(cl))
+		}
+	}
 	linked := func() {
 		if !t.ask(cl, echoed) {
 			echoed()
@@ -209,7 +226,10 @@ func (x *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 	if t.network.AwaitPeers(linked) || t.ask(cl, echoed) {
 		return true
 	}
-	_ = x.open(cl) // only an offer can be denied
+	if err := x.open(cl); err != nil { // this broker keeps messages of another user's subscription
+		t.rt.Soon(func() { done(err) })
+		return true
+	}
 	return false
 }
 
@@ -232,7 +252,8 @@ func (x *Subscribers) open(cl *claim) error {
 	delete(t.claims, id)
 	defer t.network.Release(id)
 	s := t.byClientID[id]
-	foundNothing := s == nil && cl.wanted == nil && len(cl.offers) == 0
+	cl.kept = append(t.ownKeptOffers(cl), cl.kept...)
+	foundNothing := s == nil && cl.wanted == nil && len(cl.offers) == 0 && len(cl.kept) == 0
 	if c.Closed || t.rt.Stopping() || foundNothing {
 		return nil // a session that has left for this claim waits for the next
 	}
@@ -243,80 +264,43 @@ func (x *Subscribers) open(cl *claim) error {
 	if !resumed {
 		s = t.create(id)
 	}
-	s.header.Expiry = Never
 	if s.header.User != c.Rights.User() { // see dropForeignEnds
 		s.forgetEnded(math.MaxInt64)
 	}
 	s.header.User = c.Rights.User()
 	s.rights = c.Rights
 	s.jms.claimedBy = c.Number
-	s.jms.contested = cl.contested || cl.lost
-	s.jms.delivered = nil
-	s.jms.doubted = s.mayMissHistory(cl)
-	s.doubtUnclaimedCopy(cl)
-	replaced := s.keepOnly(s.chooseDefinition(cl), cl.offers...)
-	s.takeOver(cl, resumed)
-	if replaced && len(s.subscriptions) == 0 {
-		s.recordEnd(jmsFilter, s.header.Stamp)
-	}
-	s.save()
-	cl.doubt = cl.doubt || replaced || s.jms.contested || s.jms.doubted
-	s.reviewConnect(cl)
-	s.applyDoubt()
 	t.rt.Soon(func() { x.afterCommand(s) })
+	s.succeed(cl, resumed)
 	return nil
 }
 
-// dropForeignOffers removes the offers that the claim's user may not take. That is an error unless
-// the user has the subscription too, because another user can make one with the same name during
-// an outage. s is this broker's session, or nil.
-func (cl *claim) dropForeignOffers(s *Session) error {
-	r := cl.conn.Rights
-	hasOwn := s != nil && len(s.subscriptions) > 0
-	var foreign *offer
-	cl.offers = slices.DeleteFunc(cl.offers, func(o *offer) bool {
-		if !o.mayBeTakenBy(r) {
-			foreign = o
-			return true
-		}
-		o.dropForeignEnds(r.User())
-		hasOwn = hasOwn || len(o.Subscriptions) > 0
-		return false
-	})
-	if foreign == nil || hasOwn {
-		return nil
+// succeed makes a session of Subscribers the successor of a claim's offers.
+func (s *Session) succeed(cl *claim, resumed bool) {
+	s.header.Expiry = Never
+	s.jms.contested = cl.contested || cl.lost
+	s.jms.delivered = nil
+	missing := s.missingHistory(cl)
+	s.doubtUnclaimedCopy(cl)
+	all := slices.Concat(cl.offers, cl.kept)
+	replaced := s.keepOnly(s.chooseDefinition(cl.wanted, all), all...)
+	isNew := s.subscriptions[jmsFilter] == nil
+	s.takeOver(cl, resumed)
+	s.mergeEnded(cl.kept...)
+	if isNew {
+		s.beginWithKept(cl.kept)
 	}
-	return r.DenyStored("resume durable subscription "+parseSessionID(cl.ClientID).String(),
-		foreign.Subscriptions[0].topic(), "it is another user's on another broker, and keeps topics"+
-			" that this user may not read")
-}
-
-// dropForeignEnds ignores another user's unsubscribe, who may have had no right to delete the
-// copies that were out of reach.
-func (o *offer) dropForeignEnds(user string) {
-	if o.User != user {
-		o.Ended = nil
+	if replaced && len(s.subscriptions) == 0 {
+		s.recordEnd(jmsFilter, s.header.Stamp)
 	}
-}
-
-// mayOffer reports whether the users of a route may read the subscription that an offer is for. An
-// offer can delete its messages, also if it has no subscription itself.
-func (t *Table) mayOffer(n *note, from roaming.Route) bool {
-	id := n.ClientID
-	if cl := t.claims[id]; cl != nil && cl.wanted != nil {
-		return !slices.ContainsFunc(cl.conn.Rights.Readable(cl.wanted.topic()), func(topic string) bool {
-			return !from.MayRead(topic)
-		})
+	s.takeKept(cl.kept)
+	s.save()
+	cl.doubt = cl.doubt || replaced || s.jms.contested || missing != nil
+	s.reviewConnect(cl)
+	if missing != nil {
+		s.beginDoubt(missing)
 	}
-	if s := t.byClientID[id]; s != nil && s.subscriptions[jmsFilter] != nil {
-		return s.isReadable(s.subscriptions[jmsFilter], from)
-	}
-	if t.network.Scope() == roaming.Clients { // all its links are trusted
-		return true
-	}
-	// The client has unsubscribed here. The login still says which topic it had.
-	offered := n.Offer.Subscriptions
-	return len(offered) == 1 && definitionOf(offered[0]) == n.Login && from.MayRead(offered[0].Topic)
+	s.applyOffers(cl.offers...)
 }
 
 // afterCommand handles a session for which no consumer has been opened.
@@ -324,46 +308,24 @@ func (x *Subscribers) afterCommand(s *Session) {
 	if x.t.byClientID[s.header.ClientID] != s || s.conn != nil {
 		return
 	}
-	s.jms.doubted = false
 	// Without History it has had no consumer, so no bridge knows of it yet.
 	if d := s.durable(s.jms.key.Name); d != nil && d.History == nil && !d.InUse() {
-		x.advertise(d.ConsumerInfo())
+		x.t.advertise(d.ConsumerInfo())
 	}
 	s.endIfUnused()
 }
 
-// mayBeTakenBy is dest.Durable.MayResume for the subscription of an offer.
-func (o *offer) mayBeTakenBy(r *access.Rights) bool {
-	if r.IsUser(o.User) || len(o.Subscriptions) == 0 {
-		return true
-	}
-	return !slices.ContainsFunc(o.Subscriptions[0].topic().Split(), func(m message.Destination) bool {
-		if o.User == "" { // nobody knows which part of a wildcard its user could read
-			return !r.Has(access.Read, m)
-		}
-		return !r.HasAll(access.Read, []string{m.Name})
-	})
-}
-
-// subscriberAccepts reports whether the session's user may take an offer.
-func (s *Session) subscriberAccepts(o *offer) bool {
-	if s.rights == nil && s.header.User != "" { // the rights are unknown since a restart
-		return o.User == s.header.User
-	}
-	return o.mayBeTakenBy(s.rights)
-}
-
 // chooseDefinition returns the definition that a claim asks for, or else the latest one.
-func (s *Session) chooseDefinition(cl *claim) (definition string) {
-	if cl.wanted != nil {
-		return definitionOf(cl.wanted)
+func (s *Session) chooseDefinition(wanted *Subscription, offers []*offer) (definition string) {
+	if wanted != nil {
+		return definitionOf(wanted)
 	}
 	var latest roaming.Stamp
 	if sub := s.subscriptions[jmsFilter]; sub != nil {
 		definition = definitionOf(sub)
 		latest = s.header.Stamp
 	}
-	for _, o := range cl.offers {
+	for _, o := range offers {
 		if len(o.Subscriptions) > 0 && o.Stamp > latest {
 			definition = definitionOf(o.Subscriptions[0])
 			latest = o.Stamp
@@ -399,8 +361,10 @@ func (x *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 	// session's stamp.
 	s.front = Front{Added: func(*Subscription) {}, Removed: func(string) {}}
 	d.History = consumerHistory{s, d}
-	s.applyDoubt()
-	s.jms.doubted = false
+	if s.subscriptions[jmsFilter] == nil { // d is new
+		s.applyDoubt()
+		s.applyOffers()
+	}
 	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.Stamp != s.header.Stamp {
 		s.Subscribe(subscriptionOf(d.ConsumerInfo()))
 	}

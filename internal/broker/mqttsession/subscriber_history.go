@@ -1,6 +1,8 @@
 package mqttsession
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -42,7 +44,7 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 		return false
 	}
 	// The first copy stays until it is acknowledged, so the second is not needed. One that was
-	// rejected is gone, and the redeliveryPlugin may bring it back.
+	// postponed is gone, and the redeliveryPlugin brings it back.
 	first, wasDelivered := s.jms.delivered[unfinishedOf(m)]
 	isSecond := wasDelivered && first != e.Seq && c.d.Dest.Queue.HeldEntry(first) != nil
 	if isSecond || h.Has(m) {
@@ -65,11 +67,21 @@ func (c consumerHistory) Postponed(delay time.Duration) {
 	}
 }
 
-// mayMissHistory reports whether the subscriber may have consumed messages on a broker whose
+// doubt says which messages the subscriber may have had on a broker whose history is missing.
+type doubt struct {
+	// lost is when that broker can last have got a message; monotonic.
+	lost time.Duration
+	// all means that it may also have had those that a session had before it left.
+	all bool
+	// stamp is that of the latest connection which is known to have been there, or 0.
+	stamp roaming.Stamp
+}
+
+// missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
 // history neither the session nor the offers of a claim have.
-func (s *Session) mayMissHistory(cl *claim) bool {
-	h := &s.header
-	latest := &offer{Stamp: h.Stamp, Taken: h.left()}
+func (s *Session) missingHistory(cl *claim) *doubt {
+	h, now := &s.header, s.t.rt.Mono()
+	latest := &offer{Stamp: h.Stamp, Taken: h.Taken}
 	copies, adopted := len(s.subscriptions), h.Stamp == someStamp
 	for _, o := range cl.offers {
 		if o.Stamp > latest.Stamp {
@@ -79,28 +91,57 @@ func (s *Session) mayMissHistory(cl *claim) bool {
 		adopted = adopted || o.Stamp == someStamp
 	}
 	// Copies from before the setting have collected the same messages, and have no history.
-	if latest.Taken || (adopted && copies > 1) {
-		return true
+	if adopted && copies > 1 {
+		return &doubt{lost: now, all: true}
 	}
-	if cl.doubt && copies == 0 { // the absent broker need not be a neighbour of this one
-		return true
+	// Each neighbour of an absent broker says when it has lost that.
+	var found *doubt
+	for _, o := range cl.kept {
+		if o.Stamp <= latest.Stamp {
+			continue
+		}
+		found = cmp.Or(found, &doubt{lost: math.MinInt64})
+		found.lost = max(found.lost, now-o.Lost)
+		if o.Stamp > found.stamp {
+			found.stamp = o.Stamp
+			latest = &offer{Stamp: latest.Stamp, Taken: o.Taken}
+		}
 	}
-	for _, l := range s.t.directory.byClientID[h.ClientID] {
+	// The absent broker need not be a neighbour of any that can be reached.
+	isUnknown := latest.Taken || (cl.doubt && copies == 0 && found == nil)
+	if isUnknown || s.hasSilentNeighbour(cl, latest.Stamp) {
+		return &doubt{lost: now}
+	}
+	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
+		found = cmp.Or(found, &doubt{lost: math.MinInt64})
+		found.lost = max(found.lost, s.t.rt.Started)
+	}
+	return found
+}
+
+// hasSilentNeighbour reports whether a neighbour has had the subscriber after a connect, and nobody
+// has answered for it. Its link may have failed unnoticed.
+func (s *Session) hasSilentNeighbour(cl *claim, after roaming.Stamp) bool {
+	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
 		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
-			return o.from.Broker() == l.peer
+			return !o.isOwn() && o.from.Broker() == l.peer
 		})
-		if l.Login == cl.Login && !l.Left && l.Stamp > latest.Stamp && !hasOffered {
+		isKept := slices.ContainsFunc(cl.kept, func(o *offer) bool {
+			return o.isOwn() && o.Stamp == l.Stamp
+		})
+		if l.Login == cl.Login && !l.Left && l.Stamp > after && !hasOffered && !isKept {
 			return true
 		}
 	}
-	return len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp)
+	return false
 }
 
 // missesPeerSince reports whether a neighbour was lost after a connect, and has not been linked
 // since this broker started. It may have had the subscriber while this broker was down.
 func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 	for id, p := range d.peers {
-		if !p.heard && !d.t.network.IsNeighbour(id) && p.Lost >= connect.Since(0).Milliseconds() {
+		isMissed := !p.heard && !d.t.network.IsNeighbour(id) && d.t.network.IsKnown(id)
+		if isMissed && p.Lost >= connect.Since(0).Milliseconds() {
 			return true
 		}
 	}
@@ -111,28 +152,87 @@ func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 // taken. They go first, before the later brokers' own copies, which may have a mark.
 func (s *Session) doubtUnclaimedCopy(cl *claim) {
 	h, d := &s.header, s.durable(s.jms.key.Name)
-	own := source{Broker: s.t.rt.ID, Stamp: livePart}
-	overlooks := func(o *offer) bool { return o.Stamp > h.Stamp && !slices.Contains(o.Sources, own) }
+	overlooks := func(o *offer) bool {
+		return o.Stamp > h.Stamp && !slices.Contains(o.Sources, s.t.liveSource())
+	}
 	if d != nil && !h.Taken && slices.ContainsFunc(cl.offers, overlooks) {
 		d.DoubtPending()
 	}
 }
 
-// applyDoubt makes the session's durable subscriptions mark old messages, if a history is missing.
+func (s *Session) beginDoubt(d *doubt) {
+	s.jms.doubt = d
+	s.applyDoubt()
+}
+
+// applyDoubt makes the session's durable subscriptions mark the messages of its doubt.
 func (s *Session) applyDoubt() {
+	doubt := s.jms.doubt
+	if doubt == nil {
+		return
+	}
 	for _, d := range s.allDurables() {
-		d.DoubtArrivalsBefore(s.jms.forgotten)
-		if s.jms.doubted {
-			d.Doubt()
+		if s.isMarked(d) {
+			continue
+		}
+		d.DoubtOlder(s.t.rt.Mono() - doubt.lost)
+		if doubt.all {
+			d.DoubtPending()
 		}
 	}
 }
 
+// isMarked returns part.IsMarked for one of allDurables.
+func (s *Session) isMarked(d *dest.Durable) bool {
+	sub := s.subscriptions[jmsFilter]
+	return sub != nil && slices.ContainsFunc(sub.Parts, func(p part) bool {
+		return p.Name == d.Key.Name && p.IsMarked
+	})
+}
+
+// applyOffers marks what the brokers of some offers cannot vouch for.
+func (s *Session) applyOffers(offers ...*offer) {
+	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
+	for _, d := range s.allDurables() {
+		d.DoubtArrivalsBefore(s.jms.forgotten)
+		if marksNothing && s.jms.doubt != nil {
+			d.DoubtHandovers()
+		}
+	}
+}
+
+// doubtForPull returns the value of pull.Doubt.
+func (s *Session) doubtForPull() *pullDoubt {
+	d := s.jms.doubt
+	if d == nil {
+		return nil
+	}
+	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all}
+}
+
+// followDoubt gives a session that has left the doubt of its successor, which may be nil.
+func (s *Session) followDoubt(d *pullDoubt) {
+	switch {
+	case d != nil && (s.jms.doubt == nil || s.jms.doubt.stamp != s.header.Follows):
+		s.beginDoubt(&doubt{lost: s.t.rt.Mono() - max(0, d.Age), all: d.All, stamp: s.header.Follows})
+	case d == nil && s.jms.doubt != nil && s.jms.doubt.stamp == s.header.Follows:
+		s.clearDoubt()
+	}
+}
+
 // endDoubt is called when a late offer has brought a history.
-func (s *Session) endDoubt() {
-	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
+func (s *Session) endDoubt(o *offer) {
+	d := s.jms.doubt
+	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
 		return
 	}
+	if !s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
+		s.clearDoubt()
+	}
+}
+
+func (s *Session) clearDoubt() {
+	s.jms.doubt = nil
 	for _, d := range s.allDurables() {
 		d.EndDoubt()
 	}

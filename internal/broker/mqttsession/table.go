@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
@@ -23,6 +24,7 @@ type Deps struct {
 	Journal   *journal.Journal
 	Dests     *dest.Registry
 	Conns     *conn.Table
+	Access    *access.Control // only for Subscribers
 	Network   *roaming.Network
 	Handovers Handovers
 }
@@ -34,8 +36,9 @@ type Config struct {
 	// FollowTimeout is the least time for which a session that has moved away is forwarded to its
 	// successor. Default 10 minutes.
 	FollowTimeout time.Duration
-	// LastRun means that the broker is about to be removed. A session that has left then does not wait
-	// for absent brokers, because its neighbours would keep its messages for ever.
+	// LastRun means that the broker is about to be removed, so it yields its subscriptions. A session
+	// that has left then does not wait for absent brokers, because its neighbours would keep its
+	// messages for ever.
 	LastRun bool
 }
 
@@ -52,6 +55,9 @@ type Table struct {
 	handovers Handovers
 	cfg       Config
 	records   records
+	// These are only for Subscribers; see NewSubscribers.
+	access    *access.Control
+	advertise func(*message.ConsumerInfo)
 
 	claims     map[string]*claim // by client id
 	twins      map[string]int64  // by client id: lineage.ApartUntil, also without a session
@@ -91,6 +97,9 @@ func newTable(d Deps, cfg Config, r records) *Table {
 	t.directory = newDirectory(t)
 	return t
 }
+
+// liveSource returns the source that gets what is published on this broker.
+func (t *Table) liveSource() source { return source{Broker: t.rt.ID, Stamp: livePart} }
 
 // HasSessions reports whether the broker has any session.
 func (t *Table) HasSessions() bool { return len(t.byClientID) > 0 }
@@ -219,6 +228,7 @@ func (t *Table) end(s *Session) {
 		s.remove(sub)
 	}
 	s.erase()
+	t.directory.noteErased(s.header.Stamp)
 	s.publishWill()
 	t.network.Release(s.header.ClientID)
 }

@@ -95,10 +95,16 @@ func (p *Peering) SetDurableMetadata(k network.DurableKey, t network.DurableMeta
 
 // RemoveNetworkDurable implements session.Durables.
 func (p *Peering) RemoveNetworkDurable(k network.DurableKey, why string) {
-	if s := p.dests.FindDurable(k.ClientID, k.Name); s != nil && !s.InUse() {
-		s.Remove(message.Unsubscribed, "was removed: "+why)
-		p.ingress.SpaceFreed()
+	s := p.dests.FindDurable(k.ClientID, k.Name)
+	if s == nil {
+		return
 	}
+	s.WhenReleased(func() {
+		if !s.InUse() {
+			s.Remove(message.Unsubscribed, "was removed: "+why)
+			p.ingress.SpaceFreed()
+		}
+	})
 }
 
 // SubscriberSeen implements session.Durables.
@@ -176,7 +182,7 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	topic := p.dests.Get(e.Message.Destination)
 	m := withTargets(e.Message, storedTargets(n.durable, e))
 	if n.sub.Successor != 0 {
-		n.durable.MarkIfDoubted(e)
+		n.durable.HandsOver(e)
 	}
 	n.addInFlight()
 	topic.CountDispatched()

@@ -12,7 +12,8 @@ import (
 )
 
 // diversion reads a network durable subscription whose link is down. It moves each message that has
-// a route through another peer to that peer's subscription, in one write group.
+// a route through another peer to that peer's subscription, in one write group. It drops
+// those that the peer no longer needs, because its subscribers have got them elsewhere.
 type diversion struct {
 	p        *Peering
 	from     *dest.Durable
@@ -43,13 +44,26 @@ func (p *Peering) routesChanged(topic message.Destination) {
 
 // divert starts a subscription's diversion, or makes it reconsider all messages.
 func (p *Peering) divert(s *dest.Durable) {
-	switch t := &s.Metadata; {
+	switch reader, isLinked := s.Bridge.(*subscription); {
+	case isLinked && reader.awaitsRelease && !s.IsHeld():
+		reader.awaitsRelease = false
+		reader.resume()
 	case s.Diversion != nil:
 		s.Diversion.Rescan()
-	case t.Routed && (t.Relays || t.Bypassed) && !s.InUse():
+	case (mayReroute(s) || s.IsUnneeded()) && !s.InUse():
 		v := &diversion{p: p, from: s}
 		v.cursor = s.BeginDiversion(v)
 	}
+}
+
+func mayReroute(s *dest.Durable) bool {
+	t := &s.Metadata
+	return t.Routed && (t.Relays || t.Bypassed)
+}
+
+// drops reports whether an entry is for nobody.
+func (v *diversion) drops(e *queue.Entry) bool {
+	return v.from.IsUnneeded() && len(storedTargets(v.from, e)) == 0
 }
 
 // Label names the diversion in explanations.
@@ -77,6 +91,12 @@ func (v *diversion) Gate(time.Duration) message.Decision {
 // longer recognise it. A message for the peer alone is safe, because the peer detects the
 // duplicate.
 func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
+	if v.drops(e) {
+		return message.Decision{}
+	}
+	if !mayReroute(v.from) {
+		return message.Refused(message.BridgeDown)
+	}
 	to := storedTargets(v.from, e)
 	if len(to) > 0 && (e.RedeliveryCount() > e.Message.RedeliveryCounter ||
 		to[0] == network.AllBrokers) {
@@ -98,6 +118,12 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 func (v *diversion) Take(e *queue.Entry) bool {
 	j, d := v.p.journal, v.from.Dest
 	defer j.End(j.Begin())
+	if v.drops(e) {
+		d.Reasons[message.Followed]++
+		d.Consume(e)
+		v.p.ingress.SpaceFreed()
+		return v.moved(e.Message)
+	}
 	m := e.Message.Clone()
 	m.RedeliveryCounter = e.RedeliveryCount()
 	m.BrokerSequence = 0 // the topic log assigns a new sequence

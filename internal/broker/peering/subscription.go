@@ -28,11 +28,12 @@ type subscription struct {
 	cursors []cursor
 
 	// One window covers all its destinations.
-	window      int
-	inFlight    int                // forwarded, or reserved to be forwarded
-	linkFull    bool               // the bridge takes no more until Settle or Ready
-	lastSettled time.Duration      // or the first forward after the window was empty; monotonic
-	delayed     []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+	window        int
+	inFlight      int                // forwarded, or reserved to be forwarded
+	awaitsRelease bool               // its gate has closed for dest.Durable.Hold
+	linkFull      bool               // the bridge takes no more until Settle or Ready
+	lastSettled   time.Duration      // or the first forward after the window was empty; monotonic
+	delayed       []network.Delivery // in flight, but not passed to the bridge yet; see barrier
 	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
 	byQueue map[message.Destination]int
 

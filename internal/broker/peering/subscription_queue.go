@@ -24,6 +24,10 @@ func (n *subscription) hasCapacity() bool {
 
 // Gate implements queue.Subscriber.
 func (n *subscription) Gate(now time.Duration) message.Decision {
+	if n.durable != nil && n.durable.IsHeld() {
+		n.awaitsRelease = true
+		return message.RefusedUntilReady(message.Rerouting)
+	}
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.hasCapacity() {
 		return message.RefusedUntilReady(message.RemoteWindowFull)

@@ -243,7 +243,7 @@ func (q *Queue) rewindKey(c *Cursor, e *Entry, v message.Decision) *uint64 {
 
 // expired reports whether the entry has expired, and if so passes it to the host.
 func (q *Queue) expired(e *Entry) bool {
-	if e.Message.Expiration == 0 || !e.Message.Expired(q.env.Wall()) {
+	if e.Message.Expiration == 0 || q.KeepsExpired || !e.Message.Expired(q.env.Wall()) {
 		return false
 	}
 	q.host.Expire(q, e)

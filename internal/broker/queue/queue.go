@@ -75,6 +75,9 @@ type Queue struct {
 	indexes []*index // the one that was last searched is first
 	// expiresOnlyInDispatch means that nothing else removes expired entries (expireMessagesPeriod=0).
 	expiresOnlyInDispatch bool
+	// KeepsExpired means that expired entries are dispatched like any other. It is not for a queue
+	// with a client's consumer.
+	KeepsExpired bool
 
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue

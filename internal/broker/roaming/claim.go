@@ -24,8 +24,14 @@ const (
 // NextStamp returns the stamp of a connect that happens now, or just after another if that is
 // later. Clocks therefore matter only for brokers that cannot reach each other.
 func (w *Network) NextStamp(after Stamp) Stamp {
-	at := max(Stamp(w.rt.Wall()), after>>brokerBits+1)
-	return at<<brokerBits | Stamp(hashOf(string(w.rt.ID))%(1<<brokerBits))
+	return max(w.stampAt(Stamp(w.rt.Wall())), w.StampAfter(after))
+}
+
+// StampAfter returns the lowest stamp of this broker that is certain to be above another.
+func (w *Network) StampAfter(earlier Stamp) Stamp { return w.stampAt(earlier>>brokerBits + 1) }
+
+func (w *Network) stampAt(ms Stamp) Stamp {
+	return ms<<brokerBits | Stamp(hashOf(string(w.rt.ID))%(1<<brokerBits))
 }
 
 // Valid reports whether a peer's stamp leaves room for later ones.
@@ -64,6 +70,11 @@ type Claim struct {
 	Will uint64 `json:"will,omitempty"`
 	// Ending is set if the state is Left, and the broker wants to delete the session.
 	Ending *Ending `json:"ending,omitempty"`
+	// User, if set, has not been shown to have the right to the session. Only a session of the same
+	// user leaves for such a claim.
+	User string `json:"user,omitempty"`
+	// For names an absent neighbour that has the session, and for which the broker keeps messages.
+	For message.BrokerID `json:"for,omitempty"`
 	// Connection is set if the claim is for the client id alone (package clientids).
 	Connection *Connection `json:"connection,omitempty"`
 }

@@ -123,9 +123,15 @@ func (w *Network) Send(to Route, note []byte) {
 
 // Tell sends a note to a neighbour, if the link's user may read the topics that it is about.
 func (w *Network) Tell(peer message.BrokerID, note []byte, topics ...string) {
-	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
-		n.send(&command{Note: note, Hops: maxHops})
+	if w.MayRead(peer, topics...) {
+		w.linkTo(peer).send(&command{Note: note, Hops: maxHops})
 	}
+}
+
+// MayRead reports whether a peer is a neighbour, and the user of its link may read some topics.
+func (w *Network) MayRead(peer message.BrokerID, topics ...string) bool {
+	n := w.linkTo(peer)
+	return n != nil && n.Rights.HasAll(access.Read, topics)
 }
 
 // TellAll is Tell for each neighbour.
@@ -187,6 +193,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.onRole(from, x.Role)
 	case x.Role == none:
 		w.closed(from.Link)
+		w.Declined.Notify(from.Peer)
 	case x.Release != "":
 		w.onRelease(from, x.Release)
 	case x.Resync != 0:

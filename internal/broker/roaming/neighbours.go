@@ -72,6 +72,9 @@ func (n *neighbour) isChild() bool { return !n.getsAll() }
 
 // Network is one broker's view of the other brokers that may hold sessions.
 type Network struct {
+	// Declined is notified of a peer that has said that it takes no part.
+	Declined core.Listeners[message.BrokerID]
+
 	rt       *core.Runtime
 	channels *channels.Table
 	scope    Scope
@@ -318,6 +321,9 @@ func (w *Network) onResync(from *neighbour, request *command) {
 	}
 	w.resyncSoon(false)
 }
+
+// Announce floods the claims of some client ids again.
+func (w *Network) Announce(clientIDs []string) { w.announce(clientIDs, nil) }
 
 // announce claims sessions again, over one link or, if that is nil, over all.
 func (w *Network) announce(clientIDs []string, only *neighbour) {

@@ -56,7 +56,7 @@ type Advisories interface {
 type notices struct {
 	advisories Advisories
 	handle     RequestHandler // may be nil
-	waiting    []func()       // for the echo of the next notice
+	waiting    []func(bool)   // for the echo of the next notice
 
 	answer QuestionHandler                                     // may be nil
 	asked  map[uint64]func(from message.BrokerID, text []byte) // by the key of the notice
@@ -76,10 +76,10 @@ func (w *Network) SetAdvisories(a Advisories) { w.notices.advisories = a }
 func (w *Network) HandleRequests(h RequestHandler) { w.notices.handle = h }
 
 // WhenKnown calls done when the other brokers know the consumers that this broker has now, or when
-// EchoTimeout is over. The calls of one loop iteration share a notice.
-func (w *Network) WhenKnown(done func()) {
+// EchoTimeout is over, which is a doubt. The calls of one loop iteration share a notice.
+func (w *Network) WhenKnown(done func(doubt bool)) {
 	if len(w.links) == 0 {
-		done()
+		done(false)
 		return
 	}
 	w.notices.waiting = append(w.notices.waiting, done)
@@ -89,9 +89,9 @@ func (w *Network) WhenKnown(done func()) {
 	w.rt.Soon(func() {
 		waiting := w.notices.waiting
 		w.notices.waiting = nil
-		w.passNotice(w.newNotice(), func(bool) {
+		w.passNotice(w.newNotice(), func(doubt bool) {
 			for _, done := range waiting {
-				done()
+				done(doubt)
 			}
 		})
 	})

@@ -1,6 +1,8 @@
 package network
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"hash/crc32"
 	"slices"
@@ -37,6 +39,29 @@ func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePre
 
 // String describes the subscription for operators.
 func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
+
+// PartPrefix begins the name of a durable subscription that holds messages for another one of its
+// client, while that moves between brokers: MOVED:N:NAME.
+const PartPrefix = "MOVED:"
+
+// SubscriberSum identifies a set of durable subscriptions. It is zero for the empty set.
+type SubscriberSum uint64
+
+// SumOf returns the sum of some subscriptions. A part counts as the subscription that it is for.
+func SumOf(keys []DurableKey) (sum SubscriberSum) {
+	seen := make(map[DurableKey]bool, len(keys))
+	for _, k := range keys {
+		if numbered, isPart := strings.CutPrefix(k.Name, PartPrefix); isPart {
+			_, k.Name, _ = strings.Cut(numbered, ":")
+		}
+		if !seen[k] {
+			seen[k] = true
+			hash := sha256.Sum256([]byte(k.ClientID + "\x00" + k.Name))
+			sum += SubscriberSum(binary.BigEndian.Uint64(hash[:]))
+		}
+	}
+	return sum
+}
 
 // BridgeClientID is the client id of a network durable, CONNECTOR_PEER_inbound_BROKER, in parts.
 type BridgeClientID struct {
@@ -116,6 +141,9 @@ type DurableMetadata struct {
 	Selective bool `json:"selective,omitempty"`
 	// Groups names the subscribers on the peer itself, if they are all shared subscriptions.
 	Groups []string `json:"groups,omitempty"`
+	// Members identifies the subscribers on the peer itself. It is zero unless the broker has
+	// roamingClients and knows them all.
+	Members SubscriberSum `json:"members,omitempty"`
 	// Heir is the client id of the bridge that has adopted the subscription as an orphan, and
 	// forwards its remaining messages.
 	Heir string `json:"heir,omitempty"`

@@ -60,6 +60,10 @@ func (s *Script) start(l line) error {
 			return err
 		}
 	}
+	if l.has("lastRun") && !n.Up() {
+		n.StartLastRun()
+		return nil
+	}
 	n.Start()
 	return nil
 }

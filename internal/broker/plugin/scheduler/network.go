@@ -64,7 +64,7 @@ func (s *Scheduler) passOn(r *request, done func(error)) {
 		done(formatError("the %s request is too long for other brokers", r.action))
 	case r.action == browse:
 		// A broker drops the answers unless it knows the way to their consumer.
-		network.WhenKnown(func() { network.Spread(text, as, func(bool) {}) })
+		network.WhenKnown(func(bool) { network.Spread(text, as, func(bool) {}) })
 		done(nil)
 	default:
 		network.Spread(text, as, func(doubt bool) {

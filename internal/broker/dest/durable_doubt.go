@@ -1,0 +1,116 @@
+package dest
+
+import (
+	"time"
+
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+)
+
+// A subscriber may have had some of a subscription's messages on a broker that cannot be asked.
+// Those are marked as redelivered. A mark uses up a delivery, so no other message gets one.
+
+// doubt says which of a subscription's messages its subscriber may have had on another broker.
+type doubt struct {
+	pendingUpTo uint64 // the entries up to this position are marked, whatever their age
+
+	// lost, if not zero, is when that broker could last get a message. Older messages are marked: the
+	// entries up to olderUpTo when they leave, and later ones when they arrive.
+	lost      instant
+	olderUpTo uint64
+	// The entries between handedUpTo and leftAt were here before the subscriber left, and have not
+	// followed it.
+	handedUpTo, leftAt uint64
+
+	// marksHandovers means that a broker which hands messages over does not mark them itself.
+	marksHandovers bool
+	// sentBefore marks a peer's messages that have an earlier timestamp. EndDoubt does not end that.
+	sentBefore int64
+}
+
+// DoubtPending marks the messages that the subscription has now as redelivered.
+func (s *Durable) DoubtPending() { s.doubt.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
+
+// DoubtOlder marks the messages that are at least this old now, whether the subscription has them
+// already or gets them until EndDoubt.
+func (s *Durable) DoubtOlder(age time.Duration) {
+	rt := s.Dest.r.rt
+	s.doubt.lost = instant{mono: rt.Mono() - age, wall: rt.Wall() - age.Milliseconds()}
+	s.doubt.olderUpTo = uint64(rt.Sequence())
+}
+
+// DoubtHandovers marks all messages that are handed over, between DoubtOlder and EndDoubt.
+func (s *Durable) DoubtHandovers() { s.doubt.marksHandovers = true }
+
+// DoubtArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
+// time in ms since the epoch. Messages that are handed over have their own marks.
+func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
+
+// EndDoubt ends DoubtOlder and DoubtHandovers.
+func (s *Durable) EndDoubt() {
+	s.doubt.lost = instant{}
+	s.doubt.olderUpTo = 0
+	s.doubt.marksHandovers = false
+}
+
+// SubscriberLeft records that the subscriber has gone to another broker. It can get the messages
+// that are here now only by a handover.
+func (s *Durable) SubscriberLeft() {
+	s.doubt.handedUpTo = 0
+	s.doubt.leftAt = uint64(s.Dest.r.rt.Sequence())
+}
+
+// HandsOver must be called before an entry is sent to a successor on another broker.
+func (s *Durable) HandsOver(e *queue.Entry) {
+	s.MarkIfDoubted(e)
+	s.doubt.handedUpTo = max(s.doubt.handedUpTo, message.Position(e.Seq))
+}
+
+// MarkIfDoubted must be called before an entry is delivered or moved. Marking it only then spares
+// reading a backlog from the store.
+func (s *Durable) MarkIfDoubted(e *queue.Entry) {
+	d, m := &s.doubt, e.Message
+	position := message.Position(e.Seq)
+	isOlder := position <= d.olderUpTo &&
+		(m.BrokerInTime <= d.lost.wall || wasSentBefore(m, d.lost.wall))
+	neverLeft := d.handedUpTo < position && position <= d.leftAt
+	if position <= d.pendingUpTo || (isOlder && !neverLeft) {
+		s.Dest.MarkRedelivered(e)
+	}
+}
+
+// wasSentBefore reports whether a peer's message is older than a time, by its producer's clock. If
+// that clock is behind, some messages are marked needlessly.
+func wasSentBefore(m *message.Message, wall int64) bool {
+	return len(m.BrokerPath) > 0 && m.Timestamp != 0 && m.Timestamp < wall
+}
+
+// doubtsDeposit reports whether a peer's message may have been published in time for the subscriber
+// to get it on the other broker.
+func (s *Durable) doubtsDeposit(k *Deposit) bool {
+	m, lost := k.Message, s.doubt.lost
+	if len(m.BrokerPath) == 0 {
+		return false
+	}
+	// A broker that restarts takes its messages for younger than they are, so the producer's clock
+	// counts too.
+	isOldByAge := k.published != instant{} && lost != instant{} && k.published.mono < lost.mono
+	return isOldByAge || wasSentBefore(m, max(lost.wall, s.doubt.sentBefore))
+}
+
+// Marked returns a message that another broker has handed over as the subscription must store it.
+func (s *Durable) Marked(m *message.Message) *message.Message {
+	if !s.doubt.marksHandovers {
+		return m
+	}
+	return redelivered(m)
+}
+
+// redelivered returns a message with the mark.
+func redelivered(m *message.Message) *message.Message {
+	if m.RedeliveryCounter == 0 {
+		m = m.Clone()
+		m.RedeliveryCounter = 1
+	}
+	return m
+}

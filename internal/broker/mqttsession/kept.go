@@ -1,0 +1,333 @@
+package mqttsession
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+)
+
+// While a subscription's broker is absent, its neighbours keep its messages in their network
+// durable subscriptions. These messages belong to the subscription, so in Subscribers each
+// neighbour is a further source, and answers a claim with what its directory says:
+//
+//	b -> all  claim
+//	a -> b    kept        an offer that changes nothing on a
+//	b -> a    pull(Only)  a copies the messages into a part, of a session that has left
+//
+// The rest is an ordinary move. b pulls only when a knows the new subscription, so b gets each of
+// a's messages either from that part or directly. A neighbour that loses its link after the claim
+// looks for the successor itself, as a session that has left does.
+
+// standInStamp is the stamp of a session that exists only to hand kept messages over. It is above
+// someStamp, and below that of any connection.
+const standInStamp roaming.Stamp = 2
+
+// keptListings returns the listings of a session whose messages wait here for an absent neighbour,
+// oldest first.
+func (d *directory) keptListings(clientID, login string) (all []*listing) {
+	if d.t.records != jmsRecords {
+		return nil
+	}
+	for _, l := range d.byClientID[clientID] {
+		isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
+		if l.Login == login && isUnserved && len(d.keptFor(l)) > 0 {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b *listing) int {
+		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.peer, b.peer))
+	})
+	return all
+}
+
+// source returns the name that the listing's messages have as a source on a broker.
+func (l *listing) source(on message.BrokerID) source {
+	return source{Broker: on, Stamp: max(l.Stamp, someStamp), Kept: true}
+}
+
+// subscription returns what the listing stands for, or nil if its neighbour has not said that.
+func (l *listing) subscription() *Subscription {
+	if l.Subscribed == 0 {
+		return nil
+	}
+	return &Subscription{Filter: jmsFilter, QoS: 1, Topic: l.Topic, Selector: l.Selector,
+		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, Stamp: l.Subscribed}
+}
+
+// keptOffer describes the messages of a listing. A neighbour before 0.6.0 lists only the topic, so
+// the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
+func (t *Table) keptOffer(l *listing, wanted *Subscription) *offer {
+	sub := l.subscription()
+	if sub == nil && wanted != nil && wanted.Topic == l.Topic {
+		sub = wanted.portable()
+		sub.Stamp = l.Stamp
+	}
+	if sub == nil {
+		return nil
+	}
+	return &offer{Stamp: l.Stamp, Taken: l.Left, Expiry: Never, User: l.User, Owner: l.Owner,
+		Subscriptions: []*Subscription{sub}, Sources: []source{l.source(t.rt.ID)}, Marks: true,
+		Lost: t.directory.sinceLost(l.peer)}
+}
+
+// ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
+func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
+	for _, l := range t.directory.keptListings(cl.ClientID, cl.Login) {
+		if o := t.keptOffer(l, cl.wanted); o != nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// offerKept answers the claim of a later connection than those of the absent neighbours.
+func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
+	if t.network.Scope() != roaming.Clients || c.State == roaming.Left || t.takesNoPart() {
+		return
+	}
+	for _, l := range t.directory.keptListings(c.ClientID, c.Login) {
+		o := t.keptOffer(l, nil)
+		// The neighbour itself may be reachable by a detour, which its messages take too.
+		isLater := c.Stamp > l.Stamp && to.Broker() != l.peer
+		if o != nil && isLater && to.MayRead(l.Topic) {
+			t.network.Send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o}.encode())
+		}
+	}
+}
+
+// seekSuccessors is for a neighbour that has become absent. Its subscribers may be elsewhere
+// already.
+func (t *Table) seekSuccessors(peer message.BrokerID) {
+	var asked []string
+	for _, l := range t.directory.listingsOf(peer) {
+		s := t.byClientID[l.ClientID]
+		if s == nil || s.header.left() || s.header.Stamp <= l.Stamp {
+			asked = append(asked, l.ClientID)
+		} else if o := t.keptOffer(l, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
+			s.acceptKept(o)
+		}
+	}
+	t.network.Announce(asked)
+}
+
+// acceptKept handles an offer of kept messages that comes after the claim.
+func (s *Session) acceptKept(o *offer) {
+	if o.Stamp >= s.header.Stamp || !s.accepts(o) {
+		return
+	}
+	// The pull tells the other broker which messages nobody wants, so the client must have said so.
+	if s.subscriptions[jmsFilter] == nil && !s.hasEnded(o.Subscriptions[0]) {
+		return
+	}
+	s.keepOnly(s.currentDefinition(), o)
+	s.takeKept([]*offer{o})
+}
+
+// currentDefinition returns the definition of the session's subscription, or "".
+func (s *Session) currentDefinition() string {
+	if sub := s.subscriptions[jmsFilter]; sub != nil {
+		return definitionOf(sub)
+	}
+	return ""
+}
+
+// beginWithKept prepares a session that has just got its subscription for kept messages, which must
+// come before all new ones. An older copy on this broker needs none of this: it has collected the
+// same messages, behind older ones.
+func (s *Session) beginWithKept(kept []*offer) {
+	h := &s.header
+	i := slices.IndexFunc(kept, func(o *offer) bool { return len(o.Subscriptions) > 0 })
+	if i < 0 {
+		return
+	}
+	if s.subscriptions[jmsFilter] == nil {
+		s.adopt(kept[i].Subscriptions[0])
+	}
+	if !slices.Contains(h.Sources, s.t.liveSource()) {
+		s.makeRoom(s.subscriptions[jmsFilter], h.Stamp)
+		h.Sources = append(h.Sources, s.t.liveSource())
+		s.freeze()
+	}
+	if s.arrival == nil {
+		s.arrive()
+	}
+	a := s.arrival
+	a.keptFirst = true
+	a.isUnknown = true
+	s.t.rt.Soon(func() { // after the subscription has been advertised
+		s.t.network.WhenKnown(func(bool) {
+			a.isUnknown = false
+			if s.arrival == a {
+				s.resumeArrival(nil)
+			}
+		})
+	})
+}
+
+// takeKept makes kept messages sources of a session that has not left. An offer without a
+// subscription is for one that the client has ended or replaced.
+func (s *Session) takeKept(kept []*offer) {
+	if len(kept) == 0 {
+		return
+	}
+	h := &s.header
+	if s.arrival == nil {
+		s.arrive()
+	}
+	for _, o := range kept {
+		isWanted := len(o.Subscriptions) > 0
+		hasPlace := isWanted && s.placeKept(o)
+		if !o.isOwn() {
+			continue
+		}
+		for _, l := range s.t.directory.keptListings(h.ClientID, h.Login) {
+			switch own := l.source(s.t.rt.ID); {
+			case own != o.Sources[0]:
+			case !isWanted:
+				s.t.directory.setTaken(l)
+			default:
+				s.copyKept(l)
+				if !hasPlace && !slices.Contains(h.Sources, own) {
+					h.Sources = append(h.Sources, own)
+				}
+			}
+		}
+	}
+	h.HasRepeats = true // another copy of the session may have the same messages
+	s.unsettle()
+	s.save()
+	s.resumeArrival(kept)
+}
+
+// placeKept puts the kept sources of an offer before the live part, and reports whether that was
+// still possible.
+func (s *Session) placeKept(o *offer) bool {
+	a, h := s.arrival, &s.header
+	live := slices.Index(h.Sources, s.t.liveSource())
+	if a == nil || !a.keptFirst || live < 0 || (live == 0 && a.active) {
+		return false
+	}
+	for _, x := range o.Sources {
+		if x.Kept && !slices.Contains(h.Sources, x) && len(h.Sources) < maxSources {
+			h.Sources = slices.Insert(h.Sources, live, x)
+			live++
+		}
+	}
+	return slices.Contains(h.Sources, o.Sources[0])
+}
+
+// onKeptPull prepares the kept messages that a pull asks for. It returns the session that has them,
+// which is nil if this broker has neither those nor a session.
+func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
+	p := n.Pull
+	for _, l := range t.directory.keptListings(n.ClientID, n.Login) {
+		s, sub := t.byClientID[n.ClientID], l.subscription()
+		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
+		isOutdated := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
+		switch to, isWanted := p.To[jmsFilter]; {
+		case sub == nil || l.Stamp >= p.Stamp || isOutdated || !from.MayRead(l.Topic):
+		case !isWanted || to.Definition != definitionOf(sub) || sub.Stamp < p.Ended[jmsFilter]:
+			t.directory.setTaken(l)
+		case isAsked:
+			t.standIn(l, p.Stamp).copyKept(l)
+		}
+	}
+	s := t.sessionFor(n.ClientID, n.Login, from)
+	if s == nil && p.Only != nil && p.Only.Kept { // the neighbour is back, and gets them itself
+		done := &progress{Number: p.Number, Done: true}
+		t.network.Send(from, note{ClientID: n.ClientID, Login: n.Login, Progress: done}.encode())
+	}
+	return s
+}
+
+// standIn returns a session that has left and has the subscription of a listing. follows is the
+// stamp of the successor, if the session is new.
+func (t *Table) standIn(l *listing, follows roaming.Stamp) *Session {
+	s, sub := t.byClientID[l.ClientID], l.subscription()
+	if s == nil {
+		s = t.create(l.ClientID)
+		s.header.Expiry = Never
+		s.header.Stamp = standInStamp
+		s.header.Follows = follows
+		s.header.Created = t.rt.Wall()
+		s.header.LeftAt = t.rt.Wall()
+		s.depart()
+	}
+	s.keepOnly(definitionOf(sub))
+	if s.subscriptions[jmsFilter] == nil {
+		s.header.User = l.User
+		s.rights = nil
+		s.adopt(sub)
+		s.durable(sub.Durable).ContinueOwner(t.decodeOwner(l.Owner))
+	}
+	s.save()
+	return s
+}
+
+// decodeOwner returns nil if a subscription has no owner. It then keeps all that it gets.
+func (t *Table) decodeOwner(text string) *access.Owner {
+	owner, _ := t.access.DecodeOwner([]byte(text))
+	return owner
+}
+
+// copyKept gives the session's subscription a frozen part with the messages of a listing.
+func (s *Session) copyKept(l *listing) {
+	if l.copy != nil && !l.copy.Dest.Gone {
+		return
+	}
+	d := &s.t.directory
+	sub := new(*s.subscriptions[jmsFilter])
+	p := part{Name: s.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp, IsMarked: !l.Left}
+	sub.Parts = append(slices.Clip(sub.Parts), p)
+	s.store(sub)
+	s.freeze()
+	to := s.durable(p.Name)
+	to.DeferExpiry(true)
+	l.copy = to
+	to.CopyBacklog(dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost,
+		Copied: func() {
+			// A crash before this write repeats the copy.
+			s.t.journal.WhenAllDurable(func() {
+				if l.copy == to {
+					d.setTaken(l)
+				}
+			})
+		}})
+}
+
+// awaitCopies keeps the successor waiting while kept messages are still being read from the store.
+func (s *Session) awaitCopies() {
+	d := s.departure
+	isCopying := func(x *dest.Durable) bool { return x.Copying }
+	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isCopying) {
+		return
+	}
+	d.copyTimer = s.t.rt.After(copyPoll, func() {
+		d.copyTimer = nil
+		if s.departure != d || len(d.due) == 0 {
+			return
+		}
+		maps.DeleteFunc(d.due, func(x *dest.Durable, _ int64) bool { return isDrained(x) })
+		s.reportProgress()
+		s.awaitCopies()
+	})
+}
+
+// isDrained reports whether a durable subscription has no message, and is not about to get some.
+func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.Copying }
+
+// sinceLost returns how long ago a neighbour can last have got a message through this broker.
+func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
+	p := d.peer(peer)
+	since := time.Duration(d.t.rt.Wall()-p.Lost) * time.Millisecond
+	if !p.heard { // it may have run for as long as this broker was down
+		since = min(since, d.t.rt.Mono()-d.t.rt.Started)
+	}
+	return max(0, since)
+}

@@ -1,0 +1,180 @@
+package mqttsession
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A subscription outlives the broker that its subscriber has used last. Another broker adopts it
+// without a client, as if the subscriber had connected there for a moment:
+//
+//   - A broker in its last run yields each subscription to a neighbour.
+//   - When a broker is retired or replaced, its neighbours adopt what it has listed, with the
+//     messages that they have kept. Their claims then leave one of these sessions, as after a
+//     partition.
+//
+// The new stamp is only just above the old one, so that any later connection keeps the session.
+
+const (
+	// firstYield gives the links time to open, and other brokers to claim what is theirs already.
+	firstYield = time.Second
+	// nextYield is how long a neighbour may take to adopt the subscriptions.
+	nextYield = 4 * time.Second
+)
+
+// yieldAfter offers the subscriptions that have no successor to the neighbours, one in each round.
+// A neighbour may be leaving too, or be of a release that adopts nothing.
+func (t *Table) yieldAfter(wait time.Duration, round int) {
+	t.rt.After(wait, func() {
+		if t.rt.Stopping() {
+			return
+		}
+		peers := t.network.Peers()
+		if len(peers) == 0 {
+			t.yieldAfter(firstYield, round)
+			return
+		}
+		t.yieldAfter(nextYield, round+1)
+		to := roaming.Route{Path: []message.BrokerID{peers[round%len(peers)]}}
+		for _, id := range slices.Sorted(maps.Keys(t.byClientID)) {
+			t.byClientID[id].yield(to)
+		}
+	})
+}
+
+func (s *Session) yield(to roaming.Route) {
+	h := &s.header
+	sub := s.subscriptions[jmsFilter]
+	// A client may have made a claim, and have gone before its broker has opened the session.
+	hasSuccessor := h.left() && (h.Taken || s.departure.search == firstSearch)
+	if sub == nil || s.conn != nil || hasSuccessor {
+		return
+	}
+	o := &offer{Stamp: h.latest(), Owner: s.encodedOwner()}
+	s.describe(o)
+	if s.t.network.MayRead(to.Broker(), sub.Topic) {
+		s.send(to, note{Yield: o})
+	}
+}
+
+// encodedOwner returns the owner of the session's subscription, or "".
+func (s *Session) encodedOwner() string {
+	if d := s.durable(s.jms.key.Name); d != nil && d.Owner() != nil {
+		return string(d.Owner().Encode())
+	}
+	return ""
+}
+
+// onYield adopts the subscription of a neighbour in its last run.
+func (t *Table) onYield(n *note, from roaming.Route) {
+	o := n.Yield
+	o.from = from
+	s := t.byClientID[n.ClientID]
+	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.Stamp))
+	if !t.cfg.LastRun && !isOutdated && from.MayRead(o.Subscriptions[0].Topic) {
+		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: n.ClientID}, offers: []*offer{o}}, o)
+	}
+}
+
+// precedes reports whether the session knows of no connection after the one with a stamp.
+func (s *Session) precedes(stamp roaming.Stamp) bool {
+	return s.conn == nil && s.header.latest() <= stamp
+}
+
+// adoptOffline makes this broker's session the successor of latest, an offer of the claim.
+func (t *Table) adoptOffline(cl *claim, latest *offer) {
+	cl.Stamp = t.network.StampAfter(latest.Stamp)
+	s := t.byClientID[cl.ClientID]
+	resumed := s != nil
+	if !resumed {
+		s = t.create(cl.ClientID)
+	}
+	s.header.User = latest.User
+	s.rights = nil
+	s.jms.claimedBy = 0
+	s.jms.owner = t.decodeOwner(latest.Owner)
+	cl.wanted = latest.Subscriptions[0]
+	s.succeed(cl, resumed)
+	if d := s.durable(s.jms.key.Name); d != nil {
+		d.ContinueOwner(s.jms.owner)
+		t.advertise(d.ConsumerInfo())
+	}
+	t.network.Flood(s.claim(), nil)
+}
+
+// adoptFrom continues the subscriptions of a neighbour that will not return with them.
+func (t *Table) adoptFrom(peer message.BrokerID) {
+	if t.network.Scope() != roaming.Clients || t.rt.Stopping() {
+		return
+	}
+	d := &t.directory
+	if p := d.peers[peer]; p != nil && p.Outdated && d.isAbsent(peer) &&
+		t.network.Directory().Peer(peer).Cause == network.LongAway {
+		d.forget(peer) // it has been heard of since its list, and serves its subscribers itself
+	}
+	for _, l := range d.listingsOf(peer) {
+		o := t.keptOffer(l, nil)
+		isPending := l.copy == nil || l.copy.Dest.Gone
+		if o != nil && isPending && slices.Contains(d.keptListings(l.ClientID, l.Login), l) {
+			t.adoptListing(l, o)
+		}
+	}
+	d.reviewSoon()
+}
+
+// adoptListing copies the kept messages at once, because a broker that replaces the neighbour would
+// get them, and drop them.
+func (t *Table) adoptListing(l *listing, o *offer) {
+	switch s := t.byClientID[l.ClientID]; {
+	case !l.Left && (s == nil || s.precedes(l.Stamp)):
+		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: l.ClientID}, kept: []*offer{o}}, o)
+	case s != nil && !s.header.left():
+		s.acceptKept(o)
+	case s != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
+		t.directory.setTaken(l) // the client has replaced that subscription
+	default:
+		s = t.standIn(l, l.Stamp+1)
+		s.copyKept(l)
+		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
+	}
+}
+
+func (s *Session) hasDefinitionOf(o *offer) bool {
+	return s.currentDefinition() == definitionOf(o.Subscriptions[0])
+}
+
+// forgetIfRetired removes what is left of a retired neighbour whose subscriptions have been
+// adopted. listed are its network durable subscriptions whose subscribers are all listed.
+func (d *directory) forgetIfRetired(peer message.BrokerID, listed []*dest.Durable) {
+	if d.t.network.IsKnown(peer) {
+		return
+	}
+	for _, kept := range listed {
+		if !kept.IsUnneeded() || kept.InUse() || len(kept.Metadata.Ways) > 0 {
+			continue
+		}
+		if kept.Size() == 0 {
+			kept.Delete()
+		} else if d.review.recheck == nil { // it is still dropping them
+			d.review.recheck = d.t.rt.After(drainPoll, func() {
+				d.review.recheck = nil
+				d.reviewSoon()
+			})
+		}
+	}
+	for _, l := range d.listingsOf(peer) {
+		isStillKept := slices.ContainsFunc(d.keptFor(l), func(x *dest.Durable) bool {
+			return x.Metadata.Peer == peer
+		})
+		isAdopted := l.Taken || l.Subscribed == 0 || len(d.keptFor(l)) == 0
+		if isAdopted && !isStillKept {
+			d.remove(l)
+		}
+	}
+}
