@@ -72,6 +72,12 @@ func (s *Session) passOnFed(f network.FedQueue, m *message.Message) network.FedQ
 	if next.Reach == network.Nowhere && next.Linked.Has(network.HashOf(s.peer.ID)) {
 		next.Reach = 0 // the copy comes by another way
 	}
+	// A queue's message may wait for any time, and then go to a broker that has been linked since. Its
+	// copy waits too, and can get there in the same way.
+	if next.Reach == network.Nowhere && m.Destination.IsQueue() && f.Queue.IsQueue() &&
+		s.reach(network.FedQueue{Queue: f.Queue, Reach: network.Anywhere}, m) != network.Nowhere {
+		next.Reach = 0
+	}
 	if s.hello.HopwireLevel < network.RoamingLevel {
 		next.Linked = ""
 	}
