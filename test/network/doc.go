@@ -211,6 +211,7 @@
 //	peers a                    whether each peer of a is linked, away or retired
 //	demand a q.orders          the demand that a's bridges have for a destination
 //	durables a [memory]        a broker's durable subscriptions and orphans
+//	durables a stored          the same by the names in the store's headers, which 0.4.0 goes by
 //	networkDurables [topic://T]
 //	                           the number of network durable subscriptions of each broker
 //	temps                      the number of temporary destinations of each broker

@@ -3,6 +3,7 @@ package consumer
 import (
 	"slices"
 
+	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 )
 
@@ -42,21 +43,33 @@ func (c *Consumer) confirmWhenKnown() {
 			c.conn.Answer(c.info, nil)
 		}
 	}
-	s := c.durable
-	if s != nil {
+	if c.durable != nil {
 		due++
 		c.m.journal.WhenDurable(arrive)
 	}
-	// The other brokers keep a subscription's messages also while it has no consumer. A framework may
-	// open one for each message.
-	if s != nil && s.IsKnown {
+	// A framework may open a consumer for each message.
+	lasting := c.lastingDemand()
+	if lasting != nil && lasting.IsKnown {
 		arrive()
 		return
 	}
 	c.m.network.WhenKnown(func(doubt bool) {
-		if s != nil && !s.IsShared() {
-			s.IsKnown = !doubt
+		if lasting != nil {
+			lasting.IsKnown = !doubt
 		}
 		arrive()
 	})
+}
+
+// lastingDemand returns the durable subscription or the queue for which the other brokers keep the
+// consumer's messages also after it has closed, or nil.
+func (c *Consumer) lastingDemand() *dest.Destination {
+	dests, name := c.m.dests, c.info.Destination
+	switch {
+	case c.durable != nil && !c.durable.IsShared():
+		return c.durable.Dest
+	case name.Kind == message.Queue && dests.IsFedWithoutConsumer(name, c.info.Selector):
+		return dests.Find(name) // nil for a wildcard or a composite
+	}
+	return nil
 }

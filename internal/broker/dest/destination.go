@@ -42,6 +42,9 @@ type Destination struct {
 	BrowserCount  int
 	// Expected means that the configuration or a subscriber has named it, and not only senders.
 	Expected bool
+	// IsKnown means that the other brokers have confirmed since the start that they know this durable
+	// subscription, or this queue of a virtual topic with its cached selectors.
+	IsKnown bool
 	// WildcardUses is like Uses, for the subscribers that it is not KeptBy.
 	WildcardUses uint32
 	// RemovedFor is the reason for the removal, once the destination is Gone.

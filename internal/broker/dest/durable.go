@@ -45,8 +45,6 @@ type Durable struct {
 	// Frozen is set while its messages are being put in order. It gets nothing that is published.
 	Frozen  bool
 	Copying bool // see CopyBacklog
-	// IsKnown means that all brokers have confirmed since the start that they know the subscription.
-	IsKnown bool
 	// IsPart means that it holds messages for another subscription of its client, and ends with that.
 	IsPart bool
 	// Remote marks a shared subscription that has only ever had members on other brokers. It is not

@@ -1,6 +1,8 @@
 package dest
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
@@ -62,10 +64,25 @@ func (r *Registry) CacheSelectors(info *message.ConsumerInfo, remote network.Sel
 		for _, text := range texts {
 			if r.cachesSelectors(q) && r.virtual.selectors.Note(plugin, q.Name, text) {
 				r.saveSelectors()
-				r.Events.SelectorsCached.Notify(q)
+				r.selectorsCached(q)
 			}
 		}
 	}
+}
+
+func (r *Registry) selectorsCached(queue message.Destination) {
+	r.Find(queue).IsKnown = false
+	r.Events.SelectorsCached.Notify(queue)
+}
+
+// IsFedWithoutConsumer reports whether the brokers that know a queue give it the messages for a
+// selector, also while it has no consumer.
+func (r *Registry) IsFedWithoutConsumer(queue message.Destination, selector string) bool {
+	topic := r.virtual.table.Feeder(queue)
+	if topic == nil || r.cfg.Virtual.Demand {
+		return false
+	}
+	return !topic.SelectorAware || slices.Contains(r.CachedSelectors(queue.Name), selector)
 }
 
 // MergeSelectors adds a peer's cached selectors of a queue, and reports whether the cache has
@@ -100,7 +117,7 @@ func (r *Registry) UncacheSelectors(info *message.ConsumerInfo) {
 	for _, q := range info.Destination.Split() {
 		if r.cachesSelectors(q) && r.virtual.selectors.PlainLeft(plugin, q.Name) {
 			r.saveSelectors()
-			r.Events.SelectorsCached.Notify(q)
+			r.selectorsCached(q)
 		}
 	}
 }

@@ -473,6 +473,7 @@ func (s *Session) nextSource() {
 			s.pull(a.holders[id], &pull{All: true})
 		}
 		clear(a.holders)
+		s.t.rt.Soon(s.correctName)
 	}
 }
 

@@ -447,5 +447,7 @@ func (s *Session) restoreMove() {
 		s.repeatCopies()
 		s.arrive()
 		s.advance()
+	} else if s.jms != nil {
+		s.t.rt.Soon(s.correctName)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -146,6 +147,43 @@ func (s *Session) setAside(sub *Subscription, d *dest.Durable) (name string) {
 		d.SwapNames(s.durable(s.createDurable(sub, true)))
 	}
 	return d.Key.Name
+}
+
+// correctName moves the messages of an idle subscription that setAside has renamed into one whose
+// header has its name. Releases before 0.5.0 find a subscription only by its header.
+func (s *Session) correctName() {
+	t, h := s.t, &s.header
+	if s.jms == nil || t.byClientID[h.ClientID] != s || t.claims[h.ClientID] != nil {
+		return
+	}
+	old, d := s.subscriptions[jmsFilter], s.durable(s.jms.key.Name)
+	if old == nil || d == nil || !d.IsRenamed() || d.InUse() {
+		return
+	}
+	isMoving := h.left() || len(h.Sources) > 0 || len(old.Parts) > 0
+	inTransaction := d.Dest.Queue.Withheld() > 0
+	d.Dest.Queue.EachHeld(func(*queue.Entry) { inTransaction = true })
+	if isMoving || inTransaction || (t.rt.Stopping() && d.Size() > 0) {
+		return
+	}
+	defer t.journal.End(t.journal.Begin())
+	s.jms.owner = d.Owner()
+	d.History = nil
+	d.Successor = nil
+	d.RevertName()
+	sub := new(*old)
+	sub.Parts = []part{{Name: d.Key.Name, Stamp: livePart}}
+	s.createDurable(sub, false)
+	s.store(sub)
+	h.Sources = []source{t.liveSource()}
+	s.save()
+	s.freeze()
+	if s.arrival == nil {
+		s.arrive()
+	} else {
+		t.network.Flood(s.claim(), nil) // the earlier brokers need the new address
+	}
+	s.resumeArrival(nil)
 }
 
 // makeRoom gives a subscription an empty Durable for the messages that come first, and a live part.

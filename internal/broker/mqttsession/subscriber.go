@@ -380,6 +380,9 @@ func (x *Subscribers) Closed(d *dest.Durable) {
 		return
 	}
 	s.conn = nil
+	if d.IsRenamed() {
+		x.t.rt.Soon(s.correctName)
+	}
 	if s.jms.contested { // the other consumer can have the session now
 		x.t.network.Flood(s.claim(), nil)
 	}

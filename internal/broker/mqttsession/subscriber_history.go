@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A subscriber gets no message that its history has. If a part of the history is on a broker that
@@ -140,7 +141,7 @@ func (s *Session) hasSilentNeighbour(cl *claim, after roaming.Stamp) bool {
 // since this broker started. It may have had the subscriber while this broker was down.
 func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 	for id, p := range d.peers {
-		isMissed := !p.heard && !d.t.network.IsNeighbour(id) && d.t.network.IsKnown(id)
+		isMissed := !p.heard && d.t.network.Directory().State(id) == network.PeerAway
 		if isMissed && p.Lost >= connect.Since(0).Milliseconds() {
 			return true
 		}

@@ -56,6 +56,35 @@ func TestOnlySubscriptionsWaitForASilentBrokerAndNotForLong(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstConsumerWaitsForDemandThatOutlivesIt(t *testing.T) {
+	const delay = 50 * time.Millisecond
+	for _, x := range []struct {
+		from, durable string
+		waitsAgain    bool
+	}{
+		{"topic://T", "", true},
+		{"topic://T", "d", false},
+		{"queue://Consumer.X.VirtualTopic.V", "", false},
+	} {
+		s := started(t, "broker a roamingClients=true\nbroker b roamingClients=true\nlink a=b")
+		s.w.Delay("a", "b", delay)
+		c := connected(t, s, "A", "a")
+		from, _ := message.ParseDestination(x.from, message.Queue)
+		for _, waits := range []bool{true, x.waitsAgain} {
+			start := s.w.Now()
+			r, answer := c.consume(message.ConsumerInfo{Destination: from, SubscriptionName: x.durable},
+				manner{})
+			if answer != confirmed {
+				t.Fatalf("consume %s: %s", x.from, answer)
+			}
+			if took := s.w.Now() - start; (took > delay) != waits {
+				t.Errorf("%+v is confirmed after %v; want a wait: %v", x, took, waits)
+			}
+			r.close()
+		}
+	}
+}
+
 func TestASubscriptionDoesNotWaitForBrokersThatCannotAnswer(t *testing.T) {
 	for _, peer := range []string{"broker b older", "broker b activemq", "broker b\ncrash b"} {
 		s := started(t, "broker a roamingClients=true\n"+peer+"\nlink a=b")

@@ -68,6 +68,14 @@ func (s *Script) durables(l line) error {
 	if err != nil {
 		return err
 	}
+	if l.has("stored") {
+		for _, b := range n.Backlogs() {
+			if x := b.Subscription; x != nil {
+				s.printf("%s: %s of %s has %d stored", n.Name(), x.Name, x.ClientID, len(b.Messages))
+			}
+		}
+		return nil
+	}
 	st := n.Core().Status()
 	for _, x := range st.Subscriptions {
 		state := "in use"
