@@ -33,6 +33,7 @@ type durableState struct {
 	relays        bool                   // as in the metadata
 	ownVirtual    bool                   // as in the metadata
 	selective     bool                   // as in the metadata
+	members       network.SubscriberSum  // as in the metadata of the last link
 }
 
 // sessionDurables is a session's state for all of its network durables.
@@ -91,6 +92,7 @@ func (s *Session) restore(p *network.NetworkDurable) *demandSub {
 	d.ensureDurable()
 	d.stored.relays = d.stored.relays || p.Relays || !p.Direct()
 	d.stored.ownVirtual, d.stored.selective = p.Ruled, p.Selective
+	d.stored.members = p.Members
 	if p.Closed && len(d.Members) == 0 {
 		s.durables.close(d)
 	}
@@ -212,7 +214,13 @@ func (d *demandSub) metadata() network.DurableMetadata {
 // subscriberSum returns the value of network.DurableMetadata.Members.
 func (d *demandSub) subscriberSum() network.SubscriberSum {
 	s := d.session
-	if !s.group.roaming || d.stored.hasPlaceholder() {
+	switch {
+	case !s.group.roaming:
+		return 0
+	case d.stored.hasPlaceholder() && !d.hasSubscribers(): // the link may end before the peer speaks
+		return d.stored.members
+	case d.stored.hasPlaceholder():
+		d.stored.members = 0
 		return 0
 	}
 	var keys []network.DurableKey
@@ -222,6 +230,7 @@ func (d *demandSub) subscriberSum() network.SubscriberSum {
 			keys = append(keys, network.DurableKey{ClientID: m.ClientID, Name: m.SubscriptionName})
 		}
 	}
+	d.stored.members = 0
 	return network.SumOf(keys)
 }
 

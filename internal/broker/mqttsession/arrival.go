@@ -497,6 +497,7 @@ func (s *Session) drain(stamp roaming.Stamp) {
 			copying = true
 		case from == nil || to == nil || from.Size() == 0:
 			s.dropPart(sub.Filter, name)
+			copying = copying || s.subscriptions[sub.Filter].part(stamp) != "" // it was copied again
 		default:
 			a.draining = append(a.draining, from)
 			s.t.handovers.HandOverLocally(from, to, func() {

@@ -196,7 +196,6 @@ func (t *Table) LinksChanged(peer message.BrokerID) {
 		d.lose(peer)
 		return
 	}
-	d.resetTaken(peer)
 	d.holdUntilListed(peer)
 	for _, id := range d.retiredPeers() { // the peer may replace one, and get its messages
 		t.adoptFrom(id)
@@ -360,6 +359,7 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 	}
 	p := d.peer(peer)
 	if m.Begins {
+		d.resetTaken(peer)
 		d.adoptForgotten(peer, m)
 	}
 	if !m.Ends {

@@ -200,7 +200,7 @@ func (d *directory) setTaken(l *listing) {
 	}
 }
 
-// resetTaken is for a neighbour that is back, and gets its messages again.
+// resetTaken is for a neighbour that begins its list, and so gets its messages again.
 func (d *directory) resetTaken(peer message.BrokerID) {
 	for _, l := range d.listingsOf(peer) {
 		if !l.Forgotten {
@@ -208,6 +208,7 @@ func (d *directory) resetTaken(peer message.BrokerID) {
 		}
 		if l.Taken {
 			l.Taken = false
+			l.After = d.t.rt.Sequence() // the subscriber's later broker has got the earlier ones
 			d.putListing(l)
 		}
 	}
