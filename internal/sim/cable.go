@@ -40,9 +40,8 @@ type end struct {
 	socket     *socket
 	side       int
 	name       string
-	env        *env                           // the receiving loop; nil for a client, which receives at once
-	onExecuted map[int32]func(*process)       // run when the broker has handled the command of this id
-	onDispatch func(*message.MessageDispatch) // see Socket.OnDispatch; may be nil
+	env        *env                     // the receiving loop; nil for a client, which receives at once
+	onExecuted map[int32]func(*process) // run when the broker has handled the command of this id
 	recv       func(message.Command)
 	down       func(error)
 	closed     bool          // closed locally, or the end has been noticed
@@ -54,6 +53,8 @@ type end struct {
 	heard      bool          // something has arrived lately; see watchInput
 	onRoom     []func()
 	stint      *stint // of the broker's end of a client's connection; nil before a dispatch
+
+	onDispatch func(*message.MessageDispatch) // see Socket.OnDispatch; may be nil
 }
 
 // hasCapacity reports whether more messages should be sent.

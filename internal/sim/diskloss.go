@@ -64,7 +64,7 @@ func (n *Node) Discard() {
 // IsGone reports whether the broker has been discarded.
 func (n *Node) IsGone() bool { return n.isGone }
 
-// BornBefore returns the last time up to t at which the broker started with a new or restored store.
+// BornBefore returns when, up to t, the broker last started with a new or restored store.
 func (n *Node) BornBefore(t time.Duration) (born time.Duration) {
 	for _, at := range n.births {
 		if at <= t {

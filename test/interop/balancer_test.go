@@ -48,8 +48,8 @@ func playBalanced(p *program, s scenario) {
 	p.compare("clients", s, got)
 }
 
-// redeliveriesLast returns the lines of a transcript. In each list of messages, those that are marked
-// as redelivered are sorted and come last. All other lines keep their order.
+// redeliveriesLast returns the lines of a transcript. In each list of messages, those that are
+// marked as redelivered are sorted and come last. All other lines keep their order.
 func redeliveriesLast(transcript string) (lines []string) {
 	var redelivered []string
 	endList := func() {

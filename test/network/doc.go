@@ -121,7 +121,7 @@
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection. With tries, a refusal is
 //	    printed. rejectsMarked is maximumRedeliveries=0: a message that is marked as redelivered
-//	    becomes a dead letter unseen. id is the client id of a durable subscriber, by default its name.
+//	    becomes a dead letter unseen. id replaces its name as a durable subscriber's client id.
 //	sub b q.orders as CB1 poll=250ms [credit]
 //	    Opens a consumer without a prefetch that never waits for a message, and asks again after that
 //	    time when it has found none. With credit, it asks by a drain, as AMQP has it.
@@ -229,8 +229,8 @@
 //	    received a message from a broker misses no later one from there. Each transaction must have
 //	    all of its effects or none.
 //	guarantees roaming [kept=(topic://T)]
-//	    For brokers with roamingClients. kept then holds for the messages of all brokers, wherever the
-//	    subscriber moves, and only a fault may let two applications use one client id.
+//	    For brokers with roamingClients. kept then holds for the messages of all brokers, wherever
+//	    the subscriber moves, and only a fault may let two applications use one client id.
 //	guarantees thrifty=2
 //	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
 //	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.

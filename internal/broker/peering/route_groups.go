@@ -259,7 +259,8 @@ func (n *subscription) decideGroup(d *dest.Destination, e *queue.Entry,
 			return message.RefusedUntilConsumersChange(message.RemoteSilent), true
 		}
 		k.awaited = isAwaited
-		if v = n.sub.Filter.Decide(k); n.p.rt.Roaming {
+		v = n.sub.Filter.Decide(k)
+		if n.p.rt.Roaming {
 			v = n.untilAwaited(d, e, now, v)
 		}
 		return v, true

@@ -35,6 +35,7 @@ const (
 	MarkedInDoubt    Allowance = "marked: it was in doubt after a broker had ended"
 	MarkedAsResend   Allowance = "marked: it followed a failover, and not all brokers could be asked"
 	MarkedAfterMove  Allowance = "marked: its subscriber moved during a fault"
+	MarkedExpired    Allowance = "marked: it had expired before a restart, and the clock was set back"
 	AgeForgotten     Allowance = "older than the subscription: a restart hid its age"
 	AgeImprecise     Allowance = "older than the subscription: by less than the clocks can tell"
 	AgeLostInTransit Allowance = "older than the subscription: it was held up on a link or a disk"

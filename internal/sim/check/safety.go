@@ -113,8 +113,8 @@ func outlivedAudit(h *sim.History) bool {
 	return h.ResentLate && h.At.Policy(h.Dest).MaxProducersToAudit < defaultProducersToAudit
 }
 
-// lostRecords reports whether a broker has lost what it knew of a message, or has got it back from a
-// backup.
+// lostRecords reports whether a broker has lost what it knew of a message, or has got it back from
+// a backup.
 func lostRecords(h *sim.History) bool {
 	return slices.ContainsFunc(h.Visited, func(n *sim.Node) bool { return n.LostDiskSince(h.Sent) })
 }
@@ -243,6 +243,9 @@ func (c countChecker) delivered(d *sim.Delivery) {
 	case d.Node.EndedSince(h.Origin.Sent) && d.Node.HadDoubtSince(h.Origin.Sent):
 		// The stored high-water mark does not say which messages below it had been sent.
 		c.allowed[MarkedInDoubt]++
+	case h.Origin.Expires && d.Node.HasWrongClock() && d.Node.EndedSince(h.Origin.Sent):
+		// The same mark may pass an expired message, which a full disk keeps in the store.
+		c.allowed[MarkedExpired]++
 	case d.Durable != "" && c.mesh.wasDisturbed(h):
 		c.allowed[MarkedAfterMove]++ // package compare judges these marks exactly
 	case h.Origin.AfterFailover:

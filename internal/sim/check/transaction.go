@@ -19,7 +19,7 @@ func (c transactionChecker) end() {
 			e.addSend(h)
 		}
 		for _, d := range tx.Acks {
-			e.addAck(d)
+			e.addAck(d, c.mesh)
 		}
 		switch tx.Outcome {
 		case sim.Committed:
@@ -58,13 +58,13 @@ func (e *evidence) addSend(h *sim.History) {
 	}
 }
 
-func (e *evidence) addAck(d *sim.Delivery) {
+func (e *evidence) addAck(d *sim.Delivery, m *mesh) {
 	h := d.History
-	if !exactlyOnce(d) || outlivedAudit(h.Origin) {
+	if !exactlyOnce(d) || outlivedAudit(h.Origin) || lostRecords(h.Origin) {
 		return
 	}
 	cameAgain := slices.ContainsFunc(h.Deliveries, func(other *sim.Delivery) bool {
-		return sameSink(other, d) && other.Dispatched > d.Dispatched
+		return sameSink(other, d) && other.Dispatched > d.Dispatched && m.mayRepeat(d, other) == ""
 	})
 	// A copy is a dead letter here, which is another way to leave the queue.
 	wouldReturn := h.Dest.Kind == message.Queue && mustArrive(h) && len(h.Copies) == 0

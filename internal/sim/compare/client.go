@@ -25,6 +25,7 @@ type side struct {
 	isSingle    bool
 	connections map[string]*connection // by application
 	receivers   map[string]*receiver   // by consumer
+	lines       []*line                // all that there have been
 }
 
 // until runs the world until a condition holds, for at most a time.
@@ -56,13 +57,15 @@ type connection struct {
 	sequence  int64             // of the last message
 	temps     []message.Destination
 	receivers []*receiver
-	exposers  map[message.ConsumerID]func(*message.MessageDispatch) // also of closed consumers
-	sending   message.TransactionID                                 // zero unless its sends are in a transaction
+	sending   message.TransactionID // zero unless its sends are in a transaction
+
+	exposers map[message.ConsumerID]func(*message.MessageDispatch) // also of closed consumers
 }
 
 // line follows what a broker dispatches to one socket.
 type line struct {
 	c          *connection
+	broker     string
 	dispatched []*message.MessageDispatch
 	isCutOff   bool
 }
@@ -77,6 +80,10 @@ func (l *line) onDispatch(d *message.MessageDispatch) {
 // cutOff records that the socket is broken, so that the broker cannot know what the client has had.
 func (l *line) cutOff() {
 	l.isCutOff = true
+	l.exposeAll()
+}
+
+func (l *line) exposeAll() {
 	for _, d := range l.dispatched {
 		if expose := l.c.exposers[d.Consumer]; expose != nil {
 			expose(d)
@@ -94,7 +101,8 @@ func (c *connection) connect(broker string) (answer string) {
 	again := c.socket != nil
 	c.lost = false
 	c.socket = c.side.w.Dial(c.name, node, c.receive, func() { c.lost = true })
-	c.line = &line{c: c}
+	c.line = &line{c: c, broker: broker}
+	c.side.lines = append(c.side.lines, c.line)
 	c.socket.OnDispatch(c.line.onDispatch)
 	answer = c.request(&message.ConnectionInfo{ID: c.id, ClientID: c.clientID, FaultTolerant: true,
 		FailoverReconnect: again, UserName: c.user, Password: c.user})

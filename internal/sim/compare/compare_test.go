@@ -28,8 +28,7 @@ func TestMain(m *testing.M) {
 }
 
 // unsettled lists the features with which some programs still differ. -features selects them.
-var unsettled = []Feature{Expiry, Refusals, Strict, EarlyStarts, EmptyDisks, Restores, Retirements,
-	HandOvers, Switches}
+var unsettled = []Feature{EarlyStarts}
 
 func settled() []Feature {
 	return slices.DeleteFunc(slices.Clone(Features), func(f Feature) bool {

@@ -37,8 +37,8 @@
 //	    Polls without waiting until the network has delivered all that one broker has.
 //	unsubscribe A d
 //	intrude ledger/d on=b [own|unsubscribe]
-//	    A user without rights connects with the client id of a durable subscription, and tries to open
-//	    it, to replace it by one of its own topic, or to remove it.
+//	    A user without rights connects with the client id of a durable subscription, and tries to
+//	    open it, to replace it by one of its own topic, or to remove it.
 //	temporary A as=T1 · delete T1
 //	    Creates a temporary queue with a listener; deletes it.
 //	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled] [expires=2s]
@@ -59,8 +59,8 @@
 //	    Remove a broker that is down for good: with the loss of its disk, or as hopwire hand-over
 //	    does. That is possible only while its queues are empty.
 //	roaming off|on
-//	    Disconnects all clients, and changes roamingClients by a rolling restart. While it is off, the
-//	    steps that need it are skipped, and a durable subscriber stays on its broker.
+//	    Disconnects all clients, and changes roamingClients by a rolling restart. While it is off,
+//	    the steps that need it are skipped, and a durable subscriber stays on its broker.
 //	cut a-b · heal a-b · reset a-b
 //	    reset is a cut that heals at once. A cut or a stop may last only while no other does, and
 //	    only if the other brokers still reach each other.

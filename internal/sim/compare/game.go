@@ -52,6 +52,7 @@ type game struct {
 	noticed    time.Duration // when all brokers know of the last fault
 	isLinking  bool          // a broker has started, and nothing has waited for its links yet
 	isPinned   bool          // the step roaming has turned the setting off
+	beforeOff  int           // how many messages had been sent when it last did that
 	hadRestore bool
 	losses     []loss
 	backups    map[string]backup // by broker

@@ -151,8 +151,8 @@ type progress struct{ single, network []*sent }
 
 func (s *source) progress() progress { return progress{s.single, s.network} }
 
-// endSubscription records that a durable subscription has dropped its backlog. Its consumer may have
-// taken other messages from it on each side, unless it was drained.
+// endSubscription records that a durable subscription has dropped its backlog. Its consumer may
+// have taken other messages from it on each side, unless it was drained.
 func (g *game) endSubscription(s *source, at progress) {
 	s.version++
 	for _, m := range without(g.messages, at.network) {
@@ -216,7 +216,7 @@ func (g *game) checkOrder(from *source, m *sent) {
 	if (isSharedQueue && m.group == "") || mayBeHeld { // see producerOrder and outage
 		return
 	}
-	if slices.Contains(from.leftBehind, m) { // see outage
+	if slices.Contains(from.leftBehind, m) || m.isRestored { // see outage and restore
 		return
 	}
 	takesTwoPaths := g.hasTTL && g.hasLoop() && from.destination.IsTopic()

@@ -135,11 +135,10 @@ func (g *game) add(s step) (played bool) {
 	}
 	g.flushFleeting()
 	broker, links := g.grow()
-	script := g.brokerScript(broker, g.file)
+	g.operate(g.brokerScript(broker, g.file))
 	for _, link := range links {
-		script += g.linkScript(link, s.option("delay"), g.file)
+		g.operate(g.linkScript(link, s.option("delay"), g.file))
 	}
-	g.operate(script)
 	g.isLinking = true
 	if !s.has("early") {
 		g.finishLinking()
@@ -228,6 +227,7 @@ func (g *game) roaming(s step) (played bool) {
 	setting := "true"
 	if turnsOff {
 		setting = "false"
+		g.beforeOff = len(g.messages)
 	}
 	for _, broker := range g.brokers {
 		g.operate("reconfigure " + broker + " later" + g.configuration(broker, setting, g.file))

@@ -49,6 +49,12 @@ func (g *game) noteFault() {
 
 // noteKill records what a broker that is killed may have delivered, for all that anybody can know.
 func (g *game) noteKill(broker string) {
+	// Its store knows how far it has dispatched, but not what a consumer has given back unseen.
+	for _, l := range g.network.lines {
+		if l.broker == broker {
+			l.exposeAll()
+		}
+	}
 	for _, c := range g.consumers {
 		g.noteConsumer(c)
 	}
@@ -139,11 +145,18 @@ func (g *game) backlogs(s *side) (all []sim.Backlog) {
 	return slices.DeleteFunc(all, func(b sim.Backlog) bool { return len(b.Messages) == 0 })
 }
 
+func (g *game) isSentAfterOff(stored *message.Message) bool {
+	m := g.find(stored)
+	return m == nil || m.number >= g.beforeOff
+}
+
 // checkLeftovers checks that no broker goes on keeping a message once all have been consumed.
 func (g *game) checkLeftovers() {
 	leftovers := func() []sim.Backlog {
 		return slices.DeleteFunc(g.backlogs(g.network), func(b sim.Backlog) bool {
-			return b.Destination == deadLetterQueue
+			// Without the setting, a copy that a subscriber has left keeps what it had, but no more.
+			isFrozen := b.Subscription != nil && !slices.ContainsFunc(b.Messages, g.isSentAfterOff)
+			return b.Destination == deadLetterQueue || isFrozen
 		})
 	}
 	// A restore may bring back a subscription that nobody reads; see restore.

@@ -154,6 +154,11 @@ func (g *game) takeDown(s step) (played bool) {
 		g.noteKill(broker)
 		node.Crash(false, 0)
 	} else {
+		for _, a := range g.applications { // it may pass their messages on before they notice
+			if a.broker == broker {
+				g.network.connections[a.name].line.cutOff()
+			}
+		}
 		node.Stop(func() {})
 	}
 	// A failover client moves as soon as the broker closes its connection, and is not left waiting

@@ -171,8 +171,8 @@ func (g *generator) messageOptions() string {
 		g.priority() + g.delay()
 }
 
-// roaming gives roamingClients to a mesh, and to a third of the plans with virtual topics or message
-// groups.
+// roaming gives roamingClients to a mesh, and to a third of the plans with virtual topics or
+// message groups.
 func (g *generator) roaming() string {
 	return when(g.Mesh != nil || (g.has(VirtualTopics|Groups) && g.Seed%3 == 1), "roamingClients=true")
 }

@@ -83,8 +83,8 @@ func (s *Script) survivor() *sim.Node {
 	return s.w.Nodes()[max(0, i)]
 }
 
-// retireGoneBrokers retires the broker ids that have gone with their disks, as an operator must. With
-// inDoubtTimeout="never", not even a successor under the same name releases what waits for one.
+// retireGoneBrokers retires the broker ids that have gone with their disks, as an operator must.
+// With inDoubtTimeout="never", not even a successor under the same name releases what waits.
 func (s *Script) retireGoneBrokers() {
 	const noticeTime = time.Minute // until no link to them seems to be up
 	for _, loss := range s.w.Ledger().DiskLosses() {
