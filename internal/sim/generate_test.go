@@ -127,17 +127,8 @@ func TestHealthyBrokersMakeProgressWhileAFaultLasts(t *testing.T) {
 	search(t, s)
 }
 
-// unsettled lists the events with which some seeds still fail. HOPWIRE_EVENTS=all adds them.
-var unsettled = []generate.Event{generate.Additions, generate.EmptyDisks, generate.Restores,
-	generate.Retirements, generate.Switches}
-
 func TestGuaranteesHoldWhileAMeshIsMaintained(t *testing.T) {
-	mesh := &generate.Mesh{}
-	for _, e := range generate.Events {
-		if os.Getenv("HOPWIRE_EVENTS") == "all" || !slices.Contains(unsettled, e) {
-			mesh.Events = append(mesh.Events, e)
-		}
-	}
+	mesh := &generate.Mesh{Events: generate.Events}
 	for _, name := range shipped.Names {
 		mesh.Files = append(mesh.Files, must.Get(shipped.Read(name))(t))
 	}

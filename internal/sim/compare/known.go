@@ -18,7 +18,8 @@ var (
 			" after a fault within two minutes. Until then they confirm and drop sends to it."}
 	outage = KnownDifference{"outage",
 		"A broker that is down keeps its messages and jobs until it returns. Later messages overtake" +
-			" them, and its jobs and durable subscriptions cannot be changed meanwhile. A durable" +
+			" them. Its jobs cannot be changed meanwhile, nor can its durable subscriptions if the" +
+			" connectors have TTLs. A durable" +
 			" subscriber that moves while a broker or a link is down can get the waiting messages late."}
 	rerouting = KnownDifference{"rerouting",
 		"Non-durable subscribers can miss the messages that are under way when a link or a broker" +
@@ -28,8 +29,8 @@ var (
 			" that too, but with other messages. So may an early message in a new queue of a virtual" +
 			" topic."}
 	lostDisk = KnownDifference{"lost disk",
-		"The messages that were on a lost disk alone are lost. So is a durable subscription whose" +
-			" subscriber was last there, until that subscribes again."}
+		"The messages that were on a lost disk alone are lost. If the connectors have TTLs, so is a" +
+			" durable subscription whose subscriber was last there, until that subscribes again."}
 	restore = KnownDifference{"restore",
 		"A restored backup brings back its messages and subscriptions, also those that have gone since."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}

@@ -78,8 +78,9 @@ func (g *game) loseDisk(restored disk) {
 	})
 	g.losses = append(g.losses, l)
 	for _, from := range g.sources {
-		if from.durable != "" && from.home == g.absent && !g.isConsumed(from) {
-			from.isUncertain = true // see lostDisk
+		wasLastThere := from.durable != "" && from.home == g.absent && !g.isConsumed(from)
+		if wasLastThere && (restored != nil || g.hasTTL) { // see lostDisk and restore
+			from.isUncertain = true
 		}
 	}
 }

@@ -124,7 +124,7 @@ func (g *game) consume(s step) (played bool) {
 	}
 	old := g.source(wanted.name)
 	replaces := old != nil && (old.destination != to || old.color != wanted.color)
-	if replaces && (g.isOutage() || wanted.isFleeting) { // see outage
+	if replaces && (g.isDurableFixed() || wanted.isFleeting) {
 		return false
 	}
 	c.source = cmp.Or(old, wanted)
@@ -226,9 +226,12 @@ func (g *game) drain(s step) (played bool) {
 	return c != nil
 }
 
+// isDurableFixed reports whether durable subscriptions cannot be changed at the moment; see outage.
+func (g *game) isDurableFixed() bool { return g.isOutage() && g.hasTTL }
+
 func (g *game) unsubscribe(s step) (played bool) {
 	a := g.application(s.word(1))
-	if a == nil || g.isOutage() { // see outage
+	if a == nil || g.isDurableFixed() {
 		return false
 	}
 	if from := g.source(a.clientID + "/" + s.word(2)); from != nil && from.isUncertain {
