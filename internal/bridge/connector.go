@@ -33,7 +33,7 @@ type Connector struct {
 	lastPeer  message.BrokerID // the peer of the last link
 	restart   bool             // Start was called while stopping
 	overtook  bool             // the last link has ended the dial of another address
-	quick     bool             // the last link's peer is to be dialled often; see QuickRelink
+	quick     bool             // the peer is to be dialled often; see QuickRelink
 	timer     loop.Timer
 	session   *session.Session
 	counters  *session.Counters
@@ -52,6 +52,8 @@ func (m *Manager) Connector(o options.Options) (*Connector, error) {
 	o.URIs = slices.Clone(o.URIs)
 	c := &Connector{manager: m, dialer: m.dialer, opts: o, counters: session.NewCounters(),
 		addresses: make([]address, len(o.URIs))}
+	// The peer's publishers wait for this link when it starts, and only for seconds.
+	c.quick = o.QuickRelink && m.roaming
 	m.connectors = append(m.connectors, c)
 	return c, nil
 }
@@ -64,6 +66,17 @@ func (m *Manager) PeerConnected(peer message.BrokerID) {
 			c.dial()
 		}
 	}
+}
+
+// firstDial returns the name of a connector that has neither linked nor failed yet, or "".
+func (m *Manager) firstDial() string {
+	for _, c := range m.connectors {
+		isDialling := c.state == New || c.state == Connecting || c.state == RemoteInfo
+		if isDialling && c.attempt == 0 && c.history.Links == 0 {
+			return c.opts.Name
+		}
+	}
+	return ""
 }
 
 // Start begins to connect. A stopped connector may be started again; one that is stopping starts
@@ -230,7 +243,9 @@ func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
 		return
 	}
 	lived := c.manager.env.Mono()-c.began >= c.opts.MinConnectTime
-	c.quick = c.opts.QuickRelink && s.LoggedIn() && s.WelcomesQuickDials()
+	if s.LoggedIn() || !c.manager.roaming { // a peer that is stopping ends a link before its login
+		c.quick = c.opts.QuickRelink && s.LoggedIn() && s.WelcomesQuickDials()
+	}
 	if c.overtook {
 		// An address that answers quickly and then refuses must not keep a slower one out for ever.
 		c.headStart = min(2*c.headStart, dialTimeout)

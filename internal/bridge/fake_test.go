@@ -609,3 +609,5 @@ func (*fakeLocal) KnownPeer(id message.BrokerID) network.KnownPeer {
 }
 
 func (*fakeLocal) OnRetired(func(network.KnownPeer)) {}
+
+func (*fakeLocal) WatchDials(func() string) {}

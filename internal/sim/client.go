@@ -15,6 +15,9 @@ import (
 // Client is a JMS-like application: one connection at a time, to one broker, with consumers and a
 // producer.
 type Client struct {
+	// Anonymous means that it sets no client id of its own, so its login waits for no other broker.
+	Anonymous bool
+
 	w    *World
 	name string
 	// User and Password are the client's credentials.
@@ -137,6 +140,9 @@ func (c *Client) user() string {
 func (c *Client) clientID() string {
 	if c.fixedID != "" {
 		return c.fixedID
+	}
+	if c.Anonymous {
+		return string(c.id)
 	}
 	return fmt.Sprintf("%s-%d", c.name, c.conns)
 }

@@ -144,10 +144,11 @@
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]
 //	    [group=g] [groupSeq=-1] [expires=5s] [begin|commit|rollback] [as P1] [failover] [user=u]
-//	    [password=p] [newProducer]
+//	    [password=p] [newProducer] [anonymous]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
 //	    With begin, the transaction stays open until a later send commits it.
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.
+//	    An anonymous producer has no client id of its own, as most have.
 //	    type is the JMSType, and any unknown option becomes a property.
 //	lose P1 [after=2ms] [noticed=5s]
 //	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"slices"
+
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -13,7 +15,8 @@ func (s *Session) openChannel() {
 	}
 	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
 		Dialled: !s.accepted, As: s.principal, Out: s.link, Forwards: true, Receives: s.duplex,
-		Lender: lender{s}, AfterDemand: s.afterDemand, Address: s.Address()}
+		Lender: lender{s}, AfterDemand: s.afterDemand, HasDemand: s.hasDemand,
+		Address: s.Address()}
 	o, rules, terms := s.opts, s.table.Rules, &s.channel.Terms
 	*terms = network.LinkTerms{Connector: o.Name, Dynamic: rules.Dynamic, Static: rules.Static,
 		Excluded: rules.Excluded, StaticBridge: o.StaticBridge, Routed: o.Routes(),
@@ -31,6 +34,19 @@ func (s *Session) openChannel() {
 		}
 		s.group.local.OpenChannel(s.channel)
 	}
+}
+
+// hasDemand implements network.Channel.HasDemand.
+func (s *Session) hasDemand() bool {
+	// The peer marks the end of its consumers only for an advisory topic that covers topics.
+	anyTopic := message.Destination{Kind: message.Topic, Name: ">"}
+	awaitsMark := len(s.durables.replayed) == 0 && !s.opts.StaticBridge && s.Degraded() == "" &&
+		slices.ContainsFunc(s.opts.AdvisoryTopic().Split(), func(advisory message.Destination) bool {
+			return coversTopic(advisory, anyTopic)
+		})
+	g := s.group
+	routesAreOpen := len(g.heldBack) == 0 && g.routeUpdates.soon == nil
+	return s.phase == Running && !awaitsMark && routesAreOpen
 }
 
 func (s *Session) closeChannel() {

@@ -66,14 +66,16 @@ func (st *streamState) endsBefore(m *message.Message, now time.Duration) bool {
 	return st.firstMarked > 0 && (st.last.answered || now-st.firstMarked > markTime)
 }
 
-// checkResend is the step that makes a send wait if its client may have sent it to another broker.
+// checkResend is the step that makes a send wait if its client may have sent it to another broker,
+// or if this broker cannot route it yet (flow_start.go).
 func (in *Ingress) checkResend(s *Send) outcome {
-	if !in.rt.Roaming || s.producer == nil || s.Peer != nil || !s.Conn.Info.FailoverReconnect {
+	if !in.rt.Roaming || s.producer == nil || s.Peer != nil {
 		return proceed
 	}
 	sd := s.sender
 	r := &sd.resends
-	if !sd.mayRepeat(s) && len(r.waiting) == 0 {
+	mayRepeat := s.Conn.Info.FailoverReconnect && sd.mayRepeat(s)
+	if !mayRepeat && len(r.waiting) == 0 && !in.AwaitsPeers(s.Name) {
 		return proceed
 	}
 	s.wait = &wait{resend: true, size: s.Message.Size(), since: in.rt.Mono()}
@@ -121,8 +123,11 @@ func (sd *Sender) mayRepeat(s *Send) bool {
 // askAboutResends asks about the first waiting sends, or lets them go on if there is no need.
 func (sd *Sender) askAboutResends() {
 	in, r := sd.in, &sd.resends
-	for len(r.waiting) > 0 && !r.waiting[0].mayBeRepeated() {
+	for len(r.waiting) > 0 && !r.waiting[0].mayBeRepeated() && !in.AwaitsPeers(r.waiting[0].Name) {
 		in.resumeResend(r.waiting[0])
+	}
+	if sd.holdForPeers() {
+		return
 	}
 	if len(r.waiting) == 0 {
 		r.asking = false
@@ -131,6 +136,9 @@ func (sd *Sender) askAboutResends() {
 		return
 	}
 	batch := slices.Clone(r.waiting[:min(len(r.waiting), maxAskedSends)])
+	if i := slices.IndexFunc(batch, func(s *Send) bool { return in.AwaitsPeers(s.Name) }); i > 0 {
+		batch = batch[:i]
+	}
 	sends := make([]network.ClientSend, len(batch))
 	for i, s := range batch {
 		sends[i] = network.ClientSend{Destination: dest.First(s.Name), ID: s.Message.ID}
@@ -156,7 +164,7 @@ func (sd *Sender) settleResends(batch []*Send, stored []bool, certain, wasSlow b
 			in.settleResend(s, stored[i], certain)
 		}
 	}
-	for wasSlow && len(r.waiting) > 0 {
+	for wasSlow && len(r.waiting) > 0 && !in.AwaitsPeers(r.waiting[0].Name) {
 		in.settleResend(r.waiting[0], false, false)
 	}
 	sd.askAboutResends()

@@ -16,6 +16,7 @@ const (
 	ForSpace    WaitKind = iota // blocked by flow control
 	ForDedup                    // duplicate-detection records are being read
 	ForTemp                     // a peer has yet to advertise the temporary destination
+	ForPeers                    // the broker has just started, and lacks its peers' subscriptions
 	LargeCommit                 // the commit of a large transaction waits for a topic's memory
 )
 
@@ -35,9 +36,14 @@ func waitingOf(kind WaitKind, reason message.Reason, n int, oldest *Send) Waitin
 
 // Waiting lists the sends that wait at a destination, or only those of the message id.
 func (in *Ingress) Waiting(d *dest.Destination, id *message.MessageID) (list []Waiting) {
+	for _, s := range in.heldAt(d) {
+		if id == nil || s.Message.ID.Is(*id) {
+			list = append(list, waitingOf(ForPeers, message.AwaitingPeers, 1, s))
+		}
+	}
 	st := in.state.Peek(d)
 	if st == nil {
-		return nil
+		return list
 	}
 	q := &st.blocked
 	unlisted := q.count // by class; a class is listed with its oldest send
@@ -71,15 +77,19 @@ func (in *Ingress) Waiting(d *dest.Destination, id *message.MessageID) (list []W
 
 // WaitingCount returns the number of sends and large commits that wait at a destination.
 func (in *Ingress) WaitingCount(d *dest.Destination) int {
+	held := len(in.heldAt(d))
 	st := in.state.Peek(d)
 	if st == nil {
-		return 0
+		return held
 	}
-	return st.blocked.len() + st.load.sends + st.blocked.commits
+	return held + st.blocked.len() + st.load.sends + st.blocked.commits
 }
 
 // AppendWaitReasons appends the reasons for which sends wait at a destination.
 func (in *Ingress) AppendWaitReasons(out []message.Reason, d *dest.Destination) []message.Reason {
+	if len(in.heldAt(d)) > 0 {
+		out = append(out, message.AwaitingPeers)
+	}
 	st := in.state.Peek(d)
 	if st == nil {
 		return out

@@ -77,6 +77,8 @@ type Peering interface {
 	CheckNotDeleted(queue message.Destination, peer message.BrokerID) error
 	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
 	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
+	// AwaitedPeer is roaming.Network.AwaitedPeer.
+	AwaitedPeer() string
 	// AskAboutSends asks the other brokers which of a user's messages they have stored, and calls done
 	// in a later event, within seconds. certain means that no broker can have had any of the others.
 	AskAboutSends(user string, sends []network.ClientSend, done func(stored []bool, certain bool))
@@ -123,6 +125,7 @@ type Ingress struct {
 	loading   []*dest.Destination // whose duplicate-detection records are being read
 	resenders resenders
 	resending []*Sender // whose sends wait for the neighbours' answers
+	starting  starting
 	replies   replies
 	skews     map[message.Destination]*Skew
 }

@@ -170,6 +170,9 @@ func (x *explainer) explainWaitingSends() {
 		switch w.Kind {
 		case ingress.LargeCommit:
 			row = x.row(w.Reason, "blocked commits of large transactions")
+		case ingress.ForPeers:
+			row = x.row(w.Reason, "sends waiting for the subscriptions of "+x.Ingress.AwaitedPeer())
+			x.found = true
 		case ingress.ForDedup:
 			row, x.found = x.row(w.Reason, "sends waiting for duplicate-detection records"), true
 		default:

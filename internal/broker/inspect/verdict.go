@@ -91,6 +91,9 @@ func (j *judge) blockedSends(d *dest.Destination) verdict {
 		return verdict{}
 	}
 	for _, w := range j.Ingress.Waiting(d, nil) {
+		if w.Reason == message.AwaitingPeers { // it ends by itself within seconds
+			continue
+		}
 		passing := w.Reason == message.MemoryFull || w.Reason == message.ReceiptsUnread
 		if !passing || j.now-w.Since >= briefBlock {
 			return verdict{severity: Critical, reason: w.Reason, count: int64(w.Count),

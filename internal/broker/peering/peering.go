@@ -195,6 +195,12 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 	return true
 }
 
+// AwaitedPeer implements ingress.Peering.
+func (h Hooks) AwaitedPeer() string { return h.p.clients.AwaitedPeer() }
+
+// WatchDials implements bridge.Local.
+func (p *Peering) WatchDials(dialling func() string) { p.clients.WatchDials(dialling) }
+
 // PublishAdvisory implements ingress.Peering.
 func (h Hooks) PublishAdvisory(m *message.Message) { h.p.advisories.PublishMessage(m) }
 

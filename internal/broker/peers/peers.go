@@ -53,6 +53,7 @@ type Directory struct {
 	// successors has, for a linked peer, a later one with the same name.
 	successors map[message.BrokerID]message.BrokerID
 	review     loop.Timer // see reviewAway
+	wasAlone   bool       // see aloneKey
 	isLeaving  bool
 }
 

@@ -22,6 +22,9 @@ const (
 	rowVersion = 1
 )
 
+// aloneKey is that of a record which says that no broker has linked with this one after its start.
+const aloneKey = "neighbour/none"
+
 const (
 	// maxRows limits the table, because any user may claim to be a peer.
 	maxRows = 10_000
@@ -108,6 +111,20 @@ func (d *Directory) AnyAway() bool { return d.inState[network.PeerAway] > 0 }
 
 // AnyCounts reports whether a peer is linked or away.
 func (d *Directory) AnyCounts() bool { return d.AnyAway() || d.inState[network.PeerLinked] > 0 }
+
+// MayHaveUnknownPeers reports whether the broker has no record of a peer, nor of running alone. It
+// may be a single broker, or a member of a network that has lost its disk.
+func (d *Directory) MayHaveUnknownPeers() bool {
+	return !d.wasAlone && !d.AnyCounts() && d.inState[network.PeerRetired] == 0
+}
+
+// NoteIfAlone is called when the peers have had time to link after the start.
+func (d *Directory) NoteIfAlone() {
+	if d.MayHaveUnknownPeers() && !d.rt.Stopping() {
+		d.wasAlone = true
+		d.putRecord(aloneKey, []byte("true"))
+	}
+}
 
 // HasSeveralNames reports whether the peers that are linked or away have more than one name.
 func (d *Directory) HasSeveralNames() bool {
@@ -317,6 +334,8 @@ func (d *Directory) Restore(records []store.Record) {
 			names[message.BrokerID(id)] = string(stored.Value)
 		} else if id, ok := strings.CutPrefix(stored.Key, rowPrefix); ok {
 			d.restoreRow(message.BrokerID(id), stored.Value)
+		} else if stored.Key == aloneKey {
+			d.wasAlone = true
 		}
 	}
 	for id, name := range names {

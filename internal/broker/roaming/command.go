@@ -39,6 +39,8 @@ type command struct {
 	Reply   *reply          `json:"reply,omitempty"`  // to the question of a notice
 
 	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
+	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
+	Others []message.BrokerID `json:"others,omitempty"`
 
 	// The rest is for the last four. A notice or a claim with an ID is flooded; others go along To.
 	ID   uint64             `json:"id,omitempty"`
@@ -190,6 +192,7 @@ func (w *Network) receive(l *channels.Link, body string) (valid bool) {
 func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	switch {
 	case x.Role == listed || x.Role == relay || x.Role == hub:
+		w.noteOthers(x.Others)
 		w.onRole(from, x.Role)
 	case x.Role == none:
 		w.closed(from.Link)

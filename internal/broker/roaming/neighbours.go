@@ -98,6 +98,7 @@ type Network struct {
 	echoes map[uint64]*echo
 
 	notices notices
+	start   start
 
 	resync      loop.Timer
 	resyncFlood bool // the timer also asks the other brokers
@@ -149,7 +150,7 @@ func (w *Network) opened(l *channels.Link) {
 	w.chooseRoles()
 	if n.ours == listed { // the neighbour learns this broker's client ids from their claims
 		if n.awaitsRole {
-			n.send(&command{Role: listed})
+			n.send(&command{Role: listed, Others: w.othersFor(l)})
 		}
 		w.announce(w.sessions.ClientIDs(), n)
 	}
@@ -210,7 +211,7 @@ func (w *Network) setRole(n *neighbour, r role) {
 		return
 	}
 	n.ours = r
-	n.send(&command{Role: r})
+	n.send(&command{Role: r, Others: w.othersFor(n.Link)})
 	w.updateFlooded(n)
 	if r == listed {
 		w.resyncSoon(false)

@@ -80,6 +80,7 @@ const (
 	ConnectionGone       Reason = "CONNECTION_GONE"
 	TakenBack            Reason = "TAKEN_BACK"
 	TempUnseen           Reason = "TEMP_UNSEEN"
+	AwaitingPeers        Reason = "AWAITING_PEERS"
 	ReceiptsUnread       Reason = "RECEIPTS_UNREAD"
 	Unreadable           Reason = "CORRUPT"
 	TransactionLimit     Reason = "TRANSACTION_LIMIT"

@@ -177,6 +177,10 @@ var capacityReasons = []ReasonText{
 		"This affects `failover:` clients and peers, whose resends must be recognised. It lasts a" +
 			" moment after the start, or as long as the disk returns errors. The sends count as" +
 			" blocked by flow control. The counter includes failed reads."},
+	{AwaitingPeers, "the broker has just started, and does not have its peers' subscriptions yet",
+		"wait up to 5 s; if a peer is gone for good, run hopwire retire",
+		"With `roamingClients`, this holds back sends and due jobs for topics and virtual topics, and" +
+			" the later sends of the same connection."},
 	{Unreadable, "stored messages are damaged and cannot be read",
 		"stop the broker and run hopwire repair FILE, which keeps every readable message; hopwire" +
 			" purge would also delete a queue's undamaged messages",

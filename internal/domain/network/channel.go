@@ -35,8 +35,11 @@ type Channel struct {
 	// AfterDemand, which is also set then, calls f in a later event. The local broker has then
 	// advertised all that the peer has advertised so far of the consumers on a broker.
 	AfterDemand func(origin message.BrokerID, f func())
-	Out         Output
-	Closed      bool
+	// HasDemand, which is also set then, reports whether the bridge serves all the subscribers of
+	// topics that the peer had when the link opened.
+	HasDemand func() bool
+	Out       Output
+	Closed    bool
 	// PeerIsHub means that the peer has said that it has more than HubLinks peers.
 	PeerIsHub bool
 }

@@ -238,6 +238,7 @@ func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 		s.sender[name] = c
 	}
 	logIn(c, l)
+	c.Anonymous = l.has("anonymous")
 	switch failover := l.has("failover"); {
 	case c.Node() == n:
 	case failover:

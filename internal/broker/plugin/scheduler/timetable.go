@@ -99,6 +99,9 @@ func (s *Scheduler) obstacle(t *timetable, persistent bool) message.Reason {
 	if s.isHeld(t.to) {
 		return message.Draining
 	}
+	if h.Ingress.AwaitsPeers(t.to) {
+		return message.AwaitingPeers
+	}
 	if h.Dests.CheckReachable(t.to) != nil {
 		if t.delayed == message.TempUnseen && h.Mono()-t.since >= TempGrace {
 			return "" // firing drops it
@@ -127,7 +130,9 @@ func (s *Scheduler) bottleneck(t *timetable) *dest.Destination {
 // have got in meanwhile. Blocked producers take free space at once, and would starve the jobs
 // otherwise.
 func (s *Scheduler) getsTurn(t *timetable) bool {
-	if t.delayed == "" || t.delayed == message.TempUnseen || s.isHeld(t.to) {
+	lacksSpace := t.delayed != "" && t.delayed != message.TempUnseen &&
+		t.delayed != message.AwaitingPeers
+	if !lacksSpace || s.isHeld(t.to) {
 		return false
 	}
 	at := s.bottleneck(t)

@@ -1,0 +1,89 @@
+package ingress
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/domain/message"
+)
+
+// With roamingClients, a broker that has just started holds back its clients' sends to topics until
+// it has its peers' subscriptions (package roaming). They wait in the list of their connection's
+// resends, so that no later send or commit of that connection overtakes them.
+
+// startPoll is how often held sends look whether their wait is over.
+const startPoll = 10 * time.Millisecond
+
+// starting is the state of that wait.
+type starting struct {
+	isOver   bool
+	held     []*Sender // whose first waiting send is held back
+	wasNoted bool      // in the log
+}
+
+// AwaitsPeers reports whether a message to a destination must wait for the peers' subscriptions.
+func (in *Ingress) AwaitsPeers(to message.Destination) bool {
+	if !in.rt.Roaming || in.starting.isOver {
+		return false
+	}
+	if in.peering.AwaitedPeer() == "" {
+		in.starting.isOver = true
+		return false
+	}
+	// A temporary topic has a wait of its own.
+	isTopic := func(d message.Destination) bool { return d.Kind == message.Topic && !d.IsAdvisory() }
+	return slices.ContainsFunc(to.Split(), isTopic) ||
+		slices.ContainsFunc(in.dests.Expand(to), isTopic)
+}
+
+// holdForPeers reports whether a connection's first waiting send is held back. It then calls
+// askAboutResends when the wait is over.
+func (sd *Sender) holdForPeers() bool {
+	in, r := sd.in, &sd.resends
+	if len(r.waiting) == 0 || !in.AwaitsPeers(r.waiting[0].Name) {
+		return false
+	}
+	first, st := r.waiting[0], &in.starting
+	d := first.Dest()
+	d.CountReason(message.AwaitingPeers, 1)
+	if !st.wasNoted {
+		st.wasNoted = true
+		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: message.AwaitingPeers, Dest: d.Name,
+			Text: sd.label() + ", until this broker has the subscriptions of " +
+				in.peering.AwaitedPeer()})
+	}
+	if len(st.held) == 0 {
+		in.rt.After(startPoll, in.pollForPeers)
+	}
+	st.held = append(st.held, sd)
+	return true
+}
+
+func (in *Ingress) pollForPeers() {
+	if in.peering.AwaitedPeer() != "" {
+		in.rt.After(startPoll, in.pollForPeers)
+		return
+	}
+	held := in.starting.held
+	in.starting = starting{isOver: true}
+	for _, sd := range held {
+		sd.askAboutResends()
+	}
+}
+
+// heldAt returns the sends to a destination that are held back, or wait behind such a send.
+func (in *Ingress) heldAt(d *dest.Destination) (sends []*Send) {
+	for _, sd := range in.starting.held {
+		for _, s := range sd.resends.waiting {
+			if dest.First(s.Name) == d.Name {
+				sends = append(sends, s)
+			}
+		}
+	}
+	return sends
+}
+
+// AwaitedPeer names the broker that held sends wait for.
+func (in *Ingress) AwaitedPeer() string { return in.peering.AwaitedPeer() }

@@ -1,0 +1,114 @@
+package roaming
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A topic keeps no message for a subscription that its broker does not know. With roamingClients, a
+// broker that starts therefore takes no topic's message until it has the subscriptions of:
+//
+//   - each peer that is linked or away in its table;
+//   - each peer that one of its connectors is dialling for the first time;
+//   - the peers for which a neighbour cannot speak, which that names with its first role;
+//   - at least one peer, because a broker with an empty disk may only be dialled.
+//
+// A virtual topic's queues have arrived by then, because a peer sends them when the link opens.
+
+// subscriptionsWait is how long after its start a broker waits for a peer that it knows of. For a
+// first peer of which it knows nothing, it waits for startWait.
+const subscriptionsWait = 5 * time.Second
+
+// start is the state of that wait.
+type start struct {
+	isOver   bool
+	dialling func() (connector string) // see WatchDials; may be nil
+	hearsay  []message.BrokerID        // see command.Others
+}
+
+// WatchDials sets a function that names a connector whose first dial is under way, or returns "".
+func (w *Network) WatchDials(dialling func() (connector string)) { w.start.dialling = dialling }
+
+// Start is called when the table of peers has been restored.
+func (w *Network) Start() {
+	if w.scope == Clients && w.Directory().MayHaveUnknownPeers() {
+		w.rt.After(startWait, w.Directory().NoteIfAlone)
+	}
+}
+
+// AwaitedPeer names a broker whose subscriptions this one is waiting for. Once it has returned "",
+// which it does within subscriptionsWait of the start, it always does.
+func (w *Network) AwaitedPeer() string {
+	if w.start.isOver {
+		return ""
+	}
+	var awaited string
+	if w.scope == Clients && w.rt.Mono() < w.rt.Started+subscriptionsWait {
+		awaited = w.findAwaited()
+	}
+	if awaited == "" {
+		w.start = start{isOver: true}
+	}
+	return awaited
+}
+
+func (w *Network) findAwaited() string {
+	directory := w.Directory()
+	heard := map[message.BrokerID]bool{} // for each peer that a link forwards to
+	for _, l := range w.channels.All() {
+		if l.Forwards {
+			heardSoFar, hasOtherLink := heard[l.Peer]
+			heard[l.Peer] = l.HasDemand() && (heardSoFar || !hasOtherLink)
+		}
+	}
+	var names []string
+	for _, p := range directory.Peers(network.PeerLinked, network.PeerAway) {
+		if !heard[p.ID] {
+			names = append(names, p.Name)
+		}
+	}
+	isUnheard := func(id message.BrokerID) bool {
+		return !heard[id] && id != w.rt.ID && directory.State(id) != network.PeerRetired
+	}
+	switch {
+	case len(names) > 0:
+		return "broker " + strings.Join(names[:min(len(names), network.HubLinks)], ", ")
+	case slices.ContainsFunc(w.start.hearsay, isUnheard):
+		return "a peer of its neighbours"
+	case w.start.dialling != nil && w.start.dialling() != "":
+		return "the peer of network connector " + w.start.dialling()
+	case directory.MayHaveUnknownPeers() && w.rt.Mono() < w.rt.Started+startWait:
+		return "any broker that dials this one"
+	}
+	return ""
+}
+
+// othersFor returns the peers whose subscriptions this broker cannot pass on over a link. A hub
+// names none: its spokes have no link of their own to them.
+func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
+	if w.scope != Clients || w.channels.SummarizesRoutes() {
+		return nil
+	}
+	states := []network.PeerState{network.PeerAway}
+	if w.scope.reachOf(l) == 1 {
+		states = append(states, network.PeerLinked)
+	}
+	for _, p := range w.Directory().Peers(states...) {
+		if p.ID != l.Peer && len(others) < network.HubLinks {
+			others = append(others, p.ID)
+		}
+	}
+	return others
+}
+
+func (w *Network) noteOthers(others []message.BrokerID) {
+	const limit = network.HubLinks * network.HubLinks
+	if !w.start.isOver && len(w.start.hearsay)+len(others) <= limit {
+		w.start.hearsay = append(w.start.hearsay, others...)
+	}
+}
