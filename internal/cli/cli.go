@@ -65,6 +65,9 @@ type grammar struct {
 
 	Members membersCommand `cmd:"" help:"Show or change the members of a replicated store."`
 
+	Peers  peersCommand  `cmd:"" help:"Show whether each peer is linked, away or retired."`
+	Retire retireCommand `cmd:"" help:"Stop waiting for a broker that is gone for good."`
+
 	Purge         purgeCommand         `cmd:"" help:"Delete the waiting messages of a queue."`
 	Delete        deleteCommand        `cmd:"" help:"Delete an unused destination and its messages."`
 	RemoveDurable removeDurableCommand `cmd:"" help:"Delete a durable subscription and its messages."`

@@ -13,6 +13,8 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
+const defaultDLQ = "queue://ActiveMQ.DLQ"
+
 // deadLettersCommand is hopwire dead-letters.
 type deadLettersCommand struct {
 	brokerFlag
@@ -81,7 +83,7 @@ func (c *deadLettersCommand) readMatching(ctx context.Context, pattern message.D
 		}
 		return reports, err
 	})
-	reports := slices.Concat(lists...)
+	reports := defaultQueueFirst(slices.Concat(lists...))
 	if err != nil || len(reports) > 0 {
 		return reports, err
 	}
@@ -93,15 +95,28 @@ func (c *deadLettersCommand) readMatching(ctx context.Context, pattern message.D
 		names(brokers))
 }
 
+// defaultQueueFirst gives the reports of ActiveMQ.DLQ the places that they have without the others,
+// where scripts expect them.
+func defaultQueueFirst(reports []deadLetterReport) []deadLetterReport {
+	var first, rest []deadLetterReport
+	for _, r := range reports {
+		if r.Queue == defaultDLQ {
+			first = append(first, r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	return append(first, rest...)
+}
+
 // deadLetterQueues leaves out the empty queues, of which an individual strategy leaves many, unless
 // all are empty. The default queue is listed in any case, because scripts expect its report.
 func deadLetterQueues(ctx context.Context, a *localBroker, pattern message.Destination,
 ) (queues []string, err error) {
-	const defaultQueue = "queue://ActiveMQ.DLQ"
 	page, err := a.Destinations(ctx, operate.DestinationQuery{Kinds: []operate.Kind{operate.Queue},
 		Sort: operate.ByName})
 	if errors.Is(err, errors.ErrUnsupported) && pattern.IsZero() {
-		return []string{defaultQueue}, nil // a released broker without that list
+		return []string{defaultDLQ}, nil // a released broker without that list
 	}
 	if err != nil {
 		return nil, err
@@ -116,7 +131,7 @@ func deadLetterQueues(ctx context.Context, a *localBroker, pattern message.Desti
 		}
 		switch {
 		case !isWanted:
-		case d.Size > 0, d.Name == defaultQueue:
+		case d.Size > 0, d.Name == defaultDLQ:
 			queues = append(queues, d.Name)
 		default:
 			empty = append(empty, d.Name)

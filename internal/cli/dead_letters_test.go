@@ -22,3 +22,11 @@ func TestDeadLettersReadsTheQueuesOfEveryStrategy(t *testing.T) {
 	expect(t, exitDone, both, "dead-letters", "failed.>")
 	expect(t, exitFailed, `has a queue that matches queue://other.>`, "dead-letters", "other.>")
 }
+
+func TestTheDefaultDeadLetterQueueComesFirst(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	sendTo(t, b.URL(), "Accounts.DLQ")
+	sendTo(t, b.URL(), "ActiveMQ.DLQ")
+	expect(t, exitDone, `"queue://ActiveMQ.DLQ".*"queue://Accounts.DLQ"`, "dead-letters", "--json")
+}

@@ -115,6 +115,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"transactions", "--commit", hostile}, {"transactions", "-b", hostile},
 		{"connector", "stop", hostile}, {"connector", "add", hostile},
 		{"adopt-durable", hostile, hostile}, {"drain", hostile},
+		{"peers"}, {"peers", "--json"}, {"retire", hostile},
 		{"members", hostile}, {"members", "add", hostile},
 		{"verify", hostile}, {"verify", at, "--only", hostile}, {"verify", at, "--prefix", hostile},
 		{"remove-job", hostile}, {"status", "--url", hostile},

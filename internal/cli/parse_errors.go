@@ -21,6 +21,7 @@ var extraArgument = regexp.MustCompile(`^unexpected argument (.*)$`)
 var localCommands = map[string]string{
 	"status": "no arguments", "transactions": "no arguments", "explain": "one destination",
 	"purge": "one destination", "delete": "one destination",
+	"peers": "no arguments", "retire": "the name of one peer",
 	"adopt-durable":  "a client id and a name",
 	"remove-durable": "a client id and a name",
 }

@@ -99,8 +99,10 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		return nil, err
 	}
 	var orphans []bridge.Orphan
+	var absent []operate.Finding
 	found, err := askLoop(ctx, mg.b, func(done func(*inspect.Attention, error)) {
 		orphans = mg.b.bridgeManager.Orphans()
+		absent = mg.absentPeerFindings()
 		mg.b.core.Attention(wanted.destinations, func(a *inspect.Attention) { done(a, nil) })
 	})
 	if err != nil {
@@ -119,6 +121,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	ofState := operate.FindingsOf(&o.Status)
 	ofEvents := operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)
 	out.Add(ofState...)
+	out.Add(absent...)
 	out.Add(mg.surroundingFindings(wanted, ofState, ofEvents)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
 	out.Add(operate.WithoutCovered(ofEvents, ofState, found.Expiring)...)

@@ -153,7 +153,9 @@ func (mg *management) explain(ctx context.Context, name message.Destination, id 
 	}
 	var ways []manage.ExplanationOfWay
 	var toChange map[string]networkConnector
+	var absent string
 	e, err := askLoop(ctx, mg.b, func(done func(*inspect.Explanation, error)) {
+		absent = mg.absentPeersOf(name)
 		ways, toChange = mg.explainBridges(name)
 		ways = append(ways, mg.explainOneWay(mg.b.core.Incoming())...)
 		mg.b.core.Explain(name, wanted, func(e *inspect.Explanation) { done(e, nil) })
@@ -167,8 +169,10 @@ func (mg *management) explain(ctx context.Context, name message.Destination, id 
 	x = manage.FromExplanation(mg.b.config.Name, e)
 	mg.addApplySteps(ways, toChange)
 	x.Ways = ways
-	if why := mg.storeOutage(); why != "" {
-		x.Remark = strings.TrimSuffix(why+"; "+x.Remark, "; ")
+	for _, remark := range []string{absent, mg.storeOutage()} {
+		if remark != "" {
+			x.Remark = strings.TrimSuffix(remark+"; "+x.Remark, "; ")
+		}
 	}
 	return x, found, nil
 }

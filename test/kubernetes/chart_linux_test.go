@@ -171,10 +171,23 @@ func TestTheClientsOfAMeshRoamUnlessThatIsTurnedOff(t *testing.T) {
 	t.Parallel()
 	for set, want := range map[string]int{"mode=mesh": 1, "mesh.roamingClients=false": 0,
 		"mesh.roamingClients=null": 0, "mesh.followDurable=false": 0,
-		"config.attributes.roamingClients=true": 1} {
+		"config.attributes.roamingClients=true": 1, "image.tag=0.4.0": 0, "image.tag=v0.4.0-1": 0,
+		"image.tag=0.5.0": 1, "image.tag=0.40.0": 1, "image.tag=latest": 1} {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
 		if got := strings.Count(file, `roamingClients="true"`); got != want {
 			t.Errorf("%s: roamingClients is set %d times, want %d, in\n%s", set, got, want, file)
+		}
+	}
+}
+
+func TestPodsThatRoamTrustEachOtherUnderAnyRights(t *testing.T) {
+	t.Parallel()
+	const rights = "config.plugins=<authorizationPlugin/>"
+	for set, want := range map[string]int{"mode=mesh": 0, rights: 1,
+		rights + ",mesh.roamingClients=false": 0, rights + ",config.attributes.peerGroups=own": 0} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if got := strings.Count(file, `peerGroups="brokers"`); got != want {
+			t.Errorf("%s: peerGroups is set %d times, want %d, in\n%s", set, got, want, file)
 		}
 	}
 }

@@ -190,3 +190,9 @@ func (a *Admin) Adopted(p *network.NetworkDurable, by string, done func()) {
 	a.logWhenDurable(event.Event{Reason: message.Orphaned, Dest: p.Topic, By: by, Count: p.Size,
 		Text: "durable subscription " + p.String() + " adopted by connector " + p.Connector}, done)
 }
+
+// Retired logs that an operator has retired a peer.
+func (a *Admin) Retired(p network.KnownPeer, by string, done func()) {
+	a.logWhenDurable(event.Event{By: by, Peer: p.Name,
+		Text: "retired broker " + p.Name + " (" + string(p.ID) + ")"}, done)
+}

@@ -197,6 +197,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	case x.Role == none:
 		w.closed(from.Link)
 		w.Declined.Notify(from.Peer)
+		w.noteOutside(from.Peer)
 	case x.Release != "":
 		w.onRelease(from, x.Release)
 	case x.Resync != 0:

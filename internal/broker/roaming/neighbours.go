@@ -88,7 +88,8 @@ type Network struct {
 	byPeer  map[message.BrokerID][]*neighbour
 	byID    map[uint64][]*neighbour // the inverse of neighbour.ids
 
-	refused map[*channels.Link]bool // the links that have been sent the role none
+	refused map[*channels.Link]bool   // the links that have been sent the role none
+	outside map[message.BrokerID]bool // the peers whose last link took no part
 
 	awaiting  []func() // see AwaitPeers
 	wasLinked bool     // that wait is over
@@ -108,7 +109,8 @@ type Network struct {
 func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
 	w := &Network{rt: rt, channels: links, scope: scope, byLink: map[*channels.Link]*neighbour{},
 		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
-		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{}}
+		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{},
+		outside: map[message.BrokerID]bool{}}
 	if scope != Alone {
 		links.Opened.Add(w.opened)
 		links.Closed.Add(w.closed)
@@ -128,8 +130,10 @@ func (w *Network) opened(l *channels.Link) {
 	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
 		awaitsRole: w.scope != Devices}
 	if n.reach == 0 || !w.scope.trusts(l) {
+		w.noteOutside(l.Peer)
 		return
 	}
+	delete(w.outside, l.Peer)
 	if !w.joined {
 		w.joined = true
 		for _, id := range w.sessions.ClientIDs() {

@@ -37,6 +37,9 @@ type Request struct {
 	// Users are the client and the users of the links on the way, as far as their brokers have
 	// authorization. The request may do only what all of them may.
 	Users []message.Principal
+	// Settle tells the client's broker that the request concerns no other broker. It must be called
+	// before the handler's done.
+	Settle func()
 }
 
 // RequestHandler executes a request, and calls done when that is durable or has failed.
@@ -99,13 +102,42 @@ func (w *Network) WhenKnown(done func(doubt bool)) {
 
 // Spread has each other broker execute a client's request, which is JSON, once. as is nil if this
 // broker has no authorization. doubt says that a broker has failed, or not answered in time.
-func (w *Network) Spread(request []byte, as *message.Principal, done func(doubt bool)) {
+// isSettled says that a broker has called Request.Settle.
+func (w *Network) Spread(request []byte, as *message.Principal, done func(doubt, isSettled bool)) {
 	x := w.newNotice()
 	x.Notice.Request = request
 	if as != nil {
 		x.Notice.Users = []user{userOf(as)}
 	}
-	w.passNotice(x, done)
+	isSettled := false
+	w.expectReplies(x, func(message.BrokerID, []byte) { isSettled = true })
+	w.passNotice(x, func(doubt bool) {
+		delete(w.notices.asked, x.Notice.Key)
+		done(doubt, isSettled)
+	})
+}
+
+// AbsentPeer returns the name of a peer that is away and may have roamingClients, or "".
+func (w *Network) AbsentPeer() string {
+	for _, p := range w.Directory().Peers(network.PeerAway) {
+		if !w.outside[p.ID] {
+			return p.Name
+		}
+	}
+	return ""
+}
+
+// maxOutside limits Network.outside. A peer without a store has a new id at each start.
+const maxOutside = 10_000
+
+// noteOutside records that a peer has no link that takes part.
+func (w *Network) noteOutside(peer message.BrokerID) {
+	if len(w.outside) >= maxOutside {
+		clear(w.outside)
+	}
+	if !w.IsNeighbour(peer) {
+		w.outside[peer] = true
+	}
 }
 
 func (w *Network) newNotice() *command {
@@ -200,7 +232,9 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		}
 		if isFirst && w.notices.handle != nil {
 			*unanswered++
-			w.notices.handle(x.Notice.request(), confirm)
+			r := x.Notice.request()
+			r.Settle = func() { w.reply(x, []byte("true")) }
+			w.notices.handle(r, confirm)
 		}
 	}
 	if isBest {

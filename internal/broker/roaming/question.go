@@ -43,14 +43,24 @@ func (w *Network) Ask(queue string, text []byte, heard func(from message.BrokerI
 	done func()) {
 	x := w.newNotice()
 	x.Notice.Question = &question{Queue: queue, Text: text}
-	if w.notices.asked == nil {
-		w.notices.asked = map[uint64]func(message.BrokerID, []byte){}
-	}
-	w.notices.asked[x.Notice.Key] = heard
+	w.expectReplies(x, heard)
 	w.passNotice(x, func(bool) {
 		delete(w.notices.asked, x.Notice.Key)
 		w.rt.Soon(done)
 	})
+}
+
+// expectReplies passes the replies to a notice to heard, until its key is deleted from asked.
+func (w *Network) expectReplies(x *command, heard func(from message.BrokerID, text []byte)) {
+	if w.notices.asked == nil {
+		w.notices.asked = map[uint64]func(message.BrokerID, []byte){}
+	}
+	w.notices.asked[x.Notice.Key] = heard
+}
+
+// reply sends JSON to the origin of a notice, back along its path.
+func (w *Network) reply(to *command, text []byte) {
+	w.sendAlong(&command{Reply: &reply{Key: to.Notice.Key, Text: text}, Hops: maxHops}, to.Path)
 }
 
 // answerAndPass replies before a notice goes on, and again when the brokers behind this one have
@@ -73,7 +83,7 @@ func (w *Network) onQuestion(x *command) {
 		return
 	}
 	if text := w.notices.answer(from.Broker(), q.Queue, q.Text); text != nil {
-		w.sendAlong(&command{Reply: &reply{Key: x.Notice.Key, Text: text}, Hops: maxHops}, from.Path)
+		w.reply(x, text)
 	}
 }
 

@@ -18,7 +18,7 @@ var groups = []struct {
 	{"Change queues and messages", []string{"move", "copy", "retry", "pause", "resume", "purge",
 		"delete", "remove-job"}},
 	{"Manage clients and bridges", []string{"disconnect", "remove-durable", "adopt-durable",
-		"transactions", "connector"}},
+		"transactions", "connector", "peers", "retire"}},
 	{"Manage stores", []string{"backup", "restore", "repair", "members", "recover"}},
 	{"Migrate", []string{"import", "drain", "hand-over"}},
 	{"Test", []string{"verify", "producer", "consumer", "sim"}},

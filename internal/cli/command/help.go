@@ -245,7 +245,8 @@ are named. It first lists what must stay. Neither broker should have clients or 
 	"hand-over": `For a broker that leaves its network for good. Stop it first. This starts it
 without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
 forward what they keep for durable subscribers. It then lists what stays in the store, and exits
-with 1 if there is anything. It is safe to run again with the same peer.`,
+with 1 if there is anything. Otherwise the other brokers retire it. It is safe to run again with
+the same peer.`,
 	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
 has all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
 prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
@@ -256,6 +257,13 @@ full or behind are warnings, which do not change the exit code. So is a slow dis
 
 It also prints each broker's findings, as hopwire explain --local does. They do not change the exit
 code, because a restart would not fix them. With --strict, it exits with 1 for a critical one.`,
+	"retire": `For a broker that is dead, or that was removed without hopwire hand-over. Run it on any
+broker that has had a link with it; hopwire peers lists those. All brokers then stop waiting for it,
+also those that are down at the moment. A peer that is linked is refused.
+
+It deletes no message. Messages in doubt return to their queues marked as redelivered, and come
+twice if the peer had delivered them. Messages for its durable subscribers are kept. A retired
+broker that links again is a peer again.`,
 	"import": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
 scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
 does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves

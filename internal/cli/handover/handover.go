@@ -3,7 +3,7 @@
 // It restarts the stopped broker without its client connectors, and drains its queues into one
 // peer. Because the broker was stopped cleanly, every client knows which of its commands were
 // executed, and no new message arrives. The bridges run meanwhile: they resolve in-doubt messages,
-// and forward the backlogs of durable subscriptions.
+// and forward the backlogs of durable subscriptions. Once its store is empty, its peers retire it.
 package handover
 
 import (
@@ -55,9 +55,10 @@ type handOver struct {
 	broker *server.Broker
 	out    io.Writer
 
-	target  string // the peer that takes the queues; fixed, since only it can detect a resend
-	moved   int
-	failure string // why the last round did not empty the queues
+	target    string // the peer that takes the queues; fixed, since only it can detect a resend
+	moved     int
+	failure   string // why the last round did not empty the queues
+	isRetired bool   // the peers have been told that it leaves
 }
 
 // Run hands the messages of a stopped broker to its peers. It prints what it moves and what stays
@@ -76,6 +77,9 @@ func Run(ctx context.Context, setup *server.Setup, o Options, out io.Writer) err
 	h := &handOver{Options: o, broker: b, out: out}
 	err = h.run(ctx)
 	status, unknown := b.Status(long)
+	if err == nil && unknown == nil && len(remainder(status)) == 0 {
+		h.isRetired, err = b.Leave(long)
+	}
 	b.Stop()
 	if err := cmp.Or(b.Wait(), err, unknown); err != nil {
 		return err
@@ -254,6 +258,12 @@ func (h *handOver) report(status *manage.Status) error {
 	left := remainder(status)
 	if len(left) == 0 {
 		terminal.Fprintln(h.out, "its store is empty")
+		if h.isRetired {
+			terminal.Fprintln(h.out, "its peers are told to retire it")
+		} else {
+			terminal.Fprintf(h.out, "no peer is linked; run hopwire retire %s on one of them\n",
+				status.Broker)
+		}
 		return nil
 	}
 	for _, line := range left {

@@ -2,9 +2,11 @@ package control
 
 import (
 	"context"
+	"net/http"
 	"net/url"
 	"strconv"
 
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
 
@@ -35,4 +37,18 @@ func (c *Client) Trace(ctx context.Context, query operate.TraceQuery) (*operate.
 // SetTracing implements operate.Network.
 func (c *Client) SetTracing(ctx context.Context, oneIn int) error {
 	return c.post(ctx, "/tracing?oneIn="+strconv.Itoa(oneIn))
+}
+
+// KnownPeers implements operate.Network.
+func (c *Client) KnownPeers(ctx context.Context) (manage.List[manage.KnownPeer], error) {
+	all, err := get[manage.List[manage.KnownPeer]](ctx, c, queryTimeout, "/peers", tooBusy)
+	if err != nil {
+		return nil, err
+	}
+	return *all, nil
+}
+
+// RetirePeer implements operate.Network.
+func (c *Client) RetirePeer(ctx context.Context, name string) (*manage.RetiredPeer, error) {
+	return call[manage.RetiredPeer](ctx, c, http.MethodPost, "/retire?name="+url.QueryEscape(name))
 }

@@ -49,6 +49,12 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 		return ops.Trace(ctx, operate.TraceQuery{MessageID: q.Get("messageId"),
 			CorrelationID: q.Get("correlationId")})
 	},
+	"GET /peers": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
+		return ops.KnownPeers(ctx)
+	},
+	"POST /retire": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.RetirePeer(ctx, q.Get("name"))
+	},
 	"POST /tracing": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		oneIn, err := strconv.Atoi(q.Get("oneIn"))
 		if err != nil {

@@ -18,6 +18,11 @@ type Network interface {
 	Locate(ctx context.Context, destination, id string) (*Location, error)
 	// Trace returns the steps that the brokers have recorded for a message.
 	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
+	// KnownPeers lists the Hopwire brokers that have had a link with this one, by name.
+	KnownPeers(ctx context.Context) (manage.List[manage.KnownPeer], error)
+	// RetirePeer retires a peer, given by its name or id, on all brokers. The error is of kind
+	// IllegalState if the peer is linked.
+	RetirePeer(ctx context.Context, name string) (*manage.RetiredPeer, error)
 	// SetTracing makes this broker record one message in oneIn, or none if it is 0.
 	SetTracing(ctx context.Context, oneIn int) error
 }

@@ -14,6 +14,7 @@ func (r *Report) checkClients() {
 	for _, n := range r.network.Nodes {
 		if n.RoamingClients {
 			r.checkRoaming(n)
+			r.checkTrust(n)
 			r.checkSameUsers(n)
 			continue
 		}
@@ -47,6 +48,20 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 			"this broker lacks roamingClients, but several of its peers have it",
 			"a client that moves to or from it does not get what one broker would give",
 			`set roamingClients="true" here too, unless its clients never use another broker`)
+	}
+}
+
+// checkTrust finds a broker that ignores the claims of the peers that dial it, unless their user may
+// read and write all topics.
+func (r *Report) checkTrust(n *topology.Node) {
+	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
+	onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled)
+	if n.Authorization != nil && n.PeerGroups == nil && !onlyDials {
+		r.add(Risk, ClientsStay, n.Pos,
+			"this broker has roamingClients and an authorizationPlugin, but no peerGroups",
+			"client ids and durable subscriptions do not follow their clients over a peer's bridge,"+
+				" unless its user may read and write all topics",
+			`set peerGroups="bridges" on <broker>, with only the bridges' users in that group`)
 	}
 }
 

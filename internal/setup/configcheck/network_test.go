@@ -117,6 +117,11 @@ var networkCases = []struct {
 		[]string{"clients-move 1.xml:2: roamingClients is off"}},
 	{"clients that roam", false,
 		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: balancing}}, nil},
+	{"clients that roam under rights", false,
+		[]testBroker{{name: "a", attributes: `roamingClients="true"`, inside: anyRights}},
+		[]string{"clients-stay 1.xml:1: but no peerGroups"}},
+	{"clients that roam under rights, among named peers", false, []testBroker{
+		{name: "a", attributes: `roamingClients="true" peerGroups="g"`, inside: anyRights}}, nil},
 	{"a star with --one-hop whose clients roam", true, []testBroker{
 		{name: "a", attributes: `roamingClients="true"`, connectors: []string{to("b", duplex)}},
 		{name: "b", attributes: `roamingClients="true"`},
@@ -300,3 +305,9 @@ func TestEverySpokeOfALargeHubIsNamedAsNewlyReachable(t *testing.T) {
 		t.Errorf("the first finding is %q", text)
 	}
 }
+
+const anyRights = `<plugins><simpleAuthenticationPlugin><users>` +
+	`<authenticationUser username="u" password="a long secret" groups="g"/></users>` +
+	`</simpleAuthenticationPlugin><authorizationPlugin><map><authorizationMap><authorizationEntries>` +
+	`<authorizationEntry topic="ActiveMQ.Advisory.>" read="g" write="g" admin="g"/>` +
+	`</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`

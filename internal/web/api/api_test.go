@@ -137,6 +137,7 @@ var script = []struct {
 	{"history?bridge=b&destination=c", "", 409, `not both`},
 	{"history?rangeMs=86400001", "", 422, `rangeMs`},
 	{"connections/close", `{"id":"none"}`, 404, `none`},
+	{"peers/retire", `{"name":"none"}`, 404, `no Hopwire peer`},
 	{"durables/delete", `{"clientId":"c","name":"none"}`, 404, `none`},
 	{"transactions/decide", `{"id":"none","commit":true}`, 404, `none`},
 	{"connectors/stop", `{"name":"none"}`, 404, `none`},

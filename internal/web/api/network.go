@@ -26,6 +26,11 @@ type Sampling struct {
 	OneIn int `json:"oneIn" minimum:"0" maximum:"1000000000" doc:"1 is all, and 0 is none."`
 }
 
+// Peers lists a broker's peers.
+type Peers struct {
+	Items manage.List[manage.KnownPeer] `json:"items"`
+}
+
 func (s *service) addNetwork() {
 	query(s, route{"/network", "getNetwork", "The brokers and bridges of the network"},
 		func(ctx context.Context, ops operations, _ *struct{}) (*operate.Map, error) {
@@ -47,6 +52,15 @@ func (s *service) addNetwork() {
 	change(s, route{"/tracing", "setTracing", "Turn tracing on or off for this broker"},
 		func(ctx context.Context, ops operations, t Sampling) (Done, error) {
 			return Done{}, ops.SetTracing(ctx, t.OneIn)
+		})
+	query(s, route{"/peers", "listPeers", "Whether each Hopwire peer is linked, away or retired"},
+		func(ctx context.Context, ops operations, _ *struct{}) (*Peers, error) {
+			all, err := ops.KnownPeers(ctx)
+			return &Peers{all}, err
+		})
+	change(s, route{"/peers/retire", "retirePeer", "Retire a peer that is gone, on all brokers"},
+		func(ctx context.Context, ops operations, p Named) (*manage.RetiredPeer, error) {
+			return ops.RetirePeer(ctx, p.Name)
 		})
 	changeConnector := func(action string) func(context.Context, operations, Named) (Done, error) {
 		return func(ctx context.Context, ops operations, c Named) (Done, error) {

@@ -64,25 +64,41 @@ func (s *Scheduler) passOn(r *request, done func(error)) {
 		done(formatError("the %s request is too long for other brokers", r.action))
 	case r.action == browse:
 		// A broker drops the answers unless it knows the way to their consumer.
-		network.WhenKnown(func(bool) { network.Spread(text, as, func(bool) {}) })
+		network.WhenKnown(func(bool) { network.Spread(text, as, func(_, _ bool) {}) })
 		done(nil)
 	default:
-		network.Spread(text, as, func(doubt bool) {
-			if !doubt {
-				done(nil)
-				return
-			}
-			done(message.Errorf(message.Unavailable, "another broker has refused the %s request or has"+
-				" not confirmed it in time: see its log, or send the request again", r.action))
-		})
+		network.Spread(text, as, func(doubt, isSettled bool) { done(s.resultOf(r, doubt, isSettled)) })
 	}
+}
+
+// resultOf returns the answer to a removal that the other brokers have had.
+func (s *Scheduler) resultOf(r *request, doubt, isSettled bool) error {
+	switch absent := s.host.Network.AbsentPeer(); {
+	case isSettled: // one of them had the job
+		return nil
+	case absent != "":
+		return message.Errorf(message.Unavailable, "broker %s is away, and the %s request has not"+
+			" reached its jobs: send the request again when it is back, or retire it", absent, r.action)
+	case doubt:
+		return message.Errorf(message.Unavailable, "another broker has refused the %s request or has"+
+			" not confirmed it in time: see its log, or send the request again", r.action)
+	}
+	return nil
 }
 
 // onPassed implements roaming.RequestHandler.
 func (s *Scheduler) onPassed(from roaming.Request, done func(failed bool)) {
 	r := &request{m: &message.Message{BrokerSequence: s.host.Sequence(),
 		Destination: message.Destination{Kind: message.Topic, Name: ManagementName}}}
-	r.done = func(err error) { done(err != nil) }
+	r.done = func(err error) {
+		hadTheJob := err == nil && r.action == remove && !r.removedFrom.IsZero()
+		if hadTheJob {
+			from.Settle()
+		}
+		// The client's broker need not know all the peers of this one.
+		missesAPeer := !hadTheJob && r.action != browse && s.host.Network.AbsentPeer() != ""
+		done(err != nil || missesAPeer)
+	}
 	err := s.parsePassed(r, from)
 	if err == nil {
 		err = s.checkSpace(r)

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hopwire/test/interop/broker"
+)
+
+// startRoamingPair starts a, and b with a bridge to it.
+func startRoamingPair(t *testing.T) (a, b *broker.Broker) {
+	t.Helper()
+	const roaming = `roamingClients="true"`
+	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
+		Attributes: roaming})
+	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true,
+		Attributes: roaming, Connectors: []broker.Connector{
+			{Name: "mesh", URI: broker.Static(a), Attributes: `duplex="true"`}}})
+	eventually(t, `\n  b +linked`, "peers", "-b", "a")
+	return a, b
+}
+
+func TestADeadPeerIsRetiredAndALinkedOneIsNot(t *testing.T) {
+	t.Parallel()
+	a, b := startRoamingPair(t)
+	expect(t, exitFailed, `broker b is linked with a; .* hopwire hand-over`, "retire", "b")
+	expect(t, exitFailed, `no running broker has had a Hopwire peer c;`, "retire", "c")
+	expect(t, exitDone, `received 0`, "consumer", "--brokerUrl="+b.URL(), "topic://T", "--durable",
+		"--clientId", "me", "--wait", "10ms")
+	b.Stop()
+	eventually(t, `\n  b +away`, "peers", "-b", "a")
+	expect(t, exitDone, `sent 3`, "producer", "--brokerUrl="+a.URL(), "topic://T", "--messageCount=3")
+
+	const waiting = `broker b is away.* 3 messages for its durable subscribers.*hopwire retire b`
+	eventually(t, waiting, "explain", "-b", "a")
+	eventually(t, waiting, "explain", "-b", "a", "topic://T")
+	expect(t, exitUsage, `retire broker b on all brokers: nothing was changed`, "retire", "b")
+	expect(t, exitDone, `broker a has retired b.*3 messages on a for its durable subscribers: kept`,
+		"retire", "-f", "b")
+	expect(t, exitDone, `"state": ?"retired"`, "peers", "--json", "-b", "a")
+	if log := a.Log(50); !strings.Contains(log, "retired broker b") {
+		t.Errorf("the log does not have the operator's action:\n%s", log)
+	}
+
+	b.Restart()
+	eventually(t, `\n  b +linked`, "peers", "-b", "a")
+}
+
+func TestABrokerThatHasHandedOverIsRetired(t *testing.T) {
+	t.Parallel()
+	a, b := startRoamingPair(t)
+	sendTo(t, b.URL(), "Q")
+	b.Stop()
+	file := filepath.Join(b.Dir(), "activemq.xml")
+	expect(t, exitDone, `1 moved to a.*its peers are told to retire it`, "hand-over", file)
+	eventually(t, `\n  b +retired .*handed over`, "peers", "-b", a.Name())
+}

@@ -1,0 +1,114 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/broker/peering"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+// longAbsence is when a peer for which no message waits becomes a finding.
+const longAbsence = time.Hour
+
+// maxNamedPeers limits the absent peers that the explanation of one destination names.
+const maxNamedPeers = 3
+
+// KnownPeers implements operate.Network.
+func (mg *management) KnownPeers(ctx context.Context) (manage.List[manage.KnownPeer], error) {
+	return readLoop(ctx, mg.b, func() manage.List[manage.KnownPeer] {
+		return mg.knownPeers(message.Destination{})
+	})
+}
+
+// knownPeers counts the messages of one destination, or with the zero value of all. It runs on the
+// loop.
+func (mg *management) knownPeers(of message.Destination) (all []manage.KnownPeer) {
+	waits := mg.b.core.WaitsByPeer(of)
+	for _, p := range mg.b.core.KnownPeers() {
+		all = append(all, mg.describePeer(p, waits[p.ID]))
+	}
+	return all
+}
+
+func (mg *management) describePeer(p network.KnownPeer, waits peering.PeerWaits) manage.KnownPeer {
+	out := manage.KnownPeer{Name: p.Name, ID: string(p.ID), State: string(p.State),
+		Cause: string(p.Cause), InDoubt: waits.InDoubt, Kept: waits.Kept}
+	if p.State == network.PeerAway {
+		out.AwayMs = max(0, mg.b.loop.Wall()-p.AwaySince.UnixMilli())
+	}
+	return out
+}
+
+// RetirePeer implements operate.Network.
+func (mg *management) RetirePeer(ctx context.Context, name string) (*manage.RetiredPeer, error) {
+	core := mg.b.core
+	return changeOnLoop(ctx, mg.b, func(by string, done func(*manage.RetiredPeer, error)) {
+		waits := core.WaitsByPeer(message.Destination{})
+		p, err := core.RetirePeer(name)
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		result := &manage.RetiredPeer{KnownPeer: mg.describePeer(p, waits[p.ID]), Follow: core.Roaming()}
+		core.Retired(p, by, func() { done(result, nil) })
+	})
+}
+
+func retireAdvice(p *manage.KnownPeer) string {
+	return "if it is gone for good, run hopwire retire " + p.Name
+}
+
+// absentPeersOf says which messages of a destination wait for peers that are away, or returns "".
+// It runs on the loop.
+func (mg *management) absentPeersOf(name message.Destination) string {
+	var texts []string
+	for _, p := range mg.knownPeers(name) {
+		if p.State == string(network.PeerAway) && p.Waiting() != "" && len(texts) < maxNamedPeers {
+			texts = append(texts, "broker "+p.Name+" is away, with "+p.Waiting()+" here; "+
+				retireAdvice(&p))
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+// absentPeerFindings has a notice for each peer that a mesh waits for. Without roamingClients,
+// peers such as the spokes of a hub may come and go. It runs on the loop.
+func (mg *management) absentPeerFindings() (all []operate.Finding) {
+	if !mg.b.core.Roaming() {
+		return nil
+	}
+	for _, p := range mg.knownPeers(message.Destination{}) {
+		isNotable := p.Waiting() != "" || p.AwayMs >= longAbsence.Milliseconds()
+		if p.State != string(network.PeerAway) || !isNotable {
+			continue
+		}
+		all = append(all, operate.Finding{Severity: string(inspect.Notice), Broker: mg.b.config.Name,
+			Part: "bridge", Subject: p.Name, Reason: string(message.BridgeDown),
+			Count: p.InDoubt + p.Kept,
+			Text: "broker " + p.Name + " is away; waiting for it: " +
+				cmp.Or(p.Waiting(), "publishers, for some seconds after each start"),
+			Fix: "start " + p.Name + ", or, " + retireAdvice(&p)})
+	}
+	return all
+}
+
+// Leave makes the other brokers retire this one when it stops. It reports whether it has a link
+// over which to tell them.
+func (b *Broker) Leave(ctx context.Context) (isTold bool, err error) {
+	return readLoop(ctx, b, func() bool {
+		b.core.LeaveNetwork()
+		for _, p := range b.core.KnownPeers() {
+			if p.State == network.PeerLinked {
+				return true
+			}
+		}
+		return false
+	})
+}
