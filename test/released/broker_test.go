@@ -105,16 +105,25 @@ func start(t *testing.T, data, name, peer, clientID string) *testBroker {
 // startWith is start with further attributes of <broker>.
 func startWith(t *testing.T, attributes, data, name, peer, clientID string) *testBroker {
 	t.Helper()
+	if peer != "" {
+		peer = `uri="static:(` + peer + `)"`
+	}
+	return startLinked(t, attributes, data, name, peer, clientID)
+}
+
+// startLinked is startWith with the attributes of the network connector, if there is one.
+func startLinked(t *testing.T, attributes, data, name, connector, clientID string) *testBroker {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	t.Cleanup(cancel)
-	if peer != "" {
-		peer = `<networkConnectors><networkConnector name="next" uri="static:(` + peer +
-			`)"/></networkConnectors>`
+	if connector != "" {
+		connector = `<networkConnectors><networkConnector name="next" ` + connector +
+			`/></networkConnectors>`
 	}
 	config := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q %s>%s
 		<persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
 		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
-		</broker>`, name, attributes, peer, filepath.Join(data, name))
+		</broker>`, name, attributes, connector, filepath.Join(data, name))
 	setup, err := hopwire.Parse(filepath.Join(data, name+".xml"), config,
 		hopwire.Options{NoControl: true, Log: inproc.Log(t.Output())})
 	must.OK(t, err)
