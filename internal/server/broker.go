@@ -233,7 +233,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	}
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(), Roaming: b.core.Roaming(),
-		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.Dial}),
+		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.dialPeer}),
 		Observe: b.onBridgeEvent, OnSurvey: b.onSurvey,
 		Selectors: func(text string) (selectorset.Selector, error) {
 			sel, err := selector.Parse(text)
@@ -244,6 +244,15 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		},
 	})
 	return b.makeConnectors()
+}
+
+// dialPeer opens the connection of a bridge. With roamingClients, a peer that has just started waits
+// for it.
+func (b *Broker) dialPeer(ctx context.Context, uri string) (*transport.Conn, error) {
+	if b.core.Roaming() { // it never changes, so it may be read outside the loop
+		ctx = transport.Eagerly(ctx)
+	}
+	return b.keys.Dial(ctx, uri)
 }
 
 // demandSelector adapts a selector for bridges, which evaluate it on a message as it was sent.

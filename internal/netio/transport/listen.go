@@ -229,8 +229,7 @@ func DialWith(ctx context.Context, text string, keys tlsconfig.Source) (*Conn, e
 		return nil, message.Errorf(message.Protocol, "uri %q: option %s is not known", u,
 			o.Ignored[0])
 	}
-	d := net.Dialer{Timeout: o.ConnectionTimeout}
-	c, err := d.DialContext(ctx, "tcp", u.Address())
+	c, err := dialTCP(ctx, u.Address(), o.ConnectionTimeout)
 	if err != nil {
 		return nil, Simplify(err, o.ConnectionTimeout)
 	}
