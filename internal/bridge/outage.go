@@ -170,4 +170,7 @@ func (m *Manager) WatchInDoubt(peer message.BrokerID, stored time.Duration) {
 	stored = cmp.Or(stored, options.DefaultInDoubtTimeout)
 	x.Timeout = network.LongerTimeout(x.Timeout, stored)
 	m.outages.schedule(peer, x)
+	if p := m.local.KnownPeer(peer); p.State == network.PeerRetired {
+		m.outages.peerRetired(p, m.roaming)
+	}
 }

@@ -39,7 +39,7 @@ func TestADeadPeerIsRetiredAndALinkedOneIsNot(t *testing.T) {
 	expect(t, exitDone, `broker a has retired b.*3 messages on a for its durable subscribers: kept`,
 		"retire", "-f", "b")
 	expect(t, exitDone, `"state": ?"retired"`, "peers", "--json", "-b", "a")
-	if log := a.Log(50); !strings.Contains(log, "retired broker b") {
+	if log := a.Log(1 << 16); !strings.Contains(log, "retired broker b") {
 		t.Errorf("the log does not have the operator's action:\n%s", log)
 	}
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -89,7 +88,7 @@ func (mg *management) absentPeerFindings() (all []operate.Finding) {
 		if p.State != string(network.PeerAway) || !isNotable {
 			continue
 		}
-		all = append(all, operate.Finding{Severity: string(inspect.Notice), Broker: mg.b.config.Name,
+		all = append(all, operate.Finding{Severity: manage.Notice, Broker: mg.b.config.Name,
 			Part: "bridge", Subject: p.Name, Reason: string(message.BridgeDown),
 			Count: p.InDoubt + p.Kept,
 			Text: "broker " + p.Name + " is away; waiting for it: " +

@@ -167,3 +167,72 @@ func TestAProducerCannotSendAPostponedMessageToAnotherSubscription(t *testing.T)
 		t.Errorf("the other subscription received %+v, want nothing", got)
 	}
 }
+
+func TestABrokerThatStartsLosesNoPublication(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	b.Stop()
+	a.Stop()
+	a.Restart() // in this run, it has never reached b
+	subscriber := must.Get(connectLedger(d, a))(t)
+	durable := subscriber.Session(jms.Auto).Consumer(
+		jms.ConsumerOptions{Dest: "topic://prices", Durable: "prices"})
+	queue := subscriber.Consumer("queue://Consumer.A.VirtualTopic.E")
+
+	b.Restart()
+	transacted := d.Connect(b.URL()).Session(jms.Transacted)
+	transacted.Send(jms.SendOptions{Dest: "topic://VirtualTopic.E", N: 10, Body: "m{}"})
+	must.OK(t, transacted.Commit())
+	queue.Wait(10, wait.Timeout)
+
+	b.Stop()
+	later := subscriber.Consumer("topic://news")
+	b.Restart()
+	publisher := d.Connect(b.URL())
+	publisher.Send("topic://news", 10, "m{}")
+	publisher.Send("topic://prices", 10, "m{}")
+	later.Wait(10, wait.Timeout)
+	durable.Wait(10, wait.Timeout)
+}
+
+func TestTheRemovalOfAJobIsRefusedWhileItsBrokerIsAway(t *testing.T) {
+	a, b, _ := roamingPair(t)
+	d := jms.Start(t, jms.V5)
+	third := broker.Start(t, broker.Hopwire, broker.Options{Name: "c", Persistent: true,
+		Attributes: `roamingClients="true" ` + schedulerSupport, Connectors: []broker.Connector{
+			{Name: "cb", URI: broker.Static(b), Attributes: `duplex="true"`}}})
+	d.Connect(third.URL()).Consumer("queue://linked.c")
+	a.WaitConsumers("linked.c", 1, wait.Timeout)
+	schedule := func(at *broker.Broker) (jobID string) {
+		// A repeating job's messages carry its id.
+		queue := "queue://jobs." + at.Name()
+		c := d.Connect(at.URL())
+		c.Put(jms.SendOptions{Dest: queue, Props: map[string]string{
+			"AMQ_SCHEDULED_DELAY": "long:1", "AMQ_SCHEDULED_PERIOD": "long:3600000",
+			"AMQ_SCHEDULED_REPEAT": "int:5"}})
+		return c.Consumer(queue).Wait(1, wait.Timeout)[0].Prop("scheduledJobId")
+	}
+	remove := func(at *broker.Broker, jobID string) error {
+		_, err := d.Connect(at.URL()).Session(jms.Auto).TrySend(jms.SendOptions{
+			Dest: "topic://ActiveMQ.Scheduler.Management", Props: map[string]string{
+				"AMQ_SCHEDULER_ACTION": "string:REMOVE", "scheduledJobId": "string:" + jobID}})
+		return err
+	}
+	onA, onThird := schedule(a), schedule(third)
+	third.Stop()
+	a.WaitConsumers("linked.c", 0, wait.Timeout)
+
+	if err := remove(b, onThird); err == nil || !strings.Contains(err.Error(), "broker c is away") {
+		t.Errorf("on its neighbour, the removal of c's job = %v, want a refusal", err)
+	}
+	if remove(a, onThird) == nil {
+		t.Error("two hops away, the removal of c's job is confirmed")
+	}
+	must.OK(t, remove(b, onA))
+
+	third.Restart()
+	wait.For(t, wait.Timeout, "the removal", func() (string, bool) {
+		err := remove(a, onThird)
+		return fmt.Sprint(err), err == nil
+	})
+}

@@ -127,6 +127,7 @@ func (w *Network) Joined() bool { return w.joined }
 
 func (w *Network) opened(l *channels.Link) {
 	w.noteLink()
+	w.checkStart()
 	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
 		awaitsRole: w.scope != Devices}
 	if n.reach == 0 || !w.scope.trusts(l) {

@@ -24,11 +24,15 @@ import (
 // first peer of which it knows nothing, it waits for startWait.
 const subscriptionsWait = 5 * time.Second
 
+// startCheck is the interval at which a starting broker that has a link looks whether it has all.
+const startCheck = 100 * time.Millisecond
+
 // start is the state of that wait.
 type start struct {
-	isOver   bool
-	dialling func() (connector string) // see WatchDials; may be nil
-	hearsay  []message.BrokerID        // see command.Others
+	isOver     bool
+	isChecking bool
+	dialling   func() (connector string) // see WatchDials; may be nil
+	hearsay    []message.BrokerID        // see command.Others
 }
 
 // WatchDials sets a function that names a connector whose first dial is under way, or returns "".
@@ -39,6 +43,20 @@ func (w *Network) Start() {
 	if w.scope == Clients && w.Directory().MayHaveUnknownPeers() {
 		w.rt.After(startWait, w.Directory().NoteIfAlone)
 	}
+}
+
+// checkStart ends the wait even if no send asks, so that a peer which leaves later holds back none.
+func (w *Network) checkStart() {
+	if w.scope != Clients || w.start.isOver || w.start.isChecking {
+		return
+	}
+	w.start.isChecking = true
+	w.rt.After(startCheck, func() {
+		w.start.isChecking = false
+		if w.AwaitedPeer() != "" {
+			w.checkStart()
+		}
+	})
 }
 
 // AwaitedPeer names a broker whose subscriptions this one is waiting for. Once it has returned "",

@@ -145,7 +145,8 @@ var bridgeReasons = []ReasonText{
 			" here is deleted after the handover. The counter counts subscriptions."},
 	{Orphaned, "no bridge forwards this network durable subscription",
 		"run hopwire adopt-durable to forward its messages",
-		"Its bridge was renamed or removed or no longer carries the topic, or its peer is not listed" +
-			" and has been away for an hour. `hopwire remove-durable` deletes the subscription and its" +
+		"Its bridge was renamed or removed or no longer carries the topic, or its peer is retired." +
+			" Without `roamingClients`, it suffices that no connector lists the peer, and that it has" +
+			" been away for an hour. `hopwire remove-durable` deletes the subscription and its" +
 			" messages instead. See [durable subscribers](../networks/durable-subscribers.md)."},
 }
