@@ -73,6 +73,10 @@ export interface Queries {
     request: { master?: boolean; };
     response: Overview;
   };
+  "peers": {
+    request: {  };
+    response: Peers;
+  };
   "producers": {
     request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
     response: PageProducer;
@@ -151,6 +155,10 @@ export interface Changes {
   "messages/send-file": {
     request: SendFileRequest;
     response: Sent;
+  };
+  "peers/retire": {
+    request: Named;
+    response: RetiredPeer;
   };
   "tracing": {
     request: Sampling;
@@ -610,6 +618,16 @@ export interface Job {
   repeat?: string;
 }
 
+export interface KnownPeer {
+  awayMs?: number;
+  cause?: string;
+  id: string;
+  inDoubt: number;
+  kept: number;
+  name: string;
+  state: string;
+}
+
 export interface Limit {
   advice?: Advice;
   fullInMs?: number;
@@ -811,6 +829,10 @@ export interface Peak {
   timeMs: number;
 }
 
+export interface Peers {
+  items: KnownPeer[];
+}
+
 export interface Policy {
   alwaysRetroactive: boolean;
   maxBrowsePageSize: number;
@@ -885,6 +907,17 @@ export interface Removed {
   dropped: number;
   inDoubt: number;
   remark?: string;
+}
+
+export interface RetiredPeer {
+  awayMs?: number;
+  cause?: string;
+  follow: boolean;
+  id: string;
+  inDoubt: number;
+  kept: number;
+  name: string;
+  state: string;
 }
 
 export interface RouteStep {
