@@ -246,8 +246,8 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	return b.makeConnectors()
 }
 
-// dialPeer opens the connection of a bridge. With roamingClients, a peer that has just started waits
-// for it.
+// dialPeer opens the connection of a bridge. With roamingClients, a peer that has just started
+// waits for it.
 func (b *Broker) dialPeer(ctx context.Context, uri string) (*transport.Conn, error) {
 	if b.core.Roaming() { // it never changes, so it may be read outside the loop
 		ctx = transport.Eagerly(ctx)

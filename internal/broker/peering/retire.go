@@ -32,8 +32,8 @@ type PeerWaits struct {
 	Kept int64
 }
 
-// WaitsByPeer counts the messages of a destination that wait for peers, or with the zero value those
-// of all destinations.
+// WaitsByPeer counts the messages of a destination that wait for peers, or with the zero value
+// those of all destinations.
 func (p *Peering) WaitsByPeer(of message.Destination) map[message.BrokerID]PeerWaits {
 	all := map[message.BrokerID]PeerWaits{}
 	for peer, ids := range p.doubtedQueues() {

@@ -1,7 +1,9 @@
 package roaming
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"hopwire/internal/broker/access"
@@ -100,31 +102,78 @@ func (w *Network) WhenKnown(done func(doubt bool)) {
 	})
 }
 
+// Outcome says what has become of a request on the other brokers.
+type Outcome struct {
+	Doubt     bool // a broker has failed, or has not answered in time
+	IsSettled bool // a broker has called Request.Settle
+	// Absent names a broker that may have roamingClients, and that the request has not reached.
+	Absent string
+}
+
+// receipt is the JSON with which a broker replies to a request.
+type receipt struct {
+	IsSettled bool `json:"settled,omitempty"`
+	// Away has the names of its peers that are away. They may have had the request by another path.
+	Away map[message.BrokerID]string `json:"away,omitempty"`
+}
+
 // Spread has each other broker execute a client's request, which is JSON, once. as is nil if this
-// broker has no authorization. doubt says that a broker has failed, or not answered in time.
-// isSettled says that a broker has called Request.Settle.
-func (w *Network) Spread(request []byte, as *message.Principal, done func(doubt, isSettled bool)) {
+// broker has no authorization.
+func (w *Network) Spread(request []byte, as *message.Principal, done func(Outcome)) {
 	x := w.newNotice()
 	x.Notice.Request = request
 	if as != nil {
 		x.Notice.Users = []user{userOf(as)}
 	}
-	isSettled := false
-	w.expectReplies(x, func(message.BrokerID, []byte) { isSettled = true })
+	var outcome Outcome
+	away := w.awayPeers()
+	reached := map[message.BrokerID]bool{w.rt.ID: true}
+	w.expectReplies(x, func(from message.BrokerID, text []byte) {
+		var r receipt
+		if json.Unmarshal(text, &r) == nil {
+			reached[from] = true
+			outcome.IsSettled = outcome.IsSettled || r.IsSettled
+			maps.Copy(away, r.Away)
+		}
+	})
 	w.passNotice(x, func(doubt bool) {
 		delete(w.notices.asked, x.Notice.Key)
-		done(doubt, isSettled)
+		maps.DeleteFunc(away, func(id message.BrokerID, _ string) bool { return reached[id] })
+		if len(away) > 0 {
+			outcome.Absent = slices.Min(slices.Collect(maps.Values(away)))
+		}
+		outcome.Doubt = doubt
+		done(outcome)
 	})
 }
 
-// AbsentPeer returns the name of a peer that is away and may have roamingClients, or "".
-func (w *Network) AbsentPeer() string {
+// executeRequest executes the request of a notice, and sends the receipt before it calls done.
+func (w *Network) executeRequest(x *command, done func(failed bool)) {
+	var own receipt
+	finish := func(failed bool) {
+		own.Away = w.awayPeers()
+		text, _ := json.Marshal(own) // it cannot fail for these types
+		w.reply(x, text)
+		done(failed)
+	}
+	if w.notices.handle == nil {
+		finish(false)
+		return
+	}
+	r := x.Notice.request()
+	r.Settle = func() { own.IsSettled = true }
+	w.notices.handle(r, finish)
+}
+
+// awayPeers returns the names of the peers that are away and may have roamingClients.
+func (w *Network) awayPeers() map[message.BrokerID]string {
+	names := map[message.BrokerID]string{}
 	for _, p := range w.Directory().Peers(network.PeerAway) {
 		if !w.outside[p.ID] {
-			return p.Name
+			names[p.ID] = cmp.Or(p.Name, string(p.ID))
 		}
 	}
-	return ""
+	return names
 }
 
 // maxOutside limits Network.outside. A peer without a store has a new id at each start.
@@ -230,11 +279,9 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		if as := from.Rights.Principal(); as != nil {
 			x.Notice.Users = append(x.Notice.Users, userOf(as))
 		}
-		if isFirst && w.notices.handle != nil {
+		if isFirst {
 			*unanswered++
-			r := x.Notice.request()
-			r.Settle = func() { w.reply(x, []byte("true")) }
-			w.notices.handle(r, confirm)
+			w.executeRequest(x, confirm)
 		}
 	}
 	if isBest {

@@ -16,8 +16,8 @@ const redialEvery = 3 * time.Second
 
 type eagerKey struct{}
 
-// Eagerly returns a context in which Dial begins a connection anew whenever it has had no answer for
-// some seconds.
+// Eagerly returns a context in which Dial begins a connection anew whenever it has had no answer
+// for some seconds.
 func Eagerly(ctx context.Context) context.Context {
 	return context.WithValue(ctx, eagerKey{}, true)
 }
@@ -34,8 +34,8 @@ func dialTCP(ctx context.Context, address string, timeout time.Duration) (net.Co
 }
 
 // redial makes one attempt that lasts the whole timeout, for a slow link, a slow DNS or a host with
-// many addresses. Beside it, it starts a short one every redialEvery. The first connection wins, and
-// the first attempt alone decides about a failure.
+// many addresses. Beside it, it starts a short one every redialEvery. The first connection wins,
+// and the first attempt alone decides about a failure.
 func redial(ctx context.Context, timeout time.Duration,
 	dial func(context.Context) (net.Conn, error),
 ) (net.Conn, error) {

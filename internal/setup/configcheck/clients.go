@@ -51,8 +51,8 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 	}
 }
 
-// checkTrust finds a broker that ignores the claims of the peers that dial it, unless their user may
-// read and write all topics.
+// checkTrust finds a broker that ignores the claims of the peers that dial it, unless their user
+// may read and write all topics.
 func (r *Report) checkTrust(n *topology.Node) {
 	isDialled := func(b *topology.Bridge) bool { return !b.Reverse }
 	onlyDials := len(n.Out) > 0 && !slices.ContainsFunc(n.In, isDialled)

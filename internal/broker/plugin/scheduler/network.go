@@ -64,22 +64,22 @@ func (s *Scheduler) passOn(r *request, done func(error)) {
 		done(formatError("the %s request is too long for other brokers", r.action))
 	case r.action == browse:
 		// A broker drops the answers unless it knows the way to their consumer.
-		network.WhenKnown(func(bool) { network.Spread(text, as, func(_, _ bool) {}) })
+		network.WhenKnown(func(bool) { network.Spread(text, as, func(roaming.Outcome) {}) })
 		done(nil)
 	default:
-		network.Spread(text, as, func(doubt, isSettled bool) { done(s.resultOf(r, doubt, isSettled)) })
+		network.Spread(text, as, func(o roaming.Outcome) { done(resultOf(r, o)) })
 	}
 }
 
 // resultOf returns the answer to a removal that the other brokers have had.
-func (s *Scheduler) resultOf(r *request, doubt, isSettled bool) error {
-	switch absent := s.host.Network.AbsentPeer(); {
-	case isSettled: // one of them had the job
+func resultOf(r *request, o roaming.Outcome) error {
+	switch {
+	case o.IsSettled: // one of them had the job
 		return nil
-	case absent != "":
-		return message.Errorf(message.Unavailable, "broker %s is away, and the %s request has not"+
-			" reached its jobs: send the request again when it is back, or retire it", absent, r.action)
-	case doubt:
+	case o.Absent != "":
+		return message.Errorf(message.Unavailable, "broker %.200s is away, and the %s request has not"+
+			" reached its jobs: repeat it when the broker is back or retired", o.Absent, r.action)
+	case o.Doubt:
 		return message.Errorf(message.Unavailable, "another broker has refused the %s request or has"+
 			" not confirmed it in time: see its log, or send the request again", r.action)
 	}
@@ -91,13 +91,10 @@ func (s *Scheduler) onPassed(from roaming.Request, done func(failed bool)) {
 	r := &request{m: &message.Message{BrokerSequence: s.host.Sequence(),
 		Destination: message.Destination{Kind: message.Topic, Name: ManagementName}}}
 	r.done = func(err error) {
-		hadTheJob := err == nil && r.action == remove && !r.removedFrom.IsZero()
-		if hadTheJob {
+		if err == nil && r.action == remove && !r.removedFrom.IsZero() {
 			from.Settle()
 		}
-		// The client's broker need not know all the peers of this one.
-		missesAPeer := !hadTheJob && r.action != browse && s.host.Network.AbsentPeer() != ""
-		done(err != nil || missesAPeer)
+		done(err != nil)
 	}
 	err := s.parsePassed(r, from)
 	if err == nil {
