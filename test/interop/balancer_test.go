@@ -32,6 +32,13 @@ func TestAJMSProgramBehindALoadBalancerSeesWhatItSeesOfOneBroker(t *testing.T) {
 		retroactiveScenarios))
 }
 
+// givesBackUnseen has the scenarios in which a consumer closes with messages that it has prefetched
+// and not seen. Those come back without the mark.
+var givesBackUnseen = []string{
+	"a consumer's end marks what it received",
+	"a listener closes what it belongs to",
+}
+
 func playBalanced(p *program, s scenario) {
 	if name := differsInANetwork[s.name]; name != "" {
 		need.NotApplicable(p.t, "a known difference: "+name)
@@ -42,25 +49,31 @@ func playBalanced(p *program, s scenario) {
 	s.play(p)
 	got := strings.ReplaceAll(p.said.String(), p.name, "NAME")
 	// The known difference "order": what a consumer gives back comes from another broker.
-	if slices.Equal(redeliveriesLast(got), redeliveriesLast(p.want)) {
+	mayMove := isRedelivered
+	if slices.Contains(givesBackUnseen, s.name) {
+		mayMove = func(string) bool { return true }
+	}
+	if slices.Equal(movedLast(got, mayMove), movedLast(p.want, mayMove)) {
 		return
 	}
 	p.compare("clients", s, got)
 }
 
-// redeliveriesLast returns the lines of a transcript. In each list of messages, those that are
-// marked as redelivered are sorted and come last. All other lines keep their order.
-func redeliveriesLast(transcript string) (lines []string) {
-	var redelivered []string
+func isRedelivered(line string) bool { return strings.Contains(line, " redelivered") }
+
+// movedLast returns the lines of a transcript. In each list of messages, those that may move are
+// sorted and come last. All other lines keep their order.
+func movedLast(transcript string, mayMove func(line string) bool) (lines []string) {
+	var moved []string
 	endList := func() {
-		slices.Sort(redelivered)
-		lines = append(lines, redelivered...)
-		redelivered = nil
+		slices.Sort(moved)
+		lines = append(lines, moved...)
+		moved = nil
 	}
 	for line := range strings.Lines(transcript) {
 		switch isMessage := strings.HasPrefix(line, "  "); {
-		case isMessage && strings.Contains(line, " redelivered"):
-			redelivered = append(redelivered, line)
+		case isMessage && mayMove(line):
+			moved = append(moved, line)
 		case isMessage:
 			lines = append(lines, line)
 		default:
@@ -79,7 +92,7 @@ func TestOnlyRedeliveredMessagesMayMoveBehindALoadBalancer(t *testing.T) {
 		"first: 3\n  m0 redelivered\n  m2\n  m1\nlast: 0\n": false,
 		"first: 3\n  m1\n  m2\nlast: 0\n  m0 redelivered\n": false,
 	} {
-		if slices.Equal(redeliveriesLast(got), redeliveriesLast(want)) != isAlike {
+		if slices.Equal(movedLast(got, isRedelivered), movedLast(want, isRedelivered)) != isAlike {
 			t.Errorf("%q counts as %q: %v, want %v", got, want, !isAlike, isAlike)
 		}
 	}
