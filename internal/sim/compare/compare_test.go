@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	featuresFlag = flag.String("features", "", "the programs' features: a,b or +a,b or all")
+	featuresFlag = flag.String("features", "", "the features of the programs, with commas, or all")
 	programFlag  = flag.String("program", "", "a file with a program to play in place of the seeds")
 	traceFlag    = flag.Bool("trace", false, "with -program, print the network's events")
 )
@@ -27,28 +27,12 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// unsettled lists the features with which some programs still differ. -features selects them.
-var unsettled = []Feature{EarlyStarts}
-
-func settled() []Feature {
-	return slices.DeleteFunc(slices.Clone(Features), func(f Feature) bool {
-		return slices.Contains(unsettled, f)
-	})
-}
-
 func features(t *testing.T) []Feature {
-	switch *featuresFlag {
-	case "all":
+	if *featuresFlag == "" || *featuresFlag == "all" {
 		return Features
-	case "":
-		return settled()
 	}
 	var chosen []Feature
-	names, adds := strings.CutPrefix(*featuresFlag, "+")
-	if adds {
-		chosen = settled()
-	}
-	for name := range strings.SplitSeq(names, ",") {
+	for name := range strings.SplitSeq(*featuresFlag, ",") {
 		if !slices.Contains(Features, Feature(name)) {
 			t.Fatalf("%q is none of the features %v", name, Features)
 		}
