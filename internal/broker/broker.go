@@ -212,7 +212,8 @@ func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
 func (b *Broker) followSubscribers(clients *roaming.Network, o *Options) {
 	b.subscribers = mqttsession.NewSubscribers(mqttsession.Deps{Runtime: b.rt, Journal: b.journal,
 		Dests: b.dests, Conns: b.conns, Access: b.access, Network: clients, Handovers: b.Peering},
-		mqttsession.Config{FollowTimeout: o.FollowDurable, LastRun: o.LastRun},
+		mqttsession.Config{FollowTimeout: o.FollowDurable, LastRun: o.LastRun,
+			RejectsDurables: o.RejectDurableConsumers},
 		func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) })
 	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())
 	b.consumers.Events.Opened.Add(func(c *consumer.Consumer) {

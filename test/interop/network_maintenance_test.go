@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,9 +89,8 @@ func (m *maintained) kill() {
 	m.c.Kill9()
 	for _, b := range []*broker.Broker{m.a, m.b} {
 		wait.For(m.t, wait.Timeout, "the end of the link", func() (string, bool) {
-			away := b.LogHas("peer="+m.c.Name(), "state=BACKOFF") ||
-				b.LogHas("peer="+m.c.Name(), "state=AWAY")
-			return b.Log(2 << 10), away
+			out, err := broker.Command(m.t, "peers", "--broker", b.Name()).CombinedOutput()
+			return string(out), err == nil && strings.Contains(string(out), "away")
 		})
 	}
 }

@@ -406,9 +406,11 @@ func (s *Session) advance() {
 		return
 	}
 	from, reached := a.holders[h.Sources[0].Broker]
-	switch next := h.Sources[0]; {
-	case a.isUnknown && next.Broker != s.t.rt.ID && next.Kept, a.isUnknown && next == s.t.liveSource():
-		// Until then, the other brokers keep messages that the live part does not get.
+	next := h.Sources[0]
+	isKeptElsewhere := next.Kept && next.Broker != s.t.rt.ID
+	switch {
+	case a.isUnknown && (isKeptElsewhere || next == s.t.liveSource()):
+		// Until they know the subscription, other brokers keep messages that the live part does not get.
 	case next.Broker == s.t.rt.ID:
 		s.drain(next.Stamp)
 	case reached:

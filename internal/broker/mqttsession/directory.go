@@ -44,14 +44,15 @@ type directory struct {
 	// These let neighbours see that the store is an older one; see subscriber_restore.go.
 	run    uint64        // random
 	stored roaming.Stamp // the highest that the store has had at the start
-	erased roaming.Stamp // the highest of a session that has ended
+	erased roaming.Stamp // the highest of the sessions that have ended, and so have no record
 	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
 	wasEmptied bool
 }
 
 func newDirectory(t *Table) directory {
 	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
-		byClientID: map[string]map[listingKey]*listing{}}
+		byClientID: map[string]map[listingKey]*listing{},
+		review:     spareReview{due: map[message.BrokerID]bool{}, withSpares: map[message.BrokerID]bool{}}}
 }
 
 // unsentList is the sessions that are still to be listed to a neighbour.
@@ -73,9 +74,11 @@ type peerEntry struct {
 	// Run is listMark.Run of its last list.
 	Run uint64 `json:"run,omitempty"`
 
-	release  func()            // nil unless its messages are held until its list begins
-	heard    bool              // it has listed its sessions since this broker started
-	listings map[*listing]bool // false for those that the current list has not repeated yet
+	spare     []*dest.Durable   // those that its last review has found to have spare copies
+	release   func()            // nil unless its messages are held until its list begins
+	isListing bool              // its list has begun, and not ended
+	heard     bool              // it has listed its sessions since this broker started
+	listings  map[*listing]bool // false for those that the current list has not repeated yet
 }
 
 // listing is the record of one subscription on a neighbour.
@@ -192,6 +195,7 @@ func (t *Table) LinksChanged(peer message.BrokerID) {
 		return
 	}
 	d.holdDrops()
+	d.reviewSoon(peer)
 	if !t.network.IsNeighbour(peer) {
 		d.lose(peer)
 		return
@@ -362,6 +366,7 @@ func (d *directory) onMark(peer message.BrokerID, m *listMark) {
 		d.resetTaken(peer)
 		d.adoptForgotten(peer, m)
 	}
+	p.isListing = m.Begins || (p.isListing && !m.Ends)
 	if !m.Ends {
 		p.Relays = p.Relays || m.Relays
 		p.Lost = 0
@@ -406,6 +411,8 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 		d.remove(l)
 		l = nil
 	}
+	// A subscription in a list is older than the link, so any kept message may be for it.
+	isOlder := d.peer(peer).isListing && n.Holds.Subscribed != 0 && (l == nil || l.Subscribed == 0)
 	if l == nil {
 		if n.Holds.Gone || d.count >= maxListings {
 			return
@@ -416,7 +423,10 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 		d.putListing(l)
 	}
 	d.peer(peer).listings[l] = true
-	if l.holds != *n.Holds || l.Forgotten {
+	if isOlder {
+		l.After = 0
+	}
+	if l.holds != *n.Holds || l.Forgotten || isOlder {
 		l.holds = *n.Holds
 		l.Listed = l.Stamp
 		l.Forgotten = false
@@ -558,5 +568,6 @@ func (d *directory) restore(records []store.Record) {
 		d.putPeer(id)
 		d.active = true
 		d.holdDrops()
+		d.reviewSoon(id)
 	}
 }

@@ -10,11 +10,13 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // While a subscription's broker is absent, its neighbours keep its messages in their network
 // durable subscriptions. These messages belong to the subscription, so in Subscribers each
-// neighbour is a further source, and answers a claim with what its directory says:
+// neighbour is a further source, and answers a claim with what its directory says. Here the
+// subscription's broker c is absent, a is its neighbour, and the subscriber comes to b:
 //
 //	b -> all  claim
 //	a -> b    kept        an offer that changes nothing on a
@@ -95,7 +97,8 @@ func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
 		o := t.keptOffer(l, nil)
 		// The neighbour itself may be reachable by a detour, which its messages take too.
 		isLater := c.Stamp > l.Stamp && to.Broker() != l.peer
-		if o != nil && isLater && to.MayRead(l.Topic) {
+		if o != nil && isLater && to.MayRead(l.Topic) &&
+			t.network.Carries(to.Path[0], o.Subscriptions[0].topic()) {
 			t.network.Send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o}.encode())
 		}
 	}
@@ -121,7 +124,8 @@ func (s *Session) acceptKept(o *offer) {
 	if o.Stamp >= s.header.Stamp || !s.accepts(o) {
 		return
 	}
-	// The pull tells the other broker which messages nobody wants, so the client must have said so.
+	// A pull without the subscription makes the other broker drop the messages. That is right only if
+	// the client has unsubscribed.
 	if s.subscriptions[jmsFilter] == nil && !s.hasEnded(o.Subscriptions[0]) {
 		return
 	}
@@ -228,22 +232,47 @@ func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
 	p := n.Pull
 	for _, l := range t.directory.keptListings(n.ClientID, n.Login) {
 		s, sub := t.byClientID[n.ClientID], l.subscription()
+		// The subscriber has moved again since the pull, perhaps to this broker.
+		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
+		if sub == nil || l.Stamp >= p.Stamp || hasMovedOn || !from.MayRead(l.Topic) {
+			continue
+		}
+		to, isSubscribed := p.To[jmsFilter]
+		isReplaced := to.Definition != definitionOf(sub) || sub.Stamp < p.Ended[jmsFilter]
 		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
-		isOutdated := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
-		switch to, isWanted := p.To[jmsFilter]; {
-		case sub == nil || l.Stamp >= p.Stamp || isOutdated || !from.MayRead(l.Topic):
-		case !isWanted || to.Definition != definitionOf(sub) || sub.Stamp < p.Ended[jmsFilter]:
+		switch {
+		case !isSubscribed || isReplaced: // one broker would delete the messages too
 			t.directory.setTaken(l)
-		case isAsked:
+		case isAsked && t.reaches(from, l):
 			t.standIn(l, p.Stamp).copyKept(l)
 		}
 	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
-	if s == nil && p.Only != nil && p.Only.Kept { // the neighbour is back, and gets them itself
+	if s == nil && p.Only != nil && p.Only.Kept { // they go through the neighbour after all
 		done := &progress{Number: p.Number, Done: true}
 		t.network.Send(from, note{ClientID: n.ClientID, Login: n.Login, Progress: done}.encode())
 	}
 	return s
+}
+
+// reaches reports whether this broker sends the messages of a listing to another broker without
+// passing its neighbour. A connector's destination lists may leave only the way through that.
+func (t *Table) reaches(to roaming.Route, l *listing) bool {
+	kept := t.directory.keptFor(l)
+	return slices.ContainsFunc(t.networkDurablesOn(l.Topic), func(d *dest.Durable) bool {
+		m := &d.Metadata
+		excludesMore := len(m.Excluded) > 0 && !slices.Equal(m.Excluded, kept[0].Metadata.Excluded)
+		if m.Closed || excludesMore || (m.Peer == l.peer && !l.Forgotten) {
+			return false
+		}
+		if !m.Routed {
+			return m.Peer == to.Path[0]
+		}
+		isDetour := len(m.Path) > 0 && m.Path[0] == to.Broker()
+		return isDetour || slices.ContainsFunc(m.AllWays(), func(w network.DurableRoute) bool {
+			return w.Origin() == to.Broker() || network.IsBeyond(w.Origin())
+		})
+	})
 }
 
 // standIn returns a session that has left and has the subscription of a listing. follows is the

@@ -16,28 +16,36 @@ import (
 // moved away. If all of them have, its messages are spare copies, which never become dead letters.
 // Once each has also taken its kept messages, they are dropped.
 //
-// The bridge's sum of the neighbour's subscribers shows that the directory lacks none of them. A
-// subscription that is made later is missing from both. So nothing is dropped once a claim shows
-// that the neighbour still runs, or has a subscription that is not listed here.
+// The bridge records the neighbour's subscribers in network.DurableMetadata.Members, which shows
+// that the directory lacks none of them. A subscription that is made later is missing from both. So
+// nothing is dropped once a claim shows that the neighbour still runs, or has a subscription that is
+// not listed here.
 
-// dropDelay is how long after a change of links nothing is dropped, so that such claims can come.
-const dropDelay = 3 * time.Second
+const (
+	// dropDelay is how long after a change of links nothing is dropped, so that such claims can come.
+	dropDelay = 3 * time.Second
+	// reviewDelay collects the changes of many listings, because a review reads all of a neighbour's.
+	reviewDelay = 200 * time.Millisecond
+	// allSpare is a time before the arrival of any message, for dest.Durable.SetSpareAfter.
+	allSpare = 1
+)
 
 // need is what the subscribers on an absent neighbour need of a network durable subscription.
 type need int
 
 const (
-	needsNothing  need = iota
-	needsMessages      // they have other copies of most messages
+	needsNothing need = iota
+	needsSpares       // they have moved, but it may have a message that their new brokers lack
 	needsAll
 )
 
 // spareReview is the state of the directory's reviews.
 type spareReview struct {
-	isDue   bool
-	delay   loop.Timer      // set during dropDelay
-	recheck loop.Timer      // set while the subscriptions of a retired neighbour are being emptied
-	changed []*dest.Durable // those that the last review has found not to need all
+	due   map[message.BrokerID]bool // the neighbours of the next review
+	timer loop.Timer                // set while one waits for reviewDelay
+	delay loop.Timer                // set during dropDelay
+	// withSpares has the neighbours whose peerEntry.spare is not empty.
+	withSpares map[message.BrokerID]bool
 }
 
 // holdDrops stops the dropping for dropDelay.
@@ -46,52 +54,93 @@ func (d *directory) holdDrops() {
 		return
 	}
 	r := &d.review
+	if r.delay == nil {
+		for _, peer := range slices.Sorted(maps.Keys(r.withSpares)) {
+			d.stopDrops(peer)
+		}
+	}
 	loop.Stop(&r.delay)
 	r.delay = d.t.rt.After(dropDelay, func() {
 		r.delay = nil
-		d.reviewSoon()
+		for peer := range r.withSpares {
+			d.reviewLater(peer)
+		}
 	})
-	d.reviewSoon()
 }
 
-func (d *directory) reviewSoon() {
-	if d.review.isDue || d.t.network.Scope() != roaming.Clients {
-		return
+func (d *directory) stopDrops(peer message.BrokerID) {
+	for _, kept := range d.peers[peer].spare {
+		kept.SetUnneeded(kept.IsUnneeded() && d.isGone(peer))
 	}
-	d.review.isDue = true
-	d.t.rt.Soon(func() {
-		d.review.isDue = false
-		if !d.t.rt.Stopping() {
-			d.reviewSpares()
-		}
-	})
 }
 
-func (d *directory) reviewSpares() {
-	before := d.review.changed
-	d.review.changed = nil
-	found := map[*dest.Durable]bool{}
-	for _, peer := range slices.Sorted(maps.Keys(d.peers)) {
-		if !d.isAbsent(peer) || len(d.peers[peer].listings) == 0 {
-			continue
+// reviewSoon is for a neighbour whose link or state has changed.
+func (d *directory) reviewSoon(peer message.BrokerID) {
+	if d.markDue(peer) {
+		d.t.rt.Soon(d.reviewDue)
+	}
+}
+
+// reviewLater is for a neighbour of which some listings have changed.
+func (d *directory) reviewLater(peer message.BrokerID) {
+	if r := &d.review; d.markDue(peer) && r.timer == nil {
+		r.timer = d.t.rt.After(reviewDelay, func() {
+			r.timer = nil
+			d.reviewDue()
+		})
+	}
+}
+
+func (d *directory) markDue(peer message.BrokerID) bool {
+	if d.t.network.Scope() != roaming.Clients || d.peers[peer] == nil {
+		return false
+	}
+	d.review.due[peer] = true
+	return true
+}
+
+func (d *directory) reviewDue() {
+	due := slices.Sorted(maps.Keys(d.review.due))
+	clear(d.review.due)
+	for _, peer := range due {
+		if !d.t.rt.Stopping() {
+			d.reviewSpares(peer)
 		}
-		mayDrop := d.isGone(peer) || (d.review.delay == nil && !d.peers[peer].Outdated)
-		all, needs := d.needsOf(peer)
-		for _, kept := range all {
-			if n := d.needOfOverlapping(kept, needs); n != needsAll {
-				found[kept] = true
-				d.review.changed = append(d.review.changed, kept)
-				kept.SetSpareAfter(1)
-				kept.SetUnneeded(n == needsNothing && mayDrop)
-			}
+	}
+}
+
+// reviewSpares tells the network durable subscriptions toward a neighbour what is needed of them.
+func (d *directory) reviewSpares(peer message.BrokerID) {
+	p := d.peers[peer]
+	var needs map[*dest.Durable]need
+	if d.isAbsent(peer) {
+		needs = d.needsOf(peer)
+	}
+	before := p.spare
+	p.spare = nil
+	mayDrop := d.isGone(peer) || (d.review.delay == nil && !p.Outdated)
+	isSpare := map[*dest.Durable]bool{}
+	for _, kept := range slices.SortedFunc(maps.Keys(needs), byNumber) {
+		if n := d.needOfOverlapping(kept, needs); n != needsAll {
+			isSpare[kept] = true
+			p.spare = append(p.spare, kept)
+			kept.SetSpareAfter(allSpare)
+			kept.SetUnneeded(n == needsNothing && mayDrop)
 		}
-		d.forgetIfRetired(peer, all)
 	}
 	for _, kept := range before {
-		if !found[kept] {
+		if !isSpare[kept] {
 			kept.SetSpareAfter(0)
 			kept.SetUnneeded(false)
 		}
+	}
+	if len(p.spare) > 0 {
+		d.review.withSpares[peer] = true
+	} else {
+		delete(d.review.withSpares, peer)
+	}
+	if d.isAbsent(peer) && !d.t.network.IsKnown(peer) {
+		d.forgetRetired(peer)
 	}
 }
 
@@ -102,29 +151,34 @@ func (d *directory) isGone(peer message.BrokerID) bool {
 	return p.State == network.PeerRetired && p.Cause != network.LongAway
 }
 
-// needsOf returns the network durable subscriptions of a neighbour's listings, and what the
-// subscribers of exactly their topics need.
-func (d *directory) needsOf(peer message.BrokerID) ([]*dest.Durable, map[*dest.Durable]need) {
-	subscribers := map[message.Destination][]network.DurableKey{}
+// needsOf returns the network durable subscriptions toward a neighbour whose subscribers are all
+// listed and have all moved, with what those need.
+func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
+	listings := map[message.Destination][]*listing{}
 	byTopic := map[message.Destination]need{}
 	for l := range d.peers[peer].listings {
 		for _, topic := range (message.Destination{Kind: message.Topic, Name: l.Topic}).Split() {
-			subscribers[topic] = append(subscribers[topic], parseSessionID(l.ClientID))
+			listings[topic] = append(listings[topic], l)
 			byTopic[topic] = max(byTopic[topic], l.need())
 		}
 	}
-	var all []*dest.Durable
 	needs := map[*dest.Durable]need{}
-	for _, topic := range slices.SortedFunc(maps.Keys(byTopic), message.Destination.Compare) {
+	for topic, n := range byTopic {
+		if n == needsAll {
+			continue
+		}
+		var subscribers []network.DurableKey
+		for _, l := range listings[topic] {
+			subscribers = append(subscribers, parseSessionID(l.ClientID))
+		}
+		sum := network.SumOf(subscribers)
 		for _, kept := range d.t.dests.NetworkDurablesOn(topic) {
-			m := &kept.Metadata
-			if m.Peer == peer && kept.Dest.Name == topic && m.Members == network.SumOf(subscribers[topic]) {
-				all = append(all, kept)
-				needs[kept] = byTopic[topic]
+			if m := &kept.Metadata; m.Peer == peer && kept.Dest.Name == topic && m.Members == sum {
+				needs[kept] = n
 			}
 		}
 	}
-	return all, needs
+	return needs
 }
 
 func (l *listing) need() need {
@@ -132,7 +186,7 @@ func (l *listing) need() need {
 	case l.Taken:
 		return needsNothing
 	case l.Left || l.copy != nil:
-		return needsMessages
+		return needsSpares
 	}
 	return needsAll
 }
@@ -182,7 +236,7 @@ func (d *directory) setOutdated(peer message.BrokerID) {
 	if p := d.peers[peer]; p != nil && !p.Outdated && d.isAbsent(peer) {
 		p.Outdated = true
 		d.putPeer(peer)
-		d.reviewSoon()
+		d.stopDrops(peer)
 	}
 }
 
@@ -196,7 +250,7 @@ func (d *directory) setTaken(l *listing) {
 	case d.isAbsent(l.peer):
 		l.Taken = true
 		d.putListing(l)
-		d.reviewSoon()
+		d.reviewLater(l.peer)
 	}
 }
 

@@ -287,7 +287,7 @@ func (s *Session) succeed(cl *claim, resumed bool) {
 	isNew := s.subscriptions[jmsFilter] == nil
 	s.takeOver(cl, resumed)
 	s.mergeEnded(cl.kept...)
-	if isNew {
+	if isNew || s.subscriptions[jmsFilter] == nil { // an offer may have ended the old one
 		s.beginWithKept(cl.kept)
 	}
 	if replaced && len(s.subscriptions) == 0 {

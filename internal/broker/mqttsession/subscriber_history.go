@@ -97,6 +97,7 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	// Each neighbour of an absent broker says when it has lost that.
 	var found *doubt
+	isTaken := latest.Taken // the latest known session has a successor
 	for _, o := range cl.kept {
 		if o.Stamp <= latest.Stamp {
 			continue
@@ -105,11 +106,11 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		found.lost = max(found.lost, now-o.Lost)
 		if o.Stamp > found.stamp {
 			found.stamp = o.Stamp
-			latest = &offer{Stamp: latest.Stamp, Taken: o.Taken}
+			isTaken = o.Taken
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
-	isUnknown := latest.Taken || (cl.doubt && copies == 0 && found == nil)
+	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil)
 	if isUnknown || s.hasSilentNeighbour(cl, latest.Stamp) {
 		return &doubt{lost: now}
 	}

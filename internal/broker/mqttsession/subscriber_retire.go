@@ -1,11 +1,14 @@
 package mqttsession
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -58,7 +61,7 @@ func (s *Session) yield(to roaming.Route) {
 	}
 	o := &offer{Stamp: h.latest(), Owner: s.encodedOwner()}
 	s.describe(o)
-	if s.t.network.MayRead(to.Broker(), sub.Topic) {
+	if s.t.network.Carries(to.Broker(), sub.topic()) {
 		s.send(to, note{Yield: o})
 	}
 }
@@ -77,7 +80,7 @@ func (t *Table) onYield(n *note, from roaming.Route) {
 	o.from = from
 	s := t.byClientID[n.ClientID]
 	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.Stamp))
-	if !t.cfg.LastRun && !isOutdated && from.MayRead(o.Subscriptions[0].Topic) {
+	if t.mayAdopt() && !t.cfg.LastRun && !isOutdated && from.MayRead(o.Subscriptions[0].Topic) {
 		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: n.ClientID}, offers: []*offer{o}}, o)
 	}
 }
@@ -118,22 +121,44 @@ func (t *Table) adoptFrom(peer message.BrokerID) {
 		t.network.Directory().Peer(peer).Cause == network.LongAway {
 		d.forget(peer) // it has been heard of since its list, and serves its subscribers itself
 	}
+	d.reviewSoon(peer)
+	if !t.mayAdoptFrom(peer) {
+		return
+	}
+	var adopted []string
 	for _, l := range d.listingsOf(peer) {
 		o := t.keptOffer(l, nil)
 		isPending := l.copy == nil || l.copy.Dest.Gone
-		if o != nil && isPending && slices.Contains(d.keptListings(l.ClientID, l.Login), l) {
-			t.adoptListing(l, o)
+		if o == nil || !isPending || !slices.Contains(d.keptListings(l.ClientID, l.Login), l) {
+			continue
+		}
+		if t.adoptListing(l, o) {
+			adopted = append(adopted, parseSessionID(l.ClientID).String())
 		}
 	}
-	d.reviewSoon()
+	if len(adopted) > 0 {
+		t.rt.Emit(event.Event{Kind: event.PeerRetired, Peer: d.peer(peer).Name, Of: string(peer),
+			Count: int64(len(adopted)), Text: fmt.Sprintf("this broker continues %s that %s has had, such"+
+				" as %s", plural.Of(len(adopted), "durable subscription"), d.peer(peer).Name, adopted[0])})
+	}
+}
+
+// mayAdopt reports whether a subscription would be as safe on this broker as on another.
+func (t *Table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
+
+// mayAdoptFrom is false for a neighbour that has handed over. That has left no subscription behind,
+// so its listings are from before this broker's own absence.
+func (t *Table) mayAdoptFrom(peer message.BrokerID) bool {
+	return t.mayAdopt() && !t.network.Directory().HasHandedOver(peer)
 }
 
 // adoptListing copies the kept messages at once, because a broker that replaces the neighbour would
-// get them, and drop them.
-func (t *Table) adoptListing(l *listing, o *offer) {
+// get them, and drop them. It reports whether the subscription had no successor.
+func (t *Table) adoptListing(l *listing, o *offer) (adopted bool) {
 	switch s := t.byClientID[l.ClientID]; {
 	case !l.Left && (s == nil || s.precedes(l.Stamp)):
 		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: l.ClientID}, kept: []*offer{o}}, o)
+		return true
 	case s != nil && !s.header.left():
 		s.acceptKept(o)
 	case s != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
@@ -143,37 +168,31 @@ func (t *Table) adoptListing(l *listing, o *offer) {
 		s.copyKept(l)
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
+	return false
 }
 
 func (s *Session) hasDefinitionOf(o *offer) bool {
 	return s.currentDefinition() == definitionOf(o.Subscriptions[0])
 }
 
-// forgetIfRetired removes what is left of a retired neighbour whose subscriptions have been
-// adopted. listed are its network durable subscriptions whose subscribers are all listed.
-func (d *directory) forgetIfRetired(peer message.BrokerID, listed []*dest.Durable) {
-	if d.t.network.IsKnown(peer) {
-		return
-	}
-	for _, kept := range listed {
+// forgetRetired removes what is left of a retired neighbour whose subscriptions have been adopted.
+func (d *directory) forgetRetired(peer message.BrokerID) {
+	for _, kept := range d.peers[peer].spare {
 		if !kept.IsUnneeded() || kept.InUse() || len(kept.Metadata.Ways) > 0 {
 			continue
 		}
 		if kept.Size() == 0 {
 			kept.Delete()
-		} else if d.review.recheck == nil { // it is still dropping them
-			d.review.recheck = d.t.rt.After(drainPoll, func() {
-				d.review.recheck = nil
-				d.reviewSoon()
-			})
+		} else { // it is still dropping them
+			d.t.rt.After(drainPoll, func() { d.reviewLater(peer) })
 		}
 	}
 	for _, l := range d.listingsOf(peer) {
 		isStillKept := slices.ContainsFunc(d.keptFor(l), func(x *dest.Durable) bool {
 			return x.Metadata.Peer == peer
 		})
-		isAdopted := l.Taken || l.Subscribed == 0 || len(d.keptFor(l)) == 0
-		if isAdopted && !isStillKept {
+		awaitsAdoption := !l.Taken && l.Subscribed != 0 && len(d.keptFor(l)) > 0 && d.t.mayAdoptFrom(peer)
+		if !awaitsAdoption && !isStillKept {
 			d.remove(l)
 		}
 	}

@@ -40,6 +40,8 @@ type Config struct {
 	// that has left then does not wait for absent brokers, because its neighbours would keep its
 	// messages for ever.
 	LastRun bool
+	// RejectsDurables is rejectDurableConsumers. Such a broker adopts no subscription.
+	RejectsDurables bool
 }
 
 // Table holds the MQTT sessions of one broker.

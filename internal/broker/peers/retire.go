@@ -28,6 +28,8 @@ type News struct {
 	// Time is in milliseconds since the epoch, but always above that of the news which it replaced.
 	Time    int64 `json:"time"`
 	Retired bool  `json:"retired,omitempty"`
+	// HandedOver means that the broker has retired itself, with an empty store.
+	HandedOver bool `json:"handedOver,omitempty"`
 }
 
 // IsValid reports whether a peer's news can be used.
@@ -58,7 +60,17 @@ func (d *Directory) AllNews() (all []News) {
 	return all
 }
 
-func (r *row) news() News { return News{r.id, r.Latest.Time, r.Latest.Retired} }
+func (r *row) news() News {
+	n := r.Latest
+	n.ID = r.id
+	return n
+}
+
+// HasHandedOver reports whether the latest news of a peer is that it has retired itself.
+func (d *Directory) HasHandedOver(peer message.BrokerID) bool {
+	r := d.rows[peer]
+	return r != nil && r.Latest.Retired && r.Latest.HandedOver
+}
 
 // Hear takes a trusted neighbour's news.
 func (d *Directory) Hear(n News) {
@@ -66,7 +78,7 @@ func (d *Directory) Hear(n News) {
 	if r == nil || !n.replaces(r.Latest) {
 		return
 	}
-	r.Latest = News{Time: n.Time, Retired: n.Retired}
+	r.Latest = News{Time: n.Time, Retired: n.Retired, HandedOver: n.HandedOver}
 	if n.ID == d.rt.ID && n.Retired != d.isLeaving {
 		d.announce(r, d.isLeaving)
 		return
@@ -76,7 +88,8 @@ func (d *Directory) Hear(n News) {
 
 // announce makes news that begins on this broker.
 func (d *Directory) announce(r *row, isRetired bool) {
-	r.Latest = News{Time: max(d.rt.Wall(), r.Latest.Time+1), Retired: isRetired}
+	r.Latest = News{Time: max(d.rt.Wall(), r.Latest.Time+1), Retired: isRetired,
+		HandedOver: isRetired && (r.id == d.rt.ID || r.Latest.HandedOver)}
 	d.spread(r)
 }
 

@@ -125,15 +125,9 @@ func (w *Network) Send(to Route, note []byte) {
 
 // Tell sends a note to a neighbour, if the link's user may read the topics that it is about.
 func (w *Network) Tell(peer message.BrokerID, note []byte, topics ...string) {
-	if w.MayRead(peer, topics...) {
-		w.linkTo(peer).send(&command{Note: note, Hops: maxHops})
+	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
+		n.send(&command{Note: note, Hops: maxHops})
 	}
-}
-
-// MayRead reports whether a peer is a neighbour, and the user of its link may read some topics.
-func (w *Network) MayRead(peer message.BrokerID, topics ...string) bool {
-	n := w.linkTo(peer)
-	return n != nil && n.Rights.HasAll(access.Read, topics)
 }
 
 // TellAll is Tell for each neighbour.
@@ -272,6 +266,14 @@ func (w *Network) Refuses(peer message.BrokerID, m *message.Message) message.Rea
 	default:
 		return n.Carrier.Refuses(m)
 	}
+}
+
+// Carries reports whether a link forwards the messages of some topics to a peer.
+func (w *Network) Carries(peer message.BrokerID, topics message.Destination) bool {
+	isRefused := func(topic message.Destination) bool {
+		return w.Refuses(peer, &message.Message{Destination: topic}) != ""
+	}
+	return w.carrierTo(peer) != nil && !slices.ContainsFunc(topics.Split(), isRefused)
 }
 
 // Carry sends a message that is being handed over along a path. If it returns no error, it later
