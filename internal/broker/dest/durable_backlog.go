@@ -18,6 +18,9 @@ type Kept struct {
 	// Lost is when the link to the peer ended, in ms since the epoch. A restart forgets which of the
 	// earlier messages were on that link, so their copies are marked as redelivered.
 	Lost int64
+	// HasCopies means that older copies of the subscription may have handed those messages over, also
+	// if they never were on that link.
+	HasCopies bool
 	// Wanted, if not nil, selects among the messages.
 	Wanted func(*message.Message) bool
 	// Copied, if not nil, is called when the copy is complete, unless its subscription is deleted.
@@ -58,7 +61,8 @@ func (k *Kept) wants(e *queue.Entry) bool {
 func (k *Kept) copyOf(r *Registry, e *queue.Entry) *message.Message {
 	m := e.Message
 	wasSent := e.RedeliveryCount() > 0
-	if wasSent || (r.IsOfEarlierRun(e) && m.BrokerInTime <= k.Lost) {
+	mayHaveGone := k.HasCopies || r.IsOfEarlierRun(e)
+	if wasSent || (mayHaveGone && m.BrokerInTime < k.Lost) {
 		return redelivered(m)
 	}
 	return m

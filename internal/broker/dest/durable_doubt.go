@@ -14,10 +14,13 @@ import (
 type doubt struct {
 	pendingUpTo uint64 // the entries up to this position are marked, whatever their age
 
-	// lost, if not zero, is when that broker could last get a message. Older messages are marked: the
-	// entries up to olderUpTo when they leave, and later ones when they arrive.
-	lost      instant
+	// lost, if not zero, is when that broker could last get a message. Older messages are marked when
+	// they arrive.
+	lost instant
+	// The entries up to olderUpTo are marked when they leave, if they are from before olderThan, which
+	// is in ms since the epoch.
 	olderUpTo uint64
+	olderThan int64
 	// The entries between handedUpTo and leftAt were here before the subscriber left, and have not
 	// followed it.
 	handedUpTo, leftAt uint64
@@ -37,6 +40,7 @@ func (s *Durable) DoubtOlder(age time.Duration) {
 	rt := s.Dest.r.rt
 	s.doubt.lost = instant{mono: rt.Mono() - age, wall: rt.Wall() - age.Milliseconds()}
 	s.doubt.olderUpTo = uint64(rt.Sequence())
+	s.doubt.olderThan = s.doubt.lost.wall
 }
 
 // DoubtHandovers marks all messages that are handed over, between DoubtOlder and EndDoubt.
@@ -46,10 +50,10 @@ func (s *Durable) DoubtHandovers() { s.doubt.marksHandovers = true }
 // time in ms since the epoch. Messages that are handed over have their own marks.
 func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
 
-// EndDoubt ends DoubtOlder and DoubtHandovers.
+// EndDoubt stops the marking of messages that arrive. The earlier ones stay in doubt, because a
+// history does not have the messages that were delivered and not acknowledged.
 func (s *Durable) EndDoubt() {
 	s.doubt.lost = instant{}
-	s.doubt.olderUpTo = 0
 	s.doubt.marksHandovers = false
 }
 
@@ -72,7 +76,7 @@ func (s *Durable) MarkIfDoubted(e *queue.Entry) {
 	d, m := &s.doubt, e.Message
 	position := message.Position(e.Seq)
 	isOlder := position <= d.olderUpTo &&
-		(m.BrokerInTime <= d.lost.wall || wasSentBefore(m, d.lost.wall))
+		(m.BrokerInTime <= d.olderThan || wasSentBefore(m, d.olderThan))
 	neverLeft := d.handedUpTo < position && position <= d.leftAt
 	if position <= d.pendingUpTo || (isOlder && !neverLeft) {
 		s.Dest.MarkRedelivered(e)

@@ -47,6 +47,7 @@ type departure struct {
 	timer    loop.Timer              // for the next search, or for the end
 
 	copyTimer loop.Timer // see awaitCopies
+	isEnding  bool       // it collects no more messages; see endWhenEmpty
 	// expectsPull means that the successor is about to take the messages, or is taking them.
 	expectsPull bool
 
@@ -75,7 +76,7 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 		h.Follows = c.Stamp
 		h.OfflineSince = t.rt.Wall()
 		if !hadLeft {
-			s.noteLeaving()
+			s.noteLeaving(c)
 		}
 		s.save()
 		s.depart()
@@ -108,8 +109,12 @@ func (s *Session) leave(c *roaming.Claim, to roaming.Route, answered func()) {
 	}
 }
 
-func (s *Session) noteLeaving() {
+func (s *Session) noteLeaving(c *roaming.Claim) {
 	s.header.LeftAt = s.t.rt.Wall()
+	// A successor that has subscribed before this claim may have got the same messages directly.
+	if s.jms == nil || c.State != roaming.Connecting || s.jms.contested {
+		return
+	}
 	for _, sub := range s.durableSubscriptions() {
 		// A part has copies of messages that the successor gets from an earlier source.
 		if d := s.durable(sub.Durable); d != nil {
@@ -145,6 +150,7 @@ func (s *Session) describe(o *offer) {
 	if s.jms != nil {
 		o.User = s.header.User
 		o.Marks = true
+		o.Doubt = s.doubtForPull()
 		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
 	}
 	for _, sub := range s.Subscriptions() {
@@ -171,6 +177,7 @@ func (s *Subscription) portable() *Subscription {
 func (s *Session) stopForwarding() {
 	d := s.departure
 	s.stopHandovers()
+	d.isEnding = false
 	s.freeze()
 	s.t.scheduleExpiry(s)
 	d.pull = nil
@@ -263,10 +270,20 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 		s.searchLater()
 		s.reportProgress()
 		s.awaitCopies()
+	} else if s.hasOutstayed() {
+		s.endWhenEmpty()
 	} else if !wasForwardingAll { // a repeated pull must not put off the end
 		s.endAfter(s.t.cfg.FollowTimeout-s.t.endGap(), firstEcho)
 	}
 	d.wasCurrent = d.wasCurrent || s.isEmpty()
+}
+
+// hasOutstayed reports whether a broker in its last run has forwarded a session for long enough.
+// That time does not begin anew with each successor, because the client may move every few seconds.
+func (s *Session) hasOutstayed() bool {
+	rt, wait := s.t.rt, s.t.cfg.FollowTimeout
+	hasLeftLongAgo := rt.Wall()-s.header.LeftAt >= wait.Milliseconds()
+	return s.t.cfg.LastRun && rt.Mono()-rt.Started >= wait && hasLeftLongAgo
 }
 
 // isRedirectedBy reports whether the running handovers have another path or address than a pull.
@@ -406,14 +423,16 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 
 // endWhenEmpty stops collecting messages, and ends the session once the last have followed.
 func (s *Session) endWhenEmpty() {
-	for _, sub := range s.durableSubscriptions() {
-		all, _ := s.durablesOf(sub)
-		for _, durable := range all {
-			durable.Frozen = true
-		}
-	}
+	d := s.departure
+	d.isEnding = true
+	s.freeze()
 	if s.t.rt.Stopping() || !s.isEmpty() || s.t.rt.Wall() < s.header.KeepUntil {
-		s.departure.timer = s.t.rt.After(s.t.endGap(), s.endWhenEmpty)
+		wait := s.t.endGap()
+		if s.t.cfg.LastRun {
+			wait = copyPoll
+		}
+		loop.Stop(&d.timer)
+		d.timer = s.t.rt.After(wait, s.endWhenEmpty)
 		return
 	}
 	s.t.rt.Count(message.Followed)

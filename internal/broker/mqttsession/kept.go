@@ -320,6 +320,7 @@ func (s *Session) copyKept(l *listing) {
 	to.DeferExpiry(true)
 	l.copy = to
 	to.CopyBacklog(dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost,
+		HasCopies: s.mayHaveFed(l),
 		Copied: func() {
 			// A crash before this write repeats the copy.
 			s.t.journal.WhenAllDurable(func() {
@@ -328,6 +329,17 @@ func (s *Session) copyKept(l *listing) {
 				}
 			})
 		}})
+}
+
+// mayHaveFed reports whether this broker or another neighbour has had the session before the
+// neighbour of a listing, and so has handed messages over to that.
+func (s *Session) mayHaveFed(l *listing) bool {
+	for _, other := range s.t.directory.byClientID[l.ClientID] {
+		if other.peer != l.peer && other.Stamp < l.Stamp {
+			return true
+		}
+	}
+	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.peer(l.peer).Lost
 }
 
 // awaitCopies keeps the successor waiting while kept messages are still being read from the store.

@@ -71,6 +71,8 @@ type offer struct {
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Marks means that the sender applies pull.Doubt.
 	Marks bool `json:"marks,omitempty"`
+	// Doubt is that of the session, which its successor goes on with.
+	Doubt *pullDoubt `json:"doubt,omitempty"`
 	// Stays means that the session has not left, because the claim has another user.
 	Stays bool `json:"stays,omitempty"`
 	// Owner is the encoded access.Owner of the subscription, in Kept and Yield.

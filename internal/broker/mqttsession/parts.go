@@ -79,6 +79,7 @@ func (s *Session) freeze() {
 	h := &s.header
 	// Without the setting, no message can follow. The successor collects the new ones.
 	isSuperseded := h.left() && h.Taken && s.t.network.Scope() == roaming.Alone
+	isEnding := s.departure != nil && s.departure.isEnding
 	var spareAfter int64
 	if h.left() && h.Taken {
 		spareAfter = h.LeftAt
@@ -86,7 +87,7 @@ func (s *Session) freeze() {
 	for _, sub := range s.durableSubscriptions() {
 		all, stamps := s.durablesOf(sub)
 		for i, d := range all {
-			d.Frozen = stamps[i] != livePart || isSuperseded
+			d.Frozen = stamps[i] != livePart || isSuperseded || isEnding
 			d.IsPart = d.Key.Name != sub.Durable
 			d.SetSpareAfter(spareAfter)
 			if h.left() {

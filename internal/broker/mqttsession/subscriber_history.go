@@ -109,6 +109,12 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 			isTaken = o.Taken
 		}
 	}
+	for _, o := range cl.offers {
+		if o.Doubt != nil {
+			found = cmp.Or(found, &doubt{lost: math.MinInt64})
+			found.lost = max(found.lost, now-max(0, o.Doubt.Age))
+		}
+	}
 	// The absent broker need not be a neighbour of any that can be reached.
 	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil)
 	if isUnknown || s.hasSilentNeighbour(cl, latest.Stamp) {

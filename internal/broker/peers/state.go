@@ -205,7 +205,7 @@ func (d *Directory) ChannelOpened(peer message.BrokerID, name string, isTrusted 
 		r.AwaySince = 0
 		r.Cause = ""
 	})
-	if r.Latest.Retired {
+	if r.Latest.Retired && (isTrusted || !d.rt.Roaming) {
 		d.announce(r, false)
 	} else if r.isStored {
 		d.store(r)
@@ -235,6 +235,7 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 		d.replace(earlier)
 		// At once, so that what was kept for it is settled before its successor says anything.
 		d.Retired.Notify(earlier.snapshot())
+	case d.rt.Roaming: // the other's subscriptions would be adopted, and no start would wait for it
 	default: // it could have chosen that name to harm the other, so nobody is told
 		d.forget(earlier)
 	}
