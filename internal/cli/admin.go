@@ -297,7 +297,7 @@ func (f forceFlag) confirmOrForce(ctx context.Context, s *command.Streams, what 
 		return nil
 	case !isInteractive(s.In):
 		return command.UsageError(what + ": nothing was changed, because there is no terminal to" +
-			" confirm on; --force deletes without asking")
+			" confirm on; --force goes on without asking")
 	}
 	return confirm(ctx, s, what)
 }

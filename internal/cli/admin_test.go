@@ -81,7 +81,7 @@ func TestWithoutATerminalNothingIsDroppedUnlessForced(t *testing.T) {
 		"delete durable subscription consumer-1 of me": {"remove-durable", "me", "consumer-1"},
 	} {
 		expect(t, exitUsage, `^hopwire: `+what+` on broker b \(.*\): nothing was changed, because there`+
-			` is no terminal to confirm on; --force deletes without asking\n$`, args...)
+			` is no terminal to confirm on; --force goes on without asking\n$`, args...)
 	}
 	expect(t, exitDone, `^broker b: queue://Q: 3 messages deleted\n$`, "purge", "Q", "--force")
 }

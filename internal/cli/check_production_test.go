@@ -68,7 +68,7 @@ func TestEachMistakeFailsItsItemOfTheChecklist(t *testing.T) {
 		{xml, `${app.password}`, `x7Kq2mZp`, ""},
 		{xml, `${app.password}`, `Change-Me`, "login"},
 		{xml, `"app" password="${app.password}"`, `"Warehouse" password="Warehouse"`, "login"},
-		{xml, `peerGroups="bridges"`, ``, "peers"},
+		{xml, `peerGroups="bridges"`, ``, "peers findings"},
 		{xml, `<property name="users"`, `<property name="other"`, "console"},
 		{xml, `<property name="keyStorePath"`, `<property name="other"`, "console"},
 		{"console-users.properties", "prometheus: ", "user: user, user\n#", "console findings"},

@@ -133,7 +133,7 @@ var capacityFixes = []fixCase{
 		pair + "sub b Q as C; run 5s; disk a slow=5s; send a Q; run 1s", "run 30s", 1}},
 	{message.AwaitingPeers, "wait up to 5 s", played{"topic://T",
 		"broker a roamingClients=true; broker b roamingClients=true; link b=a; run 5s; crash b;" +
-			" restart a; sub a topic://T as C; send a topic://T; run 1s", "run 5s", 1}},
+			" restart a; sub a topic://T as C; send a topic://T; run 4s", "run 5s", 1}},
 	{message.ReceiptsUnread, "the broker retries every second", played{"",
 		pair + "sub b Q as C stays; run 5s; send a Q; run 5s; restart b; disk b unreadable=100;" +
 			" run 1m; send a Q; run 5s", "disk b; run 1m", 2}},

@@ -46,7 +46,8 @@ func lastAction(b controlSubject) string {
 func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 	reads := []string{"Attention",
 		"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
-		"Explain", "History", "Jobs", "Locate", "Map", "Operations", "Overview", "Presence", "Settings",
+		"Explain", "History", "Jobs", "KnownPeers", "Locate", "Map",
+		"Operations", "Overview", "Presence", "Settings",
 		"Export", "Search", "Status", "Trace", "Watch",
 		"Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)

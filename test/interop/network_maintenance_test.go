@@ -160,7 +160,8 @@ func TestTheSpareCopyOfAConsumedMessageBecomesNoDeadLetter(t *testing.T) {
 	m.receive(m.c)
 	m.receive(m.a, m.publish(m.c, 1)...)
 	m.kill()
-	const timeToLive = 5 * time.Second
+	m.receive(m.a, m.publish(m.b, 1)...) // it comes when the move is over
+	const timeToLive = 10 * time.Second
 	publisher := m.d.Connect(m.b.URL())
 	expiring := jms.SendOptions{Dest: "topic://ledger.sales", N: 5, Body: "consumed", TTL: timeToLive}
 	m.receiveDuring(m.a, func() []string { return publisher.Put(expiring) })

@@ -122,13 +122,19 @@ func (m *mesh) restart(host string, kill bool) {
 func (m *mesh) replace(host string) {
 	m.end(host, false)
 	args := []string{"hand-over", "--peer-connector=mesh", "--wait=5s", m.file(host)}
+	restore := func() {}
 	if host == m.hosts[0] { // it dials nobody
-		args = append(args, "-Dhost.peers=ssl://"+m.hosts[1]+":61619")
+		properties := filepath.Join(filepath.Dir(m.file(host)), "host.properties")
+		original := must.Get(os.ReadFile(properties))(m.t)
+		withPeer := string(original) + "host.peers=ssl://" + m.hosts[1] + ":61619\n"
+		must.OK(m.t, os.WriteFile(properties, []byte(withPeer), 0o600))
+		restore = func() { must.OK(m.t, os.WriteFile(properties, original, 0o600)) }
 	}
 	wait.For(m.t, wait.Timeout, "an empty store on "+host, func() (string, bool) {
 		out, err := m.try(args...)
 		return out, err == nil
 	})
+	restore()
 	m.awaitState(host, "retired")
 	m.advance()
 	must.OK(m.t, os.RemoveAll(filepath.Join(m.dir, host, "data")))

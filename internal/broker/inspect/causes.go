@@ -200,6 +200,9 @@ func freeingFix(d *dest.Destination) string {
 }
 
 func offlineFix(sub *dest.Durable) string {
+	if sub.IsPart {
+		return "reconnect the durable subscriber; these are messages of its subscription, which is moving"
+	}
 	arguments := advice.Argument(sub.Key.ClientID) + " " + advice.Argument(sub.Key.Name)
 	if strings.HasPrefix(sub.Key.ClientID, "-") || strings.HasPrefix(sub.Key.Name, "-") {
 		arguments = "-- " + arguments // they are no flags
