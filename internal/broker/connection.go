@@ -350,7 +350,7 @@ func (c *Connection) release() {
 	c.consumers.CloseAll(c.lastDelivered)
 	c.lastDelivered = message.LastDeliveredUnknown
 	c.sender.CloseAll()
-	b.dests.ReleaseTemps(cn, b.Peering.HasPeers())
+	b.dests.ReleaseTemps(cn, b.HasPeers())
 	b.conns.Remove(cn)
 	delete(b.connections, cn)
 	b.conns.Closed.Notify(cn)

@@ -31,7 +31,7 @@ type lineage struct {
 
 	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
 	Follows roaming.Stamp `json:"follows,omitempty"`
-	// LeftAt is when the session left, in ms since the epoch. The successor gets later messages itself.
+	// LeftAt is when the session left, in ms since the epoch. Later messages are spare copies.
 	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`

@@ -157,7 +157,8 @@ func (s *Session) describe(o *offer) {
 		o.Subscriptions = append(o.Subscriptions, sub.portable())
 	}
 	own := s.t.liveSource()
-	if slices.Contains(s.header.Sources, own) { // it is still arriving, so its own subscriptions are frozen
+	// A session that is still arriving has frozen its own subscriptions.
+	if slices.Contains(s.header.Sources, own) {
 		own.Stamp = s.header.Stamp
 	}
 	o.Sources = append([]source{own}, s.header.Sources...)
@@ -200,7 +201,7 @@ func (s *Session) searchLater() {
 	d := s.departure
 	loop.Stop(&d.timer)
 	d.timer = s.t.rt.After(d.search, func() {
-		// A successor answers the first search. One that is absent must not keep messages from expiring.
+		// A successor answers the first search. An absent one must not keep messages from expiring.
 		if d.search > firstSearch && len(d.stops) == 0 && d.expectsPull {
 			d.expectsPull = false
 			s.freeze()

@@ -52,7 +52,8 @@ type directory struct {
 func newDirectory(t *Table) directory {
 	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
 		byClientID: map[string]map[listingKey]*listing{},
-		review:     spareReview{due: map[message.BrokerID]bool{}, withSpares: map[message.BrokerID]bool{}}}
+		review: spareReview{due: map[message.BrokerID]bool{},
+			withSpares: map[message.BrokerID]bool{}}}
 }
 
 // unsentList is the sessions that are still to be listed to a neighbour.
@@ -90,7 +91,7 @@ type listing struct {
 	After int64 `json:"after"`
 	// Listed is the Stamp that the neighbour has sent. Its later claims raise only Stamp.
 	Listed roaming.Stamp `json:"listed,omitempty"`
-	// Taken means that the subscriber's later broker gets all messages that are kept for the neighbour.
+	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
 	// Forgotten means that the neighbour has returned with an older store.
 	Forgotten bool `json:"forgotten,omitempty"`

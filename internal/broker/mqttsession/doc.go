@@ -89,7 +89,7 @@
 //	kept.go                each neighbour of an absent broker is a source, wherever the subscriber is
 //	kept_spare.go          a neighbour stops keeping messages when all subscribers have moved
 //	subscriber_retire.go   others adopt the subscriptions of a broker that leaves, or loses its disk
-//	subscriber_restore.go  and those that a broker has forgotten, because it is restored from a backup
+//	subscriber_restore.go  and those that a broker has forgotten, because it is restored
 //
 // # Records
 //

@@ -18,8 +18,8 @@ import (
 //
 // The bridge records the neighbour's subscribers in network.DurableMetadata.Members, which shows
 // that the directory lacks none of them. A subscription that is made later is missing from both. So
-// nothing is dropped once a claim shows that the neighbour still runs, or has a subscription that is
-// not listed here.
+// nothing is dropped once a claim shows that the neighbour still runs, or has a subscription that
+// is not listed here.
 
 const (
 	// dropDelay is how long after a change of links nothing is dropped, so that such claims can come.
