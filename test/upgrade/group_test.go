@@ -151,7 +151,7 @@ func TestAGroupIsUpgradedMemberByMemberUnderLoad(t *testing.T) {
 
 		for _, step := range []func(){
 			func() { g.upgrade(g.members[0]) },
-			func() { g.askOldMaster(g.members[0], r.version) },
+			func() { g.askOldMaster(g.members[0], r) },
 			// A master can change at any time, so old members must be able to follow a new one,
 			// and to take over what it has written.
 			func() { g.promote(g.members[0]) },
@@ -231,13 +231,17 @@ func browse(ctx context.Context, url, queue string) (bodies []string, err error)
 	}
 }
 
-// askOldMaster checks that an upgraded slave says why it has no findings of its master.
-func (g *group) askOldMaster(slave *broker.Broker, version string) {
+// askOldMaster checks that an upgraded slave shows its master's findings, or says why it cannot.
+func (g *group) askOldMaster(slave *broker.Broker, r release) {
 	g.t.Helper()
-	wait.For(g.t, wait.Timeout, "told that the master is older", func() (string, bool) {
+	want := "which it cannot ask: it runs version " + r.version
+	if r.answersSlaves {
+		want = "queue://kept" // it has no consumer
+	}
+	wait.For(g.t, wait.Timeout, "an explanation with "+want, func() (string, bool) {
 		g.promote(g.members[2])
 		out, err := broker.Command(g.t, "explain", "--data-dir", slave.Dir()).CombinedOutput()
 		text := strings.Join(strings.Fields(string(out)), " ")
-		return text, err == nil && strings.Contains(text, "which it cannot ask: it runs version "+version)
+		return text, err == nil && strings.Contains(text, want)
 	})
 }

@@ -21,6 +21,8 @@ type release struct {
 	devices     bool // MQTT sessions, retained messages and shared subscriptions span brokers
 	replication bool
 	roaming     bool // it has roamingClients
+	// answersSlaves means that its master answers the requests that a slave passes on.
+	answersSlaves bool
 
 	attributes string // of <broker>, for one test
 }
@@ -28,7 +30,7 @@ type release struct {
 // releases has the last release first.
 var releases = []release{
 	{version: "0.5.0", commit: "44652532006dd80956cc796fcc83e17b17fc91ec",
-		mqtt: true, devices: true, replication: true, roaming: true},
+		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},
 	{version: "0.4.0", commit: "5bbdd2ec3223355efa00d82c886e1adc0cf144a9",
 		mqtt: true, devices: true, replication: true},
 	{version: "0.3.0", commit: "559ae769c4b68408b7245220119f5bc91c555cf5",
