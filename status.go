@@ -69,6 +69,10 @@ type (
 	Adopted = manage.Adopted
 	// Removed is the result of Broker.Remove and Broker.RemoveDurable.
 	Removed = manage.Removed
+	// KnownPeer is a row of Broker.KnownPeers.
+	KnownPeer = manage.KnownPeer
+	// RetiredPeer is the result of Broker.RetirePeer.
+	RetiredPeer = manage.RetiredPeer
 )
 
 // NotHonoured is the State of a Bridge whose kind of network connector is not supported.
