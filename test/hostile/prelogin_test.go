@@ -52,7 +52,7 @@ func TestStrangersAreToldOnceAnHourAndNoLouderThanInfo(t *testing.T) {
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			p := newProcess(t, setup{uri: "?connectionTimeout=300"})
-			mark := p.log.mark()
+			mark := p.markAfterStart()
 			for range 5 {
 				c := knock(t, p.addr())
 				if _, err := c.Write(s.says); err != nil {
@@ -99,7 +99,7 @@ func TestLyingHellosAreRefusedWithAReason(t *testing.T) {
 	for name, text := range lies {
 		t.Run(name, func(t *testing.T) {
 			p := newProcess(t, setup{uri: "?connectionTimeout=2000"})
-			mark := p.log.mark()
+			mark := p.markAfterStart()
 			c := knock(t, p.addr())
 			if _, err := c.Write(unhex(t, text)); err != nil {
 				t.Fatal(err)

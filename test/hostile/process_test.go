@@ -140,6 +140,14 @@ func (p *process) start() time.Duration {
 	return time.Since(began)
 }
 
+// markAfterStart returns the position in the log behind all lines of a first start. The history is
+// read in the background, so its line may follow "ready".
+func (p *process) markAfterStart() int {
+	p.t.Helper()
+	p.awaitLog(0, "starting a new history")
+	return p.log.mark()
+}
+
 // kill kills the process, to simulate a crash.
 func (p *process) kill() {
 	if p.run != nil {
