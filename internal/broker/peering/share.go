@@ -163,7 +163,13 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	if n.sub.Peer != s.via.Peer { // the offer says nothing about a detour
 		return false
 	}
-	refused := len(d.Consumers) > 0 && !n.p.candidateOf(d, e, now).LocalConsumer(true)
+	isWanted := n.p.candidateOf(d, e, now).LocalConsumer(true)
+	// A hub may be unable to serve the idle consumer of its offer, and then gives the message to a
+	// busy one. Only the growing delay keeps their spokes from passing it on again at once.
+	if isWanted && network.IsBeyond(s.broker) && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 {
+		return false
+	}
+	refused := len(d.Consumers) > 0 && !isWanted
 	return !refused || now >= e.Arrived+refusedPause
 }
 
