@@ -64,16 +64,18 @@ func (a *resolution) nextQuery(links []message.ConnectionID) network.Control {
 func (a *resolution) awaits(t network.Control) bool { return a.asked > 0 && t.ID == a.id }
 
 // takeAnswer takes the messages of the query off the page, divided by whether the peer has them.
-// otherRun reports whether one that it does not have was sent to another of its runs than run.
-func (a *resolution) takeAnswer(known []bool,
+// otherRun reports whether one that it does not have may have gone to another of its runs than run.
+func (a *resolution) takeAnswer(answer network.Control,
 	run int64) (taken, free []message.EntryRef, otherRun bool) {
 	for i, d := range a.page[:a.asked] {
-		if known[i] {
+		if answer.Known[i] {
 			taken = append(taken, d.Ref)
 		} else {
 			free = append(free, d.Ref)
-			if d.Run != 0 && d.Run != run {
-				otherRun = true
+			if d.Run != 0 {
+				otherRun = otherRun || d.Run != run
+			} else { // the peer can only guess, from whether this run has had a message
+				otherRun = otherRun || answer.Seen
 			}
 		}
 	}
@@ -182,8 +184,8 @@ func (a *resolution) onKnown(t network.Control) {
 		return
 	}
 	s.group.outages.Responded(s.peer.ID)
-	taken, free, otherRun := a.takeAnswer(t.Known, s.hello.HopwireRun)
-	seen := t.Seen || otherRun || s.group.outages.Restarted(s)
+	taken, free, otherRun := a.takeAnswer(t, s.hello.HopwireRun)
+	seen := otherRun || s.group.outages.Restarted(s)
 	if len(taken) > 0 {
 		s.counters.forwarded += int64(len(taken))
 		s.group.local.Resolve(s.peer.ID, taken, network.WasTaken)

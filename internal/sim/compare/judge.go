@@ -188,7 +188,9 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 		return
 	}
 	isMarked := d.RedeliveryCounter > 0
-	if isMarked && c.rejectsMarked {
+	// One broker makes no dead letter of what a non-durable subscriber rejects either.
+	isNonDurable := from.isFleeting && from.destination.IsTopic()
+	if isMarked && c.rejectsMarked && !isNonDurable {
 		m.isRejected = true
 	}
 	if isMarked && g.isStrict && !from.mayHaveDelivered(m) {
