@@ -96,6 +96,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.transactions.RestoreWork(o.Stored.Records)
 	b.peers.Restore(o.Stored.Records)
 	b.channels.Restore(o.Stored.Records)
+	b.network.RestoreRequests(b.journal, o.Stored.Records)
 	b.network.Start()
 	b.StartVirtualQueues(o.Stored.Records)
 	b.retained.Restore(o.Stored.Records)

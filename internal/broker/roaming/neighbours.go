@@ -99,6 +99,7 @@ type Network struct {
 	echoes map[uint64]*echo
 
 	notices notices
+	missed  missedRequests
 	start   start
 
 	resync      loop.Timer
@@ -130,7 +131,10 @@ func (w *Network) opened(l *channels.Link) {
 	w.checkStart()
 	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
 		awaitsRole: w.scope != Devices}
-	if n.reach == 0 || !w.scope.trusts(l) {
+	if !w.scope.trusts(l) { // it may not be the peer that it claims to be
+		return
+	}
+	if n.reach == 0 {
 		w.noteOutside(l.Peer)
 		return
 	}
@@ -147,6 +151,7 @@ func (w *Network) opened(l *channels.Link) {
 	w.byLink[l] = n
 	w.byPeer[l.Peer] = append(w.byPeer[l.Peer], n)
 	defer w.sessions.LinksChanged(l.Peer)
+	w.sendMissed(n, w.missed.keysFor(l.Peer))
 	if w.isHub {
 		w.setRole(n, hub)
 		return

@@ -1,9 +1,7 @@
 package roaming
 
 import (
-	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 
 	"hopwire/internal/broker/access"
@@ -22,6 +20,30 @@ type notice struct {
 	Request  json.RawMessage `json:"request,omitempty"`
 	Users    []user          `json:"users,omitempty"` // see Request.Users
 	Question *question       `json:"question,omitempty"`
+
+	// Late replaces Request in a notice that has waited for an absent broker. It has its own key
+	// because 0.5.0 knows no Time, and would remove newer jobs too.
+	Late json.RawMessage `json:"late,omitempty"`
+	// Time is when the request was made, and Clock the sender's present time, in ms since 1970.
+	Time  int64 `json:"time,omitempty"`
+	Clock int64 `json:"clock,omitempty"`
+}
+
+// text returns the request, whether it is late or not, or nil.
+func (n *notice) text() json.RawMessage {
+	if n.Late != nil {
+		return n.Late
+	}
+	return n.Request
+}
+
+// adjustTo converts Time for a receiver whose clock is behind the sender's. It never makes it
+// later, because a clock that is ahead cannot be told from a slow link.
+func (n *notice) adjustTo(now int64) {
+	if n.Time != 0 {
+		n.Time -= max(0, n.Clock-now)
+		n.Clock = now
+	}
 }
 
 // user is the part of a message.Principal on which rights depend.
@@ -39,9 +61,10 @@ type Request struct {
 	// Users are the client and the users of the links on the way, as far as their brokers have
 	// authorization. The request may do only what all of them may.
 	Users []message.Principal
-	// Settle tells the client's broker that the request concerns no other broker. It must be called
-	// before the handler's done.
-	Settle func()
+	// IsLate means that the request has waited for an absent broker. It then concerns only what is
+	// older than MadeAt, which is in milliseconds since 1970 on this broker's clock.
+	IsLate bool
+	MadeAt int64
 }
 
 // RequestHandler executes a request, and calls done when that is durable or has failed.
@@ -102,91 +125,25 @@ func (w *Network) WhenKnown(done func(doubt bool)) {
 	})
 }
 
-// Outcome says what has become of a request on the other brokers.
-type Outcome struct {
-	Doubt     bool // a broker has failed, or has not answered in time
-	IsSettled bool // a broker has called Request.Settle
-	// Absent names a broker that may have roamingClients, and that the request has not reached.
-	Absent string
-}
-
-// receipt is the JSON with which a broker replies to a request.
-type receipt struct {
-	IsSettled bool `json:"settled,omitempty"`
-	// Away has the names of its peers that are away. They may have had the request by another path.
-	Away map[message.BrokerID]string `json:"away,omitempty"`
-}
-
-// Spread has each other broker execute a client's request, which is JSON, once. as is nil if this
-// broker has no authorization.
-func (w *Network) Spread(request []byte, as *message.Principal, done func(Outcome)) {
+// Spread has each other broker execute a client's request, which is JSON. as is nil if this broker
+// has no authorization. If madeAt is not 0, it is the request's time in milliseconds since 1970,
+// and the brokers that are away get the request when they return (missed.go). doubt says that a
+// linked broker has failed, or has not answered in time.
+func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
+	done func(doubt bool)) {
 	x := w.newNotice()
 	x.Notice.Request = request
+	if madeAt != 0 {
+		x.Notice.Time = madeAt
+		x.Notice.Clock = w.rt.Wall()
+	}
 	if as != nil {
 		x.Notice.Users = []user{userOf(as)}
 	}
-	var outcome Outcome
-	away := w.awayPeers()
-	reached := map[message.BrokerID]bool{w.rt.ID: true}
-	w.expectReplies(x, func(from message.BrokerID, text []byte) {
-		var r receipt
-		if json.Unmarshal(text, &r) == nil {
-			reached[from] = true
-			outcome.IsSettled = outcome.IsSettled || r.IsSettled
-			maps.Copy(away, r.Away)
-		}
-	})
-	w.passNotice(x, func(doubt bool) {
-		delete(w.notices.asked, x.Notice.Key)
-		maps.DeleteFunc(away, func(id message.BrokerID, _ string) bool { return reached[id] })
-		if len(away) > 0 {
-			outcome.Absent = slices.Min(slices.Collect(maps.Values(away)))
-		}
-		outcome.Doubt = doubt
-		done(outcome)
-	})
-}
-
-// executeRequest executes the request of a notice, and sends the receipt before it calls done.
-func (w *Network) executeRequest(x *command, done func(failed bool)) {
-	var own receipt
-	finish := func(failed bool) {
-		own.Away = w.awayPeers()
-		text, _ := json.Marshal(own) // it cannot fail for these types
-		w.reply(x, text)
-		done(failed)
-	}
-	if w.notices.handle == nil {
-		finish(false)
-		return
-	}
-	r := x.Notice.request()
-	r.Settle = func() { own.IsSettled = true }
-	w.notices.handle(r, finish)
-}
-
-// awayPeers returns the names of the peers that are away and may have roamingClients.
-func (w *Network) awayPeers() map[message.BrokerID]string {
-	names := map[message.BrokerID]string{}
-	for _, p := range w.Directory().Peers(network.PeerAway) {
-		if !w.outside[p.ID] {
-			names[p.ID] = cmp.Or(p.Name, string(p.ID))
-		}
-	}
-	return names
-}
-
-// maxOutside limits Network.outside. A peer without a store has a new id at each start.
-const maxOutside = 10_000
-
-// noteOutside records that a peer has no link that takes part.
-func (w *Network) noteOutside(peer message.BrokerID) {
-	if len(w.outside) >= maxOutside {
-		clear(w.outside)
-	}
-	if !w.IsNeighbour(peer) {
-		w.outside[peer] = true
-	}
+	confirm, unanswered := collect(done)
+	*unanswered++
+	w.keepForAbsent(x, func() { confirm(false) })
+	w.passNotice(x, confirm)
 }
 
 func (w *Network) newNotice() *command {
@@ -203,7 +160,7 @@ func (w *Network) passNotice(x *command, done func(doubt bool)) {
 		case n.Level < network.RoamingLevel || !n.mayCross(x):
 		case question != nil && w.notices.advisories.SpokeLacks(n.Peer, question.Queue):
 		case question != nil && !question.allows(n, access.Write): // it has no message for the asker
-		case question != nil, x.Notice.Request != nil:
+		case question != nil, x.Notice.text() != nil:
 			*unanswered++
 			w.sendNotice(n, *x, confirm)
 		case n.Receives: // else no advisories go that way
@@ -272,16 +229,19 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		return true // it can get no message of that queue, and must not learn of them
 	}
 	isFirst, isBest := w.rankNotice(from, x)
-	if x.Notice.Request != nil {
+	if x.Notice.text() != nil {
 		if !w.rt.Roaming { // this broker's clients and jobs are its own
 			return true
 		}
 		if as := from.Rights.Principal(); as != nil {
 			x.Notice.Users = append(x.Notice.Users, userOf(as))
 		}
-		if isFirst {
+		x.Notice.adjustTo(w.rt.Wall())
+		*unanswered++
+		w.keepForAbsent(x, func() { confirm(false) })
+		if isFirst && w.notices.handle != nil {
 			*unanswered++
-			w.executeRequest(x, confirm)
+			w.notices.handle(x.Notice.request(), confirm)
 		}
 	}
 	if isBest {
@@ -294,7 +254,7 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 }
 
 func (n *notice) request() Request {
-	r := Request{Text: n.Request}
+	r := Request{Text: n.text(), IsLate: n.Late != nil, MadeAt: n.Time}
 	for _, u := range n.Users {
 		r.Users = append(r.Users, message.Principal{User: u.User, Groups: u.Groups, Names: u.Names})
 	}

@@ -48,6 +48,7 @@ func isManagement(to message.Destination) bool {
 type requests struct {
 	waiting []*request // for a round, in this order
 	bytes   int64
+	late    int // how many have waited on another broker
 }
 
 // request is one message to the management destination.
@@ -69,6 +70,7 @@ type request struct {
 	from       store.JobKey          // where todo[0] continues
 	stalled    time.Duration         // how long it has waited for space
 	removed    int64
+	madeAt     *int64 // roaming.Request.MadeAt, if the request is late
 }
 
 // Manage implements ingress.Scheduler.
@@ -268,7 +270,7 @@ func (s *Scheduler) scan(r *request) {
 		Bytes: pageBytes >> s.host.Shrink}, func(page *store.JobPage) func() {
 		for i := range page.Jobs {
 			switch job := &page.Jobs[i]; {
-			case int64(job.ID) > r.m.BrokerSequence && job.Kind == store.JobSent:
+			case r.precedes(job):
 			case r.action == browse:
 				s.reply(r, job)
 			case r.action == export:

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -12,6 +13,7 @@ import (
 
 // With roamingClients, a client cannot know which broker has its job. So its broker executes a
 // request and then passes it on to all others, which send their answers to a BROWSE themselves.
+// A broker that is away gets a removal when it returns.
 
 // passedRequest is the JSON of a request on its way to other brokers.
 type passedRequest struct {
@@ -64,37 +66,33 @@ func (s *Scheduler) passOn(r *request, done func(error)) {
 		done(formatError("the %s request is too long for other brokers", r.action))
 	case r.action == browse:
 		// A broker drops the answers unless it knows the way to their consumer.
-		network.WhenKnown(func(bool) { network.Spread(text, as, func(roaming.Outcome) {}) })
+		network.WhenKnown(func(bool) { network.Spread(text, as, 0, func(bool) {}) })
 		done(nil)
 	default:
-		network.Spread(text, as, func(o roaming.Outcome) { done(resultOf(r, o)) })
+		network.Spread(text, as, r.m.BrokerInTime, func(doubt bool) {
+			if !doubt {
+				done(nil)
+				return
+			}
+			done(message.Errorf(message.Unavailable, "another broker has refused the %s request or has"+
+				" not confirmed it in time: see its log, or send the request again", r.action))
+		})
 	}
-}
-
-// resultOf returns the answer to a removal that the other brokers have had.
-func resultOf(r *request, o roaming.Outcome) error {
-	switch {
-	case o.IsSettled: // one of them had the job
-		return nil
-	case o.Absent != "":
-		return message.Errorf(message.Unavailable, "broker %.200s is away, and the %s request has not"+
-			" reached its jobs: repeat it when the broker is back or retired", o.Absent, r.action)
-	case o.Doubt:
-		return message.Errorf(message.Unavailable, "another broker has refused the %s request or has"+
-			" not confirmed it in time: see its log, or send the request again", r.action)
-	}
-	return nil
 }
 
 // onPassed implements roaming.RequestHandler.
 func (s *Scheduler) onPassed(from roaming.Request, done func(failed bool)) {
 	r := &request{m: &message.Message{BrokerSequence: s.host.Sequence(),
 		Destination: message.Destination{Kind: message.Topic, Name: ManagementName}}}
-	r.done = func(err error) {
-		if err == nil && r.action == remove && !r.removedFrom.IsZero() {
-			from.Settle()
+	r.done = func(err error) { done(err != nil) }
+	if from.IsLate {
+		r.madeAt = &from.MadeAt
+		s.requests.late++
+		r.done = func(err error) {
+			s.requests.late--
+			// A failure makes the peer repeat the request, which cannot help against a lack of rights.
+			done(err != nil && message.KindOf(err) != message.Denied)
 		}
-		done(err != nil)
 	}
 	err := s.parsePassed(r, from)
 	if err == nil {
@@ -138,6 +136,28 @@ func (s *Scheduler) parsePassed(r *request, from roaming.Request) error {
 		}
 		return by.Check(access.Send, r.m.Destination)
 	})
+}
+
+// precedes reports whether a job is newer than a request, which then ignores it.
+func (r *request) precedes(job *store.Job) bool {
+	if int64(job.ID) > r.m.BrokerSequence && job.Kind == store.JobSent {
+		return true
+	}
+	if r.madeAt == nil {
+		return false
+	}
+	created := job.Message.BrokerInTime
+	if job.Kind == store.JobRedelivery { // its message was in a queue until then
+		delay, _, _ := number(job.Message, ingress.DelayProperty)
+		created = job.Due - delay
+	}
+	return created >= *r.madeAt
+}
+
+// awaitsRemovals reports whether jobs of an earlier run must wait, because clients may have removed
+// them on other brokers meanwhile. A peer sends such requests before its subscriptions.
+func (s *Scheduler) awaitsRemovals() bool {
+	return s.requests.late > 0 || s.host.Network.AwaitedPeer() != ""
 }
 
 // checkAll returns the first error for any of the users whose rights limit a request.

@@ -48,7 +48,9 @@ func (s *Scheduler) Start(h *plugin.Host) {
 	h.Ingress.SetScheduler(s)
 	h.Network.HandleRequests(s.onPassed)
 	for _, to := range h.Journal.JobDestinations() {
-		s.expect(to, store.JobKey{})
+		t := &timetable{to: to, isRestored: true}
+		s.timetables[to] = t
+		s.wait(t)
 	}
 }
 

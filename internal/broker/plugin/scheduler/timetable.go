@@ -30,6 +30,8 @@ type timetable struct {
 	next  store.JobKey // no durable job is earlier, apart from those that are being read
 	timer loop.Timer   // nil while it is in Scheduler.due or in a round
 
+	isRestored bool // the destination had jobs when the broker started
+
 	delayed    message.Reason // why the job at next was left when it was due, or ""
 	persistent bool           // that job's message is
 	since      time.Duration  // when the delay began; monotonic
@@ -99,7 +101,7 @@ func (s *Scheduler) obstacle(t *timetable, persistent bool) message.Reason {
 	if s.isHeld(t.to) {
 		return message.Draining
 	}
-	if h.Ingress.AwaitsPeers(t.to) {
+	if h.Ingress.AwaitsPeers(t.to) || (t.isRestored && s.awaitsRemovals()) {
 		return message.AwaitingPeers
 	}
 	if h.Dests.CheckReachable(t.to) != nil {

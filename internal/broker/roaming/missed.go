@@ -1,0 +1,191 @@
+package roaming
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
+)
+
+// A request with a time is also for the brokers that are away. Each broker that gets its notice
+// stores it for its own absent peers, and continues the flood when one of them is linked again. A
+// broker that has restarted may so get a request twice. The time makes that harmless, because a
+// late request concerns only what is older.
+
+const (
+	// missedPrefix and the key of a notice are the key of a record with a missedRequest in JSON.
+	missedPrefix = "request1/" // 1 is its version
+	// maxMissedBytes limits these records, which are also in memory. It suffices for about 100,000.
+	maxMissedBytes = 32 << 20
+	// missedBatch is how many are sent to a peer before it has confirmed them.
+	missedBatch = 256
+)
+
+// missedRequest is a notice, as this broker would have passed it on, and the peers that lack it.
+type missedRequest struct {
+	Command command            `json:"command"`
+	Peers   []message.BrokerID `json:"peers"`
+	bytes   int                // of its record
+}
+
+// missedRequests are the requests that wait for absent peers.
+type missedRequests struct {
+	journal *journal.Journal // nil if the broker is not persistent
+	byKey   map[string]*missedRequest
+	bytes   int
+}
+
+// RestoreRequests reads the requests that wait for peers. It must follow the table of peers.
+func (w *Network) RestoreRequests(j *journal.Journal, records []store.Record) {
+	m := &w.missed
+	m.byKey = map[string]*missedRequest{}
+	if w.rt.Persistent {
+		m.journal = j
+	}
+	isGone := func(peer message.BrokerID) bool { return w.scope != Clients || !w.IsKnown(peer) }
+	for _, stored := range records {
+		if !strings.HasPrefix(stored.Key, missedPrefix) {
+			continue
+		}
+		r := &missedRequest{}
+		if json.Unmarshal(stored.Value, r) != nil || r.Command.Notice == nil {
+			r.Peers = nil
+		}
+		r.Peers = slices.DeleteFunc(r.Peers, isGone)
+		m.save(stored.Key, r)
+	}
+	w.Directory().Retired.Add(func(p network.KnownPeer) { m.forgetPeer(p.ID) })
+}
+
+// save stores a request, or deletes it if no peer lacks it.
+func (m *missedRequests) save(key string, r *missedRequest) {
+	m.bytes -= r.bytes
+	if len(r.Peers) == 0 {
+		delete(m.byKey, key)
+		if m.journal != nil {
+			m.journal.DeleteRecord(key)
+		}
+		return
+	}
+	value, _ := json.Marshal(r) // the request is valid JSON, and the rest cannot fail
+	r.bytes = len(value)
+	m.bytes += r.bytes
+	m.byKey[key] = r
+	if m.journal != nil {
+		m.journal.PutRecord(key, value, nil)
+	}
+}
+
+// keysFor returns the keys of the requests that a peer lacks.
+func (m *missedRequests) keysFor(peer message.BrokerID) []string {
+	keys := slices.DeleteFunc(slices.Collect(maps.Keys(m.byKey)), func(key string) bool {
+		return !slices.Contains(m.byKey[key].Peers, peer)
+	})
+	slices.Sort(keys)
+	return keys
+}
+
+// settle records that a request no longer waits for a peer.
+func (m *missedRequests) settle(key string, peer message.BrokerID) {
+	if r := m.byKey[key]; r != nil {
+		r.Peers = slices.DeleteFunc(r.Peers, func(p message.BrokerID) bool { return p == peer })
+		m.save(key, r)
+	}
+}
+
+func (m *missedRequests) forgetPeer(peer message.BrokerID) {
+	for _, key := range m.keysFor(peer) {
+		m.settle(key, peer)
+	}
+}
+
+// keepForAbsent stores a notice's request for the peers that are away, and then calls done.
+func (w *Network) keepForAbsent(x *command, done func()) {
+	m := &w.missed
+	key := missedPrefix + strconv.FormatUint(x.Notice.Key, 10)
+	absent := w.absentFor(x)
+	if len(absent) == 0 || m.byKey[key] != nil {
+		done()
+		return
+	}
+	if m.bytes >= maxMissedBytes {
+		name := w.Directory().Label(absent[0])
+		w.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.BridgeDown, Of: name,
+			Text: "a removal of scheduled messages will not reach " + name + ", because too many wait" +
+				" for absent peers; start that broker and repeat the removal, or retire it"})
+		done()
+		return
+	}
+	late := notice{Key: x.Notice.Key, Late: x.Notice.text(), Users: x.Notice.Users,
+		Time: x.Notice.Time}
+	m.save(key, &missedRequest{Peers: absent,
+		Command: command{Notice: &late, Echo: true, Path: x.Path, Hops: x.Hops}})
+	if m.journal == nil {
+		done()
+		return
+	}
+	m.journal.WhenDurable(done)
+}
+
+// absentFor returns the peers for which a notice must be kept.
+func (w *Network) absentFor(x *command) (absent []message.BrokerID) {
+	if w.scope != Clients || x.Notice.Time == 0 || len(x.Path) >= x.Hops {
+		return nil
+	}
+	for _, p := range w.Directory().Peers(network.PeerAway) {
+		if !w.outside[p.ID] && !slices.Contains(x.Path, p.ID) {
+			absent = append(absent, p.ID)
+		}
+	}
+	return absent
+}
+
+// sendMissed sends requests over a link that has just opened. They do not wait for the advisories,
+// whose end lets a starting peer fire its jobs. One that is not confirmed waits for the next link.
+func (w *Network) sendMissed(n *neighbour, keys []string) {
+	if len(keys) == 0 || w.byLink[n.Link] != n {
+		return
+	}
+	batch := keys[:min(len(keys), missedBatch)]
+	confirm, unanswered := collect(func(bool) { w.sendMissed(n, keys[len(batch):]) })
+	for _, key := range batch {
+		r := w.missed.byKey[key]
+		if r == nil || !n.mayCross(&r.Command) {
+			w.missed.settle(key, n.Peer)
+			continue
+		}
+		x := r.Command
+		x.ID = w.newID()
+		x.Notice.Clock = w.rt.Wall()
+		*unanswered++
+		w.await(&x, []message.BrokerID{n.Peer}, func(doubt bool) {
+			if !doubt {
+				w.missed.settle(key, n.Peer)
+			}
+			confirm(doubt)
+		})
+		n.send(&x)
+	}
+	confirm(false)
+}
+
+// maxOutside limits Network.outside. A peer without a store has a new id at each start.
+const maxOutside = 10_000
+
+// noteOutside records that a peer has no link that takes part, so that its jobs are its own.
+func (w *Network) noteOutside(peer message.BrokerID) {
+	if len(w.outside) >= maxOutside {
+		clear(w.outside)
+	}
+	if !w.IsNeighbour(peer) {
+		w.outside[peer] = true
+		w.missed.forgetPeer(peer)
+	}
+}
