@@ -138,7 +138,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	b.conns = conn.NewTable()
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
 	b.channels = channels.New(rt, b.journal, b.peers,
-		channels.Config{PeerGroups: o.PeerGroups != nil, HubLinks: o.HubLinks})
+		channels.Config{PeerGroups: o.PeerGroups != nil, ConnectorUsers: o.ConnectorUsers,
+			HubLinks: o.HubLinks})
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,
 		MemoryLimitBytes: o.MemoryLimitBytes, ResidentBytes: o.ResidentBytes, TempStore: o.TempStore,
 		TempLimitBytes: o.TempLimitBytes, GuardTemps: o.GuardTemps,

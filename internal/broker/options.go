@@ -79,6 +79,9 @@ type Options struct {
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string
+	// ConnectorUsers are the userNames of the broker's own network connectors. With RoamingClients,
+	// a peer that logs in as one of them is trusted also without PeerGroups.
+	ConnectorUsers []string
 	// TakeoverByAnyUser lets a login replace another user's connection with the same id.
 	TakeoverByAnyUser bool
 

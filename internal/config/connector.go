@@ -153,3 +153,13 @@ func Patterns(list []NetworkDestination) policy.List {
 	}
 	return out
 }
+
+// ConnectorUsers returns the userName of each network connector that has one.
+func (b *Broker) ConnectorUsers() (users []string) {
+	for _, n := range b.Networks {
+		if n.UserName != "" {
+			users = append(users, n.UserName)
+		}
+	}
+	return users
+}

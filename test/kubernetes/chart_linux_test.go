@@ -180,10 +180,11 @@ func TestTheClientsOfAMeshRoamUnlessThatIsTurnedOff(t *testing.T) {
 	}
 }
 
-func TestPodsThatRoamTrustEachOtherUnderAnyRights(t *testing.T) {
+// The pods trust each other as the user of their own connector.
+func TestRightsOfOnesOwnShutOutNoOtherBroker(t *testing.T) {
 	t.Parallel()
 	const rights = "config.plugins=<authorizationPlugin/>"
-	for set, want := range map[string]int{"mode=mesh": 0, rights: 1,
+	for set, want := range map[string]int{"mode=mesh": 0, rights: 0,
 		rights + ",mesh.roamingClients=false": 0, rights + ",config.attributes.peerGroups=own": 0} {
 		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
 		if got := strings.Count(file, `peerGroups="brokers"`); got != want {

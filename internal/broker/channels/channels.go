@@ -44,16 +44,19 @@ type Table struct {
 	Neighbours
 	Opened, Closed core.Listeners[*Link]
 
-	peerGroups bool
-	all        []*Link
-	byChannel  map[*network.Channel]*Link
-	handlers   map[string]Handler
+	peerGroups     bool
+	connectorUsers []string
+	all            []*Link
+	byChannel      map[*network.Channel]*Link
+	handlers       map[string]Handler
 }
 
 // Config configures a Table.
 type Config struct {
 	// PeerGroups means that only the users of those groups may connect as peers.
 	PeerGroups bool
+	// ConnectorUsers are the users of this broker's own network connectors.
+	ConnectorUsers []string
 	// HubLinks is the result of Neighbours.HubLinks. Default network.HubLinks.
 	HubLinks int
 }
@@ -64,9 +67,10 @@ func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Con
 		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
 			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{},
 			rt: rt, journal: j},
-		peerGroups: c.PeerGroups,
-		byChannel:  map[*network.Channel]*Link{},
-		handlers:   map[string]Handler{},
+		peerGroups:     c.PeerGroups,
+		connectorUsers: c.ConnectorUsers,
+		byChannel:      map[*network.Channel]*Link{},
+		handlers:       map[string]Handler{},
 	}
 	t.spreadNews()
 	return t
@@ -86,13 +90,25 @@ func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
 // Open adds a link.
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	t.countChannel(c, 1)
-	all := []string{">"}
-	l := &Link{Channel: c, Rights: rights, Trusted: c.Dialled || t.peerGroups ||
-		rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)}
+	l := &Link{Channel: c, Rights: rights, Trusted: t.trusts(c, rights)}
 	t.directory.ChannelOpened(c.Peer, c.PeerName, l.Trusted)
 	t.all = append(t.all, l)
 	t.byChannel[c] = l
 	t.Opened.Notify(l)
+}
+
+// trusts returns the value of Link.Trusted.
+func (t *Table) trusts(c *network.Channel, rights *access.Rights) bool {
+	if c.Dialled || t.peerGroups {
+		return true
+	}
+	// Brokers whose clients roam have the same users, so this is the login of their bridges.
+	as := rights.Principal()
+	if t.rt.Roaming && as != nil && slices.Contains(t.connectorUsers, as.User) {
+		return true
+	}
+	all := []string{">"}
+	return rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)
 }
 
 // Close removes a link, if it is in the table.

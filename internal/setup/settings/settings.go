@@ -70,6 +70,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		MonitorSplits:       c.MonitorSplits,
 
 		PeerGroups:          c.PeerGroups,
+		ConnectorUsers:      c.ConnectorUsers(),
 		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,

@@ -29,9 +29,7 @@
       {{- /* An image before 0.5.0 refuses roamingClients. */}}
       {{- $isOlder := regexMatch "^v?0\\.[0-4]($|[^0-9])" (toString .Values.image.tag) }}
       {{- $roams := and $mesh .Values.mesh.roamingClients .Values.mesh.followDurable (not $isOlder) }}
-      {{- /* With rights and without peerGroups, the pods would distrust each other's claims. */}}
-      {{- $ownRights := contains "<authorizationPlugin" (toString .Values.config.plugins) }}
-      {{- if and (or .Values.auth.rights (and $roams $ownRights)) (not (hasKey .Values.config.attributes "peerGroups")) }}
+      {{- if and .Values.auth.rights (not (hasKey .Values.config.attributes "peerGroups")) }}
       peerGroups="brokers"
       {{- end }}
       {{- if $mesh }}
