@@ -199,7 +199,7 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 func (h Hooks) AwaitedPeer() string { return h.p.clients.AwaitedPeer() }
 
 // WatchDials implements bridge.Local.
-func (p *Peering) WatchDials(dialling func() string) { p.clients.WatchDials(dialling) }
+func (p *Peering) WatchDials(d network.Dials) { p.clients.WatchDials(d) }
 
 // PublishAdvisory implements ingress.Peering.
 func (h Hooks) PublishAdvisory(m *message.Message) { h.p.advisories.PublishMessage(m) }

@@ -79,3 +79,6 @@ type Traffic struct {
 	Sent, SentOnWire         int64
 	Received, ReceivedOnWire int64
 }
+
+// Dials names a connector whose first dial is under way, or returns "".
+type Dials = func() string
