@@ -56,6 +56,11 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 		d = in.waitsAt(s)
 	}
 	k := classOf(d, s)
+	if s.Peer != nil && in.copiesAwaitPeers(d) {
+		in.block(&in.stateOf(d).blocked, s, k, message.AwaitingPeers)
+		in.pollForPeersSoon()
+		return waiting
+	}
 	at, reason := in.bottleneck(d, k)
 	if at.Usage.Full() {
 		in.Events.MemoryFull.Notify(MemoryFull{at, s.producer})

@@ -540,6 +540,9 @@ func (in *Ingress) resume(q *blockedSends, s *Send) {
 }
 
 func (in *Ingress) hasSpace(q *blockedSends, k class) bool {
+	if in.copiesAwaitPeers(q.dest) {
+		return false
+	}
 	_, reason := in.bottleneck(q.dest, k)
 	if reason != "" {
 		in.setBlockReason(q, k, reason)

@@ -12,15 +12,19 @@ import (
 // With roamingClients, a broker that has just started holds back its clients' sends to topics until
 // it has its peers' subscriptions (package roaming). They wait in the list of their connection's
 // resends, so that no later send or commit of that connection overtakes them.
+//
+// A peer's message waits only if a rule of this broker copies it to a topic. Flow control blocks
+// it, so its link goes on and the peer can take it back.
 
 // startPoll is how often held sends look whether their wait is over.
 const startPoll = 10 * time.Millisecond
 
 // starting is the state of that wait.
 type starting struct {
-	isOver   bool
-	held     []*Sender // whose first waiting send is held back
-	wasNoted bool      // in the log
+	isOver    bool
+	isPolling bool
+	held      []*Sender // whose first waiting send is held back
+	wasNoted  bool      // in the log
 }
 
 // AwaitsPeers reports whether a message to a destination must wait for the peers' subscriptions.
@@ -54,11 +58,27 @@ func (sd *Sender) holdForPeers() bool {
 			Text: sd.label() + ", until this broker has the subscriptions of " +
 				in.peering.AwaitedPeer()})
 	}
-	if len(st.held) == 0 {
-		in.rt.After(startPoll, in.pollForPeers)
-	}
+	in.pollForPeersSoon()
 	st.held = append(st.held, sd)
 	return true
+}
+
+// copiesAwaitPeers reports whether a rule copies a destination's messages to another topic, and
+// those copies must wait for the peers' subscriptions.
+func (in *Ingress) copiesAwaitPeers(d *dest.Destination) bool {
+	if !d.IsVirtual() || !in.AwaitsPeers(d.Name) {
+		return false
+	}
+	return slices.ContainsFunc(in.dests.Expand(d.Name), func(to message.Destination) bool {
+		return to.Kind == message.Topic && to != d.Name
+	})
+}
+
+func (in *Ingress) pollForPeersSoon() {
+	if !in.starting.isPolling {
+		in.starting.isPolling = true
+		in.rt.After(startPoll, in.pollForPeers)
+	}
 }
 
 func (in *Ingress) pollForPeers() {
@@ -68,6 +88,7 @@ func (in *Ingress) pollForPeers() {
 	}
 	held := in.starting.held
 	in.starting = starting{isOver: true}
+	in.SpaceFreed()
 	for _, sd := range held {
 		sd.askAboutResends()
 	}

@@ -31,6 +31,9 @@ type Waiting struct {
 }
 
 func waitingOf(kind WaitKind, reason message.Reason, n int, oldest *Send) Waiting {
+	if reason == message.AwaitingPeers { // flow control holds a peer's sends for that
+		kind = ForPeers
+	}
 	return Waiting{kind, reason, n, oldest.Message.ID, oldest.wait.since}
 }
 
