@@ -31,6 +31,7 @@ type Connector struct {
 	redundant message.Reason   // why the last link was redundant, or ""
 	retired   func()           // set by Retire; called after the removal
 	lastPeer  message.BrokerID // the peer of the last link
+	lastRun   int64            // its Hello.HopwireRun
 	restart   bool             // Start was called while stopping
 	overtook  bool             // the last link has ended the dial of another address
 	quick     bool             // the peer is to be dialled often; see QuickRelink
@@ -68,8 +69,20 @@ func (m *Manager) PeerConnected(peer message.BrokerID) {
 	}
 }
 
-// firstDial returns the name of a connector that has neither linked nor failed yet, or "".
-func (m *Manager) firstDial() string {
+// MayDial implements network.Dials. A connector that has no link may lead to any broker.
+func (m *Manager) MayDial(peer message.BrokerID) (byAny, byDuplex bool) {
+	for _, c := range m.connectors {
+		leadsElsewhere := c.session != nil && c.session.Peer().ID != "" && c.session.Peer().ID != peer
+		if !leadsElsewhere {
+			byAny = true
+			byDuplex = byDuplex || c.opts.Duplex
+		}
+	}
+	return byAny, byDuplex
+}
+
+// FirstDial implements network.Dials.
+func (m *Manager) FirstDial() string {
 	for _, c := range m.connectors {
 		isDialling := c.state == New || c.state == Connecting || c.state == RemoteInfo
 		if isDialling && c.attempt == 0 && c.history.Links == 0 {
@@ -245,6 +258,12 @@ func (c *Connector) onEnd(d *dial, s *session.Session, err error) {
 	lived := c.manager.env.Mono()-c.began >= c.opts.MinConnectTime
 	if s.LoggedIn() || !c.manager.roaming { // a peer that is stopping ends a link before its login
 		c.quick = c.opts.QuickRelink && s.LoggedIn() && s.WelcomesQuickDials()
+	}
+	if run := s.Hello().HopwireRun; s.LoggedIn() && run != c.lastRun {
+		c.lastRun = run
+		if c.quick && c.manager.roaming {
+			c.delay = 0 // a peer that keeps restarting waits only seconds for its next link
+		}
 	}
 	if c.overtook {
 		// An address that answers quickly and then refuses must not keep a slower one out for ever.

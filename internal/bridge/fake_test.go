@@ -610,4 +610,4 @@ func (*fakeLocal) KnownPeer(id message.BrokerID) network.KnownPeer {
 
 func (*fakeLocal) OnRetired(func(network.KnownPeer)) {}
 
-func (*fakeLocal) WatchDials(func() string) {}
+func (*fakeLocal) WatchDials(network.Dials) {}

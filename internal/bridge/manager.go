@@ -76,7 +76,7 @@ func NewManager(c Config) *Manager {
 	m.orphans = orphans{manager: m}
 	m.orphans.watch(orphanWait)
 	c.Local.OnRetired(m.onRetired)
-	c.Local.WatchDials(m.firstDial)
+	c.Local.WatchDials(m)
 	return m
 }
 

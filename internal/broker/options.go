@@ -82,6 +82,8 @@ type Options struct {
 	// ConnectorUsers are the userNames of the broker's own network connectors. With RoamingClients,
 	// a peer that logs in as one of them is trusted also without PeerGroups.
 	ConnectorUsers []string
+	// DiscoversPeers means that a network connector has a discovery agent.
+	DiscoversPeers bool
 	// TakeoverByAnyUser lets a login replace another user's connection with the same id.
 	TakeoverByAnyUser bool
 

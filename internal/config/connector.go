@@ -163,3 +163,8 @@ func (b *Broker) ConnectorUsers() (users []string) {
 	}
 	return users
 }
+
+// DiscoversPeers reports whether a network connector has a discovery agent.
+func (b *Broker) DiscoversPeers() bool {
+	return slices.ContainsFunc(b.Networks, func(n *Network) bool { return n.Agent != nil })
+}

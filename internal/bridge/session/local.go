@@ -78,9 +78,8 @@ type Local interface {
 	// when a peer has been retired, and again after each start.
 	KnownPeer(id message.BrokerID) network.KnownPeer
 	OnRetired(f func(network.KnownPeer))
-	// WatchDials gives the broker a function that names a connector whose first dial is under way, or
-	// returns "".
-	WatchDials(dialling func() (connector string))
+	// WatchDials lets the broker ask about the connectors.
+	WatchDials(d network.Dials)
 	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure), and informs the broker that
 	// a link has started or stopped.
 	Advise(e network.Event)

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 const (
@@ -101,6 +102,9 @@ type Network struct {
 	notices notices
 	missed  missedRequests
 	start   start
+
+	dials     network.Dials // may be nil
+	discovers bool          // see Start
 
 	resync      loop.Timer
 	resyncFlood bool // the timer also asks the other brokers

@@ -13,7 +13,7 @@ import (
 // A topic keeps no message for a subscription that its broker does not know. With roamingClients, a
 // broker that starts therefore takes no topic's message until it has the subscriptions of:
 //
-//   - each peer that is linked or away in its table;
+//   - each peer that is linked or away in its table, unless that only sends to this broker;
 //   - each peer that one of its connectors is dialling for the first time;
 //   - the peers for which a neighbour cannot speak, which that names with its first role;
 //   - at least one peer, because a broker with an empty disk may only be dialled.
@@ -31,15 +31,16 @@ const startCheck = 100 * time.Millisecond
 type start struct {
 	isOver     bool
 	isChecking bool
-	dialling   func() (connector string) // see WatchDials; may be nil
-	hearsay    []message.BrokerID        // see command.Others
+	hearsay    []message.BrokerID // see command.Others
 }
 
-// WatchDials sets a function that names a connector whose first dial is under way, or returns "".
-func (w *Network) WatchDials(dialling func() (connector string)) { w.start.dialling = dialling }
+// WatchDials connects the broker's network connectors.
+func (w *Network) WatchDials(d network.Dials) { w.dials = d }
 
-// Start is called when the table of peers has been restored.
-func (w *Network) Start() {
+// Start is called when the table of peers has been restored. discovers says that a network
+// connector finds its peers by discovery.
+func (w *Network) Start(discovers bool) {
+	w.discovers = discovers
 	if w.scope == Clients && w.Directory().MayHaveUnknownPeers() {
 		w.rt.After(startWait, w.Directory().NoteIfAlone)
 	}
@@ -86,7 +87,8 @@ func (w *Network) findAwaited() string {
 	}
 	var names []string
 	for _, p := range directory.Peers(network.PeerLinked, network.PeerAway) {
-		if !heard[p.ID] {
+		hasDemand, forwards := heard[p.ID]
+		if !hasDemand && (forwards || !w.onlySends(p)) {
 			names = append(names, p.Name)
 		}
 	}
@@ -98,19 +100,49 @@ func (w *Network) findAwaited() string {
 		return "broker " + strings.Join(names[:min(len(names), network.HubLinks)], ", ")
 	case slices.ContainsFunc(w.start.hearsay, isUnheard):
 		return "a peer of its neighbours"
-	case w.start.dialling != nil && w.start.dialling() != "":
-		return "the peer of network connector " + w.start.dialling()
+	case w.dials != nil && w.dials.FirstDial() != "":
+		return "the peer of network connector " + w.dials.FirstDial()
 	case directory.MayHaveUnknownPeers() && w.rt.Mono() < w.rt.Started+startWait:
 		return "any broker that dials this one"
 	}
 	return ""
 }
 
+// onlySends reports whether a peer to which no link forwards has a link of its own, and no
+// connector of either broker may add one that forwards.
+func (w *Network) onlySends(p network.KnownPeer) bool {
+	if p.State != network.PeerLinked {
+		return false
+	}
+	if n := w.linkTo(p.ID); n != nil && n.awaitsRole { // it may yet announce a duplex link
+		return false
+	}
+	mayDial, _ := w.mayDial(p.ID)
+	return !mayDial && !slices.Contains(w.start.hearsay, p.ID)
+}
+
+// mayDial is network.Dials.MayDial, also for the peers that discovery has yet to find.
+func (w *Network) mayDial(peer message.BrokerID) (byAny, byDuplex bool) {
+	if w.discovers || w.dials == nil {
+		return w.discovers, w.discovers
+	}
+	return w.dials.MayDial(peer)
+}
+
 // othersFor returns the peers whose subscriptions this broker cannot pass on over a link. A hub
-// names none: its spokes have no link of their own to them.
+// names none: its spokes have no link of their own to them. A broker names itself if its own
+// subscriptions may come over another link, which it has yet to open.
 func (w *Network) othersFor(l *channels.Link) (others []message.BrokerID) {
-	if w.scope != Clients || w.channels.SummarizesRoutes() {
+	if w.scope != Clients {
 		return nil
+	}
+	if !l.Receives {
+		if _, byDuplex := w.mayDial(l.Peer); byDuplex {
+			others = append(others, w.rt.ID)
+		}
+	}
+	if w.channels.SummarizesRoutes() {
+		return others
 	}
 	states := []network.PeerState{network.PeerAway}
 	if w.scope.reachOf(l) == 1 {

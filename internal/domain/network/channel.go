@@ -80,5 +80,10 @@ type Traffic struct {
 	Received, ReceivedOnWire int64
 }
 
-// Dials names a connector whose first dial is under way, or returns "".
-type Dials = func() string
+// Dials tells a broker which links its network connectors may still open.
+type Dials interface {
+	// FirstDial returns the name of a connector that has neither linked nor failed yet, or "".
+	FirstDial() string
+	// MayDial reports whether any connector, and whether a duplex one, may lead to a peer.
+	MayDial(peer message.BrokerID) (byAny, byDuplex bool)
+}

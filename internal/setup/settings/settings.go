@@ -71,6 +71,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 
 		PeerGroups:          c.PeerGroups,
 		ConnectorUsers:      c.ConnectorUsers(),
+		DiscoversPeers:      c.DiscoversPeers(),
 		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
