@@ -179,6 +179,7 @@ func (g *Group) EndOthers(from network.Asker, links []message.ConnectionID) (lef
 			continue
 		}
 		if !from.MayEnd(s.User()) {
+			s.withdrawn.Add(from.Keys)
 			left++
 			continue
 		}

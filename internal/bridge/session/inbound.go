@@ -24,6 +24,10 @@ func (s *Session) onMessage(m *message.Message) {
 		s.report(Event{Kind: Dropped, Reason: message.NotTarget})
 		return
 	}
+	if s.withdrawn.Has(m, s.self.ID) {
+		s.Fail(message.Unavailable, "the peer has reconnected and no longer uses this connection")
+		return
+	}
 	ask, id := m.ResponseRequired, m.CommandID
 	if r := s.table.Rules.Refuses(m.Destination); r != "" {
 		s.refuseExcluded(m, r, ask)

@@ -83,9 +83,10 @@ type Session struct {
 	inboundConn  message.ConnectionID // sends the inbound messages of a duplex link
 	remoteConn   message.ConnectionID // our connection on the peer
 	peerConn     message.ConnectionID // the peer's connection over our duplex link
-	lastID       int32                // the last command id used
-	lastConsumer int64                // the last consumer number used
-	usesDuplexID bool                 // see LocalClientID
+	withdrawn    network.Withdrawn
+	lastID       int32 // the last command id used
+	lastConsumer int64 // the last consumer number used
+	usesDuplexID bool  // see LocalClientID
 
 	// Demand.
 	table      *demand.Table[*demandSub]

@@ -132,6 +132,7 @@ type Conn struct {
 	IsBridge  bool         // the connection is a peer broker's bridge
 	Peer      network.Peer // valid if IsBridge
 	Connector string       // the name of the peer's networkConnector, if the peer gave it
+	Withdrawn network.Withdrawn
 
 	Opened bool // logged in
 	Closed bool

@@ -232,6 +232,10 @@ func (sd *Sender) SendWill(m *message.Message, settled func()) {
 // SendIf is Send with the function of a message.ConditionalSend, which may be nil.
 func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 	in, c := sd.in, sd.conn
+	if c.IsBridge && c.Withdrawn.Has(m, in.rt.ID) {
+		c.Close("the peer has reconnected and no longer uses this connection")
+		return
+	}
 	s := in.newSend(m)
 	s.Conn, s.sender, s.header, s.accept = c, sd, m.Header, accept
 	sd.latest = target{to: m.Destination, persistent: m.Persistent}

@@ -80,12 +80,37 @@ type Asker struct {
 	Peer message.BrokerID
 	User string // the user that it logged in as
 	Ours bool   // it queries over a link that this broker dialled
+	// Keys are the messages that it asks about.
+	Keys []InDoubtKey
 }
 
 // MayEnd reports whether the asker may close a connection or link of the given user. Any client can
 // claim to be a peer, so an inbound asker may close only those of its own user. A link that this
 // broker dialled leads to a configured address and is trusted.
 func (a Asker) MayEnd(user string) bool { return a.Ours || a.User == user }
+
+// Withdrawn has the messages that a peer has asked about after it gave up a link which it may not
+// close (Asker.MayEnd). The peer may have delivered them elsewhere, so that link must not bring
+// them any more. The zero value is empty.
+type Withdrawn struct{ keys map[message.DedupKey]bool }
+
+// maxWithdrawn limits the memory that a false peer can take. It is far more than a socket holds.
+const maxWithdrawn = 1 << 18
+
+// Add adds the messages of a query.
+func (w *Withdrawn) Add(keys []InDoubtKey) {
+	if w.keys == nil {
+		w.keys = map[message.DedupKey]bool{}
+	}
+	for _, k := range keys[:min(len(keys), maxWithdrawn-len(w.keys))] {
+		w.keys[k.Key] = true
+	}
+}
+
+// Has reports whether a message that arrives at broker self has been withdrawn.
+func (w *Withdrawn) Has(m *message.Message, self message.BrokerID) bool {
+	return len(w.keys) > 0 && w.keys[message.NewDedupKey(m, m.Destination, m.BrokerPath, self)]
+}
 
 // Resolution is how the in-doubt state of a message ends.
 type Resolution uint8
