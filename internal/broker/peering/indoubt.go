@@ -281,6 +281,7 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
 	done func(known []bool, seen bool)) {
 	if len(links) > 0 {
+		from.Keys = keys
 		p.closeLinksExcept(from, links)
 	}
 	p.ingress.Known(from.Peer, keys, done)
@@ -296,6 +297,7 @@ func (p *Peering) closeLinksExcept(from network.Asker, links []message.Connectio
 		case from.MayEnd(c.Principal.User):
 			c.Close("the peer has reconnected and no longer uses this connection")
 		default:
+			c.Withdrawn.Add(from.Keys)
 			left++
 		}
 	}
