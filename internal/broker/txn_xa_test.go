@@ -672,22 +672,21 @@ func TestPreparedBranchAcceptsOnlyKnownResends(t *testing.T) {
 	_, change := withRules("boss all >", "boss all topic://>", "amy all MINE")
 	for _, restarted := range []bool{false, true} {
 		for _, c := range []struct {
-			d        message.Destination
-			n        int64
-			user     string
-			want     string // the exception's class or XA code
-			restored string // the same for a branch of the previous run; "=" means want
+			d    message.Destination
+			n    int64
+			user string
+			want string // the exception's class or XA code
 		}{
-			{queueNamed("MINE"), 2, "amy", "", ""},
-			{topicNamed("MINE"), 2, "boss", "", ""}, // does not exist
-			{queueNamed("MINE"), 3, "amy", "-6", ""},
-			{queueNamed("SECRET"), 2, "amy", "java.lang.SecurityException", "="},
-			{queueNamed("MINE,SECRET"), 2, "amy", "java.lang.SecurityException", "="},
-			{message.Destination{}, 2, "boss", "javax.jms.InvalidDestinationException", "="},
-			{queueNamed(""), 2, "boss", "javax.jms.InvalidDestinationException", "="},
-			{queueNamed(","), 2, "boss", "javax.jms.InvalidDestinationException", "="},
+			{queueNamed("MINE"), 2, "amy", ""},
+			{topicNamed("MINE"), 2, "boss", ""}, // does not exist
+			{queueNamed("MINE"), 3, "amy", "-6"},
+			{queueNamed("SECRET"), 2, "amy", "java.lang.SecurityException"},
+			{queueNamed("MINE,SECRET"), 2, "amy", "java.lang.SecurityException"},
+			{message.Destination{}, 2, "boss", "javax.jms.InvalidDestinationException"},
+			{queueNamed(""), 2, "boss", "javax.jms.InvalidDestinationException"},
+			{queueNamed(","), 2, "boss", "javax.jms.InvalidDestinationException"},
 			{queueNamed(strings.Repeat("x", dest.MaxNameBytes+1)), 2, "boss",
-				"javax.jms.InvalidDestinationException", "="},
+				"javax.jms.InvalidDestinationException"},
 		} {
 			h := startBroker(t, nil, change)
 			g := h.connect("g", "g", c.user, nil)
@@ -700,9 +699,6 @@ func TestPreparedBranchAcceptsOnlyKnownResends(t *testing.T) {
 				h = startBroker(t, h.disk.CrashClone(0), change)
 				g = h.connect("g", "g", c.user, nil)
 				g.do(&message.ProducerInfo{ID: message.ProducerID{Connection: "g", Session: 1, Value: 1}})
-				if c.restored != "=" {
-					want = c.restored
-				}
 			}
 			g.conn.Info.FailoverReconnect = true
 			before := len(h.b.dests.All())
@@ -754,6 +750,26 @@ func TestBranchReplayedByFailoverIsDeliveredOnce(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestALargePreparedBranchTellsANewSendFromAResend(t *testing.T) {
+	const sends = 40
+	h := startBroker(t, nil, nil)
+	prepareSends(h.connectFailover("g", false), queueQ, sends)
+	h = h.crashAndRestart()
+	g := h.connectFailover("g", true)
+	resent, added := g.newMessage("g", queueQ, sends), g.newMessage("g", queueQ, sends+1)
+	resent.Transaction = xid(1)
+	added.Transaction = xid(1)
+	resend, newSend := g.submit(resent), g.submit(added)
+	g.xaSteps(xid(1), commit2, "ok") // it arrives during the read
+	if got := g.response(resend); got == nil || got.Exception != nil {
+		t.Errorf("answer to the resend = %+v, want a confirmation", got)
+	}
+	if got := g.response(newSend); got == nil || got.Exception == nil {
+		t.Errorf("answer to the new send = %+v, want a refusal", got)
+	}
+	h.wantQueueSize(queueQ, sends)
 }
 
 func TestStopLeavesBranchPreparedIfDedupReadFails(t *testing.T) {

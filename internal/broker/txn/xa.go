@@ -41,7 +41,7 @@ const (
 	// MaxDeferred is how many commands may wait while a branch's prepare or outcome is being written.
 	MaxDeferred = 100
 	// maxKnownIDs and maxKnownIDsOverall limit the message ids that prepared branches remember in
-	// order to recognise resends. A branch with more remembers none.
+	// order to recognise resends. A branch with more remembers none (xa_resent.go).
 	maxKnownIDs        = 10_000
 	maxKnownIDsOverall = 1_000_000
 )
@@ -80,6 +80,7 @@ type branch struct {
 	sent      map[message.MessageID]bool    // its messages; nil if not known
 	resenders map[message.ConnectionID]bool // whose clients may resend them; nil if not known
 	resent    bool                          // by a client that has failed over
+	check     resendCheck
 
 	commit  bool  // the outcome, in state branchCompleting
 	reading bool  // the commit waits for a read from the store
@@ -152,7 +153,8 @@ func (s *Set) handleXA(cmd *message.TransactionInfo) {
 			" been started or previously returned XA_RDONLY: %s", cmd.ID))
 	case tx == nil:
 		c.Answer(cmd, notStarted(cmd.ID))
-	case tx.branch.state == branchPreparing || tx.branch.state == branchCompleting:
+	case tx.branch.state == branchPreparing, tx.branch.state == branchCompleting,
+		tx.branch.check.isReading:
 		s.deferCommand(tx, cmd)
 	case tx.branch.state == branchPrepared:
 		s.handlePrepared(tx, cmd)
@@ -399,6 +401,7 @@ func (tx *Tx) prepared() {
 	m.reserve(&tx.reservation, tx.reservation.asWritten())
 	m.ingress.SpaceFreed()
 	x.voted(nil)
+	tx.continueCheck()
 	x.runDeferred()
 }
 
@@ -411,6 +414,7 @@ func (tx *Tx) failPrepare() {
 	tx.m.rt.Count(message.StoreFull)
 	x.voted(xaError(xaTransient, "%s was rolled back: the store has no space for its messages;"+
 		" consume messages or free disk space", tx.id))
+	tx.continueCheck()
 	x.runDeferred()
 }
 
@@ -448,7 +452,11 @@ func (s *Set) sendAfterPrepare(tx *Tx, send *ingress.Send) {
 		return
 	}
 	if !s.conn.Info.FailoverReconnect || !tx.branch.mayHaveSent(send.Message.ID) {
-		send.Refuse(xaError(xaProtocol, "Cannot send in %s now: it is prepared", tx.id))
+		send.Refuse(tx.sendRefusal())
+		return
+	}
+	if tx.branch.sent == nil && send.Message.Persistent {
+		tx.checkResend(send)
 		return
 	}
 	send.CountDuplicate(send.FindDest())
