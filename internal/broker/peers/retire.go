@@ -49,7 +49,7 @@ func (n News) replaces(other News) bool {
 // by itself.
 func (d *Directory) isStale(n News) bool { return d.rt.Wall()-n.Time > retentionMs }
 
-// AllNews returns what a neighbour is told when its link opens.
+// AllNews returns the news for a neighbour whose link opens.
 func (d *Directory) AllNews() (all []News) {
 	for _, r := range d.rows {
 		if r.Latest.Time != 0 && !d.isStale(r.Latest) {
@@ -160,8 +160,22 @@ func (d *Directory) Retire(nameOrID string) (network.KnownPeer, error) {
 
 // retire retires a peer that has no link on this broker.
 func (d *Directory) retire(r *row, cause network.RetireCause) {
+	isCurrent := r.Cause != network.Replaced
 	d.markRetired(r, cause)
 	d.notifyRetired(r)
+	if cause == network.Removed && isCurrent && d.rt.Roaming {
+		d.retirePredecessor(r)
+	}
+}
+
+// retirePredecessor spreads the end of the id that a retired broker had before its disk was
+// replaced. A broker that has missed the replacement can no longer learn of it by a link.
+func (d *Directory) retirePredecessor(of *row) {
+	for _, r := range d.sortedRows() {
+		if r.Name == of.Name && r.Cause == network.Replaced && !r.Latest.Retired {
+			d.announce(r, true)
+		}
+	}
 }
 
 func (d *Directory) markRetired(r *row, cause network.RetireCause) {

@@ -236,7 +236,7 @@ func (d *Directory) replaceNamesake(earlier *row, peer message.BrokerID, isTrust
 		// At once, so that what was kept for it is settled before its successor says anything.
 		d.Retired.Notify(earlier.snapshot())
 	case d.rt.Roaming: // the other's subscriptions would be adopted, and no start would wait for it
-	default: // it could have chosen that name to harm the other, so nobody is told
+	default: // it could have chosen that name to harm the other, so no listener runs
 		d.forget(earlier)
 	}
 }
@@ -351,6 +351,11 @@ func (d *Directory) Restore(records []store.Record) {
 	for _, r := range d.sortedRows() {
 		d.resume(r)
 	}
+	for _, r := range d.sortedRows() {
+		if r.state() == network.PeerAway && r.Latest.Retired {
+			d.retire(r, network.Removed) // this broker ended before the peer's link did
+		}
+	}
 	d.reviewLater()
 }
 
@@ -376,10 +381,7 @@ func (d *Directory) resume(r *row) {
 	if d.lastByName[r.Name] == nil || r.Cause == "" {
 		d.lastByName[r.Name] = r
 	}
-	switch {
-	case r.Cause != "":
+	if r.Cause != "" {
 		d.notifyRetired(r)
-	case r.Latest.Retired: // this broker ended before the peer's link did
-		d.retire(r, network.Removed)
 	}
 }
