@@ -254,6 +254,27 @@ func TestAMoveStopsBeforeAVirtualTargetWouldDropMessages(t *testing.T) {
 	}
 }
 
+func TestAMoveLeavesAMessageThatAVirtualTopicWouldSkip(t *testing.T) {
+	rule := policy.BuiltInVirtualTopic()
+	rule.SelectorAware = true
+	target := queueNamed("Consumer.A.VirtualTopic.T")
+	h := startBroker(t, nil, func(o *Options) {
+		o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{rule}}
+		o.Predeclared = []message.Destination{target}
+	})
+	p := h.connect("p", "p", "", nil)
+	p.mustDo(p.newMessage("p", queueQ, 1))
+	move := admin.Request{Action: admin.Move, Queue: queueQ, To: topicNamed("VirtualTopic.T")}
+	if got := h.apply(move); got.Rejected != 1 || got.err != nil {
+		t.Errorf("result = %+v, want 1 rejected", got)
+	}
+	h.wantQueueSize(queueQ, 1)
+	w := h.watch("w", target)
+	if got := h.apply(move); got.Done != 1 || len(w.got) != 1 {
+		t.Errorf("result = %+v, and the consumer got %v; want 1 message", got, w.trace)
+	}
+}
+
 // Before OpenWire version 10, a message id has no text.
 func TestAnOldClientCanAcknowledgeAMovedMessage(t *testing.T) {
 	for _, how := range []message.AckType{message.StandardAck, message.IndividualAck} {

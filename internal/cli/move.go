@@ -116,7 +116,7 @@ func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, 
 	if err := force.confirmOrForce(ctx, s, what); err != nil {
 		return err
 	}
-	var done int64
+	var found int64
 	for _, a := range brokers {
 		bar := command.Progress{Out: s.Err, On: command.IsTerminal(s.Err)}
 		result, err := a.Apply(ctx, r,
@@ -130,9 +130,9 @@ func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, 
 		}
 		terminal.Fprintf(s.Out, "broker %s: %s: %s\n", a.among(brokers), r.Queue,
 			describeApplied(r, result))
-		done += result.Done
+		found += result.Done + result.Rejected
 	}
-	if done == 0 && r.IDs != nil {
+	if found == 0 && r.IDs != nil {
 		return message.Errorf(message.NotFound, "no waiting message of %s has that id; see hopwire"+
 			" browse", r.Queue)
 	}
@@ -147,6 +147,8 @@ func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	text := plural.Of(x.Done, "message") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
 	left := notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt), command.TextIf(x.NotRetried > 0,
 		fmt.Sprintf("%d that did not come from another queue (use hopwire move)", x.NotRetried)),
+		command.TextIf(x.Rejected > 0,
+			fmt.Sprintf("%d that no selector at the target matches", x.Rejected)),
 		command.TextIf(x.Unreadable > 0, fmt.Sprintf("%d whose body cannot be searched", x.Unreadable)))
 	return text + command.TextIf(left != "", "; not "+verb+": "+left)
 }

@@ -32,6 +32,11 @@ func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
 	expect(t, exitUsage, `--selector: `, "move", "Q", "R", "-s", "a ==")
 	expect(t, exitUsage, `--limit must be`, "move", "Q", "R", "--limit=0")
 	expect(t, exitFailed, `topic://T has no subscriber`, "move", "Q", "topic://T")
+	expect(t, exitDone, `received 0`, "consumer", at, "topic://T", "--durable", "--clientId=me",
+		"--selector", "JMSPriority = 9", "--wait=10ms")
+	expect(t, exitDone, `sent 2`, "producer", at, "--messageCount", "2", "--messagePriority=9", "Q")
+	expect(t, exitDone, `2 messages moved to topic://T; not moved: 30 that no selector`,
+		"move", "Q", "topic://T")
 	expect(t, exitDone, `^broker a: queue://Q is paused`, "pause", "Q")
 	expect(t, exitDone, `received 0`, "consumer", at, "Q", "--wait=50ms")
 	expect(t, exitDone, `queue://Q .*PAUSED`, "status")

@@ -44,6 +44,7 @@ function skipped(result: Applied): string {
     "in a transaction": result.transacted,
     "in doubt at a peer": result.inDoubt,
     "without an original queue": result.notRetried,
+    "that no selector at the target matches": result.rejected,
     "whose body cannot be searched": result.unreadable,
   }).flatMap(([why, n]) => (n ? [`${count(n)} ${why}`] : []));
   return parts.length ? ` Left in the queue: ${parts.join(", ")}.` : "";

@@ -98,6 +98,8 @@ type Result struct {
 	Held
 	// NotRetried counts the messages that came from a topic, or from no other destination.
 	NotRetried int64
+	// Rejected counts the messages that stay because no selector at the target matches them.
+	Rejected int64
 }
 
 // selectsAll reports whether the request is for the whole queue.
@@ -164,6 +166,9 @@ func (a Action) summary(r Result, to string) string {
 	if r.Held != (Held{}) {
 		text += fmt.Sprintf("; not %s: %d in flight, %d in transactions, %d in doubt", done,
 			r.InFlight, r.Transacted, r.InDoubt)
+	}
+	if r.Rejected > 0 {
+		text += fmt.Sprintf("; not %s: %d that no selector at the target matches", done, r.Rejected)
 	}
 	return text
 }

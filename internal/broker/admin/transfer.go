@@ -43,6 +43,11 @@ func (s *Scan) targetOf(m *message.Message) *dest.Destination {
 		s.failure = message.Errorf(message.IllegalState, "%s has no subscriber and would drop them", to)
 		return nil
 	}
+	isFiltered := d.IsVirtual() || d.Queue == nil
+	if s.Action != Copy && isFiltered && !d.Selects(s.readdressed(m, to)) {
+		s.out.Rejected++
+		return nil
+	}
 	return d
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -233,6 +234,28 @@ func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
 			" has dropOnResourceLimit", 1)
 	}
 	return false
+}
+
+// Selects reports whether a queue or a subscriber would get a message that is sent to d now. It
+// cannot tell what the subscribers behind a bridge's durable subscription select.
+func (d *Destination) Selects(m *message.Message) bool {
+	r := d.r
+	copies := []virtual.Target{{To: d.Name}}
+	if d.IsVirtual() {
+		copies = r.virtual.table.Resolve(m, copies, func(c virtual.Target) bool {
+			return r.skipReason(c, m) != message.SelectorNoMatch
+		})
+	}
+	return slices.ContainsFunc(copies, func(c virtual.Target) bool {
+		if c.To.IsQueue() {
+			return true
+		}
+		topic := r.Get(c.To) // which binds the subscribers of wildcards
+		own := m.Clone()
+		own.Destination = c.To
+		isKept := topic.recovery != nil || recovery.Marked(own)
+		return isKept || topic.DurableWants(own) || topic.hasSubscriberFor(own)
+	})
 }
 
 // skipReason returns why a virtual topic's rule gives a queue no copy of a message, or "".

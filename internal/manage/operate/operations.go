@@ -200,6 +200,8 @@ type Applied struct {
 	Transacted int64 `json:"transacted"`
 	InDoubt    int64 `json:"inDoubt"`
 	NotRetried int64 `json:"notRetried"` // they came from a topic, or from no other destination
+	// Rejected counts those that no selector at the target matches.
+	Rejected int64 `json:"rejected,omitempty"`
 	// Unreadable counts the bodies that could not be searched; see SearchResult.
 	Unreadable int64 `json:"unreadable,omitempty"`
 }
@@ -207,5 +209,5 @@ type Applied struct {
 // FromResult converts the core's result.
 func FromResult(r admin.Result) Applied {
 	return Applied{Total: r.Total, Examined: r.Examined, Done: r.Done, InFlight: r.InFlight,
-		Transacted: r.Transacted, InDoubt: r.InDoubt, NotRetried: r.NotRetried}
+		Transacted: r.Transacted, InDoubt: r.InDoubt, NotRetried: r.NotRetried, Rejected: r.Rejected}
 }
