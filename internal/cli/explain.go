@@ -371,6 +371,9 @@ func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay, advise bool) {
 	if w.Error != "" {
 		why = append(why, lastTry(w.State, w.Error, w.Attempt, w.NextTryMs)...)
 	}
+	if w.RetiredPeer != "" {
+		why = append(why, manage.RetiredPeerAdvice(w.RetiredPeer))
+	}
 	terminal.Fprintf(out, "  bridge %s is not forwarding: %s\n", w.Bridge, strings.Join(why, "; "))
 	if advise && len(why) == 1 { // otherwise the line already has the specific cause
 		explanation.PrintAdvice(out, w.Reason, message.Reason(w.Reason).Releases())

@@ -71,5 +71,6 @@ func (c *startCommand) handOver(ctx context.Context, s *command.Streams, o hando
 		return command.UsageError(fmt.Sprintf("there is no store in %s; run the command in the broker's"+
 			" working directory, with its variables and -D options", dir))
 	}
+	o.Progress = s.Err
 	return handover.Run(ctx, setup, o, s.Out)
 }

@@ -51,8 +51,26 @@ func TestABrokerThatHasHandedOverIsRetired(t *testing.T) {
 	t.Parallel()
 	a, b := startRoamingPair(t)
 	sendTo(t, b.URL(), "Q")
+	expect(t, exitDone, `received 0`, "consumer", "--brokerUrl="+b.URL(), "topic://T", "--durable",
+		"--clientId", "me", "--wait", "10ms")
 	b.Stop()
 	file := filepath.Join(b.Dir(), "activemq.xml")
-	expect(t, exitDone, `1 moved to a.*its peers are told to retire it`, "hand-over", file)
+	expect(t, exitDone, `1 moved to a.*handed over 1 durable subscription\n.*peers will retire it`,
+		"hand-over", file)
 	eventually(t, `\n  b +retired .*handed over`, "peers", "-b", a.Name())
+}
+
+func TestAConnectorThatDialsARetiredBrokerIsPointedOut(t *testing.T) {
+	t.Parallel()
+	a, b := startRoamingPair(t)
+	sendTo(t, b.URL(), "Q")
+	a.Stop()
+	eventually(t, `\n  a +away`, "peers", "-b", "b")
+	expect(t, exitDone, `has retired a`, "retire", "-f", "a")
+	const advice = `broker a is retired; .*host\.peers`
+	eventually(t, advice, "explain", "-b", "b")
+	b.Stop()
+	b.Restart()
+	eventually(t, advice, "explain", "-b", "b", "Q")
+	expect(t, exitFailed, advice, "health", "-b", "b")
 }

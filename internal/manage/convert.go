@@ -224,3 +224,9 @@ func groupsFor(r *access.Refusal) string {
 func RestartAdvice(broker string) string {
 	return "restart " + broker + ", which discards its non-persistent messages"
 }
+
+// RetiredPeerAdvice says what to do about a connector that may be dialling a retired broker.
+func RetiredPeerAdvice(name string) string {
+	return "broker " + name + " is retired; if this is its address, remove it from the network" +
+		" connector (host.peers, in the files of hopwire init)"
+}

@@ -253,6 +253,8 @@ type Bridge struct {
 	LastHopwire bool   `json:"lastHopwire,omitempty"`
 	// LoginRefused means that Error includes a refusal of the bridge's login.
 	LoginRefused bool `json:"loginRefused,omitempty"`
+	// RetiredPeer names a retired broker that the connector may be dialling in vain.
+	RetiredPeer string `json:"retiredPeer,omitempty"`
 }
 
 // Incoming is a one-way bridge from a peer to this broker.
@@ -427,6 +429,8 @@ type ExplanationOfWay struct {
 	NextTryMs int64  `json:"nextTryMs,omitempty"`
 	// LoginRefused means that Error includes a refusal of the bridge's login.
 	LoginRefused bool `json:"loginRefused,omitempty"`
+	// RetiredPeer names a retired broker that the connector may be dialling in vain.
+	RetiredPeer string `json:"retiredPeer,omitempty"`
 }
 
 // List is a slice that is [] rather than null in JSON when it is empty.

@@ -174,6 +174,7 @@ var statusKeys = map[string]map[string]string{
 		"lastPeer":     "While there is no link, the name of the last peer.",
 		"lastHopwire":  "Whether that was a Hopwire broker.",
 		"loginRefused": "Whether 'error' includes a refusal of the bridge's login.",
+		"retiredPeer":  "A retired broker that the connector may be dialling in vain.",
 	},
 	"Demand": {
 		"destination": "The destination that is forwarded.",

@@ -78,6 +78,7 @@ func (mg *management) wayOf(which string, r message.Reason, detail advice.Advice
 		w.State, w.Error, w.Attempt, w.NextTryMs = x.State, x.Error, x.Attempt, x.NextTryMs
 		w.SinceMs = x.SinceMs
 		w.LoginRefused = x.LoginRefused
+		w.RetiredPeer = mg.retiredPeerOf(&st)
 	}
 	if st.Accepted && isFixedInConnector(r) {
 		w.Apply = "the connector is " + st.Name + " in the file of " + w.Peer + "; unless that broker" +

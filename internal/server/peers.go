@@ -3,9 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
+	"hopwire/internal/bridge"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -62,6 +64,32 @@ func (mg *management) RetirePeer(ctx context.Context, name string) (*manage.Reti
 
 func retireAdvice(p *manage.KnownPeer) string {
 	return "if it is gone for good, run hopwire retire " + p.Name
+}
+
+// retiredPeerOf names the retired broker that a failing connector may be dialling, or returns "".
+// It runs on the loop.
+func (mg *management) retiredPeerOf(s *bridge.Status) string {
+	isFailing := s.Error != "" && (s.State == bridge.Backoff || s.State == bridge.Connecting)
+	if !isFailing || s.LoginRefused {
+		return ""
+	}
+	if s.LastPeer != "" {
+		if p := mg.b.core.KnownPeer(s.LastPeer); p.Cause == network.Removed {
+			return p.Name
+		}
+		return ""
+	}
+	// After a restart, nothing says whose address it is. A peer that is away is the likelier one.
+	var names []string
+	for _, p := range mg.b.core.KnownPeers() {
+		if p.State == network.PeerAway {
+			return ""
+		}
+		if p.Cause == network.Removed && !slices.Contains(names, p.Name) {
+			names = append(names, p.Name)
+		}
+	}
+	return strings.Join(names[:min(len(names), maxNamedPeers)], " or ")
 }
 
 // absentPeersOf says which messages of a destination wait for peers that are away, or returns "".

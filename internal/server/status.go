@@ -37,7 +37,9 @@ func (mg *management) bridges() []manage.Bridge {
 	var rows []manage.Bridge
 	var exits []peering.Exit
 	add := func(s bridge.Status, static []message.Destination) {
-		rows = append(rows, manage.FromBridge(s, mg.b.loop.Mono()))
+		row := manage.FromBridge(s, mg.b.loop.Mono())
+		row.RetiredPeer = mg.retiredPeerOf(&s)
+		rows = append(rows, row)
 		exits = append(exits, peering.Exit{ClientID: s.LocalClientID, Peer: s.LastPeer,
 			Connector: s.Name, Static: static,
 			Down: s.State != bridge.Running && s.State != bridge.Degraded})

@@ -181,6 +181,7 @@ export interface Applied {
   inDoubt: number;
   inFlight: number;
   notRetried: number;
+  rejected?: number;
   total: number;
   transacted: number;
   unreadable?: number;
@@ -233,6 +234,7 @@ export interface Bridge {
   reasons: ReasonCount[];
   received: number;
   reconnects: number;
+  retiredPeer?: string;
   silentMs?: number;
   sinceMs: number;
   state: string;
@@ -493,6 +495,7 @@ export interface ExplanationOfWay {
   nextTryMs?: number;
   peer?: string;
   reason: string;
+  retiredPeer?: string;
   sinceMs?: number;
   state?: string;
   text?: string;

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ const (
 	batchTime = 5 * time.Second
 	// heldTime is how long a queue may dispatch nothing before the hand-over moves on to the next.
 	heldTime = time.Second
+	// progressTime is the interval at which it says what it is waiting for.
+	progressTime = 3 * time.Second
 )
 
 // Options configure a hand-over.
@@ -47,7 +50,12 @@ type Options struct {
 	Timeout time.Duration
 	// Wait is how long to wait without progress for durable subscribers and for the peers' bridges.
 	Wait time.Duration
+	// Progress gets a line when the hand-over waits for something else. It may be nil.
+	Progress io.Writer
 }
+
+// subscription identifies a client's durable subscription.
+type subscription struct{ clientID, name string }
 
 // handOver is the state of one run.
 type handOver struct {
@@ -58,7 +66,10 @@ type handOver struct {
 	target    string // the peer that takes the queues; fixed, since only it can detect a resend
 	moved     int
 	failure   string // why the last round did not empty the queues
-	isRetired bool   // the peers have been told that it leaves
+	isRetired bool   // it has announced to its peers that it leaves
+
+	// subscriptions are those that have needed this broker at some time.
+	subscriptions map[subscription]bool
 }
 
 // Run hands the messages of a stopped broker to its peers. It prints what it moves and what stays
@@ -74,7 +85,7 @@ func Run(ctx context.Context, setup *server.Setup, o Options, out io.Writer) err
 	if err != nil {
 		return err
 	}
-	h := &handOver{Options: o, broker: b, out: out}
+	h := &handOver{Options: o, broker: b, out: out, subscriptions: map[subscription]bool{}}
 	err = h.run(ctx)
 	status, unknown := b.Status(long)
 	if err == nil && unknown == nil && len(remainder(status)) == 0 {
@@ -92,6 +103,7 @@ func (h *handOver) run(ctx context.Context) error {
 	long := context.WithoutCancel(ctx)
 	var last []string
 	changed := time.Now()
+	progress := progress{out: h.Progress, at: changed}
 	for ticks := time.Tick(pause); ; {
 		status, err := h.broker.Status(long)
 		if err != nil {
@@ -101,6 +113,7 @@ func (h *handOver) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		maps.Copy(h.subscriptions, ownSubscriptions(status))
 		h.failure = ""
 		if err := h.moveQueues(ctx, status, peers); err != nil {
 			h.failure = err.Error()
@@ -112,12 +125,45 @@ func (h *handOver) run(ctx context.Context) error {
 		if quiet := time.Since(changed); quiet >= h.Wait || len(last) == 0 && quiet >= settleTime {
 			return nil
 		}
+		progress.show(h.describeWait(left, awaited))
 		select {
 		case <-ticks:
 		case <-ctx.Done():
 			return nil
 		}
 	}
+}
+
+// progress prints what a hand-over is waiting for, at most once in progressTime.
+type progress struct {
+	out  io.Writer
+	last string
+	at   time.Time
+}
+
+func (p *progress) show(text string) {
+	if p.out == nil || text == "" || text == p.last || time.Since(p.at) < progressTime {
+		return
+	}
+	p.last = text
+	p.at = time.Now()
+	terminal.Fprintln(p.out, text)
+}
+
+// describeWait returns a line about the results of remainder and awaited, or "".
+func (h *handOver) describeWait(left, awaited []string) string {
+	switch {
+	case h.failure != "":
+		return "trying again: " + h.failure
+	case len(left) > 1:
+		return fmt.Sprintf("waiting for %s, and %d more", left[0], len(left)-1)
+	case len(left) == 1:
+		return "waiting for " + left[0]
+	case len(awaited) > 0:
+		return fmt.Sprintf("waiting up to %v, in case %s dials this broker", h.Wait,
+			strings.Join(awaited, " or "))
+	}
+	return ""
 }
 
 // awaited returns the peers whose inbound bridges have not reconnected yet. Such a peer may hold
@@ -226,6 +272,18 @@ func filledQueues(status *manage.Status) []manage.Destination {
 	})
 }
 
+func needsThisBroker(s *manage.Subscription) bool { return s.Peer == "" && !s.Elsewhere }
+
+func ownSubscriptions(status *manage.Status) map[subscription]bool {
+	own := map[subscription]bool{}
+	for i := range status.Subscriptions {
+		if s := &status.Subscriptions[i]; needsThisBroker(s) {
+			own[subscription{s.ClientID, s.Name}] = true
+		}
+	}
+	return own
+}
+
 // remainder returns a line for everything that the store still holds.
 func remainder(status *manage.Status) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -239,8 +297,7 @@ func remainder(status *manage.Status) (lines []string) {
 	}
 	for i := range status.Subscriptions {
 		s := &status.Subscriptions[i]
-		needsThisBroker := s.Peer == "" && !s.Elsewhere
-		if needsThisBroker || s.Size > 0 {
+		if needsThisBroker(s) || s.Size > 0 {
 			add("durable subscription %s of %s on %s: %s", s.Name, s.ClientID, s.Destination,
 				plural.Of(s.Size, "message"))
 		}
@@ -255,11 +312,17 @@ func remainder(status *manage.Status) (lines []string) {
 func (h *handOver) report(status *manage.Status) error {
 	terminal.Fprintf(h.out, "broker %s handed over %s\n", status.Broker,
 		plural.Of(h.moved, "queue message"))
+	for s := range ownSubscriptions(status) {
+		delete(h.subscriptions, s)
+	}
+	if n := len(h.subscriptions); n > 0 {
+		terminal.Fprintf(h.out, "it handed over %s\n", plural.Of(n, "durable subscription"))
+	}
 	left := remainder(status)
 	if len(left) == 0 {
 		terminal.Fprintln(h.out, "its store is empty")
 		if h.isRetired {
-			terminal.Fprintln(h.out, "its peers are told to retire it")
+			terminal.Fprintln(h.out, "its peers will retire it")
 		} else {
 			terminal.Fprintf(h.out, "no peer is linked; run hopwire retire %s on one of them\n",
 				status.Broker)

@@ -490,6 +490,8 @@ func describeWay(at string, w *manage.ExplanationOfWay) (text, why, fix string) 
 	case reason == message.BridgeDown && w.LoginRefused:
 		return text + " is down (" + w.Error + ")", "",
 			"correct the login of the network connector, or that user on the peer"
+	case reason == message.BridgeDown && w.RetiredPeer != "":
+		return text + " is down (" + w.Error + ")", "", manage.RetiredPeerAdvice(w.RetiredPeer)
 	case reason == message.BridgeDown && w.Error != "":
 		return text + " is down (" + w.Error + ")", "", fix
 	case reason == message.BridgeDown:

@@ -164,7 +164,8 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 		return Finding{}
 	case flow.Blocked == string(message.BridgeDown):
 		text, why, fix := describeWay(broker, &manage.ExplanationOfWay{Bridge: b.Name, Peer: peer,
-			Reason: flow.Blocked, State: b.State, Error: b.Error, LoginRefused: b.LoginRefused})
+			Reason: flow.Blocked, State: b.State, Error: b.Error, LoginRefused: b.LoginRefused,
+			RetiredPeer: b.RetiredPeer})
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
 		if b.Backlog > 0 {

@@ -84,6 +84,9 @@ func HealthOf(s *manage.Status) Health {
 		switch b := &s.Bridges[i]; {
 		case b.Accepted, b.State == bridge.Running.String(), b.State == manage.Discovering:
 		case b.State == bridge.Stopped.String() && !slices.ContainsFunc(b.Reasons, gaveUp):
+		case b.RetiredPeer != "":
+			add("bridge", "%s to %s is %s: %s; %s", b.Name, b.URI, b.State, b.Error,
+				manage.RetiredPeerAdvice(b.RetiredPeer))
 		default:
 			add("bridge", "%s to %s is %s: %s", b.Name, cmp.Or(b.Peer, b.URI), b.State,
 				cmp.Or(b.Error, b.Unseen, "not connected yet"))
