@@ -98,7 +98,8 @@ var forwardingReasons = []ReasonText{
 	{FedElsewhere, "an earlier broker has already delivered the message to this queue", "",
 		"A [virtual topic](../messaging/virtual-destinations.md) message from a peer is not added to" +
 			" the consumer queue again, because bridges carry that queue. The same holds for an MQTT" +
-			" [shared subscription](../protocols/mqtt.md#one-group-across-brokers)."},
+			" [shared subscription](../protocols/mqtt.md#one-group-across-brokers), and for the" +
+			" target of a composite or a mirror that an earlier broker's rule has fed."},
 	{Draining, "a drain of the messages has not finished",
 		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
 			" is gone",
