@@ -240,7 +240,9 @@ func replaces(later, open *roaming.Claim) bool {
 func (t *Table) judgeLogin(h *holder, c *roaming.Claim, from roaming.Route) {
 	switch {
 	case c.State != roaming.Connecting && from.Flooded:
-		// That connection may have closed since. If not, its broker answers this login's claim.
+		// That connection may have closed since. If not, its broker answers this login's claim, which
+		// it has missed if their link is new.
+		t.network.Answer(from, h.Claim)
 	case c.State != roaming.Connecting:
 		if !replaces(&h.Claim, c) { // else that broker closes its connection
 			h.rival = c.Connection
