@@ -20,8 +20,8 @@ import (
 // either a live route leads there or that advisory is new. So a broker learns of subscribers whose
 // broker is away, but none searches the older advisories for a path once the subscribers are gone.
 //
-// It moves to another live route only if that does not lengthen it. So durable routes always form a
-// tree, and brokers cannot keep each other's alive.
+// It moves to another live route only if that does not lengthen it, or if its peer has been
+// removed. So durable routes form a tree, and brokers cannot keep each other's alive.
 //
 // It ends only when its peer stops advertising it.
 //
@@ -350,13 +350,18 @@ func (c *routePlan) followRoutes() {
 				x.detour = d.path
 			}
 		case old.routed:
-		case offered && (!known || len(w.Path) <= len(old.Path)):
+		case offered && (!known || len(w.Path) <= len(old.Path) || c.isRemoved(old.via)):
 			w.Moved = known
 			c.far[d.Origin] = plannedRoute{DurableRoute: w, via: x, routed: true}
 		case known:
 			x.detour, c.unsettled = d.path, true
 		}
 	}
+}
+
+// isRemoved reports whether the peer of a next hop has left the network for good.
+func (c *routePlan) isRemoved(x *nextHop) bool {
+	return x.session == nil && c.group.local.KnownPeer(x.stored.Peer).Cause == network.Removed
 }
 
 // acceptOffers creates the durable routes to brokers that have none and no live route either.

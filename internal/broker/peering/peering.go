@@ -153,6 +153,7 @@ func New(d Deps, c Config) *Peering {
 	p.inquiries.open = map[uint64]openInquiry{}
 	p.detours = map[message.BrokerID]*detour{}
 	d.Channels.Closed.Add(p.failInquiries)
+	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)

@@ -89,7 +89,7 @@ func (v *diversion) Gate(time.Duration) message.Decision {
 // DecideEntry implements queue.Subscriber. A message that the peer may already have, and would
 // relay, is not diverted: its targets could get the peer's copy at any later time, when they no
 // longer recognise it. A message for the peer alone is safe, because the peer detects the
-// duplicate.
+// duplicate. A peer that has been removed relays nothing any more, so its messages go with the mark.
 func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
 	if v.drops(e) {
 		return message.Decision{}
@@ -98,8 +98,9 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 		return message.Refused(message.BridgeDown)
 	}
 	to := storedTargets(v.from, e)
-	if len(to) > 0 && (e.RedeliveryCount() > e.Message.RedeliveryCounter ||
-		to[0] == network.AllBrokers) {
+	wasSent := e.RedeliveryCount() > e.Message.RedeliveryCounter
+	mayBeRelayed := wasSent && v.p.peers.Peer(v.from.Metadata.Peer).Cause != network.Removed
+	if len(to) > 0 && (mayBeRelayed || to[0] == network.AllBrokers) {
 		return message.Refused(message.BridgeDown)
 	}
 	if network.HasBeyond(to) && slices.ContainsFunc(v.from.Metadata.Ways,
