@@ -64,6 +64,7 @@ type Consumer struct {
 	Got    int         // messages handled
 	browse func(*message.Message)
 	tail   *Tail
+	visit  *Visit // nil unless it is a durable subscriber
 }
 
 // Consume opens a consumer.
@@ -84,6 +85,10 @@ func (s *Consumer) Resume() *Consumer { return s.c.consumeAs(s.id, s.spec) }
 
 func (c *Client) consumeAs(id message.ConsumerID, spec ConsumerSpec) *Consumer {
 	s := &Consumer{c: c, spec: spec, last: message.LastDeliveredUnset, id: id}
+	if spec.Durable != "" {
+		key := network.DurableKey{ClientID: c.clientID(), Name: spec.Durable}
+		s.visit = c.w.ledger.visit(key, c.node)
+	}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
 	if all := c.w.consumers; len(all) == cap(all) { // seldom, so that a consumer costs little

@@ -56,10 +56,23 @@ func (n *Node) Discard() {
 		return
 	}
 	n.w.trace("%s: is gone", n.cfg.Name)
+	n.wentOnNewLink = n.hasNewLink()
 	n.Crash(false, 0)
 	n.loseDisk()
 	n.isGone = true
 }
+
+// hasNewLink reports whether the broker may still be telling a peer about its subscriptions.
+func (n *Node) hasNewLink() bool {
+	isNew := func(s *socket) bool { return n.w.now-s.opened < time.Second }
+	return slices.ContainsFunc(n.w.Links(), func(l Link) bool {
+		isOwn := l.To != nil && (l.From == n || l.To == n)
+		return isOwn && slices.ContainsFunc(n.w.cable(l.From.Name(), l.To.Name()).sockets, isNew)
+	})
+}
+
+// WentOnNewLink reports whether the broker was discarded in the first second of a link.
+func (n *Node) WentOnNewLink() bool { return n.wentOnNewLink }
 
 // IsGone reports whether the broker has been discarded.
 func (n *Node) IsGone() bool { return n.isGone }

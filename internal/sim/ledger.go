@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 )
 
@@ -62,6 +63,7 @@ type Delivery struct {
 	Application string // the name of the client
 	Consumer    message.ConsumerID
 	Durable     string        // the name of its subscription
+	Visit       *Visit        // nil unless Durable is set
 	Dispatched  time.Duration // when the broker sent it
 	At          time.Duration
 	Redelivery  int32
@@ -80,7 +82,8 @@ type historyKey struct {
 
 // Ledger is the world's own record of all messages, independent of the brokers.
 type Ledger struct {
-	moved []message.ConnectionID // those that have failed over to another broker
+	visits map[network.DurableKey]*Visit // the latest of each subscription
+	moved  []message.ConnectionID        // those that have failed over to another broker
 
 	w         *World
 	histories map[historyKey]*History
@@ -243,7 +246,7 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	x := &Delivery{History: h, Node: s.c.node, Client: cmp.Or(s.c.fixedID, s.c.name),
 		Application: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
-		Durable: s.spec.Durable, Dispatched: l.underway[d]}
+		Durable: s.spec.Durable, Visit: s.visit, Dispatched: l.underway[d]}
 	delete(l.underway, d)
 	l.request(s.spec.From)
 	h.Deliveries = append(h.Deliveries, x)

@@ -69,12 +69,15 @@ type Node struct {
 	disturbed  time.Duration // when a fault of its disk last began or ended
 	limited    bool          // its disk has a capacity
 	stopping   bool
-	keptDown   bool                   // see KeepDown
-	isGone     bool                   // see Discard
-	births     []time.Duration        // see BornBefore
-	locked     bool                   // it refuses the login of bridges
-	options    broker.Options         // the options that are the same at every start
-	acks       map[historyKey]lateAck // used with AckLag
+	keptDown   bool // see KeepDown
+	isGone     bool // see Discard
+
+	wentOnNewLink bool
+
+	births  []time.Duration        // see BornBefore
+	locked  bool                   // it refuses the login of bridges
+	options broker.Options         // the options that are the same at every start
+	acks    map[historyKey]lateAck // used with AckLag
 
 	busyCrashes []busyCrash
 }

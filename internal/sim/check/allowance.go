@@ -15,7 +15,6 @@ const (
 	UnknownSubscriber Allowance = "missed: no broker on its way had heard of the subscription"
 	NoPersistence     Allowance = "lost: a broker without a store ended"
 	ExpiredWithoutDLQ Allowance = "lost: it expired, and no dead letter queue keeps it"
-	SubscriptionLost  Allowance = "missed: the subscription was on a lost disk"
 	DiskLost          Allowance = "lost: it was on a lost disk, or in a restored backup"
 	LostByActiveMQ    Allowance = "lost: ActiveMQ deleted it or let it run out of hops"
 
@@ -28,6 +27,8 @@ const (
 	RequestResent    Allowance = "twice: a requester repeated it on another broker"
 	RecordsLost      Allowance = "twice: a broker on its way lost its disk"
 	MovedInAFault    Allowance = "twice, with the mark: its subscriber moved during a fault"
+	VisitUnheard     Allowance = "twice: its subscriber came to a broker and left, in one partition"
+	Orphaned         Allowance = "left in an orphan: its peer died on a new link, or with another disk"
 	TwoInstances     Allowance = "twice: a fault let two applications use one client id"
 	MarkForgotten    Allowance = "unmarked: a broker ended that has persistJMSRedelivered=false"
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"

@@ -20,8 +20,7 @@ func mayBeLost(h *sim.History) Allowance {
 	if h.Forfeit {
 		return LostByActiveMQ
 	}
-	isJobLost := h.Delay > 0 && h.At.LostDiskSince(h.Sent)
-	if h.OnLostDisk || h.Restored || isJobLost {
+	if h.OnLostDisk || h.Restored || isJobLost(h) {
 		return DiskLost
 	}
 	for _, n := range h.Visited {
@@ -33,6 +32,19 @@ func mayBeLost(h *sim.History) Allowance {
 		}
 	}
 	return ""
+}
+
+// isJobLost reports whether a broker has lost the disk on which it has scheduled a message. That is
+// the sender's broker or, if that has no scheduler, a later one.
+func isJobLost(h *sim.History) bool {
+	hasLostJobs := func(n *sim.Node) bool { return n.Schedules() && n.LostDiskSince(h.Sent) }
+	switch {
+	case h.Delay == 0:
+		return false
+	case h.At.Schedules():
+		return hasLostJobs(h.At)
+	}
+	return slices.ContainsFunc(h.Visited, hasLostJobs)
 }
 
 // keepsExpired reports whether a broker moves a destination's expired messages to a dead letter
@@ -165,7 +177,7 @@ func (c subscriptionChecker) end() {
 			if !mustArrive(h) || h.Expires || reached(h, s) {
 				continue
 			}
-			if why := c.mesh.mayMiss(h, s); why != "" {
+			if why := c.mesh.mayMiss(h); why != "" {
 				c.allowed[why]++
 				continue
 			}

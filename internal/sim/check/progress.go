@@ -30,7 +30,7 @@ func (m *Monitor) requireProgress(at *sim.Node) {
 	p := &progress{gathering: m.newGathering(SettleOptions{At: at})}
 	m.w.Run(reconnectTime) // a silent link is noticed within this time, too
 	m.await(p.heldBacklog)
-	if queue, ok := m.usedQueue(); ok {
+	if queue, ok := m.usedQueue(); ok && p.takesSends(queue) {
 		p.probe(queue, healthy)
 		m.await(p.missingProbe)
 		m.await(p.heldBacklog)
@@ -73,8 +73,22 @@ func (p *progress) awaitsLostPeer(b backlog) bool {
 		isOwn := l.From == b.node || l.To == b.node
 		return isOwn && l.To != nil && p.w.KeptApart(l.From, l.To)
 	}
-	return slices.Equal(b.waits, []message.Reason{message.InDoubt}) &&
-		slices.ContainsFunc(p.w.Links(), isLost)
+	isOnlyInDoubt := slices.Equal(b.waits, []message.Reason{message.InDoubt}) || b.isFullOfDoubts()
+	return isOnlyInDoubt && slices.ContainsFunc(p.w.Links(), isLost)
+}
+
+// isFullOfDoubts reports whether messages in doubt have used up the user's storeLimit. The second
+// reason is that of the sends which must therefore wait.
+func (b backlog) isFullOfDoubts() bool {
+	return slices.Equal(b.waits, []message.Reason{message.InDoubt, message.DestinationFull})
+}
+
+// takesSends reports whether no broker must block the sends to a queue while the fault lasts.
+func (p *progress) takesSends(queue message.Destination) bool {
+	backlogs, _ := p.remaining()
+	return !slices.ContainsFunc(backlogs, func(b backlog) bool {
+		return b.dest == queue && b.isFullOfDoubts()
+	})
 }
 
 // probe sends new messages on each broker that has a route to the consumer.

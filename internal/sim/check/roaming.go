@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/broker/inspect"
 	"hopwire/internal/sim"
 )
 
@@ -20,8 +19,6 @@ type mesh struct {
 	disturbed time.Duration
 	// informed is when a broker with a new or restored store knew all subscriptions at the latest.
 	informed map[birth]time.Duration
-	// renewed is when all brokers knew again a subscription that was on a lost disk.
-	renewed map[lostSubscription]time.Duration
 	// contested is since when a client id has had two connections.
 	contested map[string]time.Duration
 }
@@ -31,14 +28,9 @@ type birth struct {
 	at time.Duration
 }
 
-type lostSubscription struct {
-	client string
-	at     time.Duration
-}
-
 func newMesh(x baseChecker) *mesh {
 	m := &mesh{baseChecker: x, informed: map[birth]time.Duration{},
-		renewed: map[lostSubscription]time.Duration{}, contested: map[string]time.Duration{}}
+		contested: map[string]time.Duration{}}
 	for _, n := range x.w.Nodes() {
 		m.informed[birth{n, n.BornBefore(m.w.Now())}] = 0
 	}
@@ -72,27 +64,6 @@ func (m *mesh) poll() {
 			m.informed[b] = now
 		}
 	}
-	for _, loss := range m.w.Ledger().DiskLosses() {
-		for _, b := range loss.Backlogs {
-			if b.Subscription == nil {
-				continue
-			}
-			lost := lostSubscription{b.Subscription.ClientID, loss.At}
-			if m.renewed[lost] == 0 && m.isSubscribed(lost.client) {
-				m.renewed[lost] = now
-			}
-		}
-	}
-}
-
-// isSubscribed reports whether a client has had a durable subscription open for the hearingTime.
-func (m *mesh) isSubscribed(client string) bool {
-	return slices.ContainsFunc(m.w.Nodes(), func(n *sim.Node) bool {
-		return n.Up() && slices.ContainsFunc(n.Core().Subscriptions(),
-			func(s inspect.SubscriptionStatus) bool {
-				return s.ClientID == client && s.Consumer != "" && s.Since >= hearingTime
-			})
-	})
 }
 
 // checkClientIDs requires that only a fault lets two applications consume under one client id.
@@ -137,23 +108,44 @@ func (m *mesh) wasDisturbed(h *sim.History) bool {
 }
 
 // mayMiss returns why a queue or a subscription may miss a topic's message, or "".
-func (m *mesh) mayMiss(h *sim.History, s sink) Allowance {
+func (m *mesh) mayMiss(h *sim.History) Allowance {
 	if m == nil {
 		return ""
 	}
 	if informed, ok := m.informed[birth{h.At, h.At.BornBefore(h.Sent)}]; !ok || h.Sent < informed {
 		return UnknownSubscriber
 	}
-	for _, loss := range m.w.Ledger().DiskLosses() {
-		renewed := m.renewed[lostSubscription{s.client, loss.At}]
-		hadIt := slices.ContainsFunc(loss.Backlogs, func(b sim.Backlog) bool {
-			return b.Subscription != nil && b.Subscription.ClientID == s.client
-		})
-		if hadIt && h.Sent >= loss.At && (renewed == 0 || h.Sent < renewed) {
-			return SubscriptionLost
+	return ""
+}
+
+// mayOrphan reports whether the messages for a peer that is gone may stay in an orphan, because no
+// broker can tell that they are for nobody. The peer may have died before it had named all its
+// subscribers, or have been the only way to those on another lost disk. The subscribers that exist
+// must get the messages all the same.
+func (m *mesh) mayOrphan(peer string) bool {
+	if m == nil {
+		return false
+	}
+	n := m.w.Node(peer)
+	if n == nil || !n.IsGone() {
+		return false
+	}
+	return n.WentOnNewLink() || slices.ContainsFunc(m.w.Ledger().DiskLosses(),
+		func(loss sim.DiskLoss) bool { return loss.Node != n })
+}
+
+// end counts the orphans that mayOrphan has allowed.
+func (m *mesh) end() {
+	for _, n := range m.w.Nodes() {
+		if !n.Up() {
+			continue
+		}
+		for _, s := range n.Core().Subscriptions() {
+			if s.Size > 0 && m.mayOrphan(s.Peer) {
+				m.allowed[Orphaned]++
+			}
 		}
 	}
-	return ""
 }
 
 // mayRepeat returns why a subscriber that roams may get a message again, or "".
@@ -163,8 +155,20 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 		return ""
 	case earlier.Application != d.Application:
 		return TwoInstances
+	case d.Redelivery == 0 && isUnheardOf(earlier, d):
+		return VisitUnheard
 	case d.Redelivery > 0 || earlier.Redelivery > 0: // acknowledgements become durable in any order
 		return MovedInAFault
 	}
 	return ""
+}
+
+// isUnheardOf reports whether a subscriber had a message on a broker that was cut off both when it
+// came and when it left. To the other brokers, such a run is the same as one in which that broker
+// is dead and nobody has had the message. They must not mark it in that one.
+func isUnheardOf(earlier, d *sim.Delivery) bool {
+	cameUnheard := slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
+		return n == d.Node || slices.Contains(d.Path, n.ID())
+	})
+	return cameUnheard && slices.Contains(d.Visit.CutOff, earlier.Node)
 }

@@ -205,14 +205,19 @@ func (c redeliveryChecker) delivered(d *sim.Delivery) {
 	forgets := func(n *sim.Node) bool {
 		return n.Policy(h.Dest).ForgetsDeliveries && n.EndedSince(h.Origin.Sent)
 	}
+	isExcusedBy := func(why Allowance) bool {
+		return slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool {
+			return sameSink(o, d) && c.mesh.mayRepeat(o, d) == why
+		})
+	}
 	switch {
 	case !isRepeated || !exactlyOnce(d):
 	case lostRecords(h.Origin):
 		c.allowed[RecordsLost]++
-	case slices.ContainsFunc(h.Deliveries, func(o *sim.Delivery) bool {
-		return sameSink(o, d) && c.mesh.mayRepeat(o, d) == TwoInstances
-	}):
+	case isExcusedBy(TwoInstances):
 		c.allowed[TwoInstances]++
+	case isExcusedBy(VisitUnheard):
+		c.allowed[VisitUnheard]++
 	case slices.ContainsFunc(h.Origin.Visited, forgets):
 		c.allowed[MarkForgotten]++
 	default:

@@ -34,6 +34,7 @@ func Shrink(ctx context.Context, lines Script, v check.Violation, o script.Optio
 	s.roams = slices.ContainsFunc(lines, func(command string) bool {
 		return strings.HasPrefix(command, "guarantees roaming")
 	})
+	s.keepNetwork = s.keepNetwork || s.roams // no client can roam between brokers without links
 	s.shows = func(lines Script) (Script, bool) {
 		if tries++; tries > maxTries || ctx.Err() != nil {
 			return nil, false
