@@ -94,6 +94,14 @@ type Network struct {
 	FollowDevices  string // auto, true or false
 }
 
+// FollowsDevices reports whether MQTT sessions cross the connector, as in package bridge/options.
+func (n *Network) FollowsDevices() bool {
+	if n.FollowDevices != "auto" {
+		return n.FollowDevices == "true"
+	}
+	return !n.StaticBridge && len(n.Dynamic)+len(n.Static)+len(n.Excluded) == 0
+}
+
 // LinkTo returns the link to an address that the Agent has discovered.
 func (n *Network) LinkTo(u URI) Link {
 	u.Options = n.Discovered

@@ -47,6 +47,9 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 		}
 	}
 	for _, n := range c.Networks {
+		if c.RoamingClients && n.FollowsDevices() {
+			n.FollowDevices = "true" // the exclusion would turn "auto" off
+		}
 		n.Excluded = append(n.Excluded, config.NetworkDestination{
 			Destination: message.Destination{Kind: message.Queue, Name: ">"}})
 	}

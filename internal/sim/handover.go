@@ -18,6 +18,9 @@ func (n *Node) StartLastRun() {
 	n.options.FollowDurable = min(n.options.FollowDurable, lastRunFollowTime)
 	for i := range n.connectors {
 		o := &n.connectors[i]
+		if n.options.RoamingClients && o.FollowsDevices() {
+			o.FollowDevices = "true"
+		}
 		o.Excluded = append(slices.Clone(o.Excluded), message.Destination{Kind: message.Queue, Name: ">"})
 	}
 	n.Start()

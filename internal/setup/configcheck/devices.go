@@ -25,20 +25,12 @@ func (r *Report) checkDevices(tooShort map[*config.Network][]*topology.Bridge) {
 	}
 	for _, n := range r.network.Nodes {
 		for _, c := range n.Networks {
-			oneHop := !c.Routed && c.ConsumerTTL == 1 && followsDevices(c)
+			oneHop := !c.Routed && c.ConsumerTTL == 1 && c.FollowsDevices()
 			if oneHop && (tooShort[c] != nil || leadsOn[c]) {
 				r.reportDevicesStay(c)
 			}
 		}
 	}
-}
-
-// followsDevices is options.Options.FollowsDevices.
-func followsDevices(c *config.Network) bool {
-	if !strings.EqualFold(c.FollowDevices, "auto") {
-		return strings.EqualFold(c.FollowDevices, "true")
-	}
-	return !c.StaticBridge && len(c.Dynamic)+len(c.Static)+len(c.Excluded) == 0
 }
 
 func servesMQTT(n *topology.Node) bool {
