@@ -48,11 +48,16 @@ const PartPrefix = "MOVED:"
 type SubscriberSum uint64
 
 // SumOf returns the sum of some subscriptions. A part counts as the subscription that it is for.
+// The part of an MQTT subscription has only the filter in its name, so the QoS does not count.
 func SumOf(keys []DurableKey) (sum SubscriberSum) {
 	seen := make(map[DurableKey]bool, len(keys))
 	for _, k := range keys {
 		if numbered, isPart := strings.CutPrefix(k.Name, PartPrefix); isPart {
 			_, k.Name, _ = strings.Cut(numbered, ":")
+		} else if filter, ok := strings.CutPrefix(k.Name, "AT_LEAST_ONCE:"); ok {
+			k.Name = filter
+		} else {
+			k.Name = strings.TrimPrefix(k.Name, "EXACTLY_ONCE:")
 		}
 		if !seen[k] {
 			seen[k] = true
