@@ -170,10 +170,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Advisories: b.advisories, Channels: b.channels, Roaming: devices, Clients: clients},
 		peering.Config{MonitorSplits: o.MonitorSplits,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
-	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
-		Conns: b.conns, Network: devices, Handovers: b.Peering},
-		mqttsession.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable})
-	b.followSubscribers(clients, o)
+	b.createSessions(devices, clients, o)
 	b.retained = retained.New(retained.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Peers: b.peers, Channels: b.channels, Consumers: b.consumers, Ingress: b.ingress})
 	b.sharing = sharing.New(sharing.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
@@ -210,13 +207,16 @@ func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
 	return roaming.New(b.rt, b.channels, scope)
 }
 
-// followSubscribers creates the tables of that network.
-func (b *Broker) followSubscribers(clients *roaming.Network, o *Options) {
-	b.subscribers = mqttsession.NewSubscribers(mqttsession.Deps{Runtime: b.rt, Journal: b.journal,
-		Dests: b.dests, Conns: b.conns, Access: b.access, Network: clients, Handovers: b.Peering},
-		mqttsession.Config{FollowTimeout: o.FollowDurable, LastRun: o.LastRun,
-			RejectsDurables: o.RejectDurableConsumers},
-		func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) })
+// createSessions creates the tables of both networks.
+func (b *Broker) createSessions(devices, clients *roaming.Network, o *Options) {
+	deps := mqttsession.Deps{Runtime: b.rt, Journal: b.journal, Dests: b.dests, Conns: b.conns,
+		Access: b.access, Network: devices, Handovers: b.Peering,
+		Advertise: func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) }}
+	cfg := mqttsession.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable,
+		LastRun: o.LastRun, RejectsDurables: o.RejectDurableConsumers}
+	b.mqtt = mqttsession.New(deps, cfg)
+	deps.Network = clients
+	b.subscribers = mqttsession.NewSubscribers(deps, cfg, b.mqtt)
 	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())
 	b.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		if d := c.Durable(); d != nil {

@@ -50,6 +50,7 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 	before := h.lineage
 	offers := s.usableOffers(x)
 	s.mergeEnded(offers...)
+	s.dropPresumed(offers...)
 	own := &offer{Stamp: h.Stamp, Taken: h.Taken}
 	// The session's own state competes with the offers by its stamp.
 	hasBeenElsewhere := len(offers) > 0 || h.left()
@@ -81,7 +82,7 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 		s.resumeArrival(nil)
 		return resumed
 	}
-	slices.SortStableFunc(offers, func(a, b *offer) int { return cmp.Compare(a.Stamp, b.Stamp) })
+	slices.SortStableFunc(offers, compareOffers)
 	latest := offers[len(offers)-1]
 	if latest == own && !before.left() {
 		// The client was here last. The others are older copies, whose messages have no place in the
@@ -102,6 +103,17 @@ func (s *Session) takeOver(x *claim, resumed bool) (present bool) {
 		return !s.hasQoS2() && !s.lacksListedTopic()
 	}
 	return true
+}
+
+// compareOffers orders offers by age. A stand-in comes before the session whose stamp it has.
+func compareOffers(a, b *offer) int {
+	switch {
+	case a.Stamp != b.Stamp || a.Partial == b.Partial:
+		return cmp.Compare(a.Stamp, b.Stamp)
+	case a.Partial:
+		return -1
+	}
+	return 1
 }
 
 func (s *Session) hasQoS2() bool {
@@ -147,9 +159,10 @@ func (s *Session) accepts(o *offer) bool {
 func (s *Session) inherit(offers []*offer, own *offer, before *lineage) {
 	h, latest := &s.header, offers[len(offers)-1]
 	h.Expiry = latest.Expiry // the session must be stored, whatever its new connection asks for
+	h.Partial = latest.Partial
 	s.save()
 	if latest != own {
-		s.replaceState(latest, own.Taken)
+		s.replaceState(latest, own.Taken && !latest.Partial)
 	}
 	var sources []source
 	for _, o := range offers {
@@ -221,6 +234,7 @@ func (s *Session) adopt(offered *Subscription) *Subscription {
 	}
 	if old != nil {
 		sub.Stamp = max(sub.Stamp, old.Stamp)
+		sub.Presumed = min(sub.Presumed, old.Presumed)
 	}
 	s.set(sub)
 	return s.subscriptions[sub.Filter]
@@ -278,6 +292,7 @@ func (s *Session) acceptLate(o *offer) {
 	if s.jms != nil {
 		o.dropForeignEnds(h.User)
 	}
+	s.dropPresumed(o)
 	s.mergeEnded(o)
 	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
 		s.keepOnly(definitionOf(sub), o)

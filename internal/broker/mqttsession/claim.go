@@ -13,6 +13,10 @@ import (
 // maxAttempts limits how often a connect repeats its claim because another clock is ahead.
 const maxAttempts = 3
 
+// noConnection is a roaming.Claim.Will that matches no will's topic. The claim of an adopted
+// session has it, so that the will of the client's last connection is still published.
+const noConnection = 1
+
 // lineage is the part of a header that relates a session to those of its client on other brokers.
 type lineage struct {
 	Login string        `json:"login,omitempty"` // the user, with or without an authorizer
@@ -35,6 +39,11 @@ type lineage struct {
 	LeftAt int64 `json:"leftAt,omitempty"`
 	// Taken means that a successor has stored the subscriptions, which may be outdated here.
 	Taken bool `json:"taken,omitempty"`
+
+	// Adopted means that Stamp is not that of a connection: an MQTT session has come without its
+	// client. Partial means that it was rebuilt from listings; see kept_device.go.
+	Adopted bool `json:"adopted,omitempty"`
+	Partial bool `json:"partial,omitempty"`
 
 	// Unsettled means that another broker may have an older copy of the session; see history.go.
 	Unsettled bool `json:"unsettled,omitempty"`
@@ -59,7 +68,7 @@ type claim struct {
 	doubt  bool          // as in roaming.Network.Flood
 
 	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
-	kept      []*offer      // in Subscribers; see kept.go
+	kept      []*offer      // see kept.go
 	contested bool          // another broker has said that the session is connected there
 }
 
@@ -75,6 +84,9 @@ func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
 		x.beaten = s.header.latest()
 		x.Born = s.header.Born
 		x.Native = s.header.native()
+	}
+	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
+		x.beaten = max(x.beaten, l.Stamp)
 	}
 	x.Stamp = t.network.NextStamp(x.beaten)
 	if r.CleanStart {
@@ -150,12 +162,16 @@ func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
 		c = s.claim()
 		held = true
 	}
-	kept := t.directory.keptListings(clientID, "")
-	if len(kept) == 0 || t.network.Scope() != roaming.Clients {
+	kept := t.directory.keptOfAnyLogin(clientID)
+	if held || !t.isMQTT() {
+		kept = withLogin(kept, c.Login)
+	}
+	if len(kept) == 0 || !t.outlivesBrokers() {
 		return c, held
 	}
 	if !held { // a later session answers this, as it would answer an old copy
-		c = roaming.Claim{ClientID: clientID, State: roaming.Left, Stamp: kept[0].Stamp}
+		c = roaming.Claim{ClientID: clientID, Login: kept[0].Login, State: roaming.Left,
+			Stamp: kept[0].Stamp}
 	}
 	c.For = kept[0].peer
 	return c, true
@@ -173,6 +189,8 @@ func (s *Session) claim() roaming.Claim {
 	}
 	if s.will != nil {
 		c.Will = roaming.WillTopic(s.will.Message)
+	} else if h.Adopted && !h.left() {
+		c.Will = noConnection
 	}
 	if h.left() {
 		c.State = roaming.Left

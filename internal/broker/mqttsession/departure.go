@@ -147,6 +147,7 @@ func (s *Session) describe(o *offer) {
 	o.Ended = maps.Clone(s.ended)
 	o.Generation = s.header.Generation
 	o.Asks = true
+	o.Partial = s.header.Partial
 	if s.jms != nil {
 		o.User = s.header.User
 		o.Marks = true
@@ -169,6 +170,7 @@ func (s *Session) describe(o *offer) {
 func (s *Subscription) portable() *Subscription {
 	sub := new(*s)
 	sub.Parts = nil
+	sub.Made = 0
 	sub.Reads = nil
 	sub.KeepQueue = false
 	return sub
@@ -315,6 +317,9 @@ func (s *Session) handOver(sub *Subscription, to successor) bool {
 		// gets what is published, but the offer lists it among the frozen ones.
 		isMain := durable.Key.Name == sub.Durable
 		only := d.pull.Only
+		if only != nil && only.Kept && s.jms == nil { // a stand-in shares its stamp with that source
+			isMain = false
+		}
 		awaited := only != nil && (only.Stamp == stamps[i] || (isMain && only.Stamp == s.header.Stamp))
 		if awaited && durable.Copying {
 			d.due[durable] = math.MaxInt64
@@ -394,7 +399,8 @@ const (
 func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 	d := s.departure
 	loop.Stop(&d.timer)
-	if slices.ContainsFunc(s.Subscriptions(), func(x *Subscription) bool { return x.Queue != "" }) {
+	hasQueue := func(x *Subscription) bool { return x.Queue != "" }
+	if !s.t.cfg.LastRun && slices.ContainsFunc(s.Subscriptions(), hasQueue) {
 		return
 	}
 	d.timer = s.t.rt.After(wait, func() {
@@ -435,6 +441,9 @@ func (s *Session) endWhenEmpty() {
 		loop.Stop(&d.timer)
 		d.timer = s.t.rt.After(wait, s.endWhenEmpty)
 		return
+	}
+	for _, sub := range s.subscriptions {
+		sub.KeepQueue = true // in a last run, hopwire hand-over moves its messages
 	}
 	s.t.rt.Count(message.Followed)
 	s.t.end(s)

@@ -40,11 +40,15 @@ type directory struct {
 	active bool
 	relays bool // this broker has had two neighbours at the same time
 	review spareReview
+	// sibling is the directory of the broker's other table. Both share network durable subscriptions.
+	sibling *directory
 
 	// These let neighbours see that the store is an older one; see subscriber_restore.go.
-	run    uint64        // random
-	stored roaming.Stamp // the highest that the store has had at the start
-	erased roaming.Stamp // the highest of the sessions that have ended, and so have no record
+	run       uint64        // random
+	stored    roaming.Stamp // the highest that the store has had at the start
+	erased    roaming.Stamp // the highest that may be in no session's record
+	synced    roaming.Stamp // in MQTT: the highest that is known to be on disk
+	isSyncing bool
 	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
 	wasEmptied bool
 }
@@ -74,6 +78,8 @@ type peerEntry struct {
 
 	// Run is listMark.Run of its last list.
 	Run uint64 `json:"run,omitempty"`
+	// Synced is its latest directory.synced.
+	Synced roaming.Stamp `json:"synced,omitempty"`
 
 	spare     []*dest.Durable   // those that its last review has found to have spare copies
 	release   func()            // nil unless its messages are held until its list begins
@@ -89,10 +95,12 @@ type listing struct {
 	holds
 	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
 	After int64 `json:"after"`
-	// Listed is the Stamp that the neighbour has sent. Its later claims raise only Stamp.
+	// Listed is the Stamp, or in MQTT the Made, that the neighbour has sent. Claims raise only Stamp.
 	Listed roaming.Stamp `json:"listed,omitempty"`
 	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
+	// Fed means that Group has got the kept messages on this broker; see feedGroups.
+	Fed bool `json:"fed,omitempty"`
 	// Forgotten means that the neighbour has returned with an older store.
 	Forgotten bool `json:"forgotten,omitempty"`
 
@@ -123,12 +131,13 @@ type holds struct {
 	Left  bool          `json:"left,omitempty"`
 	Gone  bool          `json:"gone,omitempty"`
 
-	// The rest lets the neighbour continue a subscription of Subscribers. It is sent from 0.6.0 on.
+	// The rest lets the neighbour continue the subscription. It is sent from 0.6.0 on.
 	Subscribed roaming.Stamp `json:"subscribed,omitempty"` // Subscription.Stamp, and never 0
 	Selector   string        `json:"selector,omitempty"`
 	NoLocal    bool          `json:"noLocal,omitempty"`
 	User       string        `json:"user,omitempty"`  // as in offer
 	Owner      string        `json:"owner,omitempty"` // as in offer
+	Device     deviceHolds   `json:"device,omitzero"`
 }
 
 // listMark is a note about all sessions of its sender.
@@ -137,9 +146,10 @@ type listMark struct {
 	Begins bool `json:"begins,omitempty"`
 	Ends   bool `json:"ends,omitempty"`
 	Relays bool `json:"relays,omitempty"`
-	// Run and Stored are as in directory. They come with Begins, from 0.6.0 on.
+	// Run, Stored and Synced are as in directory. They come with Begins, from 0.6.0 on.
 	Run    uint64        `json:"run,omitempty"`
 	Stored roaming.Stamp `json:"stored,omitempty"`
+	Synced roaming.Stamp `json:"synced,omitempty"`
 }
 
 // announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
@@ -167,16 +177,25 @@ func (s *Session) announceAll() {
 	}
 }
 
+// announceChange is for a change of the header that only the listings of roamingClients show.
+func (s *Session) announceChange() {
+	if s.t.outlivesBrokers() {
+		s.announceAll()
+	}
+}
+
 func (s *Session) holdsNote(sub *Subscription) []byte {
 	h := &s.header
 	x := &holds{Topic: sub.Topic, Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
 		Gone: s.subscriptions[sub.Filter] == nil}
-	if s.t.network.Scope() == roaming.Clients && !x.Gone {
+	mayContinue := s.jms != nil || (h.Expiry > 0 && !h.Provisional)
+	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
 		x.Subscribed = max(sub.Stamp, someStamp)
 		x.Selector = sub.Selector
 		x.NoLocal = sub.NoLocal
 		x.User = h.User
-		x.Owner = s.encodedOwner()
+		x.Owner = s.encodedOwner(sub)
+		x.Device = s.deviceHolds(sub)
 	}
 	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
 }
@@ -222,7 +241,7 @@ func (d *directory) lose(peer message.BrokerID) {
 	p.Lost = d.t.rt.Wall()
 	d.putPeer(peer)
 	p.endHold()
-	if d.t.network.Scope() != roaming.Clients {
+	if !d.t.outlivesBrokers() {
 		return
 	}
 	d.t.rt.Soon(func() { // when its bridge has taken back the unconfirmed messages
@@ -268,10 +287,10 @@ func compareListings(a, b *listing) int {
 		cmp.Compare(a.Group, b.Group), cmp.Compare(a.peer, b.peer))
 }
 
-// keptClientIDs returns the sessions that absent neighbours have listed, in Subscribers.
+// keptClientIDs returns the sessions that absent neighbours have listed, with roamingClients.
 func (d *directory) keptClientIDs() (all []string) {
 	for id, p := range d.peers {
-		if d.t.network.Scope() == roaming.Clients && d.isAbsent(id) {
+		if d.t.outlivesBrokers() && d.isAbsent(id) {
 			for l := range p.listings {
 				all = append(all, l.ClientID)
 			}
@@ -337,15 +356,20 @@ func (d *directory) peer(id message.BrokerID) *peerEntry {
 	return d.peers[id]
 }
 
-// noted handles a note with Holds or List, and reports whether it is valid.
+// noted handles a note with Holds, List or Synced, and reports whether it is valid.
 func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
+	if d.t.isMQTT() && !d.t.outlivesBrokers() { // the neighbour may have the setting
+		n.stripListing()
+	}
 	switch {
 	case len(from.Path) != 1:
 		return false
 	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
 	case n.List != nil:
 		d.onMark(from.Broker(), n.List)
-	case !n.Holds.valid():
+	case n.Synced != 0:
+		d.onSynced(from.Broker(), n.Synced)
+	case !n.Holds.valid(), !d.t.isMQTT() && n.Holds.Device.Filter != "":
 		return false
 	default:
 		d.onHolds(from.Broker(), n)
@@ -353,9 +377,27 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 	return true
 }
 
+// stripListing removes what only a broker with roamingClients acts on.
+func (n *note) stripListing() {
+	if n.List != nil {
+		n.List.Run = 0
+	}
+	if h := n.Holds; h != nil {
+		*h = holds{Topic: h.Topic, Group: h.Group, Stamp: h.Stamp, Left: h.Left, Gone: h.Gone}
+	}
+}
+
 func (h *holds) valid() bool {
 	return dest.CheckName(message.Destination{Kind: message.Topic, Name: h.Topic}) == nil &&
-		h.Stamp.Valid() && h.Subscribed.Valid()
+		h.Stamp.Valid() && h.Subscribed.Valid() && h.validForDevice()
+}
+
+// listed returns the value of listing.Listed.
+func (h *holds) listed() roaming.Stamp {
+	if h.Device.Filter != "" {
+		return h.Device.Made
+	}
+	return h.Stamp
 }
 
 func (d *directory) onMark(peer message.BrokerID, m *listMark) {
@@ -419,7 +461,7 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 			return
 		}
 		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
-			Listed: n.Holds.Stamp, peer: peer}
+			Listed: n.Holds.listed(), peer: peer}
 		d.add(l)
 		d.putListing(l)
 	}
@@ -429,7 +471,7 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 	}
 	if l.holds != *n.Holds || l.Forgotten || isOlder {
 		l.holds = *n.Holds
-		l.Listed = l.Stamp
+		l.Listed = l.listed()
 		l.Forgotten = false
 		l.Taken = false
 		d.putListing(l)
@@ -457,13 +499,16 @@ func (d *directory) remove(l *listing) {
 	}
 }
 
+// isListed is false for a listing that has been removed.
+func (d *directory) isListed(l *listing) bool { return d.byClientID[l.ClientID][l.key()] == l }
+
 // knows reports whether a neighbour has ever listed its sessions.
 func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != nil }
 
 // keptFor returns the network durable subscriptions that have the messages of a listing.
 func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
 	name := d.peer(l.peer).Name
-	mayBeReplaced := name != "" && d.t.network.Scope() == roaming.Clients &&
+	mayBeReplaced := name != "" && d.t.outlivesBrokers() &&
 		!d.t.network.IsKnown(l.peer)
 	for _, s := range d.t.networkDurablesOn(l.Topic) {
 		if s.Metadata.Peer == l.peer || (mayBeReplaced && s.Metadata.PeerName == name) {
@@ -504,7 +549,11 @@ func (d *directory) latest(clientID, login, topic string) (found *listing) {
 	}
 	for peer := range d.peers {
 		l := d.byClientID[clientID][listingKey{peer, topic, ""}]
-		if l != nil && l.Login == login && (found == nil || l.Stamp > found.Stamp) {
+		if l == nil || l.Login != login {
+			continue
+		}
+		// A stand-in has the stamp of the session that it stands for.
+		if found == nil || l.Stamp > found.Stamp || (l.Stamp == found.Stamp && found.Left) {
 			found = l
 		}
 	}
@@ -556,6 +605,7 @@ func (d *directory) restore(records []store.Record) {
 			p.Relays = r.Entry.Relays
 			p.Name = r.Entry.Name
 			p.Run = r.Entry.Run
+			p.Synced = r.Entry.Synced
 			p.Outdated = r.Entry.Outdated
 			p.Lost = cmp.Or(r.Entry.Lost, d.t.rt.Wall())
 		case r.Listing != nil:
@@ -563,6 +613,8 @@ func (d *directory) restore(records []store.Record) {
 			d.add(r.Listing)
 		default:
 			d.erased = r.Erased
+			d.stored = r.Erased
+			d.synced = r.Erased
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.peers)) {

@@ -84,12 +84,13 @@
 //   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
 //     device whose broker has died therefore gets what waits for it on the next (failover.go).
 //
-// In Subscribers, the directory also makes a subscription independent of its broker:
+// With roamingClients, the directory also makes a session independent of its broker:
 //
 //	kept.go                each neighbour of an absent broker is a source, wherever the subscriber is
 //	kept_spare.go          a neighbour stops keeping messages when all subscribers have moved
 //	subscriber_retire.go   others adopt the subscriptions of a broker that leaves, or loses its disk
 //	subscriber_restore.go  and those that a broker has forgotten, because it is restored
+//	kept_device.go         what all this needs for a session of MQTT
 //
 // # Records
 //

@@ -10,6 +10,9 @@ import (
 // When a device's broker dies, its neighbours keep the device's messages in their network durable
 // subscriptions. If the device connects to one of them and subscribes again, it gets copies. The
 // originals go to the old broker when that returns, and the session's history then drops them.
+//
+// With roamingClients, kept.go usually acts first. This file then serves a device whose broker is
+// older than 0.6.0, or has not been missed yet.
 
 // lacksListedTopic reports whether a neighbour's session has a subscription that this one lacks.
 func (s *Session) lacksListedTopic() bool {
@@ -39,7 +42,7 @@ func (s *Session) subscribedAnew(sub *Subscription) {
 		s.unsettle()
 		s.save()
 	}
-	if continues && s.jms == nil { // see kept.go
+	if continues && s.jms == nil && !l.Taken { // see kept.go
 		s.copyBacklog(sub, l)
 	}
 }

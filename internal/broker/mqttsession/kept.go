@@ -14,7 +14,7 @@ import (
 )
 
 // While a subscription's broker is absent, its neighbours keep its messages in their network
-// durable subscriptions. These messages belong to the subscription, so in Subscribers each
+// durable subscriptions. These messages belong to the subscription, so with roamingClients each
 // neighbour is a further source, and answers a claim with what its directory says. Here the
 // subscription's broker c is absent, a is its neighbour, and the subscriber comes to b:
 //
@@ -26,27 +26,67 @@ import (
 // a's messages either from that part or directly. A neighbour that loses its link after the claim
 // looks for the successor itself, as a session that has left does.
 
-// standInStamp is the stamp of a session that exists only to hand kept messages over. It is above
-// someStamp, and below that of any connection.
+// standInStamp is the stamp of a session of Subscribers that exists only to hand kept messages
+// over. It is above someStamp, and below that of any connection.
 const standInStamp roaming.Stamp = 2
 
 // keptListings returns the listings of a session whose messages wait here for an absent neighbour,
 // oldest first.
-func (d *directory) keptListings(clientID, login string) (all []*listing) {
-	if d.t.records != jmsRecords {
-		return nil
-	}
+func (d *directory) keptListings(clientID, login string) []*listing {
+	return withLogin(d.keptOfAnyLogin(clientID), login)
+}
+
+func withLogin(all []*listing, login string) []*listing {
+	return slices.DeleteFunc(all, func(l *listing) bool { return l.Login != login })
+}
+
+func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
 	for _, l := range d.byClientID[clientID] {
-		isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
-		if l.Login == login && isUnserved && len(d.keptFor(l)) > 0 {
+		if d.isKept(l) {
 			all = append(all, l)
 		}
 	}
 	slices.SortFunc(all, func(a, b *listing) int {
-		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.peer, b.peer))
+		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.peer, b.peer), compareListings(a, b))
 	})
 	return all
 }
+
+func (d *directory) isKept(l *listing) bool {
+	if d.t.isMQTT() && (!d.t.outlivesBrokers() || l.Device.Filter == "") { // see failover.go
+		return false
+	}
+	isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
+	return isUnserved && d.isListed(l) && len(d.keptFor(l)) > 0
+}
+
+// bySession divides listings into those that make one offer: the filters that a session has had on
+// one neighbour, with one stamp.
+func bySession(listings []*listing) (sessions [][]*listing) {
+	type key struct {
+		clientID, login string
+		source          source
+	}
+	index := map[key]int{}
+	for _, l := range listings {
+		k := key{l.ClientID, l.Login, l.source(l.peer)}
+		if l.Device.Filter == "" {
+			sessions = append(sessions, []*listing{l})
+		} else if i, ok := index[k]; ok {
+			sessions[i] = append(sessions[i], l)
+		} else {
+			index[k] = len(sessions)
+			sessions = append(sessions, []*listing{l})
+		}
+	}
+	return sessions
+}
+
+// filter returns the Filter of the listing's subscription.
+func (l *listing) filter() string { return cmp.Or(l.Device.Filter, jmsFilter) }
+
+// isBeingCopied reports whether a part is getting the listing's messages.
+func (l *listing) isBeingCopied() bool { return l.copy != nil && !l.copy.Dest.Gone }
 
 // source returns the name that the listing's messages have as a source on a broker.
 func (l *listing) source(on message.BrokerID) source {
@@ -58,13 +98,20 @@ func (l *listing) subscription() *Subscription {
 	if l.Subscribed == 0 {
 		return nil
 	}
+	if l.Device.Filter != "" {
+		return l.deviceSubscription()
+	}
 	return &Subscription{Filter: jmsFilter, QoS: 1, Topic: l.Topic, Selector: l.Selector,
 		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, Stamp: l.Subscribed}
 }
 
-// keptOffer describes the messages of a listing. A neighbour before 0.6.0 lists only the topic, so
+// keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic, so
 // the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
-func (t *Table) keptOffer(l *listing, wanted *Subscription) *offer {
+func (t *Table) keptOffer(listings []*listing, wanted *Subscription) *offer {
+	if t.isMQTT() {
+		return t.keptDeviceOffer(listings)
+	}
+	l := listings[0]
 	sub := l.subscription()
 	if sub == nil && wanted != nil && wanted.Topic == l.Topic {
 		sub = wanted.portable()
@@ -80,8 +127,8 @@ func (t *Table) keptOffer(l *listing, wanted *Subscription) *offer {
 
 // ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
 func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
-	for _, l := range t.directory.keptListings(cl.ClientID, cl.Login) {
-		if o := t.keptOffer(l, cl.wanted); o != nil {
+	for _, listings := range bySession(t.directory.keptListings(cl.ClientID, cl.Login)) {
+		if o := t.keptOffer(listings, cl.wanted); o != nil {
 			all = append(all, o)
 		}
 	}
@@ -90,16 +137,25 @@ func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
 
 // offerKept answers the claim of a later connection than those of the absent neighbours.
 func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
-	if t.network.Scope() != roaming.Clients || c.State == roaming.Left || t.takesNoPart() {
+	if !t.outlivesBrokers() || c.State == roaming.Left || t.takesNoPart() {
 		return
 	}
-	for _, l := range t.directory.keptListings(c.ClientID, c.Login) {
-		o := t.keptOffer(l, nil)
+	if t.isMQTT() {
+		t.directory.dropEnded(c, to)
+	}
+	isCarried := func(sub *Subscription) bool { return t.network.Carries(to.Path[0], sub.topic()) }
+	for _, listings := range bySession(t.directory.keptListings(c.ClientID, c.Login)) {
+		l := listings[0]
+		o := t.keptOffer(listings, nil)
 		// The neighbour itself may be reachable by a detour, which its messages take too.
-		isLater := c.Stamp > l.Stamp && to.Broker() != l.peer
-		if o != nil && isLater && to.MayRead(l.Topic) &&
-			t.network.Carries(to.Path[0], o.Subscriptions[0].topic()) {
-			t.network.Send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o}.encode())
+		if o == nil || to.Broker() == l.peer || !o.isReadableBy(to) {
+			continue
+		}
+		if c.Stamp > l.Stamp && slices.ContainsFunc(o.Subscriptions, isCarried) {
+			t.send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o})
+		} else if t.isMQTT() && c.State == roaming.Connecting { // the stamp that it has to outbid
+			t.network.Answer(to, roaming.Claim{ClientID: c.ClientID, Login: c.Login,
+				State: roaming.Left, Stamp: l.Stamp})
 		}
 	}
 }
@@ -108,11 +164,15 @@ func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
 // already.
 func (t *Table) seekSuccessors(peer message.BrokerID) {
 	var asked []string
-	for _, l := range t.directory.listingsOf(peer) {
+	for _, listings := range bySession(t.directory.listingsOf(peer)) {
+		l := listings[0]
+		if t.isMQTT() && (l.Device.Filter == "" || t.isOccupied(l.ClientID, l.Login)) {
+			continue
+		}
 		s := t.byClientID[l.ClientID]
 		if s == nil || s.header.left() || s.header.Stamp <= l.Stamp {
 			asked = append(asked, l.ClientID)
-		} else if o := t.keptOffer(l, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
+		} else if o := t.keptOffer(listings, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
 			s.acceptKept(o)
 		}
 	}
@@ -122,6 +182,10 @@ func (t *Table) seekSuccessors(peer message.BrokerID) {
 // acceptKept handles an offer of kept messages that comes after the claim.
 func (s *Session) acceptKept(o *offer) {
 	if o.Stamp >= s.header.Stamp || !s.accepts(o) {
+		return
+	}
+	if s.jms == nil {
+		s.acceptKeptFilters(o)
 		return
 	}
 	// A pull without the subscription makes the other broker drop the messages. That is right only if
@@ -158,6 +222,11 @@ func (s *Session) beginWithKept(kept []*offer) {
 		h.Sources = append(h.Sources, s.t.liveSource())
 		s.freeze()
 	}
+	s.putKeptFirst()
+}
+
+// putKeptFirst holds the live part back until the other brokers know the session's subscriptions.
+func (s *Session) putKeptFirst() {
 	if s.arrival == nil {
 		s.arrive()
 	}
@@ -190,17 +259,20 @@ func (s *Session) takeKept(kept []*offer) {
 		if !o.isOwn() {
 			continue
 		}
+		own := o.Sources[0]
+		var wanted []*listing
 		for _, l := range s.t.directory.keptListings(h.ClientID, h.Login) {
-			switch own := l.source(s.t.rt.ID); {
-			case own != o.Sources[0]:
-			case !isWanted:
-				s.t.directory.setTaken(l)
+			switch {
+			case l.source(s.t.rt.ID) != own:
+			case s.jms != nil && isWanted, s.jms == nil && s.continues(l.subscription()):
+				wanted = append(wanted, l)
 			default:
-				s.copyKept(l)
-				if !hasPlace && !slices.Contains(h.Sources, own) {
-					h.Sources = append(h.Sources, own)
-				}
+				s.t.directory.setTaken(l)
 			}
+		}
+		s.copyKept(wanted)
+		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, own) {
+			h.Sources = append(h.Sources, own)
 		}
 	}
 	h.HasRepeats = true // another copy of the session may have the same messages
@@ -230,21 +302,15 @@ func (s *Session) placeKept(o *offer) bool {
 // which is nil if this broker has neither those nor a session.
 func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
 	p := n.Pull
-	for _, l := range t.directory.keptListings(n.ClientID, n.Login) {
-		s, sub := t.byClientID[n.ClientID], l.subscription()
+	for _, listings := range bySession(t.directory.keptListings(n.ClientID, n.Login)) {
+		s := t.byClientID[n.ClientID]
 		// The subscriber has moved again since the pull, perhaps to this broker.
 		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
-		if sub == nil || l.Stamp >= p.Stamp || hasMovedOn || !from.MayRead(l.Topic) {
+		if hasMovedOn || t.isOccupied(n.ClientID, n.Login) {
 			continue
 		}
-		to, isSubscribed := p.To[jmsFilter]
-		isReplaced := to.Definition != definitionOf(sub) || sub.Stamp < p.Ended[jmsFilter]
-		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
-		switch {
-		case !isSubscribed || isReplaced: // one broker would delete the messages too
-			t.directory.setTaken(l)
-		case isAsked && t.reaches(from, l):
-			t.standIn(l, p.Stamp).copyKept(l)
+		if asked := t.applyPull(p, listings, from); len(asked) > 0 {
+			t.standIn(asked, p.Stamp).copyKept(asked)
 		}
 	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
@@ -253,6 +319,31 @@ func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
 		t.network.Send(from, note{ClientID: n.ClientID, Login: n.Login, Progress: done}.encode())
 	}
 	return s
+}
+
+// applyPull gives up the listings whose subscriptions have ended, and returns those whose messages
+// are to be handed over now.
+func (t *Table) applyPull(p *pull, listings []*listing, from roaming.Route) (asked []*listing) {
+	for _, l := range listings {
+		sub := l.subscription()
+		if sub == nil || l.Stamp >= p.Stamp || !from.MayRead(l.Topic) {
+			continue
+		}
+		to, isSubscribed := p.To[sub.Filter]
+		isChanged := to.Definition != definitionOf(sub)
+		if t.isMQTT() {
+			isChanged = to.ID == 0 // it keeps no messages any more
+		}
+		isReplaced := isChanged || sub.Stamp < p.Ended[sub.Filter]
+		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
+		switch {
+		case !isSubscribed || isReplaced: // one broker would delete the messages too
+			t.directory.setTaken(l)
+		case isAsked && t.reaches(from, l):
+			asked = append(asked, l)
+		}
+	}
+	return asked
 }
 
 // reaches reports whether this broker sends the messages of a listing to another broker without
@@ -275,28 +366,50 @@ func (t *Table) reaches(to roaming.Route, l *listing) bool {
 	})
 }
 
-// standIn returns a session that has left and has the subscription of a listing. follows is the
-// stamp of the successor, if the session is new.
-func (t *Table) standIn(l *listing, follows roaming.Stamp) *Session {
-	s, sub := t.byClientID[l.ClientID], l.subscription()
+// standIn returns a session that has left and has the subscriptions of an element of bySession.
+// follows is the stamp of the successor, if the session is new.
+func (t *Table) standIn(listings []*listing, follows roaming.Stamp) *Session {
+	first := listings[0]
+	s := t.byClientID[first.ClientID]
 	if s == nil {
-		s = t.create(l.ClientID)
+		s = t.create(first.ClientID)
 		s.header.Expiry = Never
 		s.header.Stamp = standInStamp
 		s.header.Follows = follows
 		s.header.Created = t.rt.Wall()
 		s.header.LeftAt = t.rt.Wall()
+		if s.jms == nil {
+			s.standInForDevice(first)
+		}
 		s.depart()
 	}
-	s.keepOnly(definitionOf(sub))
-	if s.subscriptions[jmsFilter] == nil {
-		s.header.User = l.User
-		s.rights = nil
-		s.adopt(sub)
-		s.durable(sub.Durable).ContinueOwner(t.decodeOwner(l.Owner))
+	if s.jms != nil {
+		s.keepOnly(definitionOf(first.subscription()))
+	}
+	for _, l := range listings {
+		if old := s.subscriptions[l.filter()]; l.Group == "" && (old == nil || !old.KeepsOwn()) {
+			s.header.User = l.User
+			s.rights = nil
+			sub := l.subscription()
+			if s.jms == nil && !l.Forgotten {
+				sub.Presumed = l.Stamp
+			}
+			s.continueOwner(s.adopt(sub), l.Owner)
+		}
 	}
 	s.save()
 	return s
+}
+
+// continueOwner gives a subscription and its parts an encoded owner.
+func (s *Session) continueOwner(sub *Subscription, owner string) {
+	all, _ := s.durablesOf(sub)
+	for _, d := range all {
+		d.ContinueOwner(s.t.decodeOwner(owner))
+	}
+	if s.jms == nil && owner != "" { // it has been listed without
+		s.announce(sub)
+	}
 }
 
 // decodeOwner returns nil if a subscription has no owner. It then keeps all that it gets.
@@ -305,22 +418,42 @@ func (t *Table) decodeOwner(text string) *access.Owner {
 	return owner
 }
 
-// copyKept gives the session's subscription a frozen part with the messages of a listing.
-func (s *Session) copyKept(l *listing) {
-	if l.copy != nil && !l.copy.Dest.Gone {
-		return
+// copyKept gives the subscription of each listing a frozen part with the listing's messages.
+func (s *Session) copyKept(listings []*listing) {
+	var begun []*listing
+	for _, l := range listings {
+		sub := s.subscriptions[l.filter()]
+		if sub == nil || !sub.ownsDurable() {
+			s.t.directory.setTaken(l)
+			continue
+		}
+		if l.isBeingCopied() {
+			continue
+		}
+		sub = new(*sub)
+		p := part{Name: s.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp, IsMarked: !l.Left}
+		sub.Parts = append(slices.Clip(sub.Parts), p)
+		s.store(sub)
+		l.copy = s.durable(p.Name)
+		if s.jms == nil && s.rights == nil {
+			l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
+		}
+		begun = append(begun, l)
 	}
+	if len(begun) > 0 {
+		s.freeze()
+	}
+	for _, l := range begun {
+		s.fillCopy(l)
+	}
+}
+
+func (s *Session) fillCopy(l *listing) {
 	d := &s.t.directory
-	sub := new(*s.subscriptions[jmsFilter])
-	p := part{Name: s.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp, IsMarked: !l.Left}
-	sub.Parts = append(slices.Clip(sub.Parts), p)
-	s.store(sub)
-	s.freeze()
-	to := s.durable(p.Name)
+	to := l.copy
 	to.DeferExpiry(true)
-	l.copy = to
 	to.CopyBacklog(dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost,
-		HasCopies: s.mayHaveFed(l),
+		HasCopies: s.jms != nil && s.mayHaveFed(l),
 		Copied: func() {
 			// A crash before this write repeats the copy.
 			s.t.journal.WhenAllDurable(func() {

@@ -50,7 +50,7 @@ type spareReview struct {
 
 // holdDrops stops the dropping for dropDelay.
 func (d *directory) holdDrops() {
-	if d.t.network.Scope() != roaming.Clients {
+	if !d.t.outlivesBrokers() {
 		return
 	}
 	r := &d.review
@@ -92,7 +92,7 @@ func (d *directory) reviewLater(peer message.BrokerID) {
 }
 
 func (d *directory) markDue(peer message.BrokerID) bool {
-	if d.t.network.Scope() != roaming.Clients || d.peers[peer] == nil {
+	if !d.t.outlivesBrokers() || d.peers[peer] == nil {
 		return false
 	}
 	d.review.due[peer] = true
@@ -113,7 +113,8 @@ func (d *directory) reviewDue() {
 func (d *directory) reviewSpares(peer message.BrokerID) {
 	p := d.peers[peer]
 	var needs map[*dest.Durable]need
-	if d.isAbsent(peer) {
+	own := d.listingsByTopic(peer)
+	if len(own) > 0 {
 		needs = d.needsOf(peer)
 	}
 	before := p.spare
@@ -121,6 +122,9 @@ func (d *directory) reviewSpares(peer message.BrokerID) {
 	mayDrop := d.isGone(peer) || (d.review.delay == nil && !p.Outdated)
 	isSpare := map[*dest.Durable]bool{}
 	for _, kept := range slices.SortedFunc(maps.Keys(needs), byNumber) {
+		if own[kept.Dest.Name] == nil { // the sibling reviews it
+			continue
+		}
 		if n := d.needOfOverlapping(kept, needs); n != needsAll {
 			isSpare[kept] = true
 			p.spare = append(p.spare, kept)
@@ -154,12 +158,14 @@ func (d *directory) isGone(peer message.BrokerID) bool {
 // needsOf returns the network durable subscriptions toward a neighbour whose subscribers are all
 // listed and have all moved, with what those need.
 func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
-	listings := map[message.Destination][]*listing{}
+	subscribers := map[message.Destination][]network.DurableKey{}
 	byTopic := map[message.Destination]need{}
-	for l := range d.peers[peer].listings {
-		for _, topic := range (message.Destination{Kind: message.Topic, Name: l.Topic}).Split() {
-			listings[topic] = append(listings[topic], l)
-			byTopic[topic] = max(byTopic[topic], l.need())
+	for _, of := range []*directory{d, d.sibling} {
+		for topic, listings := range of.listingsByTopic(peer) {
+			for _, l := range listings {
+				subscribers[topic] = append(subscribers[topic], of.subscriberOf(l))
+				byTopic[topic] = max(byTopic[topic], of.needOf(l))
+			}
 		}
 	}
 	needs := map[*dest.Durable]need{}
@@ -167,11 +173,7 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 		if n == needsAll {
 			continue
 		}
-		var subscribers []network.DurableKey
-		for _, l := range listings[topic] {
-			subscribers = append(subscribers, parseSessionID(l.ClientID))
-		}
-		sum := network.SumOf(subscribers)
+		sum := network.SumOf(subscribers[topic])
 		for _, kept := range d.t.dests.NetworkDurablesOn(topic) {
 			if m := &kept.Metadata; m.Peer == peer && kept.Dest.Name == topic && m.Members == sum {
 				needs[kept] = n
@@ -181,8 +183,38 @@ func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
 	return needs
 }
 
-func (l *listing) need() need {
+// listingsByTopic returns the listings of a neighbour if that is absent, and else none.
+func (d *directory) listingsByTopic(peer message.BrokerID) map[message.Destination][]*listing {
+	if d.peers[peer] == nil || !d.isAbsent(peer) {
+		return nil
+	}
+	all := map[message.Destination][]*listing{}
+	for l := range d.peers[peer].listings {
+		for _, topic := range (message.Destination{Kind: message.Topic, Name: l.Topic}).Split() {
+			all[topic] = append(all[topic], l)
+		}
+	}
+	return all
+}
+
+// subscriberOf returns the durable subscription of a listing.
+func (d *directory) subscriberOf(l *listing) network.DurableKey {
+	if l.Group != "" {
+		return network.DurableKey{ClientID: message.SharedClientID, Name: l.Group}
+	}
+	if d.t.isMQTT() {
+		return network.DurableKey{ClientID: l.ClientID,
+			Name: DurableName(l.Device.Filter, max(1, l.Device.QoS))}
+	}
+	return parseSessionID(l.ClientID)
+}
+
+func (d *directory) needOf(l *listing) need {
 	switch {
+	case l.Group != "" && !l.Fed: // its messages are the group's, and no session takes them
+		return needsAll
+	case l.Taken && d.t.isMQTT() && !d.isGone(l.peer):
+		return needsSpares // a device adds filters without a claim, so its listings may lack some
 	case l.Taken:
 		return needsNothing
 	case l.Left || l.copy != nil:
@@ -210,7 +242,7 @@ func (d *directory) needOfOverlapping(kept *dest.Durable, needs map[*dest.Durabl
 
 // noteClaim learns from a claim whether the listings of a neighbour are still complete.
 func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
-	if d.t.network.Scope() != roaming.Clients {
+	if !d.t.outlivesBrokers() {
 		return
 	}
 	if c.For == d.t.rt.ID && from.Flooded { // the sender takes this broker for absent
@@ -220,7 +252,9 @@ func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
 	var isListedFor bool
 	for _, l := range d.byClientID[c.ClientID] {
 		isListedFor = isListedFor || l.peer == c.For
-		if l.peer == sender && c.State != roaming.Left && c.User == "" && c.Stamp > l.Stamp {
+		isSameSession := !d.t.isMQTT() || (l.Login == c.Login && l.Stamp >= c.Born)
+		isOfSender := l.peer == sender && isSameSession
+		if isOfSender && c.State != roaming.Left && c.User == "" && c.Stamp > l.Stamp {
 			l.Stamp = c.Stamp // the neighbour lists a subscription only when it arrives
 			d.putListing(l)
 		}
@@ -244,13 +278,14 @@ func (d *directory) setOutdated(peer message.BrokerID) {
 func (d *directory) setTaken(l *listing) {
 	l.copy = nil
 	switch {
-	case d.byClientID[l.ClientID][l.key()] != l:
+	case !d.isListed(l):
 	case l.Forgotten:
 		d.remove(l)
 	case d.isAbsent(l.peer):
 		l.Taken = true
 		d.putListing(l)
 		d.reviewLater(l.peer)
+		d.sibling.reviewLater(l.peer)
 	}
 }
 
@@ -260,8 +295,9 @@ func (d *directory) resetTaken(peer message.BrokerID) {
 		if !l.Forgotten {
 			l.copy = nil
 		}
-		if l.Taken {
+		if l.Taken || l.Fed {
 			l.Taken = false
+			l.Fed = false
 			l.After = d.t.rt.Sequence() // the subscriber's later broker has got the earlier ones
 			d.putListing(l)
 		}

@@ -40,6 +40,8 @@ type note struct {
 	// Holds and List are for the directory of a neighbour.
 	Holds *holds    `json:"holds,omitempty"`
 	List  *listMark `json:"list,omitempty"`
+	// Synced is directory.synced, for a neighbour.
+	Synced roaming.Stamp `json:"synced,omitempty"`
 }
 
 func (n note) encode() []byte {
@@ -65,7 +67,7 @@ type offer struct {
 	Generation roaming.Stamp            `json:"generation,omitempty"` // as in lineage
 	// Asks means that the sender floods a claim with a roaming.Ending before it ends the session.
 	Asks bool `json:"asks,omitempty"`
-	// User is header.User, in Subscribers.
+	// User is header.User, in Subscribers, Kept and Yield.
 	User string `json:"user,omitempty"`
 	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
 	Forgotten int64 `json:"forgotten,omitempty"`
@@ -79,6 +81,11 @@ type offer struct {
 	Owner string `json:"owner,omitempty"`
 	// Lost is, in Kept, how long ago the subscription's broker can last have got a message.
 	Lost time.Duration `json:"lost,omitempty"`
+	// Owners is Owner for each filter of an MQTT session.
+	Owners map[string]string `json:"owners,omitempty"`
+	// Offline is, in Yield, how much of Expiry has passed.
+	Offline time.Duration `json:"offline,omitempty"`
+	Partial bool          `json:"partial,omitempty"` // as in lineage
 
 	from roaming.Route // zero for the state of this broker's own session
 }
@@ -90,6 +97,11 @@ func (o *offer) topics() (all []string) {
 		all = append(all, sub.Topic)
 	}
 	return all
+}
+
+// isReadableBy reports whether the users of a route may read all that the offer subscribes to.
+func (o *offer) isReadableBy(r roaming.Route) bool {
+	return !slices.ContainsFunc(o.topics(), func(topic string) bool { return !r.MayRead(topic) })
 }
 
 // source names one durable subscription for each of a session's filters.
@@ -141,12 +153,16 @@ type progress struct {
 // send sends a note, and reports whether it is small enough for a released broker.
 func (s *Session) send(to roaming.Route, n note) (whole bool) {
 	n.ClientID, n.Login = s.header.ClientID, s.claim().Login
+	return s.t.send(to, n)
+}
+
+func (t *Table) send(to roaming.Route, n note) (whole bool) {
 	text := n.encode()
 	if len(text) > roaming.MaxNoteBytes {
-		s.t.sendFragments(to, text)
+		t.sendFragments(to, text)
 		return false
 	}
-	s.t.network.Send(to, text)
+	t.network.Send(to, text)
 	return true
 }
 
@@ -166,14 +182,14 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 		whole := t.onFragment(n.Fragment, from.Broker())
 		return whole == nil || t.Noted(whole, from)
 	}
-	if n.Holds != nil || n.List != nil {
+	if n.Holds != nil || n.List != nil || n.Synced != 0 {
 		return t.directory.noted(&n, from)
 	}
 	if n.Kept != nil || n.Yield != nil {
 		return t.notedEarlyOffer(&n, from)
 	}
 	s := t.sessionFor(n.ClientID, n.Login, from)
-	if n.Pull != nil && t.network.Scope() == roaming.Clients && !t.takesNoPart() {
+	if n.Pull != nil && t.outlivesBrokers() && !t.takesNoPart() {
 		s = t.onKeptPull(&n, from)
 	}
 	x := t.claims[n.ClientID]
@@ -212,11 +228,10 @@ func (t *Table) Noted(text []byte, from roaming.Route) (valid bool) {
 // notedEarlyOffer handles a note with Kept or Yield, and reports whether it is valid.
 func (t *Table) notedEarlyOffer(n *note, from roaming.Route) (valid bool) {
 	o := cmp.Or(n.Kept, n.Yield)
-	isValid := o.valid(n.ClientID) && o.validForSubscriber() && len(o.Subscriptions) == 1 &&
-		o.Expiry == Never && o.Lost >= 0
-	key := parseSessionID(n.ClientID)
-	if t.network.Scope() != roaming.Clients || !isValid || !mayFollow(key) ||
-		sessionID(key) != n.ClientID || n.Login != "" {
+	if !t.outlivesBrokers() {
+		return t.isMQTT() // devices move between brokers with and without the setting
+	}
+	if !t.isValidEarlyOffer(n, o) {
 		return false
 	}
 	o.from = from
@@ -225,12 +240,24 @@ func (t *Table) notedEarlyOffer(n *note, from roaming.Route) (valid bool) {
 	case t.takesNoPart():
 	case n.Kept == nil:
 		t.onYield(n, from)
-	case x != nil && len(x.kept) < maxOffers:
+	case x != nil && x.Login == n.Login && len(x.kept) < maxOffers:
 		x.kept = append(x.kept, o)
 	case s != nil && !s.header.left():
 		s.acceptKept(o)
 	}
 	return true
+}
+
+func (t *Table) isValidEarlyOffer(n *note, o *offer) bool {
+	if !o.valid(n.ClientID) || o.Lost < 0 || o.Offline < 0 {
+		return false
+	}
+	if t.isMQTT() {
+		return o.Expiry > 0 && n.ClientID != "" && n.ClientID != message.SharedClientID
+	}
+	key := parseSessionID(n.ClientID)
+	isSubscriber := mayFollow(key) && sessionID(key) == n.ClientID && n.Login == ""
+	return isSubscriber && o.validForSubscriber() && len(o.Subscriptions) == 1 && o.Expiry == Never
 }
 
 func (o *offer) valid(clientID string) bool {

@@ -77,10 +77,14 @@ func (s *Session) erase() {
 	s.key = ""
 }
 
-func (s *Session) forgetPacketIDs() {
+func (s *Session) forgetReceived() {
 	for _, id := range slices.Sorted(maps.Keys(s.received)) {
 		s.Forget(id)
 	}
+}
+
+func (s *Session) forgetPacketIDs() {
+	s.forgetReceived()
 	for _, f := range s.Flights() {
 		s.Finish(f)
 	}
@@ -125,11 +129,11 @@ func (t *Table) Restore(records []store.Record) {
 		}
 		if s.jms != nil {
 			s.jms.restored = t.rt.Wall()
+			t.directory.stored = max(t.directory.stored, s.header.Stamp)
 		}
 		t.scheduleExpiry(s)
 		s.restoreMove()
 		t.directory.active = true
-		t.directory.stored = max(t.directory.stored, s.header.Stamp)
 	}
 }
 

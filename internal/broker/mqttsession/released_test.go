@@ -48,6 +48,16 @@ func TestTheRecordsAboutOutagesKeepTheirBytes(t *testing.T) {
 	}
 }
 
+func TestSessionsThatOutliveTheirBrokersKeepTheirBytes(t *testing.T) {
+	golden.JSON[header](t, `{"clientId":"D", "expiry":60, "adopted":true, "partial":true}`)
+	golden.JSON[Subscription](t, `{"filter":"a", "qos":1, "topic":"a", "made":1, "presumed":2}`)
+	golden.JSON[note](t, `{"clientId":"D",
+		"yield":{"stamp":2, "owners":{"a":"{}"}, "offline":3, "partial":true},
+		"holds":{"topic":"a", "device":{"filter":"a", "qos":1, "retainAsPublished":true,
+			"identifier":4, "made":5, "expiry":60, "born":1}},
+		"list":{"synced":5}, "synced":6}`)
+}
+
 func TestTheSessionsOfSubscribersKeepTheirBytes(t *testing.T) {
 	golden.JSON[header](t, `{"clientId":"\"ledger\"\"prices\"", "expiry":4294967295, "keepUntil":7}`)
 	golden.JSON[note](t, `{"clientId":"\"ledger\"\"prices\"",

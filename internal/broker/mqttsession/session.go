@@ -98,6 +98,10 @@ type Subscription struct {
 	Parts []part `json:"parts,omitempty"`
 	// Stamp is that of the latest connection that has subscribed to Filter.
 	Stamp roaming.Stamp `json:"stamp,omitempty"`
+	// Made is when the subscription came into this broker's store; see directory.nextMade.
+	Made roaming.Stamp `json:"made,omitempty"`
+	// Presumed, if not 0, is the stamp of a listing that is the only evidence of the subscription.
+	Presumed roaming.Stamp `json:"presumed,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client
@@ -122,8 +126,9 @@ func (s *Session) Expiry() uint32 { return s.header.Expiry }
 // SetExpiry sets for how many seconds the session outlives its connection. A provisional user
 // cannot shorten that time.
 func (s *Session) SetExpiry(seconds uint32) {
-	if !s.header.Provisional || seconds > s.header.Expiry {
-		s.header.Expiry = seconds
+	if h := &s.header; seconds > h.Expiry || (seconds < h.Expiry && !h.Provisional) {
+		h.Expiry = seconds
+		s.announceChange()
 	}
 }
 
@@ -172,9 +177,15 @@ func (s *Session) set(sub *Subscription) {
 	old := s.subscriptions[sub.Filter]
 	if old != nil {
 		sub.Parts = old.Parts
+		sub.Made = old.Made
+	}
+	isNew := old == nil || old.Durable == ""
+	isListedInFull := s.jms == nil && s.t.outlivesBrokers() && sub.Durable != ""
+	if isNew && isListedInFull {
+		sub.Made = s.t.directory.nextMade()
 	}
 	s.store(sub)
-	if old == nil || old.Durable == "" {
+	if isNew || (isListedInFull && s.outdatesListing(old, sub)) {
 		s.announce(sub)
 	}
 }

@@ -50,20 +50,15 @@ type subscriber struct {
 	delivered map[unfinished]uint64
 }
 
-// NewSubscribers creates an empty table. advertise tells the bridges of a subscription that has
-// been created without a consumer.
-func NewSubscribers(d Deps, cfg Config, advertise func(*message.ConsumerInfo)) *Subscribers {
+// NewSubscribers creates an empty table. devices is the same broker's table of MQTT sessions.
+func NewSubscribers(d Deps, cfg Config, devices *Table) *Subscribers {
 	cfg.OfflineTimeout = 0 // package dest applies it to each subscription
 	t := newTable(d, cfg, jmsRecords)
-	t.access = d.Access
-	t.advertise = advertise
+	t.directory.sibling = &devices.directory
+	devices.directory.sibling = &t.directory
 	x := &Subscribers{t}
 	d.Dests.Events.Unsubscribed.Add(x.unsubscribed)
 	d.Network.Declined.Add(t.directory.forget)
-	d.Network.Directory().Retired.Add(func(p network.KnownPeer) { t.adoptFrom(p.ID) })
-	if cfg.LastRun && d.Network.Scope() == roaming.Clients {
-		t.yieldAfter(firstYield, 0)
-	}
 	return x
 }
 

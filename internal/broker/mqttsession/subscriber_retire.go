@@ -53,22 +53,32 @@ func (t *Table) yieldAfter(wait time.Duration, round int) {
 
 func (s *Session) yield(to roaming.Route) {
 	h := &s.header
-	sub := s.subscriptions[jmsFilter]
 	// A client may have made a claim, and have gone before its broker has opened the session.
 	hasSuccessor := h.left() && (h.Taken || s.departure.search == firstSearch)
-	if sub == nil || s.conn != nil || hasSuccessor {
+	if s.conn != nil || hasSuccessor {
 		return
 	}
-	o := &offer{Stamp: h.latest(), Owner: s.encodedOwner()}
+	o := &offer{Stamp: h.latest()}
 	s.describe(o)
-	if s.t.network.Carries(to.Broker(), sub.topic()) {
-		s.send(to, note{Yield: o})
+	switch sub := s.subscriptions[jmsFilter]; {
+	case s.jms != nil && sub != nil:
+		o.Owner = s.encodedOwner(sub)
+	case s.jms == nil && h.Expiry > 0 && s.roams() && !h.Provisional:
+		s.describeOffline(o)
+	default:
+		return
 	}
+	for _, sub := range s.durableSubscriptions() {
+		if !s.t.network.Carries(to.Broker(), sub.topic()) {
+			return
+		}
+	}
+	s.send(to, note{Yield: o})
 }
 
-// encodedOwner returns the owner of the session's subscription, or "".
-func (s *Session) encodedOwner() string {
-	if d := s.durable(s.jms.key.Name); d != nil && d.Owner() != nil {
+// encodedOwner returns the owner of a subscription, or "".
+func (s *Session) encodedOwner(sub *Subscription) string {
+	if d := s.durable(sub.Durable); d != nil && d.Owner() != nil {
 		return string(d.Owner().Encode())
 	}
 	return ""
@@ -80,9 +90,17 @@ func (t *Table) onYield(n *note, from roaming.Route) {
 	o.from = from
 	s := t.byClientID[n.ClientID]
 	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.Stamp))
-	if t.mayAdopt() && !t.cfg.LastRun && !isOutdated && from.MayRead(o.Subscriptions[0].Topic) {
-		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: n.ClientID}, offers: []*offer{o}}, o)
+	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !o.isReadableBy(from) {
+		return
 	}
+	if t.isMQTT() {
+		isFull := s == nil && len(t.byClientID) >= MaxSessions
+		if isFull || t.isApart(n.ClientID) || t.sessionFor(n.ClientID, n.Login, from) != s {
+			return
+		}
+	}
+	c := roaming.Claim{ClientID: n.ClientID, Login: n.Login}
+	t.adoptOffline(&claim{Claim: c, offers: []*offer{o}}, o)
 }
 
 // precedes reports whether the session knows of no connection after the one with a stamp.
@@ -94,26 +112,38 @@ func (s *Session) precedes(stamp roaming.Stamp) bool {
 func (t *Table) adoptOffline(cl *claim, latest *offer) {
 	cl.Stamp = t.network.StampAfter(latest.Stamp)
 	s := t.byClientID[cl.ClientID]
+	if s != nil && s.header.Stamp < latest.Born { // a clean start has ended it
+		t.end(s)
+		s = nil
+	}
 	resumed := s != nil
 	if !resumed {
 		s = t.create(cl.ClientID)
 	}
 	s.header.User = latest.User
 	s.rights = nil
-	s.jms.claimedBy = 0
-	s.jms.owner = t.decodeOwner(latest.Owner)
-	cl.wanted = latest.Subscriptions[0]
-	s.succeed(cl, resumed)
-	if d := s.durable(s.jms.key.Name); d != nil {
-		d.ContinueOwner(s.jms.owner)
-		t.advertise(d.ConsumerInfo())
+	if s.jms != nil {
+		s.adoptSubscriber(cl, latest, resumed)
+	} else {
+		s.adoptDevice(cl, latest, resumed)
 	}
 	t.network.Flood(s.claim(), nil)
 }
 
+func (s *Session) adoptSubscriber(cl *claim, latest *offer, resumed bool) {
+	s.jms.claimedBy = 0
+	s.jms.owner = s.t.decodeOwner(latest.Owner)
+	cl.wanted = latest.Subscriptions[0]
+	s.succeed(cl, resumed)
+	if d := s.durable(s.jms.key.Name); d != nil {
+		d.ContinueOwner(s.jms.owner)
+		s.t.advertise(d.ConsumerInfo())
+	}
+}
+
 // adoptFrom continues the subscriptions of a neighbour that will not return with them.
 func (t *Table) adoptFrom(peer message.BrokerID) {
-	if t.network.Scope() != roaming.Clients || t.rt.Stopping() {
+	if !t.outlivesBrokers() || t.rt.Stopping() {
 		return
 	}
 	d := &t.directory
@@ -126,16 +156,19 @@ func (t *Table) adoptFrom(peer message.BrokerID) {
 		return
 	}
 	var adopted []string
-	for _, l := range d.listingsOf(peer) {
-		o := t.keptOffer(l, nil)
-		isPending := l.copy == nil || l.copy.Dest.Gone
-		if o == nil || !isPending || !slices.Contains(d.keptListings(l.ClientID, l.Login), l) {
+	all := d.listingsOf(peer)
+	for _, listings := range bySession(all) {
+		listings = slices.DeleteFunc(listings, func(l *listing) bool {
+			return l.Subscribed == 0 || l.isBeingCopied() || !d.isKept(l)
+		})
+		if len(listings) == 0 || !t.adoptListings(listings) {
 			continue
 		}
-		if t.adoptListing(l, o) {
-			adopted = append(adopted, parseSessionID(l.ClientID).String())
+		for _, l := range listings {
+			adopted = append(adopted, d.subscriberOf(l).String())
 		}
 	}
+	d.feedGroups(all)
 	if len(adopted) > 0 {
 		t.rt.Emit(event.Event{Kind: event.PeerRetired, Peer: d.peer(peer).Name, Of: string(peer),
 			Count: int64(len(adopted)), Text: fmt.Sprintf("this broker continues %s that %s has had, such"+
@@ -152,20 +185,26 @@ func (t *Table) mayAdoptFrom(peer message.BrokerID) bool {
 	return t.mayAdopt() && !t.network.Directory().HasHandedOver(peer)
 }
 
-// adoptListing copies the kept messages at once, because a broker that replaces the neighbour would
-// get them, and drop them. It reports whether the subscription had no successor.
-func (t *Table) adoptListing(l *listing, o *offer) (adopted bool) {
+// adoptListings copies the kept messages at once, because a broker that replaces the neighbour
+// would get them, and drop them. It reports whether the subscription had no successor.
+func (t *Table) adoptListings(listings []*listing) (adopted bool) {
+	l := listings[0]
+	o := t.keptOffer(listings, nil)
 	switch s := t.byClientID[l.ClientID]; {
+	case t.isOccupied(l.ClientID, l.Login):
 	case !l.Left && (s == nil || s.precedes(l.Stamp)):
-		t.adoptOffline(&claim{Claim: roaming.Claim{ClientID: l.ClientID}, kept: []*offer{o}}, o)
+		c := roaming.Claim{ClientID: l.ClientID, Login: l.Login}
+		t.adoptOffline(&claim{Claim: c, kept: []*offer{o}}, o)
 		return true
 	case s != nil && !s.header.left():
 		s.acceptKept(o)
-	case s != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
+	case s != nil && s.header.Born > l.Stamp:
+		t.directory.dropEnded(new(s.claim()), roaming.Route{})
+	case s != nil && s.jms != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
 		t.directory.setTaken(l) // the client has replaced that subscription
 	default:
-		s = t.standIn(l, l.Stamp+1)
-		s.copyKept(l)
+		s = t.standIn(listings, l.Stamp+1)
+		s.copyKept(listings)
 		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
 	}
 	return false

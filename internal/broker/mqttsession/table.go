@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // MaxSessions is the session limit of a broker. All sessions count towards it, but only new
@@ -24,9 +25,11 @@ type Deps struct {
 	Journal   *journal.Journal
 	Dests     *dest.Registry
 	Conns     *conn.Table
-	Access    *access.Control // only for Subscribers
+	Access    *access.Control
 	Network   *roaming.Network
 	Handovers Handovers
+	// Advertise tells the bridges of a subscription that has been created without a consumer.
+	Advertise func(*message.ConsumerInfo)
 }
 
 // Config configures a Table.
@@ -49,6 +52,8 @@ type Table struct {
 	// GroupChanged is notified of the name of a shared subscription that a session has joined or left.
 	// Package sharing removes the subscription when no broker has a member.
 	GroupChanged core.Listeners[string]
+	// MemberAdopted is notified of each shared subscription of an adopted session.
+	MemberAdopted core.Listeners[*Subscription]
 
 	rt        *core.Runtime
 	journal   *journal.Journal
@@ -57,7 +62,6 @@ type Table struct {
 	handovers Handovers
 	cfg       Config
 	records   records
-	// These are only for Subscribers; see NewSubscribers.
 	access    *access.Control
 	advertise func(*message.ConsumerInfo)
 
@@ -74,7 +78,11 @@ type Table struct {
 
 // New creates an empty table.
 func New(d Deps, cfg Config) *Table {
+	cfg.LastRun = cfg.LastRun && d.Runtime.Roaming
 	t := newTable(d, cfg, mqttRecords)
+	if t.outlivesBrokers() {
+		d.Network.Declined.Add(t.directory.forget)
+	}
 	d.Network.SetSessions(t)
 	d.Conns.Closed.Add(t.connectionClosed)
 	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
@@ -97,8 +105,20 @@ func newTable(d Deps, cfg Config, r records) *Table {
 		twins: map[string]int64{}, byClientID: map[string]*Session{}, groups: map[string]*group{}}
 	t.fragments = fragments{}
 	t.directory = newDirectory(t)
+	t.access = d.Access
+	t.advertise = d.Advertise
+	d.Network.Directory().Retired.Add(func(p network.KnownPeer) { t.adoptFrom(p.ID) })
+	if cfg.LastRun && t.outlivesBrokers() {
+		t.yieldAfter(firstYield, 0)
+	}
 	return t
 }
+
+// outlivesBrokers reports whether a session is independent of its last broker (roamingClients).
+func (t *Table) outlivesBrokers() bool { return t.rt.Roaming }
+
+// isMQTT is false for the table of Subscribers.
+func (t *Table) isMQTT() bool { return t.records == mqttRecords }
 
 // liveSource returns the source that gets what is published on this broker.
 func (t *Table) liveSource() source { return source{Broker: t.rt.ID, Stamp: livePart} }
@@ -164,7 +184,7 @@ func (t *Table) Open(c *conn.Conn, r Request, send WillSender) (
 	s.rights = c.Rights
 	s.header.OfflineSince, s.header.User = 0, c.Rights.User()
 	delete(t.claims, c.ClientID)
-	present = s.takeOver(claim, present)
+	present = s.connectDevice(claim, present)
 	s.SetExpiry(r.Expiry)
 	s.setWill(r.Will, send)
 	s.save()
@@ -230,7 +250,9 @@ func (t *Table) end(s *Session) {
 		s.remove(sub)
 	}
 	s.erase()
-	t.directory.noteErased(s.header.Stamp)
+	if s.jms != nil {
+		t.directory.noteErased(s.header.Stamp)
+	}
 	s.publishWill()
 	t.network.Release(s.header.ClientID)
 }
