@@ -72,6 +72,7 @@ func New(d Deps, advisorySupport bool) *Table {
 			g.changed()
 		}
 	})
+	d.Sessions.MemberAdopted.Add(t.memberAdopted)
 	if advisorySupport {
 		t.listenToLinks()
 	} else {
@@ -114,6 +115,16 @@ func (t *Table) memberConnected(c *consumer.Consumer) {
 	g.setRemote(false)
 	g.members.add(c, s.Dest.Name)
 	g.replaceOthers(c.Conn().Rights)
+	g.changed()
+}
+
+// memberAdopted handles a member of MQTT whose session has come here without its client.
+func (t *Table) memberAdopted(sub *mqttsession.Subscription) {
+	g := t.group(sub.Durable)
+	if g.sub == nil {
+		g.createFor(&offerCommand{Topic: sub.Topic}) // only a selector can make it fail
+	}
+	g.setRemote(false)
 	g.changed()
 }
 
