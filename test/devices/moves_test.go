@@ -273,6 +273,31 @@ func failOver(t *testing.T, sensors int) {
 	d.expect("last")
 }
 
+func TestHandOverMovesAnOfflineSession(t *testing.T) {
+	t.Parallel()
+	const roaming = `roamingClients="true" followDurableTimeout="2000"`
+	a := startBroker(t, "a", "", roaming)
+	b := startBroker(t, "b", a.URL(), roaming)
+	d := &traveller{t: t, id: "sleeper"}
+	d.connect(b)
+	d.subscribe("cmd/#", 2)
+	d.awaitRoute(a, "cmd/1")
+	awaitNoBacklog(t, a, b)
+	d.conn.Disconnect(uint(wait.Timeout.Milliseconds()))
+	publish(t, b, "cmd/1", "stored")
+	b.Stop()
+	publish(t, a, "cmd/1", "kept")
+
+	cmd := broker.Command(t, "hand-over", "activemq.xml")
+	cmd.Dir = b.Dir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("hopwire hand-over: %v\n%s", err, out)
+	}
+	publish(t, a, "cmd/1", "later")
+	d.connect(a)
+	d.expect("stored", "kept", "later")
+}
+
 func TestASessionThatIsLargerThanOneCommandFollowsItsDevice(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t)

@@ -31,9 +31,10 @@ type journey struct {
 	at        *sim.Node // the broker of the device's latest connection
 	qos       uint8
 	published int
+	roaming   bool // the brokers have roamingClients
 }
 
-func newJourney(t *testing.T, seed uint64, allowed allowances) *journey {
+func newJourney(t *testing.T, seed uint64, roaming bool, allowed allowances) *journey {
 	o := sim.Options{Jitter: 8 * time.Millisecond, DiskJitter: 4 * time.Millisecond,
 		UncheckedStores: seed%8 != 0}
 	if *trace {
@@ -44,8 +45,11 @@ func newJourney(t *testing.T, seed uint64, allowed allowances) *journey {
 	s, size := pick(m, shapes), pick(m, []int{2, 2, 3, 3, 4, 4})
 	memory := pick(m, []int64{0, 0, 100_000})
 	for j := range size {
-		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", j), HubLinks: m.hubLinks,
-			MemoryLimit: memory})
+		cfg := sim.NodeConfig{Name: fmt.Sprint("b", j), HubLinks: m.hubLinks, MemoryLimit: memory}
+		if roaming {
+			cfg.File = roamingFile(cfg.Name, memory)
+		}
+		b := m.Broker(cfg)
 		for i, a := range m.Nodes()[:j] {
 			if s.linked(i, j, size, m.Rand()) {
 				m.edges = append(m.edges, [2]*sim.Node{a, b})
@@ -58,7 +62,7 @@ func newJourney(t *testing.T, seed uint64, allowed allowances) *journey {
 	}
 	m.Run(5 * time.Second)
 	j := &journey{mesh: m, diary: newDiary(m.World, allowed), device: m.Device("device"),
-		qos: pick(m, []uint8{1, 2})}
+		qos: pick(m, []uint8{1, 2}), roaming: roaming}
 	j.tell("%d brokers as a %s, hubLinks %d, memory %d, QoS %d", size, s.name, m.hubLinks, memory,
 		j.qos)
 	j.device.OnMessage = func(p sim.Publication) { j.heard(p.Payload) }
@@ -325,7 +329,10 @@ func (j *journey) play() {
 		}
 		j.calm()
 	}
-	j.moveTo(pick(j.mesh, j.Nodes()))
+	if j.roaming {
+		j.loseBroker()
+	}
+	j.moveTo(pick(j.mesh, j.running()))
 	j.calm()
 	j.publishEverywhere()
 	j.Run(10 * time.Second)
@@ -338,7 +345,7 @@ func (j *journey) play() {
 
 // findLeftovers expects that only the device's broker has its subscriptions.
 func (j *journey) findLeftovers() {
-	for _, n := range j.Nodes() {
+	for _, n := range j.running() {
 		for _, s := range n.Core().Status().Subscriptions {
 			if s.ClientID == "device" && (n != j.at || s.Size > 0) {
 				j.fault("left over", "%s still has %s", n.Name(), s.Name)
@@ -367,15 +374,24 @@ func journeySeeds(t *testing.T) (from, to uint64) {
 var rareJourneys = []uint64{800, 1422}
 
 func TestAMovingDeviceGetsWhatOneBrokerWouldGiveIt(t *testing.T) {
+	playJourneys(t, false, rareJourneys)
+}
+
+func TestAMovingDeviceOutlivesItsBroker(t *testing.T) {
+	// In these, an outdated listing brings a filter back, and the device moves on with it.
+	playJourneys(t, true, []uint64{1299, 1427})
+}
+
+func playJourneys(t *testing.T, roaming bool, rare []uint64) {
 	from, to := journeySeeds(t)
-	seeds := slices.Clone(rareJourneys)
+	seeds := slices.Clone(rare)
 	for seed := from; seed <= to; seed++ {
 		seeds = append(seeds, seed)
 	}
 	allowed, messages := allowances{}, 0
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			j := newJourney(t, seed, allowed)
+			j := newJourney(t, seed, roaming, allowed)
 			j.play()
 			messages += j.published
 			for _, note := range j.Notes() {
