@@ -125,42 +125,54 @@ func TestAnOfflineSessionGetsWhatWasPublishedOnTheOtherVersion(t *testing.T) {
 }
 
 func TestASessionFollowsItsDeviceBetweenVersions(t *testing.T) {
-	withDevices(t, func(t *testing.T, p *pair) {
-		var streams []*stream
-		for _, home := range p.both() {
-			peer := p.peerOf(home)
-			s := &stream{name: "from-" + home.Name()}
-			streams = append(streams, s)
+	withDevices(t, moveBetweenVersions)
+}
 
-			t.Log("a device leaves an open connection behind on the", home.Name())
-			stale := subscribe(t, home, s.name, s.name)
-			p.awaitSubscription(peer, s.name)
-			moved := resume(t, peer, s.name)
-			stale.ExpectClose()
-			s.publish(t, home)
-			s.collect(t, moved)
-
-			t.Log("it moves back, and its backlog follows")
-			s.publish(t, peer)
-			s.collect(t, resume(t, home, s.name))
-
-			t.Log("it moves while the link is cut")
-			p.cut()
-			s.publish(t, home)
-			moved = resume(t, peer, s.name)
-			p.heal()
-			s.collect(t, moved)
-			s.publish(t, peer)
+func TestASessionFollowsItsDeviceBetweenVersionsWithRoamingClients(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.roaming {
+			need.NotApplicable(t, "this release has no roamingClients")
 		}
-
-		t.Log("both move back after the upgrade")
-		p.cut()
-		p.upgrade()
-		p.heal()
-		for i, home := range p.both() {
-			streams[i].collect(t, resume(t, home, streams[i].name))
-		}
+		r.attributes = `roamingClients="true"`
+		inBothRoles(t, r, moveBetweenVersions)
 	})
+}
+
+func moveBetweenVersions(t *testing.T, p *pair) {
+	var streams []*stream
+	for _, home := range p.both() {
+		peer := p.peerOf(home)
+		s := &stream{name: "from-" + home.Name()}
+		streams = append(streams, s)
+
+		t.Log("a device leaves an open connection behind on the", home.Name())
+		stale := subscribe(t, home, s.name, s.name)
+		p.awaitSubscription(peer, s.name)
+		moved := resume(t, peer, s.name)
+		stale.ExpectClose()
+		s.publish(t, home)
+		s.collect(t, moved)
+
+		t.Log("it moves back, and its backlog follows")
+		s.publish(t, peer)
+		s.collect(t, resume(t, home, s.name))
+
+		t.Log("it moves while the link is cut")
+		p.cut()
+		s.publish(t, home)
+		moved = resume(t, peer, s.name)
+		p.heal()
+		s.collect(t, moved)
+		s.publish(t, peer)
+	}
+
+	t.Log("both move back after the upgrade")
+	p.cut()
+	p.upgrade()
+	p.heal()
+	for i, home := range p.both() {
+		streams[i].collect(t, resume(t, home, streams[i].name))
+	}
 }
 
 // retain publishes a retained message. An empty payload clears the topic's.
