@@ -56,6 +56,9 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	if len(groups) > 0 {
 		network.SetFedGroups(s.Message, network.FedGroups(a.m))
 	}
+	if len(groups) > 0 && len(a.to) == 0 && s.IsPeerDuplicate(topic) {
+		groups = nil // its first copy has fed them, perhaps without being relayed
+	}
 	pl := p.planFor(topic, a)
 	pl.addNonDurable(topic, a.m, p.rt.Mono())
 	pl.addUnrouted(topic, a, passing)
