@@ -14,9 +14,9 @@ import (
 type doubt struct {
 	pendingUpTo uint64 // the entries up to this position are marked, whatever their age
 
-	// lost, if not zero, is when that broker could last get a message. Older messages are marked when
-	// they arrive.
-	lost instant
+	// left, if not zero, is when the subscriber has left that broker. Older messages are marked when
+	// they arrive, because they may have waited on that side of a partition.
+	left instant
 	// The entries up to olderUpTo are marked when they leave, if they are from before olderThan, which
 	// is in ms since the epoch.
 	olderUpTo uint64
@@ -34,13 +34,13 @@ type doubt struct {
 // DoubtPending marks the messages that the subscription has now as redelivered.
 func (s *Durable) DoubtPending() { s.doubt.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
 
-// DoubtOlder marks the messages that are at least this old now, whether the subscription has them
-// already or gets them until EndDoubt.
-func (s *Durable) DoubtOlder(age time.Duration) {
+// DoubtOlder marks the messages that the subscription has, if they are at least sinceLost old. Until
+// EndDoubt, it marks those that peers forward, if they are at least sinceLeft old now.
+func (s *Durable) DoubtOlder(sinceLost, sinceLeft time.Duration) {
 	rt := s.Dest.r.rt
-	s.doubt.lost = instant{mono: rt.Mono() - age, wall: rt.Wall() - age.Milliseconds()}
+	s.doubt.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
 	s.doubt.olderUpTo = uint64(rt.Sequence())
-	s.doubt.olderThan = s.doubt.lost.wall
+	s.doubt.olderThan = rt.Wall() - sinceLost.Milliseconds()
 }
 
 // DoubtHandovers marks all messages that are handed over, between DoubtOlder and EndDoubt.
@@ -53,7 +53,7 @@ func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
 // EndDoubt stops the marking of messages that arrive. The earlier ones stay in doubt, because a
 // history does not have the messages that were delivered and not acknowledged.
 func (s *Durable) EndDoubt() {
-	s.doubt.lost = instant{}
+	s.doubt.left = instant{}
 	s.doubt.marksHandovers = false
 }
 
@@ -92,14 +92,14 @@ func wasSentBefore(m *message.Message, wall int64) bool {
 // doubtsDeposit reports whether a peer's message may have been published in time for the subscriber
 // to get it on the other broker.
 func (s *Durable) doubtsDeposit(k *Deposit) bool {
-	m, lost := k.Message, s.doubt.lost
+	m, left := k.Message, s.doubt.left
 	if len(m.BrokerPath) == 0 {
 		return false
 	}
 	// A broker that restarts takes its messages for younger than they are, so the producer's clock
 	// counts too.
-	isOldByAge := k.published != instant{} && lost != instant{} && k.published.mono < lost.mono
-	return isOldByAge || wasSentBefore(m, max(lost.wall, s.doubt.sentBefore))
+	isOldByAge := left != instant{} && k.age() > 0 && s.Dest.r.rt.Look()-k.age() < left.mono
+	return isOldByAge || wasSentBefore(m, max(left.wall, s.doubt.sentBefore))
 }
 
 // Marked returns a message that another broker has handed over as the subscription must store it.

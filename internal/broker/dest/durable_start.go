@@ -26,13 +26,20 @@ type Aged interface {
 	MessageAge() time.Duration
 }
 
+// age returns Aged.MessageAge for a deposit's message.
+func (k *Deposit) age() time.Duration {
+	if aged, ok := k.Waiter.(Aged); ok {
+		return aged.MessageAge()
+	}
+	return 0
+}
+
 // publishedAt returns the latest time at which a deposit's message can have been published.
 func (r *Registry) publishedAt(k Deposit) instant {
-	aged, ok := k.Waiter.(Aged)
-	if !ok || aged.MessageAge() <= 0 {
+	age := k.age()
+	if age <= 0 {
 		return instant{}
 	}
-	age := aged.MessageAge()
 	mono := r.rt.Look() - age // Mono may be stale, which would make the message older
 	if mono < r.rt.Started && !r.durables.restored {
 		// This broker may have lost its subscriptions, or replace one that had them. Their clients have

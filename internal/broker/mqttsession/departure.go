@@ -151,6 +151,7 @@ func (s *Session) describe(o *offer) {
 	if s.jms != nil {
 		o.User = s.header.User
 		o.Marks = true
+		o.Marked = s.markedMessages().Encode()
 		o.Doubt = s.doubtForPull()
 		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
 	}

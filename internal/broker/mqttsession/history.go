@@ -268,6 +268,10 @@ func (s *Session) startGeneration() {
 		h.Rotate()
 		h.unsaved = true
 	}
+	if s.jms != nil {
+		s.jms.marked.Rotate()
+		s.jms.hasOwnMarks = false
+	}
 	s.header.Generation = s.header.Stamp
 }
 
@@ -281,6 +285,10 @@ func (s *Session) settle() {
 		if h.Runs() > 2*consumedRuns {
 			delete(s.histories, filter)
 		}
+	}
+	if s.jms != nil && !s.header.left() { // a successor has the marks only in memory
+		s.jms.marked = audit.Digest{}
+		s.jms.hasOwnMarks = false
 	}
 	s.unfinished = nil
 	s.header.Unsettled = false

@@ -71,6 +71,8 @@ type offer struct {
 	User string `json:"user,omitempty"`
 	// Forgotten is the time before which Consumed may have gaps, in ms since the epoch.
 	Forgotten int64 `json:"forgotten,omitempty"`
+	// Marked is subscriber.marked, as an encoded audit.Digest.
+	Marked [2][]byte `json:"marked,omitzero"`
 	// Marks means that the sender applies pull.Doubt.
 	Marks bool `json:"marks,omitempty"`
 	// Doubt is that of the session, which its successor goes on with.
@@ -133,6 +135,8 @@ type pull struct {
 type pullDoubt struct {
 	Age time.Duration `json:"age,omitempty"` // of doubt.lost
 	All bool          `json:"all,omitempty"`
+	// Stayed is the time from doubt.lost to doubt.left.
+	Stayed time.Duration `json:"stayed,omitempty"`
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
@@ -48,6 +49,10 @@ type subscriber struct {
 	restored, forgotten int64
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
+	// marked has the messages that a copy of the subscription has marked as redelivered. Another copy
+	// may reach the subscriber first. hasOwnMarks means that it has all those of this broker's copy.
+	marked      audit.Digest
+	hasOwnMarks bool
 }
 
 // NewSubscribers creates an empty table. devices is the same broker's table of MQTT sessions.
@@ -218,7 +223,7 @@ func (x *Subscribers) Fetch(c *conn.Conn, name string, wanted *message.ConsumerI
 			echoed()
 		}
 	}
-	if t.network.AwaitPeers(linked) || t.ask(cl, echoed) {
+	if t.network.AwaitAnyPeer(linked) || t.ask(cl, echoed) {
 		return true
 	}
 	if err := x.open(cl); err != nil { // this broker keeps messages of another user's subscription

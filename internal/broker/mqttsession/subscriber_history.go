@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/roaming"
@@ -40,6 +41,7 @@ func (c consumerHistory) Consumed(e *queue.Entry) {
 // Repeats implements dest.History.
 func (c consumerHistory) Repeats(e *queue.Entry) bool {
 	s, m := c.s, e.Message
+	s.jms.hasOwnMarks = false // the consumer may give the message back
 	h := s.historyOf(jmsFilter)
 	if !s.header.Unsettled || h == nil {
 		return false
@@ -55,7 +57,31 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 		s.jms.delivered = map[unfinished]uint64{}
 	}
 	s.jms.delivered[unfinishedOf(m)] = e.Seq
+	if s.jms.marked.Has(m) {
+		c.d.Dest.MarkRedelivered(e)
+	}
 	return false
+}
+
+// maxMarkedRuns keeps an offer small. It is twice the largest prefetch of ActiveMQ's client.
+const maxMarkedRuns = 1 << 16
+
+// markedMessages brings subscriber.marked up to date, and returns it. What a consumer has given
+// back is at the head of its subscription, and so in memory.
+func (s *Session) markedMessages() *audit.Digest {
+	marked := &s.jms.marked
+	d := s.durable(s.jms.key.Name)
+	if s.jms.hasOwnMarks || d == nil {
+		return marked
+	}
+	s.jms.hasOwnMarks = s.conn == nil
+	d.Dest.Queue.EachPending(func(e *queue.Entry) bool {
+		if e.RedeliveryCount() > 0 {
+			marked.Keep(&e.Message.ID, e.Message.Destination.Name)
+		}
+		return marked.Runs() < maxMarkedRuns
+	})
+	return marked
 }
 
 // Postponed implements dest.History.
@@ -72,10 +98,22 @@ func (c consumerHistory) Postponed(delay time.Duration) {
 type doubt struct {
 	// lost is when that broker can last have got a message; monotonic.
 	lost time.Duration
+	// left is when the subscriber has left that broker at the latest. Until then it may have had what
+	// was published on that side of a partition.
+	left time.Duration
 	// all means that it may also have had those that a session had before it left.
 	all bool
 	// stamp is that of the latest connection which is known to have been there, or 0.
 	stamp roaming.Stamp
+}
+
+// newDoubt returns a doubt that covers no message yet.
+func newDoubt() *doubt { return &doubt{lost: math.MinInt64, left: math.MinInt64} }
+
+// at returns another broker's doubt on this broker's clock.
+func (d *pullDoubt) at(now time.Duration) *doubt {
+	age := max(0, d.Age)
+	return &doubt{lost: now - age, left: now - age + min(max(0, d.Stayed), age), all: d.All}
 }
 
 // missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
@@ -93,7 +131,7 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	// Copies from before the setting have collected the same messages, and have no history.
 	if adopted && copies > 1 {
-		return &doubt{lost: now, all: true}
+		return &doubt{lost: now, left: now, all: true}
 	}
 	// Each neighbour of an absent broker says when it has lost that.
 	var found *doubt
@@ -102,8 +140,9 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		if o.Stamp <= latest.Stamp {
 			continue
 		}
-		found = cmp.Or(found, &doubt{lost: math.MinInt64})
+		found = cmp.Or(found, newDoubt())
 		found.lost = max(found.lost, now-o.Lost)
+		found.left = now
 		if o.Stamp > found.stamp {
 			found.stamp = o.Stamp
 			isTaken = o.Taken
@@ -111,18 +150,22 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	for _, o := range cl.offers {
 		if o.Doubt != nil {
-			found = cmp.Or(found, &doubt{lost: math.MinInt64})
-			found.lost = max(found.lost, now-max(0, o.Doubt.Age))
+			found = cmp.Or(found, newDoubt())
+			inherited := o.Doubt.at(now)
+			found.lost = max(found.lost, inherited.lost)
+			found.left = max(found.left, inherited.left)
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
 	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil)
-	if isUnknown || s.hasSilentNeighbour(cl, latest.Stamp) {
-		return &doubt{lost: now}
+	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
+	if isUnknown || (hasAsked && s.hasSilentNeighbour(cl, latest.Stamp)) {
+		return &doubt{lost: now, left: now}
 	}
 	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
-		found = cmp.Or(found, &doubt{lost: math.MinInt64})
+		found = cmp.Or(found, newDoubt())
 		found.lost = max(found.lost, s.t.rt.Started)
+		found.left = now
 	}
 	return found
 }
@@ -183,7 +226,7 @@ func (s *Session) applyDoubt() {
 		if s.isMarked(d) {
 			continue
 		}
-		d.DoubtOlder(s.t.rt.Mono() - doubt.lost)
+		d.DoubtOlder(s.t.rt.Mono()-doubt.lost, s.t.rt.Mono()-doubt.left)
 		if doubt.all {
 			d.DoubtPending()
 		}
@@ -200,6 +243,9 @@ func (s *Session) isMarked(d *dest.Durable) bool {
 
 // applyOffers marks what the brokers of some offers cannot vouch for.
 func (s *Session) applyOffers(offers ...*offer) {
+	for _, o := range offers {
+		s.jms.marked.Merge(o.Marked, maxMarkedRuns)
+	}
 	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
 	for _, d := range s.allDurables() {
 		d.DoubtArrivalsBefore(s.jms.forgotten)
@@ -215,14 +261,16 @@ func (s *Session) doubtForPull() *pullDoubt {
 	if d == nil {
 		return nil
 	}
-	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all}
+	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost}
 }
 
 // followDoubt gives a session that has left the doubt of its successor, which may be nil.
 func (s *Session) followDoubt(d *pullDoubt) {
 	switch {
 	case d != nil && (s.jms.doubt == nil || s.jms.doubt.stamp != s.header.Follows):
-		s.beginDoubt(&doubt{lost: s.t.rt.Mono() - max(0, d.Age), all: d.All, stamp: s.header.Follows})
+		followed := d.at(s.t.rt.Mono())
+		followed.stamp = s.header.Follows
+		s.beginDoubt(followed)
 	case d == nil && s.jms.doubt != nil && s.jms.doubt.stamp == s.header.Follows:
 		s.clearDoubt()
 	}

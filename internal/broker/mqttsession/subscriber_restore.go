@@ -3,6 +3,7 @@ package mqttsession
 import (
 	"math"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/roaming"
 	"hopwire/internal/domain/message"
@@ -96,10 +97,14 @@ func (d *directory) holdUntilListed(peer message.BrokerID) {
 	for _, kept := range held {
 		kept.Hold()
 	}
-	// The neighbour answers this broker's list with its own, unless a setting keeps it from that.
-	timer := d.t.rt.After(sourceTimeout, p.endHold)
+	// A neighbour that was absent lists its sessions or declines, however long that takes. One that
+	// has stayed linked may not have noticed the change of a parallel link.
+	var timer loop.Timer
+	if p.Lost == 0 {
+		timer = d.t.rt.After(sourceTimeout, p.endHold)
+	}
 	p.release = func() {
-		timer.Stop()
+		loop.Stop(&timer)
 		for _, kept := range held {
 			kept.Release()
 		}

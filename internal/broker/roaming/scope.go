@@ -88,8 +88,19 @@ func (w *Network) refuse(l *channels.Link) {
 // bridges. If it returns true, it calls linked in a later event, when the peers of earlier runs are
 // linked again or startWait is over.
 func (w *Network) AwaitPeers(linked func()) (waits bool) {
+	return w.Directory().AnyAway() && w.awaitLinks(linked)
+}
+
+// AwaitAnyPeer is AwaitPeers, but with roamingClients a broker that has a new store also waits for
+// its first link.
+func (w *Network) AwaitAnyPeer(linked func()) (waits bool) {
+	isNew := w.scope == Clients && w.Directory().MayHaveUnknownPeers()
+	return (isNew || w.Directory().AnyAway()) && w.awaitLinks(linked)
+}
+
+func (w *Network) awaitLinks(linked func()) (waits bool) {
 	left := w.rt.Started + startWait - w.rt.Mono()
-	if w.scope == Alone || left <= 0 || w.wasLinked || !w.Directory().AnyAway() {
+	if w.scope == Alone || left <= 0 || w.wasLinked {
 		return false
 	}
 	if len(w.awaiting) == 0 {
