@@ -11,6 +11,8 @@ type Visit struct {
 	Node *Node
 	// CutOff has the brokers that Node could not reach when the subscriber came.
 	CutOff []*Node
+	// HadFullDisk means that the space on its disk was limited then.
+	HadFullDisk bool
 }
 
 // visit returns the visit to which a new consumer of a durable subscription belongs.
@@ -21,9 +23,23 @@ func (l *Ledger) visit(key network.DurableKey, n *Node) *Visit {
 	if l.visits == nil {
 		l.visits = map[network.DurableKey]*Visit{}
 	}
-	l.visits[key] = &Visit{Node: n, CutOff: l.w.cutOffFrom(n)}
+	l.visits[key] = &Visit{Node: n, CutOff: l.w.cutOffFrom(n), HadFullDisk: n.limited}
 	return l.visits[key]
 }
+
+// IsLastVisited reports whether a client has opened a durable subscription on a broker, and on no
+// other since.
+func (l *Ledger) IsLastVisited(n *Node, client string) bool {
+	for key, v := range l.visits {
+		if key.ClientID == client && v.Node == n {
+			return true
+		}
+	}
+	return false
+}
+
+// Roams reports whether the broker has roamingClients.
+func (n *Node) Roams() bool { return n.options.RoamingClients }
 
 // cutOffFrom returns the brokers to which no working connections lead. It asks no broker.
 func (w *World) cutOffFrom(n *Node) []*Node {

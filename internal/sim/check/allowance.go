@@ -18,6 +18,9 @@ const (
 	DiskLost          Allowance = "lost: it was on a lost disk, or in a restored backup"
 	LostByActiveMQ    Allowance = "lost: ActiveMQ deleted it or let it run out of hops"
 
+	Orphaned Allowance = "left over: its peer died on a new link, or together with another disk"
+	CopyLeft Allowance = "left over: roamingClients was turned off beside a copy of its subscription"
+
 	ReleasedInDoubt  Allowance = "twice: inDoubtTimeout released it"
 	ForwardedAhead   Allowance = "twice: a broker with forwardAhead ended"
 	KnownInMemory    Allowance = "twice: a broker ended that knew of it only in memory"
@@ -27,8 +30,7 @@ const (
 	RequestResent    Allowance = "twice: a requester repeated it on another broker"
 	RecordsLost      Allowance = "twice: a broker on its way lost its disk"
 	MovedInAFault    Allowance = "twice, with the mark: its subscriber moved during a fault"
-	VisitUnheard     Allowance = "twice: its subscriber came to a broker and left, in one partition"
-	Orphaned         Allowance = "left in an orphan: its peer died on a new link, or with another disk"
+	VisitUnheard     Allowance = "twice: its subscriber moved, and no broker in reach knew from where"
 	TwoInstances     Allowance = "twice: a fault let two applications use one client id"
 	MarkForgotten    Allowance = "unmarked: a broker ended that has persistJMSRedelivered=false"
 	MarkedAhead      Allowance = "marked: a broker crashed when it was about to dispatch"

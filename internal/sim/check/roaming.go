@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/sim"
 )
 
@@ -118,14 +119,30 @@ func (m *mesh) mayMiss(h *sim.History) Allowance {
 	return ""
 }
 
+// mayLeave returns why a broker's subscription may keep messages for the operator to remove, or "".
+// The subscribers must get those messages all the same.
+func (m *mesh) mayLeave(n *sim.Node, s *inspect.SubscriptionStatus) Allowance {
+	switch {
+	case m == nil:
+	case m.mayOrphan(s.Peer):
+		return Orphaned
+	case s.Peer == "" && m.isCutOffCopy(n, s.ClientID):
+		return CopyLeft
+	}
+	return ""
+}
+
+// isCutOffCopy reports whether a client's subscription on a broker is a copy that cannot follow it,
+// because roamingClients has been turned off.
+func (m *mesh) isCutOffCopy(n *sim.Node, client string) bool {
+	isOff := slices.ContainsFunc(m.w.Nodes(), func(other *sim.Node) bool { return !other.Roams() })
+	return isOff && !m.w.Ledger().IsLastVisited(n, client)
+}
+
 // mayOrphan reports whether the messages for a peer that is gone may stay in an orphan, because no
 // broker can tell that they are for nobody. The peer may have died before it had named all its
-// subscribers, or have been the only way to those on another lost disk. The subscribers that exist
-// must get the messages all the same.
+// subscribers, or have been the only way to those on another lost disk.
 func (m *mesh) mayOrphan(peer string) bool {
-	if m == nil {
-		return false
-	}
 	n := m.w.Node(peer)
 	if n == nil || !n.IsGone() {
 		return false
@@ -134,15 +151,15 @@ func (m *mesh) mayOrphan(peer string) bool {
 		func(loss sim.DiskLoss) bool { return loss.Node != n })
 }
 
-// end counts the orphans that mayOrphan has allowed.
+// end counts what mayLeave has allowed.
 func (m *mesh) end() {
 	for _, n := range m.w.Nodes() {
 		if !n.Up() {
 			continue
 		}
 		for _, s := range n.Core().Subscriptions() {
-			if s.Size > 0 && m.mayOrphan(s.Peer) {
-				m.allowed[Orphaned]++
+			if why := m.mayLeave(n, &s); s.Size > 0 && why != "" {
+				m.allowed[why]++
 			}
 		}
 	}
@@ -155,7 +172,7 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 		return ""
 	case earlier.Application != d.Application:
 		return TwoInstances
-	case d.Redelivery == 0 && isUnheardOf(earlier, d):
+	case d.Redelivery == 0 && m.isUnheardOf(earlier, d):
 		return VisitUnheard
 	case d.Redelivery > 0 || earlier.Redelivery > 0: // acknowledgements become durable in any order
 		return MovedInAFault
@@ -163,12 +180,19 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 	return ""
 }
 
-// isUnheardOf reports whether a subscriber had a message on a broker that was cut off both when it
-// came and when it left. To the other brokers, such a run is the same as one in which that broker
-// is dead and nobody has had the message. They must not mark it in that one.
-func isUnheardOf(earlier, d *sim.Delivery) bool {
+// isUnheardOf reports whether no broker within a subscriber's reach can know of the visit in which it
+// had a message. To them, such a run is the same as one in which nobody has had the message, and they
+// must not mark it in that one.
+func (m *mesh) isUnheardOf(earlier, d *sim.Delivery) bool {
 	cameUnheard := slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
 		return n == d.Node || slices.Contains(d.Path, n.ID())
 	})
-	return cameUnheard && slices.Contains(d.Visit.CutOff, earlier.Node)
+	isCutOff := func(n *sim.Node) bool { return slices.Contains(d.Visit.CutOff, n) }
+	if !isCutOff(earlier.Node) { // it can be asked, but may have been unable to store the visit
+		return cameUnheard && earlier.Visit.HadFullDisk && earlier.Node.EndedSince(earlier.At)
+	}
+	reachesNeighbour := slices.ContainsFunc(m.w.Links(), func(l sim.Link) bool {
+		return (l.From == earlier.Node && !isCutOff(l.To)) || (l.To == earlier.Node && !isCutOff(l.From))
+	})
+	return cameUnheard || !reachesNeighbour
 }

@@ -148,7 +148,7 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 			other = "a branch stays prepared on " + n.Name()
 		}
 		for _, s := range status.Subscriptions {
-			if s.Size > 0 && !m.mesh.mayOrphan(s.Peer) {
+			if s.Size > 0 && m.mesh.mayLeave(n, &s) == "" {
 				other = fmt.Sprintf("subscription %s on %s keeps %s", s.Name, n.Name(),
 					plural.Of(s.Size, "message"))
 			}
