@@ -116,6 +116,20 @@ func (in *Input) fill(size int) error {
 }
 
 func (in *Input) resize(n int) {
-	buf := make([]byte, n)
-	in.start, in.end, in.buf, in.quiet = 0, copy(buf, in.buf[in.start:in.end]), buf, 0
+	unread := in.buf[in.start:in.end]
+	in.buf = make([]byte, n)
+	in.start, in.end = 0, 0
+	in.quiet = 0
+	for in.end < min(n, len(unread)) {
+		in.end += copyStep(in.buf[in.end:], unread[in.end:])
+	}
+}
+
+// copyStep copies up to maxInput bytes. Go cannot interrupt a copy, and while its collector waits
+// for one, other goroutines miss their heartbeats. It must remain a call, because the start of a
+// function is where a goroutine stops for the collector.
+//
+//go:noinline
+func copyStep(to, from []byte) int {
+	return copy(to, from[:min(len(from), maxInput)])
 }
