@@ -407,8 +407,8 @@ func (a *applier) setWithBody(m *message.Message) (size int) {
 	rec := a.b.SetDeferred(len(a.key), len(a.value)+len(properties)+len(content))
 	copy(rec.Key, a.key)
 	size = copy(rec.Value, a.value)
-	size += copy(rec.Value[size:], properties)
-	size += copy(rec.Value[size:], content)
+	size += record.CopyLarge(rec.Value[size:], properties)
+	size += record.CopyLarge(rec.Value[size:], content)
 	_ = rec.Finish()
 	return size
 }

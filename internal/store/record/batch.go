@@ -56,7 +56,7 @@ func (e *BatchEncoder) Encode(batches []*store.Batch) []byte {
 			e.op(&b.Ops[i])
 		}
 	}
-	out := binary.LittleEndian.AppendUint32(e.buf, crc32.Checksum(e.buf, castagnoli))
+	out := binary.LittleEndian.AppendUint32(e.buf, checksumLarge(e.buf))
 	e.buf = out
 	if cap(out) > maxReusedBytes {
 		e.buf = nil
@@ -148,7 +148,7 @@ func DecodeBatches(list []*store.Batch, rec []byte) ([]*store.Batch, error) {
 		return nil, ErrMalformed
 	}
 	rec, sum := rec[:len(rec)-crc32.Size], rec[len(rec)-crc32.Size:]
-	if binary.LittleEndian.Uint32(sum) != crc32.Checksum(rec, castagnoli) {
+	if binary.LittleEndian.Uint32(sum) != checksumLarge(rec) {
 		return nil, ErrMalformed
 	}
 	if rec[0] != batchVersion {
