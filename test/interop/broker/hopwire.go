@@ -61,7 +61,8 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 // assertions, and one without.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
-		return build("test", "-X=hopwire/internal/store/disk.assertions=on")
+		// Only a debugger reads DWARF, which takes a third of the linker's time.
+		return build("test", "-w -X=hopwire/internal/store/disk.assertions=on")
 	})
 	buildPlain = sync.OnceValues(func() (string, error) {
 		return build("plain", "")
