@@ -65,7 +65,9 @@ archive "$work/site" "$out/hopwire-manual-$version.tar.gz"
 # The files that are the same for all targets. The program itself generates some of them.
 host=$work/host-hopwire
 common=$work/common
-build "$(go env GOHOSTOS)" "$(go env GOHOSTARCH)" "$host"
+host_os=$(go env GOHOSTOS)
+host_arch=$(go env GOHOSTARCH)
+build "$host_os" "$host_arch" "$host"
 "$host" init "$common" >/dev/null
 # The service runs with --one-hop for files that come from ActiveMQ. A new network must route.
 sed -i 's|duplex="true"/>|duplex="true"\n                        routing="true"/>|' \
@@ -95,6 +97,8 @@ for target; do
     program=hopwire.exe format=zip
     rm -r "$dir/systemd" "$dir/completions"
   fi
+  # Go does not link a program again if it finds it up to date.
+  [ "$target" != "$host_os/$host_arch" ] || cp "$host" "$dir/$program"
   build "$os" "$arch" "$dir/$program"
   GOTOOLCHAIN=$toolchain GOOS=$os GOARCH=$arch scripts/licenses.sh >"$dir/THIRD-PARTY-LICENSES"
   go -C tools/sbom run -trimpath . -version "$version" -npm "$root/console/package-lock.json" \
