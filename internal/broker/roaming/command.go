@@ -41,6 +41,8 @@ type command struct {
 	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
 	Others []message.BrokerID `json:"others,omitempty"`
+	// Missed, with a Notice that has waited for the receiver, counts it and those that will follow.
+	Missed int `json:"missed,omitempty"`
 
 	// The rest is for the last four. A notice or a claim with an ID is flooded; others go along To.
 	ID   uint64             `json:"id,omitempty"`
@@ -209,6 +211,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 
 // arrive adds a link to the route of a command, and then handles it or passes it on.
 func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
+	w.missed.noteSender(from, x)
 	x.Path = slices.Insert(x.Path, 0, from.Peer)
 	x.Hops = min(x.Hops, from.reach)
 	if len(x.Path) > x.Hops || len(x.Reads) >= maxHops || slices.Contains(x.Path, w.rt.ID) {

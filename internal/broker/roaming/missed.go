@@ -40,6 +40,8 @@ type missedRequests struct {
 	journal *journal.Journal // nil if the broker is not persistent
 	byKey   map[string]*missedRequest
 	bytes   int
+	// senders are the neighbours that have more such requests for this broker.
+	senders []*neighbour
 }
 
 // RestoreRequests reads the requests that wait for peers. It must follow the table of peers.
@@ -63,6 +65,8 @@ func (w *Network) RestoreRequests(j *journal.Journal, records []store.Record) {
 	}
 	w.Directory().Retired.Add(func(p network.KnownPeer) { m.forgetPeer(p.ID) })
 }
+
+func (n *notice) missedKey() string { return missedPrefix + strconv.FormatUint(n.Key, 10) }
 
 // save stores a request, or deletes it if no peer lacks it.
 func (m *missedRequests) save(key string, r *missedRequest) {
@@ -109,7 +113,7 @@ func (m *missedRequests) forgetPeer(peer message.BrokerID) {
 // keepForAbsent stores a notice's request for the peers that are away, and then calls done.
 func (w *Network) keepForAbsent(x *command, done func()) {
 	m := &w.missed
-	key := missedPrefix + strconv.FormatUint(x.Notice.Key, 10)
+	key := x.Notice.missedKey()
 	absent := w.absentFor(x)
 	if len(absent) == 0 || m.byKey[key] != nil {
 		done()
@@ -149,25 +153,33 @@ func (w *Network) absentFor(x *command) (absent []message.BrokerID) {
 
 // sendMissed sends requests over a link that has just opened. They do not wait for the advisories,
 // whose end lets a starting peer fire its jobs. One that is not confirmed waits for the next link.
-func (w *Network) sendMissed(n *neighbour, keys []string) {
-	if len(keys) == 0 || w.byLink[n.Link] != n {
+func (w *Network) sendMissed(n *neighbour) {
+	var unsent []command
+	for _, key := range w.missed.keysFor(n.Peer) {
+		if x := w.missed.byKey[key].Command; n.mayCross(&x) {
+			unsent = append(unsent, x)
+		} else {
+			w.missed.settle(key, n.Peer)
+		}
+	}
+	w.sendBatches(n, unsent)
+}
+
+// sendBatches also sends what a parallel link has settled, because the peer waits for the last.
+func (w *Network) sendBatches(n *neighbour, unsent []command) {
+	if len(unsent) == 0 || w.byLink[n.Link] != n {
 		return
 	}
-	batch := keys[:min(len(keys), missedBatch)]
-	confirm, unanswered := collect(func(bool) { w.sendMissed(n, keys[len(batch):]) })
-	for _, key := range batch {
-		r := w.missed.byKey[key]
-		if r == nil || !n.mayCross(&r.Command) {
-			w.missed.settle(key, n.Peer)
-			continue
-		}
-		x := r.Command
+	batch := unsent[:min(len(unsent), missedBatch)]
+	confirm, unanswered := collect(func(bool) { w.sendBatches(n, unsent[len(batch):]) })
+	for i, x := range batch {
+		x.Missed = len(unsent) - i
 		x.ID = w.newID()
 		x.Notice.Clock = w.rt.Wall()
 		*unanswered++
 		w.await(&x, []message.BrokerID{n.Peer}, func(doubt bool) {
 			if !doubt {
-				w.missed.settle(key, n.Peer)
+				w.missed.settle(x.Notice.missedKey(), n.Peer)
 			}
 			confirm(doubt)
 		})
@@ -175,6 +187,21 @@ func (w *Network) sendMissed(n *neighbour, keys []string) {
 	}
 	confirm(false)
 }
+
+// noteSender takes command.Missed from a notice, because it concerns only that link.
+func (m *missedRequests) noteSender(from *neighbour, x *command) {
+	if x.Missed == 0 {
+		return
+	}
+	m.senders = without(m.senders, from)
+	if x.Missed > 1 {
+		m.senders = append(m.senders, from)
+	}
+	x.Missed = 0
+}
+
+// AwaitsRequests reports whether a neighbour is still sending requests that this broker has missed.
+func (w *Network) AwaitsRequests() bool { return len(w.missed.senders) > 0 }
 
 // maxOutside limits Network.outside. A peer without a store has a new id at each start.
 const maxOutside = 10_000

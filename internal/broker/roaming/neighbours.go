@@ -155,7 +155,7 @@ func (w *Network) opened(l *channels.Link) {
 	w.byLink[l] = n
 	w.byPeer[l.Peer] = append(w.byPeer[l.Peer], n)
 	defer w.sessions.LinksChanged(l.Peer)
-	w.sendMissed(n, w.missed.keysFor(l.Peer))
+	w.sendMissed(n)
 	if w.isHub {
 		w.setRole(n, hub)
 		return
@@ -178,6 +178,7 @@ func (w *Network) closed(l *channels.Link) {
 	}
 	delete(w.byLink, l)
 	w.links = without(w.links, n)
+	w.missed.senders = without(w.missed.senders, n)
 	w.flooded = without(w.flooded, n)
 	removeFrom(w.byPeer, l.Peer, n)
 	w.unlist(n)

@@ -155,9 +155,10 @@ func (r *request) precedes(job *store.Job) bool {
 }
 
 // awaitsRemovals reports whether jobs of an earlier run must wait, because clients may have removed
-// them on other brokers meanwhile. A peer sends such requests before its subscriptions.
+// them on other brokers meanwhile. A peer sends the first removals before its subscriptions.
 func (s *Scheduler) awaitsRemovals() bool {
-	return s.requests.late > 0 || s.host.Network.AwaitedPeer() != ""
+	network := s.host.Network
+	return s.requests.late > 0 || network.AwaitsRequests() || network.AwaitedPeer() != ""
 }
 
 // checkAll returns the first error for any of the users whose rights limit a request.
