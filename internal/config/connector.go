@@ -162,10 +162,13 @@ func Patterns(list []NetworkDestination) policy.List {
 	return out
 }
 
-// ConnectorUsers returns the userName of each network connector that has one.
+// ConnectorUsers returns the userName of each network connector that may be a login which the
+// brokers of a mesh share.
 func (b *Broker) ConnectorUsers() (users []string) {
 	for _, n := range b.Networks {
-		if n.UserName != "" {
+		isLoginAtPeer := n.RemoteUserName == "" || n.RemoteUserName == n.UserName
+		// No client roams over a static bridge.
+		if n.UserName != "" && isLoginAtPeer && !n.StaticBridge {
 			users = append(users, n.UserName)
 		}
 	}

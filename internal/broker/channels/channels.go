@@ -102,9 +102,10 @@ func (t *Table) trusts(c *network.Channel, rights *access.Rights) bool {
 	if c.Dialled || t.peerGroups {
 		return true
 	}
-	// Brokers whose clients roam have the same users, so this is the login of their bridges.
+	// Brokers whose clients roam have the same users, so this is the login of their bridges. A guest
+	// has its name without any credentials.
 	as := rights.Principal()
-	if t.rt.Roaming && as != nil && slices.Contains(t.connectorUsers, as.User) {
+	if t.rt.Roaming && as != nil && !as.Guest && slices.Contains(t.connectorUsers, as.User) {
 		return true
 	}
 	all := []string{">"}
