@@ -109,7 +109,7 @@ func (in *Ingress) blockOrRefuse(q *blockedSends, at *dest.Destination, s *Send,
 		return finished
 	}
 	in.block(q, s, k, reason)
-	if s.Peer != nil && (d.Queue == nil || d.SharesQuota()) {
+	if s.Peer != nil && (d.Queue == nil || d.SharesQuota() || d.FullQuota() != nil) {
 		q.transit = append(q.transit, s)
 	}
 	return waiting

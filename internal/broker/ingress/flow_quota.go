@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 )
 
@@ -77,7 +78,8 @@ func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
 		return true
 	}
 	if d.Queue != nil {
-		return d.StoredCount() == 0 && d.HasSubscribers()
+		isEmpty := d.SharesQuota() && d.StoredCount() == 0
+		return (isEmpty && d.HasSubscribers()) || awaitsOnlyPeers(d, q)
 	}
 	var backlog int64
 	for _, h := range d.Bindings {
@@ -94,4 +96,18 @@ func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
 		return backlog == 0
 	}
 	return backlog < q.LimitBytes
+}
+
+// awaitsOnlyPeers reports whether a queue has a consumer, and all its messages are in flight to
+// peers. As for topics, forwards may then take it to twice its limit.
+func awaitsOnlyPeers(d *dest.Destination, q *dest.Quota) bool {
+	if len(d.Consumers) == 0 || d.Queue.Pending() > 0 || q.UsedBytes()/2 >= q.LimitBytes {
+		return false
+	}
+	isForwarded := true
+	d.Queue.EachHeld(func(e *queue.Entry) {
+		_, byBridge := e.Owner.(dest.Bridge)
+		isForwarded = isForwarded && byBridge
+	})
+	return isForwarded
 }

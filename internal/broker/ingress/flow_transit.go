@@ -22,7 +22,7 @@ func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
 	}
 	k := classOf(d, s)
 	if d.Queue != nil {
-		return k == stored && !d.IsVirtual() && d.SharesQuota() && in.passesQuota(d, s.Message) &&
+		return k == stored && !d.IsVirtual() && d.FullQuota() != nil && in.passesQuota(d, s.Message) &&
 			in.shortage(d, k) == ""
 	}
 	if k&stored != 0 {
