@@ -226,7 +226,7 @@ func (in *Ingress) Known(peer message.BrokerID, keys []network.InDoubtKey,
 		for i, k := range keys {
 			known[i] = in.recordState(k) == audit.Durable
 		}
-		done(known, !in.peers.HasReceivedFrom(peer))
+		done(known, !in.peers.HasReceivedFrom(peer) || slices.ContainsFunc(keys, in.mayHaveLostReply))
 	}
 	pending := func(k network.InDoubtKey) bool { return in.recordState(k) == audit.Pending }
 	if slices.ContainsFunc(keys, pending) {
@@ -234,6 +234,16 @@ func (in *Ingress) Known(peer message.BrokerID, keys []network.InDoubtKey,
 	} else {
 		answer()
 	}
+}
+
+// mayHaveLostReply reports whether a temporary queue may have ended, with its records, since a
+// message was forwarded to it. Its owner creates it again after a failover.
+func (in *Ingress) mayHaveLostReply(k network.InDoubtKey) bool {
+	if !k.Destination.IsTemp() {
+		return false
+	}
+	d := in.dests.Find(k.Destination)
+	return d == nil || d.Temp.Owner == nil || d.Temp.Owner.Info.FailoverReconnect
 }
 
 func (in *Ingress) recordState(k network.InDoubtKey) audit.State {
