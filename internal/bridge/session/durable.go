@@ -47,6 +47,8 @@ type sessionDurables struct {
 	advertised advertisedRoutes
 	synced     bool                  // an ActiveMQ peer has listed its subscribers
 	replayed   []message.Destination // advisory topics that a Hopwire peer has replayed completely
+	// awaitsRoutes has the topics whose messages wait; see durable_replaced.go.
+	awaitsRoutes map[message.Destination]bool
 }
 
 // DurableName returns the name of a broker's network durables for a topic.
@@ -68,6 +70,9 @@ func (s *Session) restoreDurables() {
 		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
 		if own && !p.Claimed() {
 			p.Terms = s.linkMetadata(nil)
+		}
+		if own {
+			s.awaitRoutesIfReplaced(&p)
 		}
 		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
 			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start

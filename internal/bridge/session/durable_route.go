@@ -186,6 +186,7 @@ func (g *Group) updateRoutes() {
 		c.followRoutes()
 		c.acceptOffers(topics[topic])
 		c.apply()
+		c.endAwaits()
 		if c.unsettled {
 			updates.later[topic] = true
 		}
@@ -240,6 +241,8 @@ type nextHop struct {
 	stored  network.NetworkDurable // zero if there is none
 	offered map[message.BrokerID]network.DurableRoute
 	detour  []message.BrokerID // path of a live route over this link that is not the durable route
+	// isAwaited means that the peer has yet to offer a route again; see durable_replaced.go.
+	isAwaited bool
 }
 
 type plannedRoute struct {
@@ -275,13 +278,17 @@ func (g *Group) planFor(topic message.Destination, durables []network.NetworkDur
 			c.near[p.Peer] = append(c.near[p.Peer], x)
 		}
 		for _, w := range p.Ways {
-			if now, ok := x.offered[w.Origin()]; ok {
+			switch now, isOffered := x.offered[w.Origin()]; {
+			case isOffered:
 				now.Moved = w.Moved
 				w = now
-			} else if x.session != nil && x.session.durables.knowsAllSubscribers(topic) {
+			case c.awaitsRoutesOf(x.session):
+				x.isAwaited = true
+				c.unsettled = true
+			case x.session != nil && x.session.durables.knowsAllSubscribers(topic):
 				c.replace(w, x)
 				continue
-			} else if x.session == nil && network.IsBeyond(w.Origin()) && c.hasLeftHub(&p) {
+			case x.session == nil && network.IsBeyond(w.Origin()) && c.hasLeftHub(&p):
 				continue
 			}
 			c.keep(w, x)
@@ -390,10 +397,7 @@ func (c *routePlan) acceptOffers(offers []newOffer) {
 // soon, and reports whether they do.
 func (c *routePlan) bypass(route *demandSub) bool {
 	g, all := c.group, true
-	wait := bypassWait
-	if g.roaming {
-		wait = roamingBypassWait
-	}
+	wait := g.relinkWait()
 	for _, x := range c.near[route.Origin] {
 		p := &x.stored
 		if x.session == nil && !p.Bypassed &&

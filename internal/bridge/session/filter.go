@@ -39,6 +39,8 @@ func (d *demandSub) Gate(now time.Duration) message.Decision {
 		return message.RefusedUntilReady(message.NoDemand)
 	case d.session.stopping, d.session.phase == Ended:
 		return message.RefusedUntilReady(message.BridgeDown)
+	case d.Durable && d.session.durables.awaitsRoutes[d.Dest]:
+		return message.RefusedUntilReady(message.Rerouting)
 	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
 		d.awaitsOlder, d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:
 		return message.RefusedUntilReady(message.RemoteWindowFull)

@@ -52,8 +52,9 @@ type Group struct {
 	routes       map[routeKey]*route
 	heldBack     map[message.BrokerID]*route // by origin: the latest whose hold-down keeps a path back
 	routeUpdates routeUpdates
-	toReconsider []message.Destination // see reconsider
-	toClose      []*demandSub          // of ended sessions; see closeSubscriptions
+	newPeers     map[message.BrokerID]bool // those that have replaced another within relinkWait
+	toReconsider []message.Destination     // see reconsider
+	toClose      []*demandSub              // of ended sessions; see closeSubscriptions
 	compressor   message.Compressor
 }
 
@@ -61,8 +62,8 @@ type Group struct {
 func NewGroup(c GroupConfig) *Group {
 	return &Group{local: c.Local, env: c.Env, outages: c.Outages, orphans: c.Orphans,
 		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded, onSurvey: c.OnSurvey,
-		roaming: c.Roaming,
-		byPeer:  sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
+		roaming: c.Roaming, newPeers: map[message.BrokerID]bool{},
+		byPeer: sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
 		routes:       map[routeKey]*route{},
 		heldBack:     map[message.BrokerID]*route{},
 		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}
