@@ -111,12 +111,12 @@ func (m *missedRequests) forgetPeer(peer message.BrokerID) {
 }
 
 // keepForAbsent stores a notice's request for the peers that are away, and then calls done.
-func (w *Network) keepForAbsent(x *command, done func()) {
+func (w *Network) keepForAbsent(x *command, done func(failed bool)) {
 	m := &w.missed
 	key := x.Notice.missedKey()
 	absent := w.absentFor(x)
 	if len(absent) == 0 || m.byKey[key] != nil {
-		done()
+		done(false)
 		return
 	}
 	if m.bytes >= maxMissedBytes {
@@ -124,7 +124,7 @@ func (w *Network) keepForAbsent(x *command, done func()) {
 		w.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.BridgeDown, Of: name,
 			Text: "a removal of scheduled messages will not reach " + name + ", because too many wait" +
 				" for absent peers; start that broker and repeat the removal, or retire it"})
-		done()
+		done(true)
 		return
 	}
 	late := notice{Key: x.Notice.Key, Late: x.Notice.text(), Users: x.Notice.Users,
@@ -132,10 +132,10 @@ func (w *Network) keepForAbsent(x *command, done func()) {
 	m.save(key, &missedRequest{Peers: absent,
 		Command: command{Notice: &late, Echo: true, Path: x.Path, Hops: x.Hops}})
 	if m.journal == nil {
-		done()
+		done(false)
 		return
 	}
-	m.journal.WhenDurable(done)
+	m.journal.WhenDurable(func() { done(false) })
 }
 
 // absentFor returns the peers for which a notice must be kept.

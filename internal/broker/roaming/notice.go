@@ -142,7 +142,7 @@ func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
 	}
 	confirm, unanswered := collect(done)
 	*unanswered++
-	w.keepForAbsent(x, func() { confirm(false) })
+	w.keepForAbsent(x, confirm)
 	w.passNotice(x, confirm)
 }
 
@@ -238,7 +238,7 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		}
 		x.Notice.adjustTo(w.rt.Wall())
 		*unanswered++
-		w.keepForAbsent(x, func() { confirm(false) })
+		w.keepForAbsent(x, confirm)
 		if isFirst && w.notices.handle != nil {
 			*unanswered++
 			w.notices.handle(x.Notice.request(), confirm)
