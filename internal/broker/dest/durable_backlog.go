@@ -1,6 +1,7 @@
 package dest
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/queue"
@@ -61,7 +62,9 @@ func (k *Kept) wants(e *queue.Entry) bool {
 func (k *Kept) copyOf(r *Registry, e *queue.Entry) *message.Message {
 	m := e.Message
 	wasSent := e.RedeliveryCount() > 0
-	mayHaveGone := k.HasCopies || r.IsOfEarlierRun(e)
+	// A message that only passes the peer has a separate copy for the peer's own subscribers.
+	hasOtherCopy := slices.Contains(network.StoredTargets(m), network.TransitOnly)
+	mayHaveGone := k.HasCopies || hasOtherCopy || r.IsOfEarlierRun(e)
 	if wasSent || (mayHaveGone && m.BrokerInTime < k.Lost) {
 		return redelivered(m)
 	}

@@ -95,7 +95,7 @@ type listing struct {
 	holds
 	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
 	After int64 `json:"after"`
-	// Listed is the Stamp, or in MQTT the Made, that the neighbour has sent. Claims raise only Stamp.
+	// Listed is a stamp that the neighbour's store has, unless that is older than the subscription.
 	Listed roaming.Stamp `json:"listed,omitempty"`
 	// Taken means that the subscriber's later broker gets all messages that are kept for it.
 	Taken bool `json:"taken,omitempty"`
@@ -138,6 +138,8 @@ type holds struct {
 	User       string        `json:"user,omitempty"`  // as in offer
 	Owner      string        `json:"owner,omitempty"` // as in offer
 	Device     deviceHolds   `json:"device,omitzero"`
+	// Announced is subscriber.announced. A crash may lose a later Stamp, and is no restore.
+	Announced roaming.Stamp `json:"announced,omitempty"`
 }
 
 // listMark is a note about all sessions of its sender.
@@ -156,6 +158,9 @@ type listMark struct {
 func (s *Session) announce(sub *Subscription) {
 	if sub.Durable == "" || s.header.Pinned {
 		return
+	}
+	if s.jms != nil {
+		s.jms.announced = s.header.Stamp
 	}
 	if d := &s.t.directory; !d.active {
 		d.activate()
@@ -196,6 +201,9 @@ func (s *Session) holdsNote(sub *Subscription) []byte {
 		x.User = h.User
 		x.Owner = s.encodedOwner(sub)
 		x.Device = s.deviceHolds(sub)
+		if s.jms != nil {
+			x.Announced = s.jms.announced
+		}
 	}
 	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
 }
@@ -397,7 +405,7 @@ func (h *holds) listed() roaming.Stamp {
 	if h.Device.Filter != "" {
 		return h.Device.Made
 	}
-	return h.Stamp
+	return cmp.Or(h.Announced, h.Stamp)
 }
 
 func (d *directory) onMark(peer message.BrokerID, m *listMark) {

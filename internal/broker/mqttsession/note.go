@@ -137,6 +137,7 @@ type pullDoubt struct {
 	All bool          `json:"all,omitempty"`
 	// Stayed is the time from doubt.lost to doubt.left.
 	Stayed time.Duration `json:"stayed,omitempty"`
+	Fed    bool          `json:"fed,omitempty"` // doubt.wasFed
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.

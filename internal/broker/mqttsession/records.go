@@ -128,7 +128,7 @@ func (t *Table) Restore(records []store.Record) {
 			s.put("", &s.header)
 		}
 		if s.jms != nil {
-			s.jms.restored = t.rt.Wall()
+			s.restoreSubscriber()
 			t.directory.stored = max(t.directory.stored, s.header.Stamp)
 		}
 		t.scheduleExpiry(s)

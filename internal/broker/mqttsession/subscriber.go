@@ -47,6 +47,9 @@ type subscriber struct {
 	// settled session keeps its history only in memory. forgotten is the latest such time of the
 	// session's earlier brokers.
 	restored, forgotten int64
+	hasLostHistory      bool // it was settled when it was read, and has handed nothing over since
+	// announced is the session's stamp when the subscription began, left or returned, or 0.
+	announced roaming.Stamp
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
 	// marked has the messages that a copy of the subscription has marked as redelivered. Another copy

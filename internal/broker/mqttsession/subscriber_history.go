@@ -57,10 +57,17 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 		s.jms.delivered = map[unfinished]uint64{}
 	}
 	s.jms.delivered[unfinishedOf(m)] = e.Seq
-	if s.jms.marked.Has(m) {
+	if s.jms.marked.Has(m) || s.mayHaveForgotten(m) {
 		c.d.Dest.MarkRedelivered(e)
 	}
 	return false
+}
+
+// mayHaveForgotten reports whether a message has come back that was on this broker before a restart
+// took the session's history.
+func (s *Session) mayHaveForgotten(m *message.Message) bool {
+	isOlder := m.Timestamp != 0 && m.Timestamp < s.jms.restored && m.BrokerInTime >= s.jms.restored
+	return s.jms.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
 }
 
 // maxMarkedRuns keeps an offer small. It is twice the largest prefetch of ActiveMQ's client.
@@ -101,6 +108,8 @@ type doubt struct {
 	// left is when the subscriber has left that broker at the latest. Until then it may have had what
 	// was published on that side of a partition.
 	left time.Duration
+	// wasFed means that an older copy may have handed it messages that another neighbour still keeps.
+	wasFed bool
 	// all means that it may also have had those that a session had before it left.
 	all bool
 	// stamp is that of the latest connection which is known to have been there, or 0.
@@ -113,7 +122,8 @@ func newDoubt() *doubt { return &doubt{lost: math.MinInt64, left: math.MinInt64}
 // at returns another broker's doubt on this broker's clock.
 func (d *pullDoubt) at(now time.Duration) *doubt {
 	age := max(0, d.Age)
-	return &doubt{lost: now - age, left: now - age + min(max(0, d.Stayed), age), all: d.All}
+	stayed := min(max(0, d.Stayed), age)
+	return &doubt{lost: now - age, left: now - age + stayed, wasFed: d.Fed, all: d.All}
 }
 
 // missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
@@ -143,6 +153,7 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		found = cmp.Or(found, newDoubt())
 		found.lost = max(found.lost, now-o.Lost)
 		found.left = now
+		found.wasFed = latest.Taken
 		if o.Stamp > found.stamp {
 			found.stamp = o.Stamp
 			isTaken = o.Taken
@@ -154,6 +165,7 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 			inherited := o.Doubt.at(now)
 			found.lost = max(found.lost, inherited.lost)
 			found.left = max(found.left, inherited.left)
+			found.wasFed = found.wasFed || inherited.wasFed
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
@@ -213,7 +225,18 @@ func (s *Session) doubtUnclaimedCopy(cl *claim) {
 
 func (s *Session) beginDoubt(d *doubt) {
 	s.jms.doubt = d
+	s.header.DoubtBefore = s.t.rt.Wall() - (s.t.rt.Mono() - d.left).Milliseconds()
+	s.save()
 	s.applyDoubt()
+}
+
+// restoreSubscriber is called after a restart. The late arrivals of a doubt are still marked.
+func (s *Session) restoreSubscriber() {
+	s.jms.restored = s.t.rt.Wall()
+	s.jms.announced = s.header.Stamp
+	s.jms.hasLostHistory = !s.header.Unsettled && !s.header.left()
+	s.jms.forgotten = s.header.DoubtBefore
+	s.applyOffers()
 }
 
 // applyDoubt makes the session's durable subscriptions mark the messages of its doubt.
@@ -223,7 +246,7 @@ func (s *Session) applyDoubt() {
 		return
 	}
 	for _, d := range s.allDurables() {
-		if s.isMarked(d) {
+		if s.isMarked(d) && !doubt.wasFed {
 			continue
 		}
 		d.DoubtOlder(s.t.rt.Mono()-doubt.lost, s.t.rt.Mono()-doubt.left)
@@ -261,11 +284,13 @@ func (s *Session) doubtForPull() *pullDoubt {
 	if d == nil {
 		return nil
 	}
-	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost}
+	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
 }
 
 // followDoubt gives a session that has left the doubt of its successor, which may be nil.
 func (s *Session) followDoubt(d *pullDoubt) {
+	// From now on, a message that comes back may be one that this session has handed over.
+	s.jms.hasLostHistory = s.jms.hasLostHistory && s.isEmpty()
 	switch {
 	case d != nil && (s.jms.doubt == nil || s.jms.doubt.stamp != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
@@ -289,6 +314,7 @@ func (s *Session) endDoubt(o *offer) {
 
 func (s *Session) clearDoubt() {
 	s.jms.doubt = nil
+	s.header.DoubtBefore = 0 // if it is not saved, a restart only marks more
 	for _, d := range s.allDurables() {
 		d.EndDoubt()
 	}
