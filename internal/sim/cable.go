@@ -25,6 +25,8 @@ type cable struct {
 	delay   time.Duration // added to the world's latency
 	clogged [2]bool       // in the direction from a, and from b
 	held    [2][]*packet
+
+	lastOpened time.Duration // of its latest socket
 }
 
 // socket is one connection over a cable.
@@ -135,6 +137,7 @@ func (c *cable) connect(caller, called string) *socket {
 	s.ends[0] = &end{socket: s, side: 0, name: caller}
 	s.ends[1] = &end{socket: s, side: 1, name: called}
 	c.sockets = append(c.sockets, s)
+	c.lastOpened = s.opened
 	return s
 }
 

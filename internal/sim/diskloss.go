@@ -56,23 +56,25 @@ func (n *Node) Discard() {
 		return
 	}
 	n.w.trace("%s: is gone", n.cfg.Name)
-	n.wentOnNewLink = n.hasNewLink()
+	n.wentWithNews = n.hasNewLink() || n.w.now-n.lastVisit < newsTime
 	n.Crash(false, 0)
 	n.loseDisk()
 	n.isGone = true
 }
 
+// newsTime is how long a broker may need to name a subscription to its peers.
+const newsTime = time.Second
+
 // hasNewLink reports whether the broker may still be telling a peer about its subscriptions.
 func (n *Node) hasNewLink() bool {
-	isNew := func(s *socket) bool { return n.w.now-s.opened < time.Second }
 	return slices.ContainsFunc(n.w.Links(), func(l Link) bool {
 		isOwn := l.To != nil && (l.From == n || l.To == n)
-		return isOwn && slices.ContainsFunc(n.w.cable(l.From.Name(), l.To.Name()).sockets, isNew)
+		return isOwn && n.w.now-n.w.cable(l.From.Name(), l.To.Name()).lastOpened < newsTime
 	})
 }
 
-// WentOnNewLink reports whether the broker was discarded in the first second of a link.
-func (n *Node) WentOnNewLink() bool { return n.wentOnNewLink }
+// WentWithNews reports whether the broker was discarded just after a link or a subscriber came.
+func (n *Node) WentWithNews() bool { return n.wentWithNews }
 
 // IsGone reports whether the broker has been discarded.
 func (n *Node) IsGone() bool { return n.isGone }

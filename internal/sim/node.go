@@ -72,7 +72,8 @@ type Node struct {
 	keptDown   bool // see KeepDown
 	isGone     bool // see Discard
 
-	wentOnNewLink bool
+	lastVisit    time.Duration // when the latest Visit began
+	wentWithNews bool
 
 	births  []time.Duration        // see BornBefore
 	locked  bool                   // it refuses the login of bridges

@@ -2,14 +2,19 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"hopwire/internal/domain/network"
 )
 
+// claimTime is how long a login and a subscribe may take over working links.
+const claimTime = 250 * time.Millisecond
+
 // Visit is the time that a durable subscriber spends with one broker, over any number of consumers.
 type Visit struct {
-	Node *Node
-	// CutOff has the brokers that Node could not reach when the subscriber came.
+	Node  *Node
+	Began time.Duration
+	// CutOff has the brokers that Node could not reach when the subscriber came, or claimTime later.
 	CutOff []*Node
 	// HadFullDisk means that the space on its disk was limited then.
 	HadFullDisk bool
@@ -23,8 +28,11 @@ func (l *Ledger) visit(key network.DurableKey, n *Node) *Visit {
 	if l.visits == nil {
 		l.visits = map[network.DurableKey]*Visit{}
 	}
-	l.visits[key] = &Visit{Node: n, CutOff: l.w.cutOffFrom(n), HadFullDisk: n.limited}
-	return l.visits[key]
+	n.lastVisit = l.w.now
+	v := &Visit{Node: n, Began: l.w.now, CutOff: l.w.cutOffFrom(n), HadFullDisk: n.limited}
+	l.visits[key] = v
+	l.w.After(claimTime, func() { v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...) })
+	return v
 }
 
 // IsLastVisited reports whether a client has opened a durable subscription on a broker, and on no

@@ -80,6 +80,9 @@ func (m *txManager) onDisconnect(c *Client) {
 // recoverAll asks all brokers for their prepared branches and completes those that nobody is
 // working on. Decided branches are committed and all others rolled back.
 func (m *txManager) recoverAll() {
+	maps.DeleteFunc(m.decided, func(_ message.TransactionID, d *decision) bool {
+		return d.node.IsGone() // the branch is lost with its disk
+	})
 	for _, n := range m.w.nodes {
 		c := m.recoveryClients[n]
 		if c == nil {

@@ -18,7 +18,7 @@ const (
 	DiskLost          Allowance = "lost: it was on a lost disk, or in a restored backup"
 	LostByActiveMQ    Allowance = "lost: ActiveMQ deleted it or let it run out of hops"
 
-	Orphaned Allowance = "left over: its peer died on a new link, or together with another disk"
+	Orphaned Allowance = "left over: its peer died before it had named a subscriber, or two disks did"
 	CopyLeft Allowance = "left over: roamingClients was turned off beside a copy of its subscription"
 
 	ReleasedInDoubt  Allowance = "twice: inDoubtTimeout released it"
@@ -28,6 +28,7 @@ const (
 	CopiesExpired    Allowance = "twice: each of its copies expired into the dead letter queue"
 	AuditTooSmall    Allowance = "twice: resent after it had left, with a small maxProducersToAudit"
 	RequestResent    Allowance = "twice: a requester repeated it on another broker"
+	ReplyInDoubt     Allowance = "twice, with the mark: a reply was in doubt when its requester moved"
 	RecordsLost      Allowance = "twice: a broker on its way lost its disk"
 	MovedInAFault    Allowance = "twice, with the mark: its subscriber moved during a fault"
 	VisitUnheard     Allowance = "twice: its subscriber moved, and no broker in reach knew from where"

@@ -43,3 +43,13 @@ func (m *Monitor) hasRequesterMoved(h *sim.History) bool {
 	}
 	return temp.IsTemp() && m.w.Ledger().HasMoved(temp.TempOwner())
 }
+
+// mayRepeatReply returns why a requester may get a reply again, or "". The record of the first
+// delivery has ended with the temporary queue of its earlier connection.
+func (m *Monitor) mayRepeatReply(earlier, d *sim.Delivery) Allowance {
+	isMarked := d.Redelivery > 0 || earlier.Redelivery > 0
+	if h := d.History; h.Dest.IsTemp() && isMarked && m.hasRequesterMoved(h) {
+		return ReplyInDoubt
+	}
+	return ""
+}

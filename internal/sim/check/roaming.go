@@ -18,6 +18,8 @@ type mesh struct {
 	baseChecker
 	// disturbed is when a broker, a link or a disk last was not sound.
 	disturbed time.Duration
+	// calm is when all had last been sound for the hearingTime.
+	calm time.Duration
 	// informed is when a broker with a new or restored store knew all subscriptions at the latest.
 	informed map[birth]time.Duration
 	// contested is since when a client id has had two connections.
@@ -59,6 +61,7 @@ func (m *mesh) poll() {
 	if now-m.disturbed < hearingTime {
 		return
 	}
+	m.calm = now
 	for _, n := range m.w.Nodes() {
 		b := birth{n, n.BornBefore(now)}
 		if _, known := m.informed[b]; !known {
@@ -147,7 +150,7 @@ func (m *mesh) mayOrphan(peer string) bool {
 	if n == nil || !n.IsGone() {
 		return false
 	}
-	return n.WentOnNewLink() || slices.ContainsFunc(m.w.Ledger().DiskLosses(),
+	return n.WentWithNews() || slices.ContainsFunc(m.w.Ledger().DiskLosses(),
 		func(loss sim.DiskLoss) bool { return loss.Node != n })
 }
 
@@ -184,12 +187,13 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 // had a message. To them, such a run is the same as one in which nobody has had the message, and they
 // must not mark it in that one.
 func (m *mesh) isUnheardOf(earlier, d *sim.Delivery) bool {
-	cameUnheard := slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
+	isUntold := m.calm <= earlier.Visit.Began+pollInterval
+	cameUnheard := isUntold && slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
 		return n == d.Node || slices.Contains(d.Path, n.ID())
 	})
 	isCutOff := func(n *sim.Node) bool { return slices.Contains(d.Visit.CutOff, n) }
 	if !isCutOff(earlier.Node) { // it can be asked, but may have been unable to store the visit
-		return cameUnheard && earlier.Visit.HadFullDisk && earlier.Node.EndedSince(earlier.At)
+		return cameUnheard && earlier.Visit.HadFullDisk && earlier.Node.EndedSince(earlier.Dispatched)
 	}
 	reachesNeighbour := slices.ContainsFunc(m.w.Links(), func(l sim.Link) bool {
 		return (l.From == earlier.Node && !isCutOff(l.To)) || (l.To == earlier.Node && !isCutOff(l.From))

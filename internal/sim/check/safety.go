@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge/options"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -98,7 +99,7 @@ func (c duplicateChecker) check(d *sim.Delivery) (excuse Allowance) {
 		if lostRecords(d.History.Origin) {
 			return RecordsLost
 		}
-		excuse = cmp.Or(mayRepeat(d), c.mesh.mayRepeat(earlier, d))
+		excuse = cmp.Or(mayRepeat(d), c.mayRepeatReply(earlier, d), c.mesh.mayRepeat(earlier, d))
 		if excuse == "" || sameBrokerAndPath(earlier, d) {
 			c.violate(Twice, "%s", d.History)
 			return ""
@@ -280,7 +281,9 @@ func (c loopChecker) crossed(x sim.Crossing) {
 	here, there := x.From.Policy(queue).Bridge, x.To.Policy(queue).Bridge
 	replays := here.ReplayWhenNoConsumers ||
 		!here.ForbidsReplay() && !there.ForbidsReplay() && !x.From.IsActiveMQ() && !x.To.IsActiveMQ()
-	if !replays && !anyBridge(x.From, routes) || returns > most {
+	followsSubscriber := x.Message.Extras().TargetConsumer.Connection == ingress.SuccessorConnection
+	mayReturn := replays || followsSubscriber || anyBridge(x.From, routes)
+	if !mayReturn || returns > most {
 		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.History)
 	}
 }
