@@ -187,8 +187,7 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 // had a message. To them, such a run is the same as one in which nobody has had the message, and they
 // must not mark it in that one.
 func (m *mesh) isUnheardOf(earlier, d *sim.Delivery) bool {
-	isUntold := m.calm <= earlier.Visit.Began+pollInterval
-	cameUnheard := isUntold && slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
+	cameUnheard := slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
 		return n == d.Node || slices.Contains(d.Path, n.ID())
 	})
 	isCutOff := func(n *sim.Node) bool { return slices.Contains(d.Visit.CutOff, n) }
@@ -198,5 +197,6 @@ func (m *mesh) isUnheardOf(earlier, d *sim.Delivery) bool {
 	reachesNeighbour := slices.ContainsFunc(m.w.Links(), func(l sim.Link) bool {
 		return (l.From == earlier.Node && !isCutOff(l.To)) || (l.To == earlier.Node && !isCutOff(l.From))
 	})
-	return cameUnheard || !reachesNeighbour
+	hasHealed := m.calm > earlier.Visit.Began+pollInterval
+	return (cameUnheard && !hasHealed) || !reachesNeighbour
 }
