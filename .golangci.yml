@@ -86,14 +86,14 @@ linters:
         broker:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/**",
-            "!${config-path}/internal/broker/retained/**"]
+            "!${config-path}/internal/broker/network/retained/**"]
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/plural, hopwire/internal/broker, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/domain/policy,
             hopwire/internal/domain/selector, hopwire/internal/store$]
         broker-retained: # it sends messages to peers in the store's encoding
           <<: *layer
-          files: ["!$test", "${config-path}/internal/broker/retained/**"]
+          files: ["!$test", "${config-path}/internal/broker/network/retained/**"]
           allow: [hopwire/internal/base/loop, hopwire/internal/broker, hopwire/internal/domain,
             hopwire/internal/store$, hopwire/internal/store/record]
         broker-state-machines:
@@ -108,23 +108,27 @@ linters:
         broker-below-destinations:
           list-mode: lax
           files: ["!$test", &broker-base
-            "${config-path}/internal/broker/{access,channels,cluster,conn,core,journal,peers}/**"]
+            "${config-path}/internal/broker/{access,cluster,conn,core,journal}/**",
+            &network-base "${config-path}/internal/broker/network/{channels,peers}/**"]
           deny: [{pkg: hopwire/internal/broker/dest}, {pkg: hopwire/internal/broker/deadletter}]
         broker-below-clients:
           list-mode: lax
-          files: ["!$test", *broker-base,
-            &broker-dest "${config-path}/internal/broker/{clientids,dest,deadletter,roaming}/**"]
+          files: ["!$test", *broker-base, *network-base,
+            &network-floods "${config-path}/internal/broker/network/{clientids,roaming}/**",
+            &broker-dest "${config-path}/internal/broker/{dest,deadletter}/**"]
           deny: [{pkg: hopwire/internal/broker/consumer}, {pkg: hopwire/internal/broker/ingress},
             {pkg: hopwire/internal/broker/txn}]
         broker-below-network:
           list-mode: lax
-          files: ["!$test", *broker-base, *broker-dest,
-            &broker-clients "${config-path}/internal/broker/{consumer,ingress,mqttsession,txn}/**"]
-          deny: [{pkg: hopwire/internal/broker/advisory}, {pkg: hopwire/internal/broker/peering}]
+          files: ["!$test", *broker-base, *network-base, *network-floods, *broker-dest,
+            "${config-path}/internal/broker/network/sessions/**",
+            &broker-clients "${config-path}/internal/broker/{consumer,ingress,txn}/**"]
+          deny: [{pkg: hopwire/internal/broker/advisory},
+            {pkg: hopwire/internal/broker/network/peering}]
         broker-below-plugins:
           list-mode: lax
           files: ["!$test", *broker-base, *broker-dest, *broker-clients,
-            "${config-path}/internal/broker/{advisory,peering,retained,sharing}/**"]
+            "${config-path}/internal/broker/{advisory,network}/**"]
           deny: [{pkg: hopwire/internal/broker/plugin}, {pkg: hopwire/internal/broker/admin},
             {pkg: hopwire/internal/broker/inspect}]
         bridge:
@@ -161,7 +165,7 @@ linters:
           allow: [hopwire/internal/base/advice, hopwire/internal/base/loop,
             hopwire/internal/base/platform, hopwire/internal/base/rungroup,
             hopwire/internal/broker$, hopwire/internal/broker/conn,
-            hopwire/internal/broker/mqttsession, hopwire/internal/domain/message,
+            hopwire/internal/broker/network/sessions, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/netio/address/iplist,
             hopwire/internal/front, hopwire/internal/netio/session,
             hopwire/internal/netio/tlsconfig$, hopwire/internal/netio/transport,

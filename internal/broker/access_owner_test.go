@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
@@ -257,17 +257,17 @@ func TestOnlyAnOperatorConsumesFromABridgesSubscription(t *testing.T) {
 
 // openSession connects an MQTT client whose session never expires.
 func (n *newsroom) openSession(user, clientID string, clean bool) (*durableClient,
-	*mqttsession.Session, error) {
+	*sessions.Session, error) {
 	c := n.login(user, clientID)
-	s, _, err := c.OpenMQTTSession(mqttsession.Request{CleanStart: clean, Expiry: mqttsession.Never,
-		Front: mqttsession.Front{Detached: func() {}}})
+	s, _, err := c.OpenMQTTSession(sessions.Request{CleanStart: clean, Expiry: sessions.Never,
+		Front: sessions.Front{Detached: func() {}}})
 	return c, s, err
 }
 
 func TestAnMQTTSessionThatKeepsNoMessagesHasAUserToo(t *testing.T) {
 	n := startNewsroom(t)
 	c, s, _ := n.openSession("ann", "c", false)
-	s.Subscribe(&mqttsession.Subscription{Filter: "news/+", Topic: "news.*"})
+	s.Subscribe(&sessions.Subscription{Filter: "news/+", Topic: "news.*"})
 	c.Gone()
 	n.restart(newsRules...)
 	for _, user := range []string{"bob", "amy"} {
@@ -287,11 +287,11 @@ func TestAnMQTTSessionWithoutARecordedUser(t *testing.T) {
 	n.restart()
 	c, s, _ := n.openSession("ann", "c", false)
 	for _, topic := range []string{"ann.p", "retired"} {
-		name := mqttsession.DurableName(mqttsession.TopicName(topic), 1)
+		name := sessions.DurableName(sessions.TopicName(topic), 1)
 		if e := c.subscribe(name, topic, nil); e != nil {
 			t.Fatal(e)
 		}
-		s.Subscribe(&mqttsession.Subscription{Filter: mqttsession.TopicName(topic), QoS: 1,
+		s.Subscribe(&sessions.Subscription{Filter: sessions.TopicName(topic), QoS: 1,
 			Topic: topic, Durable: name})
 	}
 	c.leave()
@@ -317,7 +317,7 @@ func TestAnMQTTSessionWithoutARecordedUser(t *testing.T) {
 		}
 		c.Gone()
 	}
-	n.want("ann", mqttsession.DurableName("ann/p", 1), "ann.p", "1", 0)
+	n.want("ann", sessions.DurableName("ann/p", 1), "ann.p", "1", 0)
 	c, _, _ = n.openSession("boss", "c", false)
 	c.Gone()
 	if _, _, err := n.openSession("bob", "c", false); message.KindOf(err) != message.Denied {
@@ -333,7 +333,7 @@ func TestASharedSubscriptionKeepsWhatAnyOfItsSessionsMayRead(t *testing.T) {
 		c.id = message.ConsumerID{Connection: c.conn.ID, Session: 1, Value: 1}
 		c.Handle(message.SharedConsumerInfo{ConsumerInfo: &message.ConsumerInfo{ID: c.id,
 			Destination: topicNamed("news.*"), PrefetchSize: 10, SubscriptionName: filter}})
-		s.Subscribe(&mqttsession.Subscription{Filter: filter, QoS: 1, Topic: "news.*",
+		s.Subscribe(&sessions.Subscription{Filter: filter, QoS: 1, Topic: "news.*",
 			Durable: filter, Shared: true})
 		n.run()
 		return c

@@ -8,8 +8,6 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/advisory"
-	"hopwire/internal/broker/channels"
-	"hopwire/internal/broker/clientids"
 	"hopwire/internal/broker/cluster"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
@@ -19,13 +17,15 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/broker/peering"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/clientids"
+	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/broker/network/retained"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/network/sessions"
+	"hopwire/internal/broker/network/sharing"
 	"hopwire/internal/broker/plugin"
-	"hopwire/internal/broker/retained"
-	"hopwire/internal/broker/roaming"
-	"hopwire/internal/broker/sharing"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
@@ -56,8 +56,8 @@ type Broker struct {
 	retained     *retained.Table
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
-	mqtt         *mqttsession.Table
-	subscribers  *mqttsession.Subscribers
+	mqtt         *sessions.Table
+	subscribers  *sessions.Subscribers
 	clientIDs    *clientids.Table
 
 	connections  map[*conn.Conn]*Connection // those in conns
@@ -103,7 +103,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.mqtt.Restore(o.Stored.Records)
 	b.subscribers.Restore(o.Stored.Records)
 	b.mqtt.RestoreWills(o.Stored.Records,
-		mqttsession.WillDeps{Channels: b.channels, Sender: b.willSender})
+		sessions.WillDeps{Channels: b.channels, Sender: b.willSender})
 	b.sharing.Restore(o.Stored.Records)
 	b.StartDetours()
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
@@ -167,7 +167,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	devices.SetAdvisories(b.advisories)
 	b.Peering = peering.New(peering.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
-		Advisories: b.advisories, Channels: b.channels, Roaming: devices, Clients: clients},
+		Advisories: b.advisories, Channels: b.channels, Devices: devices, Clients: clients},
 		peering.Config{MonitorSplits: o.MonitorSplits,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.createSessions(devices, clients, o)
@@ -209,14 +209,14 @@ func (b *Broker) newClientNetwork(o *Options) *roaming.Network {
 
 // createSessions creates the tables of both networks.
 func (b *Broker) createSessions(devices, clients *roaming.Network, o *Options) {
-	deps := mqttsession.Deps{Runtime: b.rt, Journal: b.journal, Dests: b.dests, Conns: b.conns,
+	deps := sessions.Deps{Runtime: b.rt, Journal: b.journal, Dests: b.dests, Conns: b.conns,
 		Access: b.access, Network: devices, Handovers: b.Peering,
 		Advertise: func(offline *message.ConsumerInfo) { b.advisories.ConsumerOpened(offline) }}
-	cfg := mqttsession.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable,
+	cfg := sessions.Config{OfflineTimeout: o.OfflineDurableTimeout, FollowTimeout: o.FollowDurable,
 		LastRun: o.LastRun, RejectsDurables: o.RejectDurableConsumers}
-	b.mqtt = mqttsession.New(deps, cfg)
+	b.mqtt = sessions.New(deps, cfg)
 	deps.Network = clients
-	b.subscribers = mqttsession.NewSubscribers(deps, cfg, b.mqtt)
+	b.subscribers = sessions.NewSubscribers(deps, cfg, b.mqtt)
 	b.clientIDs = clientids.New(b.rt, b.conns, clients, b.subscribers.Sessions())
 	b.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
 		if d := c.Durable(); d != nil {

@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/broker/mqttsession"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -95,22 +95,22 @@ func (c *Connection) MayMissTemps() bool {
 }
 
 // ClaimMQTTSession asks the other brokers for the session of the connection's client id; see
-// mqttsession.Table.Claim.
-func (c *Connection) ClaimMQTTSession(r mqttsession.Request, ready func()) (waits bool) {
+// sessions.Table.Claim.
+func (c *Connection) ClaimMQTTSession(r sessions.Request, ready func()) (waits bool) {
 	return c.conn.CheckOpen(c.conn.ID) == nil && c.b.mqtt.Claim(c.conn, r, ready)
 }
 
 // OpenMQTTSession attaches the connection to the MQTT session of its client id; see
-// mqttsession.Table.Open.
-func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Session, bool, error) {
+// sessions.Table.Open.
+func (c *Connection) OpenMQTTSession(r sessions.Request) (*sessions.Session, bool, error) {
 	if err := c.conn.CheckOpen(c.conn.ID); err != nil {
 		return nil, false, err
 	}
 	return c.b.mqtt.Open(c.conn, r, c.sender.SendWill)
 }
 
-// willSender implements mqttsession.WillDeps.Sender.
-func (b *Broker) willSender(clientID string, as message.Principal) mqttsession.WillSender {
+// willSender implements sessions.WillDeps.Sender.
+func (b *Broker) willSender(clientID string, as message.Principal) sessions.WillSender {
 	from := Remote{Protocol: conn.MQTT, Address: "its address before the restart"}
 	c := conn.New(b.rt, nil, from, nil)
 	c.Closed = true

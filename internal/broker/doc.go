@@ -9,18 +9,21 @@
 //
 //	inspect, admin     hopwire status and explain; purge and remove
 //	plugin, plugin/... the plugin host and the built-in plugins
-//	peering            bridges' subscriptions, in-doubt messages, routing
-//	retained           retained messages in the store and in a network
-//	sharing            shared subscriptions as one group across brokers
+//	network/peering    bridges' subscriptions, in-doubt messages, routing
+//	network/retained   retained messages in the store and in a network
+//	network/sharing    shared subscriptions as one group across brokers
 //	advisory           advisory messages
 //	txn                local and XA transactions
 //	ingress            producers, the steps of a send, flow control, duplicate detection
 //	consumer           consumers, browsers, acknowledgements
-//	mqttsession        the sessions and wills of MQTT clients; durable subscriptions that move
-//	clientids          client ids that are unique in a network
+//	network/sessions   the sessions and wills of MQTT clients; durable subscriptions that move
+//	network/clientids  client ids that are unique in a network
 //	deadletter         dead letter queues
 //	dest               queues, topics, durable subscriptions, virtual destinations, the temp store
-//	conn, peers        the tables of connections and of other brokers
+//	network/roaming    claims, notices and questions that reach all brokers
+//	network/channels   the links that carry them
+//	network/peers      the table of other brokers
+//	conn               the table of connections
 //	journal, access    batches for the store; authorization
 //	core, event, lists identity, clocks and counters; log events; slice helpers
 //

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"

@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/peering"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
@@ -75,7 +75,7 @@ type Options struct {
 	MissingRereads int
 	FollowDurable  time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients bool          // see core.Runtime.Roaming
-	LastRun        bool          // see mqttsession.Config.LastRun
+	LastRun        bool          // see sessions.Config.LastRun
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string

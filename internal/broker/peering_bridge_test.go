@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )

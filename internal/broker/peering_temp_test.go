@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"

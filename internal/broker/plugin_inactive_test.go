@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/plugin/inactive"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"

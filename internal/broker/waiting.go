@@ -88,7 +88,7 @@ func (c *Connection) unsubscribe(cmd *message.RemoveSubscriptionInfo) {
 	}
 }
 
-// fetch is mqttsession.Subscribers.Fetch for a command. If it waits, it calls execute later.
+// fetch is sessions.Subscribers.Fetch for a command. If it waits, it calls execute later.
 func (c *Connection) fetch(cmd message.Command, name string, wanted *message.ConsumerInfo,
 	execute func()) (waits bool) {
 	waits = c.b.subscribers.Fetch(c.conn, name, wanted, c.after(cmd, func(err error) {

@@ -8,7 +8,7 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"

@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 	"hopwire/internal/server/spokes"

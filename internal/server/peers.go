@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"

@@ -12,7 +12,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"

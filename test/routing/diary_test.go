@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/sim"
@@ -189,7 +189,7 @@ func (l *letter) String() string {
 // subscriptionFor returns the subscription that matches a message at a time, or nil.
 func (d *diary) subscriptionFor(l *letter, t time.Duration) *subscribed {
 	named := func(topic string) message.Destination {
-		return message.Destination{Kind: message.Topic, Name: mqttsession.DestinationName(topic)}
+		return message.Destination{Kind: message.Topic, Name: sessions.DestinationName(topic)}
 	}
 	for _, s := range d.subscriptions {
 		if s.has(t) && policy.Matches(named(s.topics()), named(l.Topic)) {

@@ -9,8 +9,9 @@ import (
 
 // A peer that has returned with a new store knows nothing of the subscribers behind it until their
 // brokers have dialled it. It would drop their messages, and its advisories would end their durable
-// routes. So the routes stay and the messages wait, until the peer offers each route again. A broker
-// that is not linked with the peer after relinkWait is cut off, or its subscribers have gone.
+// routes. So the routes stay and the messages wait, until the peer offers each route again. A
+// broker that is not linked with the peer after relinkWait is cut off, or its subscribers have
+// gone.
 
 // relinkWait returns the time after which a running broker has dialled its peer for certain.
 func (g *Group) relinkWait() time.Duration {

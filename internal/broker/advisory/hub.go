@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
+	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"

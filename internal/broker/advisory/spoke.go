@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"hopwire/internal/broker/channels"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )

@@ -34,8 +34,8 @@ type doubt struct {
 // DoubtPending marks the messages that the subscription has now as redelivered.
 func (s *Durable) DoubtPending() { s.doubt.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
 
-// DoubtOlder marks the messages that the subscription has, if they are at least sinceLost old. Until
-// EndDoubt, it marks those that peers forward, if they are at least sinceLeft old now.
+// DoubtOlder marks the messages that the subscription has, if they are at least sinceLost old.
+// Until EndDoubt, it marks those that peers forward, if they are at least sinceLeft old now.
 func (s *Durable) DoubtOlder(sinceLost, sinceLeft time.Duration) {
 	rt := s.Dest.r.rt
 	s.doubt.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}

@@ -11,7 +11,7 @@ import (
 )
 
 // This file has what a durable subscription needs to follow its subscriber to another broker.
-// Package mqttsession decides when it does.
+// Package sessions decides when it does.
 
 // History knows what a subscriber has consumed on any broker.
 type History interface {

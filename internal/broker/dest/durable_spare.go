@@ -10,7 +10,7 @@ import (
 
 // While a subscriber moves, several subscriptions collect the same messages for it. Only one of
 // them may turn an expired message into a dead letter, and only if the subscriber has not had it.
-// The copies in the others are spare. Package mqttsession says which subscription has which.
+// The copies in the others are spare. Package sessions says which subscription has which.
 
 // spares is what a subscription knows about its spare copies.
 type spares struct {

@@ -55,7 +55,7 @@ type Sharing interface {
 	Loaded(s *Durable, page []*queue.Entry)
 }
 
-// Groups is implemented by package mqttsession.
+// Groups is implemented by package sessions.
 type Groups interface {
 	// GroupReads reports whether any session that has a shared subscription may read a topic, and
 	// whether there is such a session at all.

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"

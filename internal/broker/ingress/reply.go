@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/domain/message"
 )
 

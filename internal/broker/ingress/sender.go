@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/roaming"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )

@@ -6,8 +6,8 @@ import (
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/peering"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
@@ -311,7 +311,7 @@ func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 
 // isSessionQueue reports whether a queue stands for the durable subscription of an MQTT device.
 func isSessionQueue(d message.Destination) bool {
-	return d.Kind == message.Queue && mqttsession.IsSessionQueue(d.Name)
+	return d.Kind == message.Queue && sessions.IsSessionQueue(d.Name)
 }
 
 // refusal judges why the subscribers of a queue do not take its first pending message.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )

@@ -26,9 +26,9 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
-	"hopwire/internal/broker/peering"
-	"hopwire/internal/broker/peers"
-	"hopwire/internal/broker/roaming"
+	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 )
 

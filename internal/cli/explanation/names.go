@@ -3,7 +3,7 @@ package explanation
 import (
 	"strings"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -18,10 +18,10 @@ func Spellings(text string) []message.Destination {
 	if strings.Contains(filter, "://") || !strings.ContainsAny(filter, "/#+") {
 		return nil
 	}
-	name := mqttsession.DestinationName(filter)
+	name := sessions.DestinationName(filter)
 	return []message.Destination{
 		{Kind: message.Topic, Name: name},
-		{Kind: message.Topic, Name: mqttsession.VirtualPrefix + name},
+		{Kind: message.Topic, Name: sessions.VirtualPrefix + name},
 	}
 }
 

@@ -11,8 +11,8 @@ const SurveyLevel = 2
 // reading further; package manage/survey defines the rest.
 const SurveyPrefix = controlPrefix + "2 "
 
-// Channel is a link to a Hopwire peer as surveys and package broker/channels use it. It works in
-// both directions, also on a one-way bridge.
+// Channel is a link to a Hopwire peer as surveys and package broker/network/channels use it. It
+// works in both directions, also on a one-way bridge.
 type Channel struct {
 	Peer     message.BrokerID
 	PeerName string

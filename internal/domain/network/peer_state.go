@@ -6,7 +6,8 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// PeerState says whether a broker counts on a peer. Package broker/peers alone decides that.
+// PeerState says whether a broker counts on a peer. Package broker/network/peers alone decides
+// that.
 type PeerState string
 
 // The states of a peer.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/converter"
@@ -19,11 +19,11 @@ type connection struct {
 	client   *converter.Client
 	peer     *peer
 	clientID string
-	origin   int64                // marks the client's messages; see originOf
-	state    *mqttsession.Session // nil before the CONNACK
-	closing  bool                 // no more packets are executed; state must not be used
-	leaving  bool                 // DISCONNECT has arrived
-	claiming *claiming            // set while the other brokers are asked for the session
+	origin   int64             // marks the client's messages; see originOf
+	state    *sessions.Session // nil before the CONNACK
+	closing  bool              // no more packets are executed; state must not be used
+	leaving  bool              // DISCONNECT has arrived
+	claiming *claiming         // set while the other brokers are asked for the session
 
 	subscriptions map[string]*subscription // subscriptions that have a consumer, by filter
 	consumers     map[int64]*subscription  // the same subscriptions, by ConsumerID.Value
@@ -181,7 +181,7 @@ func (c *connection) openSession(p *connectPacket) {
 		c.number(will.Message)
 	}
 	p.session.Detached = func() { c.closing = true }
-	p.session.Added = func(sub *mqttsession.Subscription) {
+	p.session.Added = func(sub *sessions.Subscription) {
 		if !c.closing {
 			c.restore(sub)
 		}

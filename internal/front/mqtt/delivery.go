@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
 )
@@ -25,8 +25,8 @@ type delivery struct {
 	message.Header
 	converter.Delivery
 	to      *subscription
-	options *mqttsession.Subscription // to.options at the time of dispatch
-	flight  *inFlight                 // nil at QoS 0
+	options *sessions.Subscription // to.options at the time of dispatch
+	flight  *inFlight              // nil at QoS 0
 	qos     uint8
 	dup     bool
 	skipped bool // nothing is sent, but the session must still count the delivery
@@ -36,7 +36,7 @@ type delivery struct {
 // inFlight is a PUBLISH with a packet id that the client has not fully acknowledged.
 type inFlight struct {
 	ID      uint16
-	state   *mqttsession.Flight
+	state   *sessions.Flight
 	receipt converter.Receipt // zero once the message is acknowledged
 }
 
@@ -52,7 +52,7 @@ type outbound struct {
 
 	open      int                  // packet ids that count against the client's Receive Maximum
 	sent      map[uint16]*inFlight // the open packet ids that the client may have seen
-	resumable map[flightKey]*mqttsession.Flight
+	resumable map[flightKey]*sessions.Flight
 
 	count *message.MessageAck // see countDelivered
 }
@@ -275,7 +275,7 @@ func (c *connection) resumeFlights() {
 	if len(all) == 0 {
 		return
 	}
-	o.sent, o.resumable = map[uint16]*inFlight{}, map[flightKey]*mqttsession.Flight{}
+	o.sent, o.resumable = map[uint16]*inFlight{}, map[flightKey]*sessions.Flight{}
 	for i, f := range all {
 		switch sub := c.state.Subscription(f.Filter); {
 		case !f.Released && sub != nil && sub.KeepsOwn() && len(all)-i <= maxResumed &&

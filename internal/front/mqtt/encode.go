@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/transport"
 )
@@ -98,7 +98,7 @@ func (d *delivery) sourceName() string {
 		name = original.Name
 	}
 	if d.to.prefixed {
-		if _, rest, ok := strings.Cut(name, mqttsession.VirtualPrefix); ok {
+		if _, rest, ok := strings.Cut(name, sessions.VirtualPrefix); ok {
 			return rest
 		}
 	}

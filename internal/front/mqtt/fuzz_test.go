@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front/converter"
 	"hopwire/internal/netio/session"
@@ -37,7 +37,7 @@ func checkEncodes(t *testing.T, m *message.Message) *message.Message {
 	t.Helper()
 	d := &delivery{Delivery: converter.Delivery{From: m.Destination, Message: m},
 		to:      &subscription{peer: &peer{version: v5, packetLimit: maxPacket}},
-		options: &mqttsession.Subscription{}}
+		options: &sessions.Subscription{}}
 	var payload []byte
 	packet, err := (&encoder{apart: func(_ int, b []byte) { payload = b }}).append(nil, d)
 	if packet = append(packet, payload...); err != nil || len(packet) != d.size() {
@@ -101,11 +101,11 @@ func FuzzMessageOfAnotherProtocol(f *testing.F) {
 func FuzzNamesMapBack(f *testing.F) {
 	f.Add(" a,b?c:..d/.*>&>44;&#44; ")
 	f.Fuzz(func(t *testing.T, topic string) {
-		name := mqttsession.DestinationName(topic)
+		name := sessions.DestinationName(topic)
 		parsed, options := message.ParseDestination(name, message.Topic)
-		if mqttsession.TopicName(name) != topic || parsed.IsComposite() || options != "" ||
+		if sessions.TopicName(name) != topic || parsed.IsComposite() || options != "" ||
 			parsed.Kind != message.Topic {
-			t.Fatalf("%q becomes %q, and then %q", topic, name, mqttsession.TopicName(name))
+			t.Fatalf("%q becomes %q, and then %q", topic, name, sessions.TopicName(name))
 		}
 	})
 }

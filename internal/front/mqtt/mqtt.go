@@ -10,7 +10,7 @@
 // ActiveMQ serves only the versions before 5, and overlooks much that their specification forbids.
 // Clients rely on that, so those versions are read as leniently, and MQTT 5 is read strictly.
 //
-// State that outlives a connection belongs to the broker, in package mqttsession.
+// State that outlives a connection belongs to the broker, in package sessions.
 // docs/reference/mqtt-rules.md lists the limits, and the differences from ActiveMQ.
 package mqtt
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 )
 
@@ -154,7 +154,7 @@ type (
 		peer                     *peer
 		clientID, user, password string
 		keepAlive                time.Duration
-		session                  mqttsession.Request
+		session                  sessions.Request
 		willRefused              *refusal // why the will cannot be published
 	}
 
@@ -196,7 +196,7 @@ type (
 // request is one topic filter of a subscribePacket. Its Subscription holds only the filter and the
 // options from the packet.
 type request struct {
-	mqttsession.Subscription
+	sessions.Subscription
 	retained retainHandling
 }
 

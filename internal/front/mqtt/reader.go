@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/session"
 	"hopwire/openwire/primitive"
@@ -184,7 +184,7 @@ func (r *reader) connect(f *fields) message.Command {
 		noReasons:   props.has(wantsProblems) && props.numbers[wantsProblems] == 0}
 	p.session.CleanStart, p.session.Expiry = flags&cleanFlag != 0, props.numbers[sessionExpiry]
 	if v < v5 && !p.session.CleanStart {
-		p.session.Expiry = mqttsession.Never
+		p.session.Expiry = sessions.Never
 	}
 	p.clientID = f.text()
 	if flags&willFlag != 0 {
@@ -235,7 +235,7 @@ func (r *reader) will(p *connectPacket, flags byte, f *fields) {
 	}
 	var m *message.Message
 	if m, p.willRefused = r.message(to, qos, flags&willRetainFlag != 0, props, payload); m != nil {
-		p.session.Will = &mqttsession.Will{Message: m,
+		p.session.Will = &sessions.Will{Message: m,
 			Delay: time.Duration(props.numbers[willDelay]) * time.Second}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 )
 
@@ -24,7 +24,7 @@ type subscription struct {
 	prefixed bool // the client does not see the prefix of virtual topics
 	verbatim bool // the filter has control characters, so the client expects them in topics
 
-	options    *mqttsession.Subscription // replaced, but never modified
+	options    *sessions.Subscription // replaced, but never modified
 	consumer   message.ConsumerID
 	skipDollar bool // the filter begins with a wildcard, which must not match "$"
 	closed     bool
@@ -135,13 +135,13 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 	return code(sub.QoS), nil
 }
 
-func topicOf(s *mqttsession.Subscription) message.Destination {
+func topicOf(s *sessions.Subscription) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: s.Topic}
 }
 
 // plan builds the Subscription for a request, and chooses the durable subscription or queue, if
 // any, that holds its messages.
-func (c *connection) plan(q request) *mqttsession.Subscription {
+func (c *connection) plan(q request) *sessions.Subscription {
 	sub := new(q.Subscription)
 	filter, shared := cutShare(sub.Filter)
 	topic := c.destination(filter)
@@ -153,25 +153,25 @@ func (c *connection) plan(q request) *mqttsession.Subscription {
 		sub.Shared, sub.Durable, sub.QoS = true, sub.Filter, min(sub.QoS, 1)
 	case sub.QoS == 0 || c.state.Expiry() == 0 || topic.IsAdvisory():
 	default:
-		queue, ok := mqttsession.VirtualQueue(c.clientID, sub.QoS, topic)
+		queue, ok := sessions.VirtualQueue(c.clientID, sub.QoS, topic)
 		if ok && hidesPrefix(sub) {
 			sub.Queue = queue.Name
 		} else {
-			sub.Durable = mqttsession.DurableName(sub.Filter, sub.QoS)
+			sub.Durable = sessions.DurableName(sub.Filter, sub.QoS)
 		}
 	}
 	return sub
 }
 
 // hidesPrefix reports whether the prefix of virtual topics was added to a subscription's filter.
-func hidesPrefix(s *mqttsession.Subscription) bool {
+func hidesPrefix(s *sessions.Subscription) bool {
 	filter, _ := cutShare(s.Filter)
-	return s.Topic != mqttsession.DestinationName(shorten(filter))
+	return s.Topic != sessions.DestinationName(shorten(filter))
 }
 
 // restore opens the consumer of a subscription that the session had before this connection. If the
 // broker refuses it, the subscription keeps its messages for a later connection or SUBSCRIBE.
-func (c *connection) restore(sub *mqttsession.Subscription) {
+func (c *connection) restore(sub *sessions.Subscription) {
 	var s *subscription
 	s = c.open(sub, false, func(err *message.Throwable) {
 		if err == nil {
@@ -185,7 +185,7 @@ func (c *connection) restore(sub *mqttsession.Subscription) {
 	})
 }
 
-func (c *connection) open(sub *mqttsession.Subscription, retroactive bool,
+func (c *connection) open(sub *sessions.Subscription, retroactive bool,
 	done func(*message.Throwable)) *subscription {
 	filter, _ := cutShare(sub.Filter)
 	s := &subscription{peer: c.peer, virtual: c.virtual, prefixed: hidesPrefix(sub), options: sub,

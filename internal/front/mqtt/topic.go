@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/domain/message"
 )
 
@@ -38,12 +38,12 @@ func (s *Settings) parseTopic(name string) topic {
 	}
 	for k := message.Queue; k <= message.TempTopic; k++ {
 		if rest, ok := strings.CutPrefix(name, replyPrefixes[k]); ok {
-			t.dest = message.Destination{Kind: k, Name: mqttsession.DestinationName(rest)}
+			t.dest = message.Destination{Kind: k, Name: sessions.DestinationName(rest)}
 		}
 	}
 	if !s.dollarTopics && t.dest.Kind == message.Topic {
 		for member := range strings.SplitSeq(t.dest.Name, ",") {
-			if strings.HasPrefix(strings.TrimPrefix(member, mqttsession.VirtualPrefix), "$") {
+			if strings.HasPrefix(strings.TrimPrefix(member, sessions.VirtualPrefix), "$") {
 				t.refused = errDollarTopic
 			}
 		}
@@ -56,9 +56,9 @@ func (s *Settings) parseTopic(name string) topic {
 
 // destination returns the topic or wildcard that a topic name or filter stands for.
 func (s *Settings) destination(name string) message.Destination {
-	name = mqttsession.DestinationName(shorten(name))
-	if s.virtual && !strings.HasPrefix(name, mqttsession.VirtualPrefix) {
-		name = mqttsession.VirtualPrefix + name
+	name = sessions.DestinationName(shorten(name))
+	if s.virtual && !strings.HasPrefix(name, sessions.VirtualPrefix) {
+		name = sessions.VirtualPrefix + name
 	}
 	return message.Destination{Kind: message.Topic, Name: name}
 }
@@ -121,12 +121,12 @@ func topicName(name string) string {
 			return utf8.RuneError
 		}
 		return r
-	}, mqttsession.TopicName(name)))
+	}, sessions.TopicName(name)))
 }
 
 // verbatimTopic is topicName for a subscriber that is known to accept control characters.
 func verbatimTopic(name string) string {
-	topic := mqttsession.TopicName(name)
+	topic := sessions.TopicName(name)
 	if topic == "" || len(topic) > maxString || !utf8.ValidString(topic) ||
 		strings.ContainsAny(topic, "#+\x00") {
 		return topicName(name)
@@ -138,7 +138,7 @@ func verbatimTopic(name string) string {
 func responseTopicOf(to message.Destination, virtual bool) string {
 	name, isTopic := to.Name, to.Kind == message.Topic
 	if virtual && isTopic {
-		name, isTopic = strings.CutPrefix(name, mqttsession.VirtualPrefix)
+		name, isTopic = strings.CutPrefix(name, sessions.VirtualPrefix)
 	}
 	if isTopic {
 		return topicName(name)

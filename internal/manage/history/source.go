@@ -7,7 +7,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
-	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/network/peering"
 )
 
 // Source reads a broker. It passes the readings of its destinations to each, in slices and by

@@ -183,9 +183,9 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 	return ""
 }
 
-// isUnheardOf reports whether no broker within a subscriber's reach can know of the visit in which it
-// had a message. To them, such a run is the same as one in which nobody has had the message, and they
-// must not mark it in that one.
+// isUnheardOf reports whether no broker within a subscriber's reach can know of the visit in which
+// it had a message. To them, such a run is the same as one in which nobody has had the message, and
+// they must not mark it in that one.
 func (m *mesh) isUnheardOf(earlier, d *sim.Delivery) bool {
 	cameUnheard := slices.ContainsFunc(earlier.Visit.CutOff, func(n *sim.Node) bool {
 		return n == d.Node || slices.Contains(d.Path, n.ID())

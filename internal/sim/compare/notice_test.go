@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/broker/roaming"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/sim/script"
 	"hopwire/test/kit/must"

@@ -16,7 +16,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"

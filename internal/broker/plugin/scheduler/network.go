@@ -6,7 +6,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/broker/roaming"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )

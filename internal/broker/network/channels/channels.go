@@ -1,0 +1,135 @@
+// Package channels lets the parts of the core exchange commands with the same parts of neighbouring
+// Hopwire brokers. It owns the list of links that have network.DeviceLevel, and the rules by which
+// a broker acts as a hub or as a spoke ([Neighbours]).
+//
+// A part calls [Table.Handle] for each kind of its commands, and listens to Opened and Closed.
+// Commands go in both directions, also on a one-way bridge. They arrive in order, and are lost only
+// when their link closes. Each part applies the link's terms and rights itself.
+package channels
+
+import (
+	"cmp"
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// Link is one connection to a peer. There may be several to the same peer.
+type Link struct {
+	*network.Channel
+	// Rights are those of the bridge's user on this broker.
+	Rights *access.Rights
+	// Trusted means that the peer is known to be a broker, or could do no more harm as one than as a
+	// client. Any user who can log in may claim to be a peer, unless the broker has peerGroups.
+	Trusted bool
+}
+
+// Send queues a command. It does nothing on a closed link.
+func (l *Link) Send(kind, body string) {
+	if !l.Closed {
+		l.Out.Send(&message.ControlCommand{Command: network.Level4(kind, body)})
+	}
+}
+
+// Handler handles a peer's command, and reports whether it is valid.
+type Handler func(from *Link, body string) (valid bool)
+
+// Table has the open links of one broker.
+type Table struct {
+	Neighbours
+	Opened, Closed core.Listeners[*Link]
+
+	peerGroups     bool
+	connectorUsers []string
+	all            []*Link
+	byChannel      map[*network.Channel]*Link
+	handlers       map[string]Handler
+}
+
+// Config configures a Table.
+type Config struct {
+	// PeerGroups means that only the users of those groups may connect as peers.
+	PeerGroups bool
+	// ConnectorUsers are the users of this broker's own network connectors.
+	ConnectorUsers []string
+	// HubLinks is the result of Neighbours.HubLinks. Default network.HubLinks.
+	HubLinks int
+}
+
+// New creates a table without links.
+func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Config) *Table {
+	t := &Table{
+		Neighbours: Neighbours{directory: directory, hubLinks: cmp.Or(c.HubLinks, network.HubLinks),
+			bridges: linkCounts{}, level4: linkCounts{}, dynamic: linkCounts{},
+			rt: rt, journal: j},
+		peerGroups:     c.PeerGroups,
+		connectorUsers: c.ConnectorUsers,
+		byChannel:      map[*network.Channel]*Link{},
+		handlers:       map[string]Handler{},
+	}
+	t.spreadNews()
+	return t
+}
+
+// Handle registers the handler of a kind of command. kind is one word.
+func (t *Table) Handle(kind string, h Handler) {
+	t.handlers[kind] = h
+}
+
+// All returns the open links, oldest first. Later changes do not affect the result.
+func (t *Table) All() []*Link { return slices.Clip(t.all) }
+
+// Find returns the open link of a channel, or nil.
+func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
+
+// Open adds a link.
+func (t *Table) Open(c *network.Channel, rights *access.Rights) {
+	t.countChannel(c, 1)
+	l := &Link{Channel: c, Rights: rights, Trusted: t.trusts(c, rights)}
+	t.directory.ChannelOpened(c.Peer, c.PeerName, l.Trusted)
+	t.all = append(t.all, l)
+	t.byChannel[c] = l
+	t.Opened.Notify(l)
+}
+
+// trusts returns the value of Link.Trusted.
+func (t *Table) trusts(c *network.Channel, rights *access.Rights) bool {
+	if c.Dialled || t.peerGroups {
+		return true
+	}
+	// Brokers whose clients roam have the same users, so this is the login of their bridges. A guest
+	// has its name without any credentials.
+	as := rights.Principal()
+	if t.rt.Roaming && as != nil && !as.Guest && slices.Contains(t.connectorUsers, as.User) {
+		return true
+	}
+	all := []string{">"}
+	return rights.HasAll(access.Read, all) && rights.HasAll(access.Write, all)
+}
+
+// Close removes a link, if it is in the table.
+func (t *Table) Close(c *network.Channel) {
+	l := t.byChannel[c]
+	if l == nil {
+		return
+	}
+	i := slices.Index(t.all, l)
+	t.all = slices.Concat(t.all[:i], t.all[i+1:])
+	delete(t.byChannel, c)
+	t.countChannel(c, -1)
+	t.directory.ChannelClosed(c.Peer)
+	t.Closed.Notify(l)
+}
+
+// Receive passes a command to its handler, and reports whether it is valid. A command of an unknown
+// kind is ignored, so that later releases can add kinds.
+func (t *Table) Receive(c *network.Channel, text string) (valid bool) {
+	kind, body, ok := network.ParseLevel4(text)
+	l, h := t.byChannel[c], t.handlers[kind]
+	return ok && (l == nil || h == nil || h(l, body))
+}

@@ -1,0 +1,207 @@
+package peering
+
+import (
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/store"
+)
+
+// A durable subscription whose subscriber has connected to another broker is handed over: its
+// messages are forwarded to the subscription there, its successor. For a while both get what is
+// published, so the successor remembers what it has had (audit.Succession). A subscription that is
+// being handed over is not a successor itself. Otherwise each of two subscriptions could leave a
+// message to the other.
+//
+// Package sessions starts the handovers. A successor may be several hops away, or on the same
+// broker. A broker on the way stores nothing, and passes the successor's answer back.
+
+// The window of a handover.
+const (
+	handoverMessages = 256
+	handoverBytes    = 1 << 20
+)
+
+// handoverSuffix ends the connection id of a handover's subscription.
+const handoverSuffix = "<handover"
+
+func withTargetConsumer(m *message.Message, to message.ConsumerID) *message.Message {
+	extra := m.Extras()
+	m, extra.TargetConsumer = m.Clone(), to
+	m.SetExtra(extra)
+	return m
+}
+
+// receiveHandover takes a message that a peer hands over, or passes it on.
+func (p *Peering) receiveHandover(topic *dest.Destination, send *ingress.Send) {
+	m, to := send.Message, send.Message.Extra.TargetConsumer
+	if path := network.Targets(m); len(path) > 0 {
+		via := p.devices
+		if !via.IsNeighbour(send.Peer.ID) || !via.IsNeighbour(path[0]) {
+			via = p.clients
+		}
+		if !via.IsNeighbour(send.Peer.ID) {
+			send.Refuse(message.Errorf(message.Unavailable, "broker %s does not pass a subscriber's"+
+				" messages on to %.200s", p.rt.Name, path[0]))
+		} else if err := via.Carry(path, m.Clone(), send.Answer); err != nil {
+			send.Refuse(err)
+		}
+		return
+	}
+	var h *dest.Binding
+	if d := p.dests.ByID(store.DestID(to.Value)); d != nil && d.Durable != nil {
+		h = d.Durable.BindingOf(topic)
+	}
+	switch {
+	case h == nil || h.Sub.Successor == nil || h.Sub.Successor.Key != to.Session ||
+		topic.Name != send.Name:
+		send.Refuse(message.Errorf(message.NotFound, "the durable subscriber has left %s", p.rt.Name))
+	case h.Sub.Denies(m) == message.AccessDenied: // it may be readable where it is
+		send.Refuse(message.Errorf(message.Denied, "the subscriber may not read %s on %s", topic.Name,
+			p.rt.Name))
+	case p.admits(h.Sub, m):
+		m = withTargetConsumer(h.Sub.Marked(m), message.ConsumerID{})
+		p.ingress.Stamp(m, true)
+		h.Put(m, send)
+		send.ConfirmWhenSafe()
+	default:
+		p.journal.WhenAllDurable(func() { send.Answer(nil) })
+	}
+}
+
+// admits reports whether a successor wants a message that is handed over, and has not had it. The
+// subscriber may have had newer messages already, so a will that has become stale is dropped.
+func (p *Peering) admits(s *dest.Durable, m *message.Message) bool {
+	why := s.Refuses(m)
+	if why == "" && p.devices.IsStaleWill(m) {
+		why = message.Followed
+	}
+	if why == "" && !s.Successor.Admit(m) {
+		why = message.DuplicateMessage
+	}
+	if why != "" {
+		s.Dest.Reasons[why]++
+	}
+	return why == ""
+}
+
+// HandOver implements sessions.Handovers.
+func (p *Peering) HandOver(from *dest.Durable, via *roaming.Network, path []message.BrokerID,
+	id store.DestID, key int64, settled func(error)) (stop func(), err error) {
+	if from.HandingOver() {
+		from.Bridge.Close("its subscriber has moved")
+	}
+	if err := from.CheckFree(); err != nil {
+		return nil, err
+	}
+	p.handovers++
+	h := &remoteHandover{p: p, via: via, path: path, settled: settled,
+		id: message.ConsumerID{Connection: p.rt.ConnectionID() + handoverSuffix, Value: p.handovers},
+		to: message.ConsumerID{Connection: ingress.SuccessorConnection, Session: key, Value: int64(id)}}
+	// Bridges must still see the subscriber, so that the messages they hold for it come here.
+	info := &message.ConsumerInfo{ID: h.id, Destination: from.Dest.Name, ClientID: from.Key.ClientID,
+		SubscriptionName: from.Key.Name, PrefetchSize: handoverMessages}
+	return h.stop, p.Subscribe(&network.Subscription{Info: info, Peer: path[0], Filter: h, Sink: h,
+		Hopwire: true, Successor: h.to.Value})
+}
+
+// remoteHandover is the network.Filter and network.Sink of HandOver.
+type remoteHandover struct {
+	p       *Peering
+	via     *roaming.Network
+	id, to  message.ConsumerID
+	path    []message.BrokerID
+	settled func(error)
+	bytes   int64 // in flight
+}
+
+func (h *remoteHandover) stop() {
+	h.settled = func(error) {}
+	h.p.Unsubscribe(h.id)
+}
+
+// Closed implements network.Closer.
+func (h *remoteHandover) Closed(why string) {
+	h.p.rt.Soon(func() { h.settled(message.Errorf(message.Unavailable, "%s", why)) })
+}
+
+func (*remoteHandover) Gate(time.Duration) message.Decision { return message.Decision{} }
+
+func (*remoteHandover) Took(message.Destination, network.Replay, time.Duration) {}
+
+func (h *remoteHandover) Decide(c network.Candidate) message.Decision {
+	if why := h.via.Refuses(h.path[0], c.Message()); why != "" {
+		return message.Refused(why)
+	}
+	return message.Decision{}
+}
+
+func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
+	p, m, size := h.p, withTargetConsumer(x.Message, h.to), x.Message.Size()
+	m.RedeliveryCounter = x.Redelivery
+	h.bytes += size
+	done := func(err error) {
+		if !p.Subscribed(h.id) {
+			return
+		}
+		h.bytes -= size
+		if err == nil {
+			p.Settle(h.id, []message.EntryRef{x.Ref}, network.Acked)
+		}
+		h.settled(err)
+	}
+	err := h.via.Carry(h.path, m, done)
+	if err != nil {
+		p.rt.Soon(func() { done(err) }) // the queue is still dispatching
+	}
+	return err == nil && h.bytes < handoverBytes
+}
+
+// HandOverLocally implements sessions.Handovers.
+func (p *Peering) HandOverLocally(from, to *dest.Durable, emptied func()) {
+	h := &localHandover{diversion: diversion{p: p, from: from}, to: to, emptied: emptied}
+	h.cursor = from.BeginDiversion(h)
+}
+
+// localHandover is a diversion to a successor on the same broker.
+type localHandover struct {
+	diversion
+	to      *dest.Durable
+	emptied func()
+}
+
+// DecideEntry implements queue.Subscriber.
+func (*localHandover) DecideEntry(*queue.Entry, time.Duration) message.Decision {
+	return message.Decision{}
+}
+
+// Take implements queue.Subscriber.
+func (h *localHandover) Take(e *queue.Entry) bool {
+	j, m := h.p.journal, e.Message
+	defer j.End(j.Begin())
+	to := h.to.BindingOf(h.p.dests.Get(m.Destination))
+	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
+		waiter, _ := e.Arrival.(journal.Waiter)
+		h.from.MarkIfDoubted(e)
+		to.Put(withRedelivery(m, e.RedeliveryCount()), waiter)
+	}
+	h.from.Dest.Consume(e)
+	if h.from.Size() == 0 {
+		h.emptied()
+	}
+	return h.moved(m)
+}
+
+func withRedelivery(m *message.Message, count int32) *message.Message {
+	if count != m.RedeliveryCounter {
+		m = m.Clone()
+		m.RedeliveryCounter = count
+	}
+	return m
+}

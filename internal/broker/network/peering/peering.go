@@ -1,0 +1,233 @@
+package peering
+
+import (
+	"time"
+
+	"hopwire/internal/broker/advisory"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/store"
+)
+
+// Config configures a Peering.
+type Config struct {
+	MonitorSplits bool // monitorConnectionSplits
+	// PeerSeen, if set, is called when a peer's bridge has logged in.
+	PeerSeen func(message.BrokerID)
+	// PeerAsks, if set, is called when a peer asks about in-doubt messages and lists the links that
+	// it still uses. It closes the peer's other links among this broker's bridges, and returns how
+	// many of them it was not allowed to close.
+	PeerAsks func(from network.Asker, links []message.ConnectionID) (left int)
+	// OnSurvey, if set, receives the survey commands of peers' one-way bridges.
+	OnSurvey network.SurveyReceiver
+
+	Stored
+}
+
+// Stored is this package's metadata from the previous run.
+type Stored struct {
+	Drains Drains
+	// InDoubtTimeouts has the timeouts that peers have asked for.
+	InDoubtTimeouts map[message.BrokerID]time.Duration
+	// PeerRuns identifies, for each peer, the run of its process to which messages were forwarded.
+	PeerRuns map[message.BrokerID]int64
+}
+
+// MetaNames returns the names of the metadata records that ReadStored reads.
+func MetaNames() []string { return []string{metaTimeouts, metaRuns, metaDrains} }
+
+// ReadStored reads the package's metadata from a store.
+func ReadStored(st journal.MetaReader) (s Stored, err error) {
+	if s.InDoubtTimeouts, err = readByPeer[time.Duration](st, metaTimeouts); err != nil {
+		return s, err
+	}
+	if s.PeerRuns, err = readByPeer[int64](st, metaRuns); err != nil {
+		return s, err
+	}
+	s.Drains, err = readDrains(st)
+	return s, err
+}
+
+// Deps are the parts of the core that a Peering uses.
+type Deps struct {
+	Runtime    *core.Runtime
+	Journal    *journal.Journal
+	Dests      *dest.Registry
+	Conns      *conn.Table
+	Peers      *peers.Directory
+	Consumers  *consumer.Manager
+	Ingress    *ingress.Ingress
+	Advisories *advisory.Publisher
+	Channels   *channels.Table
+	// Devices is the network of MQTT sessions, and Clients that of the other protocols.
+	Devices, Clients *roaming.Network
+}
+
+// Peering is the network state of one broker's core.
+type Peering struct {
+	virtualQueues *virtualQueues // nil without roamingClients
+
+	// LinkChanged is notified when a link of one of this broker's bridges starts or stops.
+	LinkChanged core.Listeners[network.Event]
+	// Borrow takes a peer's message for which network.IsLoan is true. The broker sets it.
+	Borrow func(topic *dest.Destination, s *ingress.Send)
+
+	rt         *core.Runtime
+	cfg        Config
+	journal    *journal.Journal
+	dests      *dest.Registry
+	conns      *conn.Table
+	peers      *peers.Directory
+	consumers  *consumer.Manager
+	ingress    *ingress.Ingress
+	advisories *advisory.Publisher
+	channels   *channels.Table
+	devices    *roaming.Network
+	clients    *roaming.Network
+
+	beyond    message.BrokerID // the target of this broker's summary routes
+	subs      index
+	doubts    inDoubt
+	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
+	lost      []lostBridge            // oldest first
+	tempPeers map[message.BrokerID]*tempPeer
+	drains    Drains
+	queries   queries
+	inquiries inquiries
+	detours   map[message.BrokerID]*detour
+	handovers int64 // the number of the last one
+	state     dest.Attachment[destState]
+
+	orders        map[*dest.Destination]*groupOrder
+	queueHolds    map[*dest.Destination]map[message.BrokerID]*queueHold
+	lastClaims    int64  // the last groupClaims.Number
+	linkChanges   uint64 // counts the links that have opened or closed
+	linkChangedAt time.Duration
+	lostLink      lostLink
+
+	// Scratch values, reused for every message.
+	candidate candidate
+	plan      plan
+}
+
+// destState is this package's state for one queue or durable subscription.
+type destState struct {
+	leases   []*lease
+	unsynced int // see maxUnsynced
+	doubted  *doubtedGroups
+	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
+	lastBridge string
+	pools      map[message.BrokerID]*creditPool
+	rivalsAt   uint64        // the queue's Changes at the last call of findRivals
+	changedAt  time.Duration // the time of that call
+	exclusive  bool          // it found an exclusive consumer
+	balanced   bool          // it found that all bridges can be limited
+	churns     bool          // the remote consumers come and go, so new pools begin on trial
+	sweep      *sweep        // the last one
+
+	// former has the paths of the pools that have just ended; see endPool.
+	former map[message.BrokerID]*network.Subscription
+	holds  map[string]*groupHold // by group
+}
+
+// New creates the network state. Pass Hooks to the packages below.
+func New(d Deps, c Config) *Peering {
+	p := &Peering{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
+		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
+		channels: d.Channels, devices: d.Devices, clients: d.Clients,
+		beyond: network.Beyond(d.Runtime.ID),
+		subs:   newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
+		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
+		queries: queries{sent: map[uint64]sentQuery{}},
+		state:   dest.NewAttachment[destState](d.Dests)}
+	p.inquiries.open = map[uint64]openInquiry{}
+	p.detours = map[message.BrokerID]*detour{}
+	d.Channels.Closed.Add(p.failInquiries)
+	p.peers.Retired.Add(p.divertFrom)
+	d.Dests.Events.Created.Add(p.destinationCreated)
+	d.Dests.Events.Removed.Add(p.forgetDrains)
+	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
+	d.Dests.Events.Enqueued.Add(p.noteReturned)
+	d.Dests.Events.Consumed.Add(p.noteConsumed)
+	p.listenForGroups()
+	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
+	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
+	return p
+}
+
+// Hooks implements the interfaces through which lower packages call this one: dest.Router,
+// ingress.Peering and consumer.GroupOwners.
+type Hooks struct{ p *Peering }
+
+// Hooks returns the hooks of p.
+func (p *Peering) Hooks() Hooks { return Hooks{p} }
+
+// Route implements ingress.Peering.
+func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
+	p, m := h.p, s.Message
+	switch {
+	case network.IsLoan(m):
+		p.Borrow(d, s)
+	case ingress.IsHandover(m):
+		p.receiveHandover(d, s)
+	case !p.devices.AdmitsFrom(s.Peer.ID, m):
+		d.CountReason(message.Followed, 1)
+		s.Answer(nil)
+	case m.Extra != nil && p.receiveShortcut(d, s):
+	case d.Name.IsTopic() && d.Name == s.Name && p.relay(d, s):
+		if d.Stores(m) {
+			p.journal.WhenDurableOf([]store.DestID{d.ID}, func() { s.Answer(nil) })
+		} else {
+			s.Answer(nil)
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// AwaitedPeer implements ingress.Peering.
+func (h Hooks) AwaitedPeer() string { return h.p.clients.AwaitedPeer() }
+
+// WatchDials implements bridge.Local.
+func (p *Peering) WatchDials(d network.Dials) { p.clients.WatchDials(d) }
+
+// PublishAdvisory implements ingress.Peering.
+func (h Hooks) PublishAdvisory(m *message.Message) { h.p.advisories.PublishMessage(m) }
+
+// Receive implements bridge.Local.
+func (p *Peering) Receive(m *message.Message, from network.Peer, done func(error)) {
+	p.ingress.Receive(m, from, done)
+}
+
+// Advise implements bridge.Local.
+func (p *Peering) Advise(e network.Event) {
+	if e.Failed == nil {
+		p.peers.UpdateLink(e)
+		p.tempLinkChanged(e)
+		p.detourLinkChanged(e)
+		p.LinkChanged.Notify(e)
+	}
+	p.advisories.LinkChanged(e)
+}
+
+// Seniority implements bridge.Local.
+func (p *Peering) Seniority(info *message.ConsumerInfo, d message.Destination, given int64) int64 {
+	return p.dests.Seniority(info, d, given)
+}
+
+// BestRouteOnly implements bridge.Local.
+func (p *Peering) BestRouteOnly(d message.Destination) bool {
+	return d.IsTopic() &&
+		p.dests.Policies().Find(d).DispatchPolicy.Kind == policy.DispatchPriorityNetwork
+}

@@ -1,0 +1,389 @@
+package peering
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/store"
+)
+
+// A virtual topic feeds only the queues that exist on the publisher's broker. With roamingClients,
+// such a queue therefore exists on every broker, whether it has a consumer or not, and deleting it
+// on one deletes it on all.
+//
+// Neighbours tell each other the state of these queues when a link opens, and then each change.
+// The later state wins. A deleted queue's state is kept, or a broker that was away would bring the
+// queue back. A broker that still uses the queue answers a deletion with a later state of its own.
+//
+// A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, whichever
+// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones
+// that have changed last replace the others.
+
+const (
+	// virtualCommand has a virtualUpdate in JSON.
+	virtualCommand = "virtual"
+	// virtualPrefix and a queue's name are the key of its record, a virtualRecord in JSON.
+	virtualPrefix        = "virtual/"
+	virtualRecordVersion = 1
+
+	// maxDeleted limits the states that peers can add for queues which this broker does not have.
+	maxDeleted = 100_000
+	// maxVirtualTime leaves room to count on from any peer's time.
+	maxVirtualTime = 1 << 53
+	// deletedFor is how long the state of a deleted queue is kept at least, in milliseconds.
+	deletedFor = peers.RetentionDays * 24 * 60 * 60 * 1000
+	// useStep is the least time between two records of a queue's use, in milliseconds.
+	useStep = 1000
+	// maxSentSelectors limits the bytes of a command with selectors, which is a string of OpenWire.
+	maxSentSelectors = 16 << 10
+	// A deletion waits for up to bridgeSteps times settleStep for the end of the queue's bridges. The
+	// news that its last consumer has closed may be taking a slower way.
+	bridgeSteps = int(2 * time.Second / settleStep)
+)
+
+// virtualQueue is the state of a virtual topic's queue in the network.
+type virtualQueue struct {
+	Name string `json:"name"`
+	// Time is that of the change, in milliseconds since the epoch, but always above that of the state
+	// which it replaced. It is 0 for a queue that is older than roamingClients.
+	Time    int64 `json:"time"`
+	Deleted bool  `json:"deleted,omitempty"`
+	// Inactive means that gcInactiveDestinations has deleted it, which must delete no message.
+	Inactive bool `json:"inactive,omitempty"`
+	// SelectorTime is that of the last change of its cached selectors, counted like Time.
+	SelectorTime int64 `json:"selectorTime,omitempty"`
+}
+
+// virtualUpdate is the body of a virtualCommand.
+type virtualUpdate struct {
+	virtualQueue
+	// Selectors are the cached ones. "" matches every message.
+	Selectors []string `json:"selectors,omitempty"`
+}
+
+// replaces reports whether q is later than another state. Of two at one time, the queue exists.
+func (q virtualQueue) replaces(other virtualQueue) bool {
+	if q.Time != other.Time {
+		return q.Time > other.Time
+	}
+	return other.Deleted && !q.Deleted
+}
+
+func (q virtualQueue) destination() message.Destination {
+	return message.Destination{Kind: message.Queue, Name: q.Name}
+}
+
+type virtualRecord struct {
+	Version int `json:"version"`
+	virtualQueue
+}
+
+// virtualQueues has the states that a broker with roamingClients knows.
+type virtualQueues struct {
+	p      *Peering
+	byName map[string]virtualQueue
+	// applying is the queue that is being created or deleted for a peer.
+	applying message.Destination
+}
+
+// StartVirtualQueues is called when the destinations and the neighbours have been restored.
+func (p *Peering) StartVirtualQueues(records []store.Record) {
+	if !p.rt.Roaming {
+		return
+	}
+	v := &virtualQueues{p: p, byName: map[string]virtualQueue{}}
+	p.virtualQueues = v
+	v.restore(records)
+	for d := range p.dests.Named() {
+		if !v.covers(d.Name) {
+			continue
+		}
+		state, isKnown := v.byName[d.Name.Name]
+		// Its messages are from before the setting, when a deletion elsewhere did not concern them.
+		wasInUse := !isKnown && d.Queue.Len() > 0
+		// So far, only the configuration can have named it. It has precedence over a deletion.
+		if d.Expected || state.Deleted || wasInUse {
+			v.change(virtualQueue{Name: d.Name.Name})
+		}
+	}
+	p.dests.Events.Created.Add(v.created)
+	p.dests.Events.Removed.Add(v.removed)
+	p.dests.Events.SelectorsCached.Add(v.selectorsCached)
+	p.consumers.Events.Opened.Add(v.used)
+	p.consumers.Events.Closed.Add(v.used)
+	p.channels.Opened.Add(v.sendAll)
+	p.channels.Handle(virtualCommand, v.onCommand)
+	p.dests.ShareVirtualQueues(v.isSharedWith)
+}
+
+// isSharedWith reports whether a queue is advertised to a peer with roamingClients.
+func (v *virtualQueues) isSharedWith(peer message.BrokerID, name message.Destination) bool {
+	return v.p.clients.IsNeighbour(peer) &&
+		slices.ContainsFunc(v.p.channels.All(), func(l *channels.Link) bool {
+			return l.Peer == peer && mayTell(l, name)
+		})
+}
+
+// CheckNotDeleted implements ingress.Peering. The message was under way when the queue was deleted.
+// It is refused and not dropped: the peer deletes it with its own queue, unless it has a later
+// state, which brings the queue back here.
+func (h Hooks) CheckNotDeleted(queue message.Destination, peer message.BrokerID) error {
+	v := h.p.virtualQueues
+	if v == nil || queue.Kind != message.Queue {
+		return nil
+	}
+	state := v.byName[queue.Name]
+	if !state.Deleted || state.Inactive || h.p.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
+		return nil
+	}
+	return &message.Throwable{Class: message.DestinationRemoved.Class(), Kind: message.IllegalState,
+		Message: queue.String() + " was deleted while the message was under way"}
+}
+
+func (v *virtualQueues) restore(records []store.Record) {
+	for _, r := range records {
+		if !strings.HasPrefix(r.Key, virtualPrefix) {
+			continue
+		}
+		q, readable := decodeVirtualQueue(r.Value)
+		expired := q.Deleted && q.Time < v.p.rt.Wall()-deletedFor
+		missing := !q.Deleted && !v.p.dests.Exists(q.destination())
+		if !readable || expired || missing {
+			v.p.journal.DeleteRecord(r.Key)
+			continue
+		}
+		v.byName[q.Name] = q
+	}
+}
+
+func decodeVirtualQueue(value []byte) (q virtualQueue, readable bool) {
+	var r virtualRecord
+	err := json.Unmarshal(value, &r)
+	return r.virtualQueue, err == nil && r.Version == virtualRecordVersion
+}
+
+// covers reports whether a virtual topic of this broker feeds a queue of that name.
+func (v *virtualQueues) covers(name message.Destination) bool {
+	return name.Kind == message.Queue && v.p.dests.Virtual().Feeder(name) != nil
+}
+
+func (v *virtualQueues) created(d *dest.Destination) {
+	if d.Name != v.applying && v.covers(d.Name) {
+		v.change(virtualQueue{Name: d.Name.Name})
+	}
+}
+
+func (v *virtualQueues) removed(d *dest.Destination) {
+	if d.Name == v.applying || !v.covers(d.Name) {
+		return
+	}
+	// An MQTT session deletes its queue also when it has only moved to another broker.
+	if d.RemovedFor == message.Unsubscribed {
+		delete(v.byName, d.Name.Name)
+		if v.p.rt.Persistent {
+			v.p.journal.DeleteRecord(virtualPrefix + d.Name.Name)
+		}
+		return
+	}
+	v.change(virtualQueue{Name: d.Name.Name, Deleted: true,
+		Inactive: d.RemovedFor == message.Inactive})
+}
+
+// used records a consumer while a neighbour is away. An earlier deletion over there must not take
+// the queue from an application that has asked for it since.
+func (v *virtualQueues) used(c *consumer.Consumer) {
+	for _, name := range c.Members() {
+		if !v.covers(name) || !v.p.dests.Exists(name) || !v.p.peers.AnyAway() {
+			continue
+		}
+		if v.p.rt.Wall() >= v.byName[name.Name].Time+useStep {
+			v.change(virtualQueue{Name: name.Name})
+		}
+	}
+}
+
+// selectorsCached tells the peers of a consumer's selector. That is no reason for the queue to
+// exist, so its Time stays.
+func (v *virtualQueues) selectorsCached(name message.Destination) {
+	q := v.byName[name.Name]
+	q.Name = name.Name
+	q.SelectorTime = max(v.p.rt.Wall(), q.SelectorTime+1)
+	v.set(q, nil)
+}
+
+// change sets a state that begins on this broker.
+func (v *virtualQueues) change(q virtualQueue) {
+	q.SelectorTime = v.byName[q.Name].SelectorTime
+	q.Time = max(v.p.rt.Wall(), q.Time+1, v.byName[q.Name].Time+1)
+	v.set(q, nil)
+}
+
+// set stores a state, and sends it over all links but the one that it came by.
+func (v *virtualQueues) set(q virtualQueue, from *channels.Link) {
+	v.byName[q.Name] = q
+	if v.p.rt.Persistent {
+		value, _ := json.Marshal(virtualRecord{virtualRecordVersion, q}) // it cannot fail
+		v.p.journal.PutRecord(virtualPrefix+q.Name, value, nil)
+	}
+	for _, l := range v.p.channels.All() {
+		if l != from {
+			v.send(l, q)
+		}
+	}
+}
+
+func (v *virtualQueues) sendAll(l *channels.Link) {
+	for d := range v.p.dests.Named() {
+		if v.covers(d.Name) {
+			own := v.byName[d.Name.Name]
+			v.send(l, virtualQueue{Name: d.Name.Name, Time: own.Time, SelectorTime: own.SelectorTime})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.byName)) {
+		if q := v.byName[name]; q.Deleted {
+			v.send(l, q)
+		}
+	}
+}
+
+// send sends the state of a queue, if the peer may forward to that.
+func (v *virtualQueues) send(l *channels.Link, q virtualQueue) {
+	if !mayTell(l, q.destination()) {
+		return
+	}
+	u := virtualUpdate{q, v.p.dests.CachedSelectors(q.Name)}
+	body, _ := json.Marshal(u) // it cannot fail for these types
+	if len(body) > maxSentSelectors && len(u.Selectors) > 0 {
+		u.Selectors = []string{""} // the peer keeps too many messages, and loses none
+		body, _ = json.Marshal(u)
+	}
+	l.Send(virtualCommand, string(body))
+}
+
+func mayTell(l *channels.Link, name message.Destination) bool {
+	return l.Level >= network.RoamingLevel && l.Receives && carriesWhole(l, name) &&
+		l.Rights.Has(access.Write, name)
+}
+
+// carriesWhole reports whether a link's lists permit a queue, whose name may be a pattern.
+func carriesWhole(l *channels.Link, name message.Destination) bool {
+	t := &l.Terms
+	if !name.IsPattern() {
+		return t.Permits(name)
+	}
+	if slices.ContainsFunc(t.Excluded, func(x message.Destination) bool {
+		return policy.Covers(x, name)
+	}) {
+		return false
+	}
+	return !t.StaticBridge && (len(t.Dynamic) == 0 || t.Dynamic.Covers(name))
+}
+
+func (v *virtualQueues) onCommand(l *channels.Link, body string) (valid bool) {
+	var u virtualUpdate
+	if json.Unmarshal([]byte(body), &u) != nil {
+		return false
+	}
+	q := u.virtualQueue
+	if min(q.Time, q.SelectorTime) < 0 || max(q.Time, q.SelectorTime) > maxVirtualTime {
+		return false
+	}
+	name := q.destination()
+	if dest.CheckName(name) != nil || name.IsComposite() {
+		return false
+	}
+	switch {
+	case !l.Forwards, !v.covers(name), !carriesWhole(l, name):
+	case q.Deleted:
+		if v.isNews(q) {
+			v.onDeleted(l, q)
+		}
+	case l.Rights.Has(access.Read, name):
+		v.onExisting(l, u)
+	}
+	return true
+}
+
+// onExisting applies what is new in a peer's state of a queue that exists there.
+func (v *virtualQueues) onExisting(from *channels.Link, u virtualUpdate) {
+	name := u.destination()
+	own := v.byName[u.Name]
+	next := own
+	next.Name = u.Name
+	isNews := v.isNews(u.virtualQueue) && from.Rights.CheckAutoCreate(name) == nil
+	if isNews {
+		v.applying = name
+		v.p.dests.Get(name)
+		v.applying = message.Destination{}
+		next = u.virtualQueue
+	} else if !v.p.dests.Exists(name) {
+		return
+	}
+	next.SelectorTime = max(own.SelectorTime, u.SelectorTime)
+	areLater := u.SelectorTime > own.SelectorTime
+	if v.p.dests.MergeSelectors(name, u.Selectors, areLater) || areLater || isNews {
+		v.set(next, from)
+	}
+}
+
+// isNews reports whether a peer's state replaces this broker's.
+func (v *virtualQueues) isNews(q virtualQueue) bool {
+	own, known := v.byName[q.Name]
+	if !known && !v.p.dests.Exists(q.destination()) {
+		return true
+	}
+	return q.replaces(own)
+}
+
+func (v *virtualQueues) onDeleted(from *channels.Link, q virtualQueue) {
+	if from.Rights.Check(access.Delete, q.destination()) != nil {
+		return
+	}
+	hasNoBridge := func() bool {
+		d := v.p.dests.Find(q.destination())
+		return d == nil || len(d.Bridges) == 0
+	}
+	v.p.waitFor(hasNoBridge, bridgeSteps, func() {
+		if v.isNews(q) {
+			v.remove(from, q)
+		}
+	})
+}
+
+// remove deletes a queue for a peer, or tells the peers that it is still needed.
+func (v *virtualQueues) remove(from *channels.Link, q virtualQueue) {
+	d := v.p.dests.Find(q.destination())
+	if d == nil {
+		if _, known := v.byName[q.Name]; known || len(v.byName) < maxDeleted {
+			v.set(q, from)
+		}
+		return
+	}
+	reason := message.DestinationRemoved
+	if q.Inactive {
+		reason = message.Inactive
+	}
+	if !q.Inactive || d.Queue.Len() == 0 {
+		v.applying = d.Name
+		// The error means that it has consumers, or that a prepared transaction needs it.
+		_ = d.RemoveFor(false, reason, "the queue was deleted on or behind broker "+from.PeerName)
+		v.applying = message.Destination{}
+	}
+	if !d.Gone {
+		v.change(virtualQueue{Name: q.Name, Time: q.Time})
+		return
+	}
+	v.set(q, from)
+	v.p.ingress.SpaceFreed()
+}

@@ -1,0 +1,276 @@
+package retained
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+)
+
+// frameKind is the first byte of a frame. Unknown kinds are ignored.
+type frameKind byte
+
+const (
+	// hubFrame or spokeFrame begins a stream, and is sent again when the role changes. It ends all
+	// earlier wants of its sender.
+	hubFrame   frameKind = 'H'
+	spokeFrame frameKind = 'S'
+	// pairFrame precedes the hubFrame of a broker whose role is paired. Older releases ignore it, and
+	// send such a broker everything.
+	pairFrame frameKind = 'P'
+	// wantFrame asks for the entries that match a filter, and for their changes until unwantFrame.
+	// doneFrame follows the former.
+	wantFrame   frameKind = 'W'
+	unwantFrame frameKind = 'U'
+	doneFrame   frameKind = 'D'
+	// entryFrame and noticeFrame are described at encodeEntry. needFrame asks for the message of a
+	// notice.
+	entryFrame  frameKind = 'E'
+	noticeFrame frameKind = 'N'
+	needFrame   frameKind = 'G'
+)
+
+// A peer's wants and waiting scans may take maxWantBytes, where each counts as wantBytes plus the
+// length of its filter.
+const (
+	maxWantBytes = 64 << 20
+	wantBytes    = 256
+)
+
+// link is the state of the exchange with one peer. It ends with the connection.
+type link struct {
+	*channels.Link
+	stream
+	t      *Table
+	opened time.Duration // monotonic, like heard
+	heard  time.Duration // the peer's last command, or the question that it has to answer
+
+	peerKnown  bool
+	peerIsHub  bool                 // it stores all retained messages
+	pairNext   bool                 // a pairFrame has arrived, and its hubFrame has not
+	unanswered map[string]*interest // by filter
+	wants      map[string]*want     // the peer's, by filter
+	wantBytes  int
+
+	changes []*entry
+	queued  map[*entry]change // those in changes
+	scans   []*scan
+
+	// The brokers are in step once they have compared their entries. That has no last frame, so it
+	// counts as finished after a sweep period without a notice.
+	inStep bool
+	quiet  bool // no notice has arrived since the last sweep
+}
+
+// change is an entry that waits for the window.
+type change struct {
+	why cause
+	// needed is the message of neededVersion, for which the peer has asked. It is sent even if it is
+	// evicted meanwhile, or a slow link would never get it.
+	needed        *message.Message
+	neededVersion version
+}
+
+// want is a filter that a spoke has asked this broker for.
+type want struct {
+	filter message.Destination
+	number uint64
+	link   *link
+}
+
+// Number implements lists.Numbered.
+func (w *want) Number() uint64 { return w.number }
+
+// scan sends the entries that a filter matches, or a notice of each stored entry.
+type scan struct {
+	filter  message.Destination
+	notices bool
+	begun   bool
+	left    []*entry
+}
+
+func (t *Table) linkOpened(c *channels.Link) {
+	l := &link{Link: c, t: t, opened: t.Runtime.Mono(), unanswered: map[string]*interest{},
+		wants: map[string]*want{}, queued: map[*entry]change{}}
+	t.links = append(t.links, l)
+	t.byChannel[c] = l
+	t.joinNetwork()
+	if !t.updateRole() { // a change of the role introduces this broker on all links
+		l.introduce()
+	}
+}
+
+func (t *Table) linkClosed(c *channels.Link) {
+	l := t.byChannel[c]
+	t.leftAt[c.Peer] = t.numbers
+	delete(t.byChannel, c)
+	lists.Remove(&t.links, l)
+	lists.Remove(&t.hubLinks, l)
+	l.dropWants()
+	l.dropQuestions()
+	*l = link{Link: c, t: t} // entries may still list it as a holder
+	t.repeatFetches()
+}
+
+// introduce sends this broker's role and, as a spoke, its interests.
+func (l *link) introduce() {
+	defer l.flush() // ahead of the advisories; see Table.interest
+	l.dropQuestions()
+	if l.t.role == paired {
+		l.sendFrame(pairFrame, "")
+	}
+	if l.t.storesAll() {
+		l.sendFrame(hubFrame, "")
+		return
+	}
+	l.sendFrame(spokeFrame, "")
+	for _, i := range l.t.interestOrder {
+		l.ask(i)
+	}
+	if l.announces() {
+		l.announceAll()
+	}
+}
+
+// mayBring reports whether the link can bring any message of a filter.
+func (l *link) mayBring(filter message.Destination) bool {
+	t := &l.Terms
+	switch {
+	case !l.Receives || t.Excluded.Covers(filter):
+		return false
+	case t.Static.Overlaps(filter):
+		return true
+	case t.StaticBridge:
+		return false
+	}
+	return len(t.Dynamic) == 0 || t.Dynamic.Overlaps(filter)
+}
+
+func (l *link) ask(i *interest) {
+	if !l.mayBring(i.filter) {
+		return
+	}
+	if len(l.unanswered) == 0 { // the peer's silence counts from the first open question
+		l.heard = l.t.Runtime.Mono()
+	}
+	l.unanswered[i.filter.Name] = i
+	i.unanswered++
+	l.sendFrame(wantFrame, i.filter.Name)
+}
+
+func (l *link) withdraw(i *interest) {
+	if l.mayBring(i.filter) {
+		l.sendFrame(unwantFrame, i.filter.Name)
+	}
+}
+
+func (l *link) dropQuestions() {
+	for _, filter := range slices.Sorted(maps.Keys(l.unanswered)) {
+		l.t.answered(l.unanswered[filter])
+	}
+	clear(l.unanswered)
+}
+
+// receiveFrame handles a frame, and reports whether it is valid.
+func (l *link) receiveFrame(kind frameKind, payload []byte) (valid bool) {
+	switch kind {
+	case hubFrame, spokeFrame:
+		l.setPeerRole(kind == hubFrame)
+	case pairFrame:
+		l.pairNext = true
+	case entryFrame, noticeFrame:
+		return l.Receives && l.receiveEntry(kind, payload)
+	case wantFrame:
+		return l.Forwards && l.addWant(topicNamed(string(payload)))
+	case unwantFrame:
+		if w := l.wants[string(payload)]; w != nil {
+			l.dropWant(w)
+		}
+	case doneFrame:
+		if i := l.unanswered[string(payload)]; i != nil {
+			delete(l.unanswered, i.filter.Name)
+			l.t.answered(i)
+		}
+	case needFrame:
+		if e := l.t.entries[string(payload)]; e != nil {
+			l.answerNeed(e)
+		}
+	}
+	return true
+}
+
+func (l *link) answerNeed(e *entry) {
+	if _, crosses := l.carries(e); !crosses {
+		return
+	}
+	if e.isEvicted() {
+		l.t.fetchFor(e, l)
+	} else {
+		l.queueMessage(e)
+	}
+}
+
+func (l *link) setPeerRole(storesAll bool) {
+	t := l.t
+	l.dropWants()
+	lists.Remove(&t.hubLinks, l)
+	l.peerKnown = true
+	l.peerIsHub = storesAll
+	if storesAll && l.Forwards {
+		t.hubLinks = append(t.hubLinks, l)
+	}
+	t.mayPair = !storesAll || l.pairNext
+	l.pairNext = false
+	t.updateRole()
+	if l.announces() {
+		l.announceAll()
+	}
+	t.repeatFetches()
+}
+
+// announces reports whether the peer must hear of every stored entry.
+func (l *link) announces() bool { return l.Forwards && l.peerKnown && l.peerIsHub }
+
+// announceAll replaces any earlier scan of notices.
+func (l *link) announceAll() {
+	l.scans = slices.DeleteFunc(l.scans, func(s *scan) bool { return s.notices })
+	l.scans = append(l.scans, &scan{filter: everything, notices: true})
+	l.wake()
+}
+
+func (l *link) addWant(filter message.Destination) (valid bool) {
+	size := wantBytes + len(filter.Name)
+	if !isFilter(filter) || l.wantBytes+2*size > l.limit(maxWantBytes) { // the want and its scan
+		return false
+	}
+	if l.wants[filter.Name] == nil {
+		w := &want{filter: filter, number: l.t.nextNumber(), link: l}
+		l.wants[filter.Name] = w
+		l.t.wants.Add(filter, w)
+		l.wantBytes += size
+	}
+	// An answer goes ahead of the notices, which are always the last scan, since subscribers wait.
+	at := len(l.scans)
+	if at > 0 && l.scans[at-1].notices {
+		at--
+	}
+	l.scans = slices.Insert(l.scans, at, &scan{filter: filter})
+	l.wantBytes += size
+	l.wake()
+	return true
+}
+
+func (l *link) dropWant(w *want) {
+	delete(l.wants, w.filter.Name)
+	l.t.wants.Remove(w.filter, w)
+	l.wantBytes -= wantBytes + len(w.filter.Name)
+}
+
+func (l *link) dropWants() {
+	for _, w := range l.wants { // the order has no effect
+		l.dropWant(w)
+	}
+}

@@ -1,0 +1,419 @@
+package retained
+
+import (
+	"container/list"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/nameindex"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/policy"
+	"hopwire/internal/store"
+)
+
+// recordPrefix and a topic's name are the key of its record. The value is the stamp, which releases
+// before network.DeviceLevel neither write nor read. A tombstone has no message.
+const recordPrefix = "retained/"
+
+// sweepPeriod is how often old state is dropped.
+const sweepPeriod = time.Minute
+
+// Deps are the parts of the broker that a Table uses.
+type Deps struct {
+	Runtime   *core.Runtime
+	Journal   *journal.Journal
+	Dests     *dest.Registry
+	Peers     *peers.Directory
+	Channels  *channels.Table
+	Consumers *consumer.Manager
+	Ingress   *ingress.Ingress
+}
+
+// Table has an entry for each topic that has a retained message or a tombstone.
+type Table struct {
+	Deps
+
+	entries map[string]*entry
+	order   []*entry
+	index   nameindex.Index[*entry] // empty unless linked is set
+	numbers uint64                  // the last of an entry, interest, want or live message
+	clock   clock
+	linked  bool // the broker has had a link, so tombstones are worth storing
+
+	links     []*link
+	byChannel map[*channels.Link]*link
+	wants     nameindex.Index[*want] // of the peers
+	hubLinks  []*link                // those of links that forward to a hub
+	role      role                   // as the peers know it
+	mayPair   bool                   // the peer that stated its role last is no hub
+
+	copies         list.List // of the entries that have a copy in memory, oldest first
+	evicted        int       // entries
+	fetching       []*entry  // includes all that have a fetch
+	warnedOfMemory bool
+
+	restoredUpTo uint64                      // the number of the last entry that came from the store
+	leftAt       map[message.BrokerID]uint64 // numbers when a peer's link closed
+
+	interests     map[string]*interest
+	interestOrder []*interest
+	interestIndex nameindex.Index[*interest]
+
+	subscribers      map[uint64]*subscriber // by Consumer.Number; nil until there is one
+	queueSubscribers int                    // those whose consumer reads a queue
+	lastLive         dest.Attachment[lastLive]
+	sweeping         bool
+}
+
+// entry is the state of one topic.
+type entry struct {
+	stamp
+	name    message.Destination
+	number  uint64
+	message *message.Message // also in the topic's recovery buffer; nil if cleared or evicted
+	// clearing stands for the message that has cleared the topic. It is not stored.
+	clearing *message.Message
+	cached   bool // a spoke has it only for its subscribers, and does not store it
+	stored   bool
+	since    time.Duration // when it got its version; monotonic
+	holders  []*link       // to the spokes that store this version
+	given    *given        // nil if no subscriber has got a version ahead of its live copy
+
+	inCopies  *list.Element // set if message is a copy
+	evictedAt uint64        // Table.numbers when the copy was evicted, or 0
+	fetch     *fetch        // nil unless somebody waits for the evicted copy
+	// outdatedElsewhere means that a peer holds an older version, and cannot be told.
+	outdatedElsewhere bool
+}
+
+// Number implements lists.Numbered.
+func (e *entry) Number() uint64 { return e.number }
+
+// published returns the message or the one that cleared it, or nil.
+func (e *entry) published() *message.Message {
+	if e.message != nil {
+		return e.message
+	}
+	return e.clearing
+}
+
+// New creates the table. Call Restore next.
+func New(d Deps) *Table {
+	t := &Table{Deps: d, entries: map[string]*entry{}, byChannel: map[*channels.Link]*link{},
+		interests: map[string]*interest{}, leftAt: map[message.BrokerID]uint64{},
+		lastLive: dest.NewAttachment[lastLive](d.Dests)}
+	d.Dests.Events.RetainedChanged.Add(t.changedHere)
+	d.Dests.Events.Removed.Add(t.topicRemoved)
+	d.Consumers.Events.Opened.Add(t.consumerOpened)
+	d.Consumers.Events.Closed.Add(t.consumerClosed)
+	d.Consumers.Events.RetainedSent.Add(t.retainedSent)
+	d.Channels.Opened.Add(t.linkOpened)
+	d.Channels.Closed.Add(t.linkClosed)
+	d.Channels.Handle(commandKind, t.receive)
+	return t
+}
+
+// Restore gives the topics the retained messages that are among a store's records.
+func (t *Table) Restore(records []store.Record) {
+	t.linked = t.Peers.Count() > 0
+	if i := slices.IndexFunc(records, func(r store.Record) bool { return r.Key == clockKey }); i >= 0 {
+		t.restoreClock(records[i].Value)
+	}
+	for _, rec := range records {
+		if name, ok := strings.CutPrefix(rec.Key, recordPrefix); ok {
+			t.restore(topicNamed(name), rec)
+		}
+	}
+	for _, rec := range records {
+		if strings.HasPrefix(rec.Key, stagedPrefix) {
+			t.restoreStaged(rec)
+		}
+	}
+	t.restoredUpTo = t.numbers
+	t.updateRole()
+}
+
+func (t *Table) reportDamage(topic message.Destination, rec store.Record) {
+	if rec.Damage != nil {
+		t.Runtime.Report(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable, Dest: topic,
+			Count: 1, Text: "the topic's retained message is lost: " + rec.Damage.Error()})
+	}
+}
+
+func (t *Table) restore(topic message.Destination, rec store.Record) {
+	t.reportDamage(topic, rec)
+	m := rec.Message
+	s, stamped := decodeStamp(rec.Value)
+	if !stamped && m == nil {
+		t.Journal.DeleteRecord(rec.Key)
+		return
+	}
+	if !stamped {
+		// An earlier release has stored it. It counts as published here, when it arrived.
+		v := version{max(0, m.BrokerInTime) * microsPerMs, t.Runtime.ID}
+		s = newStamp(v, m.BrokerInTime, noCopies)
+	}
+	e := t.entry(topic)
+	e.stamp = s
+	e.stored = true
+	e.since = -sweepPeriod // too old for anything of it to be on its way
+	switch {
+	case m == nil: // only a broker in a network stores tombstones
+		t.joinNetwork()
+	case m.Expired(t.Runtime.Wall()):
+		t.store(e)
+	default:
+		t.setMessage(e, m)
+		t.Dests.Get(topic).SetRetained(m)
+	}
+}
+
+func topicNamed(name string) message.Destination {
+	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+func (t *Table) nextNumber() uint64 {
+	t.numbers++
+	return t.numbers
+}
+
+// entry returns the entry of a topic, and creates it if necessary.
+func (t *Table) entry(topic message.Destination) *entry {
+	e := t.entries[topic.Name]
+	if e == nil {
+		e = &entry{name: topic, number: t.nextNumber()}
+		t.entries[topic.Name] = e
+		t.order = append(t.order, e)
+		if t.linked {
+			t.index.Add(topic, e)
+		}
+		t.scheduleSweep()
+	}
+	return e
+}
+
+// has is false for an entry that has been forgotten.
+func (t *Table) has(e *entry) bool { return t.entries[e.name.Name] == e }
+
+// maxSorted is the number of matches above which a scan examines all entries, a few at a time,
+// rather than collecting and sorting the matches at once.
+const maxSorted = 4096
+
+// candidates returns the entries that a filter may match.
+func (t *Table) candidates(filter message.Destination) []*entry {
+	if few, ok := t.index.Few(filter, maxSorted); ok {
+		return few
+	}
+	return slices.Clip(t.order) // sweep replaces the list, and all else appends to it
+}
+
+// joinNetwork builds the name index when the first link opens. A lone broker needs none.
+func (t *Table) joinNetwork() {
+	if t.linked {
+		return
+	}
+	t.linked = true
+	for _, e := range t.order {
+		if t.has(e) {
+			t.index.Add(e.name, e)
+		}
+	}
+}
+
+var everything = topicNamed(">")
+
+// changedHere handles dest.Events.RetainedChanged.
+func (t *Table) changedHere(x dest.Target) {
+	d := x.Dest
+	if d.Name.Kind != message.Topic {
+		return
+	}
+	if x.Message == nil { // the topic has dropped its message, which makes no new version
+		if e := t.entries[d.Name.Name]; e != nil && e.message != nil {
+			t.setMessage(e, nil)
+			t.store(e)
+			if !e.isCopy() { // brokers that have evicted it can no longer fetch it
+				t.share(e, missed)
+			}
+		}
+		return
+	}
+	t.publish(d.Name, d.Retained(), x.Message, liveCopiesOf(d))
+}
+
+// liveCopiesOf says how a message that is published to a topic now would reach other brokers.
+func liveCopiesOf(d *dest.Destination) liveCopies {
+	switch {
+	case len(d.PeerBindings) > 0:
+		return storedCopies
+	case len(d.Bridges) > 0:
+		return sentCopies
+	}
+	return noCopies
+}
+
+// topicRemoved clears the retained message of a topic that is deleted, which would otherwise come
+// back from the peers.
+func (t *Table) topicRemoved(d *dest.Destination) {
+	e := t.entries[d.Name.Name]
+	if e == nil || e.name != d.Name {
+		return
+	}
+	// A topic whose copy is evicted looks unused.
+	deletedWhileEvicted := e.isEvicted() && d.RemovedFor != message.Inactive
+	if e.message != nil || deletedWhileEvicted {
+		t.publish(d.Name, nil, nil, noCopies)
+	}
+}
+
+// RetainedTime implements dest.Retainer.
+func (t *Table) RetainedTime(topic message.Destination, age int64) int64 {
+	if !t.linked || topic.Kind != message.Topic {
+		return 0
+	}
+	return t.nextTime(topic, age)
+}
+
+// nextTime returns the time for a new version, which is age µs ago if no known one is later.
+func (t *Table) nextTime(topic message.Destination, age int64) int64 {
+	at := max(1, t.now()-age)
+	if e := t.entries[topic.Name]; e != nil {
+		return max(at, e.time+1)
+	}
+	return at
+}
+
+// publish makes a new version. m is nil if the topic is cleared, by the message sent if any.
+func (t *Table) publish(topic message.Destination, m, sent *message.Message, live liveCopies) {
+	e := t.entry(topic)
+	v := version{t.nextTime(topic, 0), t.Runtime.ID}
+	if t.linked && sent != nil && sent.Arrival > e.time {
+		v.time = sent.Arrival // unless another version has come during a commit
+	}
+	t.replace(e, newStamp(v, t.Runtime.Wall(), live), m)
+	e.cached = false
+	if m == nil && sent != nil {
+		e.clearing = clearingOf(sent)
+	}
+	t.store(e)
+	t.share(e, changed)
+}
+
+// replace gives an entry another version. m is nil for a tombstone.
+func (t *Table) replace(e *entry, s stamp, m *message.Message) {
+	var source message.BrokerID
+	if e.isCopy() && !e.isTombstone() {
+		source = e.source()
+	}
+	e.stamp = s
+	e.clearing = nil
+	e.since = t.Runtime.Mono()
+	t.setMessage(e, m)
+	if source != "" {
+		t.noteReplaced(e, source)
+	}
+}
+
+// clearingOf keeps as little of a clearing message as subscribers need.
+func clearingOf(m *message.Message) *message.Message {
+	return &message.Message{ID: m.ID, Producer: m.ID.Producer, Destination: m.Destination,
+		Body: m.Body, Priority: m.Priority, Timestamp: m.Timestamp}
+}
+
+// store brings the entry's record up to date.
+func (t *Table) store(e *entry) {
+	if !t.Runtime.Persistent {
+		return
+	}
+	m := e.message
+	key := recordPrefix + e.name.Name
+	// Flow control keeps a client's persistent messages from a full disk, but not the others.
+	admitted := m != nil && m.Persistent && !e.isCopy()
+	messageFits := func() bool { return admitted || !t.Journal.DiskFullWith(0) }
+	// A tombstone that replaces a record needs no more space.
+	tombstoneFits := func() bool { return e.stored || !t.Journal.DiskFullWith(0) }
+	switch {
+	case e.cached || e.isEvicted() || !t.has(e): // the next run gets it from the peers
+	case m != nil && messageFits():
+		t.Journal.PutRecord(key, e.encode(), m)
+		e.stored = true
+		return
+	case t.linked && tombstoneFits():
+		t.Journal.PutRecord(key, e.encode(), nil)
+		e.stored = true
+		return
+	}
+	if e.stored {
+		t.Journal.DeleteRecord(key)
+		e.stored = false
+	}
+}
+
+// forget removes an entry and its message, and leaves no tombstone.
+func (t *Table) forget(e *entry) {
+	delete(t.entries, e.name.Name)
+	t.index.Remove(e.name, e)
+	had := e.message != nil
+	t.setMessage(e, nil)
+	t.store(e)
+	if d := t.Dests.Find(e.name); d != nil && had {
+		d.ClearRetained()
+	}
+	t.forgetGiven(e)
+}
+
+func (t *Table) scheduleSweep() {
+	if !t.sweeping {
+		t.sweeping = true
+		t.Runtime.After(sweepPeriod, t.sweep)
+	}
+}
+
+// sweep drops unused interests with their cached entries, and old tombstones.
+func (t *Table) sweep() {
+	t.sweeping = false
+	if t.Runtime.Stopping() {
+		return
+	}
+	t.updateRole()
+	t.pruneFetches()
+	fewerInterests := t.sweepInterests()
+	tombstones := t.newTombstoneSweep()
+	kept := make([]*entry, 0, len(t.entries))
+	for _, e := range t.order {
+		switch {
+		case !t.has(e):
+		case e.isTombstone() && tombstones.drops(e):
+			t.forget(e)
+		case e.cached && fewerInterests && !t.interestedIn(e.name):
+			t.forget(e)
+		default:
+			kept = append(kept, e)
+			t.sweepGiven(e)
+		}
+	}
+	t.order = kept
+	if len(t.order) > 0 {
+		t.shareClock() // clocks drift apart on a quiet link
+	}
+	if len(t.order)+len(t.interests) > 0 {
+		t.scheduleSweep()
+	}
+}
+
+// interestedIn reports whether a spoke has asked its peer for a topic.
+func (t *Table) interestedIn(topic message.Destination) bool {
+	return t.interests[topic.Name] != nil ||
+		slices.ContainsFunc(t.interestIndex.Overlapping(topic), func(i *interest) bool {
+			return policy.Matches(i.filter, topic)
+		})
+}

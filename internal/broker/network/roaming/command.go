@@ -1,0 +1,297 @@
+package roaming
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/policy"
+)
+
+const (
+	// A command is sent in parts of at most partBytes, which fit an OpenWire string in any encoding.
+	// All but the last begin with morePrefix, and the last with lastPrefix.
+	partBytes  = 20_000
+	morePrefix = "+"
+	lastPrefix = "."
+	// MaxNoteBytes limits the argument of Send.
+	MaxNoteBytes    = 4 << 20
+	maxCommandBytes = MaxNoteBytes + 1<<20
+	maxHops         = 64
+)
+
+// command is the JSON of a command. It has one of the fields of the first group.
+type command struct {
+	Role    role            `json:"role,omitempty"`
+	Release string          `json:"release,omitempty"` // a client id
+	Resync  uint64          `json:"resync,omitempty"`  // a random id
+	Echoed  uint64          `json:"echoed,omitempty"`  // the ID of a claim
+	Claim   *Claim          `json:"claim,omitempty"`
+	Note    json.RawMessage `json:"note,omitempty"`
+	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
+	Reply   *reply          `json:"reply,omitempty"`  // to the question of a notice
+
+	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
+	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
+	Others []message.BrokerID `json:"others,omitempty"`
+	// Missed, with a Notice that has waited for the receiver, counts it and those that will follow.
+	Missed int `json:"missed,omitempty"`
+
+	// The rest is for the last four. A notice or a claim with an ID is flooded; others go along To.
+	ID   uint64             `json:"id,omitempty"`
+	Echo bool               `json:"echo,omitempty"`
+	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
+	Path []message.BrokerID `json:"path,omitempty"` // the brokers before the sender, latest first
+	Hops int                `json:"hops,omitempty"` // the lowest reach of the links so far
+	// Reads has, for each link so far whose user may not read all topics, those that it may.
+	Reads [][]string `json:"reads,omitempty"`
+}
+
+// Route is the way back to the broker that sent a claim or a note.
+type Route struct {
+	Path []message.BrokerID // from a neighbour to that broker
+	// Flooded means that the claim was for all brokers, and not an answer to this one.
+	Flooded bool
+	reads   [][]string
+}
+
+func (x *command) route() Route { return Route{x.Path, x.ID != 0, x.Reads} }
+
+// Broker returns the broker at the end of the route.
+func (r Route) Broker() message.BrokerID { return r.Path[len(r.Path)-1] }
+
+// MayRead reports whether the users of all links on the way may read all of a topic or pattern.
+func (r Route) MayRead(topic string) bool {
+	for _, readable := range r.reads {
+		if !slices.ContainsFunc(readable, func(pattern string) bool {
+			return policy.Covers(topicNamed(pattern), topicNamed(topic))
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+func topicNamed(name string) message.Destination {
+	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+func (n *neighbour) send(x *command) {
+	encoded, _ := json.Marshal(x) // a note is the result of json.Marshal, and the rest cannot fail
+	text := string(encoded)
+	for len(text) > partBytes {
+		end := partBytes
+		for !utf8.RuneStart(text[end]) {
+			end--
+		}
+		n.Send(string(n.scope), morePrefix+text[:end])
+		text = text[end:]
+	}
+	n.Send(string(n.scope), lastPrefix+text)
+}
+
+// pass sends a claim or a note over those of some links that it may cross, and returns their peers.
+func (w *Network) pass(x *command, to []*neighbour) (peers []message.BrokerID) {
+	for _, n := range to {
+		if n.mayCross(x) {
+			n.send(x)
+			peers = append(peers, n.Peer)
+		}
+	}
+	return peers
+}
+
+func (n *neighbour) mayCross(x *command) bool {
+	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer)
+}
+
+// linkTo returns the newest link to a peer, or nil. Answers use it, so that they stay in order.
+func (w *Network) linkTo(peer message.BrokerID) *neighbour {
+	if all := w.byPeer[peer]; len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// Send sends a note, which is JSON, to another broker. It is lost if a link on the way is down.
+func (w *Network) Send(to Route, note []byte) {
+	w.sendAlong(&command{Note: note, Hops: maxHops}, to.Path)
+}
+
+// Tell sends a note to a neighbour, if the link's user may read the topics that it is about.
+func (w *Network) Tell(peer message.BrokerID, note []byte, topics ...string) {
+	if n := w.linkTo(peer); n != nil && n.Rights.HasAll(access.Read, topics) {
+		n.send(&command{Note: note, Hops: maxHops})
+	}
+}
+
+// TellAll is Tell for each neighbour.
+func (w *Network) TellAll(note []byte, topics ...string) {
+	for _, n := range w.links {
+		if n == w.linkTo(n.Peer) {
+			w.Tell(n.Peer, note, topics...)
+		}
+	}
+}
+
+// Peers returns the peers for which IsNeighbour is true, sorted.
+func (w *Network) Peers() []message.BrokerID { return slices.Sorted(maps.Keys(w.byPeer)) }
+
+// Neighbours returns the number of Peers.
+func (w *Network) Neighbours() int { return len(w.byPeer) }
+
+// Answer sends a claim to one broker only.
+func (w *Network) Answer(to Route, c Claim) {
+	w.sendAlong(&command{Claim: &c, Hops: maxHops}, to.Path)
+}
+
+func (w *Network) sendAlong(x *command, path []message.BrokerID) {
+	if n := w.linkTo(path[0]); n != nil {
+		x.To = path[1:]
+		w.pass(x, []*neighbour{n})
+	}
+}
+
+func (w *Network) receive(l *channels.Link, body string) (valid bool) {
+	n := w.byLink[l]
+	if n == nil {
+		// The link takes no part. A role gets no answer, or two such brokers would never stop.
+		if !strings.HasPrefix(body, lastPrefix+`{"role"`) {
+			w.refuse(l)
+		}
+		return true
+	}
+	text, isLast := strings.CutPrefix(body, lastPrefix)
+	if !isLast || n.parts.Len() > 0 {
+		if body == "" || n.parts.Len()+len(body) > maxCommandBytes {
+			n.parts.Reset()
+			return false
+		}
+		n.parts.WriteString(body[1:])
+		if !isLast {
+			return true
+		}
+		text = n.parts.String()
+		n.parts.Reset()
+	}
+	x := &command{}
+	return json.Unmarshal([]byte(text), x) == nil && w.execute(n, x)
+}
+
+func (w *Network) execute(from *neighbour, x *command) (valid bool) {
+	switch {
+	case x.Role == listed || x.Role == relay || x.Role == hub:
+		w.noteOthers(x.Others)
+		w.onRole(from, x.Role)
+	case x.Role == none:
+		w.closed(from.Link)
+		w.Declined.Notify(from.Peer)
+		w.noteOutside(from.Peer)
+	case x.Release != "":
+		w.onRelease(from, x.Release)
+	case x.Resync != 0:
+		w.onResync(from, &command{Resync: x.Resync})
+	case x.Echoed != 0:
+		w.echoed(x.Echoed, from.Peer, x.Doubt)
+	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil,
+		x.Claim == nil && x.Reply != nil:
+		return w.arrive(from, x)
+	default:
+		return false
+	}
+	return true
+}
+
+// arrive adds a link to the route of a command, and then handles it or passes it on.
+func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
+	w.missed.noteSender(from, x)
+	x.Path = slices.Insert(x.Path, 0, from.Peer)
+	x.Hops = min(x.Hops, from.reach)
+	if len(x.Path) > x.Hops || len(x.Reads) >= maxHops || slices.Contains(x.Path, w.rt.ID) {
+		return false
+	}
+	if from.Rights != nil {
+		if readable := from.Rights.ReadableTopics(); !slices.Contains(readable, ">") {
+			x.Reads = append(x.Reads, readable)
+		}
+	}
+	switch {
+	case x.Notice != nil:
+		return w.onNotice(from, x)
+	case x.Claim != nil && x.ID != 0:
+		w.onFlood(from, x)
+	case len(x.To) > 0: // it is for a broker further on
+		w.sendAlong(x, x.To)
+	case x.Claim == nil && x.Reply != nil:
+		w.onReply(x)
+	case x.Claim != nil: // an Answer, which is not confirmed
+		w.remember(x.Claim)
+		w.sessions.Claimed(x.Claim, x.route(), func() {})
+	default:
+		return w.sessions.Noted(x.Note, x.route())
+	}
+	return true
+}
+
+// IsNeighbour reports whether a link to a peer takes part.
+func (w *Network) IsNeighbour(peer message.BrokerID) bool { return w.linkTo(peer) != nil }
+
+// IsKnown reports whether a peer is linked or away.
+func (w *Network) IsKnown(peer message.BrokerID) bool { return w.Directory().Counts(peer) }
+
+// Directory returns the table of peers.
+func (w *Network) Directory() *peers.Directory { return w.channels.Directory() }
+
+// carrierTo returns the newest link that forwards messages to a peer, or nil.
+func (w *Network) carrierTo(peer message.BrokerID) *neighbour {
+	for _, n := range slices.Backward(w.byPeer[peer]) {
+		if n.Carrier != nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// Refuses returns why the link to a peer never carries a message, or "".
+func (w *Network) Refuses(peer message.BrokerID, m *message.Message) message.Reason {
+	switch n := w.carrierTo(peer); {
+	case n == nil: // the link may come back
+		return ""
+	case !n.Rights.Has(access.Read, m.Destination):
+		return message.AccessDenied
+	default:
+		return n.Carrier.Refuses(m)
+	}
+}
+
+// Carries reports whether a link forwards the messages of some topics to a peer.
+func (w *Network) Carries(peer message.BrokerID, topics message.Destination) bool {
+	isRefused := func(topic message.Destination) bool {
+		return w.Refuses(peer, &message.Message{Destination: topic}) != ""
+	}
+	return w.carrierTo(peer) != nil && !slices.ContainsFunc(topics.Split(), isRefused)
+}
+
+// Carry sends a message that is being handed over along a path. If it returns no error, it later
+// calls done with the answer of the last broker. The message must not be shared.
+func (w *Network) Carry(path []message.BrokerID, m *message.Message, done func(error)) error {
+	n := w.carrierTo(path[0])
+	why := w.Refuses(path[0], m)
+	if n == nil {
+		why = message.BridgeDown
+	}
+	if why != "" {
+		return message.Errorf(message.Unavailable, "broker %s cannot forward a subscriber's message"+
+			" to %.200s: %s", w.rt.Name, path[0], why)
+	}
+	network.SetTargets(m, path[1:])
+	n.Carrier.Carry(m, done)
+	return nil
+}

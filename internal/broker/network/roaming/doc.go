@@ -1,0 +1,54 @@
+// Package roaming lets the brokers of a network find the state of a client that has moved. It
+// carries claims to the brokers that hold a client id, and notes and messages between two such
+// brokers. Packages sessions and clientids decide what they mean.
+//
+// A broker has a [Network] for each [Scope]: one for MQTT sessions (docs/networks/devices.md), and
+// one for the client ids and durable subscriptions of other protocols (docs/networks/roaming.md).
+//
+// # Claims
+//
+// A [Claim] says that a broker has a session, or is about to open one. It is flooded, and records
+// its path, along which the answers return. The claim of a CONNECT is echoed: each broker confirms
+// it once its neighbours have, so the origin knows when all answers have arrived.
+//
+// Flooding would cost a hub one command for each connect and spoke. So a broker is listed with a
+// neighbour that is its only one, or a hub (neighbours.go). It then sends all its claims there, and
+// gets only those for client ids that it has claimed itself. Listed brokers carry nothing from one
+// hub to another.
+//
+// No claim is stored. When a link opens, the sessions behind it are claimed again, and that settles
+// what has happened on both sides of a partition.
+//
+// A broker's role on a link says which claims it asks for. A hub stays one until it stops.
+//
+//	                  <---it has one peer, or this peer is a hub and none relays---
+//	opened --> listed -------------------------otherwise--------------------------> relay
+//	              |                                                                   |
+//	              '-------> hub <--------it has over network.HubLinks peers-----------'
+//
+// # Notices
+//
+// With roamingClients, the same flood carries notices to all brokers (notice.go). Their echo says
+// that a new subscription is known everywhere, or that a request to the scheduler is executed. A
+// removal of jobs is stored for the peers that are away (missed.go).
+//
+// # The start
+//
+// With roamingClients, [Network.AwaitedPeer] says whether a broker that has just started can route
+// a topic's messages yet (start.go).
+//
+// # Invariants
+//
+//  1. No command crosses a broker twice, or goes further than the reach of a link on its path.
+//  2. A broker hands a flooded claim to its sessions once, by however many paths it arrives.
+//  3. A broker confirms a claim only after its own answer, and after the confirmations of the
+//     neighbours that it has passed the claim to.
+//  4. An echo ends within EchoTimeout. It has a doubt if a confirmation is missing or has one.
+//  5. A will is not taken from a peer once a later connection of its device is known (will.go).
+//
+// # Limits
+//
+// The Scope says which links take part. A command goes no further than
+// the lowest TTL on its way. It collects what the users of those links may read ([Route.MayRead]),
+// so that a broker in the middle does not lend its rights to a peer.
+package roaming

@@ -1,0 +1,360 @@
+package roaming
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+const (
+	// maxListed limits the client ids of one neighbour. Beyond it, the neighbour gets all claims.
+	maxListed = 2_000_000
+	// resyncDelay collects the requests to claim all sessions again.
+	resyncDelay = 500 * time.Millisecond
+	// A broker claims its sessions again in slices, so that its links and its loop stay responsive.
+	announceSlice = 500
+	announcePause = 20 * time.Millisecond
+)
+
+// Sessions is the table of sessions.
+type Sessions interface {
+	// ClientIDs returns the client ids that have a session or are connecting, sorted.
+	ClientIDs() []string
+	// ClaimOf returns the claim of a client id that has a session or is connecting.
+	ClaimOf(clientID string) (c Claim, held bool)
+	// Claimed handles another broker's claim, and calls answered when it has sent its answer, if any.
+	Claimed(c *Claim, from Route, answered func())
+	// Noted handles the argument of another broker's Send, and reports whether it is valid.
+	Noted(note []byte, from Route) (valid bool)
+	// Doubts reports whether this broker knows a reason why the sender of an echoed claim must not
+	// forget anything about the session yet. It is called before Claimed.
+	Doubts(c *Claim, from Route) bool
+	// LinksChanged is called when a link to a peer has opened or closed.
+	LinksChanged(peer message.BrokerID)
+}
+
+// role is what a broker asks of a neighbour.
+type role string
+
+const (
+	listed role = "listed" // only the claims of its own client ids; every link begins so
+	relay  role = "relay"  // all claims
+	hub    role = "hub"    // all claims, and the neighbour may be listed with it
+	none   role = "none"   // nothing, because the neighbour is not trusted
+)
+
+// neighbour is one link that takes part.
+type neighbour struct {
+	*channels.Link
+	scope        Scope
+	reach        int
+	theirs, ours role
+	ids          map[uint64]bool // the hashes of its client ids, if it is listed
+	parts        strings.Builder // of a command that is arriving
+	lastNotice   *spokeNotice    // nil unless it is a spoke that has been sent one
+	// awaitsRole is set until a neighbour's first role has come, in the scopes that always send one.
+	awaitsRole bool
+}
+
+// getsAll reports whether every claim of this broker goes to the neighbour.
+func (n *neighbour) getsAll() bool {
+	return n.awaitsRole || n.theirs != listed || n.ours == listed
+}
+
+// isChild reports whether the neighbour is listed with this broker, which relays for it.
+func (n *neighbour) isChild() bool { return !n.getsAll() }
+
+// Network is one broker's view of the other brokers that may hold sessions.
+type Network struct {
+	// Declined is notified of a peer that has said that it takes no part.
+	Declined core.Listeners[message.BrokerID]
+
+	rt       *core.Runtime
+	channels *channels.Table
+	scope    Scope
+	sessions Sessions
+	joined   bool
+	isHub    bool // channels.Neighbours.ListsClientIDs has been true
+
+	links   []*neighbour
+	flooded []*neighbour // those of links that get all claims
+	byLink  map[*channels.Link]*neighbour
+	byPeer  map[message.BrokerID][]*neighbour
+	byID    map[uint64][]*neighbour // the inverse of neighbour.ids
+
+	refused map[*channels.Link]bool   // the links that have been sent the role none
+	outside map[message.BrokerID]bool // the peers whose last link took no part
+
+	awaiting  []func() // see AwaitPeers
+	wasLinked bool     // that wait is over
+
+	seen   generations[int] // by the id of a flooded command: the hops that it had left
+	latest generations[connect]
+	echoes map[uint64]*echo
+
+	notices notices
+	missed  missedRequests
+	start   start
+
+	dials     network.Dials // may be nil
+	discovers bool          // see Start
+
+	resync      loop.Timer
+	resyncFlood bool // the timer also asks the other brokers
+}
+
+// New creates a network without neighbours. SetSessions must be called before a link opens.
+func New(rt *core.Runtime, links *channels.Table, scope Scope) *Network {
+	w := &Network{rt: rt, channels: links, scope: scope, byLink: map[*channels.Link]*neighbour{},
+		byPeer: map[message.BrokerID][]*neighbour{}, byID: map[uint64][]*neighbour{},
+		echoes: map[uint64]*echo{}, refused: map[*channels.Link]bool{},
+		outside: map[message.BrokerID]bool{}}
+	if scope != Alone {
+		links.Opened.Add(w.opened)
+		links.Closed.Add(w.closed)
+		links.Handle(string(scope), w.receive)
+	}
+	return w
+}
+
+// SetSessions connects the table of sessions.
+func (w *Network) SetSessions(s Sessions) { w.sessions = s }
+
+// Joined reports whether the broker has had a neighbour since it started.
+func (w *Network) Joined() bool { return w.joined }
+
+func (w *Network) opened(l *channels.Link) {
+	w.noteLink()
+	w.checkStart()
+	n := &neighbour{Link: l, scope: w.scope, reach: w.scope.reachOf(l), theirs: listed, ours: listed,
+		awaitsRole: w.scope != Devices}
+	if !w.scope.trusts(l) { // it may not be the peer that it claims to be
+		return
+	}
+	if n.reach == 0 {
+		w.noteOutside(l.Peer)
+		return
+	}
+	delete(w.outside, l.Peer)
+	if !w.joined {
+		w.joined = true
+		for _, id := range w.sessions.ClientIDs() {
+			c, _ := w.sessions.ClaimOf(id)
+			w.remember(&c)
+		}
+	}
+	w.links = append(w.links, n)
+	w.flooded = append(w.flooded, n)
+	w.byLink[l] = n
+	w.byPeer[l.Peer] = append(w.byPeer[l.Peer], n)
+	defer w.sessions.LinksChanged(l.Peer)
+	w.sendMissed(n)
+	if w.isHub {
+		w.setRole(n, hub)
+		return
+	}
+	w.isHub = w.channels.ListsClientIDs(len(w.byPeer))
+	w.chooseRoles()
+	if n.ours == listed { // the neighbour learns this broker's client ids from their claims
+		if n.awaitsRole {
+			n.send(&command{Role: listed, Others: w.othersFor(l)})
+		}
+		w.announce(w.sessions.ClientIDs(), n)
+	}
+}
+
+func (w *Network) closed(l *channels.Link) {
+	delete(w.refused, l)
+	n := w.byLink[l]
+	if n == nil {
+		return
+	}
+	delete(w.byLink, l)
+	w.links = without(w.links, n)
+	w.missed.senders = without(w.missed.senders, n)
+	w.flooded = without(w.flooded, n)
+	removeFrom(w.byPeer, l.Peer, n)
+	w.unlist(n)
+	if !w.isHub {
+		w.chooseRoles()
+	}
+	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
+		w.echoed(id, l.Peer, true) // its confirmation may be lost, which is a doubt
+	}
+	w.sessions.LinksChanged(l.Peer)
+}
+
+func without(all []*neighbour, n *neighbour) []*neighbour {
+	return slices.DeleteFunc(all, func(x *neighbour) bool { return x == n })
+}
+
+func removeFrom[K comparable](index map[K][]*neighbour, key K, n *neighbour) {
+	index[key] = without(index[key], n)
+	if len(index[key]) == 0 {
+		delete(index, key)
+	}
+}
+
+// chooseRoles decides what this broker asks of each neighbour. It may be listed with a hub if it
+// knows all client ids that are behind it.
+func (w *Network) chooseRoles() {
+	relays := slices.ContainsFunc(w.links, func(n *neighbour) bool { return n.theirs == relay })
+	for _, n := range w.links {
+		// A broker that becomes listed misses claims until it has repeated its own. Its clients' ids
+		// would be unguarded just when those of the lost peer fail over.
+		staysRelay := n.ours == relay && w.Scope() == Clients
+		switch {
+		case w.isHub:
+			w.setRole(n, hub)
+		case len(w.byPeer) == 1 && !staysRelay, n.theirs == hub && !relays:
+			w.setRole(n, listed)
+		default:
+			w.setRole(n, relay)
+		}
+	}
+}
+
+func (w *Network) setRole(n *neighbour, r role) {
+	if n.ours == r {
+		return
+	}
+	n.ours = r
+	n.send(&command{Role: r, Others: w.othersFor(n.Link)})
+	w.updateFlooded(n)
+	if r == listed {
+		w.resyncSoon(false)
+	}
+}
+
+func (w *Network) updateFlooded(n *neighbour) {
+	w.flooded = without(w.flooded, n)
+	if n.getsAll() {
+		w.flooded = append(w.flooded, n)
+	}
+}
+
+func (w *Network) onRole(n *neighbour, r role) {
+	// Neither side is listed any more, so the link joins two parts of the network that may have missed
+	// each other's claims. chooseRoles may still change n.ours.
+	if n.theirs == listed && r != listed && n.ours != listed {
+		defer func() { w.resyncSoon(n.ours != listed) }()
+	}
+	n.theirs = r
+	n.awaitsRole = false
+	w.unlist(n)
+	w.updateFlooded(n)
+	if !w.isHub {
+		w.chooseRoles()
+	}
+}
+
+// list records that a client id is held by a listed neighbour, or behind it.
+func (w *Network) list(n *neighbour, clientID string) {
+	switch id := hashOf(clientID); {
+	case n.theirs != listed || n.ids[id]:
+	case len(n.ids) == maxListed:
+		w.onRole(n, relay)
+	default:
+		if n.ids == nil {
+			n.ids = map[uint64]bool{}
+		}
+		n.ids[id] = true
+		w.byID[id] = append(w.byID[id], n)
+	}
+}
+
+func (w *Network) unlist(n *neighbour) {
+	for id := range n.ids {
+		removeFrom(w.byID, id, n)
+	}
+	n.ids = nil
+}
+
+// Release takes a client id off the lists of the neighbours, unless it is still held on this broker
+// or behind it.
+func (w *Network) Release(clientID string) {
+	if len(w.flooded) == 0 || slices.ContainsFunc(w.byID[hashOf(clientID)], (*neighbour).isChild) {
+		return
+	}
+	if _, held := w.sessions.ClaimOf(clientID); held {
+		return
+	}
+	for _, n := range w.flooded {
+		if n.ours == listed {
+			n.send(&command{Release: clientID})
+		}
+	}
+}
+
+func (w *Network) onRelease(n *neighbour, clientID string) {
+	id := hashOf(clientID)
+	delete(n.ids, id)
+	removeFrom(w.byID, id, n)
+	if n.isChild() {
+		w.Release(clientID)
+	}
+}
+
+// resyncSoon makes this broker and its children claim their sessions again and, with flood, all
+// other brokers too.
+func (w *Network) resyncSoon(flood bool) {
+	w.resyncFlood = w.resyncFlood || flood
+	if w.resync != nil {
+		return
+	}
+	w.resync = w.rt.After(resyncDelay, func() {
+		request := &command{Resync: w.newID()}
+		w.seen.put(request.Resync, 0)
+		for _, n := range w.links {
+			childWithSessions := n.isChild() && len(n.ids) > 0
+			bothRelay := n.theirs != listed && n.ours != listed
+			if childWithSessions || (w.resyncFlood && bothRelay) {
+				n.send(request)
+			}
+		}
+		w.resync = nil
+		w.resyncFlood = false
+		w.announce(w.sessions.ClientIDs(), nil)
+	})
+}
+
+func (w *Network) onResync(from *neighbour, request *command) {
+	if _, seen := w.seen.get(request.Resync); seen {
+		return
+	}
+	w.seen.put(request.Resync, 0)
+	for _, n := range w.flooded {
+		if n != from && n.ours != listed {
+			n.send(request)
+		}
+	}
+	w.resyncSoon(false)
+}
+
+// Announce floods the claims of some client ids again.
+func (w *Network) Announce(clientIDs []string) { w.announce(clientIDs, nil) }
+
+// announce claims sessions again, over one link or, if that is nil, over all.
+func (w *Network) announce(clientIDs []string, only *neighbour) {
+	n := min(len(clientIDs), announceSlice)
+	for _, id := range clientIDs[:n] {
+		switch c, held := w.sessions.ClaimOf(id); {
+		case !held:
+		case only == nil:
+			w.Flood(c, nil)
+		default:
+			w.pass(w.newClaim(&c), []*neighbour{only})
+		}
+	}
+	linkClosed := only != nil && only.Closed
+	if n < len(clientIDs) && !linkClosed {
+		w.rt.After(announcePause, func() { w.announce(clientIDs[n:], only) })
+	}
+}

@@ -1,0 +1,127 @@
+package roaming
+
+import (
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// Scope says whose state a Network carries. It is also the kind of the network's commands, so a
+// broker takes part in each scope with other neighbours.
+type Scope string
+
+// The scopes. A broker has Devices, and at most one of the others.
+const (
+	Devices  Scope = "mqtt"     // MQTT sessions
+	Clients  Scope = "clients"  // roamingClients: client ids and durable subscriptions
+	Durables Scope = "durables" // followDurable alone: durable subscriptions
+	// Alone is for a broker whose durable subscriptions stay where they are.
+	Alone Scope = ""
+)
+
+// startWait is how long after its start a broker expects the links to its known peers.
+const startWait = 3 * time.Second
+
+// reachOf returns the longest path that may include a link, in hops. It is 0 if the link's terms
+// keep it out of the scope.
+func (s Scope) reachOf(l *channels.Link) int {
+	t, reach := &l.Terms, maxHops
+	switch s {
+	case Devices:
+		if !t.FollowDevices {
+			return 0
+		}
+	case Clients, Durables:
+		if l.Level < network.RoamingLevel || t.StaticBridge {
+			return 0
+		}
+	case Alone:
+		return 0
+	}
+	for _, ttl := range []int32{t.ConsumerTTL, t.MessageTTL} {
+		if ttl >= 0 && !t.Routed {
+			reach = min(reach, int(ttl))
+		}
+	}
+	return reach
+}
+
+// trusts reports whether a link's peer may make claims. A claim of Durables closes no connection,
+// and moves only what the link's user could also take as a client.
+func (s Scope) trusts(l *channels.Link) bool { return l.Trusted || s == Durables }
+
+// Scope returns the argument of New.
+func (w *Network) Scope() Scope { return w.scope }
+
+// Decline tells the peers that use a scope that this broker does not, so that their clients do not
+// wait for it.
+func Decline(links *channels.Table, s Scope) {
+	links.Handle(string(s), func(l *channels.Link, body string) bool {
+		if !strings.HasPrefix(body, lastPrefix+`{"role":"none"`) {
+			(&neighbour{Link: l, scope: s}).send(&command{Role: none})
+		}
+		return true
+	})
+}
+
+// refuse answers the first claim of a peer that is not trusted, so that its connects do not wait.
+func (w *Network) refuse(l *channels.Link) {
+	if w.scope.trusts(l) || w.refused[l] {
+		return
+	}
+	w.refused[l] = true
+	(&neighbour{Link: l, scope: w.scope}).send(&command{Role: none})
+	what := "MQTT sessions"
+	if w.scope == Clients {
+		what = "client ids and durable subscriptions"
+	}
+	w.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: l.PeerName,
+		Text: what + " do not follow their clients to and from " + l.PeerName + ", because any" +
+			" user can claim to be a bridge; set peerGroups on this broker"})
+}
+
+// AwaitPeers is for a broker that has only just started, whose clients may be quicker than its
+// bridges. If it returns true, it calls linked in a later event, when the peers of earlier runs are
+// linked again or startWait is over.
+func (w *Network) AwaitPeers(linked func()) (waits bool) {
+	return w.Directory().AnyAway() && w.awaitLinks(linked)
+}
+
+// AwaitAnyPeer is AwaitPeers, but with roamingClients a broker that has a new store also waits for
+// its first link.
+func (w *Network) AwaitAnyPeer(linked func()) (waits bool) {
+	isNew := w.scope == Clients && w.Directory().MayHaveUnknownPeers()
+	return (isNew || w.Directory().AnyAway()) && w.awaitLinks(linked)
+}
+
+func (w *Network) awaitLinks(linked func()) (waits bool) {
+	left := w.rt.Started + startWait - w.rt.Mono()
+	if w.scope == Alone || left <= 0 || w.wasLinked {
+		return false
+	}
+	if len(w.awaiting) == 0 {
+		w.rt.After(left, w.endAwait)
+	}
+	w.awaiting = append(w.awaiting, linked)
+	return true
+}
+
+// noteLink ends AwaitPeers when the last of the known peers is back.
+func (w *Network) noteLink() {
+	isStarting := w.scope != Devices && !w.wasLinked && w.rt.Mono() < w.rt.Started+startWait
+	if isStarting && !w.Directory().AnyAway() {
+		w.endAwait()
+	}
+}
+
+func (w *Network) endAwait() {
+	w.wasLinked = true
+	for _, linked := range w.awaiting {
+		w.rt.Soon(linked)
+	}
+	w.awaiting = nil
+}

@@ -1,0 +1,339 @@
+package sessions
+
+import (
+	"maps"
+	"slices"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+)
+
+// maxAttempts limits how often a connect repeats its claim because another clock is ahead.
+const maxAttempts = 3
+
+// noConnection is a roaming.Claim.Will that matches no will's topic. The claim of an adopted
+// session has it, so that the will of the client's last connection is still published.
+const noConnection = 1
+
+// lineage is the part of a header that relates a session to those of its client on other brokers.
+type lineage struct {
+	Login string        `json:"login,omitempty"` // the user, with or without an authorizer
+	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the latest connection here
+	Born  roaming.Stamp `json:"born,omitempty"`  // as in roaming.Claim
+	// Native is as in roaming.Claim. A session without a Stamp is native too.
+	Native bool `json:"native,omitempty"`
+	// Pinned means that the connector has allowLinkStealing=false, or the client has no id of its own.
+	Pinned     bool  `json:"pinned,omitempty"`
+	ApartUntil int64 `json:"apartUntil,omitempty"` // ms since the epoch; see apartTime
+
+	// Merged is the highest stamp of a session whose subscriptions this one has taken.
+	Merged roaming.Stamp `json:"merged,omitempty"`
+	// Sources hold the messages that have not arrived yet, in their order.
+	Sources []source `json:"sources,omitempty"`
+
+	// Follows, if not 0, is the stamp of the latest connection elsewhere: the session has left.
+	Follows roaming.Stamp `json:"follows,omitempty"`
+	// LeftAt is when the session left, in ms since the epoch. Later messages are spare copies.
+	LeftAt int64 `json:"leftAt,omitempty"`
+	// Taken means that a successor has stored the subscriptions, which may be outdated here.
+	Taken bool `json:"taken,omitempty"`
+
+	// Adopted means that Stamp is not that of a connection: an MQTT session has come without its
+	// client. Partial means that it was rebuilt from listings; see kept_device.go.
+	Adopted bool `json:"adopted,omitempty"`
+	Partial bool `json:"partial,omitempty"`
+
+	// Unsettled means that another broker may have an older copy of the session; see history.go.
+	Unsettled bool `json:"unsettled,omitempty"`
+	// Generation is the stamp of the connection with which the younger half of the history began.
+	Generation roaming.Stamp `json:"generation,omitempty"`
+	// Created is when the session began on this broker, in ms since the epoch; 0 if that is unknown.
+	Created int64 `json:"created,omitempty"`
+}
+
+func (l *lineage) left() bool            { return l.Follows != 0 }
+func (l *lineage) latest() roaming.Stamp { return max(l.Stamp, l.Follows) }
+func (l *lineage) native() bool          { return !l.left() && (l.Native || l.Stamp == 0) }
+
+// claim is a connect between Table.Claim and Table.Open.
+type claim struct {
+	roaming.Claim
+	conn   *conn.Conn
+	pinned bool
+	offers []*offer
+	beaten roaming.Stamp // the highest stamp of an earlier connection
+	lost   bool          // a later connect is under way on another broker
+	doubt  bool          // as in roaming.Network.Flood
+
+	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
+	kept      []*offer      // see kept.go
+	contested bool          // another broker has said that the session is connected there
+}
+
+func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
+	// This broker has made up the id, and no session will keep it, so no other broker can have it.
+	anonymous := c.ClientID == string(c.ID) && r.Expiry == 0
+	x := &claim{
+		Claim:  roaming.Claim{ClientID: c.ClientID, Login: c.Principal.User, State: roaming.Connecting},
+		conn:   c,
+		pinned: !c.Remote.LinkStealing || anonymous,
+	}
+	if s := t.byClientID[c.ClientID]; s != nil {
+		x.beaten = s.header.latest()
+		x.Born = s.header.Born
+		x.Native = s.header.native()
+	}
+	for _, l := range t.directory.keptListings(x.ClientID, x.Login) {
+		x.beaten = max(x.beaten, l.Stamp)
+	}
+	x.Stamp = t.network.NextStamp(x.beaten)
+	if r.CleanStart {
+		x.Born = x.Stamp
+		x.Native = false
+	}
+	if r.Will != nil {
+		x.Will = roaming.WillTopic(r.Will.Message)
+	}
+	return x
+}
+
+// Claim asks the other brokers to give up the session of a connection that has logged in. If it
+// returns true, Open should wait for ready, which is called in a later event unless the connection
+// closes first.
+func (t *Table) Claim(c *conn.Conn, r Request, ready func()) (waits bool) {
+	if !t.network.Joined() || t.isApart(c.ClientID) {
+		return false
+	}
+	x := t.newClaim(c, r)
+	if x.pinned {
+		return false
+	}
+	t.claims[c.ClientID] = x
+	return t.ask(x, func() {
+		if t.claims[c.ClientID] == x { // else the connection has closed, or another has replaced it
+			ready()
+		}
+	})
+}
+
+// ask floods a claim. If it returns true, it calls ready when the other brokers have answered.
+func (t *Table) ask(x *claim, ready func()) (waits bool) {
+	isCleanStart := x.Born == x.Stamp
+	attempts := 1
+	deadline := t.rt.Mono() + roaming.EchoTimeout
+	var echoed func(doubt bool)
+	echoed = func(doubt bool) {
+		x.doubt = x.doubt || doubt
+		// An earlier connection has a higher stamp, so its broker's clock is ahead (invariant 1). A
+		// connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
+		if x.beaten >= x.Stamp && !x.lost && t.claims[x.ClientID] == x {
+			x.Stamp = t.network.NextStamp(x.beaten)
+			if isCleanStart {
+				x.Born = x.Stamp
+			}
+			attempts++
+			mayWait := attempts <= maxAttempts && t.rt.Mono() < deadline
+			if mayWait && t.network.Flood(x.Claim, echoed) {
+				return
+			}
+			t.network.Flood(x.Claim, nil) // the offers will come late; see acceptLate
+		}
+		ready()
+	}
+	return t.network.Flood(x.Claim, echoed)
+}
+
+// ClientIDs implements roaming.Sessions.
+func (t *Table) ClientIDs() []string {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(t.byClientID)), maps.Keys(t.claims))
+	all = append(all, t.directory.keptClientIDs()...)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// ClaimOf implements roaming.Sessions.
+func (t *Table) ClaimOf(clientID string) (c roaming.Claim, held bool) {
+	if x := t.claims[clientID]; x != nil {
+		return x.Claim, true
+	}
+	if s := t.byClientID[clientID]; s != nil && s.roams() {
+		c = s.claim()
+		held = true
+	}
+	kept := t.directory.keptOfAnyLogin(clientID)
+	if held || !t.isMQTT() {
+		kept = withLogin(kept, c.Login)
+	}
+	if len(kept) == 0 || !t.outlivesBrokers() {
+		return c, held
+	}
+	if !held { // a later session answers this, as it would answer an old copy
+		c = roaming.Claim{ClientID: clientID, Login: kept[0].Login, State: roaming.Left,
+			Stamp: kept[0].Stamp}
+	}
+	c.For = kept[0].peer
+	return c, true
+}
+
+// roams reports whether the session takes part in the network.
+func (s *Session) roams() bool { return !s.header.Pinned && !s.t.isApart(s.header.ClientID) }
+
+func (s *Session) claim() roaming.Claim {
+	h := &s.header
+	c := roaming.Claim{ClientID: h.ClientID, Login: h.Login, State: roaming.Offline, Stamp: h.latest(),
+		Born: h.Born, Native: h.native()}
+	if h.Stamp == 0 { // it was stored before sessions had a lineage
+		c.Login = h.User
+	}
+	if s.will != nil {
+		c.Will = roaming.WillTopic(s.will.Message)
+	} else if h.Adopted && !h.left() {
+		c.Will = noConnection
+	}
+	if h.left() {
+		c.State = roaming.Left
+	} else if s.conn != nil {
+		c.State = roaming.Connected
+		c.Age = s.t.rt.Mono() - s.since
+	}
+	return c
+}
+
+// Heard records that the client has sent a packet.
+func (s *Session) Heard() { s.heard = s.t.rt.Tick }
+
+// Publishes is called with each message of the client, once it has its id.
+func (s *Session) Publishes(m *message.Message) {
+	toWillTopic := s.will != nil && s.will.Message.Destination == m.Destination
+	if toWillTopic && s.t.network.Joined() && s.roams() {
+		roaming.Mark(m, s.claim(), false)
+	}
+}
+
+// sessionFor returns the session that another broker may act on, or nil. The login must be the
+// same, and the bridges' users must be allowed to read all that the session subscribes to.
+func (t *Table) sessionFor(clientID, login string, from roaming.Route) *Session {
+	s := t.byClientID[clientID]
+	if s == nil || !s.roams() || s.header.Provisional || s.claim().Login != login {
+		return nil
+	}
+	for _, sub := range s.subscriptions {
+		if !s.isReadable(sub, from) {
+			t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.AccessDenied, Of: clientID,
+				Text: s.label() + " does not follow its client to another broker, because the user of a" +
+					" bridge on the way may not read all that it subscribes to"})
+			return nil
+		}
+	}
+	return s
+}
+
+// label names the session in the log.
+func (s *Session) label() string {
+	if s.jms != nil {
+		return "durable subscription " + s.jms.key.String()
+	}
+	return "the MQTT session of client " + s.header.ClientID
+}
+
+func (s *Session) isReadable(sub *Subscription, from roaming.Route) bool {
+	topics := sub.reads()
+	if s.rights != nil {
+		topics = s.rights.Readable(sub.topic())
+	}
+	return !slices.ContainsFunc(topics, func(topic string) bool { return !from.MayRead(topic) })
+}
+
+// Claimed implements roaming.Sessions.
+func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
+	if x := t.claims[c.ClientID]; x != nil && x.Login == c.Login {
+		// A connect is under way here. It must outbid all that came before it, but not a rival connect.
+		if c.State != roaming.Connecting {
+			x.beaten = max(x.beaten, c.Stamp)
+			x.contested = x.contested || c.State == roaming.Connected
+		} else if c.Stamp > x.Stamp {
+			x.lost = true
+		}
+	}
+	t.directory.noteClaim(c, from)
+	t.offerKept(c, from)
+	s := t.sessionFor(c.ClientID, c.Login, from)
+	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
+		return // the link is about to end, which tells the claimant that a session may be here
+	}
+	if s == nil || t.takesNoPart() {
+		answered()
+		return
+	}
+	// An earlier broker of this session is about to stop catching its late messages.
+	if c.Ending != nil && c.Stamp >= s.header.Born {
+		s.continueFrom(c.Ending.Topics)
+	}
+	switch h := &s.header; {
+	case s.jms != nil && s.conn != nil:
+		s.defend(c, from)
+	case c.State == roaming.Ended:
+		if s.conn == nil && h.latest() <= c.Stamp { // else the client has connected again since
+			s.DropWill()
+			t.end(s)
+		}
+	case c.Native && h.native():
+		// Both sessions are from before sessions could move, when two devices could share an id.
+		t.setApart(c.ClientID)
+		s.send(from, note{Apart: true})
+	case s.suspectsTwin(c, from):
+		s.probeForTwin(c, from, answered)
+		return
+	case h.yieldsTo(c) && s.awaitsCheck(c):
+		s.offerForCheck(from)
+	case h.yieldsTo(c):
+		s.leave(c, from, answered)
+		return
+	case h.mustAnswer(c):
+		t.network.Answer(from, s.claim())
+	}
+	answered()
+}
+
+// yieldsTo reports whether a claim is that of the session's successor. A successor that is known
+// already counts too, because it repeats its claim to get a new offer.
+func (l *lineage) yieldsTo(c *roaming.Claim) bool {
+	return c.State != roaming.Left && c.Stamp > l.Stamp && c.Stamp >= l.Follows
+}
+
+// mustAnswer reports whether the sender of a claim that does not get the session must hear of it.
+func (l *lineage) mustAnswer(c *roaming.Claim) bool {
+	if c.State == roaming.Connecting {
+		return true // it needs the stamp that it has to outbid
+	}
+	// Either sender takes the answer for its successor's claim, and makes an offer.
+	isOlder := c.Stamp < l.Stamp
+	seeksThis := c.State == roaming.Left && c.Stamp == l.Stamp
+	return !l.left() && (isOlder || seeksThis)
+}
+
+// closeForSuccessor closes the connection, without its will.
+func (s *Session) closeForSuccessor() {
+	s.DropWill()
+	c := s.conn
+	if c == nil {
+		return
+	}
+	text := "client " + c.ClientID + " has connected to another broker, which replaces its" +
+		" connection at " + c.Remote.Address + " (followDevices)"
+	c.Out.Send(&message.ConnectionError{Exception: message.Exception(
+		message.Errorf(message.InvalidClientID, "Broker: %s - %s", s.t.rt.Name, text))})
+	c.CloseFor(message.LinkStolen, text)
+}
+
+// announceEnd ends what an expiring session has left behind on other brokers.
+func (s *Session) announceEnd() {
+	hasMovedHere := s.header.Merged != 0 && !s.header.left()
+	if hasMovedHere && s.roams() {
+		c := s.claim()
+		c.State = roaming.Ended
+		s.t.network.Flood(c, nil)
+	}
+}

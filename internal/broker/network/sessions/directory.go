@@ -1,0 +1,634 @@
+package sessions
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/store"
+)
+
+const (
+	recordVersion = 1
+	// maxListings limits the directory. Devices beyond it get their backlog when their broker returns.
+	maxListings = 4 * MaxSessions
+	// A broker lists its sessions in slices, so that its links and its loop stay responsive. All
+	// neighbours share one slice for each pause.
+	listSlice = 500
+	listPause = 20 * time.Millisecond
+)
+
+// directory is the durable subscriptions of the neighbours' sessions. It is needed when a neighbour
+// cannot be asked: it says whose messages this broker keeps for that neighbour.
+type directory struct {
+	t          *Table
+	peers      map[message.BrokerID]*peerEntry
+	byClientID map[string]map[listingKey]*listing
+	count      int
+	lists      []unsentList
+	pausing    bool // a slice has been sent within listPause
+	// active is set once this broker or a neighbour has had a persistent session. Until then the
+	// directory costs a network nothing.
+	active bool
+	relays bool // this broker has had two neighbours at the same time
+	review spareReview
+	// sibling is the directory of the broker's other table. Both share network durable subscriptions.
+	sibling *directory
+
+	// These let neighbours see that the store is an older one; see subscriber_restore.go.
+	run       uint64        // random
+	stored    roaming.Stamp // the highest that the store has had at the start
+	erased    roaming.Stamp // the highest that may be in no session's record
+	synced    roaming.Stamp // in MQTT: the highest that is known to be on disk
+	isSyncing bool
+	// wasEmptied means that the store has known no peer, as after deleteAllMessagesOnStartup.
+	wasEmptied bool
+}
+
+func newDirectory(t *Table) directory {
+	return directory{t: t, peers: map[message.BrokerID]*peerEntry{},
+		byClientID: map[string]map[listingKey]*listing{},
+		review: spareReview{due: map[message.BrokerID]bool{},
+			withSpares: map[message.BrokerID]bool{}}}
+}
+
+// unsentList is the sessions that are still to be listed to a neighbour.
+type unsentList struct {
+	peer      message.BrokerID
+	clientIDs []string
+}
+
+// peerEntry is the record of a neighbour.
+type peerEntry struct {
+	Relays bool `json:"relays,omitempty"` // as in directory
+	// Lost is when its last link ended, in ms since the epoch, or 0 while it has one.
+	Lost int64 `json:"lost,omitempty"`
+	// Name finds its network durable subscriptions when they have passed to its replacement.
+	Name string `json:"name,omitempty"`
+	// Outdated means that it may have subscriptions that it has not listed; see kept_spare.go.
+	Outdated bool `json:"outdated,omitempty"`
+
+	// Run is listMark.Run of its last list.
+	Run uint64 `json:"run,omitempty"`
+	// Synced is its latest directory.synced.
+	Synced roaming.Stamp `json:"synced,omitempty"`
+
+	spare     []*dest.Durable   // those that its last review has found to have spare copies
+	release   func()            // nil unless its messages are held until its list begins
+	isListing bool              // its list has begun, and not ended
+	heard     bool              // it has listed its sessions since this broker started
+	listings  map[*listing]bool // false for those that the current list has not repeated yet
+}
+
+// listing is the record of one subscription on a neighbour.
+type listing struct {
+	ClientID string `json:"clientId"`
+	Login    string `json:"login,omitempty"`
+	holds
+	// After is this broker's sequence when it heard of the subscription. Later messages are for it.
+	After int64 `json:"after"`
+	// Listed is a stamp that the neighbour's store has, unless that is older than the subscription.
+	Listed roaming.Stamp `json:"listed,omitempty"`
+	// Taken means that the subscriber's later broker gets all messages that are kept for it.
+	Taken bool `json:"taken,omitempty"`
+	// Fed means that Group has got the kept messages on this broker; see feedGroups.
+	Fed bool `json:"fed,omitempty"`
+	// Forgotten means that the neighbour has returned with an older store.
+	Forgotten bool `json:"forgotten,omitempty"`
+
+	peer message.BrokerID
+	copy *dest.Durable // the part that gets the kept messages until Taken is set, or nil
+}
+
+type listingKey struct {
+	peer  message.BrokerID
+	topic string
+	group string
+}
+
+// directoryRecord has Entry, Listing or Erased.
+type directoryRecord struct {
+	Version int              `json:"version"`
+	Peer    message.BrokerID `json:"peer"`
+	Entry   *peerEntry       `json:"entry,omitempty"`
+	Listing *listing         `json:"listing,omitempty"`
+	Erased  roaming.Stamp    `json:"erased,omitempty"`
+}
+
+// holds tells a neighbour of one durable subscription of a session.
+type holds struct {
+	Topic string        `json:"topic"`
+	Group string        `json:"group,omitempty"` // the name of a shared subscription
+	Stamp roaming.Stamp `json:"stamp,omitempty"` // of the session
+	Left  bool          `json:"left,omitempty"`
+	Gone  bool          `json:"gone,omitempty"`
+
+	// The rest lets the neighbour continue the subscription. It is sent from 0.6.0 on.
+	Subscribed roaming.Stamp `json:"subscribed,omitempty"` // Subscription.Stamp, and never 0
+	Selector   string        `json:"selector,omitempty"`
+	NoLocal    bool          `json:"noLocal,omitempty"`
+	User       string        `json:"user,omitempty"`  // as in offer
+	Owner      string        `json:"owner,omitempty"` // as in offer
+	Device     deviceHolds   `json:"device,omitzero"`
+	// Announced is subscriber.announced. A crash may lose a later Stamp, and is no restore.
+	Announced roaming.Stamp `json:"announced,omitempty"`
+}
+
+// listMark is a note about all sessions of its sender.
+type listMark struct {
+	// Begins and Ends enclose the holds of all its subscriptions.
+	Begins bool `json:"begins,omitempty"`
+	Ends   bool `json:"ends,omitempty"`
+	Relays bool `json:"relays,omitempty"`
+	// Run, Stored and Synced are as in directory. They come with Begins, from 0.6.0 on.
+	Run    uint64        `json:"run,omitempty"`
+	Stored roaming.Stamp `json:"stored,omitempty"`
+	Synced roaming.Stamp `json:"synced,omitempty"`
+}
+
+// announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
+func (s *Session) announce(sub *Subscription) {
+	if sub.Durable == "" || s.header.Pinned {
+		return
+	}
+	if s.jms != nil {
+		s.jms.announced = s.header.Stamp
+	}
+	if d := &s.t.directory; !d.active {
+		d.activate()
+	} else if s.t.network.Joined() {
+		s.t.network.TellAll(s.holdsNote(sub), sub.Topic)
+	}
+}
+
+func (d *directory) activate() {
+	d.active = true
+	for _, peer := range d.t.network.Peers() {
+		d.t.LinksChanged(peer)
+	}
+}
+
+func (s *Session) announceAll() {
+	for _, sub := range s.Subscriptions() {
+		s.announce(sub)
+	}
+}
+
+// announceChange is for a change of the header that only the listings of roamingClients show.
+func (s *Session) announceChange() {
+	if s.t.outlivesBrokers() {
+		s.announceAll()
+	}
+}
+
+func (s *Session) holdsNote(sub *Subscription) []byte {
+	h := &s.header
+	x := &holds{Topic: sub.Topic, Group: sub.group(), Stamp: h.Stamp, Left: h.left(),
+		Gone: s.subscriptions[sub.Filter] == nil}
+	mayContinue := s.jms != nil || (h.Expiry > 0 && !h.Provisional)
+	if s.t.outlivesBrokers() && !x.Gone && mayContinue {
+		x.Subscribed = max(sub.Stamp, someStamp)
+		x.Selector = sub.Selector
+		x.NoLocal = sub.NoLocal
+		x.User = h.User
+		x.Owner = s.encodedOwner(sub)
+		x.Device = s.deviceHolds(sub)
+		if s.jms != nil {
+			x.Announced = s.jms.announced
+		}
+	}
+	return note{ClientID: h.ClientID, Login: s.claim().Login, Holds: x}.encode()
+}
+
+// group returns the name of a shared subscription, and "" for any other.
+func (s *Subscription) group() string {
+	if s.Shared {
+		return s.Durable
+	}
+	return ""
+}
+
+// LinksChanged implements roaming.Sessions.
+func (t *Table) LinksChanged(peer message.BrokerID) {
+	d := &t.directory
+	if t.rt.Stopping() || !d.active {
+		return
+	}
+	d.holdDrops()
+	d.reviewSoon(peer)
+	if !t.network.IsNeighbour(peer) {
+		d.lose(peer)
+		return
+	}
+	d.holdUntilListed(peer)
+	for _, id := range d.retiredPeers() { // the peer may replace one, and get its messages
+		t.adoptFrom(id)
+	}
+	if !d.relays && t.network.Neighbours() > 1 {
+		d.relays = true
+		t.network.TellAll(note{List: &listMark{Relays: true}}.encode())
+	}
+	// A link that ends may lose notes, so the list is repeated on a parallel one too.
+	t.network.Tell(peer, note{List: d.firstMark()}.encode())
+	d.beginList(unsentList{peer, t.ClientIDs()})
+}
+
+func (d *directory) lose(peer message.BrokerID) {
+	p := d.peers[peer]
+	if p == nil {
+		return
+	}
+	p.Lost = d.t.rt.Wall()
+	d.putPeer(peer)
+	p.endHold()
+	if !d.t.outlivesBrokers() {
+		return
+	}
+	d.t.rt.Soon(func() { // when its bridge has taken back the unconfirmed messages
+		if d.isAbsent(peer) && !d.t.rt.Stopping() {
+			d.t.seekSuccessors(peer)
+		}
+	})
+}
+
+// forget removes the listings of a neighbour whose subscriptions no longer move.
+func (d *directory) forget(peer message.BrokerID) {
+	if d.t.network.IsNeighbour(peer) { // by another link
+		return
+	}
+	for _, l := range d.listingsOf(peer) {
+		d.remove(l)
+	}
+}
+
+func (d *directory) isAbsent(peer message.BrokerID) bool { return !d.t.network.IsNeighbour(peer) }
+
+// retiredPeers returns the neighbours that will not return with their listed subscriptions.
+func (d *directory) retiredPeers() (all []message.BrokerID) {
+	for id, p := range d.peers {
+		if len(p.listings) > 0 && d.isAbsent(id) && !d.t.network.IsKnown(id) {
+			all = append(all, id)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// listingsOf returns the listings of a neighbour, sorted.
+func (d *directory) listingsOf(peer message.BrokerID) []*listing {
+	if d.peers[peer] == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Keys(d.peers[peer].listings), compareListings)
+}
+
+func compareListings(a, b *listing) int {
+	return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Topic, b.Topic),
+		cmp.Compare(a.Group, b.Group), cmp.Compare(a.peer, b.peer))
+}
+
+// keptClientIDs returns the sessions that absent neighbours have listed, with roamingClients.
+func (d *directory) keptClientIDs() (all []string) {
+	for id, p := range d.peers {
+		if d.t.outlivesBrokers() && d.isAbsent(id) {
+			for l := range p.listings {
+				all = append(all, l.ClientID)
+			}
+		}
+	}
+	return all
+}
+
+func (d *directory) beginList(l unsentList) {
+	i := slices.IndexFunc(d.lists, func(old unsentList) bool { return old.peer == l.peer })
+	if i >= 0 {
+		d.lists[i] = l
+		return
+	}
+	d.lists = append(d.lists, l)
+	if !d.pausing {
+		d.sendSlice()
+	}
+}
+
+func (d *directory) sendSlice() {
+	t := d.t
+	room := listSlice
+	for room > 0 && len(d.lists) > 0 {
+		l := &d.lists[0]
+		if !t.network.IsNeighbour(l.peer) {
+			d.lists = slices.Delete(d.lists, 0, 1)
+			continue
+		}
+		n := min(len(l.clientIDs), room)
+		for _, id := range l.clientIDs[:n] {
+			d.listSession(l.peer, t.byClientID[id])
+		}
+		room -= n
+		l.clientIDs = l.clientIDs[n:]
+		if len(l.clientIDs) == 0 {
+			t.network.Tell(l.peer, note{List: &listMark{Ends: true}}.encode())
+			d.lists = slices.Delete(d.lists, 0, 1)
+		}
+	}
+	d.pausing = room < listSlice
+	if d.pausing {
+		t.rt.After(listPause, d.sendSlice)
+	}
+}
+
+// listSession does nothing for a session that has ended meanwhile, which is nil.
+func (d *directory) listSession(peer message.BrokerID, s *Session) {
+	if s == nil || s.header.Pinned {
+		return
+	}
+	for _, sub := range s.Subscriptions() {
+		if sub.Durable != "" {
+			d.t.network.Tell(peer, s.holdsNote(sub), sub.Topic)
+		}
+	}
+}
+
+func (d *directory) peer(id message.BrokerID) *peerEntry {
+	if d.peers[id] == nil {
+		d.peers[id] = &peerEntry{listings: map[*listing]bool{}}
+	}
+	return d.peers[id]
+}
+
+// noted handles a note with Holds, List or Synced, and reports whether it is valid.
+func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
+	if d.t.isMQTT() && !d.t.outlivesBrokers() { // the neighbour may have the setting
+		n.stripListing()
+	}
+	switch {
+	case len(from.Path) != 1:
+		return false
+	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
+	case n.List != nil:
+		d.onMark(from.Broker(), n.List)
+	case n.Synced != 0:
+		d.onSynced(from.Broker(), n.Synced)
+	case !n.Holds.valid(), !d.t.isMQTT() && n.Holds.Device.Filter != "":
+		return false
+	default:
+		d.onHolds(from.Broker(), n)
+	}
+	return true
+}
+
+// stripListing removes what only a broker with roamingClients acts on.
+func (n *note) stripListing() {
+	if n.List != nil {
+		n.List.Run = 0
+	}
+	if h := n.Holds; h != nil {
+		*h = holds{Topic: h.Topic, Group: h.Group, Stamp: h.Stamp, Left: h.Left, Gone: h.Gone}
+	}
+}
+
+func (h *holds) valid() bool {
+	return dest.CheckName(message.Destination{Kind: message.Topic, Name: h.Topic}) == nil &&
+		h.Stamp.Valid() && h.Subscribed.Valid() && h.validForDevice()
+}
+
+// listed returns the value of listing.Listed.
+func (h *holds) listed() roaming.Stamp {
+	if h.Device.Filter != "" {
+		return h.Device.Made
+	}
+	return cmp.Or(h.Announced, h.Stamp)
+}
+
+func (d *directory) onMark(peer message.BrokerID, m *listMark) {
+	if !d.active {
+		d.activate()
+	}
+	p := d.peer(peer)
+	if m.Begins {
+		d.resetTaken(peer)
+		d.adoptForgotten(peer, m)
+	}
+	p.isListing = m.Begins || (p.isListing && !m.Ends)
+	if !m.Ends {
+		p.Relays = p.Relays || m.Relays
+		p.Lost = 0
+		p.Name = d.t.network.Directory().Peer(peer).Name
+		p.Outdated = false
+		p.heard = true
+		d.putPeer(peer)
+	}
+	var outdated []*listing
+	for l, repeated := range p.listings {
+		if m.Begins {
+			p.listings[l] = false
+		} else if m.Ends && !repeated && l.copy == nil {
+			outdated = append(outdated, l)
+		}
+	}
+	if m.Begins {
+		outdated = d.ofReplacedPeers()
+	}
+	slices.SortFunc(outdated, compareListings)
+	for _, l := range outdated {
+		d.remove(l)
+	}
+}
+
+// ofReplacedPeers returns the listings of neighbours that have returned with a new store, as far as
+// no messages are kept for them. One without a store does so at each start.
+func (d *directory) ofReplacedPeers() (all []*listing) {
+	for _, id := range d.retiredPeers() {
+		for l := range d.peers[id].listings {
+			if len(d.keptFor(l)) == 0 {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
+}
+
+func (d *directory) onHolds(peer message.BrokerID, n *note) {
+	l := d.byClientID[n.ClientID][listingKey{peer, n.Holds.Topic, n.Holds.Group}]
+	if l != nil && (n.Holds.Gone || l.Login != n.Login) {
+		d.remove(l)
+		l = nil
+	}
+	// A subscription in a list is older than the link, so any kept message may be for it.
+	isOlder := d.peer(peer).isListing && n.Holds.Subscribed != 0 && (l == nil || l.Subscribed == 0)
+	if l == nil {
+		if n.Holds.Gone || d.count >= maxListings {
+			return
+		}
+		l = &listing{ClientID: n.ClientID, Login: n.Login, holds: *n.Holds, After: d.t.rt.Sequence(),
+			Listed: n.Holds.listed(), peer: peer}
+		d.add(l)
+		d.putListing(l)
+	}
+	d.peer(peer).listings[l] = true
+	if isOlder {
+		l.After = 0
+	}
+	if l.holds != *n.Holds || l.Forgotten || isOlder {
+		l.holds = *n.Holds
+		l.Listed = l.listed()
+		l.Forgotten = false
+		l.Taken = false
+		d.putListing(l)
+	}
+}
+
+func (d *directory) add(l *listing) {
+	if d.byClientID[l.ClientID] == nil {
+		d.byClientID[l.ClientID] = map[listingKey]*listing{}
+	}
+	d.byClientID[l.ClientID][l.key()] = l
+	d.peer(l.peer).listings[l] = true
+	d.count++
+}
+
+func (d *directory) remove(l *listing) {
+	delete(d.byClientID[l.ClientID], l.key())
+	if len(d.byClientID[l.ClientID]) == 0 {
+		delete(d.byClientID, l.ClientID)
+	}
+	delete(d.peers[l.peer].listings, l)
+	d.count--
+	if d.t.rt.Persistent {
+		d.t.journal.DeleteRecord(d.keyOf(l))
+	}
+}
+
+// isListed is false for a listing that has been removed.
+func (d *directory) isListed(l *listing) bool { return d.byClientID[l.ClientID][l.key()] == l }
+
+// knows reports whether a neighbour has ever listed its sessions.
+func (d *directory) knows(peer message.BrokerID) bool { return d.peers[peer] != nil }
+
+// keptFor returns the network durable subscriptions that have the messages of a listing.
+func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
+	name := d.peer(l.peer).Name
+	mayBeReplaced := name != "" && d.t.outlivesBrokers() &&
+		!d.t.network.IsKnown(l.peer)
+	for _, s := range d.t.networkDurablesOn(l.Topic) {
+		if s.Metadata.Peer == l.peer || (mayBeReplaced && s.Metadata.PeerName == name) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// absentHolds reports whether a neighbour that is away has a session. One for which nothing is kept
+// any more does not count: the operator has given it up.
+func (d *directory) absentHolds(clientID, login string) bool {
+	for _, l := range d.byClientID[clientID] {
+		isAway := d.isAbsent(l.peer) && d.t.network.IsKnown(l.peer)
+		if l.Login == login && isAway && len(d.keptFor(l)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// lostRelayWithin reports whether a neighbour that passes messages on has gone away within a time,
+// and is not retired.
+func (d *directory) lostRelayWithin(age time.Duration) bool {
+	since := d.t.rt.Wall() - age.Milliseconds()
+	for id, p := range d.peers {
+		if p.Relays && p.Lost != 0 && p.Lost >= since && d.t.network.IsKnown(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// latest returns the listing of a session's latest subscription to a topic, or nil.
+func (d *directory) latest(clientID, login, topic string) (found *listing) {
+	if d.byClientID[clientID] == nil {
+		return nil
+	}
+	for peer := range d.peers {
+		l := d.byClientID[clientID][listingKey{peer, topic, ""}]
+		if l == nil || l.Login != login {
+			continue
+		}
+		// A stand-in has the stamp of the session that it stands for.
+		if found == nil || l.Stamp > found.Stamp || (l.Stamp == found.Stamp && found.Left) {
+			found = l
+		}
+	}
+	return found
+}
+
+func (d *directory) key(parts ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return fmt.Sprintf("%s%x", d.t.records.directory, sum[:16])
+}
+
+func (l *listing) key() listingKey { return listingKey{l.peer, l.Topic, l.Group} }
+
+func (d *directory) keyOf(l *listing) string {
+	return d.key(string(l.peer), l.ClientID, l.Topic, l.Group)
+}
+
+func (d *directory) putListing(l *listing) {
+	d.put(d.keyOf(l), directoryRecord{Peer: l.peer, Listing: l})
+}
+
+func (d *directory) putPeer(id message.BrokerID) {
+	d.put(d.key(string(id)), directoryRecord{Peer: id, Entry: d.peers[id]})
+}
+
+func (d *directory) put(key string, r directoryRecord) {
+	if d.t.rt.Persistent {
+		r.Version = recordVersion
+		text, _ := json.Marshal(r) // these structs have only strings and numbers
+		d.t.journal.PutRecord(key, text, nil)
+	}
+}
+
+// restore reads the directory from a store's records. It drops what it cannot read, because the
+// neighbours list their sessions again.
+func (d *directory) restore(records []store.Record) {
+	d.wasEmptied = !d.t.network.Directory().AnyCounts()
+	for _, stored := range records {
+		if !strings.HasPrefix(stored.Key, d.t.records.directory) {
+			continue
+		}
+		var r directoryRecord
+		switch {
+		case json.Unmarshal(stored.Value, &r) != nil || r.Version != recordVersion,
+			d.t.network.Scope() == roaming.Alone:
+			d.t.journal.DeleteRecord(stored.Key)
+		case r.Entry != nil:
+			p := d.peer(r.Peer)
+			p.Relays = r.Entry.Relays
+			p.Name = r.Entry.Name
+			p.Run = r.Entry.Run
+			p.Synced = r.Entry.Synced
+			p.Outdated = r.Entry.Outdated
+			p.Lost = cmp.Or(r.Entry.Lost, d.t.rt.Wall())
+		case r.Listing != nil:
+			r.Listing.peer = r.Peer
+			d.add(r.Listing)
+		default:
+			d.erased = r.Erased
+			d.stored = r.Erased
+			d.synced = r.Erased
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(d.peers)) {
+		d.putPeer(id)
+		d.active = true
+		d.holdDrops()
+		d.reviewSoon(id)
+	}
+}

@@ -1,0 +1,113 @@
+// Package sessions owns the state of a client that outlives its connections, and moves it to the
+// broker that the client uses next.
+//
+// The session of an MQTT client has its subscriptions, the packet ids of unfinished deliveries in
+// both directions, and a will message that is not due yet. Its messages are in ordinary durable
+// subscriptions or queues, which a [Table] deletes when the session ends. The package also maps
+// MQTT's names to ActiveMQ's. Package front/mqtt implements the protocol.
+//
+// A durable subscription of another protocol is a session with one subscription. These have a table
+// of their own, [Subscribers]; subscriber.go lists what differs.
+//
+// # Life cycle
+//
+//  1. [Table.Claim] asks the other brokers for the session of a connection that has logged in.
+//     [Table.Open] then gives it its [Session], an old or a new one.
+//  2. The front reports subscriptions and packet ids to the Session.
+//  3. When the connection closes, the Table starts the timers for the will and the expiry.
+//
+// # Moving between brokers
+//
+// Each connection has a stamp, and the session belongs to the highest (claim.go). A broker that
+// hears a higher claim (package roaming) closes its connection and offers its state. Its session
+// has then left (departure.go): it still gets what is published, and keeps it until the successor
+// has stored it. The successor (arrival.go) answers each offer with a pull. Every claim, also one
+// that is repeated when a link opens, starts this exchange again, so no note needs to be resent.
+//
+// For the order, a session has a list of sources. Its own durable subscription is frozen, and takes
+// their messages one source after another. Meanwhile a live part (parts.go) gets what is published;
+// it is the last source. A session that leaves before it has finished offers the frozen one,
+// followed by its remaining sources. The first live source has all later messages, because the
+// publishers' brokers have never ceased to know it. It is read until they know the successor too.
+//
+// All sources overlap. A successor drops what it has had, and what the client has acknowledged on
+// any broker (history.go).
+//
+// These are the states of a session on one broker. A new connect leads from any of them to
+// "claiming". The expiry, or a clean start on another broker, ends the session early.
+//
+//	claiming ---a later offer than its own state---> arriving
+//	   |                                              |    |
+//	   | no such offer                                |    |
+//	   v                                              |    |
+//	here, connected or not <---the sources are done---'    |
+//	   |                                                   |
+//	   | a higher claim                                    |
+//	   v                                                   |
+//	left <--------------------a higher claim---------------'
+//	   |  ^
+//	   |  | a handover fails, or the successor does not answer
+//	   v  |
+//	forwarding, after a pull ---two echoes without doubt, and empty---> ended
+//
+// A move from broker a to broker b is this exchange:
+//
+//	b -> all  claim       a closes the connection, and stores that the session has left
+//	a -> b    offer       b opens the session, and stores it with its sources
+//	b -> a    pull(Only)  a hands that source over, and sends progress notes until it is done
+//	b -> a    pull(All)   after the last source; a forwards whatever still reaches it
+//
+// # Invariants
+//
+//  1. A connect gets a higher stamp than each earlier connection that its echo has shown, whatever
+//     the clocks say. Only the loser of two simultaneous connects keeps a lower one.
+//  2. A session leaves only for a higher stamp. Its connection then closes without its will.
+//  3. A session that has left keeps each message until the successor has stored it. Unless it ends
+//     early, it ends only when it is empty and two echoes in a row have brought no doubt.
+//  4. A successor sends its first pull only after it has stored the session.
+//  5. The client gets the sources in their order. Only a source that cannot be reached, or that
+//     makes no progress for sourceTimeout, is overtaken. Its messages follow later.
+//  6. What the client has acknowledged or unsubscribed travels with the offer, so an older copy of
+//     the session brings neither back.
+//  7. An expired message becomes one dead letter at most, and none if the client has had it. The
+//     sources pass it on, and the successor decides (freeze in parts.go).
+//
+// # Outages
+//
+// Timers start questions and retries, and may cost the order. These rules need no timer:
+//
+//   - Two connections are different devices only if the older one answers a probe (twins.go).
+//   - While another broker may have an older copy of a session, the session stores all that its
+//     client acknowledges and unsubscribes (history.go).
+//   - A session that has left ends only if its successor answers, and no broker has messages on
+//     their way to it (doubt.go).
+//   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
+//     device whose broker has died therefore gets what waits for it on the next (failover.go).
+//
+// With roamingClients, the directory also makes a session independent of its broker:
+//
+//	kept.go                each neighbour of an absent broker is a source, wherever the subscriber is
+//	kept_spare.go          a neighbour stops keeping messages when all subscribers have moved
+//	subscriber_retire.go   others adopt the subscriptions of a broker that leaves, or loses its disk
+//	subscriber_restore.go  and those that a broker has forgotten, because it is restored
+//	kept_device.go         what all this needs for a session of MQTT
+//
+// # Records
+//
+// A session that outlives its connection is stored as these records. N is a random number, so that
+// records left over from an ended session are not mistaken for those of a new session of the same
+// client. Values are JSON.
+//
+//	mqtt/N           client id, user, expiry interval, time of the disconnect, lineage
+//	mqtt/N/s/FILTER  a Subscription
+//	mqtt/N/i/ID      the user, as plain text, of a PUBLISH of QoS 2 whose PUBREL has not arrived
+//	mqtt/N/o/ID      a Flight of QoS 2
+//	mqtt/N/c/I/FILTER  the I-th piece of the acknowledged messages, as runs of an audit.Digest
+//	mqtt/N/u/FILTER  the stamp of the connection that has unsubscribed
+//	mqtt-peer/HASH  a directoryRecord, which belongs to no session of this broker
+//
+// The records of Subscribers begin with jms1/ and jms1-peer/.
+//
+// Packet ids of QoS 1 are kept only in memory. The wills of all sessions have records of their own
+// (will_stored.go).
+package sessions

@@ -1,0 +1,196 @@
+package sessions
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// No broker forgets anything about a move because time has passed. It floods a claim, and forgets
+// only if the echo brings no doubt from any broker. Timers decide when it asks.
+
+const (
+	// tellDelay collects the unsubscribes that the session's earlier brokers must hear of.
+	tellDelay = 100 * time.Millisecond
+	// A message that has waited this long for a link is a backlog, and not ordinary traffic.
+	backlogAge = time.Second
+)
+
+// Doubts implements roaming.Sessions.
+func (t *Table) Doubts(c *roaming.Claim, from roaming.Route) bool {
+	if c.Ending != nil {
+		return t.mayHaveMessagesFor(c.Ending, from)
+	}
+	if t.directory.absentHolds(c.ClientID, c.Login) {
+		return true
+	}
+	s := t.byClientID[c.ClientID]
+	if s == nil || !s.header.left() || s.header.Login != c.Login {
+		return false
+	}
+	// A connect asks only whether old history is still needed.
+	return c.State != roaming.Connecting || !s.departure.wasCurrent
+}
+
+// mayHaveMessagesFor reports whether messages for the broker of a session that wants to end still
+// wait here, or may wait on an absent neighbour. They may have passed the successor's broker before
+// the session came there, and then only the old subscription can catch them.
+func (t *Table) mayHaveMessagesFor(e *roaming.Ending, from roaming.Route) bool {
+	if t.directory.lostRelayWithin(e.Age) {
+		return true
+	}
+	for _, topic := range e.Topics {
+		for _, d := range t.networkDurablesOn(topic) {
+			if leadsTo(&d.Metadata, from) && t.hasBacklog(d) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (t *Table) networkDurablesOn(topic string) []*dest.Durable {
+	return t.dests.NetworkDurablesOn(message.Destination{Kind: message.Topic, Name: topic})
+}
+
+func leadsTo(m *network.DurableMetadata, to roaming.Route) bool {
+	return m.Peer == to.Broker() || m.Peer == to.Path[0] ||
+		slices.ContainsFunc(m.Ways, func(w network.DurableRoute) bool {
+			return w.Origin() == to.Broker()
+		})
+}
+
+func (t *Table) hasBacklog(d *dest.Durable) bool {
+	q := d.Dest.Queue
+	found := q.PagedOut() > 0
+	check := func(e *queue.Entry) { found = found || t.rt.Mono()-e.Arrived >= backlogAge }
+	q.EachHeld(check)
+	q.EachPending(func(e *queue.Entry) bool {
+		check(e)
+		return false // the first is the oldest
+	})
+	return found
+}
+
+// isCutOff reports whether this broker keeps a subscription's messages for brokers that it cannot
+// reach, and whose sessions are not in its directory. The client may have come from there.
+func (t *Table) isCutOff(sub *Subscription) bool {
+	return sub.ownsDurable() && t.isCutOffOn(sub.Topic)
+}
+
+func (t *Table) isCutOffOn(topic string) bool {
+	return slices.ContainsFunc(t.networkDurablesOn(topic), func(d *dest.Durable) bool {
+		m := &d.Metadata
+		isRetired := t.network.Directory().State(m.Peer) == network.PeerRetired
+		absent := m.Routed && d.Bridge == nil && !t.network.IsNeighbour(m.Peer) && !isRetired
+		return absent && (len(m.Ways) > 0 || !t.directory.knows(m.Peer))
+	})
+}
+
+// hasOwnDoubt reports whether this broker itself suspects that another has the session, or that a
+// message can still come twice.
+func (s *Session) hasOwnDoubt() bool {
+	if s.header.HasRepeats && !s.isEmpty() {
+		return true
+	}
+	if s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
+		return true
+	}
+	for _, sub := range s.subscriptions {
+		if s.t.isCutOff(sub) {
+			return true
+		}
+	}
+	if s.jms != nil { // its filter names no topic
+		return false
+	}
+	for filter := range s.ended { // a copy of the session over there would revive the filter
+		topic := message.Destination{Kind: message.Topic, Name: DestinationName(filter)}
+		if dest.CheckName(topic) == nil && s.t.isCutOffOn(topic.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+// reviewConnect applies the echo of a connect to the session's history.
+func (s *Session) reviewConnect(x *claim) {
+	h := &s.header
+	if !s.Stored() || !s.roams() {
+		return
+	}
+	doubt := x.doubt || s.hasOwnDoubt()
+	if !doubt && h.Generation != 0 && h.Stamp.Since(h.Generation) >= s.t.cfg.FollowTimeout {
+		s.startGeneration()
+	}
+	if doubt || h.Unsettled || s.arrival != nil {
+		s.unsettle()
+		s.save()
+	}
+}
+
+// askLater asks whether the session is settled, once its earlier brokers can have ended theirs.
+func (s *Session) askLater() {
+	if s.asking != nil {
+		return
+	}
+	s.asking = s.t.rt.After(2*s.t.cfg.FollowTimeout, func() {
+		s.asking = nil
+		s.askLater()
+		asked := s.asking
+		echoed := func(doubt bool) {
+			// Another timer means that the session has connected, left or ended meanwhile.
+			if s.asking == asked && !doubt && !s.hasOwnDoubt() && !s.t.rt.Stopping() {
+				s.settle()
+				s.save()
+				s.endIfUnused()
+			}
+		}
+		if !s.roams() || !s.t.network.Flood(s.claim(), echoed) {
+			echoed(false)
+		}
+	})
+}
+
+// tellEarlierBrokers makes them repeat their offers, so that they hear of the current filters.
+func (s *Session) tellEarlierBrokers() {
+	if s.arrival == nil || s.telling != nil {
+		return
+	}
+	s.telling = s.t.rt.After(tellDelay, func() {
+		s.telling = nil
+		s.t.network.Flood(s.claim(), nil)
+	})
+}
+
+// ending returns what a session that has left asks about before it ends.
+func (s *Session) ending() *roaming.Ending {
+	age := time.Duration(s.t.rt.Wall()-s.header.Created) * time.Millisecond
+	e := &roaming.Ending{Age: max(0, age)}
+	for _, sub := range s.Subscriptions() {
+		if sub.Durable != "" {
+			e.Topics = append(e.Topics, sub.Topic)
+		}
+	}
+	return e
+}
+
+// continueFrom makes the subscriptions to some topics take messages from before they were made on
+// this broker. Until now an earlier broker has caught those, and has known which of them the client
+// had had there.
+func (s *Session) continueFrom(topics []string) {
+	continued := map[string]bool{}
+	for _, topic := range topics {
+		continued[topic] = true
+	}
+	for _, sub := range s.durableSubscriptions() {
+		if d := s.durable(sub.Durable); d != nil && continued[sub.Topic] {
+			d.Backdate(-1)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package sessions
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+)
+
+// fragmentBytes leaves room for base64 within roaming.MaxNoteBytes.
+const fragmentBytes = roaming.MaxNoteBytes / 2
+
+// fragment is a piece of a note that is too large for one command. The pieces are sent in one event
+// and along one path, so no other note of their sender comes between them.
+type fragment struct {
+	Offset int    `json:"offset,omitempty"`
+	Text   []byte `json:"text"`
+	Last   bool   `json:"last,omitempty"`
+}
+
+// fragments are the beginnings of the notes that are arriving, by their senders.
+type fragments map[message.BrokerID][]byte
+
+func (t *Table) sendFragments(to roaming.Route, text []byte) {
+	offset := 0
+	for piece := range slices.Chunk(text, fragmentBytes) {
+		f := &fragment{Offset: offset, Text: piece, Last: offset+len(piece) == len(text)}
+		t.network.Send(to, note{Fragment: f}.encode())
+		offset += len(piece)
+	}
+}
+
+// onFragment returns the note that a fragment completes, or nil. A note that lacks a piece is lost,
+// like any note on a link that breaks.
+func (t *Table) onFragment(f *fragment, from message.BrokerID) []byte {
+	text := t.fragments[from]
+	delete(t.fragments, from)
+	if f.Offset == 0 {
+		text = nil
+	}
+	if f.Offset != len(text) {
+		return nil
+	}
+	text = append(text, f.Text...)
+	if f.Last {
+		return text
+	}
+	total := int64(len(text))
+	for _, other := range t.fragments {
+		total += int64(len(other))
+	}
+	if limit := t.dests.Memory.Limit(); limit > 0 && total > limit {
+		clear(t.fragments) // they may be left from broken links; the next claim repeats the others
+		return nil
+	}
+	t.fragments[from] = text
+	return nil
+}

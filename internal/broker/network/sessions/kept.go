@@ -1,0 +1,507 @@
+package sessions
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// While a subscription's broker is absent, its neighbours keep its messages in their network
+// durable subscriptions. These messages belong to the subscription, so with roamingClients each
+// neighbour is a further source, and answers a claim with what its directory says. Here the
+// subscription's broker c is absent, a is its neighbour, and the subscriber comes to b:
+//
+//	b -> all  claim
+//	a -> b    kept        an offer that changes nothing on a
+//	b -> a    pull(Only)  a copies the messages into a part, of a session that has left
+//
+// The rest is an ordinary move. b pulls only when a knows the new subscription, so b gets each of
+// a's messages either from that part or directly. A neighbour that loses its link after the claim
+// looks for the successor itself, as a session that has left does.
+
+// standInStamp is the stamp of a session of Subscribers that exists only to hand kept messages
+// over. It is above someStamp, and below that of any connection.
+const standInStamp roaming.Stamp = 2
+
+// keptListings returns the listings of a session whose messages wait here for an absent neighbour,
+// oldest first.
+func (d *directory) keptListings(clientID, login string) []*listing {
+	return withLogin(d.keptOfAnyLogin(clientID), login)
+}
+
+func withLogin(all []*listing, login string) []*listing {
+	return slices.DeleteFunc(all, func(l *listing) bool { return l.Login != login })
+}
+
+func (d *directory) keptOfAnyLogin(clientID string) (all []*listing) {
+	for _, l := range d.byClientID[clientID] {
+		if d.isKept(l) {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b *listing) int {
+		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.peer, b.peer), compareListings(a, b))
+	})
+	return all
+}
+
+func (d *directory) isKept(l *listing) bool {
+	if d.t.isMQTT() && (!d.t.outlivesBrokers() || l.Device.Filter == "") { // see failover.go
+		return false
+	}
+	isUnserved := !l.Taken && (l.Forgotten || d.isAbsent(l.peer))
+	return isUnserved && d.isListed(l) && len(d.keptFor(l)) > 0
+}
+
+// bySession divides listings into those that make one offer: the filters that a session has had on
+// one neighbour, with one stamp.
+func bySession(listings []*listing) (sessions [][]*listing) {
+	type key struct {
+		clientID, login string
+		source          source
+	}
+	index := map[key]int{}
+	for _, l := range listings {
+		k := key{l.ClientID, l.Login, l.source(l.peer)}
+		if l.Device.Filter == "" {
+			sessions = append(sessions, []*listing{l})
+		} else if i, ok := index[k]; ok {
+			sessions[i] = append(sessions[i], l)
+		} else {
+			index[k] = len(sessions)
+			sessions = append(sessions, []*listing{l})
+		}
+	}
+	return sessions
+}
+
+// filter returns the Filter of the listing's subscription.
+func (l *listing) filter() string { return cmp.Or(l.Device.Filter, jmsFilter) }
+
+// isBeingCopied reports whether a part is getting the listing's messages.
+func (l *listing) isBeingCopied() bool { return l.copy != nil && !l.copy.Dest.Gone }
+
+// source returns the name that the listing's messages have as a source on a broker.
+func (l *listing) source(on message.BrokerID) source {
+	return source{Broker: on, Stamp: max(l.Stamp, someStamp), Kept: true}
+}
+
+// subscription returns what the listing stands for, or nil if its neighbour has not said that.
+func (l *listing) subscription() *Subscription {
+	if l.Subscribed == 0 {
+		return nil
+	}
+	if l.Device.Filter != "" {
+		return l.deviceSubscription()
+	}
+	return &Subscription{Filter: jmsFilter, QoS: 1, Topic: l.Topic, Selector: l.Selector,
+		NoLocal: l.NoLocal, Durable: parseSessionID(l.ClientID).Name, Stamp: l.Subscribed}
+}
+
+// keptOffer describes an element of bySession. A neighbour before 0.6.0 lists only the topic, so
+// the offer then has wanted, which may be nil. The result is nil if the subscription is unknown.
+func (t *Table) keptOffer(listings []*listing, wanted *Subscription) *offer {
+	if t.isMQTT() {
+		return t.keptDeviceOffer(listings)
+	}
+	l := listings[0]
+	sub := l.subscription()
+	if sub == nil && wanted != nil && wanted.Topic == l.Topic {
+		sub = wanted.portable()
+		sub.Stamp = l.Stamp
+	}
+	if sub == nil {
+		return nil
+	}
+	return &offer{Stamp: l.Stamp, Taken: l.Left, Expiry: Never, User: l.User, Owner: l.Owner,
+		Subscriptions: []*Subscription{sub}, Sources: []source{l.source(t.rt.ID)}, Marks: true,
+		Lost: t.directory.sinceLost(l.peer)}
+}
+
+// ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.
+func (t *Table) ownKeptOffers(cl *claim) (all []*offer) {
+	for _, listings := range bySession(t.directory.keptListings(cl.ClientID, cl.Login)) {
+		if o := t.keptOffer(listings, cl.wanted); o != nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// offerKept answers the claim of a later connection than those of the absent neighbours.
+func (t *Table) offerKept(c *roaming.Claim, to roaming.Route) {
+	if !t.outlivesBrokers() || c.State == roaming.Left || t.takesNoPart() {
+		return
+	}
+	if t.isMQTT() {
+		t.directory.dropEnded(c, to)
+	}
+	isCarried := func(sub *Subscription) bool { return t.network.Carries(to.Path[0], sub.topic()) }
+	for _, listings := range bySession(t.directory.keptListings(c.ClientID, c.Login)) {
+		l := listings[0]
+		o := t.keptOffer(listings, nil)
+		// The neighbour itself may be reachable by a detour, which its messages take too.
+		if o == nil || to.Broker() == l.peer || !o.isReadableBy(to) {
+			continue
+		}
+		if c.Stamp > l.Stamp && slices.ContainsFunc(o.Subscriptions, isCarried) {
+			t.send(to, note{ClientID: c.ClientID, Login: c.Login, Kept: o})
+		} else if t.isMQTT() && c.State == roaming.Connecting { // the stamp that it has to outbid
+			t.network.Answer(to, roaming.Claim{ClientID: c.ClientID, Login: c.Login,
+				State: roaming.Left, Stamp: l.Stamp})
+		}
+	}
+}
+
+// seekSuccessors is for a neighbour that has become absent. Its subscribers may be elsewhere
+// already.
+func (t *Table) seekSuccessors(peer message.BrokerID) {
+	var asked []string
+	for _, listings := range bySession(t.directory.listingsOf(peer)) {
+		l := listings[0]
+		if t.isMQTT() && (l.Device.Filter == "" || t.isOccupied(l.ClientID, l.Login)) {
+			continue
+		}
+		s := t.byClientID[l.ClientID]
+		if s == nil || s.header.left() || s.header.Stamp <= l.Stamp {
+			asked = append(asked, l.ClientID)
+		} else if o := t.keptOffer(listings, nil); o != nil && !l.Taken && t.claims[l.ClientID] == nil {
+			s.acceptKept(o)
+		}
+	}
+	t.network.Announce(asked)
+}
+
+// acceptKept handles an offer of kept messages that comes after the claim.
+func (s *Session) acceptKept(o *offer) {
+	if o.Stamp >= s.header.Stamp || !s.accepts(o) {
+		return
+	}
+	if s.jms == nil {
+		s.acceptKeptFilters(o)
+		return
+	}
+	// A pull without the subscription makes the other broker drop the messages. That is right only if
+	// the client has unsubscribed.
+	if s.subscriptions[jmsFilter] == nil && !s.hasEnded(o.Subscriptions[0]) {
+		return
+	}
+	s.keepOnly(s.currentDefinition(), o)
+	s.takeKept([]*offer{o})
+}
+
+// currentDefinition returns the definition of the session's subscription, or "".
+func (s *Session) currentDefinition() string {
+	if sub := s.subscriptions[jmsFilter]; sub != nil {
+		return definitionOf(sub)
+	}
+	return ""
+}
+
+// beginWithKept prepares a session that has just got its subscription for kept messages, which must
+// come before all new ones. An older copy on this broker needs none of this: it has collected the
+// same messages, behind older ones.
+func (s *Session) beginWithKept(kept []*offer) {
+	h := &s.header
+	i := slices.IndexFunc(kept, func(o *offer) bool { return len(o.Subscriptions) > 0 })
+	if i < 0 {
+		return
+	}
+	if s.subscriptions[jmsFilter] == nil {
+		s.adopt(kept[i].Subscriptions[0])
+	}
+	if !slices.Contains(h.Sources, s.t.liveSource()) {
+		s.makeRoom(s.subscriptions[jmsFilter], h.Stamp)
+		h.Sources = append(h.Sources, s.t.liveSource())
+		s.freeze()
+	}
+	s.putKeptFirst()
+}
+
+// putKeptFirst holds the live part back until the other brokers know the session's subscriptions.
+func (s *Session) putKeptFirst() {
+	if s.arrival == nil {
+		s.arrive()
+	}
+	a := s.arrival
+	a.keptFirst = true
+	a.isUnknown = true
+	s.t.rt.Soon(func() { // after the subscription has been advertised
+		s.t.network.WhenKnown(func(bool) {
+			a.isUnknown = false
+			if s.arrival == a {
+				s.resumeArrival(nil)
+			}
+		})
+	})
+}
+
+// takeKept makes kept messages sources of a session that has not left. An offer without a
+// subscription is for one that the client has ended or replaced.
+func (s *Session) takeKept(kept []*offer) {
+	if len(kept) == 0 {
+		return
+	}
+	h := &s.header
+	if s.arrival == nil {
+		s.arrive()
+	}
+	for _, o := range kept {
+		isWanted := len(o.Subscriptions) > 0
+		hasPlace := isWanted && s.placeKept(o)
+		if !o.isOwn() {
+			continue
+		}
+		own := o.Sources[0]
+		var wanted []*listing
+		for _, l := range s.t.directory.keptListings(h.ClientID, h.Login) {
+			switch {
+			case l.source(s.t.rt.ID) != own:
+			case s.jms != nil && isWanted, s.jms == nil && s.continues(l.subscription()):
+				wanted = append(wanted, l)
+			default:
+				s.t.directory.setTaken(l)
+			}
+		}
+		s.copyKept(wanted)
+		if len(wanted) > 0 && !hasPlace && !slices.Contains(h.Sources, own) {
+			h.Sources = append(h.Sources, own)
+		}
+	}
+	h.HasRepeats = true // another copy of the session may have the same messages
+	s.unsettle()
+	s.save()
+	s.resumeArrival(kept)
+}
+
+// placeKept puts the kept sources of an offer before the live part, and reports whether that was
+// still possible.
+func (s *Session) placeKept(o *offer) bool {
+	a, h := s.arrival, &s.header
+	live := slices.Index(h.Sources, s.t.liveSource())
+	if a == nil || !a.keptFirst || live < 0 || (live == 0 && a.active) {
+		return false
+	}
+	for _, x := range o.Sources {
+		if x.Kept && !slices.Contains(h.Sources, x) && len(h.Sources) < maxSources {
+			h.Sources = slices.Insert(h.Sources, live, x)
+			live++
+		}
+	}
+	return slices.Contains(h.Sources, o.Sources[0])
+}
+
+// onKeptPull prepares the kept messages that a pull asks for. It returns the session that has them,
+// which is nil if this broker has neither those nor a session.
+func (t *Table) onKeptPull(n *note, from roaming.Route) *Session {
+	p := n.Pull
+	for _, listings := range bySession(t.directory.keptListings(n.ClientID, n.Login)) {
+		s := t.byClientID[n.ClientID]
+		// The subscriber has moved again since the pull, perhaps to this broker.
+		hasMovedOn := t.claims[n.ClientID] != nil || (s != nil && s.header.Follows != p.Stamp)
+		if hasMovedOn || t.isOccupied(n.ClientID, n.Login) {
+			continue
+		}
+		if asked := t.applyPull(p, listings, from); len(asked) > 0 {
+			t.standIn(asked, p.Stamp).copyKept(asked)
+		}
+	}
+	s := t.sessionFor(n.ClientID, n.Login, from)
+	if s == nil && p.Only != nil && p.Only.Kept { // they go through the neighbour after all
+		done := &progress{Number: p.Number, Done: true}
+		t.network.Send(from, note{ClientID: n.ClientID, Login: n.Login, Progress: done}.encode())
+	}
+	return s
+}
+
+// applyPull gives up the listings whose subscriptions have ended, and returns those whose messages
+// are to be handed over now.
+func (t *Table) applyPull(p *pull, listings []*listing, from roaming.Route) (asked []*listing) {
+	for _, l := range listings {
+		sub := l.subscription()
+		if sub == nil || l.Stamp >= p.Stamp || !from.MayRead(l.Topic) {
+			continue
+		}
+		to, isSubscribed := p.To[sub.Filter]
+		isChanged := to.Definition != definitionOf(sub)
+		if t.isMQTT() {
+			isChanged = to.ID == 0 // it keeps no messages any more
+		}
+		isReplaced := isChanged || sub.Stamp < p.Ended[sub.Filter]
+		isAsked := p.All || (p.Only != nil && p.Only.Stamp == l.source(t.rt.ID).Stamp)
+		switch {
+		case !isSubscribed || isReplaced: // one broker would delete the messages too
+			t.directory.setTaken(l)
+		case isAsked && t.reaches(from, l):
+			asked = append(asked, l)
+		}
+	}
+	return asked
+}
+
+// reaches reports whether this broker sends the messages of a listing to another broker without
+// passing its neighbour. A connector's destination lists may leave only the way through that.
+func (t *Table) reaches(to roaming.Route, l *listing) bool {
+	kept := t.directory.keptFor(l)
+	return slices.ContainsFunc(t.networkDurablesOn(l.Topic), func(d *dest.Durable) bool {
+		m := &d.Metadata
+		excludesMore := len(m.Excluded) > 0 && !slices.Equal(m.Excluded, kept[0].Metadata.Excluded)
+		if m.Closed || excludesMore || (m.Peer == l.peer && !l.Forgotten) {
+			return false
+		}
+		if !m.Routed {
+			return m.Peer == to.Path[0]
+		}
+		isDetour := len(m.Path) > 0 && m.Path[0] == to.Broker()
+		return isDetour || slices.ContainsFunc(m.AllWays(), func(w network.DurableRoute) bool {
+			return w.Origin() == to.Broker() || network.IsBeyond(w.Origin())
+		})
+	})
+}
+
+// standIn returns a session that has left and has the subscriptions of an element of bySession.
+// follows is the stamp of the successor, if the session is new.
+func (t *Table) standIn(listings []*listing, follows roaming.Stamp) *Session {
+	first := listings[0]
+	s := t.byClientID[first.ClientID]
+	if s == nil {
+		s = t.create(first.ClientID)
+		s.header.Expiry = Never
+		s.header.Stamp = standInStamp
+		s.header.Follows = follows
+		s.header.Created = t.rt.Wall()
+		s.header.LeftAt = t.rt.Wall()
+		if s.jms == nil {
+			s.standInForDevice(first)
+		}
+		s.depart()
+	}
+	if s.jms != nil {
+		s.keepOnly(definitionOf(first.subscription()))
+	}
+	for _, l := range listings {
+		if old := s.subscriptions[l.filter()]; l.Group == "" && (old == nil || !old.KeepsOwn()) {
+			s.header.User = l.User
+			s.rights = nil
+			sub := l.subscription()
+			if s.jms == nil && !l.Forgotten {
+				sub.Presumed = l.Stamp
+			}
+			s.continueOwner(s.adopt(sub), l.Owner)
+		}
+	}
+	s.save()
+	return s
+}
+
+// continueOwner gives a subscription and its parts an encoded owner.
+func (s *Session) continueOwner(sub *Subscription, owner string) {
+	all, _ := s.durablesOf(sub)
+	for _, d := range all {
+		d.ContinueOwner(s.t.decodeOwner(owner))
+	}
+	if s.jms == nil && owner != "" { // it has been listed without
+		s.announce(sub)
+	}
+}
+
+// decodeOwner returns nil if a subscription has no owner. It then keeps all that it gets.
+func (t *Table) decodeOwner(text string) *access.Owner {
+	owner, _ := t.access.DecodeOwner([]byte(text))
+	return owner
+}
+
+// copyKept gives the subscription of each listing a frozen part with the listing's messages.
+func (s *Session) copyKept(listings []*listing) {
+	var begun []*listing
+	for _, l := range listings {
+		sub := s.subscriptions[l.filter()]
+		if sub == nil || !sub.ownsDurable() {
+			s.t.directory.setTaken(l)
+			continue
+		}
+		if l.isBeingCopied() {
+			continue
+		}
+		sub = new(*sub)
+		p := part{Name: s.createDurable(sub, true), Stamp: l.source(s.t.rt.ID).Stamp, IsMarked: !l.Left}
+		sub.Parts = append(slices.Clip(sub.Parts), p)
+		s.store(sub)
+		l.copy = s.durable(p.Name)
+		if s.jms == nil && s.rights == nil {
+			l.copy.ContinueOwner(s.t.decodeOwner(l.Owner))
+		}
+		begun = append(begun, l)
+	}
+	if len(begun) > 0 {
+		s.freeze()
+	}
+	for _, l := range begun {
+		s.fillCopy(l)
+	}
+}
+
+func (s *Session) fillCopy(l *listing) {
+	d := &s.t.directory
+	to := l.copy
+	to.DeferExpiry(true)
+	to.CopyBacklog(dest.Kept{In: d.keptFor(l), After: l.After, Lost: d.peer(l.peer).Lost,
+		HasCopies: s.jms != nil && s.mayHaveFed(l),
+		Copied: func() {
+			// A crash before this write repeats the copy.
+			s.t.journal.WhenAllDurable(func() {
+				if l.copy == to {
+					d.setTaken(l)
+				}
+			})
+		}})
+}
+
+// mayHaveFed reports whether this broker or another neighbour has had the session before the
+// neighbour of a listing, and so has handed messages over to that.
+func (s *Session) mayHaveFed(l *listing) bool {
+	for _, other := range s.t.directory.byClientID[l.ClientID] {
+		if other.peer != l.peer && other.Stamp < l.Stamp {
+			return true
+		}
+	}
+	return s.header.LeftAt != 0 && s.header.LeftAt <= s.t.directory.peer(l.peer).Lost
+}
+
+// awaitCopies keeps the successor waiting while kept messages are still being read from the store.
+func (s *Session) awaitCopies() {
+	d := s.departure
+	isCopying := func(x *dest.Durable) bool { return x.Copying }
+	if d.copyTimer != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(d.due)), isCopying) {
+		return
+	}
+	d.copyTimer = s.t.rt.After(copyPoll, func() {
+		d.copyTimer = nil
+		if s.departure != d || len(d.due) == 0 {
+			return
+		}
+		maps.DeleteFunc(d.due, func(x *dest.Durable, _ int64) bool { return isDrained(x) })
+		s.reportProgress()
+		s.awaitCopies()
+	})
+}
+
+// isDrained reports whether a durable subscription has no message, and is not about to get some.
+func isDrained(d *dest.Durable) bool { return d.Size() == 0 && !d.Copying }
+
+// sinceLost returns how long ago a neighbour can last have got a message through this broker.
+func (d *directory) sinceLost(peer message.BrokerID) time.Duration {
+	p := d.peer(peer)
+	since := time.Duration(d.t.rt.Wall()-p.Lost) * time.Millisecond
+	if !p.heard { // it may have run for as long as this broker was down
+		since = min(since, d.t.rt.Mono()-d.t.rt.Started)
+	}
+	return max(0, since)
+}

@@ -1,0 +1,305 @@
+package sessions
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A network durable subscription goes on collecting for an absent neighbour whose subscribers have
+// moved away. If all of them have, its messages are spare copies, which never become dead letters.
+// Once each has also taken its kept messages, they are dropped.
+//
+// The bridge records the neighbour's subscribers in network.DurableMetadata.Members, which shows
+// that the directory lacks none of them. A subscription that is made later is missing from both. So
+// nothing is dropped once a claim shows that the neighbour still runs, or has a subscription that
+// is not listed here.
+
+const (
+	// dropDelay is how long after a change of links nothing is dropped, so that such claims can come.
+	dropDelay = 3 * time.Second
+	// reviewDelay collects the changes of many listings, because a review reads all of a neighbour's.
+	reviewDelay = 200 * time.Millisecond
+	// allSpare is a time before the arrival of any message, for dest.Durable.SetSpareAfter.
+	allSpare = 1
+)
+
+// need is what the subscribers on an absent neighbour need of a network durable subscription.
+type need int
+
+const (
+	needsNothing need = iota
+	needsSpares       // they have moved, but it may have a message that their new brokers lack
+	needsAll
+)
+
+// spareReview is the state of the directory's reviews.
+type spareReview struct {
+	due   map[message.BrokerID]bool // the neighbours of the next review
+	timer loop.Timer                // set while one waits for reviewDelay
+	delay loop.Timer                // set during dropDelay
+	// withSpares has the neighbours whose peerEntry.spare is not empty.
+	withSpares map[message.BrokerID]bool
+}
+
+// holdDrops stops the dropping for dropDelay.
+func (d *directory) holdDrops() {
+	if !d.t.outlivesBrokers() {
+		return
+	}
+	r := &d.review
+	if r.delay == nil {
+		for _, peer := range slices.Sorted(maps.Keys(r.withSpares)) {
+			d.stopDrops(peer)
+		}
+	}
+	loop.Stop(&r.delay)
+	r.delay = d.t.rt.After(dropDelay, func() {
+		r.delay = nil
+		for peer := range r.withSpares {
+			d.reviewLater(peer)
+		}
+	})
+}
+
+func (d *directory) stopDrops(peer message.BrokerID) {
+	for _, kept := range d.peers[peer].spare {
+		kept.SetUnneeded(kept.IsUnneeded() && d.isGone(peer))
+	}
+}
+
+// reviewSoon is for a neighbour whose link or state has changed.
+func (d *directory) reviewSoon(peer message.BrokerID) {
+	if d.markDue(peer) {
+		d.t.rt.Soon(d.reviewDue)
+	}
+}
+
+// reviewLater is for a neighbour of which some listings have changed.
+func (d *directory) reviewLater(peer message.BrokerID) {
+	if r := &d.review; d.markDue(peer) && r.timer == nil {
+		r.timer = d.t.rt.After(reviewDelay, func() {
+			r.timer = nil
+			d.reviewDue()
+		})
+	}
+}
+
+func (d *directory) markDue(peer message.BrokerID) bool {
+	if !d.t.outlivesBrokers() || d.peers[peer] == nil {
+		return false
+	}
+	d.review.due[peer] = true
+	return true
+}
+
+func (d *directory) reviewDue() {
+	due := slices.Sorted(maps.Keys(d.review.due))
+	clear(d.review.due)
+	for _, peer := range due {
+		if !d.t.rt.Stopping() {
+			d.reviewSpares(peer)
+		}
+	}
+}
+
+// reviewSpares tells the network durable subscriptions toward a neighbour what is needed of them.
+func (d *directory) reviewSpares(peer message.BrokerID) {
+	p := d.peers[peer]
+	var needs map[*dest.Durable]need
+	own := d.listingsByTopic(peer)
+	if len(own) > 0 {
+		needs = d.needsOf(peer)
+	}
+	before := p.spare
+	p.spare = nil
+	mayDrop := d.isGone(peer) || (d.review.delay == nil && !p.Outdated)
+	isSpare := map[*dest.Durable]bool{}
+	for _, kept := range slices.SortedFunc(maps.Keys(needs), byNumber) {
+		if own[kept.Dest.Name] == nil { // the sibling reviews it
+			continue
+		}
+		if n := d.needOfOverlapping(kept, needs); n != needsAll {
+			isSpare[kept] = true
+			p.spare = append(p.spare, kept)
+			kept.SetSpareAfter(allSpare)
+			kept.SetUnneeded(n == needsNothing && mayDrop)
+		}
+	}
+	for _, kept := range before {
+		if !isSpare[kept] {
+			kept.SetSpareAfter(0)
+			kept.SetUnneeded(false)
+		}
+	}
+	if len(p.spare) > 0 {
+		d.review.withSpares[peer] = true
+	} else {
+		delete(d.review.withSpares, peer)
+	}
+	if d.isAbsent(peer) && !d.t.network.IsKnown(peer) {
+		d.forgetRetired(peer)
+	}
+}
+
+// isGone reports whether a neighbour is retired for another reason than a long absence, after which
+// it may still be running.
+func (d *directory) isGone(peer message.BrokerID) bool {
+	p := d.t.network.Directory().Peer(peer)
+	return p.State == network.PeerRetired && p.Cause != network.LongAway
+}
+
+// needsOf returns the network durable subscriptions toward a neighbour whose subscribers are all
+// listed and have all moved, with what those need.
+func (d *directory) needsOf(peer message.BrokerID) map[*dest.Durable]need {
+	subscribers := map[message.Destination][]network.DurableKey{}
+	byTopic := map[message.Destination]need{}
+	for _, of := range []*directory{d, d.sibling} {
+		for topic, listings := range of.listingsByTopic(peer) {
+			for _, l := range listings {
+				subscribers[topic] = append(subscribers[topic], of.subscriberOf(l))
+				byTopic[topic] = max(byTopic[topic], of.needOf(l))
+			}
+		}
+	}
+	needs := map[*dest.Durable]need{}
+	for topic, n := range byTopic {
+		if n == needsAll {
+			continue
+		}
+		sum := network.SumOf(subscribers[topic])
+		for _, kept := range d.t.dests.NetworkDurablesOn(topic) {
+			if m := &kept.Metadata; m.Peer == peer && kept.Dest.Name == topic && m.Members == sum {
+				needs[kept] = n
+			}
+		}
+	}
+	return needs
+}
+
+// listingsByTopic returns the listings of a neighbour if that is absent, and else none.
+func (d *directory) listingsByTopic(peer message.BrokerID) map[message.Destination][]*listing {
+	if d.peers[peer] == nil || !d.isAbsent(peer) {
+		return nil
+	}
+	all := map[message.Destination][]*listing{}
+	for l := range d.peers[peer].listings {
+		for _, topic := range (message.Destination{Kind: message.Topic, Name: l.Topic}).Split() {
+			all[topic] = append(all[topic], l)
+		}
+	}
+	return all
+}
+
+// subscriberOf returns the durable subscription of a listing.
+func (d *directory) subscriberOf(l *listing) network.DurableKey {
+	if l.Group != "" {
+		return network.DurableKey{ClientID: message.SharedClientID, Name: l.Group}
+	}
+	if d.t.isMQTT() {
+		return network.DurableKey{ClientID: l.ClientID,
+			Name: DurableName(l.Device.Filter, max(1, l.Device.QoS))}
+	}
+	return parseSessionID(l.ClientID)
+}
+
+func (d *directory) needOf(l *listing) need {
+	switch {
+	case l.Group != "" && !l.Fed: // its messages are the group's, and no session takes them
+		return needsAll
+	case l.Taken && d.t.isMQTT() && !d.isGone(l.peer):
+		return needsSpares // a device adds filters without a claim, so its listings may lack some
+	case l.Taken:
+		return needsNothing
+	case l.Left || l.copy != nil:
+		return needsSpares
+	}
+	return needsAll
+}
+
+// needOfOverlapping considers all subscriptions toward one peer that share topics with kept,
+// because only one of them stores each message.
+func (d *directory) needOfOverlapping(kept *dest.Durable, needs map[*dest.Durable]need) need {
+	highest := needsNothing
+	for _, other := range d.t.dests.NetworkDurablesOn(kept.Dest.Name) {
+		n, isKnown := needs[other]
+		if other.Metadata.Peer != kept.Metadata.Peer {
+			continue
+		}
+		if !isKnown {
+			return needsAll
+		}
+		highest = max(highest, n)
+	}
+	return highest
+}
+
+// noteClaim learns from a claim whether the listings of a neighbour are still complete.
+func (d *directory) noteClaim(c *roaming.Claim, from roaming.Route) {
+	if !d.t.outlivesBrokers() {
+		return
+	}
+	if c.For == d.t.rt.ID && from.Flooded { // the sender takes this broker for absent
+		d.t.network.Answer(from, roaming.Claim{ClientID: c.ClientID, State: roaming.Left})
+	}
+	sender := from.Broker()
+	var isListedFor bool
+	for _, l := range d.byClientID[c.ClientID] {
+		isListedFor = isListedFor || l.peer == c.For
+		isSameSession := !d.t.isMQTT() || (l.Login == c.Login && l.Stamp >= c.Born)
+		isOfSender := l.peer == sender && isSameSession
+		if isOfSender && c.State != roaming.Left && c.User == "" && c.Stamp > l.Stamp {
+			l.Stamp = c.Stamp // the neighbour lists a subscription only when it arrives
+			d.putListing(l)
+		}
+	}
+	d.setOutdated(sender)
+	if !isListedFor {
+		d.setOutdated(c.For)
+	}
+}
+
+// setOutdated records that an absent neighbour may have more subscriptions than it has listed.
+func (d *directory) setOutdated(peer message.BrokerID) {
+	if p := d.peers[peer]; p != nil && !p.Outdated && d.isAbsent(peer) {
+		p.Outdated = true
+		d.putPeer(peer)
+		d.stopDrops(peer)
+	}
+}
+
+// setTaken records that no kept message is needed for a listing any more.
+func (d *directory) setTaken(l *listing) {
+	l.copy = nil
+	switch {
+	case !d.isListed(l):
+	case l.Forgotten:
+		d.remove(l)
+	case d.isAbsent(l.peer):
+		l.Taken = true
+		d.putListing(l)
+		d.reviewLater(l.peer)
+		d.sibling.reviewLater(l.peer)
+	}
+}
+
+// resetTaken is for a neighbour that begins its list, and so gets its messages again.
+func (d *directory) resetTaken(peer message.BrokerID) {
+	for _, l := range d.listingsOf(peer) {
+		if !l.Forgotten {
+			l.copy = nil
+		}
+		if l.Taken || l.Fed {
+			l.Taken = false
+			l.Fed = false
+			l.After = d.t.rt.Sequence() // the subscriber's later broker has got the earlier ones
+			d.putListing(l)
+		}
+	}
+}

@@ -1,0 +1,333 @@
+package sessions
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A subscriber gets no message that its history has. If a part of the history is on a broker that
+// cannot be reached, it gets the messages that may be in that part marked as redelivered.
+
+// consumerHistory is the dest.History of a session of Subscribers.
+type consumerHistory struct {
+	s *Session
+	d *dest.Durable
+}
+
+func unfinishedOf(m *message.Message) unfinished {
+	return unfinished{jmsFilter, m.ID, m.Destination.Name}
+}
+
+// Consumed implements dest.History.
+func (c consumerHistory) Consumed(e *queue.Entry) {
+	s, m := c.s, e.Message
+	if len(s.jms.delivered) > 0 {
+		delete(s.jms.delivered, unfinishedOf(m))
+	}
+	if !s.header.left() {
+		s.Consumed(jmsFilter, &m.ID, m.Destination)
+	}
+}
+
+// Repeats implements dest.History.
+func (c consumerHistory) Repeats(e *queue.Entry) bool {
+	s, m := c.s, e.Message
+	s.jms.hasOwnMarks = false // the consumer may give the message back
+	h := s.historyOf(jmsFilter)
+	if !s.header.Unsettled || h == nil {
+		return false
+	}
+	// The first copy stays until it is acknowledged, so the second is not needed. One that was
+	// postponed is gone, and the redeliveryPlugin brings it back.
+	first, wasDelivered := s.jms.delivered[unfinishedOf(m)]
+	isSecond := wasDelivered && first != e.Seq && c.d.Dest.Queue.HeldEntry(first) != nil
+	if isSecond || h.Has(m) {
+		return true
+	}
+	if s.jms.delivered == nil {
+		s.jms.delivered = map[unfinished]uint64{}
+	}
+	s.jms.delivered[unfinishedOf(m)] = e.Seq
+	if s.jms.marked.Has(m) || s.mayHaveForgotten(m) {
+		c.d.Dest.MarkRedelivered(e)
+	}
+	return false
+}
+
+// mayHaveForgotten reports whether a message has come back that was on this broker before a restart
+// took the session's history.
+func (s *Session) mayHaveForgotten(m *message.Message) bool {
+	isOlder := m.Timestamp != 0 && m.Timestamp < s.jms.restored && m.BrokerInTime >= s.jms.restored
+	return s.jms.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
+}
+
+// maxMarkedRuns keeps an offer small. It is twice the largest prefetch of ActiveMQ's client.
+const maxMarkedRuns = 1 << 16
+
+// markedMessages brings subscriber.marked up to date, and returns it. What a consumer has given
+// back is at the head of its subscription, and so in memory.
+func (s *Session) markedMessages() *audit.Digest {
+	marked := &s.jms.marked
+	d := s.durable(s.jms.key.Name)
+	if s.jms.hasOwnMarks || d == nil {
+		return marked
+	}
+	s.jms.hasOwnMarks = s.conn == nil
+	d.Dest.Queue.EachPending(func(e *queue.Entry) bool {
+		if e.RedeliveryCount() > 0 {
+			marked.Keep(&e.Message.ID, e.Message.Destination.Name)
+		}
+		return marked.Runs() < maxMarkedRuns
+	})
+	return marked
+}
+
+// Postponed implements dest.History.
+func (c consumerHistory) Postponed(delay time.Duration) {
+	h := &c.s.header
+	// The slack saves a write for most messages, and covers a scheduler that is behind.
+	if due := c.s.t.rt.Wall() + delay.Milliseconds(); due+endGap.Milliseconds() > h.KeepUntil {
+		h.KeepUntil = due + 2*endGap.Milliseconds()
+		c.s.save()
+	}
+}
+
+// doubt says which messages the subscriber may have had on a broker whose history is missing.
+type doubt struct {
+	// lost is when that broker can last have got a message; monotonic.
+	lost time.Duration
+	// left is when the subscriber has left that broker at the latest. Until then it may have had what
+	// was published on that side of a partition.
+	left time.Duration
+	// wasFed means that an older copy may have handed it messages that another neighbour still keeps.
+	wasFed bool
+	// all means that it may also have had those that a session had before it left.
+	all bool
+	// stamp is that of the latest connection which is known to have been there, or 0.
+	stamp roaming.Stamp
+}
+
+// newDoubt returns a doubt that covers no message yet.
+func newDoubt() *doubt { return &doubt{lost: math.MinInt64, left: math.MinInt64} }
+
+// at returns another broker's doubt on this broker's clock.
+func (d *pullDoubt) at(now time.Duration) *doubt {
+	age := max(0, d.Age)
+	stayed := min(max(0, d.Stayed), age)
+	return &doubt{lost: now - age, left: now - age + stayed, wasFed: d.Fed, all: d.All}
+}
+
+// missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
+// history neither the session nor the offers of a claim have.
+func (s *Session) missingHistory(cl *claim) *doubt {
+	h, now := &s.header, s.t.rt.Mono()
+	latest := &offer{Stamp: h.Stamp, Taken: h.Taken}
+	copies, adopted := len(s.subscriptions), h.Stamp == someStamp
+	for _, o := range cl.offers {
+		if o.Stamp > latest.Stamp {
+			latest = o
+		}
+		copies += len(o.Subscriptions)
+		adopted = adopted || o.Stamp == someStamp
+	}
+	// Copies from before the setting have collected the same messages, and have no history.
+	if adopted && copies > 1 {
+		return &doubt{lost: now, left: now, all: true}
+	}
+	// Each neighbour of an absent broker says when it has lost that.
+	var found *doubt
+	isTaken := latest.Taken // the latest known session has a successor
+	for _, o := range cl.kept {
+		if o.Stamp <= latest.Stamp {
+			continue
+		}
+		found = cmp.Or(found, newDoubt())
+		found.lost = max(found.lost, now-o.Lost)
+		found.left = now
+		found.wasFed = latest.Taken
+		if o.Stamp > found.stamp {
+			found.stamp = o.Stamp
+			isTaken = o.Taken
+		}
+	}
+	for _, o := range cl.offers {
+		if o.Doubt != nil {
+			found = cmp.Or(found, newDoubt())
+			inherited := o.Doubt.at(now)
+			found.lost = max(found.lost, inherited.lost)
+			found.left = max(found.left, inherited.left)
+			found.wasFed = found.wasFed || inherited.wasFed
+		}
+	}
+	// The absent broker need not be a neighbour of any that can be reached.
+	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil)
+	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
+	if isUnknown || (hasAsked && s.hasSilentNeighbour(cl, latest.Stamp)) {
+		return &doubt{lost: now, left: now}
+	}
+	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
+		found = cmp.Or(found, newDoubt())
+		found.lost = max(found.lost, s.t.rt.Started)
+		found.left = now
+	}
+	return found
+}
+
+// hasSilentNeighbour reports whether a neighbour has had the subscriber after a connect, and nobody
+// has answered for it. Its link may have failed unnoticed.
+func (s *Session) hasSilentNeighbour(cl *claim, after roaming.Stamp) bool {
+	for _, l := range s.t.directory.byClientID[s.header.ClientID] {
+		hasOffered := slices.ContainsFunc(cl.offers, func(o *offer) bool {
+			return !o.isOwn() && o.from.Broker() == l.peer
+		})
+		isKept := slices.ContainsFunc(cl.kept, func(o *offer) bool {
+			return o.isOwn() && o.Stamp == l.Stamp
+		})
+		if l.Login == cl.Login && !l.Left && l.Stamp > after && !hasOffered && !isKept {
+			return true
+		}
+	}
+	return false
+}
+
+// missesPeerSince reports whether a neighbour was lost after a connect, and has not been linked
+// since this broker started. It may have had the subscriber while this broker was down.
+func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
+	for id, p := range d.peers {
+		isMissed := !p.heard && d.t.network.Directory().State(id) == network.PeerAway
+		if isMissed && p.Lost >= connect.Since(0).Milliseconds() {
+			return true
+		}
+	}
+	return false
+}
+
+// doubtUnclaimedCopy marks the messages of a copy that the subscriber's later brokers have not
+// taken. They go first, before the later brokers' own copies, which may have a mark.
+func (s *Session) doubtUnclaimedCopy(cl *claim) {
+	h, d := &s.header, s.durable(s.jms.key.Name)
+	overlooks := func(o *offer) bool {
+		return o.Stamp > h.Stamp && !slices.Contains(o.Sources, s.t.liveSource())
+	}
+	if d != nil && !h.Taken && slices.ContainsFunc(cl.offers, overlooks) {
+		d.DoubtPending()
+	}
+}
+
+func (s *Session) beginDoubt(d *doubt) {
+	s.jms.doubt = d
+	s.header.DoubtBefore = s.t.rt.Wall() - (s.t.rt.Mono() - d.left).Milliseconds()
+	s.save()
+	s.applyDoubt()
+}
+
+// restoreSubscriber is called after a restart. The late arrivals of a doubt are still marked.
+func (s *Session) restoreSubscriber() {
+	s.jms.restored = s.t.rt.Wall()
+	s.jms.announced = s.header.Stamp
+	s.jms.hasLostHistory = !s.header.Unsettled && !s.header.left()
+	s.jms.forgotten = s.header.DoubtBefore
+	s.applyOffers()
+}
+
+// applyDoubt makes the session's durable subscriptions mark the messages of its doubt.
+func (s *Session) applyDoubt() {
+	doubt := s.jms.doubt
+	if doubt == nil {
+		return
+	}
+	for _, d := range s.allDurables() {
+		if s.isMarked(d) && !doubt.wasFed {
+			continue
+		}
+		d.DoubtOlder(s.t.rt.Mono()-doubt.lost, s.t.rt.Mono()-doubt.left)
+		if doubt.all {
+			d.DoubtPending()
+		}
+	}
+}
+
+// isMarked returns part.IsMarked for one of allDurables.
+func (s *Session) isMarked(d *dest.Durable) bool {
+	sub := s.subscriptions[jmsFilter]
+	return sub != nil && slices.ContainsFunc(sub.Parts, func(p part) bool {
+		return p.Name == d.Key.Name && p.IsMarked
+	})
+}
+
+// applyOffers marks what the brokers of some offers cannot vouch for.
+func (s *Session) applyOffers(offers ...*offer) {
+	for _, o := range offers {
+		s.jms.marked.Merge(o.Marked, maxMarkedRuns)
+	}
+	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
+	for _, d := range s.allDurables() {
+		d.DoubtArrivalsBefore(s.jms.forgotten)
+		if marksNothing && s.jms.doubt != nil {
+			d.DoubtHandovers()
+		}
+	}
+}
+
+// doubtForPull returns the value of pull.Doubt.
+func (s *Session) doubtForPull() *pullDoubt {
+	d := s.jms.doubt
+	if d == nil {
+		return nil
+	}
+	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
+}
+
+// followDoubt gives a session that has left the doubt of its successor, which may be nil.
+func (s *Session) followDoubt(d *pullDoubt) {
+	// From now on, a message that comes back may be one that this session has handed over.
+	s.jms.hasLostHistory = s.jms.hasLostHistory && s.isEmpty()
+	switch {
+	case d != nil && (s.jms.doubt == nil || s.jms.doubt.stamp != s.header.Follows):
+		followed := d.at(s.t.rt.Mono())
+		followed.stamp = s.header.Follows
+		s.beginDoubt(followed)
+	case d == nil && s.jms.doubt != nil && s.jms.doubt.stamp == s.header.Follows:
+		s.clearDoubt()
+	}
+}
+
+// endDoubt is called when a late offer has brought a history.
+func (s *Session) endDoubt(o *offer) {
+	d := s.jms.doubt
+	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
+		return
+	}
+	if !s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
+		s.clearDoubt()
+	}
+}
+
+func (s *Session) clearDoubt() {
+	s.jms.doubt = nil
+	s.header.DoubtBefore = 0 // if it is not saved, a restart only marks more
+	for _, d := range s.allDurables() {
+		d.EndDoubt()
+	}
+}
+
+// allDurables returns the subscription and its parts. The subscription may be new to the session.
+func (s *Session) allDurables() []*dest.Durable {
+	if sub := s.subscriptions[jmsFilter]; sub != nil {
+		all, _ := s.durablesOf(sub)
+		return all
+	}
+	if d := s.durable(s.jms.key.Name); d != nil {
+		return []*dest.Durable{d}
+	}
+	return nil
+}

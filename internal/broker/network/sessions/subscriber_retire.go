@@ -1,0 +1,238 @@
+package sessions
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// A subscription outlives the broker that its subscriber has used last. Another broker adopts it
+// without a client, as if the subscriber had connected there for a moment:
+//
+//   - A broker in its last run yields each subscription to a neighbour.
+//   - When a broker is retired or replaced, its neighbours adopt what it has listed, with the
+//     messages that they have kept. Their claims then leave one of these sessions, as after a
+//     partition.
+//
+// The new stamp is only just above the old one, so that any later connection keeps the session.
+
+const (
+	// firstYield gives the links time to open, and other brokers to claim what is theirs already.
+	firstYield = time.Second
+	// nextYield is how long a neighbour may take to adopt the subscriptions.
+	nextYield = 4 * time.Second
+)
+
+// yieldAfter offers the subscriptions that have no successor to the neighbours, one in each round.
+// A neighbour may be leaving too, or be of a release that adopts nothing.
+func (t *Table) yieldAfter(wait time.Duration, round int) {
+	t.rt.After(wait, func() {
+		if t.rt.Stopping() {
+			return
+		}
+		peers := t.network.Peers()
+		if len(peers) == 0 {
+			t.yieldAfter(firstYield, round)
+			return
+		}
+		t.yieldAfter(nextYield, round+1)
+		to := roaming.Route{Path: []message.BrokerID{peers[round%len(peers)]}}
+		for _, id := range slices.Sorted(maps.Keys(t.byClientID)) {
+			t.byClientID[id].yield(to)
+		}
+	})
+}
+
+func (s *Session) yield(to roaming.Route) {
+	h := &s.header
+	// A client may have made a claim, and have gone before its broker has opened the session.
+	hasSuccessor := h.left() && (h.Taken || s.departure.search == firstSearch)
+	if s.conn != nil || hasSuccessor {
+		return
+	}
+	o := &offer{Stamp: h.latest()}
+	s.describe(o)
+	switch sub := s.subscriptions[jmsFilter]; {
+	case s.jms != nil && sub != nil:
+		o.Owner = s.encodedOwner(sub)
+	case s.jms == nil && h.Expiry > 0 && s.roams() && !h.Provisional:
+		s.describeOffline(o)
+	default:
+		return
+	}
+	for _, sub := range s.durableSubscriptions() {
+		if !s.t.network.Carries(to.Broker(), sub.topic()) {
+			return
+		}
+	}
+	s.send(to, note{Yield: o})
+}
+
+// encodedOwner returns the owner of a subscription, or "".
+func (s *Session) encodedOwner(sub *Subscription) string {
+	if d := s.durable(sub.Durable); d != nil && d.Owner() != nil {
+		return string(d.Owner().Encode())
+	}
+	return ""
+}
+
+// onYield adopts the subscription of a neighbour in its last run.
+func (t *Table) onYield(n *note, from roaming.Route) {
+	o := n.Yield
+	o.from = from
+	s := t.byClientID[n.ClientID]
+	isOutdated := t.claims[n.ClientID] != nil || (s != nil && !s.precedes(o.Stamp))
+	if !t.mayAdopt() || t.cfg.LastRun || isOutdated || !o.isReadableBy(from) {
+		return
+	}
+	if t.isMQTT() {
+		isFull := s == nil && len(t.byClientID) >= MaxSessions
+		if isFull || t.isApart(n.ClientID) || t.sessionFor(n.ClientID, n.Login, from) != s {
+			return
+		}
+	}
+	c := roaming.Claim{ClientID: n.ClientID, Login: n.Login}
+	t.adoptOffline(&claim{Claim: c, offers: []*offer{o}}, o)
+}
+
+// precedes reports whether the session knows of no connection after the one with a stamp.
+func (s *Session) precedes(stamp roaming.Stamp) bool {
+	return s.conn == nil && s.header.latest() <= stamp
+}
+
+// adoptOffline makes this broker's session the successor of latest, an offer of the claim.
+func (t *Table) adoptOffline(cl *claim, latest *offer) {
+	cl.Stamp = t.network.StampAfter(latest.Stamp)
+	s := t.byClientID[cl.ClientID]
+	if s != nil && s.header.Stamp < latest.Born { // a clean start has ended it
+		t.end(s)
+		s = nil
+	}
+	resumed := s != nil
+	if !resumed {
+		s = t.create(cl.ClientID)
+	}
+	s.header.User = latest.User
+	s.rights = nil
+	if s.jms != nil {
+		s.adoptSubscriber(cl, latest, resumed)
+	} else {
+		s.adoptDevice(cl, latest, resumed)
+	}
+	t.network.Flood(s.claim(), nil)
+}
+
+func (s *Session) adoptSubscriber(cl *claim, latest *offer, resumed bool) {
+	s.jms.claimedBy = 0
+	s.jms.owner = s.t.decodeOwner(latest.Owner)
+	cl.wanted = latest.Subscriptions[0]
+	s.succeed(cl, resumed)
+	if d := s.durable(s.jms.key.Name); d != nil {
+		d.ContinueOwner(s.jms.owner)
+		s.t.advertise(d.ConsumerInfo())
+	}
+}
+
+// adoptFrom continues the subscriptions of a neighbour that will not return with them.
+func (t *Table) adoptFrom(peer message.BrokerID) {
+	if !t.outlivesBrokers() || t.rt.Stopping() {
+		return
+	}
+	d := &t.directory
+	if p := d.peers[peer]; p != nil && p.Outdated && d.isAbsent(peer) &&
+		t.network.Directory().Peer(peer).Cause == network.LongAway {
+		d.forget(peer) // it has been heard of since its list, and serves its subscribers itself
+	}
+	d.reviewSoon(peer)
+	if !t.mayAdoptFrom(peer) {
+		return
+	}
+	var adopted []string
+	all := d.listingsOf(peer)
+	for _, listings := range bySession(all) {
+		listings = slices.DeleteFunc(listings, func(l *listing) bool {
+			return l.Subscribed == 0 || l.isBeingCopied() || !d.isKept(l)
+		})
+		if len(listings) == 0 || !t.adoptListings(listings) {
+			continue
+		}
+		for _, l := range listings {
+			adopted = append(adopted, d.subscriberOf(l).String())
+		}
+	}
+	d.feedGroups(all)
+	if len(adopted) > 0 {
+		t.rt.Emit(event.Event{Kind: event.PeerRetired, Peer: d.peer(peer).Name, Of: string(peer),
+			Count: int64(len(adopted)), Text: fmt.Sprintf("this broker continues %s that %s has had, such"+
+				" as %s", plural.Of(len(adopted), "durable subscription"), d.peer(peer).Name, adopted[0])})
+	}
+}
+
+// mayAdopt reports whether a subscription would be as safe on this broker as on another.
+func (t *Table) mayAdopt() bool { return t.rt.Persistent && !t.cfg.RejectsDurables }
+
+// mayAdoptFrom is false for a neighbour that has handed over. That has left no subscription behind,
+// so its listings are from before this broker's own absence.
+func (t *Table) mayAdoptFrom(peer message.BrokerID) bool {
+	return t.mayAdopt() && !t.network.Directory().HasHandedOver(peer)
+}
+
+// adoptListings copies the kept messages at once, because a broker that replaces the neighbour
+// would get them, and drop them. It reports whether the subscription had no successor.
+func (t *Table) adoptListings(listings []*listing) (adopted bool) {
+	l := listings[0]
+	o := t.keptOffer(listings, nil)
+	switch s := t.byClientID[l.ClientID]; {
+	case t.isOccupied(l.ClientID, l.Login):
+	case !l.Left && (s == nil || s.precedes(l.Stamp)):
+		c := roaming.Claim{ClientID: l.ClientID, Login: l.Login}
+		t.adoptOffline(&claim{Claim: c, kept: []*offer{o}}, o)
+		return true
+	case s != nil && !s.header.left():
+		s.acceptKept(o)
+	case s != nil && s.header.Born > l.Stamp:
+		t.directory.dropEnded(new(s.claim()), roaming.Route{})
+	case s != nil && s.jms != nil && s.header.Stamp > l.Stamp && !s.hasDefinitionOf(o):
+		t.directory.setTaken(l) // the client has replaced that subscription
+	default:
+		s = t.standIn(listings, l.Stamp+1)
+		s.copyKept(listings)
+		t.network.Flood(s.claim(), nil) // the successor answers, and pulls again
+	}
+	return false
+}
+
+func (s *Session) hasDefinitionOf(o *offer) bool {
+	return s.currentDefinition() == definitionOf(o.Subscriptions[0])
+}
+
+// forgetRetired removes what is left of a retired neighbour whose subscriptions have been adopted.
+func (d *directory) forgetRetired(peer message.BrokerID) {
+	for _, kept := range d.peers[peer].spare {
+		if !kept.IsUnneeded() || kept.InUse() || len(kept.Metadata.Ways) > 0 {
+			continue
+		}
+		if kept.Size() == 0 {
+			kept.Delete()
+		} else { // it is still dropping them
+			d.t.rt.After(drainPoll, func() { d.reviewLater(peer) })
+		}
+	}
+	for _, l := range d.listingsOf(peer) {
+		isStillKept := slices.ContainsFunc(d.keptFor(l), func(x *dest.Durable) bool {
+			return x.Metadata.Peer == peer
+		})
+		awaitsAdoption := !l.Taken && l.Subscribed != 0 && len(d.keptFor(l)) > 0 && d.t.mayAdoptFrom(peer)
+		if !awaitsAdoption && !isStillKept {
+			d.remove(l)
+		}
+	}
+}

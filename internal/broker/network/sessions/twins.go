@@ -1,0 +1,136 @@
+package sessions
+
+import (
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/domain/message"
+)
+
+// Two devices that share a client id and a login are twins. One device on a bad network looks the
+// same, except that its old connections are dead. So a suspicion only starts a probe: a PUBREL,
+// which every client answers. An answer proves that the old connection is alive although a newer
+// one exists.
+
+const (
+	// Twins are suspected when two brokers take a client id from each other's open connection
+	// suspectRounds times in a row, each within roundTime. Released brokers take a streak of 6 for
+	// proof. They never see one, because a probe ends the streak.
+	suspectRounds = 5
+	roundTime     = time.Minute
+	// They are also suspected when a packet arrives this long after a newer connection has opened.
+	twinMargin = 5 * time.Second
+	// apartTime is how long the sessions of twins stay where they are.
+	apartTime = 24 * time.Hour
+	// maxTwins limits Table.twins.
+	maxTwins = 100_000
+)
+
+// takeoverStreak counts the takeovers in a row between this broker and one rival.
+type takeoverStreak struct {
+	rival  message.BrokerID
+	rounds int
+}
+
+// probe asks whether a connection is alive.
+type probe struct {
+	id      uint16
+	timer   loop.Timer // nil once the probe has ended
+	waiting []func()   // the claims that have raised the suspicion
+}
+
+// suspectsTwin reports whether a claim may be that of another device.
+func (s *Session) suspectsTwin(c *roaming.Claim, from roaming.Route) bool {
+	probed := s.probe != nil && s.probe.timer == nil
+	switch {
+	case s.conn == nil || c.Stamp <= s.header.Stamp || probed:
+		return false
+	case c.State == roaming.Connected:
+		silence := s.t.rt.Mono() - s.heard
+		return silence+twinMargin < c.Age
+	}
+	return c.State == roaming.Connecting && s.nextRound(from) >= suspectRounds
+}
+
+// nextRound returns the number that a takeover by another broker would have in a streak, or 0.
+func (s *Session) nextRound(by roaming.Route) int {
+	switch {
+	case s.conn == nil || s.probe != nil || s.t.rt.Mono()-s.since > roundTime:
+		return 0
+	case s.streak.rival == by.Broker():
+		return s.streak.rounds + 1
+	}
+	return 1
+}
+
+// probeForTwin probes the connection, and then handles a claim again.
+func (s *Session) probeForTwin(c *roaming.Claim, from roaming.Route, answered func()) {
+	if s.probe == nil {
+		s.startProbe(c)
+	}
+	s.probe.waiting = append(s.probe.waiting, func() {
+		if s.t.isApart(c.ClientID) {
+			s.send(from, note{Apart: true})
+		}
+		s.t.Claimed(c, from, answered)
+	})
+}
+
+func (s *Session) startProbe(c *roaming.Claim) {
+	p := &probe{id: s.lastID + 1<<15} // far from the ids that are assigned meanwhile
+	for p.id == 0 || s.InFlight(p.id) {
+		p.id++
+	}
+	wait := twinMargin
+	if c.State == roaming.Connecting {
+		wait = roaming.EchoTimeout / 2 // the other half is for the offer
+	}
+	p.timer = s.t.rt.After(wait, p.end)
+	s.probe = p
+	s.front.Probe(p.id)
+}
+
+func (p *probe) end() {
+	loop.Stop(&p.timer)
+	for _, handle := range p.waiting {
+		handle()
+	}
+	p.waiting = nil
+}
+
+// Completed handles a PUBCOMP that belongs to no delivery.
+func (s *Session) Completed(id uint16) {
+	p := s.probe
+	if p == nil || p.timer == nil || p.id != id {
+		return
+	}
+	loop.Stop(&p.timer)
+	s.t.setApart(s.header.ClientID)
+	s.t.rt.Soon(p.end)
+}
+
+func (t *Table) isApart(clientID string) bool {
+	until := t.twins[clientID]
+	if s := t.byClientID[clientID]; s != nil {
+		until = max(until, s.header.ApartUntil)
+	}
+	return until != 0 && t.rt.Wall() < until
+}
+
+// setApart leaves the sessions of a client id where they are, for apartTime.
+func (t *Table) setApart(clientID string) {
+	if len(t.twins) >= maxTwins {
+		clear(t.twins)
+	}
+	t.twins[clientID] = t.rt.Wall() + apartTime.Milliseconds()
+	if s := t.byClientID[clientID]; s != nil {
+		s.header.ApartUntil = t.twins[clientID]
+		s.put("", &s.header)
+	}
+	t.rt.Report(event.Event{Kind: event.PeerWarning, Reason: message.LinkStolen, Of: clientID,
+		Text: "MQTT client id " + clientID + " seems to belong to different devices on this broker and" +
+			" on another, so for a day its session follows neither; give each device its own id, or set" +
+			` followDevices="false" on the network connector`})
+}

@@ -1,0 +1,138 @@
+package sessions
+
+import (
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/recovery"
+	"hopwire/internal/domain/message"
+)
+
+// willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
+const willDivisor = 4
+
+// wills is what a Table knows of all wills.
+type wills struct {
+	delayedBytes int64 // total size of the wills whose delay is running
+
+	deps     WillDeps
+	restored map[string][]*restoredWill // by client id
+}
+
+// Will is the message that is published when a connection ends without a DISCONNECT.
+type Will struct {
+	// Message must already have an id. Its Timestamp and Expiration are shifted to the time at which
+	// the will is published.
+	Message *message.Message
+	Delay   time.Duration
+}
+
+// WillSender publishes a will with the rights of its connection. It calls settled in the write
+// group that stores the message, or when the message is refused.
+type WillSender = func(m *message.Message, settled func())
+
+type pendingWill struct {
+	*Will
+	send  WillSender
+	as    *message.Principal // of its connection, while that is open
+	key   string             // of its record; "" if it has none
+	timer loop.Timer
+	bytes int64 // the amount added to wills.delayedBytes
+}
+
+// settleWill ends the will of the last connection of a session that c resumes.
+func (s *Session) settleWill(c *conn.Conn) {
+	if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Rights.User()) {
+		s.publishWill() // before anything that the new connection publishes
+	}
+	s.DropWill()
+}
+
+// setWill is called for each connection, once it has its stamp and expiry. w may be nil.
+func (s *Session) setWill(w *Will, send WillSender) {
+	s.t.settleRestoredWills(s.header.ClientID, s.conn.Principal.User, w)
+	if w != nil {
+		s.will = &pendingWill{Will: w, send: send, as: &s.conn.Principal}
+		s.storeWill()
+	}
+}
+
+// startWillDelay is called when the connection has closed.
+func (s *Session) startWillDelay() {
+	w := s.will
+	if w == nil {
+		return
+	}
+	if !s.t.rt.Stopping() {
+		s.t.limitDelay(w)
+	}
+	if w.Delay > 0 {
+		s.storeWill() // with the time from which the delay runs
+	}
+	w.as = nil
+	w.timer = s.t.rt.After(w.Delay, s.publishWill)
+}
+
+// DropWill discards the will, as a DISCONNECT does.
+func (s *Session) DropWill() {
+	if w := s.takeWill(); w != nil {
+		s.t.deleteWill(w.key)
+	}
+}
+
+// takeWill removes the will from the session, but not from the store. It returns nil if there is
+// none.
+func (s *Session) takeWill() *pendingWill {
+	w := s.will
+	if w != nil {
+		loop.Stop(&w.timer)
+		s.t.wills.delayedBytes -= w.bytes
+		s.will = nil
+	}
+	return w
+}
+
+func (s *Session) publishWill() {
+	t, w := s.t, s.takeWill()
+	if w == nil || t.rt.Stopping() { // the next run finds its record
+		return
+	}
+	m := t.dateWill(w.Message)
+	if t.network.Joined() && s.roams() {
+		markWill(m, s.claim(), t.rt.Mono()-s.heard)
+	}
+	w.send(m, func() { t.deleteWill(w.key) })
+}
+
+// dateWill returns a will's message as it is published now. The store may be reading the original.
+func (t *Table) dateWill(will *message.Message) *message.Message {
+	m := will.Clone()
+	if m.Expiration != 0 {
+		m.Expiration += t.rt.Wall() - m.Timestamp
+	}
+	m.Timestamp = t.rt.Wall()
+	return m
+}
+
+// markWill prepares a will for a network. silence is the time since the client was last heard.
+func markWill(m *message.Message, of roaming.Claim, silence time.Duration) {
+	roaming.Mark(m, of, true)
+	if recovery.Marked(m) { // so that it loses against what a successor has retained since
+		m.Arrival = -silence.Microseconds()
+	}
+}
+
+// limitDelay adds a delayed will to their total. A will that would exceed the limit loses its
+// delay, because a client could otherwise fill the memory by connecting with many client ids.
+func (t *Table) limitDelay(w *pendingWill) {
+	size, limit := w.Message.Size(), t.dests.Memory.Limit()
+	if limit > 0 && t.wills.delayedBytes+size > limit/willDivisor {
+		w.Delay = 0
+	}
+	if w.Delay > 0 {
+		w.bytes = size
+		t.wills.delayedBytes += size
+	}
+}

@@ -1,0 +1,401 @@
+package sharing
+
+import (
+	"encoding/json"
+	"slices"
+	"unicode/utf8"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/domain/selector"
+	"hopwire/internal/store"
+)
+
+// The side of a link that forwards messages sends the first three commands, and gets the others.
+const (
+	// kindHello has roleSpoke, or roleOther, which asks for every group. A spoke too hears of every
+	// group of JMS, because its clients may unsubscribe or replace any.
+	kindHello = "share-hello"
+	// kindAsk has the name of a group. It is answered with an offer, even an empty one, and asks for
+	// all later changes until kindForget.
+	kindAsk    = "share-ask"
+	kindForget = "share-forget"
+	// kindOffer has an offerCommand, which replaces the last one for its group.
+	kindOffer = "share-offer"
+	// kindEnd has an endCommand.
+	kindEnd = "share-end"
+
+	roleSpoke, roleOther = "spoke", "other"
+)
+
+// Limits of what a peer may send.
+const (
+	maxGroupsPerLink = 10_000
+	maxNameBytes     = 4096
+	// maxOfferBytes fits a ControlCommand whatever its characters. The farthest routes are left out.
+	maxOfferBytes = 40_000
+)
+
+type offerCommand struct {
+	Group    string            `json:"group"`
+	Topic    string            `json:"topic,omitempty"`
+	Selector string            `json:"selector,omitempty"`
+	Routes   []json.RawMessage `json:"routes,omitempty"`
+}
+
+// link is a channel to a peer that is not a static bridge.
+type link struct {
+	*channels.Link
+	asked   int // the number of groups of which it is an asker
+	offered int // the number of groups for which it has an offer
+	// hasSpoken means that the peer has sent a command of this package, and so has accepted the link.
+	hasSpoken bool
+
+	batches []*batch // not sent yet
+	settle  string   // the number of the peer's kindSettle that waits for the store
+}
+
+// findLink returns the oldest link that matches, or nil.
+func (t *Table) findLink(match func(*link) bool) *link {
+	for _, c := range t.Channels.All() {
+		if l := t.links[c]; l != nil && match(l) {
+			return l
+		}
+	}
+	return nil
+}
+
+// understands reports whether the peer accepts commands about a group. Any other would make it
+// close the link.
+func (l *link) understands(group string) bool {
+	isJMS := network.JMSSubscriptionOf(group) != ""
+	return validName(group) && (!isJMS || l.Level >= network.JMSGroupLevel)
+}
+
+func (t *Table) listenToLinks() {
+	t.Channels.Opened.Add(t.linkOpened)
+	t.Channels.Closed.Add(t.linkClosed)
+	handle := func(kind string, h func(*link, string) bool) {
+		t.Channels.Handle(kind, func(from *channels.Link, body string) bool {
+			l := t.links[from]
+			if l == nil { // a static bridge
+				return true
+			}
+			l.hasSpoken = true
+			return len(body) <= maxOfferBytes && h(l, body)
+		})
+	}
+	handle(kindHello, t.onHello)
+	handle(kindAsk, t.onAsk)
+	handle(kindForget, t.onForget)
+	handle(kindOffer, t.onOffer)
+	handle(kindEnd, t.onEnd)
+	handle(kindQuery, t.onQuery)
+	handle(kindConsumed, func(l *link, body string) bool { return t.onReply(l, body, true) })
+	handle(kindReturned, func(l *link, body string) bool { return t.onReply(l, body, false) })
+	handle(kindSettle, t.onSettle)
+	handle(kindSettled, t.onSettled)
+}
+
+// notePeer tells the first peer when the broker gets a second one.
+func (t *Table) notePeer(id message.BrokerID) {
+	if t.Channels.NoteGroupPeer(id) {
+		t.sendToFeeders(kindHello, roleOther)
+	}
+}
+
+// sendToFeeders sends a command on each link over which this broker forwards.
+func (t *Table) sendToFeeders(kind, body string) {
+	for _, c := range t.Channels.All() {
+		if l := t.links[c]; l != nil && l.Forwards && (kind == kindHello || l.understands(body)) {
+			c.Send(kind, body)
+		}
+	}
+}
+
+// askAgain makes the peers repeat their offers for the group.
+func (g *group) askAgain() { g.t.sendToFeeders(kindAsk, g.name) }
+
+func (t *Table) linkOpened(c *channels.Link) {
+	if c.Terms.StaticBridge {
+		return
+	}
+	t.notePeer(c.Peer)
+	l := &link{Link: c}
+	t.links[c] = l
+	if c.Receives {
+		t.doubtAnswers(c.Peer) // it may replace a link whose end has gone unnoticed here
+	}
+	if !c.Forwards {
+		return
+	}
+	if t.Channels.NeedsAllGroups() {
+		c.Send(kindHello, roleOther)
+	} else {
+		c.Send(kindHello, roleSpoke)
+	}
+	// Only an answer shows that a group has ended while the link was down.
+	fromPeer := func(o *offer) bool { return o.PeerName == c.PeerName }
+	for _, g := range t.groups {
+		if g.sub == nil || !l.understands(g.name) {
+			continue
+		}
+		g.askReturningPeer(l)
+		if g.needsAsking() || slices.ContainsFunc(g.offers, fromPeer) {
+			c.Send(kindAsk, g.name)
+		}
+	}
+}
+
+func (t *Table) linkClosed(c *channels.Link) {
+	l := t.links[c]
+	if l == nil {
+		return
+	}
+	delete(t.links, c)
+	if !t.Channels.HasDynamic(c.Peer) {
+		delete(t.spokes, c.Peer)
+	}
+	if c.Receives {
+		t.doubtAnswers(c.Peer)
+	}
+	lists.Remove(&t.greeted, l)
+	lists.Remove(&t.askAll, l)
+	for _, g := range slices.Clone(t.groups) {
+		delete(g.offered, l)
+		lists.Remove(&g.askers, l)
+		g.abandonLoans(l)
+		for _, o := range g.offers {
+			if o.link == l {
+				o.link = nil
+				g.updateSoon()
+			}
+		}
+		g.dropIfUnused()
+	}
+}
+
+func validName(group string) bool {
+	return len(group) <= maxNameBytes && utf8.ValidString(group) &&
+		network.IsGroup(network.DurableKey{ClientID: message.SharedClientID, Name: group})
+}
+
+func (t *Table) onHello(l *link, role string) bool {
+	isSpoke := role == roleSpoke
+	if !l.Receives || (!isSpoke && role != roleOther) {
+		return false
+	}
+	if isSpoke {
+		t.spokes[l.Peer] = true
+	} else {
+		delete(t.spokes, l.Peer)
+	}
+	// A spoke that gets a second peer greets again.
+	isNew := !slices.Contains(t.greeted, l)
+	if isNew {
+		t.greeted = append(t.greeted, l)
+	}
+	wantsAll := !isSpoke && !slices.Contains(t.askAll, l)
+	if wantsAll {
+		t.askAll = append(t.askAll, l)
+	}
+	for _, g := range t.groups {
+		switch {
+		case wantsAll:
+			g.sendOffer(l, new(g.outlook()), false)
+		case isNew && g.jms != "":
+			g.answer(l)
+		}
+	}
+	return true
+}
+
+func (t *Table) onAsk(l *link, name string) bool {
+	if !l.Receives || !validName(name) {
+		return false
+	}
+	g := t.group(name)
+	defer g.dropIfUnused()
+	hearsOfIt := g.jms != "" || slices.Contains(t.askAll, l) || slices.Contains(g.askers, l)
+	if !hearsOfIt {
+		if l.asked == maxGroupsPerLink {
+			return false
+		}
+		l.asked++
+		g.askers = append(g.askers, l)
+	}
+	g.answer(l)
+	return true
+}
+
+// answer sends the group's offer on a link, even if it is empty or unchanged.
+func (g *group) answer(l *link) {
+	if len(g.routes) <= manyRoutes {
+		g.sendOffer(l, new(g.outlook()), true)
+		return
+	}
+	// A hub answers its spokes together. No offer has this text, so the next update sends one.
+	g.offered[l] = "?"
+	g.updateSoon()
+}
+
+// manyRoutes is the number of routes above which a question waits for the group's next update.
+const manyRoutes = 16
+
+func (t *Table) onForget(l *link, name string) bool {
+	if g := t.byName[name]; g != nil && slices.Contains(g.askers, l) {
+		l.asked--
+		lists.Remove(&g.askers, l)
+		delete(g.offered, l)
+		g.dropIfUnused()
+	}
+	return true
+}
+
+// sendChangedOffers informs the peers that hear of the group.
+func (g *group) sendChangedOffers() {
+	audience := g.t.greeted
+	if g.jms == "" {
+		audience = slices.Concat(g.t.askAll, g.askers)
+	}
+	if len(audience) == 0 {
+		return
+	}
+	o := g.outlook()
+	for _, l := range audience {
+		g.sendOffer(l, &o, false)
+	}
+}
+
+// isVisibleOn reports whether a peer may hear of the group: its user may read the advisories of the
+// group's consumers, and send the group's messages.
+func (g *group) isVisibleOn(l *link) bool {
+	if g.sub == nil || l.Terms.Excluded.Covers(g.topic()) {
+		return false
+	}
+	return l.Rights.Has(access.Write, g.topic()) &&
+		l.Rights.Has(access.Read, dest.ConsumerAdvisory(g.topic()))
+}
+
+// sendOffer sends an offer if it has changed, or always.
+func (g *group) sendOffer(l *link, o *outlook, always bool) {
+	if !l.understands(g.name) {
+		return
+	}
+	last, text := g.offered[l], g.offerFor(l, o)
+	changed := text != last
+	if text == "" {
+		delete(g.offered, l)
+		text = string(encode(offerCommand{Group: g.name}))
+	} else {
+		g.offered[l] = text
+	}
+	if always || changed {
+		l.Send(kindOffer, text)
+	}
+}
+
+// offerFor returns the text of the offer on a link, or "" if that has no route.
+func (g *group) offerFor(l *link, o *outlook) string {
+	if !g.isVisibleOn(l) {
+		return ""
+	}
+	c := offerCommand{Group: g.name, Topic: g.topic().Name, Selector: g.sub.Dest.Record.Selector}
+	size := len(encode(c)) + len(`,"routes":[]`)
+	for _, r := range o.routesFor(l.Peer, g.t.spokes[l.Peer]) {
+		text := encode(r)
+		size += len(text) + 1
+		if size > maxOfferBytes {
+			break
+		}
+		c.Routes = append(c.Routes, text)
+	}
+	if len(c.Routes) == 0 {
+		return ""
+	}
+	return string(encode(c))
+}
+
+type encodable interface {
+	offerCommand | endCommand | keysCommand | route | record | consumedRecord
+}
+
+func encode[T encodable](v T) []byte {
+	text, _ := json.Marshal(v) // strings and numbers cannot fail
+	return text
+}
+
+func (t *Table) onOffer(l *link, body string) bool {
+	var c offerCommand
+	if !l.Forwards || json.Unmarshal([]byte(body), &c) != nil || !validName(c.Group) {
+		return false
+	}
+	routes, valid := l.admitAll(&c, t.Runtime.ID)
+	if !valid {
+		return false
+	}
+	g := t.group(c.Group)
+	defer g.dropIfUnused()
+	if g.sub == nil {
+		if len(routes) == 0 {
+			return true
+		}
+		if l.offered >= maxGroupsPerLink {
+			return false
+		}
+		if !g.createFor(&c) {
+			return true
+		}
+	}
+	// In MQTT, one name has two topics if only one of the brokers makes them virtual. These are
+	// different groups.
+	if g.topic() != topicNamed(c.Topic) || g.sub.Dest.Record.Selector != c.Selector {
+		routes = nil
+	}
+	g.setOffer(l, routes)
+	g.changed()
+	return true
+}
+
+// admitAll returns the routes of an offer that the link may carry.
+func (l *link) admitAll(c *offerCommand, here message.BrokerID) (routes []route, valid bool) {
+	if len(c.Routes) == 0 {
+		return nil, true
+	}
+	topic := topicNamed(c.Topic)
+	if dest.CheckName(topic) != nil || topic.IsComposite() || topic.IsAdvisory() {
+		return nil, false
+	}
+	// A peer must not give a group of JMS a selector that its members have not asked for.
+	id := network.JMSSubscriptionOf(c.Group)
+	if id != "" && c.Group != id.GroupName(topic, c.Selector) {
+		return nil, false
+	}
+	for _, text := range c.Routes {
+		var offered route
+		if json.Unmarshal(text, &offered) != nil || !offered.valid(l.Peer) {
+			return nil, false
+		}
+		if r, ok := l.admit(offered, topic, here); ok && l.Lender.Follows(topic) {
+			routes = append(routes, r)
+		}
+	}
+	return routes, id != "" || c.Selector == ""
+}
+
+// createFor creates the subscription for members elsewhere. It fails if only a later release can
+// parse the selector. The messages then take the network durable subscription to that broker.
+func (g *group) createFor(c *offerCommand) bool {
+	sel, err := selector.Parse(c.Selector)
+	if err != nil {
+		return false
+	}
+	record := store.Subscription{ClientID: message.SharedClientID, Name: g.name, Selector: c.Selector}
+	g.adopt(g.t.Dests.CreateSelective(topicNamed(c.Topic), record, sel))
+	g.setRemote(true)
+	return true
+}
