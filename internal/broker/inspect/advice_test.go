@@ -35,3 +35,15 @@ func TestMemoryFixNamesLimitThatIsReached(t *testing.T) {
 		t.Errorf("at the policy's limit, the fix is: %s", got)
 	}
 }
+
+func TestAMovedNameIsRemovableOnlyIfItIsTheSubscriptionItself(t *testing.T) {
+	sub := &dest.Durable{}
+	sub.Key.Name = "MOVED:1:dev1/#"
+	if got, want := offlineFix(sub), "the device's own subscription"; !strings.Contains(got, want) {
+		t.Errorf("fix = %q, want %q in it", got, want)
+	}
+	sub.IsPart = true
+	if got := offlineFix(sub); strings.Contains(got, "remove-durable") {
+		t.Errorf("fix for a part = %q, want no remove-durable", got)
+	}
+}

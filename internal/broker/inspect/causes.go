@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // This file has the causes that no dispatch decision shows, because they lie in the past, in
@@ -210,6 +211,12 @@ func offlineFix(sub *dest.Durable) string {
 	if sub.Elsewhere {
 		return "connect a member of the shared subscription, here or on a bridged broker (if it is gone" +
 			" for good, hopwire remove-durable " + arguments + " on each broker deletes it with its" +
+			" messages)"
+	}
+	if strings.HasPrefix(sub.Key.Name, network.PartPrefix) {
+		// An MQTT subscription keeps this name if its usual one was in use during a move.
+		return "reconnect the device; despite its name, this is the device's own subscription (only if" +
+			" the device is gone for good, hopwire remove-durable " + arguments + " deletes it with its" +
 			" messages)"
 	}
 	return "reconnect the durable subscriber (if it is gone for good, hopwire remove-durable " +
