@@ -40,7 +40,9 @@ func (sp *spokeTable) readSpokes(st store.Store) {
 
 // onBridgeEvent logs an event, and notices the end of a peer's duplex bridge.
 func (b *Broker) onBridgeEvent(e bridge.Event) {
-	b.events.Bridge(e)
+	if logged, ok := withoutNeedlessAdvice(b.config, e); ok {
+		b.events.Bridge(logged)
+	}
 	if h := e.Ended; h != nil {
 		b.spokeLeft(spokes.Spoke{Name: h.LastPeerName, ID: h.LastPeer, Hopwire: h.LastPeerHopwire,
 			Connector: e.Connector, ClientID: h.LocalClientID})

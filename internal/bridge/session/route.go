@@ -191,11 +191,14 @@ func (d *demandSub) notChosenReason() message.Reason {
 	return message.OtherRoute
 }
 
+// RoutingAdvice ends the text of the event for a link that starts to run with routing.
+const RoutingAdvice = "no networkTTL is set and the peer is a Hopwire broker, so messages reach" +
+	` consumers at any distance; set networkTTL="1" to limit them to one hop, as in ActiveMQ`
+
 // RoutingNote returns a note for ActiveMQ users that the link uses routing, or "" if it does not.
 func (s *Session) RoutingNote() string {
 	if !s.table.Routed {
 		return ""
 	}
-	return "no networkTTL is set and the peer is a Hopwire broker, so messages reach consumers at" +
-		` any distance; set networkTTL="1" to limit them to one hop, as in ActiveMQ`
+	return RoutingAdvice
 }
