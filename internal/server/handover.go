@@ -34,8 +34,8 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 		return fmt.Errorf("%w: %s: deleteAllMessagesOnStartup would delete the messages; remove it",
 			ErrRefused, c.Pos)
 	case len(c.Networks) == 0:
-		return fmt.Errorf("%w: %s: broker %s has no network connector, so it has no peer; start it and"+
-			" use hopwire drain", ErrRefused, c.Pos, c.Name)
+		return fmt.Errorf("%w: %s: broker %s dials no peer; put a peer's address into host.peers (or"+
+			" add a networkConnector), and run this again", ErrRefused, c.Pos, c.Name)
 	}
 	c.Transports = slices.DeleteFunc(c.Transports, func(t *config.Transport) bool {
 		return !slices.Contains(connectors, t.Name)

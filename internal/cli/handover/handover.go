@@ -156,7 +156,7 @@ func (h *handOver) describeWait(left, awaited []string) string {
 	case h.failure != "":
 		return "trying again: " + h.failure
 	case len(left) > 1:
-		return fmt.Sprintf("waiting for %s, and %d more", left[0], len(left)-1)
+		return fmt.Sprintf("waiting for %d items in the store; the first is %s", len(left), left[0])
 	case len(left) == 1:
 		return "waiting for " + left[0]
 	case len(awaited) > 0:
@@ -334,6 +334,11 @@ func (h *handOver) report(status *manage.Status) error {
 	}
 	if h.failure != "" {
 		terminal.Fprintf(h.out, "  cause   %s\n", h.failure)
+	}
+	hasJobs := func(d manage.Destination) bool { return d.Scheduled > 0 }
+	if slices.ContainsFunc(status.Destinations, hasJobs) {
+		terminal.Fprintln(h.out, "  cause   scheduled messages do not move, so each job must be due or"+
+			" removed first; start the broker, and use hopwire list jobs and hopwire remove-job")
 	}
 	return fmt.Errorf("the store of broker %s is not empty; keep it, and start the broker or repeat"+
 		" the hand-over", status.Broker)
