@@ -35,6 +35,9 @@ func TestADeadPeerIsRetiredAndALinkedOneIsNot(t *testing.T) {
 	const waiting = `broker b is away.* 3 messages for its durable subscribers.*hopwire retire b`
 	eventually(t, waiting, "explain", "-b", "a")
 	eventually(t, waiting, "explain", "-b", "a", "topic://T")
+	expect(t, exitDone, `is healthy`, "health", "-b", "a") // it is b that dials
+	expect(t, exitFailed, `critical: [^\n]*\n[^\n]*if b is gone for good, run hopwire retire b`,
+		"health", "--strict", "-b", "a")
 	expect(t, exitUsage, `retire broker b on all brokers: nothing was changed`, "retire", "b")
 	expect(t, exitDone, `broker a has retired b.*3 messages on a for its durable subscribers: kept`,
 		"retire", "-f", "b")
@@ -58,6 +61,7 @@ func TestABrokerThatHasHandedOverIsRetired(t *testing.T) {
 	expect(t, exitDone, `1 moved to a.*handed over 1 durable subscription\n.*peers will retire it`,
 		"hand-over", file)
 	eventually(t, `\n  b +retired .*handed over`, "peers", "-b", a.Name())
+	eventually(t, `waits because there is no consumer`, "explain", "-b", a.Name(), "Q")
 }
 
 func TestAConnectorThatDialsARetiredBrokerIsPointedOut(t *testing.T) {
@@ -66,11 +70,21 @@ func TestAConnectorThatDialsARetiredBrokerIsPointedOut(t *testing.T) {
 	sendTo(t, b.URL(), "Q")
 	a.Stop()
 	eventually(t, `\n  a +away`, "peers", "-b", "b")
+	eventually(t, `if a is gone for good, run hopwire retire a`, "explain", "-b", "b")
 	expect(t, exitDone, `has retired a`, "retire", "-f", "a")
 	const advice = `broker a is retired; .*host\.peers`
 	eventually(t, advice, "explain", "-b", "b")
+	eventually(t, `waits because there is no consumer`, "explain", "-b", "b", "Q")
 	b.Stop()
 	b.Restart()
 	eventually(t, advice, "explain", "-b", "b", "Q")
 	expect(t, exitFailed, advice, "health", "-b", "b")
+}
+
+func TestAHandOverWithoutAConnectorSaysWhereToAddAPeer(t *testing.T) {
+	t.Parallel()
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true})
+	a.Stop()
+	expect(t, exitUsage, `broker a dials no peer; .*host\.peers`, "hand-over",
+		filepath.Join(a.Dir(), "activemq.xml"))
 }

@@ -255,6 +255,9 @@ type Bridge struct {
 	LoginRefused bool `json:"loginRefused,omitempty"`
 	// RetiredPeer names a retired broker that the connector may be dialling in vain.
 	RetiredPeer string `json:"retiredPeer,omitempty"`
+	// PeerIsAway means that the last peer is a Hopwire broker which has no link and can be retired.
+	// Only the broker's own findings need it.
+	PeerIsAway bool `json:"-"`
 }
 
 // Incoming is a one-way bridge from a peer to this broker.

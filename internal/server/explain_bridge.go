@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 )
 
@@ -25,6 +26,10 @@ func (mg *management) explainBridges(name message.Destination,
 	add := func(which string, r message.Reason, detail advice.Advice, st bridge.Status) {
 		if r == "" {
 			return
+		}
+		if r == message.BridgeDown && st.Accepted &&
+			mg.b.core.KnownPeer(st.LastPeer).Cause == network.Removed {
+			return // the connector has gone with its broker
 		}
 		if r == message.BridgeDown && last != "" && st.LocalClientID == last {
 			lastAt = len(out)

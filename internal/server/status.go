@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/netio/session"
@@ -39,6 +40,7 @@ func (mg *management) bridges() []manage.Bridge {
 	add := func(s bridge.Status, static []message.Destination) {
 		row := manage.FromBridge(s, mg.b.loop.Mono())
 		row.RetiredPeer = mg.retiredPeerOf(&s)
+		row.PeerIsAway = mg.b.core.KnownPeer(s.LastPeer).State == network.PeerAway
 		rows = append(rows, row)
 		exits = append(exits, peering.Exit{ClientID: s.LocalClientID, Peer: s.LastPeer,
 			Connector: s.Name, Static: static,

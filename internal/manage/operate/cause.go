@@ -460,6 +460,8 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 		return 4
 	case peer != nil && len(d.consuming) == 0:
 		return 0
+	case w.RetiredPeer != "" && w.RetiredPeer == w.Peer && len(d.consuming) == 0:
+		return 0 // no consumer will return there; without Peer, RetiredPeer is only a guess
 	case isListed(w) && w.State != "" && len(d.consuming) == 0:
 		return 0 // the bridge is down, which is all that keeps the peer from saying it has no consumer
 	case reason == message.OneWay:

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/bridge"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -168,6 +169,10 @@ func bridgeFinding(broker string, b *manage.Bridge) Finding {
 			RetiredPeer: b.RetiredPeer})
 		f.Text = joinClauses(text, ": ", why)
 		f.Fix = fix
+		mayBeDead := b.PeerIsAway && !b.LoginRefused && b.State != bridge.Stopped.String()
+		if mayBeDead {
+			f.Fix += "; if " + peer + " is gone for good, run hopwire retire " + advice.Argument(peer)
+		}
 		if b.Backlog > 0 {
 			f.Severity = manage.Critical
 		}
