@@ -244,13 +244,17 @@ From Hopwire into ActiveMQ it also moves durable subscriptions and scheduled mes
 are named. It first lists what must stay. Neither broker should have clients or bridges meanwhile.`,
 	"hand-over": `For a broker that leaves its network for good. Stop it first. This starts it
 without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
-forward what they keep for durable subscribers. With roamingClients, its durable subscriptions move
-to a peer. It then lists what stays in the store, and exits with 1 if there is anything. Otherwise
-the other brokers retire it. It is safe to run again with the same peer.`,
+forward what they keep for durable subscribers. With roamingClients, its durable subscriptions and
+MQTT sessions move to a peer. It then lists what stays in the store, and exits with 1 if there is
+anything. Otherwise the other brokers retire it. It is safe to run again with the same peer.
+
+Scheduled messages do not move. Before you stop the broker, wait until hopwire list jobs shows none,
+or schedule them again on another broker and delete them here with hopwire remove-job.`,
 	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
-has all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
-prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
-operator has stopped is not a problem, and neither is a slave whose master is selected too.
+has all bridges running that it dials, and keeps no orphaned subscription for a connected peer.
+Otherwise it prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge
+that an operator has stopped is not a problem, and neither is a slave whose master is selected too.
+If a bridge that the peer dials is down, only --strict fails, and only once messages wait for it.
 
 A slave of a replicated store is healthy while its group has a master. Members that are missing,
 full or behind are warnings, which do not change the exit code. So is a slow disk or database.
