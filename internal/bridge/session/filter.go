@@ -94,7 +94,7 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	if r := d.session.cannotCarry(m); r != "" {
 		return never(r, topic)
 	}
-	if dest.Kind == message.TempQueue && d.outOfReach(m) && d.hasRivalInReach(c) {
+	if dest.Kind == message.TempQueue && d.hasSaferRival(c) {
 		// The other subscription's paths can change without a new subscriber of the queue.
 		return message.RefusedUntil(message.OtherRoute, c.Now()+rivalCheck)
 	}
@@ -306,13 +306,20 @@ func (d *demandSub) outOfReach(m *message.Message) bool {
 	return true
 }
 
-// hasRivalInReach reports whether another subscription takes a message to a consumer within the
-// TTL. In a loop, the subscriptions of all paths would otherwise take turns. A temporary queue has
-// one consumer, so nothing is gained by a path that is too long.
-func (d *demandSub) hasRivalInReach(c network.Candidate) bool {
+// hasSaferRival reports whether another subscription takes a message to a consumer within the TTL,
+// which d may not. In a loop, the subscriptions of all paths would otherwise take turns. A
+// temporary queue has one consumer, so nothing is gained by a path that is too long.
+func (d *demandSub) hasSaferRival(c network.Candidate) bool {
+	isTooLong := d.outOfReach(c.Message())
+	// A connector further on may have a lower TTL than this one. A route has none.
+	mayBeTooLong := !d.described.Routed && len(d.Paths) > 0 && len(d.ShortestPath()) > 0
+	if !isTooLong && !mayBeTooLong {
+		return false
+	}
 	for _, s := range d.session.group.byDemand[d.Dest] {
 		for _, x := range s.table.OfDestination(d.Dest) {
-			if x.State != demand.Active || !x.HasConsumers() || x.outOfReach(c.Message()) {
+			isSafer := x.described.Routed || (isTooLong && !x.outOfReach(c.Message()))
+			if x.State != demand.Active || !x.HasConsumers() || !isSafer {
 				continue
 			}
 			if v := x.Decide(c); v.Outcome == message.Deliver || v.Wake != message.WakeNever {
