@@ -81,6 +81,8 @@ func (g *game) loseDisk(restored disk) {
 		wasLastThere := from.durable != "" && from.home == g.absent && !g.isConsumed(from)
 		if wasLastThere && (restored != nil || g.hasTTL) { // see lostDisk and restore
 			from.isUncertain = true
+		} else if wasLastThere {
+			from.home = "" // a neighbour adopts it
 		}
 	}
 }

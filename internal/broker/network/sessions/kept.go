@@ -120,9 +120,13 @@ func (t *Table) keptOffer(listings []*listing, wanted *Subscription) *offer {
 	if sub == nil {
 		return nil
 	}
-	return &offer{Stamp: l.Stamp, Taken: l.Left, Expiry: Never, User: l.User, Owner: l.Owner,
+	o := &offer{Stamp: l.Stamp, Taken: l.Left, Expiry: Never, User: l.User, Owner: l.Owner,
 		Subscriptions: []*Subscription{sub}, Sources: []source{l.source(t.rt.ID)}, Marks: true,
 		Lost: t.directory.sinceLost(l.peer)}
+	if !l.Forgotten {
+		o.For = l.peer
+	}
+	return o
 }
 
 // ownKeptOffers returns what this broker keeps for the session of a claim that it has made itself.

@@ -83,6 +83,8 @@ type offer struct {
 	Owner string `json:"owner,omitempty"`
 	// Lost is, in Kept, how long ago the subscription's broker can last have got a message.
 	Lost time.Duration `json:"lost,omitempty"`
+	// For is, in Kept of Subscribers, that broker. It is "" for one that has been restored.
+	For message.BrokerID `json:"for,omitempty"`
 	// Owners is Owner for each filter of an MQTT session.
 	Owners map[string]string `json:"owners,omitempty"`
 	// Offline is, in Yield, how much of Expiry has passed.

@@ -145,14 +145,19 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	// Each neighbour of an absent broker says when it has lost that.
 	var found *doubt
-	isTaken := latest.Taken // the latest known session has a successor
+	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
+	isTaken := latest.Taken    // the latest known session has a successor
 	for _, o := range cl.kept {
 		if o.Stamp <= latest.Stamp {
 			continue
 		}
 		found = cmp.Or(found, newDoubt())
 		found.lost = max(found.lost, now-o.Lost)
-		found.left = now
+		found.left = max(found.left, found.lost)
+		mayBeCutOff := o.For != "" && s.t.directory.isAbsent(o.For) && !s.t.directory.isGone(o.For)
+		if hasAsked && mayBeCutOff {
+			found.left = now
+		}
 		found.wasFed = latest.Taken
 		if o.Stamp > found.stamp {
 			found.stamp = o.Stamp
@@ -169,8 +174,7 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
-	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil)
-	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
+	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil && len(cl.kept) == 0)
 	if isUnknown || (hasAsked && s.hasSilentNeighbour(cl, latest.Stamp)) {
 		return &doubt{lost: now, left: now}
 	}
