@@ -18,7 +18,7 @@ const (
 	DiskLost          Allowance = "lost: it was on a lost disk, or in a restored backup"
 	LostByActiveMQ    Allowance = "lost: ActiveMQ deleted it or let it run out of hops"
 
-	Orphaned Allowance = "left over: its peer died before it had named a subscriber, or two disks did"
+	Orphaned Allowance = "left over: its peer died just after a change, or a second disk was lost"
 	CopyLeft Allowance = "left over: roamingClients was turned off beside a copy of its subscription"
 
 	ReleasedInDoubt  Allowance = "twice: inDoubtTimeout released it"
