@@ -174,7 +174,8 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		}
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
-	isUnknown := isTaken || (cl.doubt && copies == 0 && found == nil && len(cl.kept) == 0)
+	hasNoTrace := latest.Stamp == 0 && len(cl.kept) == 0
+	isUnknown := isTaken || (cl.doubt && hasNoTrace)
 	if isUnknown || (hasAsked && s.hasSilentNeighbour(cl, latest.Stamp)) {
 		return &doubt{lost: now, left: now}
 	}
