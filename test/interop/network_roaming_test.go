@@ -195,7 +195,7 @@ func TestABrokerThatStartsLosesNoPublication(t *testing.T) {
 	durable.Wait(10, wait.Timeout)
 }
 
-func TestTheRemovalOfAJobIsRefusedWhileItsBrokerIsAway(t *testing.T) {
+func TestTheRemovalOfAJobReachesItsBrokerWhenThatReturns(t *testing.T) {
 	a, b, _ := roamingPair(t)
 	d := jms.Start(t, jms.V5)
 	third := broker.Start(t, broker.Hopwire, broker.Options{Name: "c", Persistent: true,
@@ -203,9 +203,8 @@ func TestTheRemovalOfAJobIsRefusedWhileItsBrokerIsAway(t *testing.T) {
 			{Name: "cb", URI: broker.Static(b), Attributes: `duplex="true"`}}})
 	d.Connect(third.URL()).Consumer("queue://linked.c")
 	a.WaitConsumers("linked.c", 1, wait.Timeout)
-	schedule := func(at *broker.Broker) (jobID string) {
+	schedule := func(at *broker.Broker, queue string) (jobID string) {
 		// A repeating job's messages carry its id.
-		queue := "queue://jobs." + at.Name()
 		c := d.Connect(at.URL())
 		c.Put(jms.SendOptions{Dest: queue, Props: map[string]string{
 			"AMQ_SCHEDULED_DELAY": "long:1", "AMQ_SCHEDULED_PERIOD": "long:3600000",
@@ -218,21 +217,22 @@ func TestTheRemovalOfAJobIsRefusedWhileItsBrokerIsAway(t *testing.T) {
 				"AMQ_SCHEDULER_ACTION": "string:REMOVE", "scheduledJobId": "string:" + jobID}})
 		return err
 	}
-	onA, onThird := schedule(a), schedule(third)
+	onA := schedule(a, "queue://jobs.a")
+	near := schedule(third, "queue://jobs.removed.near")
+	far := schedule(third, "queue://jobs.removed.far")
+	schedule(third, "queue://jobs.kept")
 	third.Stop()
 	a.WaitConsumers("linked.c", 0, wait.Timeout)
 
-	if err := remove(b, onThird); err == nil || !strings.Contains(err.Error(), "broker c is away") {
-		t.Errorf("on its neighbour, the removal of c's job = %v, want a refusal", err)
-	}
-	if remove(a, onThird) == nil {
-		t.Error("two hops away, the removal of c's job is confirmed")
-	}
+	must.OK(t, remove(b, near))
+	must.OK(t, remove(a, far))
 	must.OK(t, remove(b, onA))
 
 	third.Restart()
-	wait.For(t, wait.Timeout, "the removal", func() (string, bool) {
-		err := remove(a, onThird)
-		return fmt.Sprint(err), err == nil
+	wait.For(t, wait.Timeout, "only the kept job on c", func() (string, bool) {
+		out, err := broker.Command(t, "list", "jobs", "--data-dir", third.Dir()).CombinedOutput()
+		jobs := string(out)
+		hasKept := err == nil && strings.Contains(jobs, "jobs.kept")
+		return fmt.Sprint(jobs, err), hasKept && !strings.Contains(jobs, "jobs.removed")
 	})
 }
