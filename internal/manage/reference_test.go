@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -296,11 +297,14 @@ func TestTheReferenceOfStatusExplainsEveryKeyAndNoOther(t *testing.T) {
 	for queue := []reflect.Type{reflect.TypeFor[Status]()}; len(queue) > 0; queue = queue[1:] {
 		object := queue[0]
 		texts := statusKeys[object.Name()]
-		if len(texts) != object.NumField() {
-			t.Errorf("%s has %d keys and %d descriptions", object.Name(), object.NumField(), len(texts))
+		fields := slices.DeleteFunc(slices.Collect(object.Fields()), func(f reflect.StructField) bool {
+			return f.Tag.Get("json") == "-" // it has no key
+		})
+		if len(texts) != len(fields) {
+			t.Errorf("%s has %d keys and %d descriptions", object.Name(), len(fields), len(texts))
 		}
 		fmt.Fprintf(&page, "\n## %s\n\n| Key | Type | Meaning |\n|---|---|---|\n", object.Name())
-		for f := range object.Fields() {
+		for _, f := range fields {
 			key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 			name, inner := jsonType(f.Type)
 			if inner != nil && !seen[inner] {
