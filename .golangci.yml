@@ -124,6 +124,7 @@ linters:
             "${config-path}/internal/broker/network/sessions/**",
             &broker-clients "${config-path}/internal/broker/{consumer,ingress,txn}/**"]
           deny: [{pkg: hopwire/internal/broker/advisory},
+            {pkg: hopwire/internal/broker/network/virtualqueues},
             {pkg: hopwire/internal/broker/network/peering}]
         broker-below-plugins:
           list-mode: lax

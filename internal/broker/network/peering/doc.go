@@ -17,7 +17,7 @@
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
 //	route_*.go        routing between Hopwire brokers: queues, message groups, durable topics
 //	temp*.go          temporary destinations of other brokers
-//	virtual_queues.go the queues of virtual topics, which with roamingClients exist on all brokers
+//	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for
 //	drain.go          queues that hopwire drain is filling
 //

@@ -75,7 +75,7 @@ type Deps struct {
 
 // Peering is the network state of one broker's core.
 type Peering struct {
-	virtualQueues *virtualQueues // nil without roamingClients
+	parts
 
 	// LinkChanged is notified when a link of one of this broker's bridges starts or stops.
 	LinkChanged core.Listeners[network.Event]
@@ -150,6 +150,7 @@ func New(d Deps, c Config) *Peering {
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
+	p.createParts(d)
 	p.inquiries.open = map[uint64]openInquiry{}
 	p.detours = map[message.BrokerID]*detour{}
 	d.Channels.Closed.Add(p.failInquiries)

@@ -1,4 +1,4 @@
-package peering
+package virtualqueues
 
 import (
 	"encoding/json"
@@ -9,26 +9,18 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/peers"
+	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store"
 )
-
-// A virtual topic feeds only the queues that exist on the publisher's broker. With roamingClients,
-// such a queue therefore exists on every broker, whether it has a consumer or not, and deleting it
-// on one deletes it on all.
-//
-// Neighbours tell each other the state of these queues when a link opens, and then each change.
-// The later state wins. A deleted queue's state is kept, or a broker that was away would bring the
-// queue back. A broker that still uses the queue answers a deletion with a later state of its own.
-//
-// A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, whichever
-// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones
-// that have changed last replace the others.
 
 const (
 	// virtualCommand has a virtualUpdate in JSON.
@@ -47,9 +39,10 @@ const (
 	useStep = 1000
 	// maxSentSelectors limits the bytes of a command with selectors, which is a string of OpenWire.
 	maxSentSelectors = 16 << 10
-	// A deletion waits for up to bridgeSteps times settleStep for the end of the queue's bridges. The
+	// A deletion waits for up to bridgeSteps times bridgeStep for the end of the queue's bridges. The
 	// news that its last consumer has closed may be taking a slower way.
-	bridgeSteps = int(2 * time.Second / settleStep)
+	bridgeSteps = int(2 * time.Second / bridgeStep)
+	bridgeStep  = time.Millisecond
 )
 
 // virtualQueue is the state of a virtual topic's queue in the network.
@@ -89,23 +82,56 @@ type virtualRecord struct {
 	virtualQueue
 }
 
-// virtualQueues has the states that a broker with roamingClients knows.
-type virtualQueues struct {
-	p      *Peering
+// Deps are the parts of the core that the Table uses.
+type Deps struct {
+	Runtime   *core.Runtime
+	Journal   *journal.Journal
+	Dests     *dest.Registry
+	Peers     *peers.Directory
+	Consumers *consumer.Manager
+	Ingress   *ingress.Ingress
+	Channels  *channels.Table
+	Clients   *roaming.Network
+}
+
+// Table has the states that a broker knows. It stays empty without roamingClients.
+type Table struct {
+	rt        *core.Runtime
+	journal   *journal.Journal
+	dests     *dest.Registry
+	peers     *peers.Directory
+	consumers *consumer.Manager
+	ingress   *ingress.Ingress
+	channels  *channels.Table
+	clients   *roaming.Network
+
 	byName map[string]virtualQueue
 	// applying is the queue that is being created or deleted for a peer.
 	applying message.Destination
 }
 
-// StartVirtualQueues is called when the destinations and the neighbours have been restored.
-func (p *Peering) StartVirtualQueues(records []store.Record) {
-	if !p.rt.Roaming {
+// New returns a Table that does nothing until Start.
+func New(d Deps) *Table {
+	return &Table{
+		rt:        d.Runtime,
+		journal:   d.Journal,
+		dests:     d.Dests,
+		peers:     d.Peers,
+		consumers: d.Consumers,
+		ingress:   d.Ingress,
+		channels:  d.Channels,
+		clients:   d.Clients,
+		byName:    map[string]virtualQueue{},
+	}
+}
+
+// Start is called when the destinations and the neighbours have been restored.
+func (v *Table) Start(records []store.Record) {
+	if !v.rt.Roaming {
 		return
 	}
-	v := &virtualQueues{p: p, byName: map[string]virtualQueue{}}
-	p.virtualQueues = v
 	v.restore(records)
-	for d := range p.dests.Named() {
+	for d := range v.dests.Named() {
 		if !v.covers(d.Name) {
 			continue
 		}
@@ -117,50 +143,49 @@ func (p *Peering) StartVirtualQueues(records []store.Record) {
 			v.change(virtualQueue{Name: d.Name.Name})
 		}
 	}
-	p.dests.Events.Created.Add(v.created)
-	p.dests.Events.Removed.Add(v.removed)
-	p.dests.Events.SelectorsCached.Add(v.selectorsCached)
-	p.consumers.Events.Opened.Add(v.used)
-	p.consumers.Events.Closed.Add(v.used)
-	p.channels.Opened.Add(v.sendAll)
-	p.channels.Handle(virtualCommand, v.onCommand)
-	p.dests.ShareVirtualQueues(v.isSharedWith)
+	v.dests.Events.Created.Add(v.created)
+	v.dests.Events.Removed.Add(v.removed)
+	v.dests.Events.SelectorsCached.Add(v.selectorsCached)
+	v.consumers.Events.Opened.Add(v.used)
+	v.consumers.Events.Closed.Add(v.used)
+	v.channels.Opened.Add(v.sendAll)
+	v.channels.Handle(virtualCommand, v.onCommand)
+	v.dests.ShareVirtualQueues(v.isSharedWith)
 }
 
 // isSharedWith reports whether a queue is advertised to a peer with roamingClients.
-func (v *virtualQueues) isSharedWith(peer message.BrokerID, name message.Destination) bool {
-	return v.p.clients.IsNeighbour(peer) &&
-		slices.ContainsFunc(v.p.channels.All(), func(l *channels.Link) bool {
+func (v *Table) isSharedWith(peer message.BrokerID, name message.Destination) bool {
+	return v.clients.IsNeighbour(peer) &&
+		slices.ContainsFunc(v.channels.All(), func(l *channels.Link) bool {
 			return l.Peer == peer && mayTell(l, name)
 		})
 }
 
-// CheckNotDeleted implements ingress.Peering. The message was under way when the queue was deleted.
-// It is refused and not dropped: the peer deletes it with its own queue, unless it has a later
-// state, which brings the queue back here.
-func (h Hooks) CheckNotDeleted(queue message.Destination, peer message.BrokerID) error {
-	v := h.p.virtualQueues
-	if v == nil || queue.Kind != message.Queue {
+// CheckNotDeleted returns an error for a peer's message that was under way when its queue was
+// deleted. It is refused and not dropped: the peer deletes it with its own queue, unless it has a
+// later state, which brings the queue back here.
+func (v *Table) CheckNotDeleted(queue message.Destination, peer message.BrokerID) error {
+	if queue.Kind != message.Queue {
 		return nil
 	}
 	state := v.byName[queue.Name]
-	if !state.Deleted || state.Inactive || h.p.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
+	if !state.Deleted || state.Inactive || v.dests.Exists(queue) || !v.isSharedWith(peer, queue) {
 		return nil
 	}
 	return &message.Throwable{Class: message.DestinationRemoved.Class(), Kind: message.IllegalState,
 		Message: queue.String() + " was deleted while the message was under way"}
 }
 
-func (v *virtualQueues) restore(records []store.Record) {
+func (v *Table) restore(records []store.Record) {
 	for _, r := range records {
 		if !strings.HasPrefix(r.Key, virtualPrefix) {
 			continue
 		}
 		q, readable := decodeVirtualQueue(r.Value)
-		expired := q.Deleted && q.Time < v.p.rt.Wall()-deletedFor
-		missing := !q.Deleted && !v.p.dests.Exists(q.destination())
+		expired := q.Deleted && q.Time < v.rt.Wall()-deletedFor
+		missing := !q.Deleted && !v.dests.Exists(q.destination())
 		if !readable || expired || missing {
-			v.p.journal.DeleteRecord(r.Key)
+			v.journal.DeleteRecord(r.Key)
 			continue
 		}
 		v.byName[q.Name] = q
@@ -174,25 +199,25 @@ func decodeVirtualQueue(value []byte) (q virtualQueue, readable bool) {
 }
 
 // covers reports whether a virtual topic of this broker feeds a queue of that name.
-func (v *virtualQueues) covers(name message.Destination) bool {
-	return name.Kind == message.Queue && v.p.dests.Virtual().Feeder(name) != nil
+func (v *Table) covers(name message.Destination) bool {
+	return name.Kind == message.Queue && v.dests.Virtual().Feeder(name) != nil
 }
 
-func (v *virtualQueues) created(d *dest.Destination) {
+func (v *Table) created(d *dest.Destination) {
 	if d.Name != v.applying && v.covers(d.Name) {
 		v.change(virtualQueue{Name: d.Name.Name})
 	}
 }
 
-func (v *virtualQueues) removed(d *dest.Destination) {
+func (v *Table) removed(d *dest.Destination) {
 	if d.Name == v.applying || !v.covers(d.Name) {
 		return
 	}
 	// An MQTT session deletes its queue also when it has only moved to another broker.
 	if d.RemovedFor == message.Unsubscribed {
 		delete(v.byName, d.Name.Name)
-		if v.p.rt.Persistent {
-			v.p.journal.DeleteRecord(virtualPrefix + d.Name.Name)
+		if v.rt.Persistent {
+			v.journal.DeleteRecord(virtualPrefix + d.Name.Name)
 		}
 		return
 	}
@@ -202,12 +227,12 @@ func (v *virtualQueues) removed(d *dest.Destination) {
 
 // used records a consumer while a neighbour is away. An earlier deletion over there must not take
 // the queue from an application that has asked for it since.
-func (v *virtualQueues) used(c *consumer.Consumer) {
+func (v *Table) used(c *consumer.Consumer) {
 	for _, name := range c.Members() {
-		if !v.covers(name) || !v.p.dests.Exists(name) || !v.p.peers.AnyAway() {
+		if !v.covers(name) || !v.dests.Exists(name) || !v.peers.AnyAway() {
 			continue
 		}
-		if v.p.rt.Wall() >= v.byName[name.Name].Time+useStep {
+		if v.rt.Wall() >= v.byName[name.Name].Time+useStep {
 			v.change(virtualQueue{Name: name.Name})
 		}
 	}
@@ -215,36 +240,36 @@ func (v *virtualQueues) used(c *consumer.Consumer) {
 
 // selectorsCached tells the peers of a consumer's selector. That is no reason for the queue to
 // exist, so its Time stays.
-func (v *virtualQueues) selectorsCached(name message.Destination) {
+func (v *Table) selectorsCached(name message.Destination) {
 	q := v.byName[name.Name]
 	q.Name = name.Name
-	q.SelectorTime = max(v.p.rt.Wall(), q.SelectorTime+1)
+	q.SelectorTime = max(v.rt.Wall(), q.SelectorTime+1)
 	v.set(q, nil)
 }
 
 // change sets a state that begins on this broker.
-func (v *virtualQueues) change(q virtualQueue) {
+func (v *Table) change(q virtualQueue) {
 	q.SelectorTime = v.byName[q.Name].SelectorTime
-	q.Time = max(v.p.rt.Wall(), q.Time+1, v.byName[q.Name].Time+1)
+	q.Time = max(v.rt.Wall(), q.Time+1, v.byName[q.Name].Time+1)
 	v.set(q, nil)
 }
 
 // set stores a state, and sends it over all links but the one that it came by.
-func (v *virtualQueues) set(q virtualQueue, from *channels.Link) {
+func (v *Table) set(q virtualQueue, from *channels.Link) {
 	v.byName[q.Name] = q
-	if v.p.rt.Persistent {
+	if v.rt.Persistent {
 		value, _ := json.Marshal(virtualRecord{virtualRecordVersion, q}) // it cannot fail
-		v.p.journal.PutRecord(virtualPrefix+q.Name, value, nil)
+		v.journal.PutRecord(virtualPrefix+q.Name, value, nil)
 	}
-	for _, l := range v.p.channels.All() {
+	for _, l := range v.channels.All() {
 		if l != from {
 			v.send(l, q)
 		}
 	}
 }
 
-func (v *virtualQueues) sendAll(l *channels.Link) {
-	for d := range v.p.dests.Named() {
+func (v *Table) sendAll(l *channels.Link) {
+	for d := range v.dests.Named() {
 		if v.covers(d.Name) {
 			own := v.byName[d.Name.Name]
 			v.send(l, virtualQueue{Name: d.Name.Name, Time: own.Time, SelectorTime: own.SelectorTime})
@@ -258,11 +283,11 @@ func (v *virtualQueues) sendAll(l *channels.Link) {
 }
 
 // send sends the state of a queue, if the peer may forward to that.
-func (v *virtualQueues) send(l *channels.Link, q virtualQueue) {
+func (v *Table) send(l *channels.Link, q virtualQueue) {
 	if !mayTell(l, q.destination()) {
 		return
 	}
-	u := virtualUpdate{q, v.p.dests.CachedSelectors(q.Name)}
+	u := virtualUpdate{q, v.dests.CachedSelectors(q.Name)}
 	body, _ := json.Marshal(u) // it cannot fail for these types
 	if len(body) > maxSentSelectors && len(u.Selectors) > 0 {
 		u.Selectors = []string{""} // the peer keeps too many messages, and loses none
@@ -290,7 +315,7 @@ func carriesWhole(l *channels.Link, name message.Destination) bool {
 	return !t.StaticBridge && (len(t.Dynamic) == 0 || t.Dynamic.Covers(name))
 }
 
-func (v *virtualQueues) onCommand(l *channels.Link, body string) (valid bool) {
+func (v *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	var u virtualUpdate
 	if json.Unmarshal([]byte(body), &u) != nil {
 		return false
@@ -316,7 +341,7 @@ func (v *virtualQueues) onCommand(l *channels.Link, body string) (valid bool) {
 }
 
 // onExisting applies what is new in a peer's state of a queue that exists there.
-func (v *virtualQueues) onExisting(from *channels.Link, u virtualUpdate) {
+func (v *Table) onExisting(from *channels.Link, u virtualUpdate) {
 	name := u.destination()
 	own := v.byName[u.Name]
 	next := own
@@ -324,46 +349,50 @@ func (v *virtualQueues) onExisting(from *channels.Link, u virtualUpdate) {
 	isNews := v.isNews(u.virtualQueue) && from.Rights.CheckAutoCreate(name) == nil
 	if isNews {
 		v.applying = name
-		v.p.dests.Get(name)
+		v.dests.Get(name)
 		v.applying = message.Destination{}
 		next = u.virtualQueue
-	} else if !v.p.dests.Exists(name) {
+	} else if !v.dests.Exists(name) {
 		return
 	}
 	next.SelectorTime = max(own.SelectorTime, u.SelectorTime)
 	areLater := u.SelectorTime > own.SelectorTime
-	if v.p.dests.MergeSelectors(name, u.Selectors, areLater) || areLater || isNews {
+	if v.dests.MergeSelectors(name, u.Selectors, areLater) || areLater || isNews {
 		v.set(next, from)
 	}
 }
 
 // isNews reports whether a peer's state replaces this broker's.
-func (v *virtualQueues) isNews(q virtualQueue) bool {
+func (v *Table) isNews(q virtualQueue) bool {
 	own, known := v.byName[q.Name]
-	if !known && !v.p.dests.Exists(q.destination()) {
+	if !known && !v.dests.Exists(q.destination()) {
 		return true
 	}
 	return q.replaces(own)
 }
 
-func (v *virtualQueues) onDeleted(from *channels.Link, q virtualQueue) {
-	if from.Rights.Check(access.Delete, q.destination()) != nil {
+func (v *Table) onDeleted(from *channels.Link, q virtualQueue) {
+	if from.Rights.Check(access.Delete, q.destination()) == nil {
+		v.removeAfterBridges(from, q, bridgeSteps)
+	}
+}
+
+// removeAfterBridges applies a deletion once the queue has no bridge, or after some steps.
+func (v *Table) removeAfterBridges(from *channels.Link, q virtualQueue, steps int) {
+	d := v.dests.Find(q.destination())
+	hasBridge := d != nil && len(d.Bridges) > 0
+	if hasBridge && steps > 0 {
+		v.rt.After(bridgeStep, func() { v.removeAfterBridges(from, q, steps-1) })
 		return
 	}
-	hasNoBridge := func() bool {
-		d := v.p.dests.Find(q.destination())
-		return d == nil || len(d.Bridges) == 0
+	if v.isNews(q) {
+		v.remove(from, q)
 	}
-	v.p.waitFor(hasNoBridge, bridgeSteps, func() {
-		if v.isNews(q) {
-			v.remove(from, q)
-		}
-	})
 }
 
 // remove deletes a queue for a peer, or tells the peers that it is still needed.
-func (v *virtualQueues) remove(from *channels.Link, q virtualQueue) {
-	d := v.p.dests.Find(q.destination())
+func (v *Table) remove(from *channels.Link, q virtualQueue) {
+	d := v.dests.Find(q.destination())
 	if d == nil {
 		if _, known := v.byName[q.Name]; known || len(v.byName) < maxDeleted {
 			v.set(q, from)
@@ -385,5 +414,5 @@ func (v *virtualQueues) remove(from *channels.Link, q virtualQueue) {
 		return
 	}
 	v.set(q, from)
-	v.p.ingress.SpaceFreed()
+	v.ingress.SpaceFreed()
 }

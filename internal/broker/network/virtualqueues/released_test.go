@@ -1,4 +1,4 @@
-package peering
+package virtualqueues
 
 import (
 	"encoding/json"

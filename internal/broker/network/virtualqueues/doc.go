@@ -1,0 +1,16 @@
+// Package virtualqueues keeps the queues of virtual topics on all brokers of a network. Its Table
+// owns their states and the records of those. After Start, it listens to destinations, consumers
+// and channels.
+//
+// A virtual topic feeds only the queues that exist on the publisher's broker. With roamingClients,
+// such a queue therefore exists on every broker, whether it has a consumer or not, and deleting it
+// on one deletes it on all.
+//
+// Neighbours tell each other the state of these queues when a link opens, and then each change.
+// The later state wins. A deleted queue's state is kept, or a broker that was away would bring the
+// queue back. A broker that still uses the queue answers a deletion with a later state of its own.
+//
+// A queue's cached selectors (virtualSelectorCacheBrokerPlugin) travel with its state, whichever
+// state is later. Each broker adds them to its own. With singleSelectorPerDestination, the ones
+// that have changed last replace the others.
+package virtualqueues
