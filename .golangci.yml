@@ -125,6 +125,7 @@ linters:
             &broker-clients "${config-path}/internal/broker/{consumer,ingress,txn}/**"]
           deny: [{pkg: hopwire/internal/broker/advisory},
             {pkg: hopwire/internal/broker/network/virtualqueues},
+            {pkg: hopwire/internal/broker/network/inquiry},
             {pkg: hopwire/internal/broker/network/peering}]
         broker-below-plugins:
           list-mode: lax

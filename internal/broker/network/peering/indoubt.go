@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
@@ -275,43 +274,6 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 		d.Queue.ClearDoubt(e, peer)
 	}
 	p.ingress.SpaceFreed()
-}
-
-// Known implements bridge.Local. It is the other side of InDoubt: a peer asks this broker.
-func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
-	done func(known []bool, seen bool)) {
-	if len(links) > 0 {
-		from.Keys = keys
-		p.closeLinksExcept(from, links)
-	}
-	p.ingress.Known(from.Peer, keys, done)
-}
-
-// closeLinksExcept closes a peer's connections that it no longer lists as its links. Otherwise a
-// message could still arrive over one after the answer that it has not arrived.
-func (p *Peering) closeLinksExcept(from network.Asker, links []message.ConnectionID) {
-	left := 0
-	for _, c := range slices.Clone(p.conns.All()) {
-		switch {
-		case !c.IsBridge || c.Peer.ID != from.Peer || slices.Contains(links, c.ID):
-		case from.MayEnd(c.Principal.User):
-			c.Close("the peer has reconnected and no longer uses this connection")
-		default:
-			c.Withdrawn.Add(from.Keys)
-			left++
-		}
-	}
-	if p.cfg.PeerAsks != nil {
-		left += p.cfg.PeerAsks(from, links)
-	}
-	if left > 0 {
-		p.rt.Emit(event.Event{Kind: event.PeerWarning, Count: int64(left), Of: string(from.Peer),
-			Text: plural.Of(left, "link") + " to " + string(from.Peer) + " " +
-				plural.Form(left, "stays", "stay") + " open: the peer, logged in as user " +
-				strconv.Quote(from.User) + ", reports " +
-				plural.Form(left, "it closed, but it belongs", "them closed, but they belong") +
-				" to another user"})
-	}
 }
 
 // InDoubtTimeout returns the in-doubt timeout that a peer last asked for, or 0.

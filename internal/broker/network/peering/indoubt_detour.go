@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/inquiry"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -92,7 +93,7 @@ func (x *detour) round() {
 }
 
 func (x *detour) mayLeadOn(l *channels.Link) bool {
-	return carriesInquiries(l) && l.Peer != x.peer && !x.p.advisories.IsSpoke(l.Peer)
+	return inquiry.CanUse(l) && l.Peer != x.peer && !x.p.advisories.IsSpoke(l.Peer)
 }
 
 func (x *detour) readPage(after message.EntryRef) {
@@ -111,7 +112,7 @@ func (x *detour) readPage(after message.EntryRef) {
 // the end of a link, the other routes have not opened yet.
 func (x *detour) ways(queue message.Destination) (ways []*channels.Link) {
 	p := x.p
-	if l := p.routeThrough(x.peer, queue, []message.BrokerID{x.peer}); l != nil {
+	if l := p.inquiries.RouteThrough(x.peer, queue, []message.BrokerID{x.peer}); l != nil {
 		ways = append(ways, l)
 	}
 	if p.channels.HasManyLinks() { // each absent spoke would cost a question to all the others
@@ -134,10 +135,12 @@ func (x *detour) ask(page []network.InDoubtEntry, ways []*channels.Link) {
 	switch {
 	case len(ways) == 0:
 		x.retry()
-	case !mayAsk(ways[0], question, access.Read): // its word must not delete what it may not read
+	case !inquiry.MayAsk(ways[0], question, access.Read):
+		// Its word must not delete what it may not read.
 		x.ask(page, ways[1:])
 	default:
-		x.p.inquire(ways[0], question, detourTimeout+2*x.pause, func(a network.Control, answered bool) {
+		timeout := detourTimeout + 2*x.pause
+		x.p.inquiries.Ask(ways[0], question, timeout, func(a network.Control, answered bool) {
 			switch {
 			case !x.isCurrent():
 			case answered:
@@ -222,7 +225,7 @@ func (p *Peering) seemsReachable(d *dest.Destination, peer message.BrokerID) boo
 	if x == nil {
 		return p.isBridgedTo(peer)
 	}
-	return x.pause == 0 || p.routeThrough(peer, d.Name, nil) != nil
+	return x.pause == 0 || p.inquiries.RouteThrough(peer, d.Name, nil) != nil
 }
 
 // wakeGroups offers the messages again that may have waited for those in doubt toward a peer.

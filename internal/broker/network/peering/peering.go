@@ -103,7 +103,6 @@ type Peering struct {
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
-	inquiries inquiries
 	detours   map[message.BrokerID]*detour
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
@@ -151,9 +150,7 @@ func New(d Deps, c Config) *Peering {
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
-	p.inquiries.open = map[uint64]openInquiry{}
 	p.detours = map[message.BrokerID]*detour{}
-	d.Channels.Closed.Add(p.failInquiries)
 	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)

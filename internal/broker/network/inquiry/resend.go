@@ -1,4 +1,4 @@
-package peering
+package inquiry
 
 import (
 	"slices"
@@ -13,23 +13,23 @@ import (
 // resendTimeout is how long a client's resend waits for the neighbours' answers.
 const resendTimeout = 2 * time.Second
 
-// AskAboutSends implements ingress.Peering. It asks each neighbour, because a client does not say
-// where it has been. Brokers further away are not asked.
-func (h Hooks) AskAboutSends(user string, sends []network.ClientSend,
+// AskAboutSends asks which of a user's messages other brokers have stored; see ingress.Peering. It
+// asks each neighbour, because a client does not say where it has been. Brokers further away are
+// not asked.
+func (x *Exchange) AskAboutSends(user string, sends []network.ClientSend,
 	done func(stored []bool, certain bool)) {
-	p := h.p
 	question := network.Control{Seen: true, Inquiry: network.Inquiry{User: user, Sends: sends}}
-	links, certain := p.linksToAsk(question)
+	links, certain := x.linksToAsk(question)
 	for _, l := range links {
 		question.Asked = append(question.Asked, l.Peer)
 	}
 	stored, left := make([]bool, len(sends)), len(links)
 	if left == 0 {
-		p.rt.Soon(func() { done(stored, certain) })
+		x.rt.Soon(func() { done(stored, certain) })
 	}
 	for _, l := range links {
 		question.To = l.Peer
-		p.inquire(l, question, resendTimeout, func(answer network.Control, answered bool) {
+		x.Ask(l, question, resendTimeout, func(answer network.Control, answered bool) {
 			certain = certain && answered && !answer.Seen
 			for i := range stored {
 				stored[i] = stored[i] || (answered && answer.Known[i])
@@ -44,13 +44,13 @@ func (h Hooks) AskAboutSends(user string, sends []network.ClientSend,
 
 // linksToAsk returns a link to each neighbour that can answer a question, and whether all can.
 // A hub asks none.
-func (p *Peering) linksToAsk(question network.Control) (links []*channels.Link, all bool) {
-	neighbours := p.neighbours()
+func (x *Exchange) linksToAsk(question network.Control) (links []*channels.Link, all bool) {
+	neighbours := x.neighbours()
 	if len(neighbours) > network.MaxInquiryHops {
 		return nil, false
 	}
 	for _, peer := range neighbours {
-		if l := p.linkTo(peer); l != nil && mayAsk(l, question, access.Read) {
+		if l := x.linkTo(peer); l != nil && MayAsk(l, question, access.Read) {
 			links = append(links, l)
 		}
 	}
@@ -59,33 +59,33 @@ func (p *Peering) linksToAsk(question network.Control) (links []*channels.Link, 
 
 // neighbours returns, sorted, the Hopwire brokers that are linked or away, and the other brokers
 // that are linked now.
-func (p *Peering) neighbours() []message.BrokerID {
+func (x *Exchange) neighbours() []message.BrokerID {
 	var all []message.BrokerID
-	for _, away := range p.peers.Peers(network.PeerAway) {
+	for _, away := range x.peers.Peers(network.PeerAway) {
 		all = append(all, away.ID)
 	}
-	for _, l := range p.channels.All() {
+	for _, l := range x.channels.All() {
 		all = append(all, l.Peer)
 	}
-	for _, l := range p.peers.Links() {
+	for _, l := range x.peers.Links() {
 		all = append(all, l.Peer.ID)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-func (p *Peering) answerAboutSends(ask network.Control, answer func(known []bool, seen bool)) {
+func (x *Exchange) answerAboutSends(ask network.Control, answer func(known []bool, seen bool)) {
 	// Otherwise a send that is still in the old socket could be stored after the answer.
-	old := p.conns.ByID(ask.Sends[0].ID.Producer.Connection)
+	old := x.conns.ByID(ask.Sends[0].ID.Producer.Connection)
 	if old != nil && !old.IsBridge && old.Principal.User == ask.User {
-		old.Close("its client has failed over to broker " + p.peers.Label(ask.Via[0]))
+		old.Close("its client has failed over to broker " + x.peers.Label(ask.Via[0]))
 	}
 	notAsked := func(peer message.BrokerID) bool {
 		return peer != ask.Via[0] && !slices.Contains(ask.Asked, peer)
 	}
-	others := slices.ContainsFunc(p.neighbours(), notAsked)
-	p.ingress.HasSends(ask.Sends, func(has []bool) {
-		if p.rt.Persistent {
+	others := slices.ContainsFunc(x.neighbours(), notAsked)
+	x.ingress.HasSends(ask.Sends, func(has []bool) {
+		if x.rt.Persistent {
 			answer(has, others)
 		} else {
 			answer(make([]bool, len(has)), true) // nothing is safe here, and a restart forgets all
