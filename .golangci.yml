@@ -126,6 +126,7 @@ linters:
           deny: [{pkg: hopwire/internal/broker/advisory},
             {pkg: hopwire/internal/broker/network/virtualqueues},
             {pkg: hopwire/internal/broker/network/inquiry},
+            {pkg: hopwire/internal/broker/network/indoubt},
             {pkg: hopwire/internal/broker/network/peering}]
         broker-below-plugins:
           list-mode: lax

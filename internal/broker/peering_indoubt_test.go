@@ -130,7 +130,7 @@ func TestPeersInDoubtTimeoutsSurviveRestart(t *testing.T) {
 	h.putInDoubtWithTimeout("ID:b \"\n", time.Second) // the first subscription is still open
 	h.putInDoubtWithTimeout("ID:c", 0)
 	stored, err := peering.ReadStored(h.disk)
-	got := stored.InDoubtTimeouts
+	got := stored.InDoubt.Timeouts
 	want := map[message.BrokerID]time.Duration{"ID:a": network.NoTimeout, "ID:b \"\n": time.Minute}
 	if err != nil || !maps.Equal(got, want) {
 		t.Fatalf("the store has %v, %v", got, err)
@@ -151,7 +151,7 @@ func TestInDoubtTimeoutOfPeerWithoutMarksIsForgotten(t *testing.T) {
 	}
 	h.putInDoubtWithTimeout("ID:a", time.Second)
 	stored, err := peering.ReadStored(h.disk)
-	got := stored.InDoubtTimeouts
+	got := stored.InDoubt.Timeouts
 	if err != nil || !maps.Equal(got, map[message.BrokerID]time.Duration{"ID:a": time.Second}) {
 		t.Errorf("the store has %v, %v", got, err)
 	}

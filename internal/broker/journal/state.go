@@ -37,7 +37,7 @@ type State struct {
 }
 
 // Forwarding records how far a queue has been forwarded to peers, so that after a crash the broker
-// knows which messages are in doubt. Package peering maintains it.
+// knows which messages are in doubt. Package indoubt maintains it.
 type Forwarding struct {
 	// Marks has the high-water marks for each peer. Only sequences that they cover have been forwarded
 	// to it.

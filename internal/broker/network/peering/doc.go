@@ -11,7 +11,6 @@
 //	group_order.go    the order of any number of groups whose consumers, producers or routes change
 //	group_census.go   asking the other brokers about a queue's groups; group_backlog.go answers
 //	group_late.go     messages that arrive behind later ones of their group
-//	indoubt*.go       forwarding marks, and messages whose arrival at a peer is unknown
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
 //	route_*.go        routing between Hopwire brokers: queues, message groups, durable topics

@@ -102,7 +102,7 @@ func (p *Peering) isUnderWay(d *dest.Destination, e *queue.Entry) bool {
 		return owner.Network
 	}
 	return slices.ContainsFunc(e.InDoubtPeers, func(peer message.BrokerID) bool {
-		return p.seemsReachable(d, peer)
+		return p.doubts.SeemsReachable(d, peer)
 	})
 }
 

@@ -1,8 +1,13 @@
 package peering
 
 import (
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/inquiry"
 	"hopwire/internal/broker/network/virtualqueues"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
@@ -13,6 +18,7 @@ import (
 type parts struct {
 	virtualQueues *virtualqueues.Table
 	inquiries     *inquiry.Exchange
+	doubts        *indoubt.Table
 }
 
 func (p *Peering) createParts(d Deps) {
@@ -21,6 +27,9 @@ func (p *Peering) createParts(d Deps) {
 		Ingress: d.Ingress, Channels: d.Channels, Clients: d.Clients})
 	p.inquiries = inquiry.New(inquiry.Deps{Runtime: d.Runtime, Dests: d.Dests, Conns: d.Conns,
 		Peers: d.Peers, Ingress: d.Ingress, Channels: d.Channels}, p.cfg.PeerAsks)
+	p.doubts = indoubt.New(indoubt.Deps{Runtime: d.Runtime, Journal: d.Journal, Dests: d.Dests,
+		Peers: d.Peers, Ingress: d.Ingress, Advisories: d.Advisories, Channels: d.Channels,
+		Inquiries: p.inquiries, Bridges: bridges{p}}, p.cfg.InDoubt)
 }
 
 // StartVirtualQueues is called when the destinations and the neighbours have been restored.
@@ -46,4 +55,47 @@ func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys [
 func (h Hooks) AskAboutSends(user string, sends []network.ClientSend,
 	done func(stored []bool, certain bool)) {
 	h.p.inquiries.AskAboutSends(user, sends, done)
+}
+
+// StartDetours is called once, when the queues have been restored.
+func (p *Peering) StartDetours() { p.doubts.StartDetours() }
+
+// ClearMarks deletes, at a clean stop, the marks for peers with which nothing is in doubt.
+func (p *Peering) ClearMarks() { p.doubts.ClearMarks() }
+
+// InDoubtPeers returns the peers that may have received messages in the previous run, sorted.
+func (p *Peering) InDoubtPeers() []message.BrokerID { return p.doubts.BootPeers() }
+
+// InDoubtTimeout returns the in-doubt timeout that a peer last asked for, or 0.
+func (p *Peering) InDoubtTimeout(peer message.BrokerID) time.Duration {
+	return p.doubts.Timeout(peer)
+}
+
+// InDoubt implements bridge.Local.
+func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
+	done func([]network.InDoubtEntry)) {
+	p.doubts.List(peer, after, limit, done)
+}
+
+// Resolve implements bridge.Local.
+func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how network.Resolution) {
+	p.doubts.Resolve(peer, refs, how)
+}
+
+// RaiseMark implements dest.Bridge.
+func (n *subscription) RaiseMark(d *dest.Destination, c *queue.Cursor, seq uint64) {
+	n.p.doubts.RaiseMark(n.sub, d, c, seq)
+}
+
+// bridges lets the parts call the bridges' subscriptions.
+type bridges struct{ p *Peering }
+
+// InDoubtTimeouts implements indoubt.Bridges.
+func (b bridges) InDoubtTimeouts(peer message.BrokerID) map[time.Duration]int {
+	return b.p.subs.timeouts[peer]
+}
+
+// RemoveForwarded implements indoubt.Bridges.
+func (b bridges) RemoveForwarded(d *dest.Destination, e *queue.Entry, to message.BrokerID) {
+	b.p.removeForwarded(d, e, to)
 }

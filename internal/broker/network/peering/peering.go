@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
@@ -34,24 +35,18 @@ type Config struct {
 	Stored
 }
 
-// Stored is this package's metadata from the previous run.
+// Stored is the network's metadata from the previous run.
 type Stored struct {
-	Drains Drains
-	// InDoubtTimeouts has the timeouts that peers have asked for.
-	InDoubtTimeouts map[message.BrokerID]time.Duration
-	// PeerRuns identifies, for each peer, the run of its process to which messages were forwarded.
-	PeerRuns map[message.BrokerID]int64
+	Drains  Drains
+	InDoubt indoubt.Stored
 }
 
 // MetaNames returns the names of the metadata records that ReadStored reads.
-func MetaNames() []string { return []string{metaTimeouts, metaRuns, metaDrains} }
+func MetaNames() []string { return append(indoubt.MetaNames(), metaDrains) }
 
 // ReadStored reads the package's metadata from a store.
 func ReadStored(st journal.MetaReader) (s Stored, err error) {
-	if s.InDoubtTimeouts, err = readByPeer[time.Duration](st, metaTimeouts); err != nil {
-		return s, err
-	}
-	if s.PeerRuns, err = readByPeer[int64](st, metaRuns); err != nil {
+	if s.InDoubt, err = indoubt.ReadStored(st); err != nil {
 		return s, err
 	}
 	s.Drains, err = readDrains(st)
@@ -97,13 +92,11 @@ type Peering struct {
 
 	beyond    message.BrokerID // the target of this broker's summary routes
 	subs      index
-	doubts    inDoubt
 	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
 	lost      []lostBridge            // oldest first
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
-	detours   map[message.BrokerID]*detour
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
 
@@ -145,18 +138,18 @@ func New(d Deps, c Config) *Peering {
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
-		subs:   newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
+		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
-	p.detours = map[message.BrokerID]*detour{}
 	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
 	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
+	p.doubts.Changing.Add(p.wakeGroupsOf)
 	p.listenForGroups()
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
 	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
@@ -213,7 +206,7 @@ func (p *Peering) Advise(e network.Event) {
 	if e.Failed == nil {
 		p.peers.UpdateLink(e)
 		p.tempLinkChanged(e)
-		p.detourLinkChanged(e)
+		p.doubts.LinkChanged(e)
 		p.LinkChanged.Notify(e)
 	}
 	p.advisories.LinkChanged(e)

@@ -1,8 +1,6 @@
 package peering
 
 import (
-	"math"
-
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -48,14 +46,8 @@ type PeerWaits struct {
 // those of all destinations.
 func (p *Peering) WaitsByPeer(of message.Destination) map[message.BrokerID]PeerWaits {
 	all := map[message.BrokerID]PeerWaits{}
-	for peer, ids := range p.doubtedQueues() {
-		var waits PeerWaits
-		for _, id := range ids {
-			if d := p.dests.ByID(id); d != nil && d.Queue != nil && (of.IsZero() || d.Name == of) {
-				waits.InDoubt += int64(len(p.doubtsOf(d, peer, 0, math.MaxUint64, math.MaxInt)))
-			}
-		}
-		all[peer] = waits
+	for peer, count := range p.doubts.CountByPeer(of) {
+		all[peer] = PeerWaits{InDoubt: count}
 	}
 	for _, s := range p.dests.NetworkDurables() {
 		if of.IsZero() || policy.Covers(s.Dest.Name, of) {
@@ -69,17 +61,3 @@ func (p *Peering) WaitsByPeer(of message.Destination) map[message.BrokerID]PeerW
 
 // LeaveNetwork makes the other brokers retire this one when its links end.
 func (p *Peering) LeaveNetwork() { p.peers.Leave() }
-
-// dropMarksIfRetired is called when nothing is in doubt toward a peer. A mark is ahead of the last
-// forward, so after a crash it would put messages in doubt that the peer has never been offered.
-func (p *Peering) dropMarksIfRetired(peer message.BrokerID) {
-	if p.peers.State(peer) != network.PeerRetired || len(p.doubtedQueues()[peer]) > 0 {
-		return
-	}
-	for _, d := range p.dests.All() {
-		if _, isMarked := d.Forwarding.Marks[peer]; isMarked {
-			delete(d.Forwarding.Marks, peer)
-			p.journal.Touch(&d.State)
-		}
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -67,7 +68,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	if p.Subscribed(s.Info.ID) {
 		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
 	}
-	p.saveTimeout(s)
+	p.doubts.SaveTimeout(s)
 	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s),
 		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
@@ -379,4 +380,15 @@ func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why stri
 	}
 	return d, fmt.Sprintf("the peer has not responded for %v, with %s unconfirmed",
 		silent.Round(time.Second/10), plural.Of(n.inFlight, "message"))
+}
+
+// recordExit stores that a bridge may take messages from a queue; see journal.Exit.
+func (p *Peering) recordExit(d *dest.Destination, to *network.Subscription) {
+	exit := journal.ExitWhenDurable
+	if to.ForwardAhead {
+		exit = journal.ExitAhead
+	}
+	if d.IsPlainQueue() {
+		p.journal.RaiseExit(&d.State, exit)
+	}
 }
