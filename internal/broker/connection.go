@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/network/peering"
 	"hopwire/internal/broker/network/sessions"
+	"hopwire/internal/broker/network/temps"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -91,7 +92,7 @@ func (c *Connection) resumable(sub *dest.Durable) (info message.ConsumerInfo, ex
 // advertise their temporary destinations again. Later it keeps those itself while a link is down.
 func (c *Connection) MayMissTemps() bool {
 	rt := c.b.rt
-	return c.b.peers.Count() > 0 && rt.Mono()-rt.Started < peering.RemoteTempTimeout
+	return c.b.peers.Count() > 0 && rt.Mono()-rt.Started < temps.UnconfirmedTimeout
 }
 
 // ClaimMQTTSession asks the other brokers for the session of the connection's client id; see

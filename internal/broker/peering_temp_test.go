@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/network/peering"
+	"hopwire/internal/broker/network/temps"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -147,7 +147,7 @@ func TestRemoteTempNotAdvertisedAgainIsRemoved(t *testing.T) {
 	h.setLink(false)
 	h.advance(10 * time.Second)
 	h.setLink(true) // the peer does not advertise the queue again
-	h.advance(peering.RemoteTempTimeout - time.Second)
+	h.advance(temps.UnconfirmedTimeout - time.Second)
 	h.wantRemoteTemp(true, "before the timeout")
 	h.advance(2 * time.Second)
 	h.wantRemoteTemp(false, "after the timeout")
@@ -164,11 +164,11 @@ func TestRemoteTempSurvivesShortOutage(t *testing.T) {
 	h := startWithRemoteTemp(t)
 	for range 3 {
 		h.setLink(false)
-		h.advance(peering.RemoteTempTimeout - time.Second)
+		h.advance(temps.UnconfirmedTimeout - time.Second)
 		h.setLink(true)
-		h.advance(peering.RemoteTempTimeout - time.Second)
+		h.advance(temps.UnconfirmedTimeout - time.Second)
 		h.advertiseTemp(message.AddDestination) // late in a long replay
-		h.advance(3 * peering.RemoteTempTimeout)
+		h.advance(3 * temps.UnconfirmedTimeout)
 	}
 	h.wantRemoteTemp(true, "after short outages")
 	h.advertiseTemp(message.RemoveDestination)
@@ -178,7 +178,7 @@ func TestRemoteTempSurvivesShortOutage(t *testing.T) {
 func TestRemoteTempTimesOutWithoutLink(t *testing.T) {
 	h := startWithRemoteTemp(t)
 	h.setLink(false)
-	h.advance(peering.RemoteTempTimeout - time.Second)
+	h.advance(temps.UnconfirmedTimeout - time.Second)
 	h.wantRemoteTemp(true, "before the timeout")
 	h.advance(time.Second)
 	h.wantRemoteTemp(false, "after a minute")
@@ -192,7 +192,7 @@ func TestRemoteTempStaysWhileAnotherBridgeLeadsToIt(t *testing.T) {
 	h.setNamedLink("ID:l2", true, true)     // of a second connector
 	h.advertiseTemp(message.AddDestination) // every new link repeats this
 	h.setLink(false)
-	h.advance(3 * peering.RemoteTempTimeout)
+	h.advance(3 * temps.UnconfirmedTimeout)
 	h.wantRemoteTemp(true, "with one of two links")
 	h.setNamedLink("ID:l2", true, false)
 	e := &testBridge{decide: func(network.Candidate) message.Decision {
@@ -203,10 +203,10 @@ func TestRemoteTempStaysWhileAnotherBridgeLeadsToIt(t *testing.T) {
 		Info: &message.ConsumerInfo{ID: id, Destination: tempQueue, PrefetchSize: 10}}); err != nil {
 		t.Fatal(err)
 	}
-	h.advance(3 * peering.RemoteTempTimeout)
+	h.advance(3 * temps.UnconfirmedTimeout)
 	h.wantRemoteTemp(true, "while another bridge leads to it")
 	h.b.Unsubscribe(id)
-	h.advance(peering.RemoteTempTimeout)
+	h.advance(temps.UnconfirmedTimeout)
 	h.wantRemoteTemp(false, "when no bridge does")
 }
 
@@ -286,7 +286,7 @@ func TestRequesterKeepsTempQueueAcrossFailover(t *testing.T) {
 			func(h *testBroker) { h.advertiseVia(tempRemoved, "ID:a") }, ""},
 		"moved here, old broker stops": {
 			func(h *testBroker) { h.advertiseVia(tempAdded, "ID:a"); h.connectRequester() },
-			func(h *testBroker) { h.setLink(false); h.advance(2 * peering.RemoteTempTimeout) }, ""},
+			func(h *testBroker) { h.setLink(false); h.advance(2 * temps.UnconfirmedTimeout) }, ""},
 		"moved here while the link was down": {
 			func(h *testBroker) {
 				h.advertiseVia(tempAdded,
@@ -294,7 +294,7 @@ func TestRequesterKeepsTempQueueAcrossFailover(t *testing.T) {
 				h.setLink(false)
 				h.connectRequester()
 			},
-			func(h *testBroker) { h.setLink(true); h.advance(2 * peering.RemoteTempTimeout) }, ""},
+			func(h *testBroker) { h.setLink(true); h.advance(2 * temps.UnconfirmedTimeout) }, ""},
 		"moved here, old broker advertises it again": {
 			func(h *testBroker) { h.connectRequester(); h.advertiseVia(tempAdded, "ID:a") },
 			func(h *testBroker) { h.advertiseVia(tempRemoved, "ID:a") }, ""},
@@ -321,7 +321,7 @@ func TestRequesterKeepsTempQueueAcrossFailover(t *testing.T) {
 				h.setLink(false)
 				h.advertiseVia(tempAdded, "ID:a", "ID:c")
 			},
-			func(h *testBroker) { h.advance(2 * peering.RemoteTempTimeout) }, "ID:c"},
+			func(h *testBroker) { h.advance(2 * temps.UnconfirmedTimeout) }, "ID:c"},
 	} {
 		h := startBroker(t, nil, nil)
 		h.setLink(true)
@@ -421,7 +421,7 @@ func TestManyRemoteTempsAreRemovedWithTheirPeer(t *testing.T) {
 	}
 	link.Started = false
 	h.b.Advise(link)
-	h.advance(2 * peering.RemoteTempTimeout)
+	h.advance(2 * temps.UnconfirmedTimeout)
 	h.wantQueueSize(queueQ, 1)
 	if h.b.dests.Stats().Named != 1 || h.b.TempPeerCount() > 0 {
 		t.Errorf("%d destinations are left, and %d peers", h.b.dests.Stats().Named, h.b.TempPeerCount())
@@ -465,7 +465,7 @@ func TestOnlyABrokerWithPeersMayMissTempsAndOnlyInItsFirstMinute(t *testing.T) {
 	h, _ := startWithPeerRequest(t)
 	h = h.crashAndRestart()
 	g := h.connect("g", "g", "", nil)
-	h.advance(peering.RemoteTempTimeout - time.Second)
+	h.advance(temps.UnconfirmedTimeout - time.Second)
 	early := g.MayMissTemps()
 	h.advance(2 * time.Second)
 	if !early || g.MayMissTemps() {

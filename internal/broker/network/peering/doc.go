@@ -14,7 +14,7 @@
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
 //	route_*.go        routing between Hopwire brokers: queues, message groups, durable topics
-//	temp*.go          temporary destinations of other brokers
+//	temp_barrier.go   requests that wait until ActiveMQ knows their reply consumer
 //	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for
 //	drain.go          queues that hopwire drain is filling

@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/inquiry"
+	"hopwire/internal/broker/network/temps"
 	"hopwire/internal/broker/network/virtualqueues"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -19,6 +20,7 @@ type parts struct {
 	virtualQueues *virtualqueues.Table
 	inquiries     *inquiry.Exchange
 	doubts        *indoubt.Table
+	temps         *temps.Table
 }
 
 func (p *Peering) createParts(d Deps) {
@@ -30,6 +32,8 @@ func (p *Peering) createParts(d Deps) {
 	p.doubts = indoubt.New(indoubt.Deps{Runtime: d.Runtime, Journal: d.Journal, Dests: d.Dests,
 		Peers: d.Peers, Ingress: d.Ingress, Advisories: d.Advisories, Channels: d.Channels,
 		Inquiries: p.inquiries, Bridges: bridges{p}}, p.cfg.InDoubt)
+	p.temps = temps.New(temps.Deps{Runtime: d.Runtime, Dests: d.Dests, Conns: d.Conns,
+		Peers: d.Peers, Ingress: d.Ingress})
 }
 
 // StartVirtualQueues is called when the destinations and the neighbours have been restored.
@@ -85,6 +89,22 @@ func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how ne
 // RaiseMark implements dest.Bridge.
 func (n *subscription) RaiseMark(d *dest.Destination, c *queue.Cursor, seq uint64) {
 	n.p.doubts.RaiseMark(n.sub, d, c, seq)
+}
+
+// HasPeers is temps.Table.HasPeers.
+func (p *Peering) HasPeers() bool { return p.temps.HasPeers() }
+
+// TempPeerCount is temps.Table.PeerCount.
+func (p *Peering) TempPeerCount() int { return p.temps.PeerCount() }
+
+// Temp implements bridge.Local.
+func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
+	return p.temps.OnAdvisory(from, info)
+}
+
+// RemoteTemp implements ingress.Peering.
+func (h Hooks) RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination {
+	return h.p.temps.StandIn(name, peer)
 }
 
 // bridges lets the parts call the bridges' subscriptions.

@@ -94,7 +94,6 @@ type Peering struct {
 	subs      index
 	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
 	lost      []lostBridge            // oldest first
-	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
 	queries   queries
 	handovers int64 // the number of the last one
@@ -139,14 +138,13 @@ func New(d Deps, c Config) *Peering {
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
-		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
+		drains: c.Drains, plan: newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
-	d.Dests.Events.OwnerLeaving.Add(p.followLeavingOwner)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
 	p.doubts.Changing.Add(p.wakeGroupsOf)
@@ -205,7 +203,7 @@ func (p *Peering) Receive(m *message.Message, from network.Peer, done func(error
 func (p *Peering) Advise(e network.Event) {
 	if e.Failed == nil {
 		p.peers.UpdateLink(e)
-		p.tempLinkChanged(e)
+		p.temps.LinkChanged(e)
 		p.doubts.LinkChanged(e)
 		p.LinkChanged.Notify(e)
 	}

@@ -159,7 +159,7 @@ func (n *subscription) attachMembers() {
 				}
 			}
 		case m.IsTemp():
-			n.attach(p.remoteTempFor(m, n.sub))
+			n.attach(p.temps.StandInFor(m, n.sub))
 		default:
 			n.attach(p.dests.Get(m))
 		}
@@ -260,7 +260,7 @@ func (p *Peering) Wake(id message.ConsumerID) {
 		return
 	}
 	n.createWildcardQueue()
-	n.restoreTemp()
+	p.temps.Restore(n.sub, n.rights)
 	for _, c := range n.cursors {
 		c.Rescan()
 		if c.Exclusive.On || p.knownOrder(c.dest) != nil {
@@ -301,7 +301,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	n.cursors, n.topics, n.delayed = nil, nil, nil
 	p.dests.UncacheSelectors(n.sub.Info)
 	p.advisories.SubscriptionClosed(n.sub)
-	p.removeWithdrawn(n.members)
+	p.temps.RemoveWithdrawn(n.members)
 	p.ingress.SpaceFreed()
 }
 
