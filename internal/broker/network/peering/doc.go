@@ -17,7 +17,6 @@
 //	temp_barrier.go   requests that wait until ActiveMQ knows their reply consumer
 //	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for
-//	drain.go          queues that hopwire drain is filling
 //
 // Duplicates from peers are detected in package ingress.
 //

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/drains"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/inquiry"
 	"hopwire/internal/broker/network/temps"
@@ -21,6 +22,7 @@ type parts struct {
 	inquiries     *inquiry.Exchange
 	doubts        *indoubt.Table
 	temps         *temps.Table
+	drains        *drains.Table
 }
 
 func (p *Peering) createParts(d Deps) {
@@ -34,6 +36,7 @@ func (p *Peering) createParts(d Deps) {
 		Inquiries: p.inquiries, Bridges: bridges{p}}, p.cfg.InDoubt)
 	p.temps = temps.New(temps.Deps{Runtime: d.Runtime, Dests: d.Dests, Conns: d.Conns,
 		Peers: d.Peers, Ingress: d.Ingress})
+	p.drains = drains.New(d.Journal, d.Dests, d.Ingress, p.cfg.Drains)
 }
 
 // StartVirtualQueues is called when the destinations and the neighbours have been restored.

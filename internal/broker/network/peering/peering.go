@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/network/drains"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/network/roaming"
@@ -37,19 +38,19 @@ type Config struct {
 
 // Stored is the network's metadata from the previous run.
 type Stored struct {
-	Drains  Drains
+	Drains  drains.Stored
 	InDoubt indoubt.Stored
 }
 
 // MetaNames returns the names of the metadata records that ReadStored reads.
-func MetaNames() []string { return append(indoubt.MetaNames(), metaDrains) }
+func MetaNames() []string { return append(indoubt.MetaNames(), drains.MetaName) }
 
 // ReadStored reads the package's metadata from a store.
 func ReadStored(st journal.MetaReader) (s Stored, err error) {
 	if s.InDoubt, err = indoubt.ReadStored(st); err != nil {
 		return s, err
 	}
-	s.Drains, err = readDrains(st)
+	s.Drains, err = drains.ReadStored(st)
 	return s, err
 }
 
@@ -94,7 +95,6 @@ type Peering struct {
 	subs      index
 	inbound   map[*conn.Conn]*Inbound // peers' bridges that have logged in
 	lost      []lostBridge            // oldest first
-	drains    Drains
 	queries   queries
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
@@ -138,19 +138,16 @@ func New(d Deps, c Config) *Peering {
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
-		drains: c.Drains, plan: newPlan(),
+		plan:    newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
-	d.Dests.Events.Removed.Add(p.forgetDrains)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
 	p.doubts.Changing.Add(p.wakeGroupsOf)
 	p.listenForGroups()
-	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)
-	d.Ingress.Events.ProducerFinished.Add(p.finishDrain)
 	return p
 }
 

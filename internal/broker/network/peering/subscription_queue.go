@@ -118,7 +118,7 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	p, m := n.p, e.Message
-	if p.drains.holds(d, m) {
+	if p.drains.Holds(d, m) {
 		return message.RefusedUntilConsumersChange(message.Draining)
 	}
 	if p.cfg.MonitorSplits && n.consumersMovedHere() {
