@@ -129,6 +129,7 @@ linters:
             {pkg: hopwire/internal/broker/network/indoubt},
             {pkg: hopwire/internal/broker/network/temps},
             {pkg: hopwire/internal/broker/network/drains},
+            {pkg: hopwire/internal/broker/network/topicroutes},
             {pkg: hopwire/internal/broker/network/peering}]
         broker-below-plugins:
           list-mode: lax

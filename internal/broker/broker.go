@@ -233,8 +233,8 @@ func (b *Broker) createSessions(devices, clients *roaming.Network, o *Options) {
 // connectParts fills in the interfaces through which packages call those above them.
 func (b *Broker) connectParts() {
 	hooks := b.Hooks()
-	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions,
-		Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing})
+	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks.TopicRouter(),
+		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing})
 	b.Borrow = b.sharing.Borrow
 	b.consumers.SetGroupOwners(hooks)
 	b.consumers.SetNetwork(b.network)

@@ -96,7 +96,7 @@
 // its live route, or else of its durable route, and is stored with the message. A network durable
 // without a link hands its messages over to those of routes that open, each in one write group.
 // Each broker that a stored message passes adds the targets that its origin did not know (package
-// peering, route_late.go).
+// topicroutes, late.go).
 //
 // A hub advertises less to its spokes (package advisory). Its summary of many routes leads to a
 // pseudo broker, network.Beyond, which a spoke treats like any origin. The hub replaces that target

@@ -33,7 +33,7 @@ type Durable struct {
 	// At most one of these is set.
 	Consumer Consumer
 	Bridge   Bridge
-	// Diversion is the cursor through which package peering moves messages to other routes.
+	// Diversion is the cursor through which package topicroutes moves messages to other routes.
 	Diversion *queue.Cursor
 
 	Since     time.Duration     // when the consumer or bridge came or left; monotonic

@@ -79,7 +79,7 @@ type FlowControl interface {
 	TempReady(name message.Destination)
 }
 
-// Router is implemented by package peering.
+// Router is implemented by package topicroutes.
 type Router interface {
 	// StoreForPeers gives a topic message to the topic's network durable subscriptions. It returns
 	// the deposit that the other subscriptions must use.

@@ -13,12 +13,13 @@
 //	group_late.go     messages that arrive behind later ones of their group
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
-//	route_*.go        routing between Hopwire brokers: queues, message groups, durable topics
+//	route_*.go        routing between Hopwire brokers: queues and message groups
 //	temp_barrier.go   requests that wait until ActiveMQ knows their reply consumer
 //	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for
 //
-// Duplicates from peers are detected in package ingress.
+// Those packages are indoubt, inquiry, topicroutes, temps, virtualqueues and drains. Duplicates
+// from peers are detected in package ingress.
 //
 // Each queue serves its subscriptions independently, so there is no option to keep the arrival
 // order across all destinations of a connector. Waiting for an older message of another queue,

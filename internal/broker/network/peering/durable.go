@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -180,7 +181,7 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 		return
 	}
 	topic := p.dests.Get(e.Message.Destination)
-	m := withTargets(e.Message, storedTargets(n.durable, e))
+	m := topicroutes.WithTargets(e.Message, topicroutes.StoredTargets(n.durable, e))
 	if n.sub.Successor != 0 {
 		n.durable.HandsOver(e)
 	}
@@ -189,7 +190,7 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	n.sub.Filter.Took(topic.Name, network.Replay{}, p.rt.Mono())
 	n.forward(network.Delivery{Topic: true, Message: m, Redelivery: e.RedeliveryCount(),
 		Ref:         message.EntryRef{Destination: topic.Name, Seq: e.Seq},
-		Publication: p.publicationToSend(e), ToSpoke: p.advisories.IsSpoke(n.sub.Peer)})
+		Publication: p.topics.PublicationToSend(e), ToSpoke: p.advisories.IsSpoke(n.sub.Peer)})
 	topic.NotifyDispatched(m, n.sub.Info.ID)
 }
 

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/roaming"
+	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -165,13 +166,15 @@ func (h *remoteHandover) Deliver(x network.Delivery) (more bool) {
 
 // HandOverLocally implements sessions.Handovers.
 func (p *Peering) HandOverLocally(from, to *dest.Durable, emptied func()) {
-	h := &localHandover{diversion: diversion{p: p, from: from}, to: to, emptied: emptied}
-	h.cursor = from.BeginDiversion(h)
+	h := &localHandover{p: p, from: from, to: to, emptied: emptied}
+	h.Begin(p.journal, from, h)
 }
 
 // localHandover is a diversion to a successor on the same broker.
 type localHandover struct {
-	diversion
+	topicroutes.Pacer
+	p       *Peering
+	from    *dest.Durable
 	to      *dest.Durable
 	emptied func()
 }
@@ -195,7 +198,7 @@ func (h *localHandover) Take(e *queue.Entry) bool {
 	if h.from.Size() == 0 {
 		h.emptied()
 	}
-	return h.moved(m)
+	return h.Moved(m)
 }
 
 func withRedelivery(m *message.Message, count int32) *message.Message {

@@ -4,10 +4,12 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/network/drains"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/inquiry"
 	"hopwire/internal/broker/network/temps"
+	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/network/virtualqueues"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -23,6 +25,7 @@ type parts struct {
 	doubts        *indoubt.Table
 	temps         *temps.Table
 	drains        *drains.Table
+	topics        *topicroutes.Router
 }
 
 func (p *Peering) createParts(d Deps) {
@@ -37,6 +40,9 @@ func (p *Peering) createParts(d Deps) {
 	p.temps = temps.New(temps.Deps{Runtime: d.Runtime, Dests: d.Dests, Conns: d.Conns,
 		Peers: d.Peers, Ingress: d.Ingress})
 	p.drains = drains.New(d.Journal, d.Dests, d.Ingress, p.cfg.Drains)
+	p.topics = topicroutes.New(topicroutes.Deps{Runtime: d.Runtime, Journal: d.Journal,
+		Dests: d.Dests, Peers: d.Peers, Ingress: d.Ingress, Advisories: d.Advisories,
+		Channels: d.Channels, Bridges: bridges{p}})
 }
 
 // StartVirtualQueues is called when the destinations and the neighbours have been restored.
@@ -110,6 +116,19 @@ func (h Hooks) RemoteTemp(name message.Destination, peer message.BrokerID) *dest
 	return h.p.temps.StandIn(name, peer)
 }
 
+// TopicRouter returns the router that topics call.
+func (h Hooks) TopicRouter() *topicroutes.Router { return h.p.topics }
+
+// StoresFor implements ingress.Peering.
+func (h Hooks) StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool {
+	return h.p.topics.StoresFor(topic, m, peer)
+}
+
+// RouteDuplicate implements ingress.Peering.
+func (h Hooks) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
+	h.p.topics.RouteDuplicate(d, s)
+}
+
 // bridges lets the parts call the bridges' subscriptions.
 type bridges struct{ p *Peering }
 
@@ -121,4 +140,15 @@ func (b bridges) InDoubtTimeouts(peer message.BrokerID) map[time.Duration]int {
 // RemoveForwarded implements indoubt.Bridges.
 func (b bridges) RemoveForwarded(d *dest.Destination, e *queue.Entry, to message.BrokerID) {
 	b.p.removeForwarded(d, e, to)
+}
+
+// ResumeReleased implements topicroutes.Bridges.
+func (bridges) ResumeReleased(s *dest.Durable) bool {
+	reader, isLinked := s.Bridge.(*subscription)
+	if !isLinked || !reader.awaitsRelease || s.IsHeld() {
+		return false
+	}
+	reader.awaitsRelease = false
+	reader.resume()
+	return true
 }

@@ -106,9 +106,8 @@ type Peering struct {
 	linkChangedAt time.Duration
 	lostLink      lostLink
 
-	// Scratch values, reused for every message.
+	// A scratch value, reused for every message.
 	candidate candidate
-	plan      plan
 }
 
 // destState is this package's state for one queue or durable subscription.
@@ -138,11 +137,9 @@ func New(d Deps, c Config) *Peering {
 		channels: d.Channels, devices: d.Devices, clients: d.Clients,
 		beyond: network.Beyond(d.Runtime.ID),
 		subs:   newIndex(), inbound: map[*conn.Conn]*Inbound{},
-		plan:    newPlan(),
 		queries: queries{sent: map[uint64]sentQuery{}},
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
-	p.peers.Retired.Add(p.divertFrom)
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Enqueued.Add(p.noteReturned)
 	d.Dests.Events.Consumed.Add(p.noteConsumed)
@@ -151,7 +148,7 @@ func New(d Deps, c Config) *Peering {
 	return p
 }
 
-// Hooks implements the interfaces through which lower packages call this one: dest.Router,
+// Hooks implements the interfaces through which lower packages call this one:
 // ingress.Peering and consumer.GroupOwners.
 type Hooks struct{ p *Peering }
 
@@ -169,8 +166,8 @@ func (h Hooks) Route(d *dest.Destination, s *ingress.Send) bool {
 	case !p.devices.AdmitsFrom(s.Peer.ID, m):
 		d.CountReason(message.Followed, 1)
 		s.Answer(nil)
-	case m.Extra != nil && p.receiveShortcut(d, s):
-	case d.Name.IsTopic() && d.Name == s.Name && p.relay(d, s):
+	case m.Extra != nil && p.topics.ReceiveShortcut(d, s):
+	case d.Name.IsTopic() && d.Name == s.Name && p.topics.Relay(d, s):
 		if d.Stores(m) {
 			p.journal.WhenDurableOf([]store.DestID{d.ID}, func() { s.Answer(nil) })
 		} else {

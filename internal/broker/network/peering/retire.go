@@ -22,18 +22,6 @@ func (p *Peering) RetirePeer(nameOrID string) (network.KnownPeer, error) {
 	return p.peers.Retire(nameOrID)
 }
 
-// divertFrom reconsiders the topic messages that wait for a peer which has just been retired.
-func (p *Peering) divertFrom(retired network.KnownPeer) {
-	if retired.Cause != network.Removed {
-		return
-	}
-	for _, s := range p.dests.NetworkDurables() {
-		if s.Metadata.Peer == retired.ID {
-			p.divert(s)
-		}
-	}
-}
-
 // PeerWaits counts the messages that wait for one peer.
 type PeerWaits struct {
 	// InDoubt leaves out those that a restart has put in doubt, and that are not in memory.

@@ -95,7 +95,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 		p.advisories.AddBridge(n)
 	}
 	n.attachMembers()
-	p.routesChanged(s.Info.Destination)
+	p.topics.RoutesChanged(s.Info.Destination)
 	p.dests.CacheSelectors(s.Info, s.Selectors)
 	p.advisories.SubscriptionOpened(s)
 	if s.Info.Destination.IsAdvisory() {
@@ -246,7 +246,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		}
 	}
 	if demand.Routed != old.Routed {
-		p.routesChanged(n.sub.Info.Destination)
+		p.topics.RoutesChanged(n.sub.Info.Destination)
 	}
 	if demand != old {
 		p.advisories.DemandChanged(n.sub.Info, demand)
@@ -296,7 +296,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	if n.durable != nil {
 		n.durable.Detach()
 	}
-	p.routesChanged(n.sub.Info.Destination)
+	p.topics.RoutesChanged(n.sub.Info.Destination)
 	n.reportLostTopicMessages()
 	n.cursors, n.topics, n.delayed = nil, nil, nil
 	p.dests.UncacheSelectors(n.sub.Info)

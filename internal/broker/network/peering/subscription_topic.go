@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/advisory"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/network/topicroutes"
 	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -23,7 +24,7 @@ func (n *subscription) Backlog() *dest.Backlog { return &n.backlog }
 
 // Publish implements dest.Bridge.
 func (n *subscription) Publish(topic *dest.Destination, m *message.Message) {
-	if n.sub.Addresser == nil || !wasRelayed(m) {
+	if n.sub.Addresser == nil || !topicroutes.WasRelayed(m) {
 		n.offer(topic, m, n.p.rt.Mono())
 	}
 }
@@ -31,7 +32,8 @@ func (n *subscription) Publish(topic *dest.Destination, m *message.Message) {
 // Republish implements dest.Bridge.
 func (n *subscription) Republish(topic *dest.Destination, m *message.Message) {
 	if n.sub.Addresser != nil && len(m.BrokerPath) > 0 && m == topic.Retained() {
-		m = withTargets(m, []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)}) // another broker's
+		// The retained message is another broker's.
+		m = topicroutes.WithTargets(m, []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)})
 	}
 	n.offer(topic, m, 0)
 }
@@ -67,7 +69,7 @@ func (n *subscription) offer(d *dest.Destination, m *message.Message, arrived ti
 		}
 		return
 	}
-	if m = n.address(d, m, arrived); m != nil {
+	if m = n.p.topics.Address(n.sub, d, m, arrived); m != nil {
 		n.forwardOrQueue(dest.BacklogItem{Dest: d, Name: d.Name, Message: m})
 	}
 }

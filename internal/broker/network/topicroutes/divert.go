@@ -1,4 +1,4 @@
-package peering
+package topicroutes
 
 import (
 	"slices"
@@ -15,44 +15,37 @@ import (
 // a route through another peer to that peer's subscription, in one write group. It drops
 // those that the peer no longer needs, because its subscribers have got them elsewhere.
 type diversion struct {
-	p        *Peering
-	from     *dest.Durable
-	cursor   *queue.Cursor
-	unsynced int64 // bytes moved since the last sync
+	Pacer
+	r *Router
 }
 
-// diversionBytes is how much a diversion moves per sync.
-const diversionBytes = 1 << 20
-
 // RoutesChanged implements dest.Router.
-func (h Hooks) RoutesChanged(topic message.Destination) { h.p.routesChanged(topic) }
-
-func (p *Peering) routesChanged(topic message.Destination) {
+func (r *Router) RoutesChanged(topic message.Destination) {
 	if topic.Kind != message.Topic || topic.IsAdvisory() {
 		return
 	}
 	if topic.IsPattern() {
-		for _, s := range p.dests.NetworkDurablesOn(topic) {
-			p.divert(s)
+		for _, s := range r.dests.NetworkDurablesOn(topic) {
+			r.divert(s)
 		}
-	} else if d := p.dests.Find(topic); d != nil {
+	} else if d := r.dests.Find(topic); d != nil {
 		for _, h := range d.PeerBindings {
-			p.divert(h.Sub)
+			r.divert(h.Sub)
 		}
 	}
 }
 
 // divert starts a subscription's diversion, or makes it reconsider all messages.
-func (p *Peering) divert(s *dest.Durable) {
-	switch reader, isLinked := s.Bridge.(*subscription); {
-	case isLinked && reader.awaitsRelease && !s.IsHeld():
-		reader.awaitsRelease = false
-		reader.resume()
+func (r *Router) divert(s *dest.Durable) {
+	if r.bridges.ResumeReleased(s) {
+		return
+	}
+	switch {
 	case s.Diversion != nil:
 		s.Diversion.Rescan()
 	case (mayReroute(s) || s.IsUnneeded()) && !s.InUse():
-		v := &diversion{p: p, from: s}
-		v.cursor = s.BeginDiversion(v)
+		v := &diversion{r: r}
+		v.Begin(r.journal, s, v)
 	}
 }
 
@@ -63,11 +56,8 @@ func mayReroute(s *dest.Durable) bool {
 
 // drops reports whether an entry is for nobody.
 func (v *diversion) drops(e *queue.Entry) bool {
-	return v.from.IsUnneeded() && len(storedTargets(v.from, e)) == 0
+	return v.from.IsUnneeded() && len(StoredTargets(v.from, e)) == 0
 }
-
-// Label names the diversion in explanations.
-func (v *diversion) Label() string { return "durable subscription " + v.from.String() }
 
 // planFor returns the plan that an entry's targets would get now.
 func (v *diversion) planFor(e *queue.Entry) *plan {
@@ -75,15 +65,7 @@ func (v *diversion) planFor(e *queue.Entry) *plan {
 	if !slices.Contains(to, network.TransitOnly) {
 		to = append(slices.Clip(to), v.from.Metadata.Peer)
 	}
-	return v.p.planFor(v.p.dests.Get(e.Message.Destination), addressed{m: e.Message, to: to})
-}
-
-// Gate implements queue.Subscriber.
-func (v *diversion) Gate(time.Duration) message.Decision {
-	if v.unsynced < diversionBytes {
-		return message.Decision{}
-	}
-	return message.RefusedUntilReady(message.Rerouting)
+	return v.r.planFor(v.r.dests.Get(e.Message.Destination), addressed{m: e.Message, to: to})
 }
 
 // DecideEntry implements queue.Subscriber. A message that the peer may already have, and would
@@ -98,9 +80,9 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 	if !mayReroute(v.from) {
 		return message.Refused(message.BridgeDown)
 	}
-	to := storedTargets(v.from, e)
+	to := StoredTargets(v.from, e)
 	wasSent := e.RedeliveryCount() > e.Message.RedeliveryCounter
-	mayBeRelayed := wasSent && v.p.peers.Peer(v.from.Metadata.Peer).Cause != network.Removed
+	mayBeRelayed := wasSent && v.r.peers.Peer(v.from.Metadata.Peer).Cause != network.Removed
 	if len(to) > 0 && (mayBeRelayed || to[0] == network.AllBrokers) {
 		return message.Refused(message.BridgeDown)
 	}
@@ -118,35 +100,33 @@ func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decisio
 
 // Take implements queue.Subscriber.
 func (v *diversion) Take(e *queue.Entry) bool {
-	j, d := v.p.journal, v.from.Dest
+	j, d := v.r.journal, v.from.Dest
 	defer j.End(j.Begin())
 	if v.drops(e) {
 		d.Reasons[message.Followed]++
 		d.Consume(e)
-		v.p.ingress.SpaceFreed()
-		return v.moved(e.Message)
+		v.r.ingress.SpaceFreed()
+		return v.Moved(e.Message)
 	}
 	m := e.Message.Clone()
 	m.RedeliveryCounter = e.RedeliveryCount()
 	m.BrokerSequence = 0 // the topic log assigns a new sequence
 	network.SetTargets(m, nil)
 	waiter, _ := e.Arrival.(journal.Waiter)
-	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter}, v.p.pastOf(e))
+	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter}, v.r.pastOf(e))
 	d.Reasons[message.OtherRoute]++
 	d.Consume(e)
-	return v.moved(m)
+	return v.Moved(m)
 }
 
-// moved counts a message, and reports whether more may be moved before the next sync.
-func (v *diversion) moved(m *message.Message) (more bool) {
-	if v.unsynced += m.Size(); v.unsynced < diversionBytes {
-		return true
+// divertFrom reconsiders the topic messages that wait for a peer which has just been retired.
+func (r *Router) divertFrom(retired network.KnownPeer) {
+	if retired.Cause != network.Removed {
+		return
 	}
-	v.p.journal.WhenDurable(func() {
-		v.unsynced = 0
-		if v.from.Diversion == v.cursor {
-			v.cursor.Ready()
+	for _, s := range r.dests.NetworkDurables() {
+		if s.Metadata.Peer == retired.ID {
+			r.divert(s)
 		}
-	})
-	return false
+	}
 }

@@ -1,4 +1,4 @@
-package peering
+package topicroutes
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ type plan struct {
 	goals    []goal
 	byBroker map[message.BrokerID]int // index in goals
 
-	known  knownBrokers               // see route_late.go
+	known  knownBrokers               // see late.go
 	barred []*network.DurableMetadata // the routed subscriptions that may not have the message
 }
 
@@ -89,8 +89,8 @@ func (l *leg) targets() []message.BrokerID {
 }
 
 // planFor plans a message. The result is valid until the next call.
-func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
-	pl := &p.plan
+func (r *Router) planFor(topic *dest.Destination, a addressed) *plan {
+	pl := &r.plan
 	a.summary = network.HasBeyond(a.to)
 	pl.legs, pl.goals, pl.barred = pl.legs[:0], pl.goals[:0], pl.barred[:0]
 	pl.known.reset(a.past.Known)
@@ -270,14 +270,14 @@ func (pl *plan) store(k dest.Deposit, past network.Publication) dest.Deposit {
 }
 
 // StoreForPeers implements dest.Router.
-func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Deposit {
+func (r *Router) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Deposit {
 	m := k.Message
 	a := published(m)
-	pl := h.p.planFor(topic, a)
-	pl.addNonDurable(topic, m, h.p.rt.Mono())
+	pl := r.planFor(topic, a)
+	pl.addNonDurable(topic, m, r.rt.Mono())
 	for _, h := range topic.PeerBindings {
 		s := h.Sub
-		if s.Metadata.Peer == "" || s.Metadata.Routed && wasRelayed(m) {
+		if s.Metadata.Peer == "" || s.Metadata.Routed && WasRelayed(m) {
 			continue
 		}
 		if l := pl.toward(s.Metadata.Peer); l == nil || l.binding != h {
@@ -290,23 +290,23 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Depos
 	}
 	// A peer's message has been relayed before, and its copies for routes were stored then.
 	if a.all {
-		a.past.Time = h.p.publishedAgo(0)
+		a.past.Time = r.publishedAgo(0)
 	}
-	return pl.store(k, h.p.publication(pl, &a))
+	return pl.store(k, r.publication(pl, &a))
 }
 
-// StoresFor implements ingress.Peering.
-func (h Hooks) StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool {
-	return h.p.planFor(topic, published(m)).toward(peer) != nil
+// StoresFor reports whether a network durable subscription for a peer would keep a message.
+func (r *Router) StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool {
+	return r.planFor(topic, published(m)).toward(peer) != nil
 }
 
 // PublishToPeers implements dest.Router.
-func (h Hooks) PublishToPeers(topic *dest.Destination, m *message.Message) {
-	h.p.publishUncovered(topic, published(m))
+func (r *Router) PublishToPeers(topic *dest.Destination, m *message.Message) {
+	r.publishUncovered(topic, published(m))
 }
 
-func (p *Peering) publishUncovered(topic *dest.Destination, a addressed) {
-	pl := p.planFor(topic, a)
+func (r *Router) publishUncovered(topic *dest.Destination, a addressed) {
+	pl := r.planFor(topic, a)
 	uncovered := slices.DeleteFunc(slices.Clone(topic.Bridges), func(b dest.Bridge) bool {
 		s := b.Subscription()
 		return pl.covering(s) != nil || !a.published && s.Addresser == nil
@@ -316,26 +316,27 @@ func (p *Peering) publishUncovered(topic *dest.Destination, a addressed) {
 	}
 }
 
-// address sets the targets that a topic message has on the subscription's link. It returns nil if
+// Address sets the targets that a topic message has on a subscription's link. It returns nil if
 // stored copies serve them all.
-func (n *subscription) address(topic *dest.Destination, m *message.Message,
+func (r *Router) Address(s *network.Subscription, topic *dest.Destination, m *message.Message,
 	arrived time.Duration) *message.Message {
-	if n.sub.Addresser == nil {
+	if s.Addresser == nil {
 		return m
 	}
-	to := n.sub.Addresser.Targets(m, arrived)
+	to := s.Addresser.Targets(m, arrived)
 	if len(to) > 0 && len(topic.Bindings) > 0 {
 		a := published(m)
 		a.published = a.all
-		to = slices.DeleteFunc(to, n.p.planFor(topic, a).serves)
+		to = slices.DeleteFunc(to, r.planFor(topic, a).serves)
 	}
 	if len(to) == 1 && to[0] == network.TransitOnly {
 		return nil
 	}
-	return withTargets(m, to)
+	return WithTargets(m, to)
 }
 
-func withTargets(m *message.Message, to []message.BrokerID) *message.Message {
+// WithTargets returns a message with the targets for a link. It does not change m.
+func WithTargets(m *message.Message, to []message.BrokerID) *message.Message {
 	if len(to) > 0 || m.Extra != nil {
 		m = m.Clone()
 		network.SetTargets(m, to)

@@ -1,4 +1,4 @@
-package peering
+package topicroutes
 
 import (
 	"slices"
@@ -16,11 +16,11 @@ var (
 	relayed   = []message.BrokerID{network.Relayed}
 )
 
-// relay sends a peer's topic message on to its other targets, and reports whether the message is
+// Relay sends a peer's topic message on to its other targets, and reports whether the message is
 // only passing through. Relaying is independent of publishing here: virtual destinations do not
 // apply, and it has its own duplicate-detection record, because two copies for different brokers
 // may both pass this one.
-func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool) {
+func (r *Router) Relay(topic *dest.Destination, s *ingress.Send) (passing bool) {
 	if s.Message.Extra == nil {
 		return false
 	}
@@ -33,17 +33,17 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	}
 	a.m = s.Message.Clone()
 	if hasPast {
-		a.past = network.Publication{Time: p.publishedAgo(s.Age), Known: past.Known}
+		a.past = network.Publication{Time: r.publishedAgo(s.Age), Known: past.Known}
 	}
 	// This broker is among those beyond another hub.
 	passing = slices.Contains(a.to, network.TransitOnly) &&
-		(!network.HasBeyond(a.to) || slices.Contains(a.to, p.beyond))
-	if passing && p.isLateHere(topic, &a) {
+		(!network.HasBeyond(a.to) || slices.Contains(a.to, r.beyond))
+	if passing && r.isLateHere(topic, &a) {
 		passing = false
 	}
 	network.SetTargets(s.Message, relayed)
-	p.ingress.Stamp(a.m, true)
-	if a.m.Expired(p.rt.Wall()) {
+	r.ingress.Stamp(a.m, true)
+	if a.m.Expired(r.rt.Wall()) {
 		if passing {
 			topic.ExpireOnArrival(a.m, nil)
 		}
@@ -59,8 +59,8 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 	if len(groups) > 0 && len(a.to) == 0 && s.IsPeerDuplicate(topic) {
 		groups = nil // its first copy has fed them, perhaps without being relayed
 	}
-	pl := p.planFor(topic, a)
-	pl.addNonDurable(topic, a.m, p.rt.Mono())
+	pl := r.planFor(topic, a)
+	pl.addNonDurable(topic, a.m, r.rt.Mono())
 	pl.addUnrouted(topic, a, passing)
 	if len(groups) > 0 || slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
 		if s.RecordRelay(topic, a.m, a.to) {
@@ -68,18 +68,18 @@ func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool)
 			for _, h := range groups {
 				k.Add(h)
 			}
-			pl.store(k, p.publication(pl, &a))
+			pl.store(k, r.publication(pl, &a))
 		} else if passing {
 			s.CountDuplicate(topic)
 		}
 	}
-	p.publishUncovered(topic, a)
+	r.publishUncovered(topic, a)
 	return passing
 }
 
-// wasRelayed reports whether relay has already served the routes for a message that is being
+// WasRelayed reports whether Relay has already served the routes for a message that is being
 // published here.
-func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m), relayed) }
+func WasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m), relayed) }
 
 // addUnrouted finds a way for the targets that have no route. If there is none, their subscribers
 // are gone.
@@ -141,10 +141,10 @@ func (l *leg) addTargets(to []message.BrokerID) {
 	}
 }
 
-// storedTargets returns the targets of an entry of a network durable subscription. An entry that
+// StoredTargets returns the targets of an entry of a network durable subscription. An entry that
 // was stored under a TTL has none of its own. It is for all durable subscribers beyond the peer,
 // even if their connectors use routing by now.
-func storedTargets(s *dest.Durable, e *queue.Entry) []message.BrokerID {
+func StoredTargets(s *dest.Durable, e *queue.Entry) []message.BrokerID {
 	to, t := network.StoredTargets(e.Message), &s.Metadata
 	if to == nil && (message.Position(e.Seq) <= t.Unaddressed || !t.Routed && t.Relays &&
 		(t.MessageTTL < 0 || message.Brokers(e.Message.BrokerPath)+1 < int(t.MessageTTL))) {

@@ -1,4 +1,4 @@
-package peering
+package topicroutes
 
 import (
 	"slices"
@@ -15,9 +15,9 @@ import (
 // next as a shortcut (network.Shortcut). It takes the place of the first where that ran out of
 // hops.
 
-// receiveShortcut handles a send if it is a shortcut, and reports whether it is. A shortcut is
+// ReceiveShortcut handles a send if it is a shortcut, and reports whether it is. A shortcut is
 // never delivered here, even if the record of the first copy is long gone.
-func (p *Peering) receiveShortcut(d *dest.Destination, s *ingress.Send) bool {
+func (r *Router) ReceiveShortcut(d *dest.Destination, s *ingress.Send) bool {
 	hops := network.ShortcutOf(s.Message)
 	if hops == 0 || !d.Name.IsTopic() {
 		return false
@@ -27,20 +27,20 @@ func (p *Peering) receiveShortcut(d *dest.Destination, s *ingress.Send) bool {
 		to = everybody
 	}
 	s.CountDuplicate(d)
-	p.forwardShortcut(d, s, hops, to)
+	r.forwardShortcut(d, s, hops, to)
 	s.ConfirmDuplicate()
 	return true
 }
 
-// RouteDuplicate implements ingress.Peering.
-func (h Hooks) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
-	h.p.forwardShortcut(d, s, 0, nil)
+// RouteDuplicate is called for a peer's message that has arrived before, perhaps by a longer path.
+func (r *Router) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
+	r.forwardShortcut(d, s, 0, nil)
 }
 
 // forwardShortcut stores a duplicate for the peers if it has come by fewer hops than before.
 // firstHops is used if no record has the hops of the first copy. to are the targets for routed
 // subscriptions.
-func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
+func (r *Router) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
 	to []message.BrokerID) {
 	if len(d.Bindings) == 0 {
 		return
@@ -50,15 +50,15 @@ func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHop
 	if first == 0 {
 		first, fewest = firstHops, firstHops
 	}
-	if fewest <= hops || !slices.Contains(p.dests.Expand(s.Name), d.Name) {
+	if fewest <= hops || !slices.Contains(r.dests.Expand(s.Name), d.Name) {
 		return
 	}
-	defer p.journal.End(p.journal.Begin())
+	defer r.journal.End(r.journal.Begin())
 	m := dest.WithoutRetainFlag(s.Message).Clone()
 	network.SetTargets(m, nil)
-	p.ingress.Stamp(m, false)
+	r.ingress.Stamp(m, false)
 	d.RestoreFed(m, first-hops)
-	pl := p.planFor(d, addressed{m: m, to: to, published: true})
+	pl := r.planFor(d, addressed{m: m, to: to, published: true})
 	for i := range pl.legs {
 		pl.legs[i].makeShortcut(fewest)
 	}
@@ -78,7 +78,7 @@ func (l *leg) makeShortcut(earlierHops int) {
 		return
 	}
 	l.beyond = []message.BrokerID{network.Shortcut(earlierHops + 1)}
-	if ttl == earlierHops+1 { // the earlier copy was for the peer alone; see storedTargets
+	if ttl == earlierHops+1 { // the earlier copy was for the peer alone; see StoredTargets
 		l.beyond = append(l.beyond, network.AllBrokers)
 	}
 }

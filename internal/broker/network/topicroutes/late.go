@@ -1,4 +1,4 @@
-package peering
+package topicroutes
 
 import (
 	"slices"
@@ -69,28 +69,28 @@ func (pl *plan) isLate(a *addressed, id message.BrokerID) bool {
 }
 
 // isLateHere reports whether this broker is a late target of a message that it relays.
-func (p *Peering) isLateHere(topic *dest.Destination, a *addressed) bool {
+func (r *Router) isLateHere(topic *dest.Destination, a *addressed) bool {
 	// Shared subscriptions are fed in passing.
 	hasSubscribers := len(topic.Bindings) > len(topic.PeerBindings)+len(topic.Shared)
 	if !hasSubscribers {
 		return false
 	}
-	p.plan.known.reset(a.past.Known)
-	return p.plan.isLate(a, p.rt.ID)
+	r.plan.known.reset(a.past.Known)
+	return r.plan.isLate(a, r.rt.ID)
 }
 
 // publication returns what the stored copies of a planned message must say about its past.
-func (p *Peering) publication(pl *plan, a *addressed) network.Publication {
+func (r *Router) publication(pl *plan, a *addressed) network.Publication {
 	if !pl.isRouted() {
 		return network.Publication{}
 	}
 	if !a.all && a.past.Known == "" {
 		return a.past // nobody can tell which brokers have a copy
 	}
-	if len(pl.legs) > p.channels.HubLinks() && !slices.ContainsFunc(pl.legs, p.mayRelay) {
+	if len(pl.legs) > r.channels.HubLinks() && !slices.ContainsFunc(pl.legs, r.mayRelay) {
 		// A hub's set would be larger than most messages. No spoke has a way to another, except through
 		// this broker, so a spoke that gains a peer may take all brokers behind that for late targets.
-		self := network.HashOf(p.rt.ID)
+		self := network.HashOf(r.rt.ID)
 		return network.Publication{Time: a.past.Time, Known: network.BrokerSet(self[:])}
 	}
 	for i := range pl.legs {
@@ -112,9 +112,9 @@ func (p *Peering) publication(pl *plan, a *addressed) network.Publication {
 }
 
 // mayRelay reports whether a leg has a copy for a peer that is known to have other peers.
-func (p *Peering) mayRelay(l leg) bool {
+func (r *Router) mayRelay(l leg) bool {
 	t := &l.binding.Sub.Metadata
-	hasOtherPeers := p.channels.Has(t.Peer) && !p.advisories.IsSpoke(t.Peer)
+	hasOtherPeers := r.channels.Has(t.Peer) && !r.advisories.IsSpoke(t.Peer)
 	return l.used() && (t.Relays || hasOtherPeers)
 }
 
@@ -127,27 +127,27 @@ func (pl *plan) isRouted() bool {
 
 // publishedAgo returns the time for a stored network.Publication of some age. It is rounded up, and
 // reads the clock anew, so that the message never seems older than it is.
-func (p *Peering) publishedAgo(age time.Duration) time.Duration {
-	return p.rt.Look() - age + time.Millisecond
+func (r *Router) publishedAgo(age time.Duration) time.Duration {
+	return r.rt.Look() - age + time.Millisecond
 }
 
 // pastOf returns the stored publication of a network durable's entry, or zero.
-func (p *Peering) pastOf(e *queue.Entry) network.Publication {
+func (r *Router) pastOf(e *queue.Entry) network.Publication {
 	past, ok := network.StoredPublication(e.Message)
-	if ok && p.dests.IsOfEarlierRun(e) {
+	if ok && r.dests.IsOfEarlierRun(e) {
 		// An earlier run has stored it, and had another monotonic clock.
-		past.Time = p.rt.Started + time.Millisecond
+		past.Time = r.rt.Started + time.Millisecond
 	}
 	return past
 }
 
-// publicationToSend returns the publication with which an entry crosses a link now, or zero.
-func (p *Peering) publicationToSend(e *queue.Entry) network.Publication {
-	past := p.pastOf(e)
+// PublicationToSend returns the publication with which an entry crosses a link now, or zero.
+func (r *Router) PublicationToSend(e *queue.Entry) network.Publication {
+	past := r.pastOf(e)
 	if past == (network.Publication{}) {
 		return past
 	}
-	age := max(0, p.rt.Mono()-past.Time)
+	age := max(0, r.rt.Mono()-past.Time)
 	past.Time = age - age/maxDrift
 	return past
 }
