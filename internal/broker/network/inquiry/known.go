@@ -12,8 +12,8 @@ import (
 
 // Known answers a peer's bridge that asks which of its messages in doubt have arrived. links, if
 // any, are the connections that the peer still uses.
-func (x *Exchange) Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
-	done func(known []bool, seen bool)) {
+func (x *Exchange) Known(from network.Asker, links []message.ConnectionID,
+	keys []network.InDoubtKey, done func(known []bool, seen bool)) {
 	if len(links) > 0 {
 		from.Keys = keys
 		x.closeLinksExcept(from, links)

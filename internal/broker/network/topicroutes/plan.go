@@ -296,7 +296,8 @@ func (r *Router) StoreForPeers(topic *dest.Destination, k dest.Deposit) dest.Dep
 }
 
 // StoresFor reports whether a network durable subscription for a peer would keep a message.
-func (r *Router) StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool {
+func (r *Router) StoresFor(topic *dest.Destination, m *message.Message,
+	peer message.BrokerID) bool {
 	return r.planFor(topic, published(m)).toward(peer) != nil
 }
 
