@@ -369,7 +369,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 			c.m.dests.SpaceFreed()
 			return true
 		}
-		s.MarkIfDoubted(e)
+		s.MarkIfInGap(e)
 	}
 	source := d.Source(m)
 	more := c.window.Add(e, m, source, c.conn.NextDelivery())

@@ -66,13 +66,13 @@ func (s *Durable) SubscriberLeft() {
 
 // HandsOver must be called before an entry is sent to a successor on another broker.
 func (s *Durable) HandsOver(e *queue.Entry) {
-	s.MarkIfDoubted(e)
+	s.MarkIfInGap(e)
 	s.doubt.handedUpTo = max(s.doubt.handedUpTo, message.Position(e.Seq))
 }
 
-// MarkIfDoubted must be called before an entry is delivered or moved. Marking it only then spares
+// MarkIfInGap must be called before an entry is delivered or moved. Marking it only then spares
 // reading a backlog from the store.
-func (s *Durable) MarkIfDoubted(e *queue.Entry) {
+func (s *Durable) MarkIfInGap(e *queue.Entry) {
 	d, m := &s.doubt, e.Message
 	position := message.Position(e.Seq)
 	isOlder := position <= d.olderUpTo &&

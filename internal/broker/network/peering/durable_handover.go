@@ -191,7 +191,7 @@ func (h *localHandover) Take(e *queue.Entry) bool {
 	to := h.to.BindingOf(h.p.dests.Get(m.Destination))
 	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
 		waiter, _ := e.Arrival.(journal.Waiter)
-		h.from.MarkIfDoubted(e)
+		h.from.MarkIfInGap(e)
 		to.Put(withRedelivery(m, e.RedeliveryCount()), waiter)
 	}
 	h.from.Dest.Consume(e)
