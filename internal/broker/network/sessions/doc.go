@@ -80,7 +80,7 @@
 //   - While another broker may have an older copy of a session, the session stores all that its
 //     client acknowledges and unsubscribes (history.go).
 //   - A session that has left ends only if its successor answers, and no broker has messages on
-//     their way to it (doubt.go).
+//     their way to it (objection.go).
 //   - Each broker knows the durable subscriptions of its neighbours' sessions (directory.go). A
 //     device whose broker has died therefore gets what waits for it on the next (failover.go).
 //

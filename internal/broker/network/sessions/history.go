@@ -16,7 +16,7 @@ import (
 // A session is unsettled while another broker may have an older copy of it. That copy still
 // collects messages, and still has the filters that the client has given up. So an unsettled
 // session stores what the client has acknowledged and unsubscribed, and forgets none of it until an
-// echo shows that the copies are gone (doubt.go).
+// echo shows that the copies are gone (objection.go).
 
 const (
 	// consumedRuns is what a settled session remembers of one subscription; see audit.Digest.Add.
