@@ -9,7 +9,8 @@
 //
 //	inspect, admin     hopwire status and explain; purge and remove
 //	plugin, plugin/... the plugin host and the built-in plugins
-//	network/peering    bridges' subscriptions, in-doubt messages, routing
+//	network/peering    bridges' subscriptions, balancing, message groups
+//	network/...        its parts: indoubt, inquiry, topicroutes, temps, virtualqueues, drains
 //	network/retained   retained messages in the store and in a network
 //	network/sharing    shared subscriptions as one group across brokers
 //	advisory           advisory messages
