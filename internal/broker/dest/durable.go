@@ -61,7 +61,7 @@ type Durable struct {
 	others   []Consumer    // of a shared subscription, beside Consumer
 	began    instant       // see durable_start.go
 	owner    *access.Owner // may be nil; see durable_owner.go
-	doubt    doubt         // see durable_gap.go
+	gap      historyGap    // see durable_gap.go
 	spares   spares        // see durable_spare.go
 	renamed  bool
 

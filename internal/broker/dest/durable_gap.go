@@ -10,8 +10,8 @@ import (
 // A subscriber may have had some of a subscription's messages on a broker that cannot be asked.
 // Those are marked as redelivered. A mark uses up a delivery, so no other message gets one.
 
-// doubt says which of a subscription's messages its subscriber may have had on another broker.
-type doubt struct {
+// historyGap says which of a subscription's messages its subscriber may have had on another broker.
+type historyGap struct {
 	pendingUpTo uint64 // the entries up to this position are marked, whatever their age
 
 	// left, if not zero, is when the subscriber has left that broker. Older messages are marked when
@@ -27,53 +27,53 @@ type doubt struct {
 
 	// marksHandovers means that a broker which hands messages over does not mark them itself.
 	marksHandovers bool
-	// sentBefore marks a peer's messages that have an earlier timestamp. EndDoubt does not end that.
+	// sentBefore marks a peer's messages that have an earlier timestamp. EndGap does not end that.
 	sentBefore int64
 }
 
-// DoubtPending marks the messages that the subscription has now as redelivered.
-func (s *Durable) DoubtPending() { s.doubt.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
+// MarkPending marks the messages that the subscription has now as redelivered.
+func (s *Durable) MarkPending() { s.gap.pendingUpTo = uint64(s.Dest.r.rt.Sequence()) }
 
-// DoubtOlder marks the messages that the subscription has, if they are at least sinceLost old.
-// Until EndDoubt, it marks those that peers forward, if they are at least sinceLeft old now.
-func (s *Durable) DoubtOlder(sinceLost, sinceLeft time.Duration) {
+// BeginGap marks the messages that the subscription has, if they are at least sinceLost old.
+// Until EndGap, it marks those that peers forward, if they are at least sinceLeft old now.
+func (s *Durable) BeginGap(sinceLost, sinceLeft time.Duration) {
 	rt := s.Dest.r.rt
-	s.doubt.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
-	s.doubt.olderUpTo = uint64(rt.Sequence())
-	s.doubt.olderThan = rt.Wall() - sinceLost.Milliseconds()
+	s.gap.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
+	s.gap.olderUpTo = uint64(rt.Sequence())
+	s.gap.olderThan = rt.Wall() - sinceLost.Milliseconds()
 }
 
-// DoubtHandovers marks all messages that are handed over, between DoubtOlder and EndDoubt.
-func (s *Durable) DoubtHandovers() { s.doubt.marksHandovers = true }
+// MarkHandovers marks all messages that are handed over, between BeginGap and EndGap.
+func (s *Durable) MarkHandovers() { s.gap.marksHandovers = true }
 
-// DoubtArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
+// MarkArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
 // time in ms since the epoch. Messages that are handed over have their own marks.
-func (s *Durable) DoubtArrivalsBefore(wall int64) { s.doubt.sentBefore = wall }
+func (s *Durable) MarkArrivalsBefore(wall int64) { s.gap.sentBefore = wall }
 
-// EndDoubt stops the marking of messages that arrive. The earlier ones stay in doubt, because a
+// EndGap stops the marking of messages that arrive. The earlier ones are still marked, because a
 // history does not have the messages that were delivered and not acknowledged.
-func (s *Durable) EndDoubt() {
-	s.doubt.left = instant{}
-	s.doubt.marksHandovers = false
+func (s *Durable) EndGap() {
+	s.gap.left = instant{}
+	s.gap.marksHandovers = false
 }
 
 // SubscriberLeft records that the subscriber has gone to another broker. It can get the messages
 // that are here now only by a handover.
 func (s *Durable) SubscriberLeft() {
-	s.doubt.handedUpTo = 0
-	s.doubt.leftAt = uint64(s.Dest.r.rt.Sequence())
+	s.gap.handedUpTo = 0
+	s.gap.leftAt = uint64(s.Dest.r.rt.Sequence())
 }
 
 // HandsOver must be called before an entry is sent to a successor on another broker.
 func (s *Durable) HandsOver(e *queue.Entry) {
 	s.MarkIfInGap(e)
-	s.doubt.handedUpTo = max(s.doubt.handedUpTo, message.Position(e.Seq))
+	s.gap.handedUpTo = max(s.gap.handedUpTo, message.Position(e.Seq))
 }
 
 // MarkIfInGap must be called before an entry is delivered or moved. Marking it only then spares
 // reading a backlog from the store.
 func (s *Durable) MarkIfInGap(e *queue.Entry) {
-	d, m := &s.doubt, e.Message
+	d, m := &s.gap, e.Message
 	position := message.Position(e.Seq)
 	isOlder := position <= d.olderUpTo &&
 		(m.BrokerInTime <= d.olderThan || wasSentBefore(m, d.olderThan))
@@ -89,22 +89,22 @@ func wasSentBefore(m *message.Message, wall int64) bool {
 	return len(m.BrokerPath) > 0 && m.Timestamp != 0 && m.Timestamp < wall
 }
 
-// doubtsDeposit reports whether a peer's message may have been published in time for the subscriber
-// to get it on the other broker.
-func (s *Durable) doubtsDeposit(k *Deposit) bool {
-	m, left := k.Message, s.doubt.left
+// isDepositInGap reports whether a peer's message may have been published in time for the
+// subscriber to get it on the other broker.
+func (s *Durable) isDepositInGap(k *Deposit) bool {
+	m, left := k.Message, s.gap.left
 	if len(m.BrokerPath) == 0 {
 		return false
 	}
 	// A broker that restarts takes its messages for younger than they are, so the producer's clock
 	// counts too.
 	isOldByAge := left != instant{} && k.age() > 0 && s.Dest.r.rt.Look()-k.age() < left.mono
-	return isOldByAge || wasSentBefore(m, max(left.wall, s.doubt.sentBefore))
+	return isOldByAge || wasSentBefore(m, max(left.wall, s.gap.sentBefore))
 }
 
 // Marked returns a message that another broker has handed over as the subscription must store it.
 func (s *Durable) Marked(m *message.Message) *message.Message {
-	if !s.doubt.marksHandovers {
+	if !s.gap.marksHandovers {
 		return m
 	}
 	return redelivered(m)

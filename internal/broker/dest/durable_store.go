@@ -103,7 +103,7 @@ func (k *Deposit) Add(h *Binding) {
 		k.staged.entries = append(k.staged.entries, Ref{d, e})
 	}
 	s.added(e, k.log, k.Waiter)
-	if s.doubtsDeposit(k) {
+	if s.isDepositInGap(k) {
 		d.MarkRedelivered(e)
 	}
 	if k.staged != nil {

@@ -110,16 +110,16 @@ func hashOf(parts ...string) uint64 {
 
 // echo is a claim that neighbours have not confirmed yet.
 type echo struct {
-	waiting []message.BrokerID // one for each link
-	timer   loop.Timer
-	doubt   bool
-	done    func(doubt bool)
+	waiting    []message.BrokerID // one for each link
+	timer      loop.Timer
+	incomplete bool
+	done       func(incomplete bool)
 }
 
 // Flood sends a claim to the brokers that may hold its client id. It returns false if there is
 // none. Otherwise it calls done, unless that is nil, when all have answered or EchoTimeout is over.
-// doubt says that a broker has a doubt (Sessions.Doubts), or has not answered.
-func (w *Network) Flood(c Claim, done func(doubt bool)) (sent bool) {
+// incomplete says that a broker objects (Sessions.HasObjection), or has not answered.
+func (w *Network) Flood(c Claim, done func(incomplete bool)) (sent bool) {
 	if !w.joined {
 		return false
 	}
@@ -153,7 +153,8 @@ func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 }
 
 // await collects the confirmations of the peers that have been sent a claim, if it asks for them.
-func (w *Network) await(x *command, peers []message.BrokerID, done func(doubt bool)) (sent bool) {
+func (w *Network) await(x *command, peers []message.BrokerID,
+	done func(incomplete bool)) (sent bool) {
 	if x.Echo && len(peers) > 0 {
 		w.echoes[x.ID] = &echo{waiting: peers, done: done, timer: w.rt.After(EchoTimeout, func() {
 			delete(w.echoes, x.ID)
@@ -163,19 +164,19 @@ func (w *Network) await(x *command, peers []message.BrokerID, done func(doubt bo
 	return len(peers) > 0
 }
 
-func (w *Network) echoed(id uint64, peer message.BrokerID, doubt bool) {
+func (w *Network) echoed(id uint64, peer message.BrokerID, incomplete bool) {
 	e := w.echoes[id]
 	if e == nil {
 		return
 	}
 	if i := slices.Index(e.waiting, peer); i >= 0 {
 		e.waiting = slices.Delete(e.waiting, i, i+1)
-		e.doubt = e.doubt || doubt
+		e.incomplete = e.incomplete || incomplete
 	}
 	if len(e.waiting) == 0 {
 		delete(w.echoes, id)
 		e.timer.Stop()
-		w.rt.Soon(func() { e.done(e.doubt) })
+		w.rt.Soon(func() { e.done(e.incomplete) })
 	}
 }
 
@@ -183,12 +184,12 @@ func (w *Network) echoed(id uint64, peer message.BrokerID, doubt bool) {
 func (w *Network) onFlood(from *neighbour, x *command) {
 	c := x.Claim
 	unanswered := 2 // the neighbours together, and this broker's sessions
-	doubt := false
+	incomplete := false
 	confirm := func(more bool) {
 		unanswered--
-		doubt = doubt || more
+		incomplete = incomplete || more
 		if n := w.linkTo(from.Peer); n != nil && unanswered == 0 && x.Echo {
-			n.send(&command{Echoed: x.ID, Doubt: doubt})
+			n.send(&command{Echoed: x.ID, Incomplete: incomplete})
 		}
 	}
 	if c.State != Ended {
@@ -212,8 +213,8 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 	}
 	w.remember(c)
 	w.answerWillQuestion(x)
-	ownDoubt := x.Echo && w.sessions.Doubts(c, x.route())
-	w.sessions.Claimed(c, x.route(), func() { confirm(ownDoubt) })
+	objects := x.Echo && w.sessions.HasObjection(c, x.route())
+	w.sessions.Claimed(c, x.route(), func() { confirm(objects) })
 }
 
 // generations is a map that keeps at least its latest generationSize entries.

@@ -38,7 +38,7 @@ type command struct {
 	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
 	Reply   *reply          `json:"reply,omitempty"`  // to the question of a notice
 
-	Doubt bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
+	Incomplete bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
 	Others []message.BrokerID `json:"others,omitempty"`
 	// Missed, with a Notice that has waited for the receiver, counts it and those that will follow.
@@ -199,7 +199,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	case x.Resync != 0:
 		w.onResync(from, &command{Resync: x.Resync})
 	case x.Echoed != 0:
-		w.echoed(x.Echoed, from.Peer, x.Doubt)
+		w.echoed(x.Echoed, from.Peer, x.Incomplete)
 	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil,
 		x.Claim == nil && x.Reply != nil:
 		return w.arrive(from, x)

@@ -177,11 +177,11 @@ func (w *Network) sendBatches(n *neighbour, unsent []command) {
 		x.ID = w.newID()
 		x.Notice.Clock = w.rt.Wall()
 		*unanswered++
-		w.await(&x, []message.BrokerID{n.Peer}, func(doubt bool) {
-			if !doubt {
+		w.await(&x, []message.BrokerID{n.Peer}, func(incomplete bool) {
+			if !incomplete {
 				w.missed.settle(x.Notice.missedKey(), n.Peer)
 			}
-			confirm(doubt)
+			confirm(incomplete)
 		})
 		n.send(&x)
 	}

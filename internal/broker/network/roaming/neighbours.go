@@ -33,9 +33,9 @@ type Sessions interface {
 	Claimed(c *Claim, from Route, answered func())
 	// Noted handles the argument of another broker's Send, and reports whether it is valid.
 	Noted(note []byte, from Route) (valid bool)
-	// Doubts reports whether this broker knows a reason why the sender of an echoed claim must not
-	// forget anything about the session yet. It is called before Claimed.
-	Doubts(c *Claim, from Route) bool
+	// HasObjection reports whether this broker knows a reason why the sender of an echoed claim must
+	// not forget anything about the session yet. It is called before Claimed.
+	HasObjection(c *Claim, from Route) bool
 	// LinksChanged is called when a link to a peer has opened or closed.
 	LinksChanged(peer message.BrokerID)
 }
@@ -186,7 +186,7 @@ func (w *Network) closed(l *channels.Link) {
 		w.chooseRoles()
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
-		w.echoed(id, l.Peer, true) // its confirmation may be lost, which is a doubt
+		w.echoed(id, l.Peer, true) // its confirmation may be lost, so the echo is incomplete
 	}
 	w.sessions.LinksChanged(l.Peer)
 }

@@ -94,7 +94,7 @@ type notices struct {
 type spokeNotice struct {
 	advisories uint64 // how many it follows
 	confirmed  bool
-	waiting    []func(doubt bool)
+	waiting    []func(incomplete bool)
 }
 
 // SetAdvisories connects the publisher. It must be called before a link opens.
@@ -104,8 +104,9 @@ func (w *Network) SetAdvisories(a Advisories) { w.notices.advisories = a }
 func (w *Network) HandleRequests(h RequestHandler) { w.notices.handle = h }
 
 // WhenKnown calls done when the other brokers know the consumers that this broker has now, or when
-// EchoTimeout is over, which is a doubt. The calls of one loop iteration share a notice.
-func (w *Network) WhenKnown(done func(doubt bool)) {
+// EchoTimeout is over, which makes the echo incomplete. The calls of one loop iteration share a
+// notice.
+func (w *Network) WhenKnown(done func(incomplete bool)) {
 	if len(w.links) == 0 {
 		done(false)
 		return
@@ -117,9 +118,9 @@ func (w *Network) WhenKnown(done func(doubt bool)) {
 	w.rt.Soon(func() {
 		waiting := w.notices.waiting
 		w.notices.waiting = nil
-		w.passNotice(w.newNotice(), func(doubt bool) {
+		w.passNotice(w.newNotice(), func(incomplete bool) {
 			for _, done := range waiting {
-				done(doubt)
+				done(incomplete)
 			}
 		})
 	})
@@ -127,10 +128,10 @@ func (w *Network) WhenKnown(done func(doubt bool)) {
 
 // Spread has each other broker execute a client's request, which is JSON. as is nil if this broker
 // has no authorization. If madeAt is not 0, it is the request's time in milliseconds since 1970,
-// and the brokers that are away get the request when they return (missed.go). doubt says that a
-// linked broker has failed, or has not answered in time.
+// and the brokers that are away get the request when they return (missed.go). incomplete says that
+// a linked broker has failed, or has not answered in time.
 func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
-	done func(doubt bool)) {
+	done func(incomplete bool)) {
 	x := w.newNotice()
 	x.Notice.Request = request
 	if madeAt != 0 {
@@ -152,7 +153,7 @@ func (w *Network) newNotice() *command {
 
 // passNotice sends a notice over each link that it may cross, and calls done when all have
 // confirmed it.
-func (w *Network) passNotice(x *command, done func(doubt bool)) {
+func (w *Network) passNotice(x *command, done func(incomplete bool)) {
 	confirm, unanswered := collect(done)
 	question := x.Notice.Question
 	for _, n := range w.links {
@@ -172,21 +173,21 @@ func (w *Network) passNotice(x *command, done func(doubt bool)) {
 }
 
 // collect returns a function that calls done at its last call. calls counts those to come, from 1.
-func collect(done func(doubt bool)) (confirm func(doubt bool), calls *int) {
+func collect(done func(incomplete bool)) (confirm func(incomplete bool), calls *int) {
 	calls = new(1)
-	anyDoubt := false
-	return func(doubt bool) {
-		anyDoubt = anyDoubt || doubt
+	anyIncomplete := false
+	return func(incomplete bool) {
+		anyIncomplete = anyIncomplete || incomplete
 		*calls--
 		if *calls == 0 {
-			done(anyDoubt)
+			done(anyIncomplete)
 		}
 	}, calls
 }
 
 // followAdvisories is sendNotice, but spares a spoke a notice that follows no new advisory. A hub
 // would otherwise send one to every spoke for each subscription on any of them.
-func (w *Network) followAdvisories(n *neighbour, x *command, done func(doubt bool)) {
+func (w *Network) followAdvisories(n *neighbour, x *command, done func(incomplete bool)) {
 	count, isSpoke := w.notices.advisories.SentToSpoke(n.Peer)
 	switch last := n.lastNotice; {
 	case !isSpoke:
@@ -194,10 +195,10 @@ func (w *Network) followAdvisories(n *neighbour, x *command, done func(doubt boo
 	case last == nil || last.advisories != count:
 		next := &spokeNotice{advisories: count, waiting: []func(bool){done}}
 		n.lastNotice = next
-		w.sendNotice(n, *x, func(doubt bool) {
+		w.sendNotice(n, *x, func(incomplete bool) {
 			next.confirmed = true // a spoke that is silent delays no further subscription for them
 			for _, done := range next.waiting {
-				done(doubt)
+				done(incomplete)
 			}
 			next.waiting = nil
 		})
@@ -208,7 +209,7 @@ func (w *Network) followAdvisories(n *neighbour, x *command, done func(doubt boo
 	}
 }
 
-func (w *Network) sendNotice(n *neighbour, x command, done func(doubt bool)) {
+func (w *Network) sendNotice(n *neighbour, x command, done func(incomplete bool)) {
 	x.ID = w.newID()
 	w.await(&x, []message.BrokerID{n.Peer}, done)
 	w.notices.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
@@ -219,9 +220,9 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	if x.ID == 0 || !x.Echo || len(x.Notice.Users) > maxHops {
 		return false
 	}
-	confirm, unanswered := collect(func(doubt bool) {
+	confirm, unanswered := collect(func(incomplete bool) {
 		if n := w.linkTo(from.Peer); n != nil {
-			n.send(&command{Echoed: x.ID, Doubt: doubt})
+			n.send(&command{Echoed: x.ID, Incomplete: incomplete})
 		}
 	})
 	defer confirm(false)

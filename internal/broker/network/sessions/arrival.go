@@ -296,7 +296,7 @@ func (s *Session) acceptLate(o *offer) {
 	s.mergeEnded(o)
 	if sub := s.subscriptions[jmsFilter]; s.jms != nil && sub != nil {
 		s.keepOnly(definitionOf(sub), o)
-		s.endDoubt(o)
+		s.endGap(o)
 	}
 	if s.conn == nil && len(s.missing(o)) > 0 {
 		s.unsettle()
@@ -402,7 +402,7 @@ func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp = s.header.Stamp
 	p.To = s.successors()
 	if s.jms != nil {
-		p.Doubt = s.doubtForPull()
+		p.Gap = s.gapForPull()
 	}
 	p.Ended = map[string]roaming.Stamp{}
 	for filter := range p.To {

@@ -60,12 +60,12 @@ func (l *lineage) native() bool          { return !l.left() && (l.Native || l.St
 // claim is a connect between Table.Claim and Table.Open.
 type claim struct {
 	roaming.Claim
-	conn   *conn.Conn
-	pinned bool
-	offers []*offer
-	beaten roaming.Stamp // the highest stamp of an earlier connection
-	lost   bool          // a later connect is under way on another broker
-	doubt  bool          // as in roaming.Network.Flood
+	conn       *conn.Conn
+	pinned     bool
+	offers     []*offer
+	beaten     roaming.Stamp // the highest stamp of an earlier connection
+	lost       bool          // a later connect is under way on another broker
+	incomplete bool          // as in roaming.Network.Flood
 
 	wanted    *Subscription // in Subscribers: what the client subscribes to, or nil
 	kept      []*offer      // see kept.go
@@ -123,9 +123,9 @@ func (t *Table) ask(x *claim, ready func()) (waits bool) {
 	isCleanStart := x.Born == x.Stamp
 	attempts := 1
 	deadline := t.rt.Mono() + roaming.EchoTimeout
-	var echoed func(doubt bool)
-	echoed = func(doubt bool) {
-		x.doubt = x.doubt || doubt
+	var echoed func(incomplete bool)
+	echoed = func(incomplete bool) {
+		x.incomplete = x.incomplete || incomplete
 		// An earlier connection has a higher stamp, so its broker's clock is ahead (invariant 1). A
 		// connect that has lost to a simultaneous one stays behind, or the two would outbid each other.
 		if x.beaten >= x.Stamp && !x.lost && t.claims[x.ClientID] == x {

@@ -15,7 +15,7 @@ import (
 
 const (
 	defaultFollowTimeout = 10 * time.Minute
-	// A session ends after two echoes without doubt, endGap apart. A message that was between two
+	// A session ends after two complete echoes, endGap apart. A message that was between two
 	// brokers during the first has arrived by the second, or is a backlog.
 	endGap = time.Minute
 	// A session that has left and is not being forwarded looks for its successor at growing intervals.
@@ -152,7 +152,7 @@ func (s *Session) describe(o *offer) {
 		o.User = s.header.User
 		o.Marks = true
 		o.Marked = s.markedMessages().Encode()
-		o.Doubt = s.doubtForPull()
+		o.Gap = s.gapForPull()
 		o.Forgotten = max(s.jms.restored, s.jms.forgotten)
 	}
 	for _, sub := range s.Subscriptions() {
@@ -255,7 +255,7 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	d.expectsPull = true
 	s.freeze()
 	if s.jms != nil {
-		s.followDoubt(p.Doubt)
+		s.followGap(p.Gap)
 	}
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]
@@ -406,12 +406,12 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 	}
 	d.timer = s.t.rt.After(wait, func() {
 		timer := d.timer
-		echoed := func(doubt bool) {
+		echoed := func(incomplete bool) {
 			switch {
 			case d.timer != timer || s.t.rt.Stopping(): // another timer means another state
 			case !d.answered: // the successor cannot be reached, or has moved on
 				s.handoverFailed()
-			case !s.t.cfg.LastRun && (doubt || s.t.directory.lostRelayWithin(s.ending().Age)):
+			case !s.t.cfg.LastRun && (incomplete || s.t.directory.lostRelayWithin(s.ending().Age)):
 				s.endAfter(s.t.cfg.FollowTimeout, firstEcho)
 			case echo == firstEcho:
 				s.endAfter(s.t.endGap(), secondEcho)
@@ -424,7 +424,7 @@ func (s *Session) endAfter(wait time.Duration, echo endEcho) {
 		c := s.claim()
 		c.Ending = s.ending()
 		if !s.t.network.Flood(c, echoed) {
-			echoed(true) // no broker can be asked, which is a doubt
+			echoed(true) // no broker can be asked, so the echo is incomplete
 		}
 	})
 }

@@ -48,7 +48,7 @@
 //	   |  ^
 //	   |  | a handover fails, or the successor does not answer
 //	   v  |
-//	forwarding, after a pull ---two echoes without doubt, and empty---> ended
+//	forwarding, after a pull ---two complete echoes, and empty--------> ended
 //
 // A move from broker a to broker b is this exchange:
 //
@@ -63,7 +63,7 @@
 //     the clocks say. Only the loser of two simultaneous connects keeps a lower one.
 //  2. A session leaves only for a higher stamp. Its connection then closes without its will.
 //  3. A session that has left keeps each message until the successor has stored it. Unless it ends
-//     early, it ends only when it is empty and two echoes in a row have brought no doubt.
+//     early, it ends only when it is empty and two echoes in a row were complete.
 //  4. A successor sends its first pull only after it has stored the session.
 //  5. The client gets the sources in their order. Only a source that cannot be reached, or that
 //     makes no progress for sourceTimeout, is overtaken. Its messages follow later.

@@ -73,10 +73,10 @@ type offer struct {
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Marked is subscriber.marked, as an encoded audit.Digest.
 	Marked [2][]byte `json:"marked,omitzero"`
-	// Marks means that the sender applies pull.Doubt.
+	// Marks means that the sender applies pull.Gap.
 	Marks bool `json:"marks,omitempty"`
-	// Doubt is that of the session, which its successor goes on with.
-	Doubt *pullDoubt `json:"doubt,omitempty"`
+	// Gap is that of the session, which its successor goes on with.
+	Gap *pullGap `json:"doubt,omitempty"`
 	// Stays means that the session has not left, because the claim has another user.
 	Stays bool `json:"stays,omitempty"`
 	// Owner is the encoded access.Owner of the subscription, in Kept and Yield.
@@ -129,17 +129,17 @@ type pull struct {
 	All    bool    `json:"all,omitempty"`
 	// Ended is as in offer, for the filters in To. They were subscribed anew.
 	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
-	// Doubt, in Subscribers, says which messages to mark as redelivered.
-	Doubt *pullDoubt `json:"doubt,omitempty"`
+	// Gap, in Subscribers, says which messages to mark as redelivered.
+	Gap *pullGap `json:"doubt,omitempty"`
 }
 
-// pullDoubt is a doubt between brokers, whose clocks may differ.
-type pullDoubt struct {
-	Age time.Duration `json:"age,omitempty"` // of doubt.lost
+// pullGap is a historyGap between brokers, whose clocks may differ.
+type pullGap struct {
+	Age time.Duration `json:"age,omitempty"` // of historyGap.lost
 	All bool          `json:"all,omitempty"`
-	// Stayed is the time from doubt.lost to doubt.left.
+	// Stayed is the time from historyGap.lost to historyGap.left.
 	Stayed time.Duration `json:"stayed,omitempty"`
-	Fed    bool          `json:"fed,omitempty"` // doubt.wasFed
+	Fed    bool          `json:"fed,omitempty"` // historyGap.wasFed
 }
 
 // successor is the address of a durable subscription that takes messages that are handed over.

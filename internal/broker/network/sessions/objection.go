@@ -12,7 +12,8 @@ import (
 )
 
 // No broker forgets anything about a move because time has passed. It floods a claim, and forgets
-// only if the echo brings no doubt from any broker. Timers decide when it asks.
+// only if the echo is complete: every broker has answered, and none objects. Timers decide when it
+// asks.
 
 const (
 	// tellDelay collects the unsubscribes that the session's earlier brokers must hear of.
@@ -21,8 +22,8 @@ const (
 	backlogAge = time.Second
 )
 
-// Doubts implements roaming.Sessions.
-func (t *Table) Doubts(c *roaming.Claim, from roaming.Route) bool {
+// HasObjection implements roaming.Sessions.
+func (t *Table) HasObjection(c *roaming.Claim, from roaming.Route) bool {
 	if c.Ending != nil {
 		return t.mayHaveMessagesFor(c.Ending, from)
 	}
@@ -92,9 +93,9 @@ func (t *Table) isCutOffOn(topic string) bool {
 	})
 }
 
-// hasOwnDoubt reports whether this broker itself suspects that another has the session, or that a
-// message can still come twice.
-func (s *Session) hasOwnDoubt() bool {
+// hasOwnObjection reports whether this broker itself suspects that another has the session, or that
+// a message can still come twice.
+func (s *Session) hasOwnObjection() bool {
 	if s.header.HasRepeats && !s.isEmpty() {
 		return true
 	}
@@ -124,11 +125,11 @@ func (s *Session) reviewConnect(x *claim) {
 	if !s.Stored() || !s.roams() {
 		return
 	}
-	doubt := x.doubt || s.hasOwnDoubt()
-	if !doubt && h.Generation != 0 && h.Stamp.Since(h.Generation) >= s.t.cfg.FollowTimeout {
+	incomplete := x.incomplete || s.hasOwnObjection()
+	if !incomplete && h.Generation != 0 && h.Stamp.Since(h.Generation) >= s.t.cfg.FollowTimeout {
 		s.startGeneration()
 	}
-	if doubt || h.Unsettled || s.arrival != nil {
+	if incomplete || h.Unsettled || s.arrival != nil {
 		s.unsettle()
 		s.save()
 	}
@@ -143,9 +144,9 @@ func (s *Session) askLater() {
 		s.asking = nil
 		s.askLater()
 		asked := s.asking
-		echoed := func(doubt bool) {
+		echoed := func(incomplete bool) {
 			// Another timer means that the session has connected, left or ended meanwhile.
-			if s.asking == asked && !doubt && !s.hasOwnDoubt() && !s.t.rt.Stopping() {
+			if s.asking == asked && !incomplete && !s.hasOwnObjection() && !s.t.rt.Stopping() {
 				s.settle()
 				s.save()
 				s.endIfUnused()

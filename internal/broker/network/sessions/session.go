@@ -68,8 +68,8 @@ type header struct {
 	// KeepUntil is when the last message has returned from the redeliveryPlugin, in ms since the
 	// epoch. A session that has left does not end before.
 	KeepUntil int64 `json:"keepUntil,omitempty"`
-	// DoubtBefore is doubt.left in ms since the epoch, or 0 without a doubt.
-	DoubtBefore int64 `json:"doubtBefore,omitempty"`
+	// GapBefore is historyGap.left in ms since the epoch, or 0 without a gap.
+	GapBefore int64 `json:"doubtBefore,omitempty"`
 
 	lineage
 }

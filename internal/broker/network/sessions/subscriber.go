@@ -38,9 +38,9 @@ type Subscribers struct{ t *Table }
 // subscriber is the further state of a session of Subscribers.
 type subscriber struct {
 	key       network.DurableKey
-	claimedBy uint64 // the Number of the connection that has claimed it last
-	contested bool   // another broker may have a consumer of it too
-	doubt     *doubt // nil unless a part of the history is missing
+	claimedBy uint64      // the Number of the connection that has claimed it last
+	contested bool        // another broker may have a consumer of it too
+	gap       *historyGap // nil unless a part of the history is missing
 	// owner is for the durable subscription of a session that is adopted without its client.
 	owner *access.Owner
 	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
@@ -284,7 +284,7 @@ func (s *Session) succeed(cl *claim, resumed bool) {
 	s.jms.contested = cl.contested || cl.lost
 	s.jms.delivered = nil
 	missing := s.missingHistory(cl)
-	s.doubtUnclaimedCopy(cl)
+	s.markUnclaimedCopy(cl)
 	all := slices.Concat(cl.offers, cl.kept)
 	replaced := s.keepOnly(s.chooseDefinition(cl.wanted, all), all...)
 	isNew := s.subscriptions[jmsFilter] == nil
@@ -298,10 +298,10 @@ func (s *Session) succeed(cl *claim, resumed bool) {
 	}
 	s.takeKept(cl.kept)
 	s.save()
-	cl.doubt = cl.doubt || replaced || s.jms.contested || missing != nil
+	cl.incomplete = cl.incomplete || replaced || s.jms.contested || missing != nil
 	s.reviewConnect(cl)
 	if missing != nil {
-		s.beginDoubt(missing)
+		s.beginGap(missing)
 	}
 	s.applyOffers(cl.offers...)
 }
@@ -365,7 +365,7 @@ func (x *Subscribers) Opened(d *dest.Durable, c *conn.Conn) {
 	s.front = Front{Added: func(*Subscription) {}, Removed: func(string) {}}
 	d.History = consumerHistory{s, d}
 	if s.subscriptions[jmsFilter] == nil { // d is new
-		s.applyDoubt()
+		s.applyGap()
 		s.applyOffers()
 	}
 	if sub := s.subscriptions[jmsFilter]; sub == nil || sub.Stamp != s.header.Stamp {

@@ -101,8 +101,8 @@ func (c consumerHistory) Postponed(delay time.Duration) {
 	}
 }
 
-// doubt says which messages the subscriber may have had on a broker whose history is missing.
-type doubt struct {
+// historyGap says which messages the subscriber may have had on a broker whose history is missing.
+type historyGap struct {
 	// lost is when that broker can last have got a message; monotonic.
 	lost time.Duration
 	// left is when the subscriber has left that broker at the latest. Until then it may have had what
@@ -116,19 +116,19 @@ type doubt struct {
 	stamp roaming.Stamp
 }
 
-// newDoubt returns a doubt that covers no message yet.
-func newDoubt() *doubt { return &doubt{lost: math.MinInt64, left: math.MinInt64} }
+// newGap returns a gap that covers no message yet.
+func newGap() *historyGap { return &historyGap{lost: math.MinInt64, left: math.MinInt64} }
 
-// at returns another broker's doubt on this broker's clock.
-func (d *pullDoubt) at(now time.Duration) *doubt {
+// at returns another broker's gap on this broker's clock.
+func (d *pullGap) at(now time.Duration) *historyGap {
 	age := max(0, d.Age)
 	stayed := min(max(0, d.Stayed), age)
-	return &doubt{lost: now - age, left: now - age + stayed, wasFed: d.Fed, all: d.All}
+	return &historyGap{lost: now - age, left: now - age + stayed, wasFed: d.Fed, all: d.All}
 }
 
 // missingHistory returns nil unless the subscriber may have consumed messages on a broker whose
 // history neither the session nor the offers of a claim have.
-func (s *Session) missingHistory(cl *claim) *doubt {
+func (s *Session) missingHistory(cl *claim) *historyGap {
 	h, now := &s.header, s.t.rt.Mono()
 	latest := &offer{Stamp: h.Stamp, Taken: h.Taken}
 	copies, adopted := len(s.subscriptions), h.Stamp == someStamp
@@ -141,17 +141,17 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	// Copies from before the setting have collected the same messages, and have no history.
 	if adopted && copies > 1 {
-		return &doubt{lost: now, left: now, all: true}
+		return &historyGap{lost: now, left: now, all: true}
 	}
 	// Each neighbour of an absent broker says when it has lost that.
-	var found *doubt
+	var found *historyGap
 	hasAsked := cl.conn != nil // an adoption asks nobody, so silence means nothing
 	isTaken := latest.Taken    // the latest known session has a successor
 	for _, o := range cl.kept {
 		if o.Stamp <= latest.Stamp {
 			continue
 		}
-		found = cmp.Or(found, newDoubt())
+		found = cmp.Or(found, newGap())
 		found.lost = max(found.lost, now-o.Lost)
 		found.left = max(found.left, found.lost)
 		mayBeCutOff := o.For != "" && s.t.directory.isAbsent(o.For) && !s.t.directory.isGone(o.For)
@@ -165,9 +165,9 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 		}
 	}
 	for _, o := range cl.offers {
-		if o.Doubt != nil {
-			found = cmp.Or(found, newDoubt())
-			inherited := o.Doubt.at(now)
+		if o.Gap != nil {
+			found = cmp.Or(found, newGap())
+			inherited := o.Gap.at(now)
 			found.lost = max(found.lost, inherited.lost)
 			found.left = max(found.left, inherited.left)
 			found.wasFed = found.wasFed || inherited.wasFed
@@ -175,12 +175,12 @@ func (s *Session) missingHistory(cl *claim) *doubt {
 	}
 	// The absent broker need not be a neighbour of any that can be reached.
 	hasNoTrace := latest.Stamp == 0 && len(cl.kept) == 0
-	isUnknown := isTaken || (cl.doubt && hasNoTrace)
+	isUnknown := isTaken || (cl.incomplete && hasNoTrace)
 	if isUnknown || (hasAsked && s.hasSilentNeighbour(cl, latest.Stamp)) {
-		return &doubt{lost: now, left: now}
+		return &historyGap{lost: now, left: now}
 	}
 	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
-		found = cmp.Or(found, newDoubt())
+		found = cmp.Or(found, newGap())
 		found.lost = max(found.lost, s.t.rt.Started)
 		found.left = now
 	}
@@ -216,47 +216,47 @@ func (d *directory) missesPeerSince(connect roaming.Stamp) bool {
 	return false
 }
 
-// doubtUnclaimedCopy marks the messages of a copy that the subscriber's later brokers have not
+// markUnclaimedCopy marks the messages of a copy that the subscriber's later brokers have not
 // taken. They go first, before the later brokers' own copies, which may have a mark.
-func (s *Session) doubtUnclaimedCopy(cl *claim) {
+func (s *Session) markUnclaimedCopy(cl *claim) {
 	h, d := &s.header, s.durable(s.jms.key.Name)
 	overlooks := func(o *offer) bool {
 		return o.Stamp > h.Stamp && !slices.Contains(o.Sources, s.t.liveSource())
 	}
 	if d != nil && !h.Taken && slices.ContainsFunc(cl.offers, overlooks) {
-		d.DoubtPending()
+		d.MarkPending()
 	}
 }
 
-func (s *Session) beginDoubt(d *doubt) {
-	s.jms.doubt = d
-	s.header.DoubtBefore = s.t.rt.Wall() - (s.t.rt.Mono() - d.left).Milliseconds()
+func (s *Session) beginGap(d *historyGap) {
+	s.jms.gap = d
+	s.header.GapBefore = s.t.rt.Wall() - (s.t.rt.Mono() - d.left).Milliseconds()
 	s.save()
-	s.applyDoubt()
+	s.applyGap()
 }
 
-// restoreSubscriber is called after a restart. The late arrivals of a doubt are still marked.
+// restoreSubscriber is called after a restart. The late arrivals of a gap are still marked.
 func (s *Session) restoreSubscriber() {
 	s.jms.restored = s.t.rt.Wall()
 	s.jms.announced = s.header.Stamp
 	s.jms.hasLostHistory = !s.header.Unsettled && !s.header.left()
-	s.jms.forgotten = s.header.DoubtBefore
+	s.jms.forgotten = s.header.GapBefore
 	s.applyOffers()
 }
 
-// applyDoubt makes the session's durable subscriptions mark the messages of its doubt.
-func (s *Session) applyDoubt() {
-	doubt := s.jms.doubt
-	if doubt == nil {
+// applyGap makes the session's durable subscriptions mark the messages of its gap.
+func (s *Session) applyGap() {
+	gap := s.jms.gap
+	if gap == nil {
 		return
 	}
 	for _, d := range s.allDurables() {
-		if s.isMarked(d) && !doubt.wasFed {
+		if s.isMarked(d) && !gap.wasFed {
 			continue
 		}
-		d.DoubtOlder(s.t.rt.Mono()-doubt.lost, s.t.rt.Mono()-doubt.left)
-		if doubt.all {
-			d.DoubtPending()
+		d.BeginGap(s.t.rt.Mono()-gap.lost, s.t.rt.Mono()-gap.left)
+		if gap.all {
+			d.MarkPending()
 		}
 	}
 }
@@ -276,52 +276,52 @@ func (s *Session) applyOffers(offers ...*offer) {
 	}
 	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
 	for _, d := range s.allDurables() {
-		d.DoubtArrivalsBefore(s.jms.forgotten)
-		if marksNothing && s.jms.doubt != nil {
-			d.DoubtHandovers()
+		d.MarkArrivalsBefore(s.jms.forgotten)
+		if marksNothing && s.jms.gap != nil {
+			d.MarkHandovers()
 		}
 	}
 }
 
-// doubtForPull returns the value of pull.Doubt.
-func (s *Session) doubtForPull() *pullDoubt {
-	d := s.jms.doubt
+// gapForPull returns the value of pull.Gap.
+func (s *Session) gapForPull() *pullGap {
+	d := s.jms.gap
 	if d == nil {
 		return nil
 	}
-	return &pullDoubt{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
+	return &pullGap{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
 }
 
-// followDoubt gives a session that has left the doubt of its successor, which may be nil.
-func (s *Session) followDoubt(d *pullDoubt) {
+// followGap gives a session that has left the gap of its successor, which may be nil.
+func (s *Session) followGap(d *pullGap) {
 	// From now on, a message that comes back may be one that this session has handed over.
 	s.jms.hasLostHistory = s.jms.hasLostHistory && s.isEmpty()
 	switch {
-	case d != nil && (s.jms.doubt == nil || s.jms.doubt.stamp != s.header.Follows):
+	case d != nil && (s.jms.gap == nil || s.jms.gap.stamp != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
 		followed.stamp = s.header.Follows
-		s.beginDoubt(followed)
-	case d == nil && s.jms.doubt != nil && s.jms.doubt.stamp == s.header.Follows:
-		s.clearDoubt()
+		s.beginGap(followed)
+	case d == nil && s.jms.gap != nil && s.jms.gap.stamp == s.header.Follows:
+		s.clearGap()
 	}
 }
 
-// endDoubt is called when a late offer has brought a history.
-func (s *Session) endDoubt(o *offer) {
-	d := s.jms.doubt
+// endGap is called when a late offer has brought a history.
+func (s *Session) endGap(o *offer) {
+	d := s.jms.gap
 	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
 		return
 	}
 	if !s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
-		s.clearDoubt()
+		s.clearGap()
 	}
 }
 
-func (s *Session) clearDoubt() {
-	s.jms.doubt = nil
-	s.header.DoubtBefore = 0 // if it is not saved, a restart only marks more
+func (s *Session) clearGap() {
+	s.jms.gap = nil
+	s.header.GapBefore = 0 // if it is not saved, a restart only marks more
 	for _, d := range s.allDurables() {
-		d.EndDoubt()
+		d.EndGap()
 	}
 }
 
