@@ -47,6 +47,7 @@ type connection struct {
 	id       message.ConnectionID
 	clientID string
 	user     string // also the password
+	clock    string // the option of the step connect
 	socket   *sim.Socket
 	line     *line // of the socket
 	lost     bool  // the broker has closed the socket
@@ -188,7 +189,10 @@ func (c *connection) publish(m message.Message, properties ...message.Property) 
 	m.Transaction = c.sending
 	m.Priority = 4
 	m.Body = message.TextBody
-	m.Timestamp = c.side.w.Wall()
+	if c.clock != "none" {
+		ahead, _ := time.ParseDuration(c.clock)
+		m.Timestamp = c.side.w.Wall() + ahead.Milliseconds()
+	}
 	if err := m.SetProperties(properties...); err != nil {
 		return err.Error()
 	}

@@ -125,6 +125,20 @@ func TestTheComparisonFindsWhatDiffersWithoutRoamingClients(t *testing.T) {
 	}
 }
 
+// The rules for groups are not derived from the single broker's deliveries, so they could ask for
+// more than it does.
+func TestOneBrokerKeepsTheRulesForGroups(t *testing.T) {
+	first, count := seeds(t)
+	for seed := first; seed < first+count/2; seed++ {
+		p := Generate(seed, []Feature{Groups, Exclusive, Shares, Virtual, Pools, Clocks, Closing,
+			Polling, Transactions, Failover, Silence})
+		p[0] = "network single roaming=false jitter=2ms"
+		if Play(p, script.Options{}).Difference != nil {
+			t.Fatalf("seed %d differs:\n%s", seed, Shrink(t.Context(), p).Transcript)
+		}
+	}
+}
+
 func TestTheManualShowsTheKnownDifferences(t *testing.T) {
 	const page = "../../../docs/networks/simulation.md"
 	table := "| name | difference |\n|---|---|\n"

@@ -13,6 +13,7 @@
 //
 //	network pair|line|triangle|hub [delays=5ms,0s,20ms] [ttl] [roaming=false] [seed=7] [jitter=2ms]
 //	    [file=mesh|chart|init|pair] [lists=excluded|included] [rules=all|a] [rights] [strict]
+//	    [clocks=1h,0s,-50ms]
 //	    Must come first. The brokers are a, b and c, and delays are those of a-b, b-c and c-a. A hub
 //	    is b with the spokes a, c and d. The connectors are duplex, or with ttl there is one in each
 //	    direction, with a consumerTTL. file takes the policy and the connector from a file that
@@ -20,15 +21,19 @@
 //	    gives those brokers the composite queues K and F, the composite topic K, and the mirrors
 //	    Mirror.*. rights turns authorization on. strict also judges each mark of redelivery, what
 //	    waits for a broker that is down, and what stays on the disks in the end.
-//	connect A on=b [id=ledger] · disconnect A
+//	    clocks says how far each broker's clock is ahead. The shape single, one broker, tests the
+//	    judge itself.
+//	connect A on=b [id=ledger] [clock=-1h|none] · disconnect A
+//	    clock shifts the timestamps of its messages, or leaves them out.
 //	failover A on=b [silent] [late]
 //	    Breaks the connection and restores it under the same ids. With silent, the old broker
 //	    notices only after 30 s. With late, the client waits 200 ms before it reconnects.
 //	consume A queue://Q as=C1 [durable=d] [color=red] [prefetch=0] [listen] [transacted]
-//	    [rejectsMarked] · close C1
+//	    [rejectsMarked] [exclusive] · close C1
 //	    color is a selector. A listener takes each message at once, and so does each non-durable
 //	    subscriber. Other consumers take messages only in receive and drain. rejectsMarked is
-//	    maximumRedeliveries=0.
+//	    maximumRedeliveries=0. A second after its first exclusive consumer, a queue is judged as one
+//	    message group. Its other consumers must be exclusive too.
 //	abort C1 [n=2]
 //	    Takes up to n messages in a transaction, rolls it back, and closes the consumer.
 //	receive C1 [n=2]
@@ -42,9 +47,17 @@
 //	temporary A as=T1 · delete T1
 //	    Creates a temporary queue with a listener; deletes it.
 //	send A queue://Q|topic://T|T1 [n=3] [color=red] [groups=2] [scheduled] [expires=2s]
-//	    [commit|rollback]
+//	    [commit|rollback] [fresh] [closes]
 //	    Sends persistent messages, which are named m0, m1 and so on. With groups, they belong to
 //	    that many message groups in turn. Scheduled messages are due when the program has ended.
+//	    fresh gives the groups new names, and closes ends each with JMSXGroupSeq=-1.
+//	send A,B,C …
+//	    Sends as a connection pool does: each message, or transaction of one message, over the next
+//	    connection, as soon as the previous one is confirmed.
+//	share A,B queue://Q groups=120 [fresh] [closes]
+//	    Waits 5 s, and sends one message to each group. A consumer without open groups must get a
+//	    third of an even share, or of its share on one broker if that is less. The step needs
+//	    listeners, 30 groups for each, and all links.
 //	jobs A · cancel A [all]
 //	    Lists the scheduled messages; removes the oldest, or all.
 //	wait 2s

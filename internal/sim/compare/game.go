@@ -57,6 +57,9 @@ type game struct {
 	losses     []loss
 	backups    map[string]backup // by broker
 
+	closers     map[groupName]*sent // the last message that has closed each group
+	overlapping map[groupName]bool  // it was used again before that message was delivered
+
 	verb       string   // of the current step
 	remarks    []string // about the current step, for the transcript
 	difference *Difference
@@ -87,6 +90,7 @@ var verbs = map[string]func(*game, step) (played bool){
 	"retire":      (*game).retire,
 	"roaming":     (*game).roaming,
 	"send":        (*game).send,
+	"share":       (*game).share,
 	"start":       (*game).start,
 	"stop":        (*game).stop,
 	"temporary":   (*game).temporary,
@@ -97,7 +101,8 @@ var verbs = map[string]func(*game, step) (played bool){
 // Play plays a program up to its first difference. The options apply to the network. A failed
 // assertion in a broker counts as a difference.
 func Play(p Program, o script.Options) (out Outcome) {
-	g := &game{temps: map[string]*temp{}, backups: map[string]backup{}}
+	g := &game{temps: map[string]*temp{}, backups: map[string]backup{},
+		closers: map[groupName]*sent{}, overlapping: map[groupName]bool{}}
 	var transcript strings.Builder
 	for i, line := range p {
 		g.remarks = nil
@@ -175,6 +180,7 @@ func (g *game) begin(s step, o script.Options) {
 		g.differs("mistake", "%v", err)
 		return
 	}
+	g.single.isSingle = true
 	g.network.w.Ledger().OnForward(g.onForward)
 	g.awaitLinks()
 }
@@ -275,6 +281,10 @@ func (g *game) empty(from *source, broker string) {
 		g.disconnect(step{"disconnect", name})
 	}
 	g.connect(step{"connect", name, "on=" + broker, "id=" + from.clientID})
-	g.consume(step{"consume", name, from.destination.String(), "as=last " + from.name, "listen",
-		"durable=" + from.durable, "color=" + from.color})
+	last := step{"consume", name, from.destination.String(), "as=last " + from.name, "listen",
+		"durable=" + from.durable, "color=" + from.color}
+	if from.isExclusive {
+		last = append(last, "exclusive")
+	}
+	g.consume(last)
 }

@@ -19,9 +19,11 @@ const (
 	Queues    Feature = "queues"
 	Wildcards Feature = "wildcards" // consumers of several queues
 	Groups    Feature = "groups"
-	Topics    Feature = "topics"   // non-durable subscriptions
-	Durables  Feature = "durables" // durable subscriptions
-	Virtual   Feature = "virtual"  // the queues of a virtual topic
+	Exclusive Feature = "exclusive" // consumers with standbys
+	Shares    Feature = "shares"    // of workers in new and closed groups
+	Topics    Feature = "topics"    // non-durable subscriptions
+	Durables  Feature = "durables"  // durable subscriptions
+	Virtual   Feature = "virtual"   // the queues of a virtual topic
 	Temps     Feature = "temps"
 	Scheduled Feature = "scheduled"
 	ClientIDs Feature = "ids"   // connects with an id that may be in use
@@ -49,7 +51,10 @@ const (
 	Refusals     Feature = "refusals"  // a user without rights asks for durable subscriptions
 	Files        Feature = "files"     // the settings of the files that Hopwire gives its users
 	Hubs         Feature = "hubs"
-	Strict       Feature = "strict" // see the step network
+	Pools        Feature = "pools"   // one thread sends over several connections in turn
+	Clocks       Feature = "clocks"  // wrong ones, and messages without a timestamp
+	Closing      Feature = "closing" // groups are closed, or have new names
+	Strict       Feature = "strict"  // see the step network
 )
 
 // The events of maintenance.
@@ -65,9 +70,10 @@ const (
 
 var (
 	subjects = []Feature{Queues, Groups, Topics, Durables, Virtual, Temps, Scheduled, ClientIDs,
-		Wildcards, Rules}
+		Wildcards, Rules, Exclusive, Shares}
 	variations = []Feature{Polling, Selectors, Unsubscribe, TTLs, Silence, Kills,
-		Transactions, Expiry, Rejecting, Lists, Refusals, Files, Hubs, EarlyStarts}
+		Transactions, Expiry, Rejecting, Lists, Refusals, Files, Hubs, EarlyStarts,
+		Pools, Clocks, Closing}
 	faults = []Feature{Failover, Resets, Cuts, Restarts, Outages, Additions, EmptyDisks, Restores,
 		Retirements, HandOvers, Switches}
 
@@ -88,10 +94,12 @@ type generator struct {
 	temps     []string
 	colors    map[string]string // the selector of each durable subscription
 	absent    string
-	outage    Feature // for which the broker is down
-	backedUp  string  // the broker of the last backup
-	isPinned  bool    // roamingClients is off
-	names     int     // given so far
+	outage    Feature  // for which the broker is down
+	backedUp  string   // the broker of the last backup
+	isPinned  bool     // roamingClients is off
+	names     int      // given so far
+	pool      []string // the applications of the last pool
+	shares    int      // the steps of that name so far
 }
 
 // Generate returns the program of a seed, which uses some of the given features. Those must include
@@ -170,6 +178,13 @@ func (g *generator) network(seed uint64) {
 		s = append(s, pick(g, "rules=all", "rules=all", "rules=all", "rules=a"))
 	}
 	g.topology = topologyOf(s)
+	if g.hasWrongClocks() && g.oneIn(2) {
+		var clocks []string
+		for range g.brokers {
+			clocks = append(clocks, pick(g, skews...))
+		}
+		s = append(s, "clocks="+strings.Join(clocks, ","))
+	}
 	var delays []string
 	for range g.links {
 		delays = append(delays, pick(g, "0s", "1ms", "5ms", "20ms", "60ms"))
@@ -271,7 +286,7 @@ func (g *generator) switchRoaming() {
 func (g *generator) connect(id string) (name string) {
 	name = g.name("A")
 	if id == "" {
-		g.add("connect", name, "on="+pick(g, g.brokers...))
+		g.add("connect", name, "on="+pick(g, g.brokers...), g.clock())
 	} else {
 		g.add("connect", name, "on="+pick(g, g.brokers...), "id="+id)
 	}
@@ -353,8 +368,11 @@ func (g *generator) produce(application string, subject Feature) {
 	case Wildcards:
 		send(pick(g, "queue://W.a", "queue://W.b"))
 	case Groups:
-		g.add("send", application, "queue://G", ending,
-			pick(g, "n=2 groups=1", "n=4 groups=2", "n=6 groups=3", "n=40 groups=20"))
+		g.sendToGroups(application, ending)
+	case Exclusive:
+		g.add("send", g.senders(application), "queue://E", pick(g, "n=2", "n=5", "n=12"), ending)
+	case Shares:
+		g.share(application)
 	case Topics, Durables, Virtual:
 		send(g.topic())
 	case Rules:
@@ -370,6 +388,66 @@ func (g *generator) produce(application string, subject Feature) {
 	}
 }
 
+// skews are the errors of wrong clocks.
+var skews = []string{"0s", "50ms", "-50ms", "5s", "1h", "-1h"}
+
+// hasWrongClocks is true only in programs about groups, since expiry and jobs depend on clocks.
+func (g *generator) hasWrongClocks() bool {
+	return g.uses[Clocks] && !slices.ContainsFunc(g.subjects, func(f Feature) bool {
+		return f != Groups && f != Exclusive && f != Shares
+	})
+}
+
+// clock returns the option for the clock of a new connection.
+func (g *generator) clock() string {
+	if !g.hasWrongClocks() {
+		return ""
+	}
+	return pick(g, "", "clock=none", "clock="+pick(g, skews...))
+}
+
+// senders returns the application, or a pool that has a connection to each broker.
+func (g *generator) senders(application string) string {
+	if g.maybe(Pools, "pool") == "" {
+		return application
+	}
+	g.pool = slices.DeleteFunc(g.pool, func(name string) bool {
+		_, isConnected := g.clientIDs[name]
+		return !isConnected
+	})
+	if len(g.pool) < 2 {
+		for _, broker := range g.brokers {
+			name := g.name("A")
+			g.add("connect", name, "on="+broker, g.clock())
+			g.clientIDs[name] = ""
+			g.pool = append(g.pool, name)
+		}
+	}
+	return strings.Join(g.pool, ",")
+}
+
+func (g *generator) sendToGroups(application, ending string) {
+	amount := pick(g, "n=2 groups=1", "n=7 groups=1", "n=4 groups=2", "n=6 groups=3",
+		"n=40 groups=20")
+	if slices.Contains(g.subjects, Virtual) && g.oneIn(2) {
+		g.add("send", g.senders(application), g.topic(), amount, ending)
+		return
+	}
+	g.add("send", g.senders(application), "queue://G", amount, ending,
+		g.maybe(Closing, pick(g, "closes", "fresh", "fresh closes")))
+}
+
+// share adds a worker, and then many groups. That takes long, so a program does it only twice.
+func (g *generator) share(application string) {
+	if g.shares == 2 {
+		return
+	}
+	g.shares++
+	g.open(g.connect(""), "queue://P", "listen")
+	g.add("share", g.senders(application), "queue://P", fmt.Sprint("groups=", 4*fairSample),
+		pick(g, "closes", "closes", "closes", "fresh closes", "fresh"))
+}
+
 func (g *generator) consume(subject Feature) {
 	switch subject {
 	case Queues:
@@ -378,6 +456,15 @@ func (g *generator) consume(subject Feature) {
 		g.open(g.application(), "queue://W.*", g.color(), g.manner())
 	case Groups:
 		g.open(g.application(), "queue://G", g.manner())
+	case Exclusive:
+		g.open(g.application(), "queue://E", "exclusive", g.manner())
+		if g.oneIn(2) {
+			g.add("wait", newsTime.String())
+		}
+	case Shares:
+		if g.oneIn(3) { // too many workers would leave each too small a sample
+			g.open(g.application(), "queue://P", "listen")
+		}
 	case Topics:
 		g.open(g.application(), g.topic(), g.color())
 	case Virtual:

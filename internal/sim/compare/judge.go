@@ -37,6 +37,10 @@ type sent struct {
 	isRestored   bool          // it is in a backup that has been restored
 	isRejected   bool          // a consumer of the network has made it a dead letter
 	isRolledBack bool
+
+	closesGroup bool // JMSXGroupSeq=-1
+	isExclusive bool // when it was sent, all brokers knew that its queue is exclusive
+	hadLinks    bool // all links have been up ever since it was sent
 }
 
 func (m *sent) is(other *message.Message) bool { return other.CorrelationID == m.String() }
@@ -74,10 +78,6 @@ func (g *game) find(m *message.Message) *sent {
 	return g.messages[number]
 }
 
-func (g *game) hasGroups() bool {
-	return slices.ContainsFunc(g.messages, func(m *sent) bool { return m.group != "" })
-}
-
 // underWay returns the messages that may still travel between brokers.
 func (g *game) underWay() []*sent {
 	return slices.DeleteFunc(slices.Clone(g.messages), func(m *sent) bool {
@@ -100,6 +100,10 @@ type source struct {
 	// until its subscriber returns.
 	isUncertain bool
 	consumedAt  map[string]time.Duration // when it last had a consumer, by broker
+	opened      int                      // how many consumers it has had
+
+	isExclusive   bool          // it has had an exclusive consumer
+	exclusiveFrom time.Duration // when all brokers know that; 0 for never
 
 	single, network []*sent              // what it has delivered on each side, without repeats
 	mayGet          []*sent              // on the network, although one broker does not deliver them
@@ -181,6 +185,7 @@ func without(all []*sent, excluded ...[]*sent) []*sent {
 // delivered records that a consumer has taken a message.
 func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 	m, from := g.messageOf(d), c.source
+	c.taken[side]++
 	if side.isSingle {
 		if !slices.Contains(from.single, m) {
 			from.single = append(from.single, m)
@@ -206,16 +211,15 @@ func (g *game) delivered(side *side, c *consumer, d *message.MessageDispatch) {
 	}
 	g.checkOrder(from, m)
 	from.network = append(from.network, m)
-	if m.group != "" && from.destination.IsQueue() {
+	if from.destination.IsQueue() {
 		g.checkOwner(c, m)
 	}
 }
 
-// checkOrder checks that no later message of the same producer has overtaken m.
+// checkOrder checks that no later message of the same producer or group has overtaken m.
 func (g *game) checkOrder(from *source, m *sent) {
-	isSharedQueue := from.destination.IsQueue() && !from.isFleeting
 	mayBeHeld := m.mayBeHeld && !slices.Contains(from.handedOver, m)
-	if (isSharedQueue && m.group == "") || mayBeHeld { // see producerOrder and outage
+	if mayBeHeld { // see outage
 		return
 	}
 	if slices.Contains(from.leftBehind, m) || m.isRestored { // see outage and restore
@@ -228,28 +232,14 @@ func (g *game) checkOrder(from *source, m *sent) {
 	if slices.Contains(from.mayGet, m) && !slices.Contains(from.single, m) { // see earlyMessage
 		return
 	}
+	if from.destination.IsQueue() && !from.isFleeting {
+		g.checkGroupOrder(from, m)
+		return
+	}
 	for _, earlier := range from.network {
-		sameLane := earlier.producer == m.producer && (earlier.group == m.group || !isSharedQueue)
-		if sameLane && earlier.number > m.number {
+		if earlier.producer == m.producer && earlier.number > m.number {
 			g.differs("order in "+from.kind(), "%s has delivered %s before %s", from.name, earlier, m)
 		}
-	}
-}
-
-// checkOwner checks that a group stays with its consumer while that is open.
-func (g *game) checkOwner(c *consumer, m *sent) {
-	from := c.source
-	owner := from.owners[m.group]
-	// A broker that stops has closed its consumers before their clients notice.
-	if owner != nil && owner != c && owner.application.broker != g.absent {
-		g.differs("split group", "%s has delivered %s to %s, although its group %s is with %s",
-			from.name, m, c.name, m.group, owner.name)
-	}
-	if from.owners == nil {
-		from.owners = map[string]*consumer{}
-	}
-	if slices.Contains(g.consumers, c) { // else it is just opening or closing
-		from.owners[m.group] = c
 	}
 }
 
@@ -310,7 +300,8 @@ func (g *game) isHeld(from *source, m *sent) bool {
 	if !g.isOutage() || from.isFleeting {
 		return false
 	}
-	return !g.isStrict || g.absentDisk.has(from, m) || m.wasInDoubt || m.group != ""
+	isGrouped := m.group != "" || from.isExclusive
+	return !g.isStrict || g.absentDisk.has(from, m) || m.wasInDoubt || isGrouped
 }
 
 func (g *game) reportMissing(from *source, missing []*sent) {

@@ -9,8 +9,10 @@ type KnownDifference struct {
 // The known differences. The comparison makes an exception for each, where it names it.
 var (
 	producerOrder = KnownDifference{"order",
-		"Messages of different connections may overtake each other. So may a queue's messages that" +
-			" have no group, and a topic's messages in a loop of connectors with TTLs."}
+		"A queue's messages may overtake each other, unless they are in one group or the queue has an" +
+			" exclusive consumer. If a link or a broker fails, only a group's messages from one connection" +
+			" keep their order. A topic's messages may overtake each other if they come from different" +
+			" connections, or in a loop of connectors with TTLs."}
 	earlyMessage = KnownDifference{"early message",
 		"A new subscription may get a message that was still on its way between brokers."}
 	tempNews = KnownDifference{"temporary queue",

@@ -256,7 +256,8 @@ func (g *game) worksWithoutRoaming(s step) bool {
 	case "consume":
 		a := g.application(s.word(1))
 		if a == nil || s.option("durable") == "" {
-			return to.IsQueue() && !g.hasGroups() && !strings.HasPrefix(to.Name, "Consumer.")
+			isGrouped := g.hasGroups() || s.has("exclusive")
+			return to.IsQueue() && !isGrouped && !strings.HasPrefix(to.Name, "Consumer.")
 		}
 		from := g.source(a.clientID + "/" + s.option("durable"))
 		return from != nil && !from.hasEnded && from.home == a.broker && from.destination == to &&

@@ -40,7 +40,11 @@ func (g *game) noteFault() {
 	now := g.network.w.Now()
 	g.hadFault = true
 	g.noticed = now + reconnectDelay
+	for _, from := range g.sources {
+		delete(from.owners, wholeQueue)
+	}
 	for _, m := range g.messages {
+		m.hadLinks = false
 		if m.forwarded > 0 && now-m.forwarded < newsTime {
 			m.wasInDoubt = true
 		}

@@ -24,7 +24,7 @@ const (
 func newSide(setup string, o script.Options) (*side, error) {
 	s := script.New(o)
 	_, err := s.Play(setup)
-	return &side{script: s, w: s.World(), isSingle: len(s.World().Nodes()) == 1,
+	return &side{script: s, w: s.World(),
 		connections: map[string]*connection{}, receivers: map[string]*receiver{}}, err
 }
 
@@ -228,6 +228,7 @@ func (g *game) finishLinking() {
 	}
 	g.isLinking = false
 	g.awaitLinks()
+	g.relearnExclusive()
 	for _, m := range g.messages {
 		if m.underWayUntil == forever {
 			m.underWayUntil = g.network.w.Now() + newsTime

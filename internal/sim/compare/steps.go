@@ -30,7 +30,8 @@ type consumer struct {
 	color       string // its selector, or ""
 	prefetch    int
 
-	rejectsMarked bool // maximumRedeliveries=0
+	rejectsMarked bool          // maximumRedeliveries=0
+	taken         map[*side]int // messages, since the last step share
 }
 
 // temp is a temporary queue, which may have been deleted.
@@ -66,7 +67,8 @@ func (g *game) connect(s step) (played bool) {
 	id := fmt.Sprintf("ID:%s-%d", a.name, a.number)
 	a.clientID = cmp.Or(s.option("id"), id)
 	if g.both(func(side *side) string {
-		c := &connection{side: side, name: a.name, id: message.ConnectionID(id), clientID: a.clientID}
+		c := &connection{side: side, name: a.name, id: message.ConnectionID(id), clientID: a.clientID,
+			clock: s.option("clock")}
 		if g.settings.has("rights") {
 			c.user = "app"
 		}
@@ -110,7 +112,8 @@ func (g *game) consume(s step) (played bool) {
 	}
 	to, _ := message.ParseDestination(s.word(2), message.Queue)
 	c := &consumer{name: s.option("as"), application: a, color: s.option("color"),
-		prefetch: s.number("prefetch", 1000), rejectsMarked: s.has("rejectsMarked")}
+		prefetch: s.number("prefetch", 1000), rejectsMarked: s.has("rejectsMarked"),
+		taken: map[*side]int{}}
 	wanted := &source{name: to.String(), destination: to}
 	switch durable := s.option("durable"); {
 	case durable != "":
@@ -134,7 +137,7 @@ func (g *game) consume(s step) (played bool) {
 		c.prefetch = max(1, c.prefetch)
 	}
 	info := message.ConsumerInfo{Destination: to, PrefetchSize: int32(c.prefetch),
-		SubscriptionName: wanted.durable}
+		SubscriptionName: wanted.durable, Exclusive: s.has("exclusive")}
 	if c.color != "" {
 		info.Selector = "color='" + c.color + "'"
 	}
@@ -142,6 +145,7 @@ func (g *game) consume(s step) (played bool) {
 		c.source.mayGet = append(c.source.mayGet, g.underWay()...) // see earlyMessage
 	}
 	g.noteMove(c.source)
+	c.source.opened++
 	before := c.source.progress()
 	if !g.both(func(side *side) (answer string) {
 		m := manner{listens: listens, isTransacted: s.has("transacted"), rejectsMarked: c.rejectsMarked,
@@ -158,6 +162,9 @@ func (g *game) consume(s step) (played bool) {
 	}
 	g.consumers = append(g.consumers, c)
 	g.noteConsumer(c)
+	if info.Exclusive {
+		g.noteExclusive(c.source)
+	}
 	c.source.isUncertain = false
 	if old == nil {
 		g.sources = append(g.sources, wanted)
@@ -308,15 +315,25 @@ func (g *game) delete(s step) (played bool) {
 	return true
 }
 
+// pool returns those of the applications in a list that can send.
+func (g *game) pool(list string) (pool []*application) {
+	for name := range strings.SplitSeq(list, ",") {
+		a := g.application(name)
+		// If only one broker has the rules, only its clients can be compared.
+		if a != nil && (g.rules == "" || g.rules == "all" || a.broker == g.rules) {
+			pool = append(pool, a)
+		}
+	}
+	return pool
+}
+
 func (g *game) send(s step) (played bool) {
-	a, t := g.application(s.word(1)), g.temps[s.word(2)]
-	if a == nil || (t == nil && !strings.Contains(s.word(2), "://")) {
+	pool := g.pool(s.word(1))
+	t := g.temps[s.word(2)]
+	if len(pool) == 0 || (t == nil && !strings.Contains(s.word(2), "://")) {
 		return false
 	}
 	to, _ := message.ParseDestination(s.word(2), message.Queue)
-	if g.rules != "" && g.rules != "all" && a.broker != g.rules {
-		return false // only the broker with the rules can be compared
-	}
 	if t != nil {
 		if isDeleted := t.isDeleted || !slices.Contains(g.applications, t.owner); isDeleted &&
 			g.hadFault { // see tempNews
@@ -326,6 +343,20 @@ func (g *game) send(s step) (played bool) {
 		g.pause(max(0, t.changed+newsTime-g.network.w.Now())) // see tempNews
 	}
 	first := len(g.messages)
+	if count := s.number("n", 1); len(pool) == 1 {
+		g.sendBatch(pool[0], to, s, 0, count)
+	} else {
+		for i := range count {
+			g.sendBatch(pool[i%len(pool)], to, s, i, 1)
+		}
+	}
+	g.remarks = append(g.remarks, names(g.messages[first:]))
+	return true
+}
+
+// sendBatch sends some messages of a step over one connection, and in one transaction if any.
+func (g *game) sendBatch(a *application, to message.Destination, s step, offset, count int) {
+	first := len(g.messages)
 	isTransacted := s.has("commit") || s.has("rollback")
 	if isTransacted {
 		for _, side := range g.sides() {
@@ -333,8 +364,8 @@ func (g *game) send(s step) (played bool) {
 			c.sending = c.begin()
 		}
 	}
-	for i := range s.number("n", 1) {
-		m := g.publish(a, to, s, i)
+	for i := range count {
+		m := g.publish(a, to, s, offset+i)
 		if !isTransacted {
 			g.noteConfirmed(m)
 		}
@@ -347,8 +378,6 @@ func (g *game) send(s step) (played bool) {
 			g.noteConfirmed(m)
 		}
 	}
-	g.remarks = append(g.remarks, names(g.messages[first:]))
-	return true
 }
 
 // publish sends the i-th message of a step.
@@ -358,9 +387,7 @@ func (g *game) publish(a *application, to message.Destination, s step, i int) *s
 		isScheduled: s.has("scheduled"), isRolledBack: s.has("rollback"),
 		producer: [2]int{a.number, a.moves}, underWayUntil: forever,
 		mayBeResend: (g.hadFault || !g.isMesh) && now < a.resendsUntil}
-	if groups := s.number("groups", 0); groups > 0 {
-		m.group = fmt.Sprint("g", i%groups)
-	}
+	g.assignGroup(m, s, i)
 	timeToLive := duration(s.option("expires"))
 	if timeToLive > 0 {
 		m.expires = now + timeToLive
@@ -382,6 +409,9 @@ func (g *game) publish(a *application, to message.Destination, s step, i int) *s
 	}
 	g.both(func(side *side) string {
 		out := message.Message{Destination: to, GroupID: m.group, CorrelationID: m.String()}
+		if m.closesGroup {
+			out.GroupSequence = -1
+		}
 		if timeToLive > 0 {
 			out.Expiration = side.w.Wall() + timeToLive.Milliseconds()
 		}

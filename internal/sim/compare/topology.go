@@ -23,6 +23,9 @@ func topologyOf(s step) topology {
 	t := topology{settings: s, brokers: []string{"a", "b", "c"}, links: []string{"a-b", "b-c", "c-a"},
 		hasTTL: s.has("ttl"), isMesh: true}
 	switch s.word(1) {
+	case "single":
+		t.brokers = t.brokers[:1]
+		t.links = nil
 	case "pair":
 		t.brokers = t.brokers[:2]
 		t.links = t.links[:1]
@@ -194,8 +197,12 @@ func (t *topology) scripts(file shipped.Settings) (single, network string) {
 		duration(s.option("jitter")))
 	single = world + "broker a" + t.configuration("a", "false", file)
 	network = world
-	for _, name := range t.brokers {
+	clocks := step(strings.Split(s.option("clocks"), ","))
+	for i, name := range t.brokers {
 		network += t.brokerScript(name, file)
+		if ahead := clocks.word(i); ahead != "" {
+			network += fmt.Sprintf("clock %s ahead=%s\n", name, ahead)
+		}
 	}
 	delays := step(strings.Split(s.option("delays"), ","))
 	for i, link := range t.links {
