@@ -272,6 +272,7 @@ type MessageSpec struct {
 	Group         string
 	Type          string // JMSType
 	GroupSequence int32  // JMSXGroupSeq
+	NoTimestamp   bool   // as after setDisableMessageTimestamp
 }
 
 var errNotConnected = errors.New("not connected")
@@ -296,6 +297,9 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 	}
 	if m.Priority != nil {
 		msg.Priority = *m.Priority
+	}
+	if m.NoTimestamp {
+		msg.Timestamp = 0
 	}
 	history := c.w.ledger.sent(msg, c.node)
 	if c.tx != nil {

@@ -144,12 +144,17 @@
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]
 //	    [group=g] [groupSeq=-1] [expires=5s] [begin|commit|rollback] [as P1] [failover] [user=u]
-//	    [password=p] [newProducer] [anonymous]
+//	    [password=p] [newProducer] [anonymous] [noTimestamp]
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
 //	    With begin, the transaction stays open until a later send commits it.
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.
 //	    An anonymous producer has no client id of its own, as most have.
 //	    type is the JMSType, and any unknown option becomes a property.
+//	pool a,b,c q.orders [n=30] [groups=4] [fresh=3] [commit=2] [each=3s] [within=5s] …
+//	    Sends to the brokers in turn, each message as soon as the previous one is confirmed, and
+//	    advances the time until the last one is. fresh begins a new group after that many messages,
+//	    and commit sends that many in each transaction. It prints if one send has taken longer than
+//	    each, or all longer than within. The options for the message are those of send.
 //	lose P1 [after=2ms] [noticed=5s]
 //	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.
 //	ask a q.requests as CA [n=3] [volatile]
@@ -198,6 +203,10 @@
 //	count · redelivered · ordered · rate [per=1s]
 //	                           summaries of the same; without names, for all applications
 //	unique                     how many distinct messages all applications received
+//	groupOrder [CA CB1]        whether together they received each group in order, without repeats;
+//	                           the messages without a group count as one group
+//	shares [CA CB1] [from=90] [least=10] [most=50]
+//	                           whether each received that many of the messages from m90 on
 //	finished [CA CB1]          the time from the first message that they handled to the last
 //	longest                    the longest broker path of a received message
 //	state a q.orders [received]

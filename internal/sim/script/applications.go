@@ -253,7 +253,8 @@ func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 func (s *Script) messageOf(l line) (spec sim.MessageSpec, err error) {
 	spec = sim.MessageSpec{To: destination(l.word(1)), Volatile: l.has("volatile"),
 		Type: l.option("type", ""), Priority: new(uint8(l.amount("priority", 4, 9))),
-		Group: l.option("group", ""), GroupSequence: int32(l.number("groupSeq", 0))}
+		Group: l.option("group", ""), GroupSequence: int32(l.number("groupSeq", 0)),
+		NoTimestamp: l.has("noTimestamp")}
 	if size := l.amount("body", 0, maxBodyBytes); size > 0 {
 		spec.Body = make([]byte, size)
 	}
