@@ -72,3 +72,101 @@ func redeployGroupsConsumer(t *testing.T, a, b *broker.Broker) {
 		}
 	}
 }
+
+func TestGroupsInARoamingTriangle(t *testing.T) {
+	need.Idle(t) // a peer that does not answer within seconds counts as unreachable
+	brokers := broker.StartRoamingTriangle(t, broker.Options{Persistent: true}, 5*time.Millisecond)
+	for name, test := range map[string]func(*testing.T, []*jms.Conn){
+		"new workers get new groups":                  joinWorkers,
+		"a pool keeps a group's order":                sendThroughAPool,
+		"an exclusive standby gets the backlog first": redeployExclusiveConsumer,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := jms.Start(t, jms.V5)
+			var pool []*jms.Conn
+			for _, b := range brokers {
+				pool = append(pool, d.Connect(b.URL()))
+			}
+			test(t, pool)
+		})
+	}
+}
+
+// awaitNews returns when all brokers have heard of the consumers of a connection. They hear of a
+// later subscription after those, and it is confirmed only then.
+func awaitNews(t *testing.T, c *jms.Conn) { must.OK(t, c.Consumer("topic://NEWS").Close()) }
+
+func joinWorkers(t *testing.T, pool []*jms.Conn) {
+	const queue = "queue://SHARED"
+	const before, each = 1000, 50
+	sent := 0
+	sendGroups := func(c *jms.Conn, n int) {
+		session := c.Session(jms.Transacted)
+		for range n {
+			sent++
+			session.Send(jms.SendOptions{Dest: queue, Props: map[string]string{
+				"JMSXGroupID": fmt.Sprint("string:order-", sent), "JMSXGroupSeq": "int:-1"}})
+		}
+		must.OK(t, session.Commit())
+	}
+	a := pool[0].Consumer(queue)
+	sendGroups(pool[0], before)
+	a.Wait(before, wait.Timeout)
+	b := pool[1].Consumer(queue)
+	c := pool[2].Consumer(queue)
+
+	// The workers may need a few seconds to get their shares.
+	wait.For(t, 10*time.Second, "half of an even share for each worker", func() (string, bool) {
+		had := []int{a.Count(), b.Count(), c.Count()}
+		for _, conn := range pool {
+			sendGroups(conn, each)
+		}
+		wait.For(t, wait.Timeout, fmt.Sprint(sent, " messages"), func() (string, bool) {
+			total := a.Count() + b.Count() + c.Count()
+			return fmt.Sprint(total), total == sent
+		})
+		shares := []int{a.Count() - had[0], b.Count() - had[1], c.Count() - had[2]}
+		return fmt.Sprint(shares), slices.Min(shares) >= each/2
+	})
+}
+
+func sendThroughAPool(t *testing.T, pool []*jms.Conn) {
+	const queue = "queue://POOLED"
+	consumer := pool[0].Consumer(queue)
+	var sessions []*jms.Session
+	for _, c := range pool {
+		sessions = append(sessions, c.Session(jms.Auto))
+	}
+	var sent []string
+	for i := range 150 {
+		sent = append(sent, sessions[i%len(sessions)].Send(jms.SendOptions{Dest: queue,
+			Props: map[string]string{"JMSXGroupID": "string:customer"}})...)
+	}
+	expectSendOrder(t, consumer, sent)
+}
+
+func redeployExclusiveConsumer(t *testing.T, pool []*jms.Conn) {
+	const queue = "queue://EXCLUSIVE"
+	const consumed = 5
+	active := pool[0].Session(jms.Auto).Consumer(jms.ConsumerOptions{Pull: true,
+		Dest: queue + "?consumer.exclusive=true&consumer.prefetchSize=1"})
+	awaitNews(t, pool[0])
+	standby := pool[1].Consumer(queue + "?consumer.exclusive=true")
+	sent := pool[1].Send(queue, 50, "old {}")
+	if got := active.Receive(consumed, wait.Timeout); len(got) != consumed {
+		t.Fatalf("the active consumer got %d messages, want %d", len(got), consumed)
+	}
+	must.OK(t, active.Close())
+	sent = append(sent, pool[1].Send(queue, 50, "new {}")...)
+	expectSendOrder(t, standby, sent[consumed:])
+}
+
+// expectSendOrder waits for the messages with the given ids, which must come in that order.
+func expectSendOrder(t *testing.T, c *jms.Consumer, sent []string) {
+	t.Helper()
+	for due, m := range c.Wait(len(sent), wait.Timeout) {
+		if got := slices.Index(sent, m.ID); got != due {
+			t.Fatalf("got message %d, want %d", got, due)
+		}
+	}
+}

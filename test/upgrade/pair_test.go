@@ -80,8 +80,13 @@ func (p *pair) upgrade() {
 // await waits until ok accepts a broker's status.
 func (p *pair) await(b *broker.Broker, what string, ok func(*manage.Status) bool) {
 	p.t.Helper()
-	ctx := deadline(p.t)
-	wait.For(p.t, wait.Timeout, what+" on "+b.Name(), func() (string, bool) {
+	awaitStatus(p.t, b, what, ok)
+}
+
+func awaitStatus(t *testing.T, b *broker.Broker, what string, ok func(*manage.Status) bool) {
+	t.Helper()
+	ctx := deadline(t)
+	wait.For(t, wait.Timeout, what+" on "+b.Name(), func() (string, bool) {
 		status, err := statusOf(ctx, b)
 		return fmt.Sprintf("%+v %v", status, err), err == nil && ok(status)
 	})
