@@ -1,6 +1,10 @@
 package bench
 
-import "time"
+import (
+	"time"
+
+	"hopwire/test/bench/load"
+)
 
 // group is a set of rows that are measured together. One round takes less than a minute.
 type group struct {
@@ -100,6 +104,19 @@ var groups = []group{
 			[]line{{cpu, times(5), times(9)}, {rate, none, times(6)}}},
 		{25, "one bridge over TLS, persistent", new(overTLS),
 			[]line{{cpu, none, none}, {rate, times(10), none}}},
+	}},
+	{name: "groups", rows: []row{
+		{80, "5 ms link, persistent, sync, no group", new(overSlowLink(synced, 0)),
+			[]line{{rate, none, none}, {cpu, none, none}, {p50, none, none}}},
+		{81, "5 ms link, persistent, sync, 10 groups", new(overSlowLink(synced, 10)),
+			[]line{{rate, none, none}, {cpu, none, none}, {p50, none, none}}},
+		{82, "5 ms link, persistent, async, no group", new(overSlowLink(persistent, 0)),
+			[]line{{rate, none, none}, {cpu, none, none}}},
+		{83, "5 ms link, persistent, async, 10 groups", new(overSlowLink(persistent, 10)),
+			[]line{{rate, none, none}, {cpu, none, none}}},
+		{84, "5 ms link, persistent, async, a new group for each message",
+			new(overSlowLink(persistent, load.MaxGroups)),
+			[]line{{rate, none, none}, {cpu, none, none}}},
 	}},
 	{name: "latency", rows: []row{
 		{14, "latency of a hop, the mean of two, non-persistent, 1,000/s", hop,

@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 
 	"hopwire/openwire"
@@ -15,11 +16,19 @@ import (
 type stencil struct {
 	head, tail []byte
 	sequence   int // offset of the id's sequence number in head
+	groups     int // see Options
+	group      int // offset of the group id in head
 }
 
-func newStencil(m openwire.Message, size int) (stencil, error) {
+// groupMark keeps the place of a group id, which has eight hexadecimal digits.
+const groupMark = "<group!>"
+
+func newStencil(m openwire.Message, size, groups int) (stencil, error) {
 	mark := bytes.Repeat([]byte{0xfe}, size) // no text has this byte
 	m.Content = mark
+	if groups > 0 {
+		m.GroupID = groupMark
+	}
 	m.MessageID = &openwire.MessageId{ProducerID: m.ProducerID,
 		ProducerSequenceID: int64(binary.BigEndian.Uint64(mark))}
 	f, err := openwire.NewEncoder(format).Append(nil, &m)
@@ -27,7 +36,8 @@ func newStencil(m openwire.Message, size int) (stencil, error) {
 		return stencil{}, err
 	}
 	body := bytes.LastIndex(f, mark)
-	return stencil{f[:body], f[body+size:], bytes.Index(f, mark[:8])}, nil
+	return stencil{head: f[:body], tail: f[body+size:], sequence: bytes.Index(f, mark[:8]),
+		groups: groups, group: bytes.Index(f, []byte(groupMark))}, nil
 }
 
 func (s *stencil) append(b []byte, head openwire.BaseCommand, sequence int, body []byte) []byte {
@@ -39,6 +49,11 @@ func (s *stencil) append(b []byte, head openwire.BaseCommand, sequence int, body
 		b[at+responseRequired] = 1
 	}
 	binary.BigEndian.PutUint64(b[at+s.sequence:], uint64(sequence))
+	if s.groups > 0 {
+		var number [4]byte
+		binary.BigEndian.PutUint32(number[:], uint32(sequence%s.groups))
+		hex.Encode(b[at+s.group:], number[:])
+	}
 	return b
 }
 

@@ -91,10 +91,11 @@ func example() *openwire.MessageDispatch {
 func TestAStencilWritesWhatTheCodecDoes(t *testing.T) {
 	for _, size := range []int{8, 0xfe, 70_000} {
 		m := example().Message
-		s, err := newStencil(*m, size)
+		s, err := newStencil(*m, size, 5)
 		if err != nil {
 			t.Fatal(err)
 		}
+		m.GroupID = "00000002" // of message 7
 		m.CommandID, m.ResponseRequired, m.Content = 9, size > 8, make([]byte, size)
 		got, want := s.append([]byte{1}, m.BaseCommand, 7, m.Content)[1:], encoded(t, m)
 		if !bytes.Equal(got, want) {

@@ -135,7 +135,7 @@ func (c *openWire) announce() error {
 				return err
 			}
 		}
-		s, err := newStencil(m, c.o.Size)
+		s, err := newStencil(m, c.o.Size, c.o.Groups)
 		if err != nil {
 			return err
 		}

@@ -48,6 +48,8 @@ type Options struct {
 	Delay time.Duration
 	// Priorities makes the messages cycle through the ten priorities. They have 4 otherwise.
 	Priorities bool
+	// Groups puts message n into the message group n mod Groups; 0 for none, at most MaxGroups.
+	Groups int
 	// Traced gives each message a traceparent, of which one in that many is sampled; 0 for none.
 	Traced int
 
@@ -57,6 +59,9 @@ type Options struct {
 
 	late *hist // for Probe, whose one producer records how late it sends
 }
+
+// MaxGroups is so many groups that each message of a load has a new one.
+const MaxGroups = 1 << 30
 
 func (o Options) withDefaults() Options {
 	o.ConsumerAddr = cmp.Or(o.ConsumerAddr, o.ProducerAddr)
