@@ -115,7 +115,7 @@ linters:
           list-mode: lax
           files: ["!$test", *broker-base, *network-base,
             &network-floods "${config-path}/internal/broker/network/{clientids,roaming}/**",
-            &broker-dest "${config-path}/internal/broker/{dest,deadletter}/**"]
+            &broker-dest "${config-path}/internal/broker/{dest,deadletter,network/groups}/**"]
           deny: [{pkg: hopwire/internal/broker/consumer}, {pkg: hopwire/internal/broker/ingress},
             {pkg: hopwire/internal/broker/txn}]
         broker-below-network:

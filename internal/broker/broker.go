@@ -234,9 +234,9 @@ func (b *Broker) createSessions(devices, clients *roaming.Network, o *Options) {
 func (b *Broker) connectParts() {
 	hooks := b.Hooks()
 	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks.TopicRouter(),
-		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing})
+		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing,
+		MessageGroups: hooks.MessageGroups()})
 	b.Borrow = b.sharing.Borrow
-	b.consumers.SetGroupOwners(hooks)
 	b.consumers.SetNetwork(b.network)
 	b.network.SetAdvisories(b.advisories)
 	b.ingress.SetHooks(hooks, b.transactions)

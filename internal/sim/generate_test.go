@@ -2,12 +2,8 @@ package sim_test
 
 import (
 	"fmt"
-	"maps"
 	"os"
-	"regexp"
 	"runtime/debug"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -50,38 +46,9 @@ func seeds(t *testing.T) (first, count uint64) {
 }
 
 func TestGuaranteesHoldForEverySeed(t *testing.T) {
-	s := generate.Search{Except: slices.Collect(maps.Keys(groupFaults(t)))}
+	var s generate.Search
 	s.First, s.Seeds = seeds(t)
 	search(t, s)
-}
-
-// groupFaults returns the result of each seed that shows a known fault of message groups.
-func groupFaults(t *testing.T) map[uint64]check.Kind {
-	faults := map[uint64]check.Kind{}
-	for line := range strings.Lines(string(must.Get(os.ReadFile("testdata/group-faults.txt"))(t))) {
-		if head, _, isEntry := strings.Cut(line, ":"); isEntry && line[0] != '#' {
-			seed, kind, _ := strings.Cut(head, " ")
-			faults[must.Get(strconv.ParseUint(seed, 10, 64))(t)] = check.Kind(kind)
-		}
-	}
-	return faults
-}
-
-func TestEachKnownFaultStillShowsAndNeedsMessageGroups(t *testing.T) {
-	groupOption := regexp.MustCompile(` group(Seq)?=\S+`)
-	for seed, kind := range groupFaults(t) {
-		lines := generate.Draw(seed).Script()
-		got := generate.Play(lines, script.Options{}).Violations
-		if len(got) == 0 || got[0].Kind != kind {
-			t.Errorf("seed %d shows %v, want %s; bring group-faults.txt up to date", seed, got, kind)
-		}
-		for i := range lines {
-			lines[i] = groupOption.ReplaceAllString(lines[i], "")
-		}
-		if got := generate.Play(lines, script.Options{}).Violations; len(got) > 0 {
-			t.Errorf("seed %d also fails without groups: %s", seed, got[0])
-		}
-	}
 }
 
 // share returns a part of the seeds to play, for runs that cost more. Adjacent ranges of seeds get

@@ -259,6 +259,7 @@ func (p *Publisher) onSync(l *channels.Link, number string) (valid bool) {
 	s.syncs++
 	p.WhenAdvertised(s.id, func() {
 		s.syncs--
+		p.SpokeSyncs.Notify(l)
 		l.Send(syncedCommand, number)
 	})
 	return true

@@ -49,6 +49,9 @@ type Deps struct {
 
 // Publisher is the advisory publisher of one broker.
 type Publisher struct {
+	// SpokeSyncs is notified before a spoke is told that it has the routes of its new queues.
+	SpokeSyncs core.Listeners[*channels.Link]
+
 	rt        *core.Runtime
 	cfg       Config
 	dests     *dest.Registry

@@ -9,9 +9,9 @@ import (
 
 // Network is the other brokers. Package roaming implements it.
 type Network interface {
-	// WhenKnown calls done when they know this broker's consumers, or with a doubt when one has not
+	// WhenKnown calls done when they know this broker's consumers, or as incomplete when one has not
 	// answered in time.
-	WhenKnown(done func(doubt bool))
+	WhenKnown(done func(incomplete bool))
 }
 
 // SetNetwork connects the other brokers.
@@ -53,9 +53,9 @@ func (c *Consumer) confirmWhenKnown() {
 		arrive()
 		return
 	}
-	c.m.network.WhenKnown(func(doubt bool) {
+	c.m.network.WhenKnown(func(incomplete bool) {
 		if lasting != nil {
-			lasting.IsKnown = !doubt
+			lasting.IsKnown = !incomplete
 		}
 		arrive()
 	})

@@ -239,8 +239,10 @@ func (c *Consumer) attach(d *dest.Destination) {
 		c.recover(d)
 		return
 	}
-	c.cursors = append(c.cursors, cursor{d, d.Queue.Attach(c, queue.Traits{
-		Priority: d.Priority(c.info), Exclusive: d.ExclusiveTrait(c.info, c.stamp)})})
+	own := d.Queue.Attach(c, queue.Traits{Priority: d.Priority(c.info),
+		Exclusive: d.ExclusiveTrait(c.info, c.stamp)})
+	c.cursors = append(c.cursors, cursor{d, own})
+	d.CursorAttached(own)
 }
 
 // Detach implements dest.Subscriber. If the consumer names the destination, it is attached again
@@ -249,7 +251,7 @@ func (c *Consumer) Detach(d *dest.Destination) {
 	p := c.pull
 	d.RemoveConsumer(c, c.durable != nil)
 	if i := c.cursorIndex(d); i >= 0 {
-		d.Queue.Detach(c.cursors[i].Cursor)
+		d.DetachCursor(c.cursors[i].Cursor)
 		c.cursors = slices.Delete(c.cursors, i, i+1)
 	}
 	lists.Delete(&c.topics, d)
@@ -290,7 +292,7 @@ func (c *Consumer) socketHasRoom() bool {
 }
 
 // DecideEntry implements queue.Subscriber.
-func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
+func (c *Consumer) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
 	if c.durable != nil {
 		// The selector was applied on arrival. Take releases a message that is for nobody.
 		if !c.mayRead(e) && !c.durable.NeverDelivers(e.Message.Destination) {
@@ -298,14 +300,7 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 		}
 		return message.Decision{}
 	}
-	v := c.Decide(e.Message, e.RedeliveryCount())
-	if (e.Message.GroupID == "" && c.m.delays == 0) || v.Outcome != message.Deliver {
-		return v
-	}
-	if !c.m.groups.MayTake(c.queueOf(e), c, e, now) {
-		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
-	}
-	return v
+	return c.Decide(e.Message, e.RedeliveryCount())
 }
 
 // Lookup implements queue.Selective.
@@ -460,9 +455,6 @@ func (c *Consumer) takeGroup(group string) {
 			return
 		}
 		c.m.Events.DemandChanged.Notify(c)
-		for _, x := range c.cursors {
-			x.dest.Queue.ConsumersChanged()
-		}
 	})
 }
 
@@ -524,8 +516,7 @@ func (c *Consumer) close(report lastSeen) {
 			c.teach(x.dest)
 		}
 		x.dest.RemoveConsumer(c, c.durable != nil)
-		x.dest.Queue.Detach(x.Cursor)
-		m.groups.ConsumerLeaves(x.dest, c)
+		x.dest.DetachCursor(x.Cursor)
 	}
 	for _, d := range c.topics {
 		d.RemoveConsumer(c, c.durable != nil)

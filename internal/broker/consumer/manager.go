@@ -16,7 +16,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/nameindex"
-	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 )
 
@@ -59,19 +58,6 @@ type Discarded struct {
 	Count    int // discarded for this consumer so far
 }
 
-// GroupOwners assigns message groups to brokers. Package peering implements it.
-type GroupOwners interface {
-	// MayTake reports whether a consumer may take an entry that it selects: this broker owns its
-	// group, and no earlier message must come first. An entry without a group is asked about only
-	// while CountDelays is positive.
-	MayTake(d *dest.Destination, c *Consumer, e *queue.Entry, now time.Duration) bool
-	// AwaitsPeers reports whether MayTake is waiting for an answer, after which the queue will
-	// dispatch again.
-	AwaitsPeers(d *dest.Destination) bool
-	// ConsumerLeaves is called when a closing consumer has been removed from one of its queues.
-	ConsumerLeaves(d *dest.Destination, c *Consumer)
-}
-
 // Manager holds the consumers of one broker.
 type Manager struct {
 	Events Events
@@ -79,8 +65,6 @@ type Manager struct {
 	rt            *core.Runtime
 	journal       *journal.Journal
 	dests         *dest.Registry
-	groups        GroupOwners
-	delays        int // see CountDelays
 	network       Network
 	rejectDurable bool
 
@@ -120,13 +104,6 @@ func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, rejectDurab
 	dests.Events.DispatchEnded.Add(m.dispatchEnded)
 	return m
 }
-
-// SetGroupOwners must be called before the first consumer is opened.
-func (m *Manager) SetGroupOwners(g GroupOwners) { m.groups = g }
-
-// CountDelays changes the number of queues in which a message of a group keeps the later messages
-// of its producer waiting.
-func (m *Manager) CountDelays(by int) { m.delays += by }
 
 // Of returns a connection's consumers in creation order. Clone the slice before closing any.
 func (m *Manager) Of(c *conn.Conn) []*Consumer {

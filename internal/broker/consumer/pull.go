@@ -97,7 +97,7 @@ func (p *pull) answerEmpty() {
 		return
 	}
 	for _, x := range c.cursors {
-		if x.dest.Queue.MayDeliverLater(x.Cursor) || c.m.groups.AwaitsPeers(x.dest) {
+		if x.dest.Queue.MayDeliverLater(x.Cursor) {
 			p.awaitsQueue = x.dest
 			q := c.m.queues.Get(x.dest)
 			q.pulls = append(q.pulls, p)

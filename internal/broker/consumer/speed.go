@@ -84,11 +84,12 @@ func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
 	if i := c.cursorIndex(d); i >= 0 {
 		found, pagedOut := c.cursors[i].HasPending(capacityScan)
 		k.Dry = !found && !pagedOut
+		if k.Trial && c.cursors[i].AwaitsAnswer() { // that message may be its only one
+			k.Room = 0
+			k.Free = 0
+		}
 	}
 	// A consumer that pulls without waiting has no capacity between two pulls.
 	k.Starved = k.Dry && k.Room > 0 && (k.Free > 0 || c.window.Len() == 0)
-	if c.m.groups.AwaitsPeers(d) { // it will get the pending messages in a moment
-		k.Starved = false
-	}
 	return k
 }

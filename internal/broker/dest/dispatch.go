@@ -54,11 +54,6 @@ func (d *Destination) createQueue(firstSeq uint64) {
 	rt := d.r.rt
 	d.Queue = queue.New(d.Name, rt.Env, (*queueHost)(d), firstSeq)
 	d.Queue.SetPolicy(d.Policy)
-	// After a start, new message groups wait for one lease, so that their owners can advertise.
-	// With roamingClients, the broker asks them instead.
-	if left := rt.Started + d.GroupLease() - rt.Mono(); d.LeasesGroups() && !rt.Roaming && left > 0 {
-		rt.After(left, d.ConsumersChanged)
-	}
 }
 
 // ConsumersChanged makes a queue reconsider the entries that its subscribers have refused.

@@ -17,6 +17,7 @@ func (d *Destination) Put(m *message.Message, w journal.Waiter) {
 	if d.ExpireOnArrival(m, w) || d.r.handle(Target{d, m}) {
 		return
 	}
+	d.stamp(m, w)
 	if d.Queue == nil {
 		d.storeForDurables(m, Deposit{Waiter: w})
 		d.publish(m)
@@ -52,6 +53,9 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 	d.reserve(e.Seq)
 	d.charge(e)
 	r.rt.Counts.Enqueued++
+	if d.IsOrdered() {
+		r.hooks.MessageGroups.Added(d, e)
+	}
 	if !e.Message.Persistent || !r.rt.Persistent || !d.IsPlainQueue() {
 		r.Temp.checkLimit(d)
 		return
@@ -265,6 +269,7 @@ func (s *Staged) Put(t Target) {
 	if d.ExpireOnArrival(m, nil) {
 		return
 	}
+	d.stamp(m, nil)
 	if d.Queue == nil || s.r.handlerFor(t) != nil {
 		s.later = append(s.later, t)
 		d.Pin()

@@ -36,7 +36,11 @@ func (r *Registry) Seniority(info *message.ConsumerInfo, name message.Destinatio
 }
 
 func (r *Registry) newStamp() int64 {
-	r.stamp = max(r.stamp+1, r.rt.Wall()*stampTicksPerMs)
+	now := r.rt.Wall()
+	if r.rt.Roaming { // a spoke hears of the other consumers only when it has the queue
+		now = r.hooks.MessageGroups.Now()
+	}
+	r.stamp = max(r.stamp+1, now*stampTicksPerMs)
 	tie := crc32.ChecksumIEEE([]byte(r.rt.ID)) % (1 << stampBrokerBits)
 	return r.stamp<<stampBrokerBits | int64(tie)
 }

@@ -16,12 +16,13 @@ import (
 
 // Hooks are the calls from destinations to the packages above them.
 type Hooks struct {
-	Flow         FlowControl
-	Router       Router
-	Transactions Transactions
-	Groups       Groups
-	Sharing      Sharing
-	Retainer     Retainer
+	Flow          FlowControl
+	Router        Router
+	Transactions  Transactions
+	Groups        Groups
+	MessageGroups MessageGroups
+	Sharing       Sharing
+	Retainer      Retainer
 }
 
 // Retainer is implemented by package retained.

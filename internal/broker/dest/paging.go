@@ -33,6 +33,8 @@ func (d *Destination) pageIn(from, to uint64) {
 		d.writeOffMissing()
 		if d.Durable != nil {
 			d.r.hooks.Sharing.Loaded(d.Durable, entries)
+		} else if d.ordersGroups() {
+			d.r.hooks.MessageGroups.Loaded(d, entries)
 		}
 		d.pageLoaded()
 	})

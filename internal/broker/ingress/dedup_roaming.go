@@ -75,7 +75,7 @@ func (in *Ingress) checkResend(s *Send) outcome {
 	sd := s.sender
 	r := &sd.resends
 	mayRepeat := s.Conn.Info.FailoverReconnect && sd.mayRepeat(s)
-	if !mayRepeat && len(r.waiting) == 0 && !in.AwaitsPeers(s.Name) {
+	if !s.isHeld() && !mayRepeat && len(r.waiting) == 0 {
 		return proceed
 	}
 	s.wait = &wait{resend: true, size: s.Message.Size(), since: in.rt.Mono()}
@@ -123,7 +123,7 @@ func (sd *Sender) mayRepeat(s *Send) bool {
 // askAboutResends asks about the first waiting sends, or lets them go on if there is no need.
 func (sd *Sender) askAboutResends() {
 	in, r := sd.in, &sd.resends
-	for len(r.waiting) > 0 && !r.waiting[0].mayBeRepeated() && !in.AwaitsPeers(r.waiting[0].Name) {
+	for len(r.waiting) > 0 && !r.waiting[0].mayBeRepeated() && !r.waiting[0].isHeld() {
 		in.resumeResend(r.waiting[0])
 	}
 	if sd.holdForPeers() {
@@ -136,7 +136,7 @@ func (sd *Sender) askAboutResends() {
 		return
 	}
 	batch := slices.Clone(r.waiting[:min(len(r.waiting), maxAskedSends)])
-	if i := slices.IndexFunc(batch, func(s *Send) bool { return in.AwaitsPeers(s.Name) }); i > 0 {
+	if i := slices.IndexFunc(batch, (*Send).isHeld); i > 0 {
 		batch = batch[:i]
 	}
 	sends := make([]network.ClientSend, len(batch))
@@ -164,7 +164,7 @@ func (sd *Sender) settleResends(batch []*Send, stored []bool, certain, wasSlow b
 			in.settleResend(s, stored[i], certain)
 		}
 	}
-	for wasSlow && len(r.waiting) > 0 && !in.AwaitsPeers(r.waiting[0].Name) {
+	for wasSlow && len(r.waiting) > 0 && !r.waiting[0].isHeld() {
 		in.settleResend(r.waiting[0], false, false)
 	}
 	sd.askAboutResends()

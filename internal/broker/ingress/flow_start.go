@@ -19,6 +19,9 @@ import (
 // startPoll is how often held sends look whether their wait is over.
 const startPoll = 10 * time.Millisecond
 
+// routePoll is the same for awaitsRoutes, which lasts one round trip.
+const routePoll = time.Millisecond
+
 // starting is the state of that wait.
 type starting struct {
 	isOver    bool
@@ -42,10 +45,26 @@ func (in *Ingress) AwaitsPeers(to message.Destination) bool {
 		slices.ContainsFunc(in.dests.Expand(to), isTopic)
 }
 
+// awaitsRoutes reports whether a send goes to a spoke's new queue, which its hub has not described
+// yet. The message's place in a group, or before an exclusive consumer, depends on that.
+func (s *Send) awaitsRoutes() bool {
+	if s.Name.Kind != message.Queue || s.purpose != Now {
+		return false
+	}
+	d := s.Dest()
+	return d.Queue.AwaitsRoutes() && d.LeasesGroups()
+}
+
+func (s *Send) isHeld() bool { return s.awaitsRoutes() || s.in.AwaitsPeers(s.Name) }
+
 // holdForPeers reports whether a connection's first waiting send is held back. It then calls
 // askAboutResends when the wait is over.
 func (sd *Sender) holdForPeers() bool {
 	in, r := sd.in, &sd.resends
+	if len(r.waiting) > 0 && r.waiting[0].awaitsRoutes() {
+		in.rt.After(routePoll, sd.askAboutResends)
+		return true
+	}
 	if len(r.waiting) == 0 || !in.AwaitsPeers(r.waiting[0].Name) {
 		return false
 	}

@@ -250,6 +250,9 @@ func (in *Ingress) deliver(s *Send) outcome {
 			in.warnIfScheduled(t.Dest, s)
 		}
 		t.Dest.Put(t.Message, s)
+		if t.Dest.IsOrdered() && s.Peer == nil && s.header.ResponseRequired {
+			t.Announce(s.awaitWrite)
+		}
 		first = false
 	})
 	if in.journal.Puts() > putsBefore {
@@ -311,6 +314,9 @@ func (s *Send) Await(e *queue.Entry) {
 	e.Arrival = s
 	e.DeliverWhenDurable = s.Peer != nil && s.Name.IsTopic()
 }
+
+// IsForwardTo implements dest.Forward.
+func (s *Send) IsForwardTo(name message.Destination) bool { return s.Peer != nil && s.Name == name }
 
 // MessageAge implements dest.Aged.
 func (s *Send) MessageAge() time.Duration { return s.Age }

@@ -71,6 +71,8 @@ func (q *Queue) checkCursor(c *Cursor, now time.Duration) error {
 		return nil
 	case c.ready && v.Outcome != message.Deliver:
 		return nil // the next dispatch blocks it
+	case c.deferred.isFull():
+		return nil
 	}
 	for b := range q.Bands() {
 		at := c.position(b, main)
@@ -115,9 +117,12 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 		return fmt.Errorf("%s: entry %d was not offered (network %v) and no dispatch is due",
 			q.Destination, e.Seq, c.Network)
 	}
+	if first, has := c.deferred.first(); has && first.Seq != e.Seq && c.Defers(q.order.PlaceOf(e)) {
+		return nil // it is decided when it is the first
+	}
 	v := q.decide(c, e, now)
 	if v.Reason == message.GroupOwned && *q.groups.refused(e) > e.key {
-		v = q.decideExclusive(c, e, now) // it was refused before the group had an owner
+		v = q.decideUngrouped(c, e, now) // it was refused before the group had an owner
 	}
 	switch {
 	case v.Outcome == message.Deliver && !q.hasTimedRetry(c, p):

@@ -82,6 +82,7 @@ type Cursor struct {
 	retries      []location               // entries to offer again, in dispatch order
 	timedRetries map[location]*timedRetry // entries to offer again later; also in queue.timedRetries
 	reader       reader
+	deferred     deferred // see Order
 }
 
 // location identifies a pending entry by its list and key.
@@ -197,6 +198,9 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 		return false, false
 	}
 	now, wall := q.env.Mono(), q.env.Wall()
+	if found, pagedOut = c.deferredIsDue(now); found {
+		return true, false
+	}
 	for _, p := range c.retries {
 		e := q.listAt(p).get(p.key)
 		switch {

@@ -72,6 +72,11 @@ func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 		}
 	}
 	for l := int8(returned); l < listCount && !budget.Exhausted() && !q.paused; l++ {
+		if l == main && q.order != nil {
+			if q.offerDeferred(b, now, budget); q.paused {
+				return
+			}
+		}
 		if b == 0 || l == main || q.band(b).lists[l].live > 0 {
 			q.runPass(b, l, now, budget)
 		}
@@ -178,6 +183,9 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 		q.blockCursor(c, message.RefusedUntilReady(message.Isolated))
 		return false
 	}
+	if q.order != nil {
+		q.order.Taken(c, e)
+	}
 	q.joinGroup(c, e)
 	q.Hold(e, c)
 	e.delivered = e.delivered || !c.Network
@@ -213,6 +221,11 @@ func (c *Cursor) admitsRedelivery(e *Entry) bool {
 // refused registers the retry trigger of a refusal.
 func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
 	q.host.Refused(c, e, v.Reason)
+	if q.order != nil {
+		if q.refusedInOrder(c, e, v); isDeferral(v) {
+			return
+		}
+	}
 	q.releaseRefusedGroup(c, e)
 	if v.Wake != message.WakeNever && c.isRuledOut(e) {
 		return // its selectors would refuse the retry, and an index would have skipped the entry
@@ -368,7 +381,7 @@ func (q *Queue) startPass(b int, l int8) bool {
 	q.pass = pass{band: b, list: l, at: noKey}
 	first := q.firstPending(b)
 	for _, c := range q.ready {
-		behind := q.retriesFirst(c, b)
+		behind := q.retriesFirst(c, b) || (l == main && c.deferred.isFull())
 		if !behind && first != b {
 			behind = c.hasUnseen(first, b)
 		}
@@ -431,7 +444,7 @@ func (q *Queue) waitForPage(key uint64) bool {
 func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 	preferred, ready := q.preferFewestGroups(e), len(q.ready)
 	b := q.pass.band
-	owned := e.Message.GroupID != "" || q.owner != nil
+	owned := e.Message.GroupID != "" || q.owner != nil || q.order != nil
 	i := 0
 	for ; i < len(q.ready); i++ {
 		c := q.ready[i]

@@ -34,6 +34,9 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 	return e.before(owner)
 }
 
+// ExclusiveOwner returns the exclusive subscription that owns the queue, or nil.
+func (q *Queue) ExclusiveOwner() *Cursor { return q.owner }
+
 // gate decides whether any entry may be offered to a cursor. None may while another local consumer
 // owns the queue, or before dispatch has started. A remote owner is handled per entry, by
 // decideExclusive.

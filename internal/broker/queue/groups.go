@@ -116,7 +116,25 @@ func (q *Queue) decide(c *Cursor, e *Entry, now time.Duration) message.Decision 
 	if v := q.decideGroup(c, e); v.Outcome != message.Deliver {
 		return v
 	}
-	return q.decideExclusive(c, e, now)
+	return q.decideUngrouped(c, e, now)
+}
+
+// decideUngrouped is decide for an entry whose group has no other owner in this queue.
+func (q *Queue) decideUngrouped(c *Cursor, e *Entry, now time.Duration) message.Decision {
+	v := q.decideExclusive(c, e, now)
+	if q.order == nil || v.Outcome != message.Deliver || e.held { // a claim has had its turn
+		return v
+	}
+	return q.decideOrder(c, e)
+}
+
+// GroupOwner returns the owner of a message group, or nil.
+func (q *Queue) GroupOwner(id string) *Cursor { return q.groups.owner(id) }
+
+// CloseGroup makes a message group unowned.
+func (q *Queue) CloseGroup(id string) {
+	q.groups.close(id)
+	q.retryFreedGroups()
 }
 
 // decideGroup refuses an entry whose group has another owner. Exclusive consumers are exempt,
@@ -146,6 +164,9 @@ func (c *Cursor) actsFor(owner *Cursor) bool {
 // passed reports whether the cursor has refused the entry and has no retry scheduled.
 func (c *Cursor) passed(e *Entry) bool {
 	p := location{e.list, e.key}
+	if order := c.queue.order; order != nil && c.deferred.has(order.PlaceOf(e)) {
+		return false
+	}
 	return c.hasSeen(p) && c.timedRetries[p] == nil && !c.hasRetry(p)
 }
 
@@ -153,8 +174,7 @@ func (c *Cursor) passed(e *Entry) bool {
 // entries.
 func (q *Queue) releaseRefusedGroup(c *Cursor, e *Entry) {
 	if id := e.Message.GroupID; c.Network && id != "" && q.groups.owner(id) == c {
-		q.groups.close(id)
-		q.retryFreedGroups()
+		q.CloseGroup(id)
 	}
 }
 
@@ -207,6 +227,11 @@ func (q *Queue) preferFewestGroups(e *Entry) (from int) {
 		}
 		if !c.Ungrouped && (q.ready[best].Ungrouped || c.groups < q.ready[best].groups) {
 			best = i
+		}
+	}
+	if q.order != nil {
+		if bridge := q.order.Prefer(q.ready, e); bridge >= 0 {
+			best = bridge
 		}
 	}
 	if best > 0 {

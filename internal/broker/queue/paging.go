@@ -149,14 +149,15 @@ func (q *Queue) Evict(keep, page int64) int64 {
 		return 0
 	}
 	before, floor := q.resident, q.evictionFloor(page)
+	spared := q.firstDeferred(page)
 	for b := q.Bands() - 1; b >= 0; b-- {
-		q.evictFrom(&q.band(b).lists[main], keep, floor)
+		q.evictFrom(&q.band(b).lists[main], keep, floor, spared)
 	}
 	return before - q.resident
 }
 
 // evictFrom is Evict for one list, down to the key floor.
-func (q *Queue) evictFrom(l *entryList, keep int64, floor uint64) {
+func (q *Queue) evictFrom(l *entryList, keep int64, floor uint64, spared map[uint64]bool) {
 	var left []*Entry
 	for i := len(l.items) - 1; i >= l.start && q.resident > keep && q.evictableBytes > 0; i-- {
 		e := l.items[i].entry
@@ -166,7 +167,7 @@ func (q *Queue) evictFrom(l *entryList, keep int64, floor uint64) {
 		if e.key < floor {
 			break
 		}
-		if !e.canEvict() {
+		if !e.canEvict() || spared[e.Seq] {
 			continue
 		}
 		l.drop(i)
@@ -211,7 +212,7 @@ func (q *Queue) evictRefused() {
 			return // the entry was paged in for this retry
 		}
 	}
-	floor := q.pageEnd(PageBytes)
+	floor, spared := q.pageEnd(PageBytes), q.firstDeferred(PageBytes)
 	for b := range q.Bands() {
 		l, below := &q.band(b).lists[main], noKey
 		for _, c := range q.cursors {
@@ -219,7 +220,7 @@ func (q *Queue) evictRefused() {
 		}
 		var left []*Entry
 		for i := l.find(floor); i < len(l.items) && l.items[i].key < below; i++ {
-			if e := l.items[i].entry; e != nil && e.canEvict() {
+			if e := l.items[i].entry; e != nil && e.canEvict() && !spared[e.Seq] {
 				l.drop(i)
 				left = append(left, e)
 				q.countPagedOut(e)
@@ -414,6 +415,9 @@ func (q *Queue) LoadFailed(again func()) {
 func (q *Queue) MayDeliverLater(c *Cursor) bool {
 	if !c.ready || q.paused {
 		return c.ready
+	}
+	if first, has := c.deferred.first(); has && c.deferred.wake != message.WakeEarlier {
+		return !q.failedPages[first.Seq]
 	}
 	for b := range q.Bands() {
 		retry := len(c.retries) > 0 && c.retries[0].band() == b

@@ -240,7 +240,7 @@ func (w *world) take(t *rapid.T) {
 // evictAll evicts every evictable entry, including the first page.
 func (w *world) evictAll() {
 	for b := range w.q.Bands() {
-		w.q.evictFrom(&w.q.band(b).lists[main], -1, 0)
+		w.q.evictFrom(&w.q.band(b).lists[main], -1, 0, nil)
 	}
 }
 

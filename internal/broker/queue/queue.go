@@ -82,6 +82,7 @@ type Queue struct {
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue
 	groups       groups
+	order        Order // nil for most
 	start        delayedStart
 	ready        []*Cursor // cursors with capacity, by descending priority and then by turn
 	turns        uint64
@@ -258,6 +259,9 @@ func (q *Queue) unplace(e *Entry) {
 	if len(q.timedRetries) > 0 {
 		q.cancelEntryRetries(location{e.list, e.key})
 	}
+	if q.order != nil {
+		q.undefer(e)
+	}
 }
 
 // Hold turns a pending entry into one that owner holds.
@@ -386,6 +390,9 @@ func (q *Queue) Remove(e *Entry) {
 		}
 	}
 	q.unlistHeld(e)
+	if q.order != nil {
+		q.order.Removed(e)
+	}
 	e.Owner, e.Tx, e.removed = nil, nil, true
 	q.resident -= e.Message.Size()
 }

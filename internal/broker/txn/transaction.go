@@ -283,6 +283,7 @@ func (tx *Tx) write(sends []*ingress.Send, done func()) {
 		}
 		done = tx.spill.commit(by, done)
 	}
+	done = staged.AfterAnnouncing(done)
 	m.journal.WhenDurableWith(originals, func() {
 		staged.Release()
 		for _, x := range acked {

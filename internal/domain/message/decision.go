@@ -21,6 +21,8 @@ const (
 	WakeConsumers             // when the consumers of this destination change
 	WakeAt                    // at Decision.At
 	WakeEvent                 // gates only: the subscription signals when it is ready
+	WakeAnswer                // when other brokers have answered about its message group; see Deferred
+	WakeEarlier               // when an earlier message has left; see Deferred
 )
 
 // Decision says whether one subscription takes one queue entry now. The zero value delivers.
@@ -47,6 +49,12 @@ func RefusedUntilConsumersChange(r Reason) Decision {
 // RefusedUntilReady returns the refusal of a gate whose subscription signals when it is ready.
 func RefusedUntilReady(r Reason) Decision {
 	return Decision{Outcome: Refuse, Wake: WakeEvent, Reason: r}
+}
+
+// Deferred returns a refusal with WakeAnswer or WakeEarlier, after which the subscription takes no
+// later message first.
+func Deferred(until Wake) Decision {
+	return Decision{Outcome: Refuse, Wake: until, Reason: GroupElsewhere}
 }
 
 // EntryRef identifies a queue entry within a broker. Sequences are never reused, even after a

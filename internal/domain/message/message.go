@@ -33,7 +33,7 @@ type Message struct {
 	UserID              string // JMSXUserID
 	Expiration          int64  // ms since the epoch; 0 is never
 	Timestamp           int64  // ms since the epoch, the producer's clock
-	Arrival             int64  // unused by ActiveMQ; see package broker/network/retained
+	Arrival             int64  // unused by ActiveMQ; see packages retained and groups
 	BrokerInTime        int64  // ms since the epoch, set by each broker on arrival
 	BrokerOutTime       int64
 	BrokerSequence      int64 // messageId.brokerSequenceId

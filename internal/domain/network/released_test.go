@@ -117,7 +117,7 @@ func TestMarkersAndHashesKeepTheirValues(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{fmt.Sprintf("%q", m.Extra.Cluster), `["<consigned" "<shortcut 2" "<brokers beyond hub>" ` +
 			`"<everybody" "<passing" "fed 2+1 orders" "fed -2 orders" "fed -3 $share/g/t"]`},
-		{fmt.Sprint(BucketOf("group"), BucketOf("group").Score("b")), "197 1646377398"},
+		{fmt.Sprint(BucketOf("group")), "197"},
 		{RetainedOnlyProperty, "hopwireRetainedOnly"},
 		{InactiveProperty, "hopwireInactive"},
 	} {

@@ -51,6 +51,14 @@ type Subscription struct {
 	Run int64
 }
 
+// ConsumersBroker returns the broker to whose consumers the subscription leads.
+func (s *Subscription) ConsumersBroker() message.BrokerID {
+	if len(s.Info.BrokerPath) == 0 {
+		return s.Peer
+	}
+	return s.Info.BrokerPath[0]
+}
+
 // Sink receives the deliveries of a network subscription.
 type Sink interface {
 	// Deliver takes one delivery, and reports whether it wants more before the next Settle or Ready.

@@ -15,7 +15,6 @@ import (
 // Search is a range of seeds to play.
 type Search struct {
 	First, Seeds uint64
-	Except       []uint64  // seeds of known faults
 	Given        *Topology // nil means generated networks
 	Hubs         bool      // see Plan
 	Outages      bool      // see Plan
@@ -76,9 +75,6 @@ func (s Search) Run(ctx context.Context) (r Report) {
 	var mu sync.Mutex
 	r.Allowed = check.Allowances{}
 	Sweep(ctx, s.First, s.Seeds, func(seed uint64) {
-		if slices.Contains(s.Except, seed) {
-			return
-		}
 		lines := s.Script(seed)
 		out := Play(lines, s.Options)
 		mu.Lock()

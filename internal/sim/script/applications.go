@@ -110,7 +110,7 @@ func (s *Script) sub(l line) error {
 			s.w.After(0, func() { x.s.Grant(1, false) })
 		}
 		if count == most {
-			s.w.After(0, x.s.Stall)
+			x.s.Stall()
 		}
 	}
 	x.at, x.spec = n, spec

@@ -163,12 +163,8 @@ func (x *detour) settle(page []network.InDoubtEntry, answer network.Control) {
 }
 
 func (x *detour) retry() {
-	isFirst := x.pause == 0
 	x.pause = min(max(2*x.pause, firstDetourPause), maxDetourPause)
 	x.t.rt.After(x.pause, x.round)
-	if isFirst {
-		x.t.notifyQueues(x.peer)
-	}
 }
 
 func (x *detour) end() {

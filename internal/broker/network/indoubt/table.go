@@ -45,10 +45,6 @@ type Deps struct {
 
 // Table knows which messages of one broker are in doubt, and toward which peers.
 type Table struct {
-	// Changing is notified of a queue whose messages may no longer have to wait for those in doubt:
-	// one is about to be resolved, a listing has ended, or the first detour to the peer has failed.
-	Changing core.Listeners[*dest.Destination]
-
 	rt         *core.Runtime
 	journal    *journal.Journal
 	dests      *dest.Registry
@@ -188,7 +184,6 @@ func (t *Table) List(peer message.BrokerID, after message.EntryRef, limit int,
 		delete(f.BootMarks, peer)
 	}
 	delete(t.pages, peer)
-	t.notifyQueues(peer) // an operator may have removed the messages in doubt
 	t.forgetResolved(peer)
 	t.dropMarksIfRetired(peer)
 	done(nil)
@@ -237,7 +232,6 @@ func (t *Table) Resolve(peer message.BrokerID, refs []message.EntryRef, how netw
 		if e == nil || !slices.Contains(e.InDoubtPeers, peer) {
 			continue
 		}
-		t.Changing.Notify(d)
 		switch how {
 		case network.WasTaken:
 			t.bridges.RemoveForwarded(d, e, peer)
@@ -269,13 +263,4 @@ func (t *Table) CountByPeer(of message.Destination) map[message.BrokerID]int64 {
 		all[peer] = count
 	}
 	return all
-}
-
-// notifyQueues notifies Changing of the queues that may have messages in doubt toward a peer.
-func (t *Table) notifyQueues(peer message.BrokerID) {
-	for _, id := range t.doubtedQueues()[peer] {
-		if d := t.dests.ByID(id); d != nil && d.Queue != nil {
-			t.Changing.Notify(d)
-		}
-	}
 }

@@ -42,7 +42,7 @@ const (
 	// trialCheck is how long after a change of its consumers a pool asks whether they are on trial,
 	// even if it has nothing to forward. By then an idle one that stays has ended its trial.
 	trialCheck = 700 * time.Millisecond
-	// formerTime is how long the path of a pool is kept after its end. It outlasts a groupHold.
+	// formerTime is how long the path of a pool is kept after its end.
 	formerTime = 3 * consumer.Gap
 	// spareCredit lets one message wait on the remote broker, beyond its consumers' prefetch.
 	spareCredit = 1
@@ -59,17 +59,16 @@ type creditPool struct {
 	since  time.Duration         // when the first subscription joined
 
 	// The small fields are together, because a link has a pool for each queue.
-	way        network.Way // from the last offer
-	noWayBack  bool        // that offer has forbidden replay; unlike way, it outlasts new consumers
-	contested  bool        // see destState.findRivals
-	trial      bool        // all its consumers are on trial
-	checking   bool        // see checkTrialLater
-	changed    bool        // its consumers have changed again since
-	manyGroups bool        // see maxSteadyGroups
-	querying   bool        // a query is scheduled or unanswered
-	scheduled  bool        // it is not sent yet
-	swept      bool        // the query of a hub's sweep is unanswered
-	consumers  int32       // the number that the subscriptions advertise
+	way       network.Way // from the last offer
+	noWayBack bool        // that offer has forbidden replay; unlike way, it outlasts new consumers
+	contested bool        // see destState.findRivals
+	trial     bool        // all its consumers are on trial
+	checking  bool        // see checkTrialLater
+	changed   bool        // its consumers have changed again since
+	querying  bool        // a query is scheduled or unanswered
+	scheduled bool        // it is not sent yet
+	swept     bool        // the query of a hub's sweep is unanswered
+	consumers int32       // the number that the subscriptions advertise
 
 	prefetch int // the sum that the subscriptions advertise
 	credit   int
@@ -80,7 +79,6 @@ type creditPool struct {
 	trip  time.Duration // the last round-trip time
 
 	offer   *offerState // nil unless forwarded messages wait for an offer
-	groups  *sentGroups // nil for most
 	idle    int32       // consumers that were idle at the last sweep, and have got nothing since
 	charged int32       // counts all messages, and may wrap around
 }
@@ -137,15 +135,13 @@ func (n *subscription) leavePool(c cursor) {
 	}
 	s.subs = slices.DeleteFunc(s.subs, func(x poolMember) bool { return x.subscription == n })
 	s.updatePrefetch()
-	s.holdGroups()
 	if len(s.subs) == 0 {
 		n.p.endPool(s)
 	}
 	c.SetPacer(nil)
 }
 
-// endPool removes a pool. Its path is kept for a while, to recognize a successor and to ask about
-// the messages that its consumers have left.
+// endPool removes a pool. Its path is kept for a while, to recognize a successor.
 func (p *Peering) endPool(s *creditPool) {
 	st := p.state.Get(s.dest)
 	delete(st.pools, s.broker)
@@ -162,14 +158,6 @@ func (p *Peering) endPool(s *creditPool) {
 			delete(st.former, s.broker)
 		}
 	})
-}
-
-// wayTo returns a subscription whose link leads to a broker, or nil.
-func (st *destState) wayTo(broker message.BrokerID) *network.Subscription {
-	if s := st.pools[broker]; s != nil {
-		return s.via
-	}
-	return st.former[broker]
 }
 
 // updatePrefetch adjusts the credit and the path for consumers that have come or gone.
@@ -297,9 +285,6 @@ func (s *creditPool) setTrial(on bool) {
 	}
 	st.churns = on
 	s.wake()
-	if len(st.holds) > 0 {
-		s.dest.ConsumersChanged()
-	}
 }
 
 // update applies the changes of the queue's subscribers since the last call.

@@ -56,10 +56,6 @@ func (p *Peering) ask(via *network.Subscription, q network.CapacityQuery,
 	link := via.Sink.(network.Balancer)
 	p.queries.lastID++
 	q.ID = p.queries.lastID
-	if q.Message != "" && !link.Linked() { // it uses the path of a pool that has ended; see endPool
-		done(network.CapacityReport{}, false)
-		return
-	}
 	peerMakesNoOffers := q.Offer && !link.Shares()
 	if !q.Fits() || peerMakesNoOffers {
 		done(refusedReport(q), true)
@@ -149,17 +145,13 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 	case q.Broker == p.rt.ID && q.Offer:
 		report(p.localOffer(d))
 	case q.Broker == p.rt.ID:
-		p.answerHold(d, q, p.localCapacity(d), report)
+		r := p.localCapacity(d)
+		r.Has = q.Message != "" && p.stillHas(d, q.Message)
+		report(r)
 	case q.Broker == p.beyond && q.Offer:
 		p.offerSummary(from, d, report)
 	case q.Broker == p.beyond:
-		p.answerHold(d, q, p.summaryCapacity(d), report)
-	case q.Message != "" && p.state.Get(d).wayTo(q.Broker) != nil: // a question of group_hold.go
-		q.Hops++
-		p.ask(p.state.Get(d).wayTo(q.Broker), q, func(r network.CapacityReport, _ bool) {
-			r.Has = r.Has || p.willPassOn(d, q.Message) // it may be on its way
-			report(r)
-		})
+		report(p.summaryCapacity(d))
 	case p.state.Get(d).pools[q.Broker] == nil: // the route is gone; the sender will learn that soon
 		report(network.CapacityReport{Trial: true})
 	default:

@@ -7,10 +7,6 @@
 //	capacity.go       the queries and reports from which that credit follows
 //	share.go          passing forwarded messages on, or back, to consumers that are free
 //	share_summary.go  a hub's search for free consumers on its spokes
-//	group_hold.go     the order of message groups whose consumers live for one message
-//	group_order.go    the order of any number of groups whose consumers, producers or routes change
-//	group_census.go   asking the other brokers about a queue's groups; group_backlog.go answers
-//	group_late.go     messages that arrive behind later ones of their group
 //	inbound*.go       a peer's bridge that has connected to this broker
 //	durable*.go       network durable subscriptions, and the handover of clients' ones
 //	route_*.go        routing between Hopwire brokers: queues and message groups
@@ -18,8 +14,8 @@
 //	parts.go          the calls that are passed on to the packages below
 //	stop.go           what a clean stop waits for
 //
-// Those packages are indoubt, inquiry, topicroutes, temps, virtualqueues and drains. Duplicates
-// from peers are detected in package ingress.
+// Those packages are groups, indoubt, inquiry, topicroutes, temps, virtualqueues and drains.
+// Duplicates from peers are detected in package ingress.
 //
 // Each queue serves its subscriptions independently, so there is no option to keep the arrival
 // order across all destinations of a connector. Waiting for an older message of another queue,

@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/network/drains"
+	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/inquiry"
 	"hopwire/internal/broker/network/temps"
@@ -26,6 +27,7 @@ type parts struct {
 	temps         *temps.Table
 	drains        *drains.Table
 	topics        *topicroutes.Router
+	groups        *groups.Table
 }
 
 func (p *Peering) createParts(d Deps) {
@@ -43,7 +45,14 @@ func (p *Peering) createParts(d Deps) {
 	p.topics = topicroutes.New(topicroutes.Deps{Runtime: d.Runtime, Journal: d.Journal,
 		Dests: d.Dests, Peers: d.Peers, Ingress: d.Ingress, Advisories: d.Advisories,
 		Channels: d.Channels, Bridges: bridges{p}})
+	p.groups = groups.New(groups.Deps{Runtime: d.Runtime, Journal: d.Journal, Dests: d.Dests,
+		Channels: d.Channels, Advisories: d.Advisories, SeemsReachable: p.doubts.SeemsReachable},
+		p.cfg.GroupClock)
+	d.Advisories.SpokeSyncs.Add(p.groups.SendClock)
 }
+
+// MessageGroups returns the hooks of package groups.
+func (h Hooks) MessageGroups() dest.MessageGroups { return h.p.groups }
 
 // StartVirtualQueues is called when the destinations and the neighbours have been restored.
 func (p *Peering) StartVirtualQueues(records []store.Record) { p.virtualQueues.Start(records) }

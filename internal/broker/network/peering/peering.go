@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/drains"
+	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/network/indoubt"
 	"hopwire/internal/broker/network/peers"
 	"hopwire/internal/broker/network/roaming"
@@ -38,16 +39,20 @@ type Config struct {
 
 // Stored is the network's metadata from the previous run.
 type Stored struct {
-	Drains  drains.Stored
-	InDoubt indoubt.Stored
+	Drains     drains.Stored
+	InDoubt    indoubt.Stored
+	GroupClock []byte
 }
 
 // MetaNames returns the names of the metadata records that ReadStored reads.
-func MetaNames() []string { return append(indoubt.MetaNames(), drains.MetaName) }
+func MetaNames() []string { return append(indoubt.MetaNames(), drains.MetaName, groups.MetaClock) }
 
 // ReadStored reads the package's metadata from a store.
 func ReadStored(st journal.MetaReader) (s Stored, err error) {
 	if s.InDoubt, err = indoubt.ReadStored(st); err != nil {
+		return s, err
+	}
+	if s.GroupClock, err = st.Meta(groups.MetaClock); err != nil {
 		return s, err
 	}
 	s.Drains, err = drains.ReadStored(st)
@@ -99,22 +104,13 @@ type Peering struct {
 	handovers int64 // the number of the last one
 	state     dest.Attachment[destState]
 
-	orders        map[*dest.Destination]*groupOrder
-	queueHolds    map[*dest.Destination]map[message.BrokerID]*queueHold
-	lastClaims    int64  // the last groupClaims.Number
-	linkChanges   uint64 // counts the links that have opened or closed
-	linkChangedAt time.Duration
-	lostLink      lostLink
-
 	// A scratch value, reused for every message.
 	candidate candidate
 }
 
 // destState is this package's state for one queue or durable subscription.
 type destState struct {
-	leases   []*lease
 	unsynced int // see maxUnsynced
-	doubted  *doubtedGroups
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
 	pools      map[message.BrokerID]*creditPool
@@ -127,7 +123,6 @@ type destState struct {
 
 	// former has the paths of the pools that have just ended; see endPool.
 	former map[message.BrokerID]*network.Subscription
-	holds  map[string]*groupHold // by group
 }
 
 // New creates the network state. Pass Hooks to the packages below.
@@ -141,15 +136,10 @@ func New(d Deps, c Config) *Peering {
 		state:   dest.NewAttachment[destState](d.Dests)}
 	p.createParts(d)
 	d.Dests.Events.Created.Add(p.destinationCreated)
-	d.Dests.Events.Enqueued.Add(p.noteReturned)
-	d.Dests.Events.Consumed.Add(p.noteConsumed)
-	p.doubts.Changing.Add(p.wakeGroupsOf)
-	p.listenForGroups()
 	return p
 }
 
-// Hooks implements the interfaces through which lower packages call this one:
-// ingress.Peering and consumer.GroupOwners.
+// Hooks implements ingress.Peering, through which that lower package calls this one.
 type Hooks struct{ p *Peering }
 
 // Hooks returns the hooks of p.

@@ -117,7 +117,7 @@ func (n *subscription) decideShared(d *dest.Destination, e *queue.Entry, now tim
 		stays.Reason = message.LocalConsumerPresent
 	}
 	// A group, or the queue of an exclusive consumer, must not be spread over consumers.
-	hasOneOwner := m.GroupID != "" || st.exclusive
+	hasOneOwner := st.exclusive || (m.GroupID != "" && !n.mayGetGroup(d, e))
 	needsOffer := wanted || n.bounces(st, m)
 	switch {
 	case wanted && hasOneOwner:

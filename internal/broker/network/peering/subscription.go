@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -202,6 +203,7 @@ func (n *subscription) attach(d *dest.Destination) {
 	c.Gate = n.queueGate(d)
 	n.applyDemand(c)
 	n.cursors = append(n.cursors, c)
+	d.CursorAttached(c.Cursor)
 }
 
 // applyDemand passes to a queue what follows from the remote consumers.
@@ -229,11 +231,6 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		}
 		p.dests.CacheSelectors(n.sub.Info, demand.Selectors)
 	}
-	union := old.Groups
-	union.Join(demand.Groups)
-	if (old.Routed && !demand.Routed) || union != demand.Groups {
-		n.leaseGroups()
-	}
 	n.sub.RemoteDemand = demand
 	for _, c := range n.cursors {
 		n.applyDemand(c)
@@ -241,7 +238,7 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
 		}
-		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 || demand.Groups != old.Groups {
+		if demand.Routed || old.Routed || pooled || demand.Prefetch > 0 {
 			c.dest.Queue.ConsumersChanged() // other subscribers may have left messages to this one
 		}
 	}
@@ -263,7 +260,8 @@ func (p *Peering) Wake(id message.ConsumerID) {
 	p.temps.Restore(n.sub, n.rights)
 	for _, c := range n.cursors {
 		c.Rescan()
-		if c.Exclusive.On || p.knownOrder(c.dest) != nil {
+		groups.RouteChanged(c.dest, c.Cursor)
+		if c.Exclusive.On {
 			c.dest.Queue.ConsumersChanged() // other subscribers have left messages to this one
 		}
 	}
@@ -278,7 +276,6 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	}
 	p.subs.remove(n)
 	p.advisories.RemoveBridge(n)
-	n.leaseGroups()
 	for _, c := range n.cursors {
 		d := c.dest
 		for _, e := range d.Queue.HeldBy(n) {
@@ -286,8 +283,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 		}
 		p.state.Get(d).lastBridge = n.sub.Info.ClientID
 		d.RemoveBridge(n)
-		d.Queue.Detach(c.Cursor)
-		n.noteRouteEnd(d)
+		d.DetachCursor(c.Cursor)
 		n.leavePool(c)
 	}
 	for _, d := range n.topics {
@@ -320,7 +316,7 @@ func (n *subscription) Detach(d *dest.Destination) {
 	d.RemoveBridge(n)
 	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
 		n.inFlight -= len(d.Queue.HeldBy(n))
-		d.Queue.Detach(n.cursors[i].Cursor)
+		d.DetachCursor(n.cursors[i].Cursor)
 		delete(n.byQueue, d.Name)
 		n.leavePool(n.cursors[i])
 		n.cursors = slices.Delete(n.cursors, i, i+1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/traffic"
@@ -103,18 +104,10 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	} else {
 		d = p.dests.Find(m.Destination)
 	}
-	v := n.decideQueued(d, e, now)
-	if m.GroupID == "" || dest.IsFinalRefusal(v) {
-		return v
-	}
-	if p.awaitsDoubt(d, m) || n.overtakesReturned(d, m, now) {
-		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
-	}
-	return v
+	return n.decideQueued(d, e, now)
 }
 
-// decideQueued is the dispatch decision for an entry of a queue, whatever messages of its group are
-// late or in doubt.
+// decideQueued is the dispatch decision for an entry of a queue.
 func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	p, m := n.p, e.Message
@@ -124,25 +117,21 @@ func (n *subscription) decideQueued(d *dest.Destination, e *queue.Entry,
 	if p.cfg.MonitorSplits && n.consumersMovedHere() {
 		return message.RefusedUntilConsumersChange(message.ConsumerMoved)
 	}
-	isLeased := m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info)
-	if isLeased {
-		if v, decided := n.decideGroup(d, e, now); decided {
-			return v
-		}
+	direction := groups.DirectionOf(d, n.sub, e)
+	if direction == groups.ToOwner {
+		return n.decideToOwner(d, e, now)
 	}
-	var v message.Decision
-	if len(m.BrokerPath) > 0 {
-		v = n.decideForwarded(d, e, now)
-	} else {
-		v = n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+	if len(m.BrokerPath) == 0 {
+		return n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
 	}
-	if isLeased && p.rt.Roaming && v.Reason == message.ReplayOff { // it may go back to an owner
-		v = message.RefusedUntilConsumersChange(v.Reason)
+	v := n.decideForwarded(d, e, now)
+	if direction == groups.Unordered || v.Reason != message.ReplayOff {
+		return v
 	}
-	if m.GroupID != "" && !dest.IsFinalRefusal(v) && p.isHeld(d, m, n.pool(d)) {
-		return message.RefusedUntilConsumersChange(message.GroupElsewhere)
+	if n.sub.Routed && !p.candidateOf(d, e, now).LocalConsumer(true) { // it needs an owner
+		return n.decideToOwner(d, e, now)
 	}
-	return v
+	return message.RefusedUntilConsumersChange(v.Reason) // it may yet go back to an owner
 }
 
 // decideForwarded is the dispatch decision for a message that has come from a peer.
@@ -211,16 +200,10 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
 	p.ingress.Forwarded(d, e.Message, n.sub)
 	m := e.Message
-	if m.GroupID != "" {
-		n.noteForward(d, m)
-		if s := n.pool(d); s != nil {
-			s.noteGroup(e)
-		}
-	}
 	if e.Redelivery > 0 {
 		m = d.WithFailures(e)
 	}
-	n.forward(network.Delivery{Message: m, Redelivery: e.RedeliveryCount(),
+	n.forward(network.Delivery{Message: groups.WithStamp(d, e, m), Redelivery: e.RedeliveryCount(),
 		Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq}})
 	d.NotifyDispatched(e.Message, n.sub.Info.ID)
 	return n.hasCapacity() && n.hasRoomFor(d.Name)
@@ -234,6 +217,7 @@ func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how net
 		return
 	}
 	n.lastSettled = p.rt.Tick
+	p.peers.ConfirmedBy(n.sub.Peer)
 	for _, ref := range refs {
 		switch {
 		case n.durable != nil:

@@ -64,6 +64,7 @@ type Link struct {
 }
 
 type sighting struct {
+	messages uint64 // see Traffic
 	day      int64
 	received bool // the peer has forwarded a message since this broker started
 }
@@ -150,7 +151,26 @@ func (d *Directory) today() int64 { return d.rt.Wall() / (24 * 60 * 60 * 1000) }
 func (d *Directory) ForwardedTo(peer message.BrokerID) { d.see(peer) }
 
 // ReceivedFrom records that a peer has forwarded a message to this broker.
-func (d *Directory) ReceivedFrom(peer message.BrokerID) { d.see(peer).received = true }
+func (d *Directory) ReceivedFrom(peer message.BrokerID) {
+	s := d.see(peer)
+	s.received = true
+	s.messages++
+}
+
+// ConfirmedBy records that a peer has confirmed messages.
+func (d *Directory) ConfirmedBy(peer message.BrokerID) {
+	if s := d.seen[peer]; s != nil {
+		s.messages++
+	}
+}
+
+// Traffic returns a number that grows whenever a peer sends or confirms a message.
+func (d *Directory) Traffic(peer message.BrokerID) uint64 {
+	if s := d.seen[peer]; s != nil {
+		return s.messages
+	}
+	return 0
+}
 
 // HasReceivedFrom reports whether a peer has forwarded a message since this broker started.
 func (d *Directory) HasReceivedFrom(peer message.BrokerID) bool {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/network/channels"
@@ -16,11 +15,6 @@ import (
 )
 
 const (
-	// A command is sent in parts of at most partBytes, which fit an OpenWire string in any encoding.
-	// All but the last begin with morePrefix, and the last with lastPrefix.
-	partBytes  = 20_000
-	morePrefix = "+"
-	lastPrefix = "."
 	// MaxNoteBytes limits the argument of Send.
 	MaxNoteBytes    = 4 << 20
 	maxCommandBytes = MaxNoteBytes + 1<<20
@@ -36,7 +30,7 @@ type command struct {
 	Claim   *Claim          `json:"claim,omitempty"`
 	Note    json.RawMessage `json:"note,omitempty"`
 	Notice  *notice         `json:"notice,omitempty"` // from network.RoamingLevel
-	Reply   *reply          `json:"reply,omitempty"`  // to the question of a notice
+	Reply   json.RawMessage `json:"reply,omitempty"`  // of 0.5.0 about message groups; ignored
 
 	Incomplete bool `json:"doubt,omitempty"` // with Echoed; see Network.Flood
 	// Others, with Role, are peers of the sender whose subscriptions it cannot pass on (start.go).
@@ -44,7 +38,8 @@ type command struct {
 	// Missed, with a Notice that has waited for the receiver, counts it and those that will follow.
 	Missed int `json:"missed,omitempty"`
 
-	// The rest is for the last four. A notice or a claim with an ID is flooded; others go along To.
+	// The rest is for claims, notes and notices.
+	// A notice or a claim with an ID is flooded; others go along To.
 	ID   uint64             `json:"id,omitempty"`
 	Echo bool               `json:"echo,omitempty"`
 	To   []message.BrokerID `json:"to,omitempty"`   // the brokers after the receiver
@@ -85,16 +80,7 @@ func topicNamed(name string) message.Destination {
 
 func (n *neighbour) send(x *command) {
 	encoded, _ := json.Marshal(x) // a note is the result of json.Marshal, and the rest cannot fail
-	text := string(encoded)
-	for len(text) > partBytes {
-		end := partBytes
-		for !utf8.RuneStart(text[end]) {
-			end--
-		}
-		n.Send(string(n.scope), morePrefix+text[:end])
-		text = text[end:]
-	}
-	n.Send(string(n.scope), lastPrefix+text)
+	n.SendInParts(string(n.scope), string(encoded))
 }
 
 // pass sends a claim or a note over those of some links that it may cross, and returns their peers.
@@ -163,23 +149,14 @@ func (w *Network) receive(l *channels.Link, body string) (valid bool) {
 	n := w.byLink[l]
 	if n == nil {
 		// The link takes no part. A role gets no answer, or two such brokers would never stop.
-		if !strings.HasPrefix(body, lastPrefix+`{"role"`) {
+		if !strings.HasPrefix(body, channels.LastPart+`{"role"`) {
 			w.refuse(l)
 		}
 		return true
 	}
-	text, isLast := strings.CutPrefix(body, lastPrefix)
-	if !isLast || n.parts.Len() > 0 {
-		if body == "" || n.parts.Len()+len(body) > maxCommandBytes {
-			n.parts.Reset()
-			return false
-		}
-		n.parts.WriteString(body[1:])
-		if !isLast {
-			return true
-		}
-		text = n.parts.String()
-		n.parts.Reset()
+	text, valid := n.parts.Add(body, maxCommandBytes)
+	if text == "" {
+		return valid
 	}
 	x := &command{}
 	return json.Unmarshal([]byte(text), x) == nil && w.execute(n, x)
@@ -200,9 +177,9 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 		w.onResync(from, &command{Resync: x.Resync})
 	case x.Echoed != 0:
 		w.echoed(x.Echoed, from.Peer, x.Incomplete)
-	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil,
-		x.Claim == nil && x.Reply != nil:
+	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil:
 		return w.arrive(from, x)
+	case x.Reply != nil:
 	default:
 		return false
 	}
@@ -229,8 +206,6 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		w.onFlood(from, x)
 	case len(x.To) > 0: // it is for a broker further on
 		w.sendAlong(x, x.To)
-	case x.Claim == nil && x.Reply != nil:
-		w.onReply(x)
 	case x.Claim != nil: // an Answer, which is not confirmed
 		w.remember(x.Claim)
 		w.sessions.Claimed(x.Claim, x.route(), func() {})

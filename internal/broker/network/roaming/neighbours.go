@@ -3,7 +3,6 @@ package roaming
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"hopwire/internal/base/loop"
@@ -57,7 +56,7 @@ type neighbour struct {
 	reach        int
 	theirs, ours role
 	ids          map[uint64]bool // the hashes of its client ids, if it is listed
-	parts        strings.Builder // of a command that is arriving
+	parts        channels.Parts  // of a command that is arriving
 	lastNotice   *spokeNotice    // nil unless it is a spoke that has been sent one
 	// awaitsRole is set until a neighbour's first role has come, in the scopes that always send one.
 	awaitsRole bool

@@ -4,22 +4,19 @@ import (
 	"encoding/json"
 	"slices"
 
-	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 )
 
 // A notice is flooded and echoed like the claim of a CONNECT, but it is for every broker, and on
 // each link it follows the advisories that were published before it. Its echo therefore says that
-// the brokers which can be reached know this broker's consumers. It may also carry a request,
-// or a question (question.go).
+// the brokers which can be reached know this broker's consumers. It may also carry a request.
 
 // notice is the JSON of a notice. Each link confirms its own copy, by the ID of the command.
 type notice struct {
-	Key      uint64          `json:"key"` // the same in all copies
-	Request  json.RawMessage `json:"request,omitempty"`
-	Users    []user          `json:"users,omitempty"` // see Request.Users
-	Question *question       `json:"question,omitempty"`
+	Key     uint64          `json:"key"` // the same in all copies
+	Request json.RawMessage `json:"request,omitempty"`
+	Users   []user          `json:"users,omitempty"` // see Request.Users
 
 	// Late replaces Request in a notice that has waited for an absent broker. It has its own key
 	// because 0.5.0 knows no Time, and would remove newer jobs too.
@@ -76,8 +73,6 @@ type Advisories interface {
 	WhenAdvertised(peer message.BrokerID, f func())
 	// SentToSpoke counts the advisories for a peer that has no other peer.
 	SentToSpoke(peer message.BrokerID) (count uint64, isSpoke bool)
-	// SpokeLacks reports whether a peer has no other peer, and is known not to have a queue.
-	SpokeLacks(peer message.BrokerID, queue string) bool
 }
 
 // notices is the state of a Network for notices.
@@ -85,9 +80,6 @@ type notices struct {
 	advisories Advisories
 	handle     RequestHandler // may be nil
 	waiting    []func(bool)   // for the echo of the next notice
-
-	answer QuestionHandler                                     // may be nil
-	asked  map[uint64]func(from message.BrokerID, text []byte) // by the key of the notice
 }
 
 // spokeNotice is the latest notice without a request that has been sent to a spoke.
@@ -155,13 +147,10 @@ func (w *Network) newNotice() *command {
 // confirmed it.
 func (w *Network) passNotice(x *command, done func(incomplete bool)) {
 	confirm, unanswered := collect(done)
-	question := x.Notice.Question
 	for _, n := range w.links {
 		switch {
 		case n.Level < network.RoamingLevel || !n.mayCross(x):
-		case question != nil && w.notices.advisories.SpokeLacks(n.Peer, question.Queue):
-		case question != nil && !question.allows(n, access.Write): // it has no message for the asker
-		case question != nil, x.Notice.text() != nil:
+		case x.Notice.text() != nil:
 			*unanswered++
 			w.sendNotice(n, *x, confirm)
 		case n.Receives: // else no advisories go that way
@@ -226,9 +215,6 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 		}
 	})
 	defer confirm(false)
-	if q := x.Notice.Question; q != nil && !q.allows(from, access.Read) {
-		return true // it can get no message of that queue, and must not learn of them
-	}
 	isFirst, isBest := w.rankNotice(from, x)
 	if x.Notice.text() != nil {
 		if !w.rt.Roaming { // this broker's clients and jobs are its own
@@ -247,9 +233,7 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	}
 	if isBest {
 		*unanswered++
-		from.afterDemand(x.route().Broker(), func() { w.answerAndPass(x, confirm) })
-	} else {
-		w.onQuestion(x)
+		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, confirm) })
 	}
 	return true
 }

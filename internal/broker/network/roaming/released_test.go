@@ -27,7 +27,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 	if states != [...]State{"connecting", "connected", "offline", "left", "ended"} {
 		t.Errorf("the states are %q", states)
 	}
-	if morePrefix != "+" || willSession != -2 {
-		t.Errorf("a part begins with %q, and a will has session %d", morePrefix, willSession)
+	if willSession != -2 {
+		t.Errorf("a will has session %d", willSession)
 	}
 }

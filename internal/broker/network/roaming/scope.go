@@ -61,7 +61,7 @@ func (w *Network) Scope() Scope { return w.scope }
 // wait for it.
 func Decline(links *channels.Table, s Scope) {
 	links.Handle(string(s), func(l *channels.Link, body string) bool {
-		if !strings.HasPrefix(body, lastPrefix+`{"role":"none"`) {
+		if !strings.HasPrefix(body, channels.LastPart+`{"role":"none"`) {
 			(&neighbour{Link: l, scope: s}).send(&command{Role: none})
 		}
 		return true

@@ -1,0 +1,101 @@
+package dest
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// MessageGroups is implemented by package network/groups. It hears only of plain queues.
+type MessageGroups interface {
+	// Stamp is called before a message is added. isForward means that it comes from the same queue on
+	// another broker.
+	Stamp(d *Destination, m *message.Message, isForward bool)
+	// Added is called afterwards, if the queue has a queue.Order.
+	Added(d *Destination, e *queue.Entry)
+	// Loaded is called for the entries that have been paged in.
+	Loaded(d *Destination, page []*queue.Entry)
+	// Announce is Target.Announce for a queue with a queue.Order.
+	Announce(to Target, await func() (confirm func()))
+	// Now returns the clock that the brokers share, in milliseconds since 1970.
+	Now() int64
+	Attached(d *Destination, c *queue.Cursor)
+	Detached(d *Destination, c *queue.Cursor)
+}
+
+// Forward is a journal.Waiter that may be a peer's send.
+type Forward interface {
+	// IsForwardTo reports whether a peer has sent the message to that destination.
+	IsForwardTo(name message.Destination) bool
+}
+
+// stamp gives a new message its place in the order of the network. w may be nil.
+func (d *Destination) stamp(m *message.Message, w journal.Waiter) {
+	hasStamp := m.Arrival >= network.FirstStamp
+	if !d.ordersGroups() {
+		if hasStamp { // a topic has another use for the field
+			m.Arrival = 0
+		}
+		return
+	}
+	isForward := false
+	if hasStamp {
+		send, isSend := w.(Forward)
+		isForward = isSend && send.IsForwardTo(d.Name)
+	}
+	d.r.hooks.MessageGroups.Stamp(d, m, isForward)
+}
+
+func (d *Destination) ordersGroups() bool { return d.IsPlainQueue() && d.Durable == nil }
+
+// IsOrdered reports whether the destination is a queue that shares an order with other brokers.
+func (d *Destination) IsOrdered() bool { return d.Queue != nil && d.Queue.Order() != nil }
+
+// Announce is for a message whose sender waits, if the destination IsOrdered. It calls await if the
+// other brokers must hear of the message first, and the result of await when they have.
+func (t Target) Announce(await func() (confirm func())) {
+	t.Dest.r.hooks.MessageGroups.Announce(t, await)
+}
+
+// AfterAnnouncing announces the messages of a commit. It returns a function to call in place of
+// done, which calls done when the announcements have ended too.
+func (s *Staged) AfterAnnouncing(done func()) func() {
+	first := slices.IndexFunc(s.entries, func(x Ref) bool { return x.Dest.IsOrdered() })
+	if first < 0 {
+		return done
+	}
+	left := 1
+	confirm := func() {
+		if left--; left == 0 {
+			done()
+		}
+	}
+	await := func() func() {
+		left++
+		return confirm
+	}
+	for _, x := range s.entries[first:] {
+		if x.Dest.IsOrdered() {
+			Target{x.Dest, x.Entry.Message}.Announce(await)
+		}
+	}
+	return confirm
+}
+
+// CursorAttached must follow Queue.Attach, once the cursor has its settings.
+func (d *Destination) CursorAttached(c *queue.Cursor) {
+	if d.ordersGroups() {
+		d.r.hooks.MessageGroups.Attached(d, c)
+	}
+}
+
+// DetachCursor removes a subscriber's cursor from the queue.
+func (d *Destination) DetachCursor(c *queue.Cursor) {
+	d.Queue.Detach(c)
+	if d.ordersGroups() {
+		d.r.hooks.MessageGroups.Detached(d, c)
+	}
+}

@@ -1,0 +1,291 @@
+package groups
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+)
+
+const (
+	// maxCensuses is how many a queue runs at once, so that a sender seldom waits for two.
+	maxCensuses = 4
+	// maxAsked limits the groups of one census.
+	maxAsked = 2 * queue.Lookahead
+	// The pause before a census is repeated doubles within these limits while no message moves.
+	minPause = 2 * time.Millisecond
+	maxPause = 250 * time.Millisecond
+	// busyPause limits it while another broker reads its store, because senders wait for their turn.
+	busyPause = 20 * time.Millisecond
+	// recheckPause is how often a queue makes sure that its messages go to the right broker.
+	recheckPause = time.Second
+)
+
+// censuses is the part of an order that asks the other brokers.
+type censuses struct {
+	running []*census
+	endedAt time.Duration
+	// voidBefore is the earliest start of a census whose result still counts.
+	voidBefore stamp
+
+	// These are for the next census.
+	wanted      []key
+	isWanted    map[key]bool
+	hasNews     bool // see noteChange
+	forDeferred bool // it also asks about the deferred entries
+	isScheduled bool
+
+	senders
+
+	isPausing bool
+	pause     time.Duration
+	rechecked map[key]bool
+}
+
+// census is one that this broker has begun.
+type census struct {
+	askedAt       stamp
+	began         time.Duration
+	groups        []key // sorted
+	hasNews       bool
+	isForDeferred bool
+	hasAnswered   map[message.BrokerID]bool
+}
+
+// covers reports whether the census asks about a group, and has begun after a stamp.
+func (c *census) covers(k key, s stamp) bool {
+	_, isAsked := slices.BinarySearch(c.groups, k)
+	return isAsked && c.askedAt > s
+}
+
+func newCensuses() censuses {
+	return censuses{isWanted: map[key]bool{}, rechecked: map[key]bool{}}
+}
+
+// ask puts a group into the next census.
+func (o *order) ask(k key) {
+	o.groupOf(k)
+	o.want(k)
+	o.schedule()
+}
+
+func (o *order) want(k key) {
+	if !o.isWanted[k] {
+		o.isWanted[k] = true
+		o.wanted = append(o.wanted, k)
+	}
+}
+
+// askForDeferred is called for a subscriber's first deferred entry, which needs a census.
+func (o *order) askForDeferred(p queue.Place) {
+	o.groupOf(p.Group)
+	isCovered := slices.ContainsFunc(o.running, func(c *census) bool {
+		return c.covers(p.Group, p.Stamp)
+	})
+	if !isCovered && o.scan == nil { // the end of either offers the entry again
+		o.forDeferred = true
+		o.schedule()
+	}
+}
+
+// askAgain repeats the census for the deferred entries after a pause.
+func (o *order) askAgain() {
+	isRunning := slices.ContainsFunc(o.running, func(c *census) bool { return c.isForDeferred })
+	if isRunning || o.isPausing || o.isCalm {
+		return
+	}
+	o.isPausing = true
+	o.t.Runtime.After(o.nextPause(), func() {
+		o.isPausing = false
+		o.forDeferred = true
+		o.schedule()
+	})
+}
+
+func (o *order) nextPause() time.Duration {
+	o.pause = min(max(2*o.pause, minPause), maxPause)
+	return o.pause
+}
+
+// recheck asks about a group for as long as its messages wait for another broker, which may lose
+// it.
+func (o *order) recheck(k key) {
+	if len(o.rechecked) == 0 {
+		o.t.Runtime.After(recheckPause, o.recheckAll)
+	}
+	o.rechecked[k] = true
+}
+
+func (o *order) recheckAll() {
+	all := slices.Sorted(maps.Keys(o.rechecked))
+	o.rechecked = map[key]bool{}
+	for _, k := range all {
+		g := o.groups[k]
+		if o.dest.Gone || g == nil || o.oldestQueued(k) == never {
+			continue
+		}
+		if owner := o.ownerOf(g, nil); (owner != "" && owner != o.self()) || o.isLeased(k) {
+			o.ask(k)
+			o.recheck(k)
+		}
+	}
+}
+
+// schedule begins a census in a later event, so that it covers all messages of this one.
+func (o *order) schedule() {
+	if o.isScheduled || len(o.running) >= maxCensuses || (len(o.wanted) == 0 && !o.forDeferred) {
+		return
+	}
+	o.isScheduled = true
+	o.t.Runtime.Soon(o.begin)
+}
+
+func (o *order) wantDeferred() {
+	for _, c := range o.dest.Queue.Cursors() {
+		left := queue.Lookahead
+		for p := range c.Deferred() {
+			if p.Group != noGroup {
+				o.groupOf(p.Group)
+				o.want(p.Group)
+			}
+			if left--; left == 0 {
+				break
+			}
+		}
+	}
+}
+
+func (o *order) begin() {
+	o.isScheduled = false
+	c := &census{began: o.t.Runtime.Mono(), isForDeferred: o.forDeferred}
+	if o.forDeferred {
+		o.forDeferred = false
+		o.wantDeferred()
+	}
+	n := min(len(o.wanted), maxAsked)
+	if n == 0 {
+		return
+	}
+	c.askedAt = o.t.clock.next()
+	c.groups = slices.Sorted(slices.Values(o.wanted[:n]))
+	c.hasNews = o.hasNews
+	q := &question{Groups: c.groups, IsOneGroup: o.isOneGroup, HasChanged: o.hasNews}
+	for _, k := range o.wanted[:n] {
+		delete(o.isWanted, k)
+		if o.hasOwners && !o.isOneGroup && o.consumerOf(o.groups[k]) != nil {
+			q.Held = append(q.Held, k)
+		}
+	}
+	o.wanted = o.wanted[n:]
+	o.hasNews = false
+	o.running = append(o.running, c)
+	o.t.beginFlood(o.dest.Name.Name, q, func(a *answer) { o.end(c, a) })
+	o.schedule()
+}
+
+func (o *order) end(c *census, a *answer) {
+	o.confirmSenders(c, a.IsIncomplete)
+	goOn := func() {
+		lists.Remove(&o.running, c)
+		o.schedule()
+		if !o.dest.Gone {
+			o.dest.Queue.RetryDeferred()
+		}
+	}
+	switch {
+	case o.dest.Gone:
+	case a.IsIncomplete: // the next census goes around the link that has failed
+		o.hasNews = o.hasNews || c.hasNews
+	case slices.ContainsFunc(a.Reports, func(r report) bool { return r.IsBusy }):
+		o.t.Runtime.After(min(o.nextPause(), busyPause), goOn)
+		return
+	default:
+		o.apply(c, a.Reports)
+	}
+	goOn()
+}
+
+// apply replaces what is known about the groups of a census.
+func (o *order) apply(c *census, reports []report) {
+	now := o.t.Runtime.Mono()
+	slices.SortFunc(reports, func(a, b report) int { return cmp.Compare(a.Broker, b.Broker) })
+	c.hasAnswered = make(map[message.BrokerID]bool, len(reports))
+	found := map[key][]sighting{}
+	isDeserted := make(map[message.BrokerID]bool, len(reports))
+	hasLeftovers := false
+	for _, r := range reports {
+		c.hasAnswered[r.Broker] = true
+		hasLeftovers = hasLeftovers || r.HasLeftovers
+		isDeserted[r.Broker] = !r.HasConsumers
+	}
+	for _, r := range reports {
+		for _, s := range r.Sightings {
+			s.Broker = r.Broker
+			s.heardAt = now
+			if isDeserted[s.Next] { // the messages will go on from there
+				s.Next = ""
+			}
+			found[s.Group] = append(found[s.Group], s)
+			if s.Holds {
+				o.noteBroker(s.Broker)
+			}
+			o.noteBroker(s.Next)
+		}
+	}
+	for _, k := range c.groups {
+		if g := o.groups[k]; g != nil && g.askedAt < c.askedAt {
+			o.update(k, g, c, found[k])
+		}
+	}
+	o.endAnsweredLeases(c)
+	o.countWaits(c.askedAt, now-o.endedAt)
+	o.endedAt = now
+	if !o.hasOwners && !hasLeftovers && c.askedAt > o.changedAt {
+		o.isCalm = true
+		o.groups = map[key]*group{}
+	}
+}
+
+// update applies a census to one group.
+func (o *order) update(k key, g *group, c *census, found []sighting) {
+	for _, s := range g.sightings {
+		// The messages of a broker that is away keep their turn, as its consumers keep their groups.
+		if !c.hasAnswered[s.Broker] && o.t.Runtime.Mono()-s.heardAt < o.dest.GroupLease() {
+			found = append(found, s)
+		}
+	}
+	hasSameOldest := func(a, b sighting) bool { return slices.Equal(a.Oldest, b.Oldest) }
+	if g.movedAt == 0 || !slices.EqualFunc(g.sightings, found, hasSameOldest) {
+		g.movedAt = c.askedAt
+	}
+	holders, next := g.holders(), g.next
+	g.sightings = found
+	g.askedAt = c.askedAt
+	g.began = c.began
+	g.next = o.nextByCensus(k, g, c)
+	if g.next != next || !slices.Equal(g.holders(), holders) {
+		o.offerAgain(k)
+	}
+}
+
+// nextByCensus returns where a group's oldest message is going, unless it waits here.
+func (o *order) nextByCensus(k key, g *group, c *census) (next message.BrokerID) {
+	if o.hasOwners && o.consumerOf(g) != nil {
+		return ""
+	}
+	oldest := never
+	if len(g.sightings) > 0 {
+		oldest = o.oldestQueued(k)
+	}
+	for _, s := range g.sightings {
+		if s.first() < oldest {
+			oldest = s.first()
+			next = s.Next
+		}
+	}
+	return cmp.Or(next, o.advertisedOwner(k, g, c))
+}

@@ -1,0 +1,54 @@
+// Package groups keeps the message groups of a queue in order across a network, and gives each to
+// one consumer. Package dest calls a [Table] when messages and subscribers come and go, and each
+// queue with groups asks its queue.Order during dispatch. The package only ever makes a message
+// wait. Bridges move it as they move any other, so nothing here can lose or double one.
+//
+// # Stamps and censuses
+//
+// A message gets a stamp from its first broker's logical clock (clock.go), and keeps it. The order
+// of a group is that of its stamps, within each priority.
+//
+// In a census, a broker asks all others that share the queue about some groups: does one of your
+// consumers have it, and which is your oldest message of it? The question also advances their
+// clocks. Three rules follow:
+//
+//  1. With roamingClients, a send is confirmed after a census (senders.go). A send that begins
+//     later thus gets a later stamp, on any broker.
+//  2. A consumer gets a message after a census that has found no earlier one elsewhere. A group
+//     whose messages all come by one path needs no more of them, because rule 1 announces others.
+//  3. A free group is dispatched like any message, but only by the broker that has its oldest
+//     message. All others send theirs after it. As in the mutual exclusion of Ricart and Agrawala,
+//     the stamps decide, so there is no claim, vote or hand-over.
+//
+// The owner's queue alone cannot define the order: a group has no owner while its consumer is being
+// replaced, and its backlog may be too large to move before the next send.
+//
+// # Why a message waits
+//
+// order.waitOf in wait.go gives one of these:
+//
+//	forCensus   The other brokers have not answered yet. That takes one round trip.
+//	forEarlier  An earlier message is on another broker, on a link, or further back in this queue.
+//	forOwner    The group belongs to another consumer, or to an absent broker for its lease.
+//
+// For the first two, the subscriber takes no later message meanwhile. A message waits only for
+// earlier ones, so brokers cannot wait for each other in a circle. An idle subscriber gives up on a
+// message that has not moved for maxOrderWait.
+//
+// # Modes
+//
+// A queue with a group lease, which roamingClients gives by default, has owners and follows rules 2
+// and 3. With roamingClients and an exclusive consumer, all its messages are one group.
+//
+// Without a lease, each broker chooses the consumer for its own producers' messages, as in
+// ActiveMQ. Rule 2 then orders the messages from one broker. It applies only from a change of the
+// consumers until the messages that were forwarded before are gone; see order.isCalm.
+//
+// # Files
+//
+//	order.go        the state of a queue and its groups
+//	index.go        its messages, by group and stamp
+//	subscribers.go  its consumers and routes; lease.go has those that are away
+//	owner.go        who has a group, and who gets the next
+//	census.go       when to ask, and what to keep; report.go answers, and flood.go carries both
+package groups

@@ -1,0 +1,389 @@
+package groups
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file carries a census to all brokers that share its queue, and their reports back.
+//
+// A broker passes a question on to the neighbours that nobody has asked yet, and answers when they
+// have. A full mesh thus needs one round trip. Its other neighbours get a marker, as in the
+// snapshots of Chandy and Lamport: from its first question or marker on, a broker also reports the
+// messages that it has forwarded. So one that moves during a census is in the sender's report or
+// the receiver's.
+
+const (
+	commandKind     = "groups"
+	maxCommandBytes = 64 << 20
+	// A neighbour that owes an answer is silent if there has been no sign of it for maxSilence. The
+	// answer itself may take any time, behind messages on a slow link.
+	maxSilence = 3 * time.Second
+	// checkPeriod is how often a broker checks that, and tells those who wait for it that it is at
+	// work.
+	checkPeriod = 500 * time.Millisecond
+	// maxVisits limits the censuses that are open for one queue.
+	maxVisits = 10_000
+)
+
+// command is the JSON of a command. Without an ID, it says that the sender takes part and is at
+// work. With neither a question nor an answer, it is a marker.
+type command struct {
+	Clock    stamp     `json:"clock"`
+	ID       uint64    `json:"id,omitempty"`
+	Queue    string    `json:"queue,omitempty"`
+	Question *question `json:"question,omitempty"`
+	Answer   *answer   `json:"answer,omitempty"`
+}
+
+type question struct {
+	Asker      message.BrokerID   `json:"asker"`
+	Groups     []key              `json:"groups"`
+	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
+	IsOneGroup bool               `json:"exclusive,omitempty"`
+	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
+	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
+}
+
+type answer struct {
+	Reports []report `json:"reports,omitempty"`
+	// IsIncomplete means that a link has closed or fallen silent during the census.
+	IsIncomplete bool `json:"incomplete,omitempty"`
+}
+
+// flood is the part of a Table for the censuses of all brokers.
+type flood struct {
+	neighbours []*neighbour
+	byLink     map[*channels.Link]*neighbour
+	visits     map[string][]*visit // by queue
+	// ended has the IDs of recent censuses, in two generations.
+	ended, endedBefore map[uint64]bool
+	rotatedAt          time.Duration
+}
+
+type neighbour struct {
+	*channels.Link
+	parts     channels.Parts
+	takesPart bool
+	// isSilent means that an answer is overdue. It is not asked again before it has sent something.
+	isSilent  bool
+	awaitedBy []*visit
+	// lastSign is when it last answered, or its traffic was seen to have grown.
+	lastSign time.Duration
+	traffic  uint64
+}
+
+// visit is a census on one broker, from its first command until that broker answers.
+type visit struct {
+	id    uint64
+	queue string
+	timer loop.Timer
+
+	question *question // nil while there have been only markers
+	awaited  []*neighbour
+	answer   answer
+	done     func(*answer)
+
+	departed     map[key]sighting
+	hadLeftovers bool
+}
+
+func newFlood() flood {
+	return flood{byLink: map[*channels.Link]*neighbour{}, visits: map[string][]*visit{},
+		ended: map[uint64]bool{}}
+}
+
+func queueNamed(name string) message.Destination {
+	return message.Destination{Kind: message.Queue, Name: name}
+}
+
+// shares reports whether a link carries a queue, and its user has a right to it here.
+func (n *neighbour) shares(name string) bool {
+	d := queueNamed(name)
+	return n.takesPart && n.Terms.Permits(d) &&
+		((n.Forwards && n.Rights.Has(access.Read, d)) || (n.Receives && n.Rights.Has(access.Write, d)))
+}
+
+func (t *Table) send(n *neighbour, x command) {
+	x.Clock = t.clock.next()
+	text, _ := json.Marshal(x) // it cannot fail
+	n.SendInParts(commandKind, string(text))
+}
+
+// SendClock is for a spoke that has a new queue, and has missed its censuses.
+func (t *Table) SendClock(l *channels.Link) {
+	if n := t.byLink[l]; n != nil && t.Runtime.Roaming {
+		t.send(n, command{})
+	}
+}
+
+func (t *Table) linkOpened(l *channels.Link) {
+	t.linkChangedAt = t.Runtime.Mono()
+	if l.Level < network.RoamingLevel {
+		return
+	}
+	n := &neighbour{Link: l}
+	t.neighbours = append(t.neighbours, n)
+	t.byLink[l] = n
+	t.send(n, command{})
+}
+
+func (t *Table) linkClosed(l *channels.Link) {
+	t.linkChangedAt = t.Runtime.Mono()
+	n := t.byLink[l]
+	if n == nil {
+		return
+	}
+	delete(t.byLink, l)
+	lists.Remove(&t.neighbours, n)
+	t.Runtime.Soon(func() { t.giveUp(n) })
+}
+
+// giveUp ends all waits for a neighbour.
+func (t *Table) giveUp(n *neighbour) {
+	n.isSilent = true
+	for len(n.awaitedBy) > 0 {
+		t.collect(n.awaitedBy[0], n, &answer{IsIncomplete: true})
+	}
+}
+
+func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
+	n := t.byLink[l]
+	if n == nil {
+		return true
+	}
+	text, valid := n.parts.Add(body, maxCommandBytes)
+	if text == "" {
+		return valid
+	}
+	var x command
+	if json.Unmarshal([]byte(text), &x) != nil {
+		return false
+	}
+	t.clock.observe(x.Clock)
+	if !n.takesPart || (n.isSilent && x.Answer != nil) { // earlier censuses have missed it
+		n.takesPart = true
+		n.isSilent = false
+		t.linkOpenedAt = t.clock.next()
+	}
+	if x.ID == 0 || x.Answer != nil {
+		n.lastSign = t.Runtime.Mono()
+	}
+	switch {
+	case x.Answer != nil:
+		if i := slices.IndexFunc(n.awaitedBy, func(v *visit) bool { return v.id == x.ID }); i >= 0 {
+			t.collect(n.awaitedBy[i], n, x.Answer)
+		}
+	case x.Question != nil:
+		return t.onQuestion(n, &x)
+	case x.ID != 0 && n.shares(x.Queue):
+		t.visit(x.ID, x.Queue)
+	}
+	return true
+}
+
+// visit returns the state of a census, or nil if this broker has answered it.
+func (t *Table) visit(id uint64, name string) *visit {
+	open := t.visits[name]
+	if i := slices.IndexFunc(open, func(v *visit) bool { return v.id == id }); i >= 0 {
+		return open[i]
+	}
+	if t.ended[id] || t.endedBefore[id] || len(open) >= maxVisits {
+		return nil
+	}
+	return t.newVisit(id, name)
+}
+
+func (t *Table) newVisit(id uint64, name string) *visit {
+	v := &visit{id: id, queue: name}
+	v.timer = t.Runtime.After(maxOrderWait, func() { t.forget(v) })
+	t.visits[name] = append(t.visits[name], v)
+	return v
+}
+
+func (t *Table) forget(v *visit) {
+	open := t.visits[v.queue]
+	lists.Remove(&open, v)
+	t.visits[v.queue] = open
+	if len(open) == 0 {
+		delete(t.visits, v.queue)
+	}
+}
+
+// beginFlood asks the other brokers. The answer includes this broker's own report.
+func (t *Table) beginFlood(name string, q *question, done func(*answer)) {
+	q.Asker = t.Runtime.ID
+	q.Asked = []message.BrokerID{t.Runtime.ID}
+	v := t.newVisit(max(1, t.Runtime.Rand()), name)
+	v.begin(q, done)
+	t.passOn(v, nil)
+}
+
+func (v *visit) begin(q *question, done func(*answer)) {
+	loop.Stop(&v.timer)
+	v.question = q
+	v.done = done
+}
+
+func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
+	q := x.Question
+	if max(len(q.Groups), len(q.Held)) > maxAsked {
+		return false
+	}
+	reply := func(a *answer) { t.send(from, command{ID: x.ID, Answer: a}) }
+	var v *visit
+	if from.shares(x.Queue) && q.Asker != t.Runtime.ID {
+		v = t.visit(x.ID, x.Queue)
+	}
+	if v == nil || v.question != nil { // the report takes another way
+		reply(&answer{})
+		return true
+	}
+	v.begin(q, reply)
+	if d := t.Dests.Find(queueNamed(x.Queue)); d != nil {
+		// Without owners, a queue that has forwarded no group has nothing to say.
+		if orderOf(d) != nil || (d.LeasesGroups() && (d.Queue.Len() > 0 || q.IsOneGroup)) {
+			t.open(d).hear(q)
+		}
+	}
+	if from.AfterDemand == nil {
+		t.passOn(v, from)
+	} else { // the question follows the advisories of the asker's consumers
+		from.AfterDemand(q.Asker, func() { t.passOn(v, from) })
+	}
+	return true
+}
+
+// passOn sends a question or a marker over the other links.
+func (t *Table) passOn(v *visit, from *neighbour) {
+	next := *v.question
+	next.Asked = slices.Clone(next.Asked)
+	d := t.Dests.Find(queueNamed(v.queue))
+	isHub := len(t.neighbours) > t.Channels.HubLinks()
+	for _, n := range t.neighbours {
+		switch {
+		case n == from, n.Peer == next.Asker, n.isSilent, !n.shares(v.queue):
+		case isHub && t.isSpared(n, d, v.queue):
+		case slices.Contains(v.question.Asked, n.Peer), t.hasBetterLink(n, v.queue):
+			t.send(n, command{ID: v.id, Queue: v.queue})
+		default:
+			t.await(n, v)
+			if !t.Advisories.IsSpoke(n.Peer) { // else nobody else could ask it
+				next.Asked = append(next.Asked, n.Peer)
+			}
+			t.Advisories.WhenAdvertised(n.Peer, func() {
+				t.send(n, command{ID: v.id, Queue: v.queue, Question: &next})
+			})
+		}
+	}
+	if len(v.awaited) == 0 {
+		t.finish(v)
+		return
+	}
+	t.checkLater(v, from)
+}
+
+func (t *Table) await(n *neighbour, v *visit) {
+	if len(n.awaitedBy) == 0 {
+		n.lastSign = t.Runtime.Mono()
+		n.traffic = t.Channels.Directory().Traffic(n.Peer)
+	}
+	n.awaitedBy = append(n.awaitedBy, v)
+	v.awaited = append(v.awaited, n)
+}
+
+// checkLater looks for silent neighbours until a visit ends. asker is nil for this broker.
+func (t *Table) checkLater(v *visit, asker *neighbour) {
+	v.timer = t.Runtime.After(checkPeriod, func() {
+		t.checkLater(v, asker)
+		if asker != nil {
+			t.send(asker, command{})
+		}
+		now := t.Runtime.Mono()
+		for _, n := range slices.Clone(v.awaited) {
+			if traffic := t.Channels.Directory().Traffic(n.Peer); traffic != n.traffic {
+				n.traffic = traffic
+				n.lastSign = now
+			}
+			if now-n.lastSign >= maxSilence {
+				t.giveUp(n)
+			}
+		}
+	})
+}
+
+// hasBetterLink reports whether a peer gets this broker's advisories only over another link. The
+// question must follow them.
+func (t *Table) hasBetterLink(n *neighbour, name string) bool {
+	return !n.Receives && slices.ContainsFunc(t.neighbours, func(x *neighbour) bool {
+		return x.Peer == n.Peer && x.Receives && !x.isSilent && x.shares(name)
+	})
+}
+
+// isSpared reports whether a hub need not ask a spoke. d may be nil.
+func (t *Table) isSpared(n *neighbour, d *dest.Destination, name string) bool {
+	if d == nil || d.LeasesGroups() || !t.Advisories.IsSpoke(n.Peer) {
+		return t.Advisories.SpokeLacks(n.Peer, name)
+	}
+	o := orderOf(d) // only forwarded messages count
+	return o == nil || !o.exits[n.Peer]
+}
+
+func (t *Table) collect(v *visit, from *neighbour, a *answer) {
+	lists.Remove(&v.awaited, from)
+	lists.Remove(&from.awaitedBy, v)
+	v.answer.Reports = append(v.answer.Reports, a.Reports...)
+	v.answer.IsIncomplete = v.answer.IsIncomplete || a.IsIncomplete
+	if len(v.awaited) == 0 {
+		t.finish(v)
+	}
+}
+
+// finish adds this broker's report, and answers.
+func (t *Table) finish(v *visit) {
+	loop.Stop(&v.timer)
+	t.forget(v)
+	if now := t.Runtime.Mono(); now-t.rotatedAt > maxSilence {
+		t.endedBefore = t.ended
+		t.ended = map[uint64]bool{}
+		t.rotatedAt = now
+	}
+	t.ended[v.id] = true
+	own := report{Broker: t.Runtime.ID}
+	if d := t.Dests.Find(queueNamed(v.queue)); d != nil {
+		if o := orderOf(d); o != nil {
+			own = o.report(v)
+		}
+		own.HasConsumers = len(d.Consumers) > 0
+	}
+	v.answer.Reports = append(v.answer.Reports, own)
+	v.done(&v.answer)
+}
+
+// recordDeparture is called when a peer has confirmed a message.
+func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
+	carrier := carrierOf(e)
+	for _, v := range t.visits[o.dest.Name.Name] {
+		if v.question != nil && carrier != nil && carrier.Peer == v.question.Asker {
+			continue // the asker reports last
+		}
+		if v.departed == nil {
+			v.departed = map[key]sighting{}
+		}
+		s := v.departed[p.Group]
+		s.add(p)
+		s.Next = o.nextOf(p.Group, e)
+		v.departed[p.Group] = s
+		v.hadLeftovers = v.hadLeftovers || p.Stamp < o.changedAt
+	}
+}

@@ -1,0 +1,220 @@
+package groups
+
+import (
+	"cmp"
+	"iter"
+	"math"
+
+	"github.com/RaduBerinde/btreemap"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+)
+
+// index has the places of a queue's grouped messages, also of those that are only in the store. It
+// takes about 50 bytes for each.
+type index struct {
+	places *btreemap.BTreeMap[queue.Place, struct{}] // by group, priority and stamp
+	// lastLate has, for each band, the last entry that has arrived after a later one of its group.
+	lastLate [message.Bands]uint64
+	// lastForward is the latest stamp that a bridge has taken.
+	lastForward stamp
+	// leftovers counts the places from before order.changedAt.
+	leftovers int
+	// scan is not nil while the stored messages are being entered.
+	scan *queue.Browser
+}
+
+// scanSlice is how many entries in memory one event enters.
+const scanSlice = 10_000
+
+// state says where the message of a held or pending entry is.
+type state uint8
+
+const (
+	queued    state = iota // or about to be, by a commit
+	delivered              // to a local consumer
+	forwarded              // or claimed by a bridge, or in doubt
+)
+
+// stateOf takes nil for an entry that is paged out.
+func stateOf(e *queue.Entry) state {
+	if e == nil {
+		return queued
+	}
+	switch e.Owner.(type) {
+	case dest.Consumer:
+		return delivered
+	case Route, *queue.Cursor:
+		return forwarded
+	}
+	switch {
+	case e.Tx != nil:
+		return delivered
+	case e.InDoubt():
+		return forwarded
+	}
+	return queued
+}
+
+// isIndexed reports whether an entry needs a place. Without owners, the messages that have never
+// left their first broker do not: they are in order, and follow those that have.
+func (o *order) isIndexed(e *queue.Entry) bool {
+	return o.hasOwners || len(e.Message.BrokerPath) > 0 || stateOf(e) == forwarded
+}
+
+func (o *order) buildIndex() {
+	const degree = 32
+	byGroup := func(a, b queue.Place) int {
+		if a.Group != b.Group {
+			return cmp.Compare(a.Group, b.Group)
+		}
+		return a.Compare(b)
+	}
+	o.index = index{places: btreemap.New[queue.Place, struct{}](degree, byGroup),
+		scan: o.dest.Queue.Browse()}
+	o.continueScan(o.scan)
+}
+
+func (o *order) continueScan(view *queue.Browser) {
+	if o.scan != view || o.dest.Gone {
+		return
+	}
+	for range scanSlice {
+		switch e, from, to := view.Next(); {
+		case e != nil:
+			o.enterStored(e)
+		case to == 0:
+			o.scan = nil
+			o.dest.Queue.RetryDeferred()
+			return
+		case !o.hasOwners: // no order is promised across a restart, so its pages can wait
+			view.Advance(to)
+		default:
+			o.scanStored(view, from, to)
+			return
+		}
+	}
+	o.t.Runtime.Soon(func() { o.continueScan(view) })
+}
+
+func (o *order) scanStored(view *queue.Browser, from, to uint64) {
+	o.dest.ReadStored(from, to, func(page []*queue.Entry, next uint64) {
+		if next == from { // the read has failed; the queue will load those messages when it can
+			next = to
+		}
+		for _, e := range page {
+			o.enterStored(e)
+		}
+		view.Advance(next)
+		o.continueScan(view)
+	})
+}
+
+// enterStored enters an entry that may have a place already, or may have left the queue.
+func (o *order) enterStored(e *queue.Entry) {
+	p, q := o.PlaceOf(e), o.dest.Queue
+	if p.Group != noGroup && o.isIndexed(e) && (q.IsPagedOut(e.Seq) || q.InMemory(e.Seq) != nil) {
+		o.t.clock.observe(p.Stamp)
+		o.enter(p)
+		if stateOf(e) == forwarded {
+			o.lastForward = max(o.lastForward, p.Stamp)
+		}
+	}
+}
+
+func (o *order) enter(p queue.Place) {
+	if _, _, had := o.places.ReplaceOrInsert(p, struct{}{}); had {
+		return
+	}
+	if p.Stamp < o.changedAt {
+		o.leftovers++
+	}
+	late := &o.lastLate[p.Band()]
+	for next := range o.after(p) {
+		if next.Seq < p.Seq {
+			*late = max(*late, p.Seq)
+		}
+		break
+	}
+	if p.Seq+1 == o.dest.Queue.NextSeq(p.Band()) {
+		return
+	}
+	for earlier := range o.before(p) { // it may have arrived while p was only in the store
+		if earlier.Seq > p.Seq {
+			*late = max(*late, o.dest.Queue.NextSeq(p.Band())-1)
+		}
+		break
+	}
+}
+
+// leave removes the place of an entry that has left the queue, and reports whether it had one.
+func (o *order) leave(p queue.Place) (had bool) {
+	if _, _, had = o.places.Delete(p); had && p.Stamp < o.changedAt {
+		o.leftovers--
+	}
+	if o.places.Len() > 0 && o.dest.Queue.Len() == 0 { // the store has lost the others
+		o.places.Clear(false)
+		o.leftovers = 0
+	}
+	return had
+}
+
+// startOf returns a place before all entries of a group in a band.
+func startOf(k key, band int) queue.Place {
+	return queue.Place{Group: k, Stamp: math.MinInt64, Seq: message.BandStart(band)}
+}
+
+func areComparable(a, b queue.Place) bool { return a.Group == b.Group && a.Band() == b.Band() }
+
+// after iterates over the later places of p's group and band.
+func (o *order) after(p queue.Place) iter.Seq[queue.Place] {
+	return func(yield func(queue.Place) bool) {
+		o.places.AscendFunc(btreemap.GT(p), btreemap.Max[queue.Place](),
+			func(x queue.Place, _ struct{}) bool { return areComparable(p, x) && yield(x) })
+	}
+}
+
+// before iterates backwards over the earlier places of p's group and band.
+func (o *order) before(p queue.Place) iter.Seq[queue.Place] {
+	return func(yield func(queue.Place) bool) {
+		o.places.DescendFunc(btreemap.LT(p), btreemap.Min[queue.Place](),
+			func(x queue.Place, _ struct{}) bool { return areComparable(p, x) && yield(x) })
+	}
+}
+
+func (o *order) hasEntries(k key) bool {
+	for band := range o.dest.Queue.Bands() {
+		for range o.after(startOf(k, band)) {
+			return true
+		}
+	}
+	return false
+}
+
+// offerAgain is called when a group may have another owner.
+func (o *order) offerAgain(k key) {
+	if !o.hasOwners { // its messages were only deferred
+		return
+	}
+	q := o.dest.Queue
+	for band := range q.Bands() {
+		for p := range o.after(startOf(k, band)) {
+			_, isPending := q.PendingEntry(p.Seq)
+			if isPending && !q.OfferAgain(p) && p.Seq > o.lastLate[band] {
+				break // the rest is even further back in the queue
+			}
+		}
+	}
+}
+
+// offerFirstAgain is offerAgain for the pending entry that follows a place.
+func (o *order) offerFirstAgain(gone queue.Place) {
+	for p := range o.after(gone) {
+		if _, isPending := o.dest.Queue.PendingEntry(p.Seq); isPending {
+			o.dest.Queue.OfferAgain(p)
+			return
+		}
+	}
+}

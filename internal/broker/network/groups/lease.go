@@ -1,0 +1,117 @@
+package groups
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// lease keeps groups for a broker that cannot be asked, because it may be back soon. Consumers
+// advertise the buckets of their groups for this purpose.
+type lease struct {
+	broker  message.BrokerID // "" for any, after this broker's start
+	began   stamp
+	buckets network.Buckets
+	// coversAll is set at first, because the broker may just have taken any group.
+	coversAll bool
+}
+
+// leaseForStart gives the owners of groups time to link to a broker that has just started.
+func (o *order) leaseForStart() {
+	rt, length := o.t.Runtime, o.dest.GroupLease()
+	l := &lease{coversAll: rt.Roaming}
+	if rt.Roaming {
+		length = min(length, relinkTime)
+	} else {
+		for i := range l.buckets {
+			l.buckets[i] = ^byte(0)
+		}
+	}
+	if left := rt.Started + length - rt.Mono(); o.hasOwners && left > 0 {
+		o.addLease(l, left)
+	}
+}
+
+// leaseGroupsOf is called for the last cursor that has led to a broker.
+func (o *order) leaseGroupsOf(c *queue.Cursor) {
+	s, broker := subscriptionOf(c), brokerOf(c)
+	link, balances := s.Sink.(network.Balancer)
+	// A neighbour that has said so itself may be about to stop, and would not answer a census.
+	hasClosed := balances && link.Linked() && (broker == s.Peer || network.IsBeyond(broker))
+	if !c.Ungrouped || hasClosed {
+		return
+	}
+	l := &lease{broker: broker, buckets: s.Groups, coversAll: true}
+	for k, g := range o.groups {
+		if g.next == broker || slices.Contains(g.holders(), broker) {
+			l.buckets.Add(bucketOf(k))
+		}
+	}
+	o.addLease(l, o.dest.GroupLease())
+	o.t.Runtime.After(relinkTime, func() {
+		l.coversAll = false
+		o.dest.ConsumersChanged()
+	})
+}
+
+func (o *order) addLease(l *lease, length time.Duration) {
+	l.began = o.t.clock.next()
+	o.voidBefore = l.began // a census may show at once that the broker is still there
+	o.leases = append(o.leases, l)
+	o.t.Runtime.After(length, func() {
+		lists.Remove(&o.leases, l)
+		o.dest.ConsumersChanged()
+	})
+}
+
+func (o *order) isLeased(k key) bool {
+	return slices.ContainsFunc(o.leases, func(l *lease) bool { return l.buckets.Has(bucketOf(k)) })
+}
+
+func (o *order) awaitsRelink() bool {
+	return slices.ContainsFunc(o.leases, func(l *lease) bool { return l.coversAll })
+}
+
+// endLeasesOf is called when a route to a broker appears.
+func (o *order) endLeasesOf(broker message.BrokerID) {
+	o.endLeases(o.t.clock.next(), func(l *lease) bool { return l.broker == broker })
+}
+
+// endAnsweredLeases ends the leases of the brokers that have said in a census what they have.
+func (o *order) endAnsweredLeases(c *census) {
+	o.endLeases(c.askedAt, func(l *lease) bool {
+		if l.broker == "" {
+			return o.t.Runtime.Roaming && !o.t.Channels.Directory().AnyAway()
+		}
+		return l.began < c.askedAt && c.hasAnswered[l.broker]
+	})
+}
+
+// endLeases also voids the censuses before a stamp, which those brokers have missed.
+func (o *order) endLeases(at stamp, ends func(*lease) bool) {
+	if slices.ContainsFunc(o.leases, ends) {
+		o.leases = slices.DeleteFunc(o.leases, ends)
+		o.voidBefore = max(o.voidBefore, at)
+		o.dest.ConsumersChanged()
+	}
+}
+
+// advertisedOwner returns a broker that advertises a group's bucket but has not answered a census,
+// or "". It is silent, or older than 0.6.0. Such a broker sends back what it does not own.
+func (o *order) advertisedOwner(k key, g *group, c *census) message.BrokerID {
+	for _, cursor := range o.dest.Queue.Cursors() {
+		if !cursor.Ungrouped {
+			continue
+		}
+		broker := brokerOf(cursor)
+		if subscriptionOf(cursor).Groups.Has(bucketOf(k)) && !c.hasAnswered[broker] &&
+			!message.Visited(g.path, broker) {
+			return broker
+		}
+	}
+	return ""
+}

@@ -1,0 +1,280 @@
+package groups
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// key identifies a group among brokers. Its top byte is the group's network.Bucket.
+type key = uint64
+
+const (
+	noGroup    key = 0
+	wholeQueue key = 1 // see order.isOneGroup
+	hashBits       = 56
+
+	// minSweep is the number of groups from which a queue forgets those that it does not need.
+	minSweep = 4096
+)
+
+func bucketOf(k key) network.Bucket { return network.Bucket(k >> hashBits) }
+
+// order is the state of one queue. It implements queue.Order.
+type order struct {
+	t    *Table
+	dest *dest.Destination
+	// hasOwners means that each group has one owner in the network, because the queue has a lease.
+	hasOwners bool
+	// isOneGroup means that all messages count as one group, for an exclusive consumer.
+	isOneGroup bool
+
+	index
+	groups  map[key]*group
+	sweepAt int
+
+	// changedAt is when messages last had a reason to change their way.
+	changedAt stamp
+	// isCalm, which is never set with hasOwners, means that no broker has a forwarded message from
+	// before changedAt. No message then needs a census.
+	isCalm bool
+
+	subscribers
+	censuses
+}
+
+// group is what this broker knows about one group.
+type group struct {
+	// askedAt and began are the start of the last census, which has found the sightings.
+	askedAt   stamp
+	began     time.Duration
+	sightings []sighting
+	movedAt   stamp // when the oldest messages on other brokers last changed
+
+	// id is its JMSXGroupID, if the last of its messages has gone to a local consumer.
+	id string
+	// next is the broker to which the group is going while no consumer has it, or "".
+	next message.BrokerID
+	// proposed is the broker to which the others were told to send its later messages, or "".
+	proposed message.BrokerID
+
+	// Since steadyFrom, all its messages have come by path, and no other broker has announced one.
+	path       []message.BrokerID
+	steadyFrom stamp
+}
+
+func newOrder(t *Table, d *dest.Destination) *order {
+	o := &order{t: t, dest: d, hasOwners: d.LeasesGroups(), subscribers: newSubscribers(),
+		censuses: newCensuses()}
+	for _, c := range d.Queue.Cursors() {
+		o.addSubscriber(c)
+	}
+	o.leaseForStart()
+	o.restart(o.wantsOneGroup())
+	return o
+}
+
+// wantsOneGroup returns the value for isOneGroup. It outlasts the gap between two consumers.
+func (o *order) wantsOneGroup() bool {
+	q := o.dest.Queue
+	isExclusive := q.ExclusiveOwner() != nil || o.dest.Policy.Dispatch.AllConsumersExclusive
+	isBetweenTwo := o.isOneGroup && len(q.Cursors()) == 0
+	return o.t.Runtime.Roaming && o.hasOwners && (isExclusive || isBetweenTwo)
+}
+
+// restart forgets all that depends on the keys of the groups.
+func (o *order) restart(isOneGroup bool) {
+	o.isOneGroup = isOneGroup
+	o.groups = map[key]*group{}
+	o.voidBefore = o.t.clock.next()
+	o.dest.Queue.SetOrder(o)
+	o.buildIndex()
+	o.noteChange()
+}
+
+// keyOf returns the key of a message's group. Without owners, each broker's producers have their
+// own consumer for a group, and so their own key.
+func (o *order) keyOf(m *message.Message) key {
+	switch {
+	case o.isOneGroup:
+		return wholeQueue
+	case m.GroupID == "":
+		return noGroup
+	}
+	const fnvBasis = 14695981039346656037
+	hash := addToHash(fnvBasis, m.GroupID)
+	if !o.hasOwners {
+		hash = addToHash(hash, string(o.originOf(m.BrokerPath)))
+	}
+	return key(network.BucketOf(m.GroupID))<<hashBits | max(hash%(1<<hashBits), wholeQueue+1)
+}
+
+// addToHash is FNV-1a, without the allocations of package fnv.
+func addToHash(hash uint64, text string) uint64 {
+	const fnvPrime = 1099511628211
+	for i := range len(text) {
+		hash = (hash ^ uint64(text[i])) * fnvPrime
+	}
+	return hash
+}
+
+func (o *order) self() message.BrokerID { return o.t.Runtime.ID }
+
+func (o *order) originOf(path []message.BrokerID) message.BrokerID {
+	if len(path) == 0 {
+		return o.self()
+	}
+	return path[0]
+}
+
+// PlaceOf implements queue.Order. A message without a stamp is older than all that have one.
+func (o *order) PlaceOf(e *queue.Entry) queue.Place {
+	p := queue.Place{Group: o.keyOf(e.Message), Stamp: e.Message.Arrival, Seq: e.Seq}
+	if p.Stamp < network.FirstStamp {
+		p.Stamp = o.t.clock.stampOf(int64(message.Position(e.Seq)))
+	}
+	return p
+}
+
+// groupOf returns the state of a group, and creates it if necessary.
+func (o *order) groupOf(k key) *group {
+	if g := o.groups[k]; g != nil {
+		return g
+	}
+	if len(o.groups) >= max(minSweep, o.sweepAt) {
+		for other, g := range o.groups {
+			if !o.hasEntries(other) && o.consumerOf(g) == nil && !o.isWanted[other] {
+				delete(o.groups, other)
+			}
+		}
+		o.sweepAt = 2 * len(o.groups)
+	}
+	g := &group{steadyFrom: o.t.clock.next()}
+	o.groups[k] = g
+	return g
+}
+
+// noteChange makes the next messages of all groups need a census, which passes the news on.
+func (o *order) noteChange() {
+	o.hasNews = true
+	o.hearChange()
+}
+
+func (o *order) hearChange() {
+	o.changedAt = o.t.clock.next()
+	o.leftovers = o.places.Len()
+	o.isCalm = false
+}
+
+// added is called for each new entry.
+func (o *order) added(e *queue.Entry) {
+	p, q := o.PlaceOf(e), o.dest.Queue
+	if p.Group == noGroup {
+		return
+	}
+	if o.isIndexed(e) {
+		o.enter(p)
+	}
+	// Its census runs while the subscribers work on the messages before it.
+	isDueSoon := !o.isCalm && len(q.Cursors()) > 0 && q.Pending() <= queue.Lookahead
+	if !isDueSoon && o.groups[p.Group] == nil {
+		return
+	}
+	g := o.groupOf(p.Group)
+	if path := e.Message.BrokerPath; !slices.Equal(g.path, path) {
+		g.path = path
+		g.steadyFrom = o.t.clock.next()
+	}
+	if !isDueSoon {
+		return
+	}
+	owner := o.ownerOf(g, e)
+	if o.hasOwners && owner != o.self() && !o.isOneGroup && len(g.path) == 0 {
+		// The group may have been closed through another broker. A steady flow does not wait to find out.
+		switch age := o.t.Runtime.Mono() - g.began; {
+		case age > 2*recheckPause && o.oldestQueued(p.Group) >= p.Stamp:
+			g.askedAt = 0
+		case age > recheckPause:
+			o.ask(p.Group)
+		}
+	}
+	if o.needsCensus(g, e, owner) {
+		o.ask(p.Group)
+	}
+}
+
+// Taken implements queue.Order.
+func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
+	o.noteProgress(c)
+	p := o.PlaceOf(e)
+	if p.Group == noGroup {
+		return
+	}
+	if c.Network {
+		o.lastForward = max(o.lastForward, p.Stamp)
+		if !o.isIndexed(e) {
+			o.enter(p)
+		}
+	}
+	g := o.groups[p.Group]
+	if g == nil {
+		return
+	}
+	owner := o.ownerOf(g, e)
+	if owner == "" {
+		o.countNewGroup(c, e)
+		g.proposed = ""
+	}
+	if c.Network {
+		o.noteForward(g, e, c, owner)
+	} else {
+		g.id = e.Message.GroupID
+		if g.next == o.self() {
+			g.next = ""
+			o.offerAgain(p.Group)
+		}
+	}
+	if owner == "" {
+		o.offerAgain(p.Group)
+	}
+}
+
+// noteForward is Taken for a bridge. owner is "" if the bridge's turn has decided.
+func (o *order) noteForward(g *group, e *queue.Entry, c *queue.Cursor, owner message.BrokerID) {
+	p := o.PlaceOf(e)
+	if own := o.consumerOf(g); own != nil && o.hasOwners && o.mayTake(own, e) {
+		o.dest.Queue.CloseGroup(g.id) // after a partition, the other side's consumer keeps it
+	}
+	if owner == "" {
+		owner = brokerOf(c)
+		if c.Ungrouped || !o.hasOwners {
+			g.next = owner
+		}
+	}
+	g.steadyFrom = o.t.clock.next()
+	own := g.sightingOn(o.self())
+	own.add(p)
+	own.Next = owner
+}
+
+// Removed implements queue.Order.
+func (o *order) Removed(e *queue.Entry) {
+	p := o.PlaceOf(e)
+	if p.Group == noGroup || !o.leave(p) {
+		return
+	}
+	g := o.groups[p.Group]
+	switch {
+	case stateOf(e) == forwarded:
+		o.t.recordDeparture(o, e, p)
+		if e.Message.GroupSequence < 0 && !o.isOneGroup && !o.hasEntries(p.Group) {
+			delete(o.groups, p.Group)
+		}
+	case e.Owner == nil && g != nil: // expired or purged; the next may have waited for it
+		o.offerFirstAgain(p)
+	}
+}

@@ -1,0 +1,191 @@
+package groups
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// consumerOf returns the local consumer that has a group, or nil. g may be nil.
+func (o *order) consumerOf(g *group) *queue.Cursor {
+	c := o.dest.Queue.ExclusiveOwner()
+	if c == nil && g != nil && g.id != "" {
+		c = o.dest.Queue.GroupOwner(g.id)
+	}
+	if c == nil || c.Network {
+		return nil
+	}
+	return c
+}
+
+// ownerOf returns the broker to which an entry must go, or "" if any subscriber may have it. A
+// broker that cannot get the entry, because of a selector or a TTL, does not count. g is nil for an
+// unknown group, and e for an entry that is paged out.
+func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
+	if c := o.dest.Queue.ExclusiveOwner(); c != nil {
+		if !c.Network {
+			return o.self()
+		}
+		if o.mayGoTo(brokerOf(c), e) {
+			return brokerOf(c)
+		}
+		return ""
+	}
+	if g == nil {
+		return ""
+	}
+	if c := o.consumerOf(g); c != nil && o.mayTake(c, e) {
+		owner = o.self()
+	}
+	// After a partition, two consumers may have the group. All brokers choose the same.
+	for i := range g.sightings {
+		s := &g.sightings[i]
+		if s.Holds && (owner == "" || s.Broker < owner) && o.mayGoTo(s.Broker, e) {
+			owner = s.Broker
+		}
+	}
+	if owner == "" && g.next != "" && o.mayGoTo(g.next, e) {
+		owner = g.next
+	}
+	return owner
+}
+
+// Direction says how an entry relates to a bridge's subscription.
+type Direction uint8
+
+// The directions.
+const (
+	Unordered Direction = iota // the entry has no group, or its groups have no owners
+	Unowned                    // its group is free
+	ToOwner                    // the subscription leads to the owner
+	Elsewhere                  // it leads to another broker
+)
+
+// DirectionOf lets a bridge send a message to its owner, wherever the message has been before.
+func DirectionOf(d *dest.Destination, s *network.Subscription, e *queue.Entry) Direction {
+	o := orderOf(d)
+	if o == nil || !o.hasOwners {
+		return Unordered
+	}
+	k := o.keyOf(e.Message)
+	if k == noGroup {
+		return Unordered
+	}
+	switch owner := o.ownerOf(o.groups[k], e); {
+	case owner == "":
+		return Unowned
+	case o.standsFor(s.ConsumersBroker(), owner):
+		return ToOwner
+	}
+	return Elsewhere
+}
+
+// propose returns a broker for a free group whose oldest message waits here, or "". Other brokers
+// can then send their messages ahead, and need not wait for a round trip for each group.
+func (o *order) propose(k key, e *queue.Entry) message.BrokerID {
+	if e != nil {
+		if to := network.Targets(e.Message); len(to) > 0 && o.mayGoTo(to[0], e) {
+			return to[0]
+		}
+	}
+	if o.mayGoTo(o.self(), e) {
+		return o.self()
+	}
+	var candidates []message.BrokerID
+	for _, c := range o.dest.Queue.Cursors() {
+		if c.Ungrouped && o.mayTake(c, e) {
+			candidates = append(candidates, brokerOf(c))
+		}
+	}
+	if len(candidates) == 0 {
+		return ""
+	}
+	return candidates[k%key(len(candidates))]
+}
+
+// wouldSplit reports whether a bridge would take a group to another broker than the proposed one.
+// Over links with a TTL, the messages that have gone there may be unable to follow.
+func (o *order) wouldSplit(g *group, c *queue.Cursor, e *queue.Entry) bool {
+	return g.proposed != "" && c.Network && !subscriptionOf(c).Routed && !o.leadsTo(c, g.proposed) &&
+		o.mayGoTo(g.proposed, e)
+}
+
+// Prefer implements queue.Order. Each broker gets new groups in proportion to its consumers, for as
+// long as it has capacity. The queue divides this broker's share.
+func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
+	if !o.hasOwners {
+		return -1
+	}
+	var chosen message.BrokerID
+	if to := network.Targets(e.Message); len(to) > 0 && !network.IsBeyond(to[0]) {
+		chosen = to[0]
+	} else if g := o.groups[o.keyOf(e.Message)]; g != nil && g.proposed != o.self() {
+		chosen = g.proposed
+	}
+	if chosen != "" {
+		return slices.IndexFunc(ready, func(c *queue.Cursor) bool {
+			return c.Ungrouped && brokerOf(c) == chosen
+		})
+	}
+	if o.isChosenByPeer(e) {
+		return -1
+	}
+	best, bestShare, hasAny := -1, 0.0, false
+	for i, c := range ready {
+		if c.Priority != ready[0].Priority {
+			break
+		}
+		share := max(*o.shareOf(c), o.lastShare)
+		winsTie := !c.Network // which saves a hop
+		if !o.isOutsider(c) && (!hasAny || share < bestShare || (share == bestShare && winsTie)) {
+			best = i
+			bestShare = share
+			hasAny = true
+		}
+	}
+	if hasAny && ready[best].Network {
+		return best
+	}
+	return -1
+}
+
+// shareOf returns how many groups each consumer behind a subscriber has got. The local ones count
+// together.
+func (o *order) shareOf(c *queue.Cursor) *float64 {
+	if !c.Network {
+		return &o.localShare
+	}
+	return &o.subscriberOf(c).share
+}
+
+// countNewGroup is called when a subscriber takes an entry whose group has no owner. One that is
+// new, or has been busy, does not make up for the past.
+func (o *order) countNewGroup(c *queue.Cursor, e *queue.Entry) {
+	if o.isChosenByPeer(e) {
+		return
+	}
+	consumers := len(o.dest.Consumers)
+	if c.Network {
+		consumers = 1 + subscriptionOf(c).Others
+	}
+	share := o.shareOf(c)
+	o.lastShare = max(*share, o.lastShare)
+	*share = o.lastShare + 1/float64(consumers)
+}
+
+// isChosenByPeer reports whether another broker has counted an entry toward its consumers' share.
+func (o *order) isChosenByPeer(e *queue.Entry) bool {
+	to := network.Targets(e.Message)
+	isLeftToHub := len(to) > 0 && network.IsBeyond(to[0])
+	return len(e.Message.BrokerPath) > 0 && !isLeftToHub &&
+		!slices.ContainsFunc(o.dest.Bridges, hasTTL)
+}
+
+// hasTTL reports whether a bridge's messages name no target, so that the next broker chooses again.
+func hasTTL(b dest.Bridge) bool {
+	s := b.Subscription()
+	return !s.Routed && s.Info.Filter != nil && s.Info.Filter.MessageTTL != 1
+}

@@ -1,0 +1,279 @@
+package groups
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+const (
+	// relinkTime is enough to replace a link that was only reset, and for a route to arrive.
+	relinkTime = 3 * time.Second
+	// maxOrderWait is how long an idle subscriber waits for an earlier message that does not move.
+	maxOrderWait = 20 * time.Second
+	// routeMemory is how long a broker without a route is remembered.
+	routeMemory = time.Hour
+)
+
+// Route is a bridge's subscription, which is the subscriber of each cursor with Network. Its cursor
+// is Ungrouped if the consumers behind it can own groups.
+type Route interface {
+	Subscription() *network.Subscription
+	// MayCarry reports whether it can take an entry, now or later, if its consumers own the group.
+	MayCarry(d *dest.Destination, e *queue.Entry) bool
+}
+
+func subscriptionOf(c *queue.Cursor) *network.Subscription { return c.Sub.(Route).Subscription() }
+
+func brokerOf(c *queue.Cursor) message.BrokerID { return subscriptionOf(c).ConsumersBroker() }
+
+// subscribers is the part of an order that follows the queue's consumers and bridges.
+type subscribers struct {
+	byCursor map[*queue.Cursor]*subscriber
+	routes   map[message.BrokerID]*route
+	// summary is the route of a hub that stands for the brokers without their own, or nil.
+	summary *route
+	// exits are the peers to which the queue has had a route.
+	exits  map[message.BrokerID]bool
+	leases []*lease
+
+	consumerAddedAt stamp
+	routeEndedAt    time.Duration
+	localShare      float64 // see shareOf
+	lastShare       float64
+}
+
+// subscriber is the state for one cursor.
+type subscriber struct {
+	share float64 // see shareOf
+	// awaits is the group for whose earlier message it has been idle since the last census, if any.
+	awaits key
+	waited time.Duration
+	// gaveUpAt is when it last waited in vain. It ignores the messages that have not moved since.
+	gaveUpAt stamp
+}
+
+// route has the cursors that lead to one broker's consumers.
+type route struct {
+	cursors   []*queue.Cursor
+	changedAt stamp // when those consumers last changed
+	movedAt   stamp // when a link last began or ceased to lead there
+	// missingSince is when the last cursor ended, or the broker was first heard of without one.
+	missingSince time.Duration
+}
+
+func newSubscribers() subscribers {
+	return subscribers{byCursor: map[*queue.Cursor]*subscriber{},
+		routes: map[message.BrokerID]*route{}, exits: map[message.BrokerID]bool{}}
+}
+
+func (o *order) subscriberOf(c *queue.Cursor) *subscriber { return o.byCursor[c] }
+
+// isOutsider reports whether a cursor is a bridge whose consumers take no part in the order: a
+// static one, one to ActiveMQ, or one that cannot lead to an owner.
+func (o *order) isOutsider(c *queue.Cursor) bool {
+	if !c.Network || o.hasOwners {
+		return c.Network && !c.Ungrouped
+	}
+	s := subscriptionOf(c)
+	return !s.Hopwire || s.Static
+}
+
+// routeTo returns the route to a broker, which may be a summary or have no cursors.
+func (o *order) routeTo(id message.BrokerID) (r route) {
+	if own := o.routes[id]; own != nil {
+		r = *own
+	}
+	if len(r.cursors) == 0 && o.summary != nil && id != "" && id != o.self() {
+		r.cursors = o.summary.cursors
+		r.changedAt = max(r.changedAt, o.summary.changedAt)
+		r.movedAt = max(r.movedAt, o.summary.movedAt)
+	}
+	return r
+}
+
+// noteBroker returns a broker's own route, and creates it if necessary.
+func (o *order) noteBroker(id message.BrokerID) *route {
+	if o.routes[id] == nil {
+		now := o.t.Runtime.Mono()
+		maps.DeleteFunc(o.routes, func(_ message.BrokerID, r *route) bool {
+			return len(r.cursors) == 0 && now-r.missingSince > routeMemory
+		})
+		o.routes[id] = &route{missingSince: now}
+	}
+	return o.routes[id]
+}
+
+// awaitsRouteTo reports whether a broker may lack a route only because of a recent change. Where
+// links carry a queue one way or not far enough, the route never comes.
+func (o *order) awaitsRouteTo(id message.BrokerID) bool {
+	r := o.routeTo(id)
+	if len(r.cursors) > 0 {
+		return slices.ContainsFunc(r.cursors, o.isClosing)
+	}
+	return o.endedAt-max(r.missingSince, o.t.linkChangedAt) < relinkTime
+}
+
+// isClosing reports whether a cursor is a bridge whose consumers have left. It selects nothing, and
+// ends when its forwards are confirmed.
+func (o *order) isClosing(c *queue.Cursor) bool {
+	return c.Network && subscriptionOf(c).Filter.Gate(o.t.Runtime.Mono()).Reason == message.NoDemand
+}
+
+// standsFor reports whether the consumers of a subscription are those of a broker, or summarize
+// them.
+func (o *order) standsFor(consumers, broker message.BrokerID) bool {
+	cursors := o.routeTo(broker).cursors
+	return len(cursors) > 0 && brokerOf(cursors[0]) == consumers
+}
+
+func (o *order) leadsTo(c *queue.Cursor, broker message.BrokerID) bool {
+	if !c.Network {
+		return broker == o.self()
+	}
+	return o.standsFor(brokerOf(c), broker)
+}
+
+// mayTake reports whether a subscriber can take an entry if it owns the group. It assumes so for
+// nil, which is an entry that is paged out.
+func (o *order) mayTake(c *queue.Cursor, e *queue.Entry) bool {
+	if e == nil {
+		return true
+	}
+	if consumer, isLocal := c.Sub.(dest.Consumer); isLocal {
+		return consumer.Decide(e.Message, e.RedeliveryCount()).Outcome == message.Deliver
+	}
+	return o.isOutsider(c) || c.Sub.(Route).MayCarry(o.dest, e)
+}
+
+// mayGoTo reports whether an entry can reach a consumer on a broker.
+func (o *order) mayGoTo(broker message.BrokerID, e *queue.Entry) bool {
+	if broker == o.self() {
+		return slices.ContainsFunc(o.dest.Queue.Cursors(), func(c *queue.Cursor) bool {
+			return !c.Network && o.mayTake(c, e)
+		})
+	}
+	return slices.ContainsFunc(o.routeTo(broker).cursors, func(c *queue.Cursor) bool {
+		return !o.isOutsider(c) && o.mayTake(c, e)
+	})
+}
+
+func (o *order) anyInsiderMayTake(e *queue.Entry) bool {
+	if c := o.dest.Queue.ExclusiveOwner(); c != nil {
+		return !o.isOutsider(c) && o.mayTake(c, e)
+	}
+	return slices.ContainsFunc(o.dest.Queue.Cursors(), func(c *queue.Cursor) bool {
+		return !o.isOutsider(c) && o.mayTake(c, e)
+	})
+}
+
+// addSubscriber reports whether the cursor is the first of its link that leads to its broker.
+func (o *order) addSubscriber(c *queue.Cursor) (isNewWay bool) {
+	o.byCursor[c] = &subscriber{}
+	if !c.Network {
+		return false
+	}
+	r := o.noteBroker(brokerOf(c))
+	isNewWay = !r.usesLinkOf(c)
+	r.cursors = append(r.cursors, c)
+	o.exits[subscriptionOf(c).Peer] = true
+	if network.IsBeyond(brokerOf(c)) {
+		o.summary = r
+	}
+	return isNewWay
+}
+
+func (r *route) usesLinkOf(c *queue.Cursor) bool {
+	return slices.ContainsFunc(r.cursors, func(x *queue.Cursor) bool { return x.Link == c.Link })
+}
+
+func (o *order) attached(c *queue.Cursor) {
+	isNewWay := o.byCursor[c] == nil && o.addSubscriber(c)
+	o.consumerAddedAt = o.t.clock.next()
+	if c.Network {
+		o.routeChanged(c)
+		o.endLeasesOf(brokerOf(c))
+	}
+	if !c.Network && c == o.dest.Queue.ExclusiveOwner() { // an older one may not be advertised yet
+		o.voidBefore = o.t.clock.next()
+	}
+	if isNewWay {
+		o.routes[brokerOf(c)].movedAt = o.t.clock.next()
+	}
+	if (isNewWay || c.Exclusive.On) && (o.hasOwners || o.places.Len() > 0) {
+		o.noteChange()
+	}
+	o.updateMode()
+}
+
+func (o *order) routeChanged(c *queue.Cursor) {
+	o.noteBroker(brokerOf(c)).changedAt = o.t.clock.next()
+	o.dest.ConsumersChanged() // the other subscribers may have left messages to this one
+}
+
+func (o *order) detached(c *queue.Cursor) {
+	delete(o.byCursor, c)
+	if c.Network {
+		o.routeEnded(c)
+	} else if o.hasOwners || (o.dest.Counts.Received > 0 && len(o.dest.Bridges) > 0) {
+		o.noteChange()
+	}
+	o.updateMode()
+}
+
+func (o *order) routeEnded(c *queue.Cursor) {
+	o.routeChanged(c)
+	r := o.routes[brokerOf(c)]
+	r.cursors = slices.DeleteFunc(r.cursors, func(x *queue.Cursor) bool { return x == c })
+	o.noteChange()
+	if !r.usesLinkOf(c) {
+		r.movedAt = o.t.clock.next()
+	}
+	if len(r.cursors) == 0 {
+		r.missingSince = o.t.Runtime.Mono()
+		o.routeEndedAt = r.missingSince
+		o.leaseGroupsOf(c)
+	}
+}
+
+func (o *order) updateMode() {
+	if want := o.wantsOneGroup(); want != o.isOneGroup {
+		o.restart(want)
+	}
+}
+
+// noteProgress is called when a subscriber takes a message.
+func (o *order) noteProgress(c *queue.Cursor) {
+	s := o.subscriberOf(c)
+	s.awaits = noGroup
+	s.waited = 0
+	o.pause = 0
+}
+
+// countWaits is called when a census has ended, which began at askedAt.
+func (o *order) countWaits(askedAt stamp, sinceLast time.Duration) {
+	for _, c := range o.dest.Queue.Cursors() {
+		s := o.subscriberOf(c)
+		g := o.groups[s.awaits]
+		s.awaits = noGroup
+		if g == nil {
+			continue
+		}
+		s.waited += min(sinceLast, maxSilence)
+		if g.movedAt == askedAt {
+			s.waited = 0
+		}
+		if s.waited >= maxOrderWait {
+			s.gaveUpAt = askedAt
+		}
+	}
+}
+
+func (o *order) hasGivenUp(c *queue.Cursor, g *group) bool {
+	return g.movedAt < o.subscriberOf(c).gaveUpAt
+}

@@ -1,0 +1,167 @@
+package groups
+
+import (
+	"time"
+
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// Advisories is the publisher of the advisories, which carry demand.
+type Advisories interface {
+	// WhenAdvertised calls f in a later event, when no advisory waits to be sent to a peer.
+	WhenAdvertised(peer message.BrokerID, f func())
+	// IsSpoke reports whether a peer has no other peer.
+	IsSpoke(peer message.BrokerID) bool
+	// SpokeLacks reports whether a peer has no other peer, and is known not to have a queue.
+	SpokeLacks(peer message.BrokerID, queue string) bool
+}
+
+// Deps are the parts of the core that a Table uses.
+type Deps struct {
+	Runtime    *core.Runtime
+	Journal    *journal.Journal
+	Dests      *dest.Registry
+	Channels   *channels.Table
+	Advisories Advisories
+	// SeemsReachable reports whether a peer can soon be asked about a queue's messages in doubt.
+	SeemsReachable func(d *dest.Destination, peer message.BrokerID) bool
+}
+
+// Table has the message groups of one broker. It implements dest.MessageGroups.
+type Table struct {
+	Deps
+	clock clock
+	// stampsAll means that all messages of queues get stamps. Otherwise none has one.
+	stampsAll bool
+	// dormant has the queues with groups that have had nothing to do with other brokers yet.
+	dormant map[*dest.Destination]bool
+
+	flood
+	linkOpenedAt  stamp
+	linkChangedAt time.Duration
+}
+
+// New creates the table. storedClock is the record MetaClock, or nil.
+func New(d Deps, storedClock []byte) *Table {
+	t := &Table{Deps: d, clock: newClock(d.Runtime, d.Journal, storedClock),
+		stampsAll: d.Runtime.Roaming || storedClock != nil, dormant: map[*dest.Destination]bool{},
+		flood: newFlood(), linkChangedAt: d.Runtime.Started}
+	d.Channels.Handle(commandKind, t.onCommand)
+	d.Channels.Opened.Add(t.linkOpened)
+	d.Channels.Closed.Add(t.linkClosed)
+	d.Dests.Events.Removed.Add(func(d *dest.Destination) { delete(t.dormant, d) })
+	return t
+}
+
+// orderOf returns the state of a queue, or nil.
+func orderOf(d *dest.Destination) *order {
+	o, _ := d.Queue.Order().(*order)
+	return o
+}
+
+// open returns the state of a queue, and creates it if necessary.
+func (t *Table) open(d *dest.Destination) *order {
+	if o := orderOf(d); o != nil {
+		return o
+	}
+	delete(t.dormant, d)
+	t.stampsAll = true
+	return newOrder(t, d)
+}
+
+// notice is called for each message that comes into a queue's memory.
+func (t *Table) notice(d *dest.Destination, m *message.Message) *order {
+	o := orderOf(d)
+	switch {
+	case o != nil:
+	case t.Runtime.Roaming && d.Policy.Dispatch.AllConsumersExclusive && d.LeasesGroups():
+		o = t.open(d)
+	case m.GroupID == "":
+	case d.LeasesGroups() || len(d.Bridges) > 0 || len(m.BrokerPath) > 0:
+		o = t.open(d)
+	default:
+		t.dormant[d] = true
+	}
+	return o
+}
+
+// Stamp implements dest.MessageGroups.
+func (t *Table) Stamp(d *dest.Destination, m *message.Message, isForward bool) {
+	if isForward && t.clock.observe(m.Arrival) {
+		t.stampsAll = true
+	} else {
+		m.Arrival = 0
+	}
+	t.notice(d, m)
+	if !t.stampsAll {
+		return
+	}
+	if m.Arrival == 0 {
+		m.Arrival = t.clock.next()
+	}
+	if m.Persistent && t.Runtime.Persistent {
+		t.clock.reserve()
+	}
+}
+
+// Added implements dest.MessageGroups.
+func (*Table) Added(d *dest.Destination, e *queue.Entry) { orderOf(d).added(e) }
+
+// Loaded implements dest.MessageGroups.
+func (t *Table) Loaded(d *dest.Destination, page []*queue.Entry) {
+	for _, e := range page {
+		if o := t.notice(d, e.Message); o != nil {
+			o.enterStored(e)
+		}
+	}
+}
+
+// Announce implements dest.MessageGroups.
+func (t *Table) Announce(to dest.Target, await func() (confirm func())) {
+	o := orderOf(to.Dest)
+	if k := o.keyOf(to.Message); k != noGroup && o.hasOwners && t.Runtime.Roaming {
+		o.announce(k, to.Message.Arrival, await)
+	}
+}
+
+// Now implements dest.MessageGroups.
+func (t *Table) Now() int64 { return (t.clock.offset + t.Runtime.Mono().Microseconds()) / 1000 }
+
+// Attached implements dest.MessageGroups.
+func (t *Table) Attached(d *dest.Destination, c *queue.Cursor) {
+	isOneGroup := c.Exclusive.On && t.Runtime.Roaming && d.LeasesGroups()
+	if orderOf(d) != nil || isOneGroup || (c.Network && t.dormant[d]) {
+		t.open(d).attached(c)
+	}
+}
+
+// Detached implements dest.MessageGroups.
+func (t *Table) Detached(d *dest.Destination, c *queue.Cursor) {
+	r, isRoute := c.Sub.(Route)
+	hadGroups := isRoute && r.Subscription().Groups != network.Buckets{}
+	if orderOf(d) != nil || (hadGroups && d.LeasesGroups()) {
+		t.open(d).detached(c)
+	}
+}
+
+// RouteChanged is called when the consumers behind a bridge's cursor have changed.
+func RouteChanged(d *dest.Destination, c *queue.Cursor) {
+	if o := orderOf(d); o != nil {
+		o.routeChanged(c)
+	}
+}
+
+// WithStamp returns the message that a bridge forwards for an entry.
+func WithStamp(d *dest.Destination, e *queue.Entry, m *message.Message) *message.Message {
+	if o := orderOf(d); o != nil && m.Arrival < network.FirstStamp {
+		m = m.Clone()
+		m.Arrival = o.PlaceOf(e).Stamp
+	}
+	return m
+}

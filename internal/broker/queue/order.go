@@ -1,0 +1,299 @@
+package queue
+
+import (
+	"cmp"
+	"iter"
+	"time"
+
+	"github.com/RaduBerinde/btreemap"
+
+	"hopwire/internal/domain/message"
+)
+
+// Order keeps the message groups of a queue in an order that it shares with other brokers. Package
+// network/groups implements it.
+//
+// If it refuses an entry with WakeAnswer or WakeEarlier, the cursor defers that entry and all that
+// have a later Place. The first of them is offered again in each dispatch. A wait therefore changes
+// neither the order of a producer's messages nor that of priorities.
+type Order interface {
+	// PlaceOf returns the place of an entry, which never changes.
+	PlaceOf(e *Entry) Place
+	// Decide is asked about a pending entry that the subscriber would take. It has no side effects.
+	Decide(c *Cursor, e *Entry) message.Decision
+	// Prefer returns the index of the bridge that is first offered an entry, or -1 for a consumer.
+	Prefer(ready []*Cursor, e *Entry) int
+
+	// Refused is called for a refusal with message.GroupElsewhere, unless the entry only follows
+	// another that is deferred.
+	Refused(c *Cursor, e *Entry)
+	// Taken is called before the entry becomes held.
+	Taken(c *Cursor, e *Entry)
+	// Removed is called while the entry still has its owner.
+	Removed(e *Entry)
+}
+
+// Place is the position of an entry in an Order.
+type Place struct {
+	Group uint64 // identifies its message group; 0 if it has none
+	Stamp int64  // lower is earlier
+	Seq   uint64
+}
+
+// Band returns the band of the entry's priority.
+func (p Place) Band() int { return message.BandOf(p.Seq) }
+
+// Compare orders places by priority and then by stamp, whatever their groups.
+func (p Place) Compare(other Place) int {
+	if band, otherBand := p.Band(), other.Band(); band != otherBand {
+		return band - otherBand
+	}
+	return cmp.Or(cmp.Compare(p.Stamp, other.Stamp), cmp.Compare(p.Seq, other.Seq))
+}
+
+// Lookahead is how many entries a cursor defers before it stops to wait for an answer. It goes on
+// without limit if it waits for an earlier entry, which may be anywhere in the queue.
+const Lookahead = 4096
+
+// deferred has the entries that a cursor has passed, but will take in the order of their places.
+type deferred struct {
+	places *btreemap.BTreeMap[Place, struct{}] // nil until it is needed
+	// wake is the trigger of the first entry's refusal. It is WakeNever until that has been offered.
+	wake message.Wake
+	// isStalled means that the first entry has been refused since the queue last gave one out.
+	isStalled bool
+	reader    reader
+}
+
+func (d *deferred) first() (p Place, has bool) {
+	if d.places != nil {
+		p, _, has = d.places.Min()
+	}
+	return p, has
+}
+
+func (d *deferred) has(p Place) bool { return d.places != nil && d.places.Has(p) }
+
+func (d *deferred) add(p Place) {
+	const degree = 16
+	if d.places == nil {
+		d.places = btreemap.New[Place, struct{}](degree, Place.Compare)
+	}
+	d.places.ReplaceOrInsert(p, struct{}{})
+}
+
+func (d *deferred) remove(p Place) {
+	first, has := d.first()
+	if !has {
+		return
+	}
+	d.places.Delete(p)
+	if first == p {
+		d.wake = message.WakeNever
+	}
+}
+
+// isFull reports whether the cursor takes no part in passes; see Lookahead.
+func (d *deferred) isFull() bool {
+	return d.places != nil && d.places.Len() >= Lookahead && d.wake != message.WakeEarlier
+}
+
+func isDeferral(v message.Decision) bool {
+	return v.Wake == message.WakeAnswer || v.Wake == message.WakeEarlier
+}
+
+// SetOrder gives the queue an Order, or says that its places have changed.
+func (q *Queue) SetOrder(o Order) {
+	q.order = o
+	for _, c := range q.cursors {
+		c.deferred = deferred{}
+		c.RescanFrom(0)
+	}
+}
+
+// Order returns the argument of SetOrder, or nil.
+func (q *Queue) Order() Order { return q.order }
+
+// RetryDeferred offers the deferred entries again.
+func (q *Queue) RetryDeferred() { q.wake() }
+
+// Deferred iterates over the places of the cursor's deferred entries, in order.
+func (c *Cursor) Deferred() iter.Seq[Place] {
+	return func(yield func(Place) bool) {
+		if places := c.deferred.places; places != nil {
+			places.AscendFunc(btreemap.Min[Place](), btreemap.Max[Place](),
+				func(p Place, _ struct{}) bool { return yield(p) })
+		}
+	}
+}
+
+// AwaitsAnswer reports whether the cursor's next entry waits only for other brokers to answer.
+func (c *Cursor) AwaitsAnswer() bool { return c.deferred.wake == message.WakeAnswer }
+
+// Defers reports whether the cursor has deferred an entry.
+func (c *Cursor) Defers(p Place) bool { return c.deferred.has(p) }
+
+// Holds reports whether the cursor's subscriber has taken or claimed a held entry.
+func (c *Cursor) Holds(e *Entry) bool { return e.Owner == any(c) || e.Owner == any(c.Sub) }
+
+// locate returns the location of a pending entry, which may be paged out.
+func (q *Queue) locate(seq uint64) location {
+	if q.bandAt(seq).lists[returned].get(seq) != nil {
+		return location{returned, seq}
+	}
+	return location{main, seq}
+}
+
+// HasPassed reports whether the cursor has refused a pending entry, and no retry is due.
+func (c *Cursor) HasPassed(seq uint64) bool {
+	at := c.queue.locate(seq)
+	return c.hasSeen(at) && !c.hasRetry(at)
+}
+
+// MayTakeLater reports whether the cursor may yet be offered a pending entry.
+func (c *Cursor) MayTakeLater(p Place) bool {
+	at := c.queue.locate(p.Seq)
+	return !c.HasPassed(p.Seq) || c.rewindKeys[at.list] <= p.Seq || c.timedRetries[at] != nil ||
+		c.deferred.has(p)
+}
+
+// OfferAgain offers a pending entry to the cursors that have passed it, and reports whether any
+// has.
+func (q *Queue) OfferAgain(p Place) (wasPassed bool) {
+	for _, c := range q.cursors {
+		if c.hasSeen(q.locate(p.Seq)) {
+			c.deferred.add(p)
+			wasPassed = true
+			q.wake()
+		}
+	}
+	return wasPassed
+}
+
+// decideOrder applies the Order to a pending entry that the cursor would take.
+func (q *Queue) decideOrder(c *Cursor, e *Entry) message.Decision {
+	v := q.order.Decide(c, e)
+	if first, has := c.deferred.first(); has && v.Outcome == message.Deliver &&
+		first.Compare(q.order.PlaceOf(e)) < 0 {
+		return message.Deferred(message.WakeEarlier)
+	}
+	return v
+}
+
+// refusedInOrder adds a refused entry to the deferred ones, or removes it.
+func (q *Queue) refusedInOrder(c *Cursor, e *Entry, v message.Decision) {
+	d := &c.deferred
+	p := q.order.PlaceOf(e)
+	if isDeferral(v) {
+		d.add(p)
+		if first, _ := d.first(); first != p {
+			return
+		}
+		d.wake = v.Wake
+		d.isStalled = true
+	} else if _, has := d.first(); has {
+		d.remove(p)
+		q.wake() // the first may have waited for this one
+	}
+	if v.Reason == message.GroupElsewhere {
+		q.order.Refused(c, e)
+	}
+}
+
+// undefer is called when an entry is no longer pending.
+func (q *Queue) undefer(e *Entry) {
+	for _, c := range q.cursors {
+		if _, has := c.deferred.first(); has {
+			c.deferred.remove(q.order.PlaceOf(e))
+			c.deferred.isStalled = false
+			q.wake()
+		}
+	}
+}
+
+// offerDeferred offers the deferred entries up to a band, the earliest first.
+func (q *Queue) offerDeferred(band int, now time.Duration, budget *Budget) {
+	for _, c := range q.ready {
+		c.deferred.isStalled = c.hasUnseen(0, band)
+	}
+	for !budget.Exhausted() && !q.paused {
+		c, p := q.nextDeferred()
+		if c == nil || p.Band() > band {
+			return
+		}
+		budget.countEntry()
+		switch e, isPending := q.PendingEntry(p.Seq); {
+		case !isPending:
+			c.deferred.remove(p)
+		case e == nil:
+			q.want(pageRequest{by: &c.deferred.reader, from: p.Seq})
+			c.deferred.isStalled = true
+		case !q.expired(e):
+			q.offerFirstDeferred(e, p, now)
+			budget.countEvaluations(1)
+		}
+	}
+}
+
+// nextDeferred returns the ready cursor with the earliest entry that is to be offered, or nil.
+func (q *Queue) nextDeferred() (next *Cursor, earliest Place) {
+	for _, c := range q.ready {
+		p, has := c.deferred.first()
+		if has && !c.deferred.isStalled && (next == nil || p.Compare(earliest) < 0) {
+			next = c
+			earliest = p
+		}
+	}
+	return next, earliest
+}
+
+// offerFirstDeferred is offerToReady for the cursors whose first deferred entry is e.
+func (q *Queue) offerFirstDeferred(e *Entry, p Place, now time.Duration) {
+	q.preferFewestGroups(e)
+	for i := 0; i < len(q.ready); i++ {
+		c := q.ready[i]
+		if first, _ := c.deferred.first(); first != p || c.deferred.isStalled {
+			continue
+		}
+		if q.offer(c, e, q.decide(c, e, now)) || q.paused || !c.ready {
+			return
+		}
+	}
+}
+
+// deferredIsDue is Cursor.HasPending for the first deferred entry.
+func (c *Cursor) deferredIsDue(now time.Duration) (found, pagedOut bool) {
+	p, has := c.deferred.first()
+	if !has {
+		return false, false
+	}
+	e, isPending := c.queue.PendingEntry(p.Seq)
+	if e == nil {
+		return false, isPending && c.deferred.wake != message.WakeEarlier
+	}
+	v := c.queue.decide(c, e, now)
+	return v.Outcome == message.Deliver || v.Wake == message.WakeAnswer, false
+}
+
+// firstDeferred returns the sequences of each cursor's first page of deferred entries, of up to the
+// given bytes together. They stay in memory, because they may take turns from several pages of the
+// store.
+func (q *Queue) firstDeferred(bytes int64) map[uint64]bool {
+	if q.order == nil {
+		return nil
+	}
+	first := map[uint64]bool{}
+	for _, c := range q.cursors {
+		entries, size := 0, int64(0)
+		for p := range c.Deferred() {
+			first[p.Seq] = true
+			if e, _ := q.PendingEntry(p.Seq); e != nil {
+				size += e.Message.Size()
+			}
+			if entries++; entries == PageEntries || size >= bytes/int64(len(q.cursors)) {
+				break
+			}
+		}
+	}
+	return first
+}
