@@ -22,6 +22,9 @@ type index struct {
 	lastForward stamp
 	// leftovers counts the places from before order.changedAt.
 	leftovers int
+	// awaited has the entries behind which a bridge has refused some that have no place; see
+	// isIndexed.
+	awaited map[uint64]bool
 	// scan is not nil while the stored messages are being entered.
 	scan *queue.Browser
 }
@@ -73,7 +76,7 @@ func (o *order) buildIndex() {
 		return a.Compare(b)
 	}
 	o.index = index{places: btreemap.New[queue.Place, struct{}](degree, byGroup),
-		scan: o.dest.Queue.Browse()}
+		awaited: map[uint64]bool{}, scan: o.dest.Queue.Browse()}
 	o.continueScan(o.scan)
 }
 
@@ -117,14 +120,14 @@ func (o *order) enterStored(e *queue.Entry) {
 	p, q := o.PlaceOf(e), o.dest.Queue
 	if p.Group != noGroup && o.isIndexed(e) && (q.IsPagedOut(e.Seq) || q.InMemory(e.Seq) != nil) {
 		o.t.clock.observe(p.Stamp)
-		o.enter(p)
+		o.enter(e, p)
 		if stateOf(e) == forwarded {
 			o.lastForward = max(o.lastForward, p.Stamp)
 		}
 	}
 }
 
-func (o *order) enter(p queue.Place) {
+func (o *order) enter(e *queue.Entry, p queue.Place) {
 	if _, _, had := o.places.ReplaceOrInsert(p, struct{}{}); had {
 		return
 	}
@@ -132,6 +135,9 @@ func (o *order) enter(p queue.Place) {
 		o.leftovers++
 	}
 	late := &o.lastLate[p.Band()]
+	if path := e.Message.BrokerPath; !o.hasOwners && len(path) > 0 && path[0] == o.self() {
+		*late = max(*late, p.Seq) // it has come back
+	}
 	for next := range o.after(p) {
 		if next.Seq < p.Seq {
 			*late = max(*late, p.Seq)
@@ -216,5 +222,13 @@ func (o *order) offerFirstAgain(gone queue.Place) {
 			o.dest.Queue.OfferAgain(p)
 			return
 		}
+	}
+}
+
+// endWaitFor is called when an entry is no longer pending.
+func (o *order) endWaitFor(p queue.Place) {
+	if o.awaited[p.Seq] {
+		clear(o.awaited)
+		o.dest.ConsumersChanged()
 	}
 }

@@ -177,7 +177,7 @@ func (o *order) added(e *queue.Entry) {
 		return
 	}
 	if o.isIndexed(e) {
-		o.enter(p)
+		o.enter(e, p)
 	}
 	// Its census runs while the subscribers work on the messages before it.
 	isDueSoon := !o.isCalm && len(q.Cursors()) > 0 && q.Pending() <= queue.Lookahead
@@ -214,10 +214,11 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 	if p.Group == noGroup {
 		return
 	}
+	o.endWaitFor(p)
 	if c.Network {
 		o.lastForward = max(o.lastForward, p.Stamp)
 		if !o.isIndexed(e) {
-			o.enter(p)
+			o.enter(e, p)
 		}
 	}
 	g := o.groups[p.Group]
@@ -267,6 +268,7 @@ func (o *order) Removed(e *queue.Entry) {
 	if p.Group == noGroup || !o.leave(p) {
 		return
 	}
+	o.endWaitFor(p)
 	g := o.groups[p.Group]
 	switch {
 	case stateOf(e) == forwarded:

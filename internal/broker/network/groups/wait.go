@@ -30,8 +30,9 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	if o.scan != nil {
 		return forCensus
 	}
+	choosesOwner := c.Network && !o.hasOwners && !o.isOutsider(c)
 	if o.isCalm || o.isOutsider(c) {
-		return o.waitInQueue(c, p, false)
+		return o.waitInQueue(c, p, choosesOwner)
 	}
 	g := o.groups[p.Group]
 	if g == nil {
@@ -49,7 +50,7 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	case isOwnedByOther:
 		return forOwner
 	case isOwner && c.Network:
-		return o.waitInQueue(c, p, false) // the owner's broker restores the order
+		return o.waitInQueue(c, p, choosesOwner) // the owner's broker restores the order
 	}
 
 	isFree := o.hasOwners && o.consumerOf(g) == nil && o.dest.Queue.ExclusiveOwner() == nil
@@ -62,7 +63,7 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	case isFree && owner == "" && !c.Network && !o.mayOpen(g, e, p):
 		return forEarlier
 	}
-	return o.waitInQueue(c, p, isFree && c.Network)
+	return o.waitInQueue(c, p, choosesOwner || (isFree && c.Network))
 }
 
 // Decide implements queue.Order.
@@ -78,6 +79,7 @@ func (o *order) Decide(c *queue.Cursor, e *queue.Entry) message.Decision {
 	}
 	g := o.groups[o.keyOf(e.Message)]
 	switch {
+	case !o.hasOwners:
 	case o.dest.Queue.ExclusiveOwner() != nil:
 		return message.RefusedUntilConsumersChange(message.ExclusiveOwned)
 	case g != nil && o.consumerOf(g) != nil && o.ownerOf(g, e) == o.self():
@@ -97,7 +99,11 @@ func (o *order) Refused(c *queue.Cursor, e *queue.Entry) {
 		o.subscriberOf(c).awaits = p.Group
 		o.askAgain()
 	case forOwner:
-		o.recheck(p.Group)
+		if o.hasOwners {
+			o.recheck(p.Group)
+		} else if earlier, has := o.predecessor(c, p); has {
+			o.awaited[earlier.Seq] = true
+		}
 	case noWait:
 	}
 }
@@ -169,25 +175,31 @@ func (o *order) mayMeet(s *sighting, e *queue.Entry) bool {
 // waitInQueue looks for an earlier message in this queue. With choosesOwner, the entry would decide
 // where its group goes, which is left to the first.
 func (o *order) waitInQueue(c *queue.Cursor, p queue.Place, choosesOwner bool) wait {
-	q := o.dest.Queue
 	if p.Seq > o.lastLate[p.Band()] && !choosesOwner {
 		return noWait // the subscriber has been offered all earlier ones
 	}
-	for earlier := range o.before(p) {
-		e, isPending := q.PendingEntry(earlier.Seq)
-		switch {
-		case !isPending:
-			if held := q.HeldEntry(earlier.Seq); held != nil && c.Holds(held) {
-				return noWait // those before it have had their turn
-			}
-		case !o.mayTake(c, e):
-		case !c.HasPassed(earlier.Seq):
-			return forEarlier
-		case choosesOwner && c.MayTakeLater(earlier):
-			return forOwner
-		case c.Defers(earlier):
-			return forEarlier
-		}
+	switch earlier, has := o.predecessor(c, p); {
+	case !has:
+		return noWait
+	case !c.HasPassed(earlier.Seq), c.Defers(earlier):
+		return forEarlier
+	case choosesOwner: // the bridge has left that message to another subscriber, for now
+		return forOwner
 	}
 	return noWait
+}
+
+// predecessor returns the last pending entry before a place that a subscriber may yet take.
+func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place, has bool) {
+	q := o.dest.Queue
+	for earlier = range o.before(p) {
+		e, isPending := q.PendingEntry(earlier.Seq)
+		if isPending && c.MayTakeLater(earlier) && o.mayTake(c, e) {
+			return earlier, true
+		}
+		if held := q.HeldEntry(earlier.Seq); held != nil && c.Holds(held) {
+			break // those before it have had their turn
+		}
+	}
+	return earlier, false
 }
