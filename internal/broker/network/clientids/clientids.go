@@ -105,6 +105,11 @@ func (t *Table) Claim(c *conn.Conn, info *message.ConnectionInfo, user string,
 	t.pending[key] = h
 	finish := func(bool) {
 		if h.rival != nil {
+			// The stamps may be wrong about which attempt of a failover client is its last. It survives a
+			// closed connection, but not a refusal.
+			if h.rival.ID == info.ID && info.FailoverReconnect {
+				c.Close("replaced by another connection of the same client")
+			}
 			done(t.errInUse(key, h.rival))
 		} else {
 			done(nil)
