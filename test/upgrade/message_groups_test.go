@@ -55,6 +55,56 @@ func TestARollingUpgradeOfATriangleLosesAndDoublesNoGroupedMessage(t *testing.T)
 	})
 }
 
+func TestAGroupKeepsItsOrderWhenItsConsumerLeavesABrokerOfAnotherVersion(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.roaming {
+			need.NotApplicable(t, "this release is older than 0.5.0")
+		}
+		brokers := startTriangle(t, r)
+		installThisTree(brokers[0])
+		brokers[0].Restart()
+		awaitTriangle(t, brokers)
+		moveGroup(t, "from-new", brokers[0], brokers[1])
+		moveGroup(t, "from-old", brokers[1], brokers[0])
+	})
+}
+
+// moveGroup leaves a group's first messages on one broker, and then consumes it on its producer's.
+func moveGroup(t *testing.T, name string, home, away *broker.Broker) {
+	const half = 3
+	queue := client.Queue(name)
+	ctx := deadline(t)
+	session, _ := connect(t, home.URL())
+	producer := must.Get(session.Producer(ctx, queue))(t)
+	sendFrom := func(first int) {
+		for i := range half {
+			m := client.NewText(strconv.Itoa(first + i))
+			m.GroupID = "customer"
+			must.OK(t, producer.Send(ctx, m))
+		}
+	}
+	awaitQueue := func(what string, is func(manage.Destination) bool) {
+		awaitStatus(t, home, what, func(s *manage.Status) bool {
+			return slices.ContainsFunc(s.Destinations, func(d manage.Destination) bool {
+				return d.Name == "queue://"+name && is(d)
+			})
+		})
+	}
+	other, leave := connect(t, away.URL())
+	must.Get(other.Consumer(ctx, queue))(t)
+	sendFrom(0)
+	awaitQueue("the forwards", func(d manage.Destination) bool { return d.Dequeued == half })
+	consumer := must.Get(session.Consumer(ctx, queue))(t)
+	leave()
+	awaitQueue("the route's end", func(d manage.Destination) bool { return d.Networks == 0 })
+	sendFrom(half)
+	for i := range 2 * half {
+		if got := must.Get(must.Get(consumer.Receive(ctx))(t).Text())(t); got != strconv.Itoa(i) {
+			t.Fatalf("%s: message %d is %s", name, i, got)
+		}
+	}
+}
+
 func startTriangle(t *testing.T, r release) (brokers []*broker.Broker) {
 	var connectors []broker.Connector
 	for _, name := range []string{"a", "b", "c"} {

@@ -109,6 +109,7 @@ func (c *Cursor) Ready() {
 		return
 	}
 	c.block = message.Decision{}
+	c.deferred.wake = message.WakeNever // its refusal may be out of date
 	loop.Stop(&c.gateTimer)
 	c.queue.insertReady(c)
 	c.queue.wake()

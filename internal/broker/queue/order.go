@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"hash/crc32"
 	"iter"
 	"time"
 
@@ -15,7 +16,8 @@ import (
 //
 // If it refuses an entry with WakeAnswer or WakeEarlier, the cursor defers that entry and all that
 // have a later Place. The first of them is offered again in each dispatch. A wait therefore changes
-// neither the order of a producer's messages nor that of priorities.
+// neither the order of a producer's messages nor that of priorities. Only a message without a group
+// may pass, if nothing from its connection is deferred.
 type Order interface {
 	// PlaceOf returns the place of an entry, which never changes.
 	PlaceOf(e *Entry) Place
@@ -55,9 +57,20 @@ func (p Place) Compare(other Place) int {
 // without limit if it waits for an earlier entry, which may be anywhere in the queue.
 const Lookahead = 4096
 
+// source is a hash of a message's connection, or 0 if that is not known.
+type source uint32
+
+func sourceOf(e *Entry) source {
+	if e == nil {
+		return 0
+	}
+	return source(crc32.ChecksumIEEE([]byte(e.Message.ID.Producer.Connection)))
+}
+
 // deferred has the entries that a cursor has passed, but will take in the order of their places.
 type deferred struct {
-	places *btreemap.BTreeMap[Place, struct{}] // nil until it is needed
+	places   *btreemap.BTreeMap[Place, source] // nil until it is needed
+	bySource map[source]int                    // counts them
 	// wake is the trigger of the first entry's refusal. It is WakeNever until that has been offered.
 	wake message.Wake
 	// isStalled means that the first entry has been refused since the queue last gave one out.
@@ -74,12 +87,16 @@ func (d *deferred) first() (p Place, has bool) {
 
 func (d *deferred) has(p Place) bool { return d.places != nil && d.places.Has(p) }
 
-func (d *deferred) add(p Place) {
+func (d *deferred) add(p Place, from source) {
 	const degree = 16
 	if d.places == nil {
-		d.places = btreemap.New[Place, struct{}](degree, Place.Compare)
+		d.places = btreemap.New[Place, source](degree, Place.Compare)
+		d.bySource = map[source]int{}
 	}
-	d.places.ReplaceOrInsert(p, struct{}{})
+	if !d.places.Has(p) {
+		d.places.ReplaceOrInsert(p, from)
+		d.bySource[from]++
+	}
 }
 
 func (d *deferred) remove(p Place) {
@@ -87,7 +104,11 @@ func (d *deferred) remove(p Place) {
 	if !has {
 		return
 	}
-	d.places.Delete(p)
+	if _, from, had := d.places.Delete(p); had {
+		if d.bySource[from]--; d.bySource[from] == 0 {
+			delete(d.bySource, from)
+		}
+	}
 	if first == p {
 		d.wake = message.WakeNever
 	}
@@ -122,7 +143,7 @@ func (c *Cursor) Deferred() iter.Seq[Place] {
 	return func(yield func(Place) bool) {
 		if places := c.deferred.places; places != nil {
 			places.AscendFunc(btreemap.Min[Place](), btreemap.Max[Place](),
-				func(p Place, _ struct{}) bool { return yield(p) })
+				func(p Place, _ source) bool { return yield(p) })
 		}
 	}
 }
@@ -162,7 +183,7 @@ func (c *Cursor) MayTakeLater(p Place) bool {
 func (q *Queue) OfferAgain(p Place) (wasPassed bool) {
 	for _, c := range q.cursors {
 		if c.hasSeen(q.locate(p.Seq)) {
-			c.deferred.add(p)
+			c.deferred.add(p, sourceOf(q.InMemory(p.Seq)))
 			wasPassed = true
 			q.wake()
 		}
@@ -173,8 +194,13 @@ func (q *Queue) OfferAgain(p Place) (wasPassed bool) {
 // decideOrder applies the Order to a pending entry that the cursor would take.
 func (q *Queue) decideOrder(c *Cursor, e *Entry) message.Decision {
 	v := q.order.Decide(c, e)
-	if first, has := c.deferred.first(); has && v.Outcome == message.Deliver &&
-		first.Compare(q.order.PlaceOf(e)) < 0 {
+	first, has := c.deferred.first()
+	if !has || v.Outcome != message.Deliver {
+		return v
+	}
+	p := q.order.PlaceOf(e)
+	isUnrelated := p.Group == 0 && p.Band() == first.Band() && c.deferred.bySource[sourceOf(e)] == 0
+	if first.Compare(p) < 0 && !isUnrelated {
 		return message.Deferred(message.WakeEarlier)
 	}
 	return v
@@ -185,7 +211,7 @@ func (q *Queue) refusedInOrder(c *Cursor, e *Entry, v message.Decision) {
 	d := &c.deferred
 	p := q.order.PlaceOf(e)
 	if isDeferral(v) {
-		d.add(p)
+		d.add(p, sourceOf(e))
 		if first, _ := d.first(); first != p {
 			return
 		}

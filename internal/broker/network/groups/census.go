@@ -198,9 +198,9 @@ func (o *order) end(c *census, a *answer) {
 	}
 	switch {
 	case o.dest.Gone:
-	case a.IsIncomplete: // the next census goes around the link that has failed
-		o.hasNews = o.hasNews || c.hasNews
-	case slices.ContainsFunc(a.Reports, func(r report) bool { return r.IsBusy }):
+	case a.IsIncomplete, slices.ContainsFunc(a.Reports, func(r report) bool { return r.IsBusy }):
+		// The next census goes around a link that has failed.
+		o.hasNews = o.hasNews || (c.hasNews && a.IsIncomplete)
 		o.t.Runtime.After(min(o.nextPause(), busyPause), goOn)
 		return
 	default:
@@ -226,6 +226,7 @@ func (o *order) apply(c *census, reports []report) {
 		for _, s := range r.Sightings {
 			s.Broker = r.Broker
 			s.heardAt = now
+			s.Oldest = s.Oldest[:min(len(s.Oldest), message.Bands)]
 			if isDeserted[s.Next] { // the messages will go on from there
 				s.Next = ""
 			}
@@ -241,6 +242,9 @@ func (o *order) apply(c *census, reports []report) {
 			o.update(k, g, c, found[k])
 		}
 	}
+	o.hasMetPeers = o.hasMetPeers || !slices.ContainsFunc(reports, func(r report) bool {
+		return r.HasLeftovers && r.Broker != o.self() && !o.exits[r.Broker] && !o.entrances[r.Broker]
+	})
 	o.endAnsweredLeases(c)
 	o.countWaits(c.askedAt, now-o.endedAt)
 	o.endedAt = now

@@ -18,9 +18,11 @@ const (
 	brokerBits = 9
 	// reserveMicros is how far the stored clock is ahead, and so how often it is written.
 	reserveMicros = int64(time.Second / time.Microsecond)
-	// maxLeadMicros is 100 years. A peer's clock that is further ahead is ignored, or it could
-	// overflow.
-	maxLeadMicros = 100 * 365 * 24 * 3600 * reserveMicros
+	// A stamp is ignored if it is further ahead of the time of day than maxLead, or it could overflow.
+	// One that any user may have sent must be within yearMicros of that, or maxStep of the clock.
+	yearMicros = 365 * 24 * 3600 * reserveMicros
+	maxLead    = 100 * yearMicros
+	maxStep    = 10 * reserveMicros
 
 	// MetaClock is the metadata record of the clock: its limit and its lead, as varints.
 	MetaClock = "groupClock"
@@ -48,9 +50,11 @@ func newClock(rt *core.Runtime, j *journal.Journal, stored []byte) clock {
 		offset: start - rt.Mono().Microseconds(), last: limit, limit: limit}
 }
 
+func (c *clock) micros() int64 { return c.offset + c.rt.Mono().Microseconds() }
+
 // next returns a stamp that is later than all that this broker has given or observed.
 func (c *clock) next() stamp {
-	c.last = max(c.last+1, c.offset+c.rt.Mono().Microseconds())
+	c.last = max(c.last+1, c.micros())
 	return c.stampOf(c.last)
 }
 
@@ -59,9 +63,11 @@ func (c *clock) stampOf(micros int64) stamp {
 }
 
 // observe advances the clock to another broker's stamp, and reports whether that is valid.
-func (c *clock) observe(s stamp) (valid bool) {
+func (c *clock) observe(s stamp, isTrusted bool) (valid bool) {
 	micros := (s - network.FirstStamp) >> brokerBits
-	if s < network.FirstStamp || micros > c.rt.Wall()*1000+maxLeadMicros {
+	lead := micros - c.rt.Wall()*1000
+	isNear := lead <= yearMicros || micros <= c.micros()+maxStep
+	if s < network.FirstStamp || lead > maxLead || (!isNear && !isTrusted) {
 		return false
 	}
 	c.last = max(c.last, micros)

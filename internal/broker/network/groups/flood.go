@@ -24,16 +24,17 @@ import (
 // the receiver's.
 
 const (
-	commandKind     = "groups"
-	maxCommandBytes = 64 << 20
+	commandKind      = "groups"
+	maxQuestionBytes = 1 << 20
+	maxAnswerBytes   = 64 << 20
 	// A neighbour that owes an answer is silent if there has been no sign of it for maxSilence. The
 	// answer itself may take any time, behind messages on a slow link.
 	maxSilence = 3 * time.Second
 	// checkPeriod is how often a broker checks that, and tells those who wait for it that it is at
 	// work.
 	checkPeriod = 500 * time.Millisecond
-	// maxVisits limits the censuses that are open for one queue.
-	maxVisits = 10_000
+	// maxVisits limits the censuses that are open for one queue, and the queues that have any.
+	maxVisits = 100_000
 )
 
 // command is the JSON of a command. Without an ID, it says that the sender takes part and is at
@@ -52,6 +53,7 @@ type question struct {
 	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
 	IsOneGroup bool               `json:"exclusive,omitempty"`
 	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
+	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
 	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
 }
 
@@ -110,8 +112,11 @@ func queueNamed(name string) message.Destination {
 // shares reports whether a link carries a queue, and its user has a right to it here.
 func (n *neighbour) shares(name string) bool {
 	d := queueNamed(name)
-	return n.takesPart && n.Terms.Permits(d) &&
-		((n.Forwards && n.Rights.Has(access.Read, d)) || (n.Receives && n.Rights.Has(access.Write, d)))
+	if !n.takesPart || !n.Terms.Permits(d) {
+		return false
+	}
+	// A false answer can hold up the queue, as any of its consumers could.
+	return n.Rights.Has(access.Read, d) || (n.Trusted && n.Receives && n.Rights.Has(access.Write, d))
 }
 
 func (t *Table) send(n *neighbour, x command) {
@@ -162,7 +167,11 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	if n == nil {
 		return true
 	}
-	text, valid := n.parts.Add(body, maxCommandBytes)
+	limit := maxQuestionBytes
+	if len(n.awaitedBy) > 0 || n.isSilent || n.Trusted {
+		limit = maxAnswerBytes
+	}
+	text, valid := n.parts.Add(body, limit)
 	if text == "" {
 		return valid
 	}
@@ -170,7 +179,7 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	if json.Unmarshal([]byte(text), &x) != nil {
 		return false
 	}
-	t.clock.observe(x.Clock)
+	t.clock.observe(x.Clock, n.Trusted)
 	if !n.takesPart || (n.isSilent && x.Answer != nil) { // earlier censuses have missed it
 		n.takesPart = true
 		n.isSilent = false
@@ -186,7 +195,7 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 		}
 	case x.Question != nil:
 		return t.onQuestion(n, &x)
-	case x.ID != 0 && n.shares(x.Queue):
+	case x.ID != 0 && n.shares(x.Queue) && t.Dests.Exists(queueNamed(x.Queue)):
 		t.visit(x.ID, x.Queue)
 	}
 	return true
@@ -198,7 +207,7 @@ func (t *Table) visit(id uint64, name string) *visit {
 	if i := slices.IndexFunc(open, func(v *visit) bool { return v.id == id }); i >= 0 {
 		return open[i]
 	}
-	if t.ended[id] || t.endedBefore[id] || len(open) >= maxVisits {
+	if t.ended[id] || t.endedBefore[id] || max(len(open), len(t.visits)) >= maxVisits {
 		return nil
 	}
 	return t.newVisit(id, name)
@@ -269,10 +278,16 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 	next := *v.question
 	next.Asked = slices.Clone(next.Asked)
 	d := t.Dests.Find(queueNamed(v.queue))
+	var o *order
+	if d != nil {
+		o = orderOf(d)
+	}
+	next.AsksAll = next.AsksAll || o == nil || !o.knowsItsPeers()
 	isHub := len(t.neighbours) > t.Channels.HubLinks()
 	for _, n := range t.neighbours {
 		switch {
 		case n == from, n.Peer == next.Asker, n.isSilent, !n.shares(v.queue):
+		case !next.AsksAll && !o.exits[n.Peer] && !o.entrances[n.Peer]:
 		case isHub && t.isSpared(n, d, v.queue):
 		case slices.Contains(v.question.Asked, n.Peer), t.hasBetterLink(n, v.queue):
 			t.send(n, command{ID: v.id, Queue: v.queue})

@@ -15,11 +15,15 @@ import (
 // index has the places of a queue's grouped messages, also of those that are only in the store. It
 // takes about 50 bytes for each.
 type index struct {
-	places *btreemap.BTreeMap[queue.Place, struct{}] // by group, priority and stamp
+	places *tree
+	// forwards has those that a bridge has taken. Some may have become pending again.
+	forwards *tree
 	// lastLate has, for each band, the last entry that has arrived after a later one of its group.
 	lastLate [message.Bands]uint64
-	// lastForward is the latest stamp that a bridge has taken.
-	lastForward stamp
+	// skips lets the searches of each group and band continue after a place, while the queue's Changes
+	// are skipsAt.
+	skips   map[queue.Place]map[search]queue.Place
+	skipsAt uint64
 	// leftovers counts the places from before order.changedAt.
 	leftovers int
 	// awaited has the entries behind which a bridge has refused some that have no place; see
@@ -28,6 +32,9 @@ type index struct {
 	// scan is not nil while the stored messages are being entered.
 	scan *queue.Browser
 }
+
+// tree has places by group, priority and stamp.
+type tree = btreemap.BTreeMap[queue.Place, struct{}]
 
 // scanSlice is how many entries in memory one event enters.
 const scanSlice = 10_000
@@ -76,7 +83,9 @@ func (o *order) buildIndex() {
 		return a.Compare(b)
 	}
 	o.index = index{places: btreemap.New[queue.Place, struct{}](degree, byGroup),
-		awaited: map[uint64]bool{}, scan: o.dest.Queue.Browse()}
+		forwards: btreemap.New[queue.Place, struct{}](degree, byGroup),
+		skips:    map[queue.Place]map[search]queue.Place{},
+		awaited:  map[uint64]bool{}, scan: o.dest.Queue.Browse()}
 	o.continueScan(o.scan)
 }
 
@@ -119,10 +128,10 @@ func (o *order) scanStored(view *queue.Browser, from, to uint64) {
 func (o *order) enterStored(e *queue.Entry) {
 	p, q := o.PlaceOf(e), o.dest.Queue
 	if p.Group != noGroup && o.isIndexed(e) && (q.IsPagedOut(e.Seq) || q.InMemory(e.Seq) != nil) {
-		o.t.clock.observe(p.Stamp)
+		o.t.clock.observe(p.Stamp, true)
 		o.enter(e, p)
 		if stateOf(e) == forwarded {
-			o.lastForward = max(o.lastForward, p.Stamp)
+			o.forwards.ReplaceOrInsert(p, struct{}{})
 		}
 	}
 }
@@ -134,11 +143,15 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 	if p.Stamp < o.changedAt {
 		o.leftovers++
 	}
+	o.rewindSkips(p)
 	late := &o.lastLate[p.Band()]
-	if path := e.Message.BrokerPath; !o.hasOwners && len(path) > 0 && path[0] == o.self() {
-		*late = max(*late, p.Seq) // it has come back
+	if path := e.Message.BrokerPath; !o.hasOwners && len(path) > 0 {
+		o.entrances[path[len(path)-1]] = true
+		if path[0] == o.self() { // it has come back
+			*late = max(*late, p.Seq)
+		}
 	}
-	for next := range o.after(p) {
+	for next := range after(o.places, p) {
 		if next.Seq < p.Seq {
 			*late = max(*late, p.Seq)
 		}
@@ -157,6 +170,7 @@ func (o *order) enter(e *queue.Entry, p queue.Place) {
 
 // leave removes the place of an entry that has left the queue, and reports whether it had one.
 func (o *order) leave(p queue.Place) (had bool) {
+	o.forwards.Delete(p)
 	if _, _, had = o.places.Delete(p); had && p.Stamp < o.changedAt {
 		o.leftovers--
 	}
@@ -175,9 +189,9 @@ func startOf(k key, band int) queue.Place {
 func areComparable(a, b queue.Place) bool { return a.Group == b.Group && a.Band() == b.Band() }
 
 // after iterates over the later places of p's group and band.
-func (o *order) after(p queue.Place) iter.Seq[queue.Place] {
+func after(places *tree, p queue.Place) iter.Seq[queue.Place] {
 	return func(yield func(queue.Place) bool) {
-		o.places.AscendFunc(btreemap.GT(p), btreemap.Max[queue.Place](),
+		places.AscendFunc(btreemap.GT(p), btreemap.Max[queue.Place](),
 			func(x queue.Place, _ struct{}) bool { return areComparable(p, x) && yield(x) })
 	}
 }
@@ -192,7 +206,7 @@ func (o *order) before(p queue.Place) iter.Seq[queue.Place] {
 
 func (o *order) hasEntries(k key) bool {
 	for band := range o.dest.Queue.Bands() {
-		for range o.after(startOf(k, band)) {
+		for range after(o.places, startOf(k, band)) {
 			return true
 		}
 	}
@@ -206,7 +220,7 @@ func (o *order) offerAgain(k key) {
 	}
 	q := o.dest.Queue
 	for band := range q.Bands() {
-		for p := range o.after(startOf(k, band)) {
+		for p := range after(o.places, startOf(k, band)) {
 			_, isPending := q.PendingEntry(p.Seq)
 			if isPending && !q.OfferAgain(p) && p.Seq > o.lastLate[band] {
 				break // the rest is even further back in the queue
@@ -217,7 +231,7 @@ func (o *order) offerAgain(k key) {
 
 // offerFirstAgain is offerAgain for the pending entry that follows a place.
 func (o *order) offerFirstAgain(gone queue.Place) {
-	for p := range o.after(gone) {
+	for p := range after(o.places, gone) {
 		if _, isPending := o.dest.Queue.PendingEntry(p.Seq); isPending {
 			o.dest.Queue.OfferAgain(p)
 			return

@@ -41,7 +41,8 @@ type order struct {
 	changedAt stamp
 	// isCalm, which is never set with hasOwners, means that no broker has a forwarded message from
 	// before changedAt. No message then needs a census.
-	isCalm bool
+	isCalm     bool
+	olderPeers int // counts the waits of Table.AwaitOlderPeer
 
 	subscribers
 	censuses
@@ -93,7 +94,8 @@ func (o *order) restart(isOneGroup bool) {
 	o.voidBefore = o.t.clock.next()
 	o.dest.Queue.SetOrder(o)
 	o.buildIndex()
-	o.noteChange()
+	o.hearChange()
+	o.hasNews = o.hasOwners
 }
 
 // keyOf returns the key of a message's group. Without owners, each broker's producers have their
@@ -151,6 +153,7 @@ func (o *order) groupOf(k key) *group {
 				delete(o.groups, other)
 			}
 		}
+		clear(o.skips)
 		o.sweepAt = 2 * len(o.groups)
 	}
 	g := &group{steadyFrom: o.t.clock.next()}
@@ -216,7 +219,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 	}
 	o.endWaitFor(p)
 	if c.Network {
-		o.lastForward = max(o.lastForward, p.Stamp)
+		o.forwards.ReplaceOrInsert(p, struct{}{})
 		if !o.isIndexed(e) {
 			o.enter(e, p)
 		}
@@ -239,8 +242,10 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 			o.offerAgain(p.Group)
 		}
 	}
-	if owner == "" {
+	if owner == "" && c.Network {
 		o.offerAgain(p.Group)
+	} else if owner == "" && o.hasOwners { // that consumer may not select the next
+		o.offerFirstAgain(p)
 	}
 }
 

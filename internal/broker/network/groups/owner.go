@@ -86,6 +86,10 @@ func DirectionOf(d *dest.Destination, s *network.Subscription, e *queue.Entry) D
 // propose returns a broker for a free group whose oldest message waits here, or "". Other brokers
 // can then send their messages ahead, and need not wait for a round trip for each group.
 func (o *order) propose(k key, e *queue.Entry) message.BrokerID {
+	hasCrossed := e != nil && len(e.Message.BrokerPath) > 0
+	if !hasCrossed && o.hasChoiceOfOneHop() {
+		return "" // the other messages could not follow if the group went elsewhere
+	}
 	if e != nil {
 		if to := network.Targets(e.Message); len(to) > 0 && o.mayGoTo(to[0], e) {
 			return to[0]
@@ -106,11 +110,19 @@ func (o *order) propose(k key, e *queue.Entry) message.BrokerID {
 	return candidates[k%key(len(candidates))]
 }
 
-// wouldSplit reports whether a bridge would take a group to another broker than the proposed one.
-// Over links with a TTL, the messages that have gone there may be unable to follow.
-func (o *order) wouldSplit(g *group, c *queue.Cursor, e *queue.Entry) bool {
-	return g.proposed != "" && c.Network && !subscriptionOf(c).Routed && !o.leadsTo(c, g.proposed) &&
-		o.mayGoTo(g.proposed, e)
+// hasChoiceOfOneHop reports whether the queue has consumers on several brokers, and a bridge that
+// lets a message cross only once.
+func (o *order) hasChoiceOfOneHop() bool {
+	bridges := o.dest.Bridges
+	return slices.ContainsFunc(bridges, func(b dest.Bridge) bool {
+		s := b.Subscription()
+		hasRival := len(o.dest.Consumers) > 0 || s.Peer != bridges[0].Subscription().Peer
+		return hasRival && isOneHop(s)
+	})
+}
+
+func isOneHop(s *network.Subscription) bool {
+	return !s.Routed && (s.Info.Filter == nil || s.Info.Filter.MessageTTL == 1)
 }
 
 // Prefer implements queue.Order. Each broker gets new groups in proportion to its consumers, for as
@@ -122,7 +134,7 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 	var chosen message.BrokerID
 	if to := network.Targets(e.Message); len(to) > 0 && !network.IsBeyond(to[0]) {
 		chosen = to[0]
-	} else if g := o.groups[o.keyOf(e.Message)]; g != nil && g.proposed != o.self() {
+	} else if g := o.groups[o.keyOf(e.Message)]; g != nil {
 		chosen = g.proposed
 	}
 	if chosen != "" {
@@ -187,5 +199,5 @@ func (o *order) isChosenByPeer(e *queue.Entry) bool {
 // hasTTL reports whether a bridge's messages name no target, so that the next broker chooses again.
 func hasTTL(b dest.Bridge) bool {
 	s := b.Subscription()
-	return !s.Routed && s.Info.Filter != nil && s.Info.Filter.MessageTTL != 1
+	return !s.Routed && !isOneHop(s)
 }

@@ -115,10 +115,9 @@ func (o *order) report(v *visit) report {
 	for _, k := range q.Groups {
 		s := v.departed[k]
 		s.Group = k
-		if q.Asker == o.self() {
-			o.sightForwards(&s, q.Asked)
-		} else {
-			o.sightAll(&s, q.Asked)
+		o.sightForwards(&s, q.Asked)
+		if q.Asker != o.self() {
+			o.sightOthers(&s)
 		}
 		if network.IsBeyond(s.Next) && q.Asker != o.self() {
 			s.Next = "" // the hub will choose
@@ -134,22 +133,20 @@ func (o *order) report(v *visit) report {
 func (o *order) sightForwards(s *sighting, asked []message.BrokerID) {
 	q := o.dest.Queue
 	for band := range q.Bands() {
-		left := q.HeldCount()
-		for p := range o.after(startOf(s.Group, band)) {
-			e := q.HeldEntry(p.Seq)
-			if e != nil && o.isUnderWay(e, asked) {
-				s.add(p)
-				s.Next = o.nextOf(s.Group, e)
-				break
-			}
-			if e != nil {
-				left--
-			}
-			if left == 0 || p.Stamp > o.lastForward {
+		for p := range after(o.forwards, startOf(s.Group, band)) {
+			if e := q.HeldEntry(p.Seq); e != nil && o.isUnderWay(e, asked) {
+				o.sight(s, p, e)
 				break
 			}
 		}
 	}
+}
+
+func (o *order) sight(s *sighting, p queue.Place, e *queue.Entry) {
+	if p.Stamp < s.first() {
+		s.Next = o.nextOf(p.Group, e)
+	}
+	s.add(p)
 }
 
 // isUnderWay reports whether a bridge has an entry, or will soon know whether it has arrived.
@@ -163,66 +160,26 @@ func (o *order) isUnderWay(e *queue.Entry, asked []message.BrokerID) bool {
 	})
 }
 
-// sightAll adds the messages that a consumer on another broker may have to wait for.
-func (o *order) sightAll(s *sighting, asked []message.BrokerID) {
-	q, g := o.dest.Queue, o.groups[s.Group]
-	consumer := o.consumerOf(g)
-	s.Holds = o.hasOwners && consumer != nil
-	if s.Holds && (consumer.Exclusive.On || consumer.Sub.(dest.Consumer).Info().Selector == "") {
-		o.sightForwards(s, asked) // the others stay
-		return
+// sightOthers adds the other messages that a consumer on another broker may have to wait for.
+func (o *order) sightOthers(s *sighting) {
+	var holder *queue.Cursor
+	if o.hasOwners {
+		holder = o.consumerOf(o.groups[s.Group])
 	}
+	s.Holds = holder != nil
+	if s.Holds && (holder.Exclusive.On || holder.Sub.(dest.Consumer).Info().Selector == "") {
+		return // they all stay
+	}
+	q := o.dest.Queue
 	for band := range q.Bands() {
-		for p := range o.after(startOf(s.Group, band)) {
-			e := q.InMemory(p.Seq)
-			if (e == nil && !q.IsPagedOut(p.Seq)) || !o.counts(s, p, e, asked) {
-				continue
-			}
-			if p.Stamp < s.first() {
-				s.Next = o.nextOf(s.Group, e)
-			}
-			s.add(p)
-			break
+		// With owners, a delivered message's consumer holds the group, or the group is closed.
+		x := search{start: startOf(s.Group, band), except: holder, withDelivered: !o.hasOwners}
+		p, found, passedAny := o.firstWanted(x)
+		s.HasUnwanted = s.HasUnwanted || passedAny
+		if found {
+			o.sight(s, p, q.InMemory(p.Seq))
 		}
 	}
-}
-
-// counts reports whether an entry belongs into a sighting. e is nil if it is paged out.
-func (o *order) counts(s *sighting, p queue.Place, e *queue.Entry, asked []message.BrokerID) bool {
-	switch stateOf(e) {
-	case forwarded:
-		return o.isUnderWay(e, asked)
-	case delivered:
-		return !o.hasOwners // else its consumer holds the group, or the group is closed
-	case queued:
-	}
-	if e != nil && e.Message.Expired(o.t.Runtime.Wall()) {
-		return false
-	}
-	if s.Holds && o.mayTake(o.consumerOf(o.groups[p.Group]), e) {
-		return false
-	}
-	isWanted := o.isWantedByAny(p, e)
-	s.HasUnwanted = s.HasUnwanted || !isWanted
-	return isWanted
-}
-
-// isWantedByAny reports whether a queued entry is likely to move on.
-func (o *order) isWantedByAny(p queue.Place, e *queue.Entry) bool {
-	q := o.dest.Queue
-	switch {
-	case q.Suspended():
-		return false
-	case len(q.Cursors()) == 0: // a route may be on its way
-		return o.t.Runtime.Mono()-max(o.t.linkChangedAt, o.routeEndedAt) < relinkTime
-	case slices.ContainsFunc(q.Cursors(), o.isClosing):
-		return true
-	case e != nil:
-		return o.anyInsiderMayTake(e)
-	}
-	return slices.ContainsFunc(q.Cursors(), func(c *queue.Cursor) bool {
-		return !o.isOutsider(c) && c.MayTakeLater(p)
-	})
 }
 
 // nextOf returns the broker whose consumers will probably get an entry, or "".
@@ -241,9 +198,8 @@ func (o *order) nextOf(k key, e *queue.Entry) message.BrokerID {
 		return owner
 	}
 	next := o.propose(k, e)
-	if o.hasOwners && o.groupOf(k).proposed != next {
+	if o.hasOwners && next != o.self() {
 		o.groupOf(k).proposed = next
-		o.offerAgain(k)
 	}
 	return next
 }
@@ -257,18 +213,4 @@ func carrierOf(e *queue.Entry) *network.Subscription {
 		return subscriptionOf(owner)
 	}
 	return nil
-}
-
-// oldestQueued returns the oldest stamp among a group's pending entries.
-func (o *order) oldestQueued(k key) stamp {
-	q, oldest := o.dest.Queue, never
-	for band := range q.Bands() {
-		for p := range o.after(startOf(k, band)) {
-			if e, isPending := q.PendingEntry(p.Seq); isPending && o.isWantedByAny(p, e) {
-				oldest = min(oldest, p.Stamp)
-				break
-			}
-		}
-	}
-	return oldest
 }

@@ -16,8 +16,6 @@ const (
 	relinkTime = 3 * time.Second
 	// maxOrderWait is how long an idle subscriber waits for an earlier message that does not move.
 	maxOrderWait = 20 * time.Second
-	// routeMemory is how long a broker without a route is remembered.
-	routeMemory = time.Hour
 )
 
 // Route is a bridge's subscription, which is the subscriber of each cursor with Network. Its cursor
@@ -39,8 +37,12 @@ type subscribers struct {
 	// summary is the route of a hub that stands for the brokers without their own, or nil.
 	summary *route
 	// exits are the peers to which the queue has had a route.
-	exits  map[message.BrokerID]bool
-	leases []*lease
+	exits map[message.BrokerID]bool
+	// entrances are those from which it has had a message of a group, if it has no owners.
+	entrances map[message.BrokerID]bool
+	// hasMetPeers means that a census has found no leftovers on any other broker.
+	hasMetPeers bool
+	leases      []*lease
 
 	consumerAddedAt stamp
 	routeEndedAt    time.Duration
@@ -69,7 +71,8 @@ type route struct {
 
 func newSubscribers() subscribers {
 	return subscribers{byCursor: map[*queue.Cursor]*subscriber{},
-		routes: map[message.BrokerID]*route{}, exits: map[message.BrokerID]bool{}}
+		routes: map[message.BrokerID]*route{}, exits: map[message.BrokerID]bool{},
+		entrances: map[message.BrokerID]bool{}}
 }
 
 func (o *order) subscriberOf(c *queue.Cursor) *subscriber { return o.byCursor[c] }
@@ -101,9 +104,11 @@ func (o *order) routeTo(id message.BrokerID) (r route) {
 func (o *order) noteBroker(id message.BrokerID) *route {
 	if o.routes[id] == nil {
 		now := o.t.Runtime.Mono()
-		maps.DeleteFunc(o.routes, func(_ message.BrokerID, r *route) bool {
-			return len(r.cursors) == 0 && now-r.missingSince > routeMemory
-		})
+		if len(o.routes)%minSweep == 0 {
+			maps.DeleteFunc(o.routes, func(_ message.BrokerID, r *route) bool {
+				return len(r.cursors) == 0
+			})
+		}
 		o.routes[id] = &route{missingSince: now}
 	}
 	return o.routes[id]
@@ -245,6 +250,22 @@ func (o *order) updateMode() {
 	if want := o.wantsOneGroup(); want != o.isOneGroup {
 		o.restart(want)
 	}
+}
+
+// knowsItsPeers reports whether a census can keep to the exits and entrances. Without owners, the
+// messages that matter have come from one broker, and so lie along such links.
+func (o *order) knowsItsPeers() bool {
+	if o.hasOwners || !o.hasMetPeers { // an earlier run may have had other peers
+		return false
+	}
+	for _, peers := range []map[message.BrokerID]bool{o.exits, o.entrances} {
+		for peer := range peers {
+			if !o.t.Channels.Has(peer) { // its messages may come another way
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // noteProgress is called when a subscriber takes a message.

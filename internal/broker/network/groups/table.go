@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/core"
@@ -93,7 +94,7 @@ func (t *Table) notice(d *dest.Destination, m *message.Message) *order {
 
 // Stamp implements dest.MessageGroups.
 func (t *Table) Stamp(d *dest.Destination, m *message.Message, isForward bool) {
-	if isForward && t.clock.observe(m.Arrival) {
+	if isForward && t.clock.observe(m.Arrival, false) {
 		t.stampsAll = true
 	} else {
 		m.Arrival = 0
@@ -131,7 +132,7 @@ func (t *Table) Announce(to dest.Target, await func() (confirm func())) {
 }
 
 // Now implements dest.MessageGroups.
-func (t *Table) Now() int64 { return (t.clock.offset + t.Runtime.Mono().Microseconds()) / 1000 }
+func (t *Table) Now() int64 { return t.clock.micros() / 1000 }
 
 // Attached implements dest.MessageGroups.
 func (t *Table) Attached(d *dest.Destination, c *queue.Cursor) {
@@ -164,4 +165,19 @@ func WithStamp(d *dest.Destination, e *queue.Entry, m *message.Message) *message
 		m.Arrival = o.PlaceOf(e).Stamp
 	}
 	return m
+}
+
+// AwaitOlderPeer keeps the groups of a queue without owners waiting for the messages that come back
+// from a peer, until release is called. It returns nil if a census can ask that peer.
+func (t *Table) AwaitOlderPeer(d *dest.Destination, peer message.BrokerID) (release func()) {
+	o := orderOf(d)
+	takesPart := func(n *neighbour) bool { return n.Peer == peer && n.takesPart }
+	if o == nil || o.hasOwners || slices.ContainsFunc(t.neighbours, takesPart) {
+		return nil
+	}
+	o.olderPeers++
+	return func() {
+		o.olderPeers--
+		d.ConsumersChanged()
+	}
 }

@@ -30,6 +30,9 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	if o.scan != nil {
 		return forCensus
 	}
+	if o.olderPeers > 0 && !message.Visited(e.Message.BrokerPath, o.self()) {
+		return forEarlier
+	}
 	choosesOwner := c.Network && !o.hasOwners && !o.isOutsider(c)
 	if o.isCalm || o.isOutsider(c) {
 		return o.waitInQueue(c, p, choosesOwner)
@@ -55,7 +58,7 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 
 	isFree := o.hasOwners && o.consumerOf(g) == nil && o.dest.Queue.ExclusiveOwner() == nil
 	switch {
-	case isFree && (o.isLeased(p.Group) || o.wouldSplit(g, c, e)):
+	case isFree && o.isLeased(p.Group):
 		return forOwner
 	case o.hasGivenUp(c, g):
 	case isFree && o.awaitsRelink(), o.hasEarlierElsewhere(g, e, p):
@@ -114,7 +117,10 @@ func (o *order) needsCensus(g *group, e *queue.Entry, owner message.BrokerID) bo
 		return true
 	}
 	if owner != "" && owner != o.self() {
-		hasBounced := message.Visited(e.Message.BrokerPath, owner) && g.began < e.Arrived
+		// If the entry has been there or here before, another broker disagrees.
+		path := e.Message.BrokerPath
+		wasSentAway := message.Visited(path, owner) || message.Visited(path, o.self())
+		hasBounced := wasSentAway && g.began < e.Arrived
 		if hasBounced || g.askedAt < o.routeTo(owner).movedAt {
 			return true
 		}
@@ -192,7 +198,11 @@ func (o *order) waitInQueue(c *queue.Cursor, p queue.Place, choosesOwner bool) w
 // predecessor returns the last pending entry before a place that a subscriber may yet take.
 func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place, has bool) {
 	q := o.dest.Queue
+	passed := 0
 	for earlier = range o.before(p) {
+		if passed++; passed == minSkip && !o.isOutsider(c) && o.oldestQueued(p.Group) > earlier.Stamp {
+			break
+		}
 		e, isPending := q.PendingEntry(earlier.Seq)
 		if isPending && c.MayTakeLater(earlier) && o.mayTake(c, e) {
 			return earlier, true

@@ -81,6 +81,8 @@ type creditPool struct {
 	offer   *offerState // nil unless forwarded messages wait for an offer
 	idle    int32       // consumers that were idle at the last sweep, and have got nothing since
 	charged int32       // counts all messages, and may wrap around
+
+	lastGrouped *message.MessageID // the last message of a group, or nil; see older_groups.go
 }
 
 // poolMember is a subscription's cursor in the queue of a pool.
@@ -148,6 +150,7 @@ func (p *Peering) endPool(s *creditPool) {
 	if !s.via.Sink.(network.Balancer).Linked() { // the link has ended, and not the consumers
 		return
 	}
+	s.awaitOlderPeer()
 	st.churns = st.churns || s.trial
 	if st.former == nil {
 		st.former = map[message.BrokerID]*network.Subscription{}
@@ -206,6 +209,9 @@ func (s *creditPool) Admit() message.Decision {
 // Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
 // the broker that chose the target has already used its own credit for it.
 func (s *creditPool) Charge(e *queue.Entry) (more bool) {
+	if e.Message.GroupID != "" {
+		s.noteGrouped(e.Message)
+	}
 	if to := network.Targets(e.Message); len(to) == 0 || to[0] == s.p.beyond {
 		s.charge(e)
 	}

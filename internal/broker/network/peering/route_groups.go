@@ -95,20 +95,6 @@ func (n *subscription) isDetour(k *candidate) bool {
 	return s != nil && !n.sub.Routed && s.via.Peer != n.sub.Peer && k.mayTakeRoute(s.via)
 }
 
-// stillHas answers a peer before 0.6.0, which holds a group back until its last message has left
-// the broker of a closed consumer.
-func (p *Peering) stillHas(d *dest.Destination, id string) (has bool) {
-	is := func(e *queue.Entry) bool { return e.Message.GroupID != "" && e.Message.ID.String() == id }
-	d.Queue.EachHeld(func(e *queue.Entry) { has = has || (!e.InDoubt() && is(e)) })
-	if p.consumers.ClosedWithin(d, formerTime) {
-		d.Queue.EachPending(func(e *queue.Entry) bool {
-			has = has || is(e)
-			return !has
-		})
-	}
-	return has
-}
-
 // mayGetGroup reports whether the subscription's consumers may ask for a forwarded message of a
 // group. All its later messages follow, so a backlog does not go to and fro each time that it
 // closes.

@@ -1,0 +1,98 @@
+package groups
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/queue"
+)
+
+// This file finds the oldest message of a group that is likely to move on. A message that no
+// consumer wants must keep no other waiting, and there may be any number of them.
+
+// minSkip is the number of unwanted entries from which a search remembers that it has passed them.
+const minSkip = 16
+
+// search describes the entries to look for, in one group and band.
+type search struct {
+	start         queue.Place
+	except        *queue.Cursor // if not nil, a consumer whose messages do not count
+	withDelivered bool
+}
+
+// firstWanted returns the first entry of a search, and whether it has passed an unwanted one.
+func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool) {
+	q := o.dest.Queue
+	// A route may be on its way.
+	expectsRoute := o.t.Runtime.Mono()-max(o.t.linkChangedAt, o.routeEndedAt) < relinkTime
+	if q.Suspended() || (len(q.Cursors()) == 0 && !expectsRoute) {
+		return first, false, o.hasEntries(x.start.Group)
+	}
+	if o.skipsAt != q.Changes() {
+		o.skipsAt = q.Changes()
+		clear(o.skips)
+	}
+	from, passedAny := o.skips[x.start][x]
+	if !passedAny {
+		from = x.start
+	}
+	passed, maySkip := 0, true
+	for p := range after(o.places, from) {
+		e := q.InMemory(p.Seq)
+		switch state := stateOf(e); {
+		case state == delivered && x.withDelivered, state == queued && o.isWantedIn(x, p, e):
+			return p, true, passedAny
+		case state != queued: // it may become pending again
+			maySkip = maySkip && state == delivered && x.except != nil
+			continue
+		}
+		passedAny = true
+		if passed++; maySkip && passed%minSkip == 0 {
+			o.addSkip(x, p)
+		}
+	}
+	return first, false, passedAny
+}
+
+func (o *order) addSkip(x search, to queue.Place) {
+	if o.skips[x.start] == nil {
+		o.skips[x.start] = map[search]queue.Place{}
+	}
+	o.skips[x.start][x] = to
+}
+
+// rewindSkips is called for each new place.
+func (o *order) rewindSkips(p queue.Place) {
+	skips := o.skips[startOf(p.Group, p.Band())]
+	for x, to := range skips {
+		if p.Stamp <= to.Stamp {
+			skips[x] = queue.Place{Group: p.Group, Stamp: p.Stamp - 1, Seq: p.Seq}
+		}
+	}
+}
+
+// isWantedIn reports whether a queued entry counts. e is nil if it is not in memory.
+func (o *order) isWantedIn(x search, p queue.Place, e *queue.Entry) bool {
+	q := o.dest.Queue
+	switch {
+	case e == nil && !q.IsPagedOut(p.Seq), e != nil && e.Message.Expired(o.t.Runtime.Wall()):
+		return false
+	case x.except != nil && o.mayTake(x.except, e):
+		return false
+	case len(q.Cursors()) == 0, e != nil && o.anyInsiderMayTake(e):
+		return true
+	}
+	return slices.ContainsFunc(q.Cursors(), func(c *queue.Cursor) bool {
+		return o.isClosing(c) || (e == nil && !o.isOutsider(c) && c.MayTakeLater(p))
+	})
+}
+
+// oldestQueued returns the oldest stamp among a group's wanted entries.
+func (o *order) oldestQueued(k key) stamp {
+	oldest := never
+	for band := range o.dest.Queue.Bands() {
+		if p, found, _ := o.firstWanted(search{start: startOf(k, band)}); found {
+			oldest = min(oldest, p.Stamp)
+		}
+	}
+	return oldest
+}

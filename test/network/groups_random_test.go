@@ -1,0 +1,200 @@
+package network
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/internal/sim"
+	"hopwire/internal/sim/script"
+)
+
+const (
+	churnSeeds = 100
+	churnSteps = 12
+)
+
+// churnSeedRange returns the seeds to play. HOPWIRE_SEEDS is a count or a range.
+func churnSeedRange(t *testing.T) (from, to uint64) {
+	text := os.Getenv("HOPWIRE_SEEDS")
+	if text == "" {
+		return 1, churnSeeds
+	}
+	if !strings.Contains(text, "-") {
+		text = "1-" + text
+	}
+	if _, err := fmt.Sscanf(text, "%d-%d", &from, &to); err != nil {
+		t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
+	}
+	return from, to
+}
+
+// churn writes a script without faults, in which a pool sends while consumers come and go.
+type churn struct {
+	random      *rand.Rand
+	isExclusive bool // all consumers are, so the whole queue is one group
+
+	lines     []string
+	brokers   []string
+	open      []string // consumers
+	consumers int      // including the closed ones
+}
+
+func newChurn(seed uint64) *churn {
+	c := &churn{random: rand.New(rand.NewPCG(seed, 0))}
+	c.isExclusive = c.random.IntN(3) == 0
+	c.add("world seed=%d", seed)
+	c.addNetwork()
+	c.addConsumer()
+	c.add("run 5s")
+	for range churnSteps {
+		c.addStep()
+	}
+	if len(c.open) == 0 {
+		c.addConsumer()
+	}
+	c.add("run 60s")
+	return c
+}
+
+func (c *churn) add(format string, args ...any) {
+	c.lines = append(c.lines, fmt.Sprintf(format, args...))
+}
+
+func (c *churn) pick(from ...string) string { return from[c.random.IntN(len(from))] }
+
+func (c *churn) addNetwork() {
+	c.brokers = []string{"a", "b", "c", "d"}[:2+c.random.IntN(3)]
+	shape := c.pick("mesh", "line", "ring", "hub")
+	brokerOptions := ""
+	if shape == "hub" {
+		brokerOptions = c.pick("", " hubLinks=2")
+	}
+	for _, name := range c.brokers {
+		c.add("broker %s roamingClients=true%s", name, brokerOptions)
+	}
+	options := c.pick("", "", " conduit=false", " decrease=true")
+	if c.isExclusive && options == " decrease=true" { // each broker would prefer its own consumer
+		options = ""
+	}
+	if shape == "mesh" { // elsewhere, one hop would not reach every consumer
+		// A messageTTL would strand the messages that a closed consumer leaves behind.
+		options += c.pick("", " consumerTTL=1 messageTTL=-1")
+	}
+	for j, to := range c.brokers {
+		for i, from := range c.brokers[:j] {
+			if areLinked(shape, i, j, len(c.brokers)) {
+				c.addLink(from, to, options)
+			}
+		}
+	}
+	c.add("run 5s")
+}
+
+// areLinked reports whether a shape of n brokers has a link between the brokers i < j.
+func areLinked(shape string, i, j, n int) bool {
+	switch shape {
+	case "line":
+		return j == i+1
+	case "ring":
+		return j == i+1 || j-i == n-1
+	case "hub":
+		return i == 0
+	}
+	return true
+}
+
+func (c *churn) addLink(from, to, options string) {
+	if c.random.IntN(3) == 0 {
+		c.add("link %s->%s%s", from, to, options)
+		c.add("link %s->%s%s", to, from, options)
+	} else {
+		c.add("link %s=%s%s", to, from, options)
+	}
+	c.add("delay %s-%s by=%s", from, to, c.pick("1ms", "5ms", "20ms", "50ms"))
+}
+
+func (c *churn) addConsumer() {
+	name := fmt.Sprint("C", c.consumers)
+	c.consumers++
+	c.open = append(c.open, name)
+	options := c.pick("", " prefetch=1", " prefetch=5", " poll=20ms") +
+		c.pick("", " work=20ms", " work=200ms")
+	if c.isExclusive {
+		options += " exclusive"
+	}
+	c.add("sub %s Q as %s%s", c.pick(c.brokers...), name, options)
+}
+
+func (c *churn) addStep() {
+	if len(c.open) > 0 && c.random.IntN(2) == 0 {
+		i := c.random.IntN(len(c.open))
+		c.add("close %s", c.open[i])
+		c.open = slices.Delete(c.open, i, i+1)
+	}
+	if c.random.IntN(2) == 0 {
+		c.addConsumer()
+	}
+	var through []string
+	for range 1 + c.random.IntN(3) {
+		through = append(through, c.pick(c.brokers...))
+	}
+	options := c.pick(" groups=1", " groups=4", " fresh=3")
+	if c.isExclusive {
+		options = c.pick("", options)
+	}
+	options += c.pick("", "", " commit=3")
+	c.add("pool %s Q n=%d%s", strings.Join(through, ","), 1+c.random.IntN(15), options)
+}
+
+// check plays the script, and returns the first broken rule.
+func (c *churn) check() error {
+	s := script.New(script.Options{})
+	if _, err := s.Play(c.lines[0]); err != nil { // it creates the world
+		return err
+	}
+	ledger := s.World().Ledger()
+	turns := map[*sim.Delivery]int{} // several deliveries may have the same time
+	ledger.OnDeliver(func(d *sim.Delivery) { turns[d] = len(turns) })
+	if _, err := s.Play(strings.Join(c.lines[1:], "\n")); err != nil {
+		return err
+	}
+	previous := map[string]int{} // by group
+	for n, h := range ledger.Order {
+		if len(h.Deliveries) == 0 {
+			return fmt.Errorf("m%d has not arrived", n)
+		}
+		group := h.Group
+		if c.isExclusive {
+			group = ""
+		}
+		if before, ok := previous[group]; ok {
+			earlier := ledger.Order[before].Deliveries[0]
+			if later := h.Deliveries[0]; turns[later] < turns[earlier] {
+				return fmt.Errorf("%s got m%d at %v, before %s got m%d at %v",
+					later.Application, n, later.At, earlier.Application, before, earlier.At)
+			}
+		}
+		previous[group] = n
+	}
+	if notes := s.World().Notes(); len(notes) > 0 {
+		return fmt.Errorf("the world notes: %v", notes)
+	}
+	return nil
+}
+
+func TestGroupsKeepAPoolsOrderWhileConsumersComeAndGo(t *testing.T) {
+	from, to := churnSeedRange(t)
+	for seed := from; seed <= to; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			c := newChurn(seed)
+			if err := c.check(); err != nil {
+				t.Errorf("%v, in this script:\n%s", err, strings.Join(c.lines, "\n"))
+			}
+		})
+	}
+}
