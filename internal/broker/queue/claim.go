@@ -94,10 +94,14 @@ func (c *Cursor) mustClaim(e *Entry) bool {
 	return !e.Durable || c.UsesMark && !c.link.marks.Covers(e.Seq)
 }
 
-// wouldOvertake reports whether an entry that is not stored would cross the bridge before a claimed
-// one. It is then claimed too, and follows as soon as that has left.
+// wouldOvertake reports whether an entry would cross the bridge before an earlier one that is
+// claimed. It is then claimed too, and follows as soon as that has left. A durable entry can, if
+// the claims wait for the mark of another priority.
 func (c *Cursor) wouldOvertake(e *Entry) bool {
-	return c.Network && !e.Stored && len(c.link.claims) > 0
+	return c.Network && slices.ContainsFunc(c.link.claims, func(x claim) bool {
+		isSameBand := message.BandOf(x.entry.Seq) == message.BandOf(e.Seq)
+		return !e.Stored || (isSameBand && x.entry.Seq < e.Seq)
+	})
 }
 
 // claim reserves an entry for the cursor and reports whether capacity is left.
