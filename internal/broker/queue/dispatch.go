@@ -73,7 +73,8 @@ func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 	}
 	for l := int8(returned); l < listCount && !budget.Exhausted() && !q.paused; l++ {
 		if l == main && q.order != nil {
-			if q.offerDeferred(b, now, budget); q.paused {
+			q.offerDeferred(b, now, budget)
+			if q.paused {
 				return
 			}
 		}
@@ -222,7 +223,8 @@ func (c *Cursor) admitsRedelivery(e *Entry) bool {
 func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
 	q.host.Refused(c, e, v.Reason)
 	if q.order != nil {
-		if q.refusedInOrder(c, e, v); isDeferral(v) {
+		q.refusedInOrder(c, e, v)
+		if isDeferral(v) {
 			return
 		}
 	}

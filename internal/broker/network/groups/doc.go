@@ -47,7 +47,7 @@
 // # Files
 //
 //	order.go        the state of a queue and its groups
-//	index.go        its messages, by group and stamp
+//	index.go        its messages, by group and stamp; search.go finds the oldest that matters
 //	subscribers.go  its consumers and routes; lease.go has those that are away
 //	owner.go        who has a group, and who gets the next
 //	census.go       when to ask, and what to keep; report.go answers, and flood.go carries both

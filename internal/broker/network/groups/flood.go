@@ -1,18 +1,15 @@
 package groups
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
 	"hopwire/internal/base/loop"
-	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
-	"hopwire/internal/domain/network"
 )
 
 // This file carries a census to all brokers that share its queue, and their reports back.
@@ -24,9 +21,6 @@ import (
 // the receiver's.
 
 const (
-	commandKind      = "groups"
-	maxQuestionBytes = 1 << 20
-	maxAnswerBytes   = 64 << 20
 	// A neighbour that owes an answer is silent if there has been no sign of it for maxSilence. The
 	// answer itself may take any time, behind messages on a slow link.
 	maxSilence = 3 * time.Second
@@ -37,32 +31,6 @@ const (
 	maxVisits = 100_000
 )
 
-// command is the JSON of a command. Without an ID, it says that the sender takes part and is at
-// work. With neither a question nor an answer, it is a marker.
-type command struct {
-	Clock    stamp     `json:"clock"`
-	ID       uint64    `json:"id,omitempty"`
-	Queue    string    `json:"queue,omitempty"`
-	Question *question `json:"question,omitempty"`
-	Answer   *answer   `json:"answer,omitempty"`
-}
-
-type question struct {
-	Asker      message.BrokerID   `json:"asker"`
-	Groups     []key              `json:"groups"`
-	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
-	IsOneGroup bool               `json:"exclusive,omitempty"`
-	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
-	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
-	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
-}
-
-type answer struct {
-	Reports []report `json:"reports,omitempty"`
-	// IsIncomplete means that a link has closed or fallen silent during the census.
-	IsIncomplete bool `json:"incomplete,omitempty"`
-}
-
 // flood is the part of a Table for the censuses of all brokers.
 type flood struct {
 	neighbours []*neighbour
@@ -71,18 +39,6 @@ type flood struct {
 	// ended has the IDs of recent censuses, in two generations.
 	ended, endedBefore map[uint64]bool
 	rotatedAt          time.Duration
-}
-
-type neighbour struct {
-	*channels.Link
-	parts     channels.Parts
-	takesPart bool
-	// isSilent means that an answer is overdue. It is not asked again before it has sent something.
-	isSilent  bool
-	awaitedBy []*visit
-	// lastSign is when it last answered, or its traffic was seen to have grown.
-	lastSign time.Duration
-	traffic  uint64
 }
 
 // visit is a census on one broker, from its first command until that broker answers.
@@ -105,100 +61,12 @@ func newFlood() flood {
 		ended: map[uint64]bool{}}
 }
 
-func queueNamed(name string) message.Destination {
-	return message.Destination{Kind: message.Queue, Name: name}
-}
-
-// shares reports whether a link carries a queue, and its user has a right to it here.
-func (n *neighbour) shares(name string) bool {
-	d := queueNamed(name)
-	if !n.takesPart || !n.Terms.Permits(d) {
-		return false
-	}
-	// A false answer can hold up the queue, as any of its consumers could.
-	return n.Rights.Has(access.Read, d) || (n.Trusted && n.Receives && n.Rights.Has(access.Write, d))
-}
-
-func (t *Table) send(n *neighbour, x command) {
-	x.Clock = t.clock.next()
-	text, _ := json.Marshal(x) // it cannot fail
-	n.SendInParts(commandKind, string(text))
-}
-
-// SendClock is for a spoke that has a new queue, and has missed its censuses.
-func (t *Table) SendClock(l *channels.Link) {
-	if n := t.byLink[l]; n != nil && t.Runtime.Roaming {
-		t.send(n, command{})
-	}
-}
-
-func (t *Table) linkOpened(l *channels.Link) {
-	t.linkChangedAt = t.Runtime.Mono()
-	if l.Level < network.RoamingLevel {
-		return
-	}
-	n := &neighbour{Link: l}
-	t.neighbours = append(t.neighbours, n)
-	t.byLink[l] = n
-	t.send(n, command{})
-}
-
-func (t *Table) linkClosed(l *channels.Link) {
-	t.linkChangedAt = t.Runtime.Mono()
-	n := t.byLink[l]
-	if n == nil {
-		return
-	}
-	delete(t.byLink, l)
-	lists.Remove(&t.neighbours, n)
-	t.Runtime.Soon(func() { t.giveUp(n) })
-}
-
 // giveUp ends all waits for a neighbour.
 func (t *Table) giveUp(n *neighbour) {
 	n.isSilent = true
 	for len(n.awaitedBy) > 0 {
 		t.collect(n.awaitedBy[0], n, &answer{IsIncomplete: true})
 	}
-}
-
-func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
-	n := t.byLink[l]
-	if n == nil {
-		return true
-	}
-	limit := maxQuestionBytes
-	if len(n.awaitedBy) > 0 || n.isSilent || n.Trusted {
-		limit = maxAnswerBytes
-	}
-	text, valid := n.parts.Add(body, limit)
-	if text == "" {
-		return valid
-	}
-	var x command
-	if json.Unmarshal([]byte(text), &x) != nil {
-		return false
-	}
-	t.clock.observe(x.Clock, n.Trusted)
-	if !n.takesPart || (n.isSilent && x.Answer != nil) { // earlier censuses have missed it
-		n.takesPart = true
-		n.isSilent = false
-		t.linkOpenedAt = t.clock.next()
-	}
-	if x.ID == 0 || x.Answer != nil {
-		n.lastSign = t.Runtime.Mono()
-	}
-	switch {
-	case x.Answer != nil:
-		if i := slices.IndexFunc(n.awaitedBy, func(v *visit) bool { return v.id == x.ID }); i >= 0 {
-			t.collect(n.awaitedBy[i], n, x.Answer)
-		}
-	case x.Question != nil:
-		return t.onQuestion(n, &x)
-	case x.ID != 0 && n.shares(x.Queue) && t.Dests.Exists(queueNamed(x.Queue)):
-		t.visit(x.ID, x.Queue)
-	}
-	return true
 }
 
 // visit returns the state of a census, or nil if this broker has answered it.

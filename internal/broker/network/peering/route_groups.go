@@ -63,7 +63,7 @@ func (k *candidate) mayReturn(s *network.Subscription) bool {
 func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	path := e.Message.BrokerPath
-	mayCircle := n.wasTurnedBack(e.Message) || message.Visits(path, n.sub.Peer) >= maxGroupMoves
+	mayCircle := message.Visits(path, n.sub.Peer) >= maxGroupMoves
 	isAwaited := !mayCircle || n.isAwaited(d, e, now)
 	k := n.p.groupCandidate(d, e, now)
 	k.awaited = isAwaited
@@ -78,14 +78,6 @@ func (n *subscription) decideToOwner(d *dest.Destination, e *queue.Entry,
 		return message.RefusedUntilConsumersChange(message.RemoteSilent)
 	}
 	return n.untilAwaited(d, e, now, v)
-}
-
-// wasTurnedBack reports whether the peer has returned a message instead of passing it on to the
-// subscription's consumers. Its route to them may be ending, and would return the message again.
-func (n *subscription) wasTurnedBack(m *message.Message) bool {
-	hops := len(m.BrokerPath)
-	return hops >= 2 && m.BrokerPath[hops-1] == n.sub.Peer && m.BrokerPath[hops-2] == n.p.rt.ID &&
-		n.sub.ConsumersBroker() != n.sub.Peer
 }
 
 // isDetour reports whether a shorter path to the same consumers takes the message. Only links with

@@ -1,0 +1,147 @@
+package groups
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file has the commands between neighbours; see docs/reference/bridge-protocol.md.
+
+const (
+	commandKind      = "groups"
+	maxQuestionBytes = 1 << 20
+	maxAnswerBytes   = 64 << 20
+)
+
+// command is the JSON of a command. Without an ID, it says that the sender takes part and is at
+// work. With neither a question nor an answer, it is a marker.
+type command struct {
+	Clock    stamp     `json:"clock"`
+	ID       uint64    `json:"id,omitempty"`
+	Queue    string    `json:"queue,omitempty"`
+	Question *question `json:"question,omitempty"`
+	Answer   *answer   `json:"answer,omitempty"`
+}
+
+type question struct {
+	Asker      message.BrokerID   `json:"asker"`
+	Groups     []key              `json:"groups"`
+	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
+	IsOneGroup bool               `json:"exclusive,omitempty"`
+	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
+	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
+	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
+}
+
+type answer struct {
+	Reports []report `json:"reports,omitempty"`
+	// IsIncomplete means that a link has closed or fallen silent during the census.
+	IsIncomplete bool `json:"incomplete,omitempty"`
+}
+
+type neighbour struct {
+	*channels.Link
+	parts     channels.Parts
+	takesPart bool
+	// isSilent means that an answer is overdue. It is not asked again before it has sent something.
+	isSilent  bool
+	awaitedBy []*visit
+	// lastSign is when it last answered, or its traffic was seen to have grown.
+	lastSign time.Duration
+	traffic  uint64
+}
+
+func queueNamed(name string) message.Destination {
+	return message.Destination{Kind: message.Queue, Name: name}
+}
+
+// shares reports whether a link carries a queue, and its user has a right to it here.
+func (n *neighbour) shares(name string) bool {
+	d := queueNamed(name)
+	if !n.takesPart || !n.Terms.Permits(d) {
+		return false
+	}
+	// A false answer can hold up the queue, as any of its consumers could.
+	return n.Rights.Has(access.Read, d) || (n.Trusted && n.Receives && n.Rights.Has(access.Write, d))
+}
+
+func (t *Table) send(n *neighbour, x command) {
+	x.Clock = t.clock.next()
+	text, _ := json.Marshal(x) // it cannot fail
+	n.SendInParts(commandKind, string(text))
+}
+
+// SendClock is for a spoke that has a new queue, and has missed its censuses.
+func (t *Table) SendClock(l *channels.Link) {
+	if n := t.byLink[l]; n != nil && t.Runtime.Roaming {
+		t.send(n, command{})
+	}
+}
+
+func (t *Table) linkOpened(l *channels.Link) {
+	t.linkChangedAt = t.Runtime.Mono()
+	if l.Level < network.RoamingLevel {
+		return
+	}
+	n := &neighbour{Link: l}
+	t.neighbours = append(t.neighbours, n)
+	t.byLink[l] = n
+	t.send(n, command{})
+}
+
+func (t *Table) linkClosed(l *channels.Link) {
+	t.linkChangedAt = t.Runtime.Mono()
+	n := t.byLink[l]
+	if n == nil {
+		return
+	}
+	delete(t.byLink, l)
+	lists.Remove(&t.neighbours, n)
+	t.Runtime.Soon(func() { t.giveUp(n) })
+}
+
+func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
+	n := t.byLink[l]
+	if n == nil {
+		return true
+	}
+	limit := maxQuestionBytes
+	if len(n.awaitedBy) > 0 || n.isSilent || n.Trusted {
+		limit = maxAnswerBytes
+	}
+	text, valid := n.parts.Add(body, limit)
+	if text == "" {
+		return valid
+	}
+	var x command
+	if json.Unmarshal([]byte(text), &x) != nil {
+		return false
+	}
+	t.clock.observe(x.Clock, n.Trusted)
+	if !n.takesPart || (n.isSilent && x.Answer != nil) { // earlier censuses have missed it
+		n.takesPart = true
+		n.isSilent = false
+		t.linkOpenedAt = t.clock.next()
+	}
+	if x.ID == 0 || x.Answer != nil {
+		n.lastSign = t.Runtime.Mono()
+	}
+	switch {
+	case x.Answer != nil:
+		if i := slices.IndexFunc(n.awaitedBy, func(v *visit) bool { return v.id == x.ID }); i >= 0 {
+			t.collect(n.awaitedBy[i], n, x.Answer)
+		}
+	case x.Question != nil:
+		return t.onQuestion(n, &x)
+	case x.ID != 0 && n.shares(x.Queue) && t.Dests.Exists(queueNamed(x.Queue)):
+		t.visit(x.ID, x.Queue)
+	}
+	return true
+}
