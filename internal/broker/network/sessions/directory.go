@@ -526,16 +526,21 @@ func (d *directory) keptFor(l *listing) (all []*dest.Durable) {
 	return all
 }
 
-// absentHolds reports whether a neighbour that is away has a session. One for which nothing is kept
-// any more does not count: the operator has given it up.
+// absentHolds reports whether a neighbour that is away has a session.
 func (d *directory) absentHolds(clientID, login string) bool {
+	return len(d.absentListings(clientID, login)) > 0
+}
+
+// absentListings returns a session's listings from the neighbours that are away. A neighbour for
+// which nothing is kept any more does not count: the operator has given it up.
+func (d *directory) absentListings(clientID, login string) (all []*listing) {
 	for _, l := range d.byClientID[clientID] {
 		isAway := d.isAbsent(l.peer) && d.t.network.IsKnown(l.peer)
 		if l.Login == login && isAway && len(d.keptFor(l)) > 0 {
-			return true
+			all = append(all, l)
 		}
 	}
-	return false
+	return all
 }
 
 // lostRelayWithin reports whether a neighbour that passes messages on has gone away within a time,

@@ -312,9 +312,14 @@ func (s *Session) endGap(o *offer) {
 	if d == nil || o.Stamp < d.stamp || o.Stamp == standInStamp {
 		return
 	}
-	if !s.t.directory.absentHolds(s.header.ClientID, s.header.Login) {
-		s.clearGap()
+	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
+		// A neighbour whose link is still down may have sent this offer through other brokers.
+		hasOffered := !o.isOwn() && o.from.Broker() == l.peer && o.Stamp >= l.Stamp
+		if !hasOffered {
+			return
+		}
 	}
+	s.clearGap()
 }
 
 func (s *Session) clearGap() {
