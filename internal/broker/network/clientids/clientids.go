@@ -270,6 +270,12 @@ func outranks(a, b *roaming.Claim) bool {
 
 // keepOne decides between two open connections, which a partition has allowed.
 func (t *Table) keepOne(h *holder, c *roaming.Claim, from roaming.Route) {
+	// A client's reconnect is later than its first connection, even if that broker's clock is ahead.
+	// The new stamp makes the other broker agree.
+	isSameClient := h.Connection.ID == c.Connection.ID && h.Login == c.Login
+	if isSameClient && h.Connection.Resumes && !c.Connection.Resumes {
+		h.Stamp = max(h.Stamp, t.network.StampAfter(c.Stamp))
+	}
 	var keepsOwn bool
 	if h.Stamp < c.Stamp {
 		keepsOwn = !replaces(c, &h.Claim)
