@@ -401,8 +401,9 @@ func (s *Session) endArrival() {
 func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp = s.header.Stamp
 	p.To = s.successors()
-	if s.jms != nil {
+	if s.jms != nil && s.jms.gap != nil {
 		p.Gap = s.gapForPull()
+		s.jms.gap.addFollower(from)
 	}
 	p.Ended = map[string]roaming.Stamp{}
 	for filter := range p.To {

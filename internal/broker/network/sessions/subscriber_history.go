@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -114,6 +115,15 @@ type historyGap struct {
 	all bool
 	// stamp is that of the latest connection which is known to have been there, or 0.
 	stamp roaming.Stamp
+	// followers has the brokers whose older copies have got the gap with a pull.
+	followers map[message.BrokerID]roaming.Route
+}
+
+func (d *historyGap) addFollower(to roaming.Route) {
+	if d.followers == nil {
+		d.followers = map[message.BrokerID]roaming.Route{}
+	}
+	d.followers[to.Broker()] = to
 }
 
 // newGap returns a gap that covers no message yet.
@@ -320,6 +330,24 @@ func (s *Session) endGap(o *offer) {
 		}
 	}
 	s.clearGap()
+	delete(d.followers, o.from.Broker()) // its offer is answered anyway
+	s.endFollowedGaps(d.followers)
+}
+
+// endFollowedGaps repeats the last pulls, now without a gap. The older copies would otherwise give
+// the gap back with their next offers.
+func (s *Session) endFollowedGaps(followers map[message.BrokerID]roaming.Route) {
+	s.t.rt.Soon(func() { // after the caller has stored the history
+		s.WhenStored(func() {
+			// While sources remain, each copy still gets a pull after the last of them.
+			if s.arrival == nil || len(s.header.Sources) > 0 {
+				return
+			}
+			for _, broker := range slices.Sorted(maps.Keys(followers)) {
+				s.pull(followers[broker], &pull{All: true})
+			}
+		})
+	})
 }
 
 func (s *Session) clearGap() {
