@@ -356,6 +356,6 @@ func (c *Connection) release() {
 	delete(b.connections, cn)
 	b.conns.Closed.Notify(cn)
 	b.rt.Emit(event.Event{Kind: event.ConnectionClosed,
-		Text: cn.Remote.Address + " as " + cn.ClientID})
+		Text: cn.Remote.Place() + " as " + cn.ClientID})
 	c.inbound.Closed()
 }

@@ -198,7 +198,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 		cn.Out.Send(b.cluster.Welcome(cn))
 	}
 	b.rt.Emit(event.Event{Kind: event.ConnectionOpened,
-		Text: cn.Remote.Address + " as " + cn.ClientID})
+		Text: cn.Remote.Place() + " as " + cn.ClientID})
 	cn.Since = b.rt.Mono()
 	c.inbound.Opened()
 	b.conns.Opened.Notify(cn)
@@ -209,7 +209,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 func (c *Connection) reject(of string, client *event.Client, err error) {
 	c.refused = true
 	rt, cn := c.b.rt, c.conn
-	who := cn.Remote.Address
+	who := cn.Remote.Place()
 	if cn.IsBridge {
 		who = "of " + cn.Peer.Name + " (" + who + ")"
 		if cn.Connector != "" {
@@ -258,7 +258,7 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 		cn.Info.ClientIP = cn.Remote.Address
 	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
-	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Address)
+	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
 	b.conns.Add(cn)
 	b.connections[cn] = c
 	c.watchExpiry()

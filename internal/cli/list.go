@@ -301,6 +301,7 @@ func connectionRow(x *operate.Connection) []string {
 		rateCell(x.InPerSecond), rateCell(x.OutPerSecond), fmt.Sprint(x.Sent), fmt.Sprint(x.Delivered),
 		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
 			command.TextIf(x.Failover, "failover"),
+			command.TextIf(x.Member != "", "through "+x.Member),
 			command.TextIf(x.Watchers > 0, plural.Of(x.Watchers, "watcher")))}
 }
 

@@ -36,6 +36,7 @@ type Replication struct {
 	Token            string // securityToken; "" only on loopback
 	Weight           int
 	ElectionTimeout  time.Duration
+	RelayClients     bool
 }
 
 // String names the member, and so keeps the token out of any message.
@@ -63,6 +64,7 @@ func (b *builder) replication(broker, n *bean) *Replication {
 	x := &replicationBinder{builder: b, n: n}
 	r := &Replication{Pos: n.pos, Token: n.text("securityToken"), Weight: n.int("weight")}
 	r.ElectionTimeout = n.millis("electionTimeout")
+	r.RelayClients = n.bool("relayClients")
 	r.Voters = x.list("members", nil)
 	r.Learners = x.list("learners", r.Voters)
 	bind, advertise := x.ownAddresses()
@@ -218,18 +220,22 @@ func (x *replicationBinder) checkVoters(r *Replication) {
 }
 
 func (x *replicationBinder) checkSecurity(r *Replication) {
+	const tokenFix = "give all members the same random one, such as the output of openssl rand -hex 16"
 	at := x.n.at("securityToken")
 	if _, encrypted := jasypt.Encrypted(r.Token); encrypted {
 		x.Problem(at, "securityToken: ENC(...) is decrypted only in a property file").
 			Fix("move it to a property file, and use a placeholder here")
 	}
 	if !slices.ContainsFunc(append(r.Members(), r.Bind.Address()), isRemote) {
+		if r.RelayClients && r.Token == "" && !x.Muted(at) {
+			x.Problem(x.n.at("relayClients"), "relayClients needs a securityToken, or any user of this "+
+				"machine could pose as any client").Fix(tokenFix)
+		}
 		return
 	}
 	if len(r.Token) < minTokenBytes {
 		x.Problem(at, "<replicatedStore> reaches beyond loopback, so it needs a securityToken of at "+
-			"least %d characters", minTokenBytes).
-			Fix("give all members the same random one, such as the output of openssl rand -hex 16")
+			"least %d characters", minTokenBytes).Fix(tokenFix)
 	}
 	if !r.Bind.Encrypted() {
 		x.Risk(x.n.at("members"), "the members use tcp:// beyond loopback").

@@ -81,6 +81,7 @@ func TestEachMistakeInAReplicatedStoreGetsOneLine(t *testing.T) {
 		{``, own + `learners="a,b,c,d,e,f,g,h,i,j,k,l,m"`, "at most 15 members"},
 		{``, own + `learners="tcp://a:1 tcp://b:1"`, "separate several by commas"},
 		{``, own + `learners="${unset}"`, "unset"},
+		{``, own + `relayClients="true"`, "relayClients needs a securityToken"},
 		{``, own + `weight="-1"`, "from 0 to 1000"},
 		{``, own + `electionTimeout="999"`, "from 1000 to 60000"},
 		{``, own + `electionTimeout="60001"`, "from 1000 to 60000"},

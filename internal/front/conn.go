@@ -57,6 +57,7 @@ func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.B
 		Paced: c.Paced, InProcess: o.InProcess != nil}
 	if c.socket != nil {
 		r.TLS, r.PeerCertificates = c.socket.Encrypted(), c.socket.PeerCertificates()
+		r.Member = c.socket.Member()
 	}
 	c.Core = o.Broker.Connect(out, r, duplex)
 }

@@ -49,6 +49,9 @@ type Options struct {
 	Keys tlsconfig.Source
 	// InProcess, if set, is listened on instead of the URI's port.
 	InProcess *transport.InProcess
+	// Accepting, if set, is the URI's port, which is open already. Its owner accepts the connections,
+	// and calls Serve and HandshakeFailed.
+	Accepting *transport.Listener
 	// LinkStealing lets a client reconnect under its client id, which closes its old connection.
 	LinkStealing bool
 	Quota        *message.Quota // per connection; nil is none
@@ -105,13 +108,16 @@ func Listen(o Options) (*Listener, error) {
 		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
 			slog.String("connector", o.Name), slog.Any("options", ignored))
 	}
-	if socket.Encrypted() && o.Keys != nil {
+	if socket.Encrypted() && o.Keys != nil && o.Accepting == nil {
 		socket.UseTLS(o.Keys, l.closeLog.handshakeFailed)
 	}
 	return l, nil
 }
 
 func (o *Options) listen() (*transport.Listener, error) {
+	if o.Accepting != nil {
+		return o.Accepting, nil
+	}
 	if o.InProcess != nil {
 		return transport.ListenInProcess(o.InProcess, o.Log), nil
 	}
@@ -120,8 +126,11 @@ func (o *Options) listen() (*transport.Listener, error) {
 
 // Start accepts connections until Close is called or the run group stops.
 func (l *Listener) Start() {
+	if l.opt.Accepting != nil {
+		return
+	}
 	l.opt.Group.Go("accept "+l.opt.Name, func(ctx context.Context) error {
-		return l.socket.Serve(ctx, l.serve)
+		return l.socket.Serve(ctx, l.Serve)
 	})
 }
 
@@ -146,7 +155,18 @@ func (l *Listener) SetAddresses(p *iplist.Policy) int { return l.socket.SetAddre
 // Close stops accepting. Open connections continue.
 func (l *Listener) Close() { _ = l.socket.Close() }
 
-func (l *Listener) serve(socket *transport.Conn) {
+// Adopt admits a client that another member relays; see transport.Listener.Adopt.
+func (l *Listener) Adopt(ctx context.Context, c *transport.Conn, from transport.Origin) error {
+	return l.socket.Adopt(ctx, c, from)
+}
+
+// HandshakeFailed records a failed TLS handshake that the listener has not run itself.
+func (l *Listener) HandshakeFailed(remote string, f *tlsconfig.Failure) {
+	l.closeLog.handshakeFailed(remote, f)
+}
+
+// Serve starts the session of an admitted connection, and does not block.
+func (l *Listener) Serve(socket *transport.Conn) {
 	if l.selector != nil {
 		l.selectProtocol(socket)
 		return

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/config"
 	"hopwire/internal/netio/tlsconfig"
+	"hopwire/internal/netio/transport"
 	"hopwire/internal/persistence/kahadb"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
@@ -55,10 +56,11 @@ type Params struct {
 	// OnGroup reports a member's view of its group, ten times a second until the store is closed. It
 	// must return quickly, and may be nil.
 	OnGroup func(*member.Status)
-	// OnPort reports that a member has opened its port. OnCommands serves a connection that another
-	// member has made with its CommandDialer. Both may be nil.
-	OnPort     func(CommandDialer)
+	// OnPort reports that a member has opened its port. OnCommands and OnClient get the connections
+	// that another member has made with its MemberDialer; see peer.Options. All may be nil.
+	OnPort     func(MemberDialer)
 	OnCommands func(from string, c net.Conn)
+	OnClient   func(ctx context.Context, from string, c *transport.Conn)
 }
 
 // Disk opens Hopwire's own store, which takes the place of KahaDB.

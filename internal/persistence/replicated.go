@@ -3,7 +3,6 @@ package persistence
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 
 	"hopwire/internal/domain/message"
@@ -44,10 +43,10 @@ func Replicated(ctx context.Context, p Params) (store.Store, error) {
 	return st, nil
 }
 
-// CommandDialer connects to the Params.OnCommands of the member with an address.
-type CommandDialer func(ctx context.Context, to string) (net.Conn, error)
+// MemberDialer connects to the Params.OnCommands or Params.OnClient of another member.
+type MemberDialer = peer.Dialer
 
-// ErrNoToken is the error of a CommandDialer in a group without a securityToken.
+// ErrNoToken is the error of a MemberDialer in a group without a securityToken.
 var ErrNoToken = peer.ErrNoToken
 
 // Recover is replicated.Recover for the stopped member that p describes.
@@ -60,18 +59,18 @@ func memberOptions(ctx context.Context, p Params) replicated.Options {
 	log := p.Log.With("self", r.Address) // the store logs the others as member
 	return replicated.Options{
 		Member: member.Options{Address: r.Address, Voters: r.Voters, Learners: r.Learners,
-			Weight: r.Weight, Version: p.Version,
+			Weight: r.Weight, Version: p.Version, TakesRelayed: p.OnClient != nil,
 			Tuning: member.Tuning{ElectionTimeout: r.ElectionTimeout}},
 		Disk: diskOptions(ctx, p), Copier: backup.Replicas{}, Log: log,
 		OnLease: p.OnLease, OnFatal: p.OnFatal,
 		Listen: func(to replicated.Receiver) (replicated.Network, error) {
 			network, err := peer.Listen(peer.Options{Bind: r.Bind.Text(), Address: r.Address,
-				Token: r.Token, Keys: p.Keys, Log: log, Commands: p.OnCommands}, to)
+				Token: r.Token, Keys: p.Keys, Log: log, Commands: p.OnCommands, Clients: p.OnClient}, to)
 			if err != nil {
 				return nil, fmt.Errorf("%s: <replicatedStore>: %w", r.Pos, err)
 			}
 			if p.OnPort != nil {
-				p.OnPort(network.DialCommands)
+				p.OnPort(network)
 			}
 			return network, nil
 		},

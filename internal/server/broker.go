@@ -58,6 +58,7 @@ type Broker struct {
 	hub        *session.Hub
 	fence      session.Fence // used if the store has a lease
 	listeners  []listener
+	relay      *clientRelay
 	unopened   []string // why each other transport connector is not open
 	keys       *keystores.Set
 	inProcess  *transport.InProcess // connections from within the process
@@ -145,6 +146,13 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	slave := newSlave(ctx, s, controlSubject{b}.Stop)
 	slave.onCommands = b.serveSlave
 	slave.writesBlocked = &b.writesBlocked
+	b.relay = b.newClientRelay(slave)
+	slave.clients = b.relay
+	defer func() {
+		if err != nil {
+			b.relay.close()
+		}
+	}()
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
@@ -291,6 +299,7 @@ func (b *Broker) open() error {
 	for _, l := range b.listeners {
 		l.Start()
 	}
+	b.relay.serve(b.listeners)
 	inProcess.Start()
 	b.http.markReady()
 	return nil

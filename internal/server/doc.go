@@ -13,6 +13,7 @@
 //
 //  1. [Load] or [Parse] validates the configuration and returns a [Setup].
 //  2. [Setup.Open] opens the HTTP port and the store, waiting as a slave if another broker has it.
+//     With relayClients, a slave opens the other ports too; see package clientrelay.
 //  3. It creates the core and the bridge manager, starts the loop and opens the ports.
 //  4. [Broker.StartBridges] starts the network connectors. It is a separate step, so that all
 //     brokers of a process listen before any of them dials.

@@ -67,6 +67,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		PublicURL: plan.PublicURL, Log: b.log,
 		NotReady:  func() string { return h.notReady(b, waiting) },
 		NotLive:   func() string { return h.notLive(b) },
+		NoClients: func() string { return h.noClients(b, waiting) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
@@ -128,6 +129,14 @@ func (h *httpPort) notJoined(b *Broker, waiting *slave) string {
 		return ""
 	}
 	return "not in step with a master"
+}
+
+// noClients is notReady, except that a slave passes while it takes clients for its master.
+func (h *httpPort) noClients(b *Broker, waiting *slave) string {
+	if b.relay == nil || h.ready.Load() || b.stopBegun.Load() {
+		return h.notReady(b, waiting)
+	}
+	return b.relay.slave.Refusal()
 }
 
 // notReady says why a broker that has started does not serve clients, or returns "".

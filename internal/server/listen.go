@@ -51,12 +51,13 @@ func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group, Version: Version,
 		Peers: link.NewPeers(b.bridgeManager), Log: b.log}
 	all := configcheck.Opened(b.config)
+	accepting := b.relay.takeOver()
 	for _, essential := range []bool{true, false} { // the essential ones get their ports first
 		for _, t := range all {
 			if configcheck.Essential(t) != essential {
 				continue
 			}
-			l, err := b.openConnector(t, o)
+			l, err := b.openConnector(t, accepting[t], o)
 			switch {
 			case err == nil:
 				b.listeners = append(b.listeners, listener{l, t})
@@ -77,8 +78,10 @@ func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	return front.Listen(o)
 }
 
-func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.Listener,
-	err error) {
+// openConnector opens a connector's port, unless accepting is that port from the time as a slave.
+func (b *Broker) openConnector(t *config.Transport, accepting *transport.Listener, o front.Options,
+) (l *front.Listener, err error) {
+	o.Accepting = accepting
 	o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
 	if o.Protocol, err = registry.Protocol(t.URI.Scheme); err == nil && t.URI.Encrypted() {
 		o.Keys, err = b.keys.Get(b.config.FilesFor(t))
@@ -92,7 +95,9 @@ func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.L
 	if err != nil {
 		return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
 	}
-	l.SetAddresses(t.Addresses)
+	if accepting == nil { // the slave has kept its lists up to date
+		l.SetAddresses(t.Addresses)
+	}
 	return l, nil
 }
 

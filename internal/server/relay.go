@@ -31,7 +31,7 @@ func (x *slave) Relay() *control.Relay {
 }
 
 // setDialer takes the member's port, which is opened again when the member rebuilds itself.
-func (x *slave) setDialer(dial persistence.CommandDialer) {
+func (x *slave) setDialer(dial persistence.MemberDialer) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.dial = dial
@@ -86,7 +86,7 @@ func (x *slave) dialMaster(ctx context.Context) (net.Conn, error) {
 	if version := versionOf(view, master); !answersSlaves(version) {
 		return nil, cannotAsk("it runs version "+version, askTheMaster)
 	}
-	conn, err := dial(ctx, master)
+	conn, err := dial.DialCommands(ctx, master)
 	switch {
 	case err != nil && ctx.Err() == nil && x.Presence().Group.Master != master:
 		return x.dialMaster(ctx) // it has been replaced meanwhile, and has got no request

@@ -62,6 +62,7 @@ func (r *reloader) followAsSlave(x *slave) (stop func()) {
 			s, err := r.read()
 			if err == nil {
 				r.lastValid.Store(s)
+				x.clients.changeAddressLists(s.config.Broker())
 				x.noteFileError("")
 				return
 			}

@@ -31,6 +31,7 @@ type slave struct {
 	stop   func() // stops the broker if it takes over just then
 	// onCommands serves the requests that other members relay, once this one is their master.
 	onCommands func(member string, c net.Conn)
+	clients    *clientRelay
 	server     *control.Server
 	group      *rungroup.Group
 	// writesBlocked is the broker's, which goes on reading it after the wait.
@@ -47,7 +48,7 @@ type slave struct {
 	fileError string
 	// sawMaster means that another broker was the master during the wait, so its end is a failover.
 	sawMaster bool
-	dial      persistence.CommandDialer // set before the first view
+	dial      persistence.MemberDialer  // set before the first view
 	relayed   map[*relayedConn]struct{} // the open connections to the master
 }
 
@@ -80,6 +81,7 @@ func (x *slave) wait(kind, line string) {
 // follow records a member's view of its group. It is called at each tick, also after the wait. The
 // store logs what changes.
 func (x *slave) follow(view *member.Status) {
+	x.clients.follow(view)
 	x.mu.Lock()
 	old, over := x.view, x.over
 	x.view = view

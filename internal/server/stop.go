@@ -110,6 +110,7 @@ func (b *Broker) shutdown(cause error) error {
 	if b.withdraw != nil {
 		b.withdraw()
 	}
+	b.relay.close()
 	for _, l := range b.listeners {
 		l.Close()
 	}

@@ -51,6 +51,8 @@ type Options struct {
 	NotReady, NotLive func() string
 	// NotJoined is NotReady, except that it returns "" for a slave that could take over.
 	NotJoined func() string
+	// NoClients is NotReady, except that it returns "" for a slave that relays clients.
+	NoClients func() string
 	Log       *slog.Logger
 }
 
@@ -223,8 +225,11 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 		text = s.options.NotReady()
 	case "/health/joined":
 		text = s.options.NotJoined()
+	case "/health/clients":
+		text = s.options.NoClients()
 	default:
-		status, text = http.StatusNotFound, "use /health/live, /health/ready or /health/joined"
+		status = http.StatusNotFound
+		text = "use /health/live, /health/ready, /health/joined or /health/clients"
 	}
 	if text == "" {
 		status, text = http.StatusOK, "ok"

@@ -32,6 +32,16 @@ func TestAJMSProgramBehindALoadBalancerSeesWhatItSeesOfOneBroker(t *testing.T) {
 		retroactiveScenarios))
 }
 
+func TestAJMSProgramSeesOneBrokerInAGroupBehindALoadBalancer(t *testing.T) {
+	need.Soak(t)
+	b := broker.StartBalancedGroup(t, broker.Options{Policy: policy, Elements: declared})
+	playAll(t, b, play, slices.Concat(queueScenarios, optionScenarios, destinationScenarios,
+		redeliveryScenarios, messageScenarios, advisoryScenarios, transactionScenarios,
+		durableScenarios, ownerScenarios, xaScenarios, otherScenarios, nameScenarios, flowScenarios,
+		endScenarios, spanScenarios, topicSpanScenarios, retroactiveScenarios, pendingScenarios,
+		statisticsScenarios))
+}
+
 // givesBackUnseen has the scenarios in which a consumer closes with messages that it has prefetched
 // and not seen. Those come back without the mark.
 var givesBackUnseen = []string{

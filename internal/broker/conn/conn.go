@@ -95,6 +95,7 @@ const (
 type Remote struct {
 	Address      string
 	Connector    string         // name of the transport connector
+	Member       string         // the slave that relays the connection, or ""
 	Protocol     Protocol       // "" in tests of the core
 	InProcess    bool           // the client is in the broker's process, and speaks OpenWire
 	HopwireLevel int            // protocol level of a Hopwire peer; 0 for clients and ActiveMQ
@@ -107,6 +108,14 @@ type Remote struct {
 	// PeerCertificates is the verified chain of the other side, leaf first. It is nil if the other
 	// side presented no certificate.
 	PeerCertificates []*x509.Certificate
+}
+
+// Place returns the address for an operator, with the member that relays the connection.
+func (r Remote) Place() string {
+	if r.Member == "" {
+		return r.Address
+	}
+	return r.Address + " through member " + r.Member
 }
 
 // Host returns the address without its port.

@@ -176,7 +176,7 @@ func memoryOf(d *dest.Destination, least int64) string {
 
 func labelWithAddress(s dest.Subscriber) string {
 	if c, ok := s.(dest.Consumer); ok {
-		return c.Label() + " at " + c.Conn().Remote.Address
+		return c.Label() + " at " + c.Conn().Remote.Place()
 	}
 	return s.Label()
 }

@@ -67,7 +67,7 @@ func (o origin) String() string {
 	return "user " + o.user + " at " + host
 }
 
-func clientName(c *conn.Conn) string { return "client " + c.ClientID + " at " + c.Remote.Address }
+func clientName(c *conn.Conn) string { return "client " + c.ClientID + " at " + c.Remote.Place() }
 
 // clientReading is the result of one pass over the connections.
 type clientReading struct {

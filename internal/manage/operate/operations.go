@@ -74,7 +74,8 @@ type Connection struct {
 	Protocol       string `json:"protocol"` // OpenWire, STOMP, MQTT or AMQP
 	TLS            bool   `json:"tls"`
 	Failover       bool   `json:"failover"`
-	Peer           string `json:"peer,omitempty"` // the broker whose bridge it is
+	Peer           string `json:"peer,omitempty"`   // the broker whose bridge it is
+	Member         string `json:"member,omitempty"` // the slave that relays it
 	SinceMs        int64  `json:"sinceMs"`
 	Consumers      int    `json:"consumers"`
 	Watchers       int    `json:"watchers,omitempty"`
@@ -141,6 +142,7 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 		c := &clients[i]
 		who := Client{ClientID: c.ClientID, User: c.User, Address: c.Remote.Address}
 		x := Connection{ID: string(c.ID), Client: who, Connector: c.Remote.Connector,
+			Member:   c.Remote.Member,
 			Protocol: string(c.Remote.Protocol), TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer,
 			SinceMs: c.Since.Milliseconds(), Sent: c.Sent, Delivered: c.Delivered,
 			InPerSecond: c.InPerSecond, OutPerSecond: c.OutPerSecond,

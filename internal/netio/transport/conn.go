@@ -27,6 +27,7 @@ type Conn struct {
 	tls *secured // if the connection is encrypted
 
 	client net.Addr  // as a PROXY header has named it; may be nil
+	origin *Origin   // if another member relays it; see Listener.Adopt
 	below  *Conn     // what carries it, if it is a MessageConn
 	peeked []byte    // read by PeekByte, and not yet by Read
 	armed  time.Time // when WriteAll set the write deadline

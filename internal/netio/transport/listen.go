@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -40,10 +41,13 @@ type Listener struct {
 
 	handshakes *handshakes // nil without TLS
 
-	files                    func() uint64 // returns the limit of open files; 0 is none
-	refused                  atomic.Int64
-	lastFailure, lastRefusal time.Time // when each was last logged
-	refusalsLogged           int64     // refused at lastRefusal
+	files       func() uint64 // returns the limit of open files; 0 is none
+	refused     atomic.Int64
+	lastFailure time.Time // when it was last logged
+
+	refusalMu      sync.Mutex
+	lastRefusal    time.Time // when it was last logged
+	refusalsLogged int64     // refused at lastRefusal
 }
 
 // Listen opens the port of a connector's URI. Port 0 selects a free one. log may be nil.
@@ -168,35 +172,48 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 		c.Close()
 		return
 	}
+	release := l.takePlace(c, c.RemoteAddr())
+	if release == nil {
+		c.Close()
+		return
+	}
+	conn := Wrap(c, l.opt)
+	conn.release = release
+	handle(conn)
+}
+
+// takePlace counts a connection from an address. It returns the function that frees its place, or
+// nil if it exceeds a limit.
+func (l *Listener) takePlace(c net.Conn, from net.Addr) (release func()) {
 	n, limit := l.open.Add(1), l.files()
 	switch most := l.opt.MaximumConnections; {
 	case most > 0 && n > int64(most):
 		l.use.countRefusal(&l.use.atMaximum)
-		l.refuse(c, "connections are refused: maximumConnections is reached; raise it in the uri",
+		l.refuse(c, from, "connections are refused: maximumConnections is reached; raise it in the uri",
 			slog.Int("maximumConnections", most))
-		return
+		return nil
 	case usesReservedFile(c, limit):
 		l.use.countRefusal(&l.use.outOfFiles)
-		l.refuse(c, "connections are refused: the remaining open files are reserved for the store and"+
-			" bridges; raise their limit (ulimit -n, LimitNOFILE)", slog.Uint64("limit", limit),
+		l.refuse(c, from, "connections are refused: the remaining open files are reserved for the store"+
+			" and bridges; raise their limit (ulimit -n, LimitNOFILE)", slog.Uint64("limit", limit),
 			slog.Uint64("kept", ReservedFiles(limit)))
-		return
+		return nil
 	}
-	conn := Wrap(c, l.opt)
-	host := conn.host()
+	host := hostOf(from)
 	l.use.addToHost(host, 1)
-	conn.release = func() {
+	return func() {
 		l.use.addToHost(host, -1)
 		l.screen.forget(c)
 		l.open.Add(-1)
 	}
-	handle(conn)
 }
 
-// refuse closes a connection that exceeds a limit.
-func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
+// refuse counts and logs a connection that exceeds a limit.
+func (l *Listener) refuse(c net.Conn, from net.Addr, why string, limits ...any) {
 	l.screen.forget(c)
 	l.open.Add(-1)
+	l.refusalMu.Lock()
+	defer l.refusalMu.Unlock()
 	refused := l.refused.Add(1)
 	if time.Since(l.lastRefusal) >= reportEvery {
 		l.lastRefusal = time.Now()
@@ -205,9 +222,8 @@ func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 		}
 		l.refusalsLogged = refused
 		l.log.Warn(why, append(limits, slog.String("connector", l.uri.String()),
-			slog.String("remote", c.RemoteAddr().String()))...)
+			slog.String("remote", from.String()))...)
 	}
-	c.Close()
 }
 
 // Dial connects to a broker's URI, within connectionTimeout and ctx. A connection error contains

@@ -16,7 +16,7 @@ type MessageConn interface {
 
 // Carry returns the Conn for m, which reads and writes through c and closes it.
 func (c *Conn) Carry(m MessageConn) *Conn {
-	upper := &Conn{Conn: m, opt: c.opt, tls: c.tls, below: c}
+	upper := &Conn{Conn: m, opt: c.opt, tls: c.tls, origin: c.origin, below: c}
 	upper.opt.SoTimeout = 0 // c applies it
 	return upper
 }

@@ -138,7 +138,7 @@ func (s *secured) explain(err error) *tlsconfig.Failure {
 	return f
 }
 
-// Secure runs the client's side of a TLS handshake. If that fails, it closes the socket and returns
+// Secure runs one side of a TLS handshake. If that fails, it closes the socket and returns
 // a *tlsconfig.Failure.
 func Secure(ctx context.Context, socket *Conn, h *tlsconfig.Handshake) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, socket.opt.handshakeTimeout())
@@ -151,11 +151,20 @@ func Secure(ctx context.Context, socket *Conn, h *tlsconfig.Handshake) (*Conn, e
 	return s.conn(), nil
 }
 
-// Encrypted reports whether the connection has TLS.
-func (c *Conn) Encrypted() bool { return c.tls != nil }
+// Encrypted reports whether the connection has TLS. For a relayed client, that is its own
+// connection to the other member.
+func (c *Conn) Encrypted() bool {
+	if c.origin != nil {
+		return c.origin.TLS
+	}
+	return c.tls != nil
+}
 
 // PeerCertificates returns the peer's verified chain, leaf first, or nil if it has presented none.
 func (c *Conn) PeerCertificates() []*x509.Certificate {
+	if c.origin != nil { // c.tls has the other member's
+		return c.origin.Certificates
+	}
 	if c.tls == nil {
 		return nil
 	}
@@ -174,10 +183,12 @@ func (c *Conn) socket() *Conn {
 }
 
 // host returns the peer's IP address.
-func (c *Conn) host() string {
-	host, _, err := net.SplitHostPort(c.RemoteAddr().String())
+func (c *Conn) host() string { return hostOf(c.RemoteAddr()) }
+
+func hostOf(a net.Addr) string {
+	host, _, err := net.SplitHostPort(a.String())
 	if err != nil {
-		return c.RemoteAddr().String()
+		return a.String()
 	}
 	return host
 }

@@ -83,14 +83,18 @@ func (s *Set) Get(f keystore.Files) (*keystore.Context, error) {
 // ForMember returns the credentials with which a member meets its group, or nil without TLS. A
 // slave may wait for months, so the files are watched until opened is called. The broker then does.
 func (s *Set) ForMember(c *config.Broker) (keys tlsconfig.Source, opened func()) {
-	if r := c.Persistence.Replication; r == nil || !r.Bind.Encrypted() {
+	r := c.Persistence.Replication
+	if r == nil || (!r.Bind.Encrypted() && !r.RelayClients) {
 		return nil, func() {}
 	}
 	g := rungroup.New(context.Background())
 	g.Go("key stores of a slave", s.Watch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.open[c.TLS], func() { // Open has read them
+	if r.Bind.Encrypted() {
+		keys = s.open[c.TLS] // Open has read them
+	}
+	return keys, func() {
 		g.Stop()
 		_ = g.Wait() // Watch returns no error
 	}

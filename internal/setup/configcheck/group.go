@@ -2,6 +2,7 @@ package configcheck
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 
@@ -95,10 +96,47 @@ func disagreement(a, b *config.Broker) Finding {
 		return Finding{Text: "differ in their users, passwords, rights or other plugins",
 			Consequence: "who may do what changes with a failover",
 			Fix:         "give all members the same <plugins> and property files"}
+	case x.RelayClients != y.RelayClients:
+		return Finding{Text: "differ in relayClients",
+			Consequence: "slaves refuse clients while a member without it is the master",
+			Fix:         "give all members the same"}
+	case x.RelayClients && oneHost && sharePort(a, b):
+		return Finding{Text: "have relayClients, and a transport connector on the same port",
+			Consequence: "a slave can hold the port that the master needs",
+			Fix:         "give each member on a host its own ports"}
+	case x.RelayClients && !slices.Equal(sortedKeys(a), sortedKeys(b)):
+		return Finding{Text: "differ in the names or schemes of their transport connectors",
+			Consequence: "a slave cannot relay the clients of a connector that the master lacks",
+			Fix:         "give all members the same"}
 	case x.ElectionTimeout != y.ElectionTimeout:
 		return Finding{Text: "differ in electionTimeout",
 			Consequence: "the time of a failover depends on which member is the master",
 			Fix:         "give all members the same"}
 	}
 	return Finding{}
+}
+
+func sharePort(a, b *config.Broker) bool {
+	first, _ := clash(a, b, Opened)
+	return first != nil
+}
+
+func sortedKeys(b *config.Broker) []string { return slices.Sorted(maps.Values(ConnectorKeys(b))) }
+
+// ConnectorKeys names each connector by its name and scheme, because the members' hosts and ports
+// may differ. Connectors that are alike in both are numbered in the order of the file.
+func ConnectorKeys(b *config.Broker) map[*config.Transport]string {
+	keys, count := map[*config.Transport]string{}, map[string]int{}
+	for _, t := range Opened(b) {
+		key := fmt.Sprintf("%s (%s)", t.Name, t.URI.Scheme)
+		if t.Name == t.URI.String() { // it has no name
+			key = t.URI.Scheme
+		}
+		count[key]++
+		if count[key] > 1 {
+			key = fmt.Sprintf("%s #%d", key, count[key])
+		}
+		keys[t] = key
+	}
+	return keys
 }

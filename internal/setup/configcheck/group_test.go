@@ -83,3 +83,21 @@ func TestAFileListsNoMoreMembersThanAGroupTakes(t *testing.T) {
 		t.Errorf("the limits are %d and %d", config.MaxMembers, member.MaxMembers)
 	}
 }
+
+func TestMembersThatCannotRelayEachOthersClientsAreReported(t *testing.T) {
+	text := strings.NewReplacer("securityToken", `relayClients="true" securityToken`,
+		":61616", ":800N").Replace(memberText)
+	if _, found := checkTexts(t, text, text); found != "" {
+		t.Errorf("members that agree: %s", found)
+	}
+	for _, tt := range []struct{ old, changed, want string }{
+		{`relayClients="true"`, "", "differ in relayClients"},
+		{":800N", ":8001", "a transport connector on the same port"},
+		{"<transportConnector ", `<transportConnector name="other" `, "names or schemes"},
+	} {
+		_, found := checkTexts(t, text, strings.Replace(text, tt.old, tt.changed, 1))
+		if !strings.Contains(found, tt.want) {
+			t.Errorf("%s: %s, want %q", tt.changed, found, tt.want)
+		}
+	}
+}

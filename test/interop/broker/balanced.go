@@ -20,6 +20,39 @@ const linkDelay = 5 * time.Millisecond
 func StartBalanced(t testing.TB, o Options) *Broker {
 	t.Helper()
 	brokers, _ := StartTriangle(t, o)
+	front := behindBalancer(t, brokers[:])
+	front.isBalanced = true
+	return front
+}
+
+// StartBalancedGroup is StartBalanced for the members of StartRelayingGroup, which have statistics.
+func StartBalancedGroup(t testing.TB, o Options) *Broker {
+	t.Helper()
+	return behindBalancer(t, StartRelayingGroup(t, o))
+}
+
+// StartRelayingGroup starts three members with relayClients, and waits until each takes clients.
+// Their master keeps its role on a busy machine.
+func StartRelayingGroup(t testing.TB, o Options) (members []*Broker) {
+	t.Helper()
+	var addresses []string
+	for range 3 {
+		addresses = append(addresses, fmt.Sprint("tcp://127.0.0.1:", FreePort(t)))
+	}
+	for _, address := range addresses {
+		o.Member = &Member{Bind: address, Advertise: address, Members: addresses,
+			Token: "the-token-of-the-group", Attributes: `relayClients="true" electionTimeout="10000"`}
+		b := New(t, Hopwire, o)
+		b.Launch()
+		members = append(members, b)
+	}
+	for _, b := range members {
+		b.AwaitGreeting()
+	}
+	return members
+}
+
+func behindBalancer(t testing.TB, brokers []*Broker) *Broker {
 	balance := func(portOf func(*Broker) int) int {
 		var targets []string
 		for _, b := range brokers {
@@ -29,10 +62,9 @@ func StartBalanced(t testing.TB, o Options) *Broker {
 		return int(netip.MustParseAddrPort(balancer.Addr()).Port())
 	}
 	front := brokers[0].For(t)
-	front.isBalanced = true
 	front.o.Port = balance((*Broker).Port)
 	front.o.ports = slices.Clone(front.o.ports)
-	for i := range o.Protocols {
+	for i := range front.o.Protocols {
 		front.o.ports[i] = balance(func(b *Broker) int { return b.o.ports[i] })
 	}
 	return front

@@ -196,6 +196,12 @@ func (b *Broker) signal(s syscall.Signal) {
 func (b *Broker) Restart() {
 	b.t.Helper()
 	b.Launch()
+	b.AwaitGreeting()
+}
+
+// AwaitGreeting waits until the broker serves an OpenWire connection.
+func (b *Broker) AwaitGreeting() {
+	b.t.Helper()
 	wait.For(b.t, wait.Timeout, fmt.Sprintf("greeted by %s %s", b.kind, b.o.Name), b.greets)
 }
 

@@ -13,13 +13,14 @@ type Member struct {
 	Bind, Advertise string
 	Members         []string
 	Token           string
+	Attributes      string // more of them, as `relayClients="true"`
 }
 
 // adapter returns the <persistenceAdapter> element.
 func (m *Member) adapter(data string) string {
 	return fmt.Sprintf(`<persistenceAdapter><replicatedStore directory="%s/store" bind="%s"
-  advertise="%s" members="%s" securityToken="%s"/></persistenceAdapter>
-`, data, escape(m.Bind), m.Advertise, strings.Join(m.Members, ","), m.Token)
+  advertise="%s" members="%s" securityToken="%s" %s/></persistenceAdapter>
+`, data, escape(m.Bind), m.Advertise, strings.Join(m.Members, ","), m.Token, m.Attributes)
 }
 
 // Member returns the host:port by which the group of a replicated store knows the broker.

@@ -16,6 +16,8 @@ type Options struct {
 	Weight           int    // a higher one is preferred as master
 	Version          string // of Hopwire
 	Tuning           Tuning
+	// TakesRelayed says that, as master, it takes the clients that its slaves relay.
+	TakesRelayed bool
 
 	Log     raftlog.Store
 	State   State // as stored

@@ -44,6 +44,8 @@ type report struct {
 	Starting bool `json:"starting,omitempty"`
 	// SeesRoom says that it hears a majority whose disks are not full. Hopwire 0.4.0 does not send it.
 	SeesRoom bool `json:"seesRoom,omitempty"`
+	// TakesRelayed is that of its Options. Hopwire 0.5.0 does not send it.
+	TakesRelayed bool `json:"takesRelayed,omitempty"`
 
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"` // the time of a write, if its disk is slow
 	// SlowHandOver is set while it hands over because of its disk. It counts such hand-overs.
@@ -80,6 +82,7 @@ func (m *Member) ownReport() report {
 	r := report{ID: m.id, Index: m.reader.State.Index, Weight: m.opts.Weight, Version: m.opts.Version,
 		Full: m.host.Space().Full, Damaged: m.opts.Damage != nil, Leads: m.leased(),
 		Master: m.master && m.leased(), Leaving: m.deposed != nil}
+	r.TakesRelayed = m.opts.TakesRelayed
 	r.Starting = m.starting()
 	r.SlowWriteMs = m.disk.meter.Slow(m.env.Mono()).Milliseconds()
 	if m.disk.successor != "" {

@@ -22,6 +22,11 @@ type Status struct {
 	// unless it is a learner, and is linked in both directions with each voter that the master hears.
 	// A voter that has restarted, and does not stand by yet, need not hear this member.
 	StandsBy bool
+	// Electing means that this member knows of no master, but hears a majority of the voters.
+	Electing bool
+	// MasterTakesRelayed is the master's Options.TakesRelayed. MasterHears means that the master has
+	// heard this member lately.
+	MasterTakesRelayed, MasterHears bool
 	// NoRoom means that a majority runs, but no majority has free disk space.
 	NoRoom bool
 	// HandOverTo names a successor once the master's slow disk holds up the group. The host should
@@ -111,6 +116,8 @@ func (m *Member) status() *Status {
 	}
 	if leader != "" && reports[leader].Master {
 		s.Master = leader
+		s.MasterTakesRelayed = reports[leader].TakesRelayed
+		s.MasterHears = !slices.Contains(reports[leader].Unheard, m.opts.Address)
 	}
 	if m.raft != nil {
 		s.Term = m.raft.BasicStatus().GetTerm()
@@ -121,6 +128,7 @@ func (m *Member) status() *Status {
 	m.stoodBy = m.stoodBy || s.StandsBy
 	if g := m.group(); g != nil {
 		live, all := m.countVoters(g, nil)
+		s.Electing = 2*live > all && s.Master == ""
 		s.NoRoom = 2*live > all && !m.majorityHasRoom()
 	}
 	return s

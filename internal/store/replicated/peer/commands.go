@@ -17,7 +17,7 @@ import (
 const maxCommands = 64
 
 var (
-	// ErrNoToken is the error of DialCommands in a group without a token. Every user of the machine
+	// ErrNoToken is the error of a Dialer in a group without a token. Every user of the machine
 	// could pose as a member of such a group.
 	ErrNoToken = errors.New("the members have no securityToken")
 
@@ -61,25 +61,9 @@ func (p *port) admitCommands() byte {
 // seal puts TLS on a connection after its handshake, and closes the connection if that fails. Each
 // side's key follows from the token and the handshake, so no certificate has to be configured.
 func (h *handshake) seal(ctx context.Context, c net.Conn, own, other byte) (net.Conn, error) {
-	key := h.keyOf(own)
-	template := &x509.Certificate{}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	config, err := h.sealConfig(own, other)
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
-	}
-	expected := h.keyOf(other).Public().(ed25519.PublicKey)
-	config := &tls.Config{
-		MinVersion:             tls.VersionTLS13,
-		Certificates:           []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
-		ClientAuth:             tls.RequireAnyClientCert,
-		SessionTicketsDisabled: true,
-		InsecureSkipVerify:     true, // there is no authority; VerifyConnection checks the key itself
-		VerifyConnection: func(s tls.ConnectionState) error {
-			if len(s.PeerCertificates) == 0 || !expected.Equal(s.PeerCertificates[0].PublicKey) {
-				return errWrongKey
-			}
-			return nil
-		},
 	}
 	sealed := tls.Server(c, config)
 	if own == dialerSide {
@@ -92,6 +76,29 @@ func (h *handshake) seal(ctx context.Context, c net.Conn, own, other byte) (net.
 		return nil, simplify(ctx, err)
 	}
 	return sealed, nil
+}
+
+func (h *handshake) sealConfig(own, other byte) (*tls.Config, error) {
+	key := h.keyOf(own)
+	template := &x509.Certificate{}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	expected := h.keyOf(other).Public().(ed25519.PublicKey)
+	return &tls.Config{
+		MinVersion:             tls.VersionTLS13,
+		Certificates:           []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
+		ClientAuth:             tls.RequireAnyClientCert,
+		SessionTicketsDisabled: true,
+		InsecureSkipVerify:     true, // there is no authority; VerifyConnection checks the key itself
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if len(s.PeerCertificates) == 0 || !expected.Equal(s.PeerCertificates[0].PublicKey) {
+				return errWrongKey
+			}
+			return nil
+		},
+	}, nil
 }
 
 // keyOf returns the key of a side. Its label differs from those of the proofs, which are sent.

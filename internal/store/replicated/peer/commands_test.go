@@ -16,7 +16,7 @@ func echoing(t *testing.T, token string) (n Network, address string) {
 	address = l.Addr().String()
 	must.OK(t, l.Close())
 	n = must.Get(Listen(Options{Bind: "tcp://" + address, Address: address, Token: token,
-		Commands: func(_ string, c net.Conn) { _, _ = io.Copy(c, c) }}, nil))(t)
+		Commands: func(_ string, c net.Conn) { _, _ = io.Copy(c, c) }, Clients: keepClient}, nil))(t)
 	t.Cleanup(func() { must.OK(t, n.Close()) })
 	return n, address
 }

@@ -30,4 +30,10 @@
 // has TLS inside, with keys that only the holders of the token can derive from the handshake.
 // A request may have a password, and may change the broker. A group without a token has no such
 // connections.
+//
+// # Clients
+//
+// A slave opens one more connection for each client that it relays, which also needs a token. After
+// the handshake it no longer counts against the port's limit. If the client has TLS and the members
+// have none, it has TLS inside, as a connection for commands does.
 package peer

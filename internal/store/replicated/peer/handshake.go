@@ -30,7 +30,11 @@ const (
 	bulkKind
 	streamKind
 	commandKind // 0.4.0 and earlier refuse it
+	clientKind  // 0.5.0 and earlier refuse it, and the next
+	sealedClientKind
 )
+
+func (k kind) carriesClient() bool { return k == clientKind || k == sealedClientKind }
 
 // The listener's verdicts.
 const (
@@ -94,6 +98,7 @@ type handshake struct {
 	transcript []byte
 	// admitCommands gives the listener's verdict on a proven connection of commandKind. It may be nil.
 	admitCommands func() byte
+	takesClients  bool // of a listener
 }
 
 func newHandshake(c *transport.Conn, token string) (h *handshake, err error) {
@@ -198,6 +203,7 @@ func (h *handshake) accept(address string) (said hello, err error) {
 		if verdict = h.admitCommands(); verdict != accepted {
 			err = errBusy // the dialer reports the verdict
 		}
+	case said.kind.carriesClient() && h.takesClients:
 	case said.kind < smallKind || said.kind > streamKind:
 		verdict, err = wrongKind, errVersion
 	}

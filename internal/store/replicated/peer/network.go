@@ -32,17 +32,29 @@ type Options struct {
 	// Commands serves a connection of another member's DialCommands, which is closed afterwards. If
 	// it is nil, or there is no Token, such connections are refused.
 	Commands func(from string, c net.Conn)
+	// Clients takes over a connection of another member's DialClient, and must return when ctx ends.
+	// If it is nil, or there is no Token, such connections are refused.
+	Clients func(ctx context.Context, from string, c *transport.Conn)
 }
 
 // Network is a member's open port.
 type Network interface {
 	replicated.Network
+	Dialer
+}
+
+// Dialer opens the connections that a slave needs for its operators and clients.
+type Dialer interface {
 	// DialCommands opens an encrypted connection to the Options.Commands of another member.
 	DialCommands(ctx context.Context, to string) (net.Conn, error)
+	// DialClient opens a connection to the Options.Clients of another member. With secret, it is
+	// encrypted even if the members use tcp://.
+	DialClient(ctx context.Context, to string, secret bool) (*transport.Conn, error)
 }
 
 const (
-	// maxConnections limits all accepted connections. Half of them may be in a TLS handshake.
+	// maxConnections limits the accepted connections, except those that have proved to carry a client.
+	// Half of them may be in a TLS handshake.
 	maxConnections = 256
 	// maxPacketBytes is the largest packet.
 	maxPacketBytes = 16 << 20

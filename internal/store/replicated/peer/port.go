@@ -54,9 +54,8 @@ func newPort(o Options, r replicated.Receiver, group *rungroup.Group) *port {
 func (p *port) accept(c *transport.Conn) {
 	p.admit(c)
 	started := p.group.Go("connection from a member", func(ctx context.Context) error {
-		defer c.Close()
-		defer closeWith(ctx, c)()
 		h, err := newHandshake(c, p.opts.Token)
+		h.takesClients = p.opts.Clients != nil && p.opts.Token != ""
 		hasPlace := false
 		h.admitCommands = func() byte {
 			verdict := p.admitCommands()
@@ -64,6 +63,12 @@ func (p *port) accept(c *transport.Conn) {
 			return verdict
 		}
 		said, proven := p.authenticate(ctx, c, h, err)
+		if proven && said.kind.carriesClient() {
+			p.serveClient(ctx, c, h, said)
+			return nil
+		}
+		defer c.Close()
+		defer closeWith(ctx, c)()
 		if hasPlace {
 			defer func() { <-p.commands }()
 		}
@@ -118,13 +123,14 @@ func (p *port) authenticate(ctx context.Context, c *transport.Conn, h *handshake
 		said, err = h.accept(p.opts.Address)
 	}
 	p.mu.Lock()
+	displaced := !slices.Contains(p.unproven, c) // admit has closed it
 	p.unproven = slices.DeleteFunc(p.unproven, func(u *transport.Conn) bool { return u == c })
 	p.mu.Unlock()
 	// Other errors are not logged: a health check sends nothing, and a member may give up waiting.
 	if _, refused := errors.AsType[refusal](err); refused {
 		p.refused(c.Remote(), err)
 	}
-	return said, release() && err == nil
+	return said, release() && err == nil && !displaced
 }
 
 // refused logs a refusal, unless one was logged lately.

@@ -1,0 +1,118 @@
+package transport
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"hopwire/internal/base/rungroup"
+)
+
+const (
+	// Each direction of a splice has a small buffer, and borrows a large one while much arrives.
+	smallSpliceBytes = 2 << 10
+	largeSpliceBytes = 32 << 10
+	// spliceLinger is how long one direction may go on when the other is broken, or the broker has
+	// finished. A session gives its last output as long.
+	spliceLinger = 5 * time.Second
+	// noStallTimeout stands for no limit.
+	noStallTimeout = 100 * 365 * 24 * time.Hour
+)
+
+var spliceBuffers = sync.Pool{New: func() any { return new([largeSpliceBytes]byte) }}
+
+// splice joins a client to a broker.
+type splice struct {
+	client, broker *Conn
+	unwatch        func() bool
+
+	mu      sync.Mutex
+	running int         // directions
+	linger  *time.Timer // nil until the connection is known to end
+}
+
+// Splice passes bytes between a client and a broker, on two goroutines of g, and closes both
+// connections when they have finished or ctx ends. ctx must end when g stops. A side that does not
+// read holds up the other, as it would on one connection.
+func Splice(ctx context.Context, g *rungroup.Group, client, broker *Conn) {
+	o := broker.opt
+	o.StallTimeout = noStallTimeout // flow control may hold a producer for any time
+	broker.setOptions(o)
+	s := &splice{client: client, broker: broker, running: 2}
+	s.unwatch = context.AfterFunc(ctx, s.close)
+	// A broker that holds a client watches its TCP acknowledgements, but here it would see ours.
+	client.Hold(true)
+	client.Watch(client.opt.StallTimeout, client.opt.StallTimeout, nil, func(error) { s.close() })
+	if !g.Go("bytes from a client", s.toBroker) || !g.Go("bytes to a client", s.toClient) {
+		s.close()
+	}
+}
+
+func (s *splice) toBroker(context.Context) error {
+	defer s.finish()
+	// The end of the client's input starts no timer: the broker may take any time to read up to it.
+	if !pass(s.broker, s.client) {
+		s.closeSoon()
+	}
+	return nil
+}
+
+func (s *splice) toClient(context.Context) error {
+	defer s.finish()
+	complete := pass(s.client, s.broker)
+	s.closeSoon()
+	if !complete {
+		// The client is gone, but its last commands may still be on their way. Closing a socket that
+		// has unread input would discard them.
+		s.client.CloseRead()
+		_, _ = io.Copy(io.Discard, s.broker)
+	}
+	return nil
+}
+
+// pass copies until from ends, and then half-closes to. It reports false if a write has failed.
+func pass(to, from *Conn) (complete bool) {
+	small := make([]byte, smallSpliceBytes)
+	for buf := small; ; {
+		n, err := from.Read(buf)
+		if to.WriteAll(buf[:n]) != nil {
+			return false
+		}
+		switch isLarge := len(buf) > len(small); {
+		case err != nil:
+			to.CloseWrite()
+			return true
+		case !isLarge && n == len(small):
+			buf = spliceBuffers.Get().(*[largeSpliceBytes]byte)[:]
+		case isLarge && n < len(small):
+			spliceBuffers.Put((*[largeSpliceBytes]byte)(buf))
+			buf = small
+		}
+	}
+}
+
+func (s *splice) closeSoon() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.linger == nil {
+		s.linger = time.AfterFunc(spliceLinger, s.close)
+	}
+}
+
+// finish ends one direction.
+func (s *splice) finish() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running--
+	if s.running == 0 {
+		s.linger.Stop() // toClient has started it
+		s.unwatch()
+		s.close()
+	}
+}
+
+func (s *splice) close() {
+	s.client.Close()
+	s.broker.Close()
+}
