@@ -5,6 +5,10 @@ export interface Queries {
     request: { local?: boolean; onlyCounts?: boolean; };
     response: NetworkAttention;
   };
+  "backlog": {
+    request: { queue: string; };
+    response: Backlog;
+  };
   "connections": {
     request: { descending?: boolean; limit?: number; offset?: number; search?: string; sort?: string; };
     response: PageConnection;
@@ -194,6 +198,12 @@ export interface Attention {
   warnings: number;
 }
 
+export interface Backlog {
+  messages: number;
+  queue: string;
+  unanswered: Unanswered[];
+}
+
 export interface Body {
   bytes?: string;
   entries?: Property[];
@@ -272,6 +282,7 @@ export interface Connection {
   failover: boolean;
   id: string;
   inPerSecond: number;
+  member?: string;
   outPerSecond: number;
   peer?: string;
   producers: number;

@@ -197,6 +197,7 @@ function ConnectionDetails({ of }: { of: Connection }) {
             User: of.user,
             Address: of.address,
             Connector: of.connector + (of.tls ? ", with TLS" : ""),
+            "Through member": of.member,
             Protocol: of.protocol,
             "Bridge of": of.peer,
             Failover: of.failover ? "yes" : "no",

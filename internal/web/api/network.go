@@ -44,6 +44,8 @@ func (s *service) addNetwork() {
 		func(ctx context.Context, ops operations, q *locateQuery) (*operate.Location, error) {
 			return ops.Locate(ctx, q.Destination, "")
 		})
+	query(s, route{"/backlog", "getBacklog", "A queue's messages on all brokers, for a scaler"},
+		getBacklog)
 	query(s, route{"/trace", "trace", "What the brokers have recorded about a message"},
 		func(ctx context.Context, ops operations, q *traceQuery) (*operate.Trace, error) {
 			return ops.Trace(ctx, operate.TraceQuery{MessageID: q.MessageID,
