@@ -139,6 +139,8 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 		"mode=replicated,replicas=4": "needs an odd number of replicas",
 		pairSet + "?password=x":      "has a password",
 
+		"relayClients=true": "needs the mode replicated",
+		"mode=replicated,relayClients=true,image.tag=0.5.0":            "image.tag from 0.6.0",
 		"electionTimeout=999":                                          "electionTimeout",
 		"offeredInactivityDuration=0":                                  "offeredInactivityDuration",
 		"tls.generate=true,tls.secretName=a":                           "exclude each other",

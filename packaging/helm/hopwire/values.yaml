@@ -62,8 +62,15 @@ offeredInactivityDuration: 2000
 # default is 1000. Raise both values if pods can be paused or throttled for longer.
 electionTimeout: null
 
+# In the mode replicated, every pod takes clients, and a slave passes them on to the master. The
+# Service then selects all pods, and they need no rights in Kubernetes. It needs an image from 0.6.0.
+relayClients: false
+
 service:
   type: ClusterIP
+  # Adds port 8161, with the console and the API, as one address for a scaler such as KEDA. Whoever
+  # reaches the Service then reaches that login.
+  console: false
   annotations: {}
 
 networkPolicy:

@@ -81,6 +81,9 @@
           {{- with .Values.electionTimeout }}
           electionTimeout="{{ int . }}"
           {{- end }}
+          {{- if .Values.relayClients }}
+          relayClients="true"
+          {{- end }}
           securityToken={{ include "hopwire.variable" "HOPWIRE_REPLICATION_TOKEN" }}/>
       {{- else }}
       <jdbcPersistenceAdapter dataSource="#database" lockKeepAlivePeriod="{{ mul .Values.failover.leaseSeconds 250 }}">

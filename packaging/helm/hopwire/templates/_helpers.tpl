@@ -37,7 +37,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* "true" if the pods use the cluster's API. */}}
 {{- define "hopwire.usesAPI" -}}
-{{- if or (ne .Values.mode "mesh") .Values.mesh.handOverSeconds }}true{{ end -}}
+{{- if or (include "hopwire.labelsMaster" .) (and (eq .Values.mode "mesh") .Values.mesh.handOverSeconds) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if only the master takes clients, so that the Service must find it by a label. */}}
+{{- define "hopwire.labelsMaster" -}}
+{{- if and (ne .Values.mode "mesh") (not .Values.relayClients) }}true{{ end -}}
 {{- end -}}
 
 {{/* An attribute that is the value of a variable. Unlike that of ${NAME}, it is not parsed again. */}}
@@ -67,6 +72,12 @@ HOPWIRE_CLIENT_PASSWORD_{{ sha256sum .name | trunc 16 | upper }}
 {{- end -}}
 {{- if and .Values.tls.generate .Values.tls.secretName -}}
 {{- fail "tls.generate and tls.secretName exclude each other; remove one" -}}
+{{- end -}}
+{{- if and .Values.relayClients (ne .Values.mode "replicated") -}}
+{{- fail "relayClients needs the mode replicated" -}}
+{{- end -}}
+{{- if and .Values.relayClients (regexMatch "^v?0\\.[0-5]($|[^0-9])" (toString .Values.image.tag)) -}}
+{{- fail "relayClients needs an image.tag from 0.6.0" -}}
 {{- end -}}
 {{- $users := list "mesh" .Values.auth.username -}}
 {{- range .Values.auth.users -}}

@@ -12,7 +12,7 @@ spec:
   type: {{ .Values.service.type }}
   selector:
     {{- include "hopwire.selector" . | nindent 4 }}
-    {{- if ne .Values.mode "mesh" }}
+    {{- if include "hopwire.labelsMaster" . }}
     hopwire/role: master
     {{- end }}
   ports:
@@ -22,6 +22,11 @@ spec:
       port: {{ int $port }}
       targetPort: {{ $name }}
     {{- end }}
+    {{- end }}
+    {{- if .Values.service.console }}
+    - name: console
+      port: 8161
+      targetPort: console
     {{- end }}
 ---
 # The names of the pods, for their peers and for Prometheus. A pod that is handing over its

@@ -66,9 +66,9 @@ spec:
             - --http-key-store=/etc/hopwire/tls/tls.crt
             - --http-key-file=/etc/hopwire/tls/tls.key
             {{- end }}
-            {{- if not $mesh }}
+            {{- if include "hopwire.labelsMaster" . }}
             - --role-label=hopwire/role
-            {{- else if .Values.mesh.handOverSeconds }}
+            {{- else if and $mesh .Values.mesh.handOverSeconds }}
             - --hand-over={{ int .Values.mesh.handOverSeconds }}s
             - --peer-connector=mesh
             {{- end }}
@@ -130,7 +130,7 @@ spec:
               path: /health/ready
               {{- else }}
               # A standby is ready when it could take over, and a rolling update waits for that.
-              # The label hopwire/role keeps clients away from it.
+              # Without relayClients, the label hopwire/role keeps clients away from it.
               path: /health/joined
               {{- end }}
               port: console
