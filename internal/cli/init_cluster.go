@@ -39,6 +39,10 @@ func (c *initCommand) createCluster(out io.Writer) error {
 	terminal.Fprintf(out, "  . %s && hopwire verify\n",
 		shellQuote(filepath.Join(applications, "env.sh")))
 	terminal.Fprintln(out, "Clients connect to", created.ClientURL())
+	if created.Entrance != "" {
+		terminal.Fprintf(out, "Point %s at a load balancer in front of all hosts. A DNS record for each"+
+			" host works too, but Java clients try only the first.\n", created.Entrance)
+	}
 	terminal.Fprintf(out, "The console is %s, for the user %s with the password in %s\n",
 		cluster.ConsoleURL(created.Hosts[0]), cluster.ConsoleUser,
 		filepath.Join(c.Dir, cluster.ConsolePasswordFile))
@@ -116,6 +120,12 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 			terminal.Fprintln(out, "An even number of members survives no more failures than one"+
 				" less; add another host, or remove one.")
 		}
+	}
+	switch {
+	case existing.Entrance != "":
+		advice = "Once the new hosts run, add them to the load balancer or the DNS records of " +
+			existing.Entrance + ". Clients keep their URL:"
+	case existing.Kind == cluster.Replicated && !existing.RelayClients:
 		advice = "BEFORE you start a new host, give all clients this URL, because that host can" +
 			" become the master:"
 	}

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"hopwire/internal/cli/cluster"
 	"hopwire/test/kit/must"
 )
 
@@ -219,4 +221,34 @@ func TestTheURLOfTheEnvironmentIsOnlyForDialling(t *testing.T) {
 	expect(t, exitUsage, `fromvariable`, "browse", "q")
 	expect(t, exitUsage, `fromvariable`, "verify")
 	expect(t, exitUsage, `fromflag`, "send", "q", "text", "--amqurl", "fromflag://a:1")
+}
+
+func TestTheApplicationsOfAGroupKeepItsFirstAliasWhenAHostIsAdded(t *testing.T) {
+	t.Parallel()
+	dir := newCluster(t, "--replicated", "--hosts", "127.0.9.1,127.0.9.2,127.0.9.3", "--alias",
+		"mq.example.com,other.example.com")
+	add := func(host string) *cluster.Cluster { // the command would also dial the hosts
+		c := must.Get(cluster.Open(dir))(t)
+		must.Get(c.Add([]string{host}, time.Now()))(t)
+		return c
+	}
+	before := treeOf(t, dir)
+	if env := before["applications/env.sh"]; !strings.Contains(env, "(ssl://mq.example.com:61617)") {
+		t.Errorf("env.sh does not have the alias alone:\n%s", env)
+	}
+	add("127.0.9.4")
+	for _, path := range expectNothingLost(t, before, treeOf(t, dir)) {
+		if strings.HasPrefix(path, "applications/") {
+			t.Errorf("%s has changed", path)
+		}
+	}
+
+	const record = "admin/cluster.properties"
+	released, _, _ := strings.Cut(treeOf(t, dir)[record], "relayClients=") // as 0.5.0 wrote it
+	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released), 0o600))
+	if url := add("127.0.9.5").ClientURL(); !strings.Contains(url, "127.0.9.5") {
+		t.Errorf("the URL of a group that does not relay is %s, want all hosts", url)
+	}
+	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released+"entrance=x"), 0o600))
+	expect(t, exitUsage, `write one of the aliases`, "init", "--renew", dir)
 }

@@ -32,6 +32,10 @@ func Create(dir string, kind Kind, hosts, aliases []string, now time.Time,
 		return nil, Result{}, inputErrorf("a replicated group needs a majority of its hosts, so give"+
 			" it three or five, not %d", n)
 	}
+	c.RelayClients = kind == Replicated
+	if c.RelayClients && len(c.Aliases) > 0 {
+		c.Entrance = c.Aliases[0]
+	}
 	files, err := c.newFiles(now)
 	if err != nil {
 		return nil, Result{}, err

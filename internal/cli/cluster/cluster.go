@@ -74,6 +74,11 @@ type Cluster struct {
 	Hosts []string
 	// Aliases are further names in every certificate, such as that of a load balancer.
 	Aliases []string
+	// RelayClients means that every member of the group takes clients. The groups of Hopwire 0.5.0
+	// were written without it.
+	RelayClients bool
+	// Entrance is the alias that applications get in place of the hosts, or "".
+	Entrance string
 
 	name string // the brokerName of a replicated group
 }
@@ -105,14 +110,24 @@ func Open(dir string) (*Cluster, error) {
 	if err := errors.Join(c.addHosts(list("hosts")), c.addAliases(list("aliases"))); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	c.RelayClients = strings.TrimSpace(values["relayClients"]) == "true"
+	c.Entrance = strings.TrimSpace(values["entrance"])
+	if c.Entrance != "" && !slices.Contains(c.Aliases, c.Entrance) {
+		return nil, inputErrorf("%s: entrance is %.40q, which no certificate would name; write one of"+
+			" the aliases, or nothing", path, c.Entrance)
+	}
 	return c, nil
 }
 
 // record returns the file that Open reads.
 func (c *Cluster) record() file {
-	return publicFile(recordFile, fmt.Sprintf("# What hopwire init --add and --renew know about this"+
+	text := fmt.Sprintf("# What hopwire init --add and --renew know about this"+
 		" cluster. Take out a host that has left.\nkind=%s\nname=%s\nhosts=%s\naliases=%s\n",
-		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ",")))
+		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ","))
+	if c.RelayClients {
+		text += "relayClients=true\nentrance=" + c.Entrance + "\n"
+	}
+	return publicFile(recordFile, text)
 }
 
 // brokerName reduces a text to the characters that ActiveMQ keeps in a broker's name.
@@ -209,10 +224,19 @@ func sslAddresses(hosts []string, port int) string {
 	return strings.Join(all, ",")
 }
 
+// clientHosts returns the names that applications dial.
+func (c *Cluster) clientHosts() []string {
+	if c.Entrance != "" {
+		return []string{c.Entrance}
+	}
+	return c.Hosts
+}
+
 // ClientURL returns the URL for OpenWire clients. Without its option, ActiveMQ's client would wait
 // 30 s for an address that does not answer.
 func (c *Cluster) ClientURL() string {
-	return "failover:(" + sslAddresses(c.Hosts, openWirePort) + ")?nested.connectionTimeout=2000"
+	return "failover:(" + sslAddresses(c.clientHosts(), openWirePort) +
+		")?nested.connectionTimeout=2000"
 }
 
 // ConsoleURL returns the address of a host's console and API.

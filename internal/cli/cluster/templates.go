@@ -79,16 +79,21 @@ func (c *Cluster) memberLists(hosts []string) (files []file) {
 
 // programs returns the files for applications that name the hosts. None of them has a secret.
 func (c *Cluster) programs() (files []file) {
+	advice := "Give a client all the hosts, so that it finds a running broker."
+	if c.Entrance != "" {
+		advice = "That name stays the same when hosts change. Let a client reconnect to it after an" +
+			" error."
+	}
 	var quoted []string
-	for _, host := range c.Hosts {
+	for _, host := range c.clientHosts() {
 		quoted = append(quoted, strconv.Quote(host))
 	}
 	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
 		"hello.mjs", "hello.go"} {
 		// With its own ending, the tools of this repository would take a template for a source.
 		text := fill("applications/"+name+".txt", "@URL@", c.ClientURL(),
-			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.Hosts, ", "),
-			"@TRUST_STORE_PASSWORD@", trustStorePassword)
+			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.clientHosts(), ", "),
+			"@ADVICE@", advice, "@TRUST_STORE_PASSWORD@", trustStorePassword)
 		files = append(files, publicFile(applicationsFolder+"/"+name, text))
 	}
 	return files

@@ -31,7 +31,8 @@ var flagHelp = map[string]string{
 		" $HOPWIRE_BROKER_PASSWORD and $HOPWIRE_BROKER_CA give the login and the trust store.",
 	"initHosts": "The names or IP addresses by which brokers and clients reach the machines," +
 		" separated by commas.",
-	"initAlias": "Further names for every certificate, such as that of a load balancer.",
+	"initAlias": "Further names for every certificate, such as that of a load balancer." +
+		" The applications of a new replicated group get the first.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
 

@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  Member @N@ of three that keep one store together. They elect a master, which alone serves clients.
+  Member @N@ of three that keep one store together. They elect a master, and with relayClients
+  the others pass their clients on to it.
   Keep this file private, because it has the members' token.
   After a change, run "hopwire check" on all three files, and restart one member at a time.
 -->
@@ -23,7 +24,7 @@
     <persistenceAdapter>
       <replicatedStore directory="${activemq.data}/member-@N@" bind="@BIND@"
           members="@MEMBERS@"
-          securityToken="@TOKEN@"/>
+          securityToken="@TOKEN@" relayClients="true"/>
     </persistenceAdapter>
 
     <!-- Producers are blocked by flow control when one of these limits is reached. -->
