@@ -54,6 +54,7 @@ packages() {
   /usr/bin/python3 -c 'import proton' 2>/dev/null || need+=(python3-qpid-proton)
   command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
   command -v npm >/dev/null || need+=(nodejs npm)
+  [ -x /usr/sbin/dnsmasq ] || need+=(dnsmasq-base)
   [ -x /usr/sbin/slapd ] || services+=(slapd)
   [ -x /usr/sbin/haproxy ] || services+=(haproxy)
   [ -x /usr/sbin/mosquitto ] || services+=(mosquitto)

@@ -2,7 +2,7 @@
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
 	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
-	clients sizing deps-bench
+	clients sizing bench-relay deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -45,6 +45,10 @@ bench-manual:
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
 	$(MAKE) bench-chart
 	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail stored large behind) >out/$@.md
+
+# Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
+bench-relay:
+	@$(call measure,Relay)
 
 # Draws the tables that bench-peers and bench-tail have left in out/.
 bench-chart:

@@ -82,7 +82,7 @@ func followProduction(t *testing.T, kind string) {
 	o.section("1. Write the files")
 	o.section("2. Start the brokers")
 	o.section("3. Connect")
-	if kind == "--replicated" { // where two of the three hosts refuse a client
+	if kind == "--replicated" { // where two of the three hosts relay a client
 		o.runPrograms()
 	}
 	o.checkLogins()
@@ -103,7 +103,7 @@ func followProduction(t *testing.T, kind string) {
 		t.Errorf("the Java client reconnected %d times while the cluster was changed", n)
 	}
 
-	java = o.connectJava() // with the new URL, as the page demands
+	java = o.connectJava() // with the new URL
 	o.section("4. Kill a broker")
 	sent = append(sent, java.Send("queue://java", 50, "after {}")...)
 	if java.Interrupted() == 0 {

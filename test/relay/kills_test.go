@@ -43,7 +43,8 @@ func withSTOMP(_ context.Context, c net.Conn, arrive func(string)) (func(string)
 		for m := range s.C {
 			if m.Err == nil {
 				arrive(string(m.Body))
-				_ = conn.Ack(m) // or it comes again
+				// Ack waits for a Send, whose receipt may be behind messages that this loop must take.
+				go func() { _ = conn.Ack(m) }() // or it comes again
 			}
 		}
 	}()
@@ -186,9 +187,12 @@ func TestClientsThatKnowOneSlaveLoseNothingWhenMastersAreKilled(t *testing.T) {
 	if need.Soaks() {
 		kills = 10
 	}
-	g, _, slave := startGroup(t, "tcp", "", func(_ int, o *broker.Options) {
+	g, _, slave := startGroup(t, "tcp", "", func(i int, o *broker.Options) {
 		o.Protocols = []string{"stomp", "amqp", "mqtt"}
 		o.Attributes = `schedulerSupport="true"`
+		if i == 1 {
+			o.Member.Attributes += ` weight="0"`
+		}
 	})
 	run := must.Get(verify.Start(t.Context(), verify.Options{URLs: []string{slave.URL()},
 		Prefix: "verify", Rate: 20, ProbeWait: wait.Timeout, DrainWait: wait.Timeout,
@@ -205,20 +209,24 @@ func TestClientsThatKnowOneSlaveLoseNothingWhenMastersAreKilled(t *testing.T) {
 			return nil
 		})
 	}
+	// The applications catch up between two kills, so that no message waits for both.
 	advance := func() {
 		for i, before := range run.Progress() {
 			wait.For(t, wait.Timeout, "progress of hopwire verify", func() (string, bool) {
 				now := run.Progress()[i]
-				return fmt.Sprint(now), now.Confirmed > before.Confirmed+1 && now.Arrived > before.Arrived
+				return fmt.Sprint(now), min(now.Confirmed-before.Confirmed, now.Arrived-before.Arrived) >= 30
 			})
 		}
 		for name, a := range applications {
 			a.advance(t, name)
 		}
 	}
-	for i := range kills {
-		master := g.members[i%2*2] // the clients' member may have won the last election
-		g.promote(master)
+	for range kills {
+		master := g.master()
+		if master == slave { // it wins despite its weight if it alone has the last write
+			master = g.members[0]
+			g.promote(master)
+		}
 		advance()
 		master.Kill9()
 		advance()

@@ -56,6 +56,7 @@ func jars(name string) probe { return javaDirectory(filepath.Join(Cache(), name)
 
 func slapd() probe     { return file(cmp.Or(os.Getenv("HOPWIRE_SLAPD"), "/usr/sbin/slapd")) }
 func pgBouncer() probe { return file("/usr/sbin/pgbouncer") }
+func dnsmasq() probe   { return program("dnsmasq", "/usr/sbin/dnsmasq") }
 func haproxy() probe   { return program("haproxy", "/usr/sbin/haproxy") }
 func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
@@ -122,6 +123,7 @@ func Missing() (lines []string) {
 	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
 		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
 		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
+		{"Dnsmasq", dnsmasq()},
 		{"HAProxy", haproxy()}, {"KubeAPIServer", kubeAPIServer()}, {"Keycloak", keycloak()},
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
@@ -294,6 +296,12 @@ func Sources(t testing.TB) string {
 		t.Fatalf("need.Sources: ACTIVEMQ_SOURCES: %v", err)
 	}
 	return dir
+}
+
+// Dnsmasq requires that DNS server.
+func Dnsmasq(t testing.TB) {
+	t.Helper()
+	require(t, "Dnsmasq", dnsmasq())
 }
 
 // HAProxy requires that load balancer, and returns its path.

@@ -1,0 +1,94 @@
+package docs
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/sandbox"
+	"hopwire/test/kit/wait"
+)
+
+func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
+	need.Slow(t)
+	need.JMS6(t)
+	need.HAProxy(t)
+	need.Dnsmasq(t)
+	need.Mosquitto(t, "mosquitto_pub")
+	python := need.Python(t, "stomp")
+	if _, entered := sandbox.Entered(t); !entered {
+		t.Parallel()
+		sandbox.Repeat(t, "")
+		return
+	}
+	startHosts(t)
+	o := &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/storage/one-address.md")},
+		"--replicated"}
+	o.section("Give the group a name")
+	production := &operator{reader{t: t, dir: o.dir, page: read(t, "docs/start/production.md")}, o.kind}
+	production.section("2. Start the brokers")
+	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
+		if name := match[step.SubexpIndex("file")]; name != "" {
+			text := match[step.SubexpIndex("text")]
+			must.OK(t, os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o644))
+		}
+	}
+	defer o.shell("cat *.pid | xargs -r kill")
+
+	// These programs connect once, so they must get through at their first attempt.
+	connectOnce := func() {
+		o.shell(`cd prod/applications; . ./env.sh
+			mosquitto_pub -h mq.example.com -p 8883 -u app -P "$(cat password)" --cafile ca.pem -t t -m x -q 1
+			hopwire send jobs x --brokerUrl ssl://mq.example.com:61617
+			` + python + " hello.py")
+	}
+	o.shell("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf") // the sandbox's
+	o.section("With DNS")
+	o.killEach(connectOnce)
+
+	o.shell("echo 192.0.2.100 mq.example.com >> /etc/hosts")
+	o.awaitMembers()
+	o.section("With HAProxy")
+	java := o.connectJava()
+	o.killEach(func() {
+		connectOnce()
+		java.Send("queue://jobs", 1, "x")
+	})
+	if java.Interrupted() == 0 {
+		t.Error("the Java client's broker was not killed")
+	}
+	o.awaitMembers()
+	for range 3 {
+		o.awaitAnswer("mq.example.com:8161/api/v1/backlog?queue=jobs", `"messages":9,`)
+	}
+}
+
+// killEach kills one member after another, and calls use at once each time.
+func (o *operator) killEach(use func()) {
+	for _, host := range hostNames[:3] {
+		o.awaitMembers()
+		o.shell(fmt.Sprintf(`ssh %s 'pid=$(cat /run/hopwire.pid); kill -KILL $pid
+			while kill -0 $pid; do sleep 0.01; done'`, host))
+		use()
+	}
+}
+
+func (o *operator) awaitMembers() {
+	for _, host := range hostNames[:3] {
+		o.awaitAnswer(host+":8161/health/joined", "ok\n")
+		o.awaitAnswer(host+":8161/health/clients", "ok\n")
+	}
+}
+
+func (o *operator) awaitAnswer(url, want string) {
+	o.t.Helper()
+	wait.For(o.t, wait.Timeout, url+" with "+want, func() (string, bool) {
+		out := o.shell(`curl -sS --noproxy '*' --cacert prod/admin/ca.pem ` +
+			`-u "admin:$(cat prod/admin/console-password)" 'https://` + url + `' || true`)
+		return out, strings.Contains(out, want)
+	})
+}
