@@ -1,7 +1,11 @@
 package docs
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,7 +33,8 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 	o := &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/storage/one-address.md")},
 		"--replicated"}
 	o.section("Give the group a name")
-	production := &operator{reader{t: t, dir: o.dir, page: read(t, "docs/start/production.md")}, o.kind}
+	production := &operator{reader{t: t, dir: o.dir, page: read(t, "docs/start/production.md")},
+		o.kind}
 	production.section("2. Start the brokers")
 	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
 		if name := match[step.SubexpIndex("file")]; name != "" {
@@ -42,7 +47,8 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 	// These programs connect once, so they must get through at their first attempt.
 	connectOnce := func() {
 		o.shell(`cd prod/applications; . ./env.sh
-			mosquitto_pub -h mq.example.com -p 8883 -u app -P "$(cat password)" --cafile ca.pem -t t -m x -q 1
+			mosquitto_pub -h mq.example.com -p 8883 -u app -P "$(cat password)" \
+				--cafile ca.pem -t t -m x -q 1
 			hopwire send jobs x --brokerUrl ssl://mq.example.com:61617
 			` + python + " hello.py")
 	}
@@ -86,9 +92,17 @@ func (o *operator) awaitMembers() {
 
 func (o *operator) awaitAnswer(url, want string) {
 	o.t.Helper()
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM([]byte(o.file("admin/ca.pem")))
+	client := http.Client{Timeout: wait.Timeout, Transport: &http.Transport{DisableKeepAlives: true,
+		TLSClientConfig: &tls.Config{RootCAs: trusted}}}
 	wait.For(o.t, wait.Timeout, url+" with "+want, func() (string, bool) {
-		out := o.shell(`curl -sS --noproxy '*' --cacert prod/admin/ca.pem ` +
-			`-u "admin:$(cat prod/admin/console-password)" 'https://` + url + `' || true`)
-		return out, strings.Contains(out, want)
+		response, err := client.Get("https://admin:" + o.file("admin/console-password") + "@" + url)
+		if err != nil {
+			return err.Error(), false
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		return string(body), err == nil && strings.Contains(string(body), want)
 	})
 }

@@ -138,7 +138,8 @@ func (m *member) connection(clientID string) operate.Connection {
 	var page struct{ Items []operate.Connection }
 	text := m.get("/api/v1/connections")
 	must.OK(m.t, json.Unmarshal([]byte(text), &page))
-	i := slices.IndexFunc(page.Items, func(c operate.Connection) bool { return c.ClientID == clientID })
+	i := slices.IndexFunc(page.Items,
+		func(c operate.Connection) bool { return c.ClientID == clientID })
 	if i < 0 {
 		m.t.Fatalf("no client %s in %s", clientID, text)
 	}

@@ -163,6 +163,7 @@ func testCertificates(t *testing.T, scheme string) {
 }
 
 func (m *member) dialWebSocket(config *tls.Config) net.Conn {
+	//nolint:bodyclose // the WebSocket owns the body
 	c, _, err := ws.Dial(m.t.Context(), "wss://"+m.address("wss"), &ws.DialOptions{
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: config}}})
 	must.OK(m.t, err)

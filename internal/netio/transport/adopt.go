@@ -52,6 +52,10 @@ func (l *Listener) Adopt(ctx context.Context, c *Conn, from Origin) error {
 		unwatch()
 		freePlace()
 	}
+	if tcp, ok := socket.Conn.(*net.TCPConn); ok {
+		// The other member's machine may restart before its group has missed it.
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Minute})
+	}
 	c.setOptions(l.opt)
 	c.client = client
 	c.origin = &from

@@ -50,13 +50,16 @@ type pair struct {
 func newPair(t *testing.T, uri string) *pair {
 	p := &pair{t: t}
 	log := slog.New(slog.NewTextHandler(&p.log, nil))
-	p.fronts = map[string]Front{"tcp": echo{transport.ListenInProcess(transport.NewInProcess("a"), log)}}
+	connector := transport.ListenInProcess(transport.NewInProcess("a"), log)
+	p.fronts = map[string]Front{"tcp": echo{connector}}
 	p.master = NewMaster(log)
 	p.master.Follow(viewOf("a", 0))
 	p.master.Open(p.fronts)
 	p.slave = NewSlave(Options{Connectors: []Connector{{Key: "tcp", URI: uri}}, Log: log,
 		ElectionTimeout: time.Second,
-		Dial:            func(context.Context, string, bool) (*transport.Conn, error) { return p.link("b"), nil }})
+		Dial: func(context.Context, string, bool) (*transport.Conn, error) {
+			return p.link("b"), nil
+		}})
 	t.Cleanup(p.slave.Close)
 	p.slave.apply(viewOf("a", 0), time.Now())
 	return p
