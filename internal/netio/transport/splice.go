@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"io"
+	"runtime"
 	"sync"
 	"time"
 
@@ -21,6 +22,17 @@ const (
 )
 
 var spliceBuffers = sync.Pool{New: func() any { return new([largeSpliceBytes]byte) }}
+
+// endings lets splices end one after another; see awaitTurn.
+var endings = make(chan struct{}, 1)
+
+// awaitTurn precedes the costly system calls that end a connection. The loss of a master ends
+// thousands at once, and the goroutines of the election must not queue behind all of those.
+func awaitTurn() {
+	endings <- struct{}{}
+	runtime.Gosched()
+	<-endings
+}
 
 // splice joins a client to a broker.
 type splice struct {
@@ -81,6 +93,7 @@ func pass(to, from *Conn) (complete bool) {
 		}
 		switch isLarge := len(buf) > len(small); {
 		case err != nil:
+			awaitTurn()
 			to.CloseWrite()
 			return true
 		case !isLarge && n == len(small):
@@ -113,6 +126,7 @@ func (s *splice) finish() {
 }
 
 func (s *splice) close() {
+	awaitTurn()
 	s.client.Close()
 	s.broker.Close()
 }
