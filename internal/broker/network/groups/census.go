@@ -27,8 +27,9 @@ const (
 
 // censuses is the part of an order that asks the other brokers.
 type censuses struct {
-	running []*census
-	endedAt time.Duration
+	running  []*census
+	endedAt  time.Duration
+	expected []message.BrokerID // see leaseForMissing
 	// voidBefore is the earliest start of a census whose result still counts.
 	voidBefore stamp
 
@@ -246,6 +247,7 @@ func (o *order) apply(c *census, reports []report) {
 		return r.HasLeftovers && r.Broker != o.self() && !o.exits[r.Broker] && !o.entrances[r.Broker]
 	})
 	o.endAnsweredLeases(c)
+	o.leaseForMissing(c, reports)
 	o.countWaits(c.askedAt, now-o.endedAt)
 	o.endedAt = now
 	if !o.hasOwners && !hasLeftovers && c.askedAt > o.changedAt {

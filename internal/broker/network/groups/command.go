@@ -104,6 +104,11 @@ func (t *Table) linkClosed(l *channels.Link) {
 	}
 	delete(t.byLink, l)
 	lists.Remove(&t.neighbours, n)
+	for _, v := range n.awaitedBy {
+		if o := t.find(v.queue); o != nil && v.question.Asker == o.self() {
+			o.expected = append(o.expected, n.Peer)
+		}
+	}
 	t.Runtime.Soon(func() { t.giveUp(n) })
 }
 

@@ -146,10 +146,7 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 	next := *v.question
 	next.Asked = slices.Clone(next.Asked)
 	d := t.Dests.Find(queueNamed(v.queue))
-	var o *order
-	if d != nil {
-		o = orderOf(d)
-	}
+	o := t.find(v.queue)
 	next.AsksAll = next.AsksAll || o == nil || !o.knowsItsPeers()
 	isHub := len(t.neighbours) > t.Channels.HubLinks()
 	for _, n := range t.neighbours {

@@ -58,6 +58,24 @@ func (o *order) leaseGroupsOf(c *queue.Cursor) {
 	})
 }
 
+// leaseForMissing is called at the end of a census. A broker that had messages at the last one may
+// just have given them to a consumer that it has not advertised yet. So may one whose link has
+// closed during a census.
+func (o *order) leaseForMissing(c *census, reports []report) {
+	left := min(relinkTime, o.dest.GroupLease()) - (o.t.Runtime.Mono() - o.t.linkChangedAt)
+	for _, broker := range o.expected {
+		if !c.hasAnswered[broker] && left > 0 {
+			o.addLease(&lease{broker: broker, coversAll: true}, left)
+		}
+	}
+	o.expected = o.expected[:0]
+	for _, r := range reports {
+		if slices.ContainsFunc(r.Sightings, func(s sighting) bool { return len(s.Oldest) > 0 }) {
+			o.expected = append(o.expected, r.Broker)
+		}
+	}
+}
+
 func (o *order) addLease(l *lease, length time.Duration) {
 	l.began = o.t.clock.next()
 	o.voidBefore = l.began // a census may show at once that the broker is still there

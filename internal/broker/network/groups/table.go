@@ -66,6 +66,14 @@ func orderOf(d *dest.Destination) *order {
 	return o
 }
 
+// find is orderOf by name.
+func (t *Table) find(name string) *order {
+	if d := t.Dests.Find(queueNamed(name)); d != nil {
+		return orderOf(d)
+	}
+	return nil
+}
+
 // open returns the state of a queue, and creates it if necessary.
 func (t *Table) open(d *dest.Destination) *order {
 	if o := orderOf(d); o != nil {
