@@ -1,6 +1,7 @@
 package dest
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/queue"
@@ -25,6 +26,9 @@ type historyGap struct {
 	// followed it.
 	handedUpTo, leftAt uint64
 
+	// sparesLocal means that no peer can have had the messages that were published on this broker.
+	sparesLocal bool
+
 	// marksHandovers means that a broker which hands messages over does not mark them itself.
 	marksHandovers bool
 	// sentBefore marks a peer's messages that have an earlier timestamp. EndGap does not end that.
@@ -41,6 +45,19 @@ func (s *Durable) BeginGap(sinceLost, sinceLeft time.Duration) {
 	s.gap.left = instant{mono: rt.Mono() - sinceLeft, wall: rt.Wall() - sinceLeft.Milliseconds()}
 	s.gap.olderUpTo = uint64(rt.Sequence())
 	s.gap.olderThan = rt.Wall() - sinceLost.Milliseconds()
+	s.gap.sparesLocal = false
+}
+
+// SpareLocal may follow BeginGap if the subscription has handed no message over. Those that were
+// published on this broker are then not marked, unless their topics store messages for a peer too.
+func (s *Durable) SpareLocal() {
+	isForPeer := func(h *Binding) bool { return h.Sub.Metadata.Peer != "" }
+	s.gap.sparesLocal = true
+	for _, h := range s.bindings {
+		if slices.ContainsFunc(h.Topic.Bindings, isForPeer) {
+			s.gap.sparesLocal = false
+		}
+	}
 }
 
 // MarkHandovers marks all messages that are handed over, between BeginGap and EndGap.
@@ -77,7 +94,8 @@ func (s *Durable) MarkIfInGap(e *queue.Entry) {
 	position := message.Position(e.Seq)
 	isOlder := position <= d.olderUpTo &&
 		(m.BrokerInTime <= d.olderThan || wasSentBefore(m, d.olderThan))
-	neverLeft := d.handedUpTo < position && position <= d.leftAt
+	neverLeft := (d.handedUpTo < position && position <= d.leftAt) ||
+		(d.sparesLocal && len(m.BrokerPath) == 0)
 	if position <= d.pendingUpTo || (isOlder && !neverLeft) {
 		s.Dest.MarkRedelivered(e)
 	}

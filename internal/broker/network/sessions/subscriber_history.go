@@ -113,6 +113,8 @@ type historyGap struct {
 	wasFed bool
 	// all means that it may also have had those that a session had before it left.
 	all bool
+	// isGuess means that nothing suggests another broker, except that one is away since the start.
+	isGuess bool
 	// stamp is that of the latest connection which is known to have been there, or 0.
 	stamp roaming.Stamp
 	// followers has the brokers whose older copies have got the gap with a pull.
@@ -190,7 +192,9 @@ func (s *Session) missingHistory(cl *claim) *historyGap {
 		return &historyGap{lost: now, left: now}
 	}
 	if len(s.subscriptions) > 0 && s.t.directory.missesPeerSince(latest.Stamp) {
+		isGuess := found == nil && latest.Stamp == h.Stamp && !h.Unsettled
 		found = cmp.Or(found, newGap())
+		found.isGuess = isGuess
 		found.lost = max(found.lost, s.t.rt.Started)
 		found.left = now
 	}
@@ -265,6 +269,9 @@ func (s *Session) applyGap() {
 			continue
 		}
 		d.BeginGap(s.t.rt.Mono()-gap.lost, s.t.rt.Mono()-gap.left)
+		if gap.isGuess {
+			d.SpareLocal()
+		}
 		if gap.all {
 			d.MarkPending()
 		}
