@@ -271,6 +271,16 @@ func (c *connection) consume(info message.ConsumerInfo, m manner) (r *receiver, 
 // remove forgets the consumer, and returns the command that closes it.
 func (r *receiver) remove() message.Command {
 	r.c.receivers = slices.DeleteFunc(r.c.receivers, func(x *receiver) bool { return x == r })
+	// After a failover, the sequence is one of the former broker. If a prefetched message happens to
+	// have it too, the command says that the application has seen that message; see markedRepeat.
+	named := slices.IndexFunc(r.prefetched, func(d *message.MessageDispatch) bool {
+		return d.Message.BrokerSequence == r.last
+	})
+	if r.expose != nil {
+		for _, d := range r.prefetched[:named+1] {
+			r.expose(d)
+		}
+	}
 	return &message.RemoveInfo{Object: r.info.ID, LastDelivered: r.last}
 }
 
