@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
@@ -79,7 +81,7 @@ func (in *Ingress) passesQuota(d *dest.Destination, m *message.Message) bool {
 	}
 	if d.Queue != nil {
 		isEmpty := d.SharesQuota() && d.StoredCount() == 0
-		return (isEmpty && d.HasSubscribers()) || awaitsOnlyPeers(d, q)
+		return (isEmpty && d.HasSubscribers()) || awaitsOnlyPeers(d, q) || in.passesBacklog(d, q, m)
 	}
 	var backlog int64
 	for _, h := range d.Bindings {
@@ -110,4 +112,19 @@ func awaitsOnlyPeers(d *dest.Destination, q *dest.Quota) bool {
 		isForwarded = isForwarded && byBridge
 	})
 	return isForwarded
+}
+
+// passesBacklog reports whether an idle bridge would take a message, but none of those that fill
+// the queue. Such forwards pass one at a time, so that stranded messages do not block the way for
+// good.
+func (in *Ingress) passesBacklog(d *dest.Destination, q *dest.Quota, m *message.Message) bool {
+	if d.Queue.HeldCount() > 0 || d.Queue.Pending() == 0 || q.UsedBytes()/2 >= q.LimitBytes {
+		return false
+	}
+	now := in.rt.Mono()
+	return slices.ContainsFunc(d.Queue.Cursors(), func(c *queue.Cursor) bool {
+		b, isBridge := c.Sub.(dest.Bridge)
+		return isBridge && c.IsIdle() &&
+			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver
+	})
 }

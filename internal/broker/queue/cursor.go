@@ -115,6 +115,9 @@ func (c *Cursor) Ready() {
 	c.queue.wake()
 }
 
+// IsIdle reports whether the subscription has capacity, and has refused every pending entry.
+func (c *Cursor) IsIdle() bool { return c.ready && !c.queue.MayDeliverLater(c) }
+
 // SetWeight sets how many consecutive entries the subscription receives in its turn.
 func (c *Cursor) SetWeight(entries int) { c.weight = entries }
 
