@@ -25,7 +25,9 @@ func (r *Router) Relay(topic *dest.Destination, s *ingress.Send) (passing bool) 
 		return false
 	}
 	past, hasPast := network.SentPublication(s.Message)
-	s.Age = past.Time
+	if hasPast {
+		s.Age = past.Time + s.BlockedFor()
+	}
 	a := addressed{to: network.Targets(s.Message), findsLate: past.Known != ""}
 	mayFindLate := a.findsLate && len(topic.PeerBindings) > 0
 	if len(a.to) == 0 && !mayFindLate {
