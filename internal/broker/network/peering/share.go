@@ -409,6 +409,10 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 	busyRoom := 0
 	for _, c := range d.Consumers {
 		k := c.Capacity(d)
+		if p.isBlocked(c) { // it is busy, whatever is left of its prefetch
+			k.Free = 0
+			k.Asked = false
+		}
 		free := min(k.Free, 1)
 		room := min(k.Room, free+1)
 		if k.Asked {
@@ -450,6 +454,13 @@ func (p *Peering) localOffer(d *dest.Destination) (r network.CapacityReport) {
 		o.Selectors = noSelector
 	}
 	return r
+}
+
+// isBlocked reports whether a consumer gets no message although its prefetch has room: its client
+// does not read, or it must first finish a message that has failed before.
+func (p *Peering) isBlocked(c dest.Consumer) bool {
+	why := c.(queue.Subscriber).Gate(p.rt.Mono()).Reason
+	return why == message.LinkFull || why == message.Isolated
 }
 
 // wayThrough returns which forwarded messages a queue accepts.
