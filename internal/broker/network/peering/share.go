@@ -22,8 +22,9 @@ import (
 // was requested while the message waited, and that expires with the next. The offer also says
 // whether all brokers on the way let messages go back.
 //
-// An offer is all that a message needs, however often it has been passed on. The delay that grows
-// with each return (package session) is for messages that no consumer is known to wait for.
+// An idle consumer's offer is all that a message needs, however often it has been passed on. The
+// delay that grows with each return (package session) is for messages that no consumer is known to
+// wait for.
 //
 // A broker asks only while it has refused such a message, so consumers that come and go on an empty
 // queue cause no traffic.
@@ -49,7 +50,8 @@ const (
 
 // offerState is the state of a creditPool while it asks for offers.
 type offerState struct {
-	left     int // of the last offer
+	left     int  // of the last offer
+	idle     bool // that offer had an idle consumer
 	only     offerFilter
 	filterAt time.Duration // see filterCost
 	spent    bool          // see deepBacklog
@@ -161,6 +163,11 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 		return false
 	}
 	if n.sub.Peer != s.via.Peer { // the offer says nothing about a detour
+		return false
+	}
+	// A busy consumer has room for a spare again as soon as its broker has passed this message on.
+	// That must not keep drawing the message back from its way to an idle consumer.
+	if !s.offer.idle && message.Visits(m.BrokerPath, s.broker) > 1 {
 		return false
 	}
 	isWanted := n.p.candidateOf(d, e, now).LocalConsumer(true)
@@ -318,6 +325,7 @@ func (s *creditPool) onOffer(r network.CapacityReport, trip time.Duration) {
 		left = 0
 	}
 	h.left = max(0, left-h.sent)
+	h.idle = r.Offer.Idle > 0
 
 	// Only the refusals whose reason has changed are examined again.
 	from := noSeq
