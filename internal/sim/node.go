@@ -443,9 +443,28 @@ func (p *process) observeBridge(e bridge.Event) {
 	if e.Kind == bridgesession.InDoubtResolved || e.Kind == bridgesession.InDoubtReleased {
 		p.node.doubted = p.node.w.now
 	}
+	if e.Kind == bridgesession.StateChanged && e.State == bridge.Running && e.URI != "" {
+		p.node.countStaticDemand(e.Connector)
+	}
 	if w := p.node.w; w.opt.Trace != nil {
 		w.trace("%s: bridge %s event %d %s %s %s %s n=%d", p.node.cfg.Name, e.Connector, e.Kind,
 			e.State, e.Destination, e.Reason, e.Text, e.Count)
+	}
+}
+
+// countStaticDemand counts the static subscriptions of a connector's new link as new consumers.
+// They are advertised like any other, so no broker can tell that nobody waits behind them.
+func (n *Node) countStaticDemand(connector string) {
+	i := slices.IndexFunc(n.connectors, func(o options.Options) bool { return o.Name == connector })
+	if i < 0 {
+		return
+	}
+	o := &n.connectors[i]
+	for _, d := range o.StaticallyIncluded {
+		n.w.ledger.request(d)
+		if o.Duplex { // the peer subscribes too
+			n.w.ledger.request(d)
+		}
 	}
 }
 
