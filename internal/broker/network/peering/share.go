@@ -176,8 +176,27 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	if isWanted && network.IsBeyond(s.broker) && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 {
 		return false
 	}
+	// A consumer that waits for a group's earlier message is idle, but may hold this one back. Its
+	// offer would draw the message here again as often as it leaves.
+	if isWanted && message.Visits(m.BrokerPath, n.p.rt.ID) > 1 && consumerAwaitsGroup(d) {
+		return false
+	}
 	refused := len(d.Consumers) > 0 && !isWanted
 	return !refused || now >= e.Arrived+refusedPause
+}
+
+// consumerAwaitsGroup reports whether a local consumer has deferred a message to keep the order of
+// a group.
+func consumerAwaitsGroup(d *dest.Destination) bool {
+	for _, c := range d.Queue.Cursors() {
+		if c.Network {
+			continue
+		}
+		for range c.Deferred() {
+			return true
+		}
+	}
+	return false
 }
 
 // untilAwaited adds the triggers of isAwaited to a refusal for the growing delay.
