@@ -17,6 +17,8 @@ const (
 	// spliceLinger is how long one direction may go on when the other is broken, or the broker has
 	// finished. A session gives its last output as long.
 	spliceLinger = 5 * time.Second
+	// maxDiscardBytes is how much a splice takes from the broker for a client that is gone.
+	maxDiscardBytes = 32 << 10
 	// noStallTimeout stands for no limit.
 	noStallTimeout = 100 * 365 * 24 * time.Hour
 )
@@ -38,6 +40,8 @@ func awaitTurn() {
 type splice struct {
 	client, broker *Conn
 	unwatch        func() bool
+	closing        sync.Once
+	closed         chan struct{}
 
 	mu      sync.Mutex
 	running int         // directions
@@ -51,7 +55,7 @@ func Splice(ctx context.Context, g *rungroup.Group, client, broker *Conn) {
 	o := broker.opt
 	o.StallTimeout = noStallTimeout // flow control may hold a producer for any time
 	broker.setOptions(o)
-	s := &splice{client: client, broker: broker, running: 2}
+	s := &splice{client: client, broker: broker, running: 2, closed: make(chan struct{})}
 	s.unwatch = context.AfterFunc(ctx, s.close)
 	// A broker that holds a client watches its TCP acknowledgements, but here it would see ours.
 	client.Hold(true)
@@ -78,7 +82,10 @@ func (s *splice) toClient(context.Context) error {
 		// The client is gone, but its last commands may still be on their way. Closing a socket that
 		// has unread input would discard them.
 		s.client.CloseRead()
-		_, _ = io.Copy(io.Discard, s.broker)
+		if _, err := io.CopyN(io.Discard, s.broker, maxDiscardBytes); err == nil {
+			// The broker is still delivering. With STOMP's ack:auto, all that it can write is consumed.
+			<-s.closed
+		}
 	}
 	return nil
 }
@@ -126,7 +133,10 @@ func (s *splice) finish() {
 }
 
 func (s *splice) close() {
-	awaitTurn()
-	s.client.Close()
-	s.broker.Close()
+	s.closing.Do(func() {
+		awaitTurn()
+		s.client.Close()
+		s.broker.Close()
+		close(s.closed)
+	})
 }

@@ -92,3 +92,14 @@ func TestTheLastBytesOfAClientThatResetsReachTheBroker(t *testing.T) {
 	must.OK(t, client.Close())
 	expectAll(t, broker, []byte("last"))
 }
+
+func TestABrokerCannotGoOnDeliveringToASplicedClientThatIsGone(t *testing.T) {
+	t.Parallel()
+	client, broker, g := spliced(t, DefaultStallTimeout)
+	must.OK(t, client.Close())
+	// The broker does not read, as when flow control holds the connection.
+	if n, err := broker.Write(make([]byte, 8<<20)); err == nil {
+		t.Errorf("the splice has taken all %d bytes, want an error", n)
+	}
+	awaitEnd(t, g)
+}
