@@ -48,6 +48,8 @@ type handshakes struct {
 	group   *rungroup.Group
 	freed   chan struct{} // signalled when a handshake has ended
 	maximum int
+	// processors is the shared one, unless SeparateHandshakes was called.
+	processors chan struct{}
 
 	mu      sync.Mutex
 	pending map[*pendingHandshake]bool
@@ -77,7 +79,14 @@ func (l *Listener) UseTLS(keys tlsconfig.Source, failed func(remote string, f *t
 		maximum = min(maximum, max(1, most/2))
 	}
 	l.handshakes = &handshakes{keys: keys, failed: failed, freed: make(chan struct{}, 1),
-		maximum: maximum, pending: map[*pendingHandshake]bool{}, byHost: map[string]int{}}
+		maximum: maximum, pending: map[*pendingHandshake]bool{}, byHost: map[string]int{},
+		processors: processors}
+}
+
+// SeparateHandshakes keeps the listener's TLS handshakes from waiting behind those of the other
+// listeners. It is for the store's own port, and must be called between UseTLS and Serve.
+func (l *Listener) SeparateHandshakes() {
+	l.handshakes.processors = make(chan struct{}, cap(processors))
 }
 
 // start begins a handshake as soon as there is room for it, and calls handle if it succeeds.
@@ -211,7 +220,7 @@ func (h *pendingHandshake) awaitPeer() (resume func()) {
 	h.setWaiting(true)
 	return func() {
 		h.setWaiting(false)
-		processors <- struct{}{}
+		h.owner.processors <- struct{}{}
 		h.computing = true
 	}
 }
@@ -219,7 +228,7 @@ func (h *pendingHandshake) awaitPeer() (resume func()) {
 func (h *pendingHandshake) releaseProcessor() {
 	if h.computing {
 		h.computing = false
-		<-processors
+		<-h.owner.processors
 	}
 }
 

@@ -28,7 +28,7 @@ type tlsPort struct {
 	failures chan string
 }
 
-func listenTLS(t *testing.T, options string) *tlsPort {
+func listenTLS(t *testing.T, options string, prepare ...func(*Listener)) *tlsPort {
 	l, err := Listen("stomp+ssl://127.0.0.1:0?"+options, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -37,6 +37,9 @@ func listenTLS(t *testing.T, options string) *tlsPort {
 	l.UseTLS(&fixedKeys{Trusted: p.ca.ClientConfig().RootCAs,
 		Certificates: []tls.Certificate{p.ca.Issue("CN=b", certs.Loopback).TLS()}},
 		func(_ string, f *tlsconfig.Failure) { p.failures <- f.Reason })
+	for _, f := range prepare {
+		f(l)
+	}
 	ended := make(chan error)
 	go func() { ended <- l.Serve(t.Context(), func(c *Conn) { p.accepted <- c }) }()
 	t.Cleanup(func() {
@@ -175,4 +178,19 @@ func TestAListenerWhoseSchemeHasTLSNeverServesPlainText(t *testing.T) {
 	if l.Serve(t.Context(), nil) == nil {
 		t.Error("it serves without a certificate")
 	}
+}
+
+func TestSeparateHandshakesDoNotWaitForThoseOfOtherListeners(t *testing.T) {
+	p := listenTLS(t, "", (*Listener).SeparateHandshakes)
+	for range cap(processors) {
+		processors <- struct{}{}
+		t.Cleanup(func() { <-processors })
+	}
+	dialer := &net.Dialer{Timeout: wait.Timeout}
+	client, err := tls.DialWithDialer(dialer, "tcp", p.Addr().String(), p.ca.ClientConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	next(t, p.accepted).Close()
 }

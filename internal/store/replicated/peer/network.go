@@ -108,6 +108,10 @@ func Listen(o Options, r replicated.Receiver) (Network, error) {
 	p := newPort(o, r, n.group)
 	if u.Encrypted() {
 		n.listener.UseTLS(o.Keys, func(remote string, f *tlsconfig.Failure) { p.refused(remote, f) })
+		if o.Clients != nil {
+			// After a failover, a thousand clients can be waiting for their handshakes on any member.
+			n.listener.SeparateHandshakes()
+		}
 	}
 	n.group.Go("members' port", func(ctx context.Context) error {
 		return n.listener.Serve(ctx, p.accept)
