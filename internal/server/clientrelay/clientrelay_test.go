@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hopwire/internal/netio/tlsconfig"
@@ -38,6 +39,9 @@ func viewOf(master string, silenceOfA time.Duration) *member.Status {
 		Members: []member.Info{{Address: "a", Silent: silenceOfA}, {Address: "b"}, {Address: "c"}}}
 }
 
+// electionTimeout is long, so that no view of a test gets out of date on a busy machine.
+const electionTimeout = time.Minute
+
 // pair is the master a and its slave b.
 type pair struct {
 	t      *testing.T
@@ -56,7 +60,7 @@ func newPair(t *testing.T, uri string) *pair {
 	p.master.Follow(viewOf("a", 0))
 	p.master.Open(p.fronts)
 	p.slave = NewSlave(Options{Connectors: []Connector{{Key: "tcp", URI: uri}}, Log: log,
-		ElectionTimeout: time.Second,
+		ElectionTimeout: electionTimeout,
 		Dial: func(context.Context, string, bool) (*transport.Conn, error) {
 			return p.link("b"), nil
 		}})
@@ -110,14 +114,14 @@ func TestAClientStaysWithAMasterThatIsLateWithItsLeaseUntilThatIsSilent(t *testi
 	p.slave.apply(viewOf("", 0), time.Now())
 	must.OK(t, route.ctx.Err())
 	p.expectEcho(c)
-	p.slave.apply(viewOf("", time.Second), time.Now())
+	p.slave.apply(viewOf("", electionTimeout), time.Now())
 	p.expectEnd(c)
 	p.expectRefusal("")
 }
 
 func TestASlaveThatIsCutOffFromItsMasterClosesItsPorts(t *testing.T) {
 	p := newPair(t, anyPort)
-	p.slave.apply(viewOf("", electionLimit), time.Now().Add(electionLimit))
+	p.slave.apply(viewOf("", electionTimeout), time.Now().Add(p.slave.electionLimit()))
 	p.expectRefusal(noMaster)
 	p.slave.apply(viewOf("a", 0), time.Now())
 	p.expectEcho(p.dial())
@@ -138,12 +142,12 @@ func TestAClientWaitsForAMasterOnlyForTheConnectionTimeout(t *testing.T) {
 
 func TestAnElectedSlaveKeepsItsPortAndTheClientsThatWait(t *testing.T) {
 	p := newPair(t, anyPort)
-	p.slave.apply(viewOf("b", time.Second), time.Now())
+	p.slave.apply(viewOf("b", electionTimeout), time.Now())
 	waiting := p.dial()
 	if open := p.slave.TakeOver(); open["tcp"] == nil {
 		t.Fatalf("open ports = %v, want tcp", open)
 	}
-	p.slave.apply(viewOf("", electionLimit), time.Now().Add(electionLimit))
+	p.slave.apply(viewOf("", electionTimeout), time.Now().Add(p.slave.electionLimit()))
 	p.slave.ServeLocally(p.fronts)
 	p.expectEcho(waiting)
 	p.expectEcho(p.dial())
@@ -185,4 +189,28 @@ func TestTheMasterAdmitsOnlyAValidIntroductionByAMember(t *testing.T) {
 			t.Errorf("%q: %v, want %v", text, err, errInvalid)
 		}
 	}
+}
+
+func TestThePortsStayOpenThroughAnElectionWithALongTimeout(t *testing.T) {
+	p := newPair(t, anyPort)
+	p.slave.apply(viewOf("", electionTimeout), time.Now().Add(2*electionTimeout))
+	p.expectRefusal("")
+}
+
+func TestASlaveRefusesClientsWhileItsMemberReportsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSlave(Options{ElectionTimeout: time.Second, Log: slog.New(slog.DiscardHandler)})
+		defer s.Close()
+		for range 2 {
+			s.Follow(viewOf("a", 0))
+			time.Sleep(minElectionLimit - time.Second)
+			if got := s.route.Load().master; got != "a" {
+				t.Errorf("master = %q, want a", got)
+			}
+			time.Sleep(2 * time.Second)
+			if got := s.Refusal(); got != noMaster {
+				t.Errorf("refusal = %q, want %q", got, noMaster)
+			}
+		}
+	})
 }

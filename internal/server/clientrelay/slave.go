@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	// electionLimit is how long the ports stay open without a master. A slave that is cut off from the
-	// master alone cannot tell that from an election.
-	electionLimit = 10 * time.Second
+	// minElectionLimit is the least value of Slave.electionLimit.
+	minElectionLimit = 10 * time.Second
 	// maxDials is how many connections all slaves together may be opening to the master. It is half of
 	// the handshakes that the member port allows, so that those of the replication find a place.
 	maxDials = 32
@@ -80,12 +79,21 @@ func NewSlave(o Options) *Slave {
 			select {
 			case <-s.viewed:
 				s.apply(s.view.Load(), time.Now())
+			case <-time.After(s.electionLimit()):
+				// The member has stopped or hangs, perhaps on its disk, so no master admits its clients.
+				s.apply(nil, time.Now())
 			case <-ctx.Done():
 				return nil
 			}
 		}
 	})
 	return s
+}
+
+// electionLimit is how long the ports stay open without a master. A slave that is cut off from the
+// master alone cannot tell that from an election. The limit has room for a second round of votes.
+func (s *Slave) electionLimit() time.Duration {
+	return max(minElectionLimit, 4*s.opts.ElectionTimeout)
 }
 
 // Follow takes the member's view of its group, at each tick. It never blocks.
@@ -97,10 +105,15 @@ func (s *Slave) Follow(view *member.Status) {
 	}
 }
 
+// apply sets the route and the ports. view is nil if the last one is out of date.
 func (s *Slave) apply(view *member.Status, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tookOver {
+		return
+	}
+	if view == nil {
+		s.refuse(noMaster)
 		return
 	}
 	if view.Master != "" {
@@ -110,7 +123,7 @@ func (s *Slave) apply(view *member.Status, now time.Time) {
 	switch problem := view.Problem.Kind; {
 	case view.Master == view.Address:
 		s.holdClients() // for this member's broker, which is starting
-	case view.Electing && now.Sub(s.lastMaster) < electionLimit:
+	case view.Electing && now.Sub(s.lastMaster) < s.electionLimit():
 		// A master that is still heard may only be late with its lease, and keeps its own clients too.
 		if !s.hears(view, current) {
 			s.holdClients()
