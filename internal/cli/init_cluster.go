@@ -35,14 +35,14 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		filepath.Join(c.Dir, "admin"))
 	terminal.Fprintln(out)
 	printHowToStart(out)
-	terminal.Fprintln(out, "Then try the brokers:")
-	terminal.Fprintf(out, "  . %s && hopwire verify\n",
-		shellQuote(filepath.Join(applications, "env.sh")))
-	terminal.Fprintln(out, "Clients connect to", created.ClientURL())
 	if created.Entrance != "" {
 		terminal.Fprintf(out, "Point %s at a load balancer in front of all hosts. A DNS record for each"+
 			" host works too, but Java clients try only the first.\n", created.Entrance)
 	}
+	terminal.Fprintln(out, "Then try the brokers:")
+	terminal.Fprintf(out, "  . %s && hopwire verify\n",
+		shellQuote(filepath.Join(applications, "env.sh")))
+	terminal.Fprintln(out, "Clients connect to", created.ClientURL())
 	terminal.Fprintf(out, "The console is %s, for the user %s with the password in %s\n",
 		cluster.ConsoleURL(created.Hosts[0]), cluster.ConsoleUser,
 		filepath.Join(c.Dir, cluster.ConsolePasswordFile))

@@ -252,3 +252,10 @@ func TestTheApplicationsOfAGroupKeepItsFirstAliasWhenAHostIsAdded(t *testing.T) 
 	must.OK(t, os.WriteFile(filepath.Join(dir, record), []byte(released+"entrance=x"), 0o600))
 	expect(t, exitUsage, `write one of the aliases`, "init", "--renew", dir)
 }
+
+func TestInitAsksForTheAliasToBeSetUpBeforeTheStepThatDialsIt(t *testing.T) {
+	t.Parallel()
+	expect(t, exitDone, `^Point mq.example.com at .*hopwire verify`, "init", "--replicated",
+		"--hosts", "127.0.9.1,127.0.9.2,127.0.9.3", "--alias", "mq.example.com",
+		filepath.Join(t.TempDir(), "prod"))
+}
