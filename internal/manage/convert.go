@@ -121,7 +121,7 @@ func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 		x.Hints, x.Advice = append(x.Hints, h.String()), append(x.Advice, Advice(h))
 	}
 	for _, r := range e.Rows {
-		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
+		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who, Member: r.Member,
 			Address: r.Address, Selector: r.Selector, Protocol: string(r.Protocol), Count: r.Count,
 			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy, Fix: r.Fix,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown,

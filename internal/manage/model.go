@@ -387,6 +387,7 @@ type ExplanationRow struct {
 	Reason   string `json:"reason"`
 	Who      string `json:"who,omitempty"`
 	Address  string `json:"address,omitempty"`  // of a client's consumer
+	Member   string `json:"member,omitempty"`   // the slave that relays that client
 	Selector string `json:"selector,omitempty"` // of a client's consumer
 	Protocol string `json:"protocol,omitempty"` // of the client in Who
 	Count    int64  `json:"count"`
@@ -405,6 +406,14 @@ type ExplanationRow struct {
 	Working bool `json:"working,omitempty"`
 	// Rates has the figures of Remark for CONSUMERS_TOO_SLOW. Other rows count its messages too.
 	Rates *Rates `json:"rates,omitempty"`
+}
+
+// Place returns the client's address for an operator, with the member that relays the client.
+func (r *ExplanationRow) Place() string {
+	if r.Member == "" {
+		return r.Address
+	}
+	return r.Address + " through member " + r.Member
 }
 
 // Oldest is the oldest of a group of messages.

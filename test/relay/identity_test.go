@@ -55,6 +55,13 @@ func TestTheMasterAppliesItsListsAndLimitsToTheClientsOwnAddress(t *testing.T) {
 	if out := master.run("list", "connections"); !strings.Contains(out, "through "+slave.Member()) {
 		t.Errorf("the list does not name the slave:\n%s", out)
 	}
+	relayed.send("SEND\ndestination:/queue/q\n\nthe job")
+	relayed.send("SUBSCRIBE\nid:1\ndestination:/queue/q\nack:client\n\n")
+	relayed.expect("the job")
+	place := address + " through member " + slave.Member()
+	if out := master.run("explain", "q"); !strings.Contains(out, place) {
+		t.Errorf("explain does not have %q:\n%s", place, out)
+	}
 
 	c := slave.dial(balanced, 9)
 	must.Get(io.WriteString(c, "PROXY TCP4 192.0.2.5 192.0.2.1 4000 61613\r\n"))(t)

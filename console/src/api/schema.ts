@@ -519,6 +519,7 @@ export interface ExplanationRow {
   fix?: string;
   flowControl?: boolean;
   group?: string;
+  member?: string;
   protocol?: string;
   rates?: Rates;
   reason: string;

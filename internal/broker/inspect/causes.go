@@ -52,6 +52,7 @@ func (x *explainer) addUncommitted(u txn.Uncommitted) *ExplainRow {
 	row := x.row(message.Uncommitted, "transaction "+u.ID.String()+" of client "+u.Conn.ClientID)
 	row.Count = u.Count
 	row.Address = u.Conn.Remote.Address
+	row.Member = u.Conn.Remote.Member
 	row.Protocol = u.Conn.Remote.Protocol
 	row.Working = u.Idle < maxWait
 	row.Remark = "its first message was sent " + Roughly(u.Age) + " ago"

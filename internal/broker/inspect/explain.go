@@ -41,6 +41,7 @@ type ExplainRow struct {
 	Reason   message.Reason
 	Who      string        // the subscriber that refuses the messages, or their holder
 	Address  string        // only for a client's consumer
+	Member   string        // the slave that relays the client at Address, or ""
 	Selector string        // only for a client's consumer
 	Protocol conn.Protocol // of the client in Who
 	Count    int64

@@ -300,6 +300,7 @@ func (row *ExplainRow) setConsumer(c *consumer.Consumer) {
 	}
 	row.consumer = c
 	row.Address = c.Conn().Remote.Address
+	row.Member = c.Conn().Remote.Member
 	row.Protocol = c.Conn().Remote.Protocol
 	row.Remedy = inTermsOf(row.Protocol, row.Remedy)
 }

@@ -143,7 +143,9 @@ func (x *explainer) explainSubscriberRates(c *consumer.Consumer) {
 	}
 	x.forecast(r, x.named, false)
 	row := x.addRates(r, c.Label())
-	row.Address, row.Oldest = waiting.Address, waiting.Oldest
+	row.Address = waiting.Address
+	row.Member = waiting.Member
+	row.Oldest = waiting.Oldest
 }
 
 func (x *explainer) addRates(r *Rates, who string) *ExplainRow {

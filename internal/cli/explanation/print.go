@@ -126,7 +126,7 @@ func describeSubscriber(r *manage.ExplanationRow) string {
 	if r.Who == "" {
 		return ""
 	}
-	return "  (" + r.Who + DescribeConsumer(r.Address, r.Selector) + ")"
+	return "  (" + r.Who + DescribeConsumer(r.Place(), r.Selector) + ")"
 }
 
 // DescribeConsumer returns the text that follows a consumer's name.

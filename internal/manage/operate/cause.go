@@ -279,7 +279,7 @@ type diagnosis struct {
 func holderOf(row *manage.ExplanationRow) string {
 	who := row.Who
 	if row.Address != "" {
-		who += " at " + row.Address
+		who += " at " + row.Place()
 	}
 	if row.Selector != "" {
 		who += fmt.Sprintf(", selector %.200q", row.Selector)

@@ -198,6 +198,7 @@ func redactExplanation(x *manage.Explanation) {
 		func(r manage.ExplanationRow) bool { return r.Reason == string(message.SimilarName) })
 	x.Remark, x.Hints, x.Advice, x.Refused, x.Policy = "", nil, nil, nil, ""
 	for i := range x.Rows {
+		x.Rows[i].Member = "" // an address of the configuration
 		if row := &x.Rows[i]; row.Reason != string(message.SelectorNoMatch) &&
 			row.Reason != string(message.ReplayOff) && row.Rates == nil {
 			row.Remark, row.Fix = "", ""
