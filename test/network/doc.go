@@ -169,7 +169,7 @@
 //	    Prints each message when it arrives.
 //	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]
 //	    Watches as hopwire tail does. A stalled watcher reads nothing until tailed.
-//	make a q.orders · delete a q.orders
+//	make a q.orders · delete a q.orders · pauseQueue a q.orders [off]
 //	unsubscribe b as CB1 durable=name [tries]
 //	    With tries, the command does nothing if the broker is down or refuses.
 //	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME

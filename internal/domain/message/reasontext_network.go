@@ -51,8 +51,8 @@ var forwardingReasons = []ReasonText{
 		"free capacity on the route to that broker, close the group's consumer, or wait for the" +
 			" group's earlier messages or for networkGroupLease to pass",
 		"With [`networkGroupLease`](../networks/routing.md), the group's owner is not behind this" +
-			" consumer or bridge, or this broker has just started and does not know the owner yet." +
-			" With or without it, earlier messages of the group may still be on another broker."},
+			" consumer or bridge, or cannot be reached. With or without it, this message or one before it" +
+			" may [wait for the other brokers](network-rules.md#group-leases)."},
 	{ConsumerMoved, "the peer's consumers have failed over to this broker",
 		"connect another consumer on the peer, or close one here",
 		"This is detected with `monitorConnectionSplits`."},

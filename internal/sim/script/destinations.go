@@ -28,6 +28,22 @@ func (s *Script) make(l line) error { return s.withProducer(l, (*sim.Client).Cre
 
 func (s *Script) delete(l line) error { return s.withProducer(l, (*sim.Client).DeleteDestination) }
 
+func (s *Script) pauseQueue(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	core, name, isPaused := n.Core(), destination(l.word(1)), !l.has("off")
+	n.Operate(func() {
+		core.Pause(name, isPaused, "an operator", func(err error) {
+			if err != nil {
+				s.printf("%v", err)
+			}
+		})
+	})
+	return nil
+}
+
 func (s *Script) withProducer(l line, do func(*sim.Client, message.Destination)) error {
 	n, err := s.running(l.word(0))
 	if err != nil {

@@ -75,6 +75,7 @@ var verbs = map[string]func(*Script, line) error{
 	"networkDurables": (*Script).networkDurables,
 	"ordered":         (*Script).ordered,
 	"pause":           (*Script).pause,
+	"pauseQueue":      (*Script).pauseQueue,
 	"pool":            (*Script).pool,
 	"rate":            (*Script).rate,
 	"receive":         (*Script).receive,

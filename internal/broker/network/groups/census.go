@@ -55,6 +55,7 @@ type census struct {
 	hasNews       bool
 	isForDeferred bool
 	hasAnswered   map[message.BrokerID]bool
+	hasConsumers  map[message.BrokerID]bool
 }
 
 // covers reports whether the census asks about a group, and has begun after a stamp.
@@ -216,19 +217,19 @@ func (o *order) apply(c *census, reports []report) {
 	slices.SortFunc(reports, func(a, b report) int { return cmp.Compare(a.Broker, b.Broker) })
 	c.hasAnswered = make(map[message.BrokerID]bool, len(reports))
 	found := map[key][]sighting{}
-	isDeserted := make(map[message.BrokerID]bool, len(reports))
+	c.hasConsumers = make(map[message.BrokerID]bool, len(reports))
 	hasLeftovers := false
 	for _, r := range reports {
 		c.hasAnswered[r.Broker] = true
 		hasLeftovers = hasLeftovers || r.HasLeftovers
-		isDeserted[r.Broker] = !r.HasConsumers
+		c.hasConsumers[r.Broker] = r.HasConsumers
 	}
 	for _, r := range reports {
 		for _, s := range r.Sightings {
 			s.Broker = r.Broker
 			s.heardAt = now
 			s.Oldest = s.Oldest[:min(len(s.Oldest), message.Bands)]
-			if isDeserted[s.Next] { // the messages will go on from there
+			if c.hasAnswered[s.Next] && !c.hasConsumers[s.Next] { // the messages will go on from there
 				s.Next = ""
 			}
 			found[s.Group] = append(found[s.Group], s)
@@ -260,12 +261,16 @@ func (o *order) apply(c *census, reports []report) {
 func (o *order) update(k key, g *group, c *census, found []sighting) {
 	for _, s := range g.sightings {
 		// The messages of a broker that is away keep their turn, as its consumers keep their groups.
-		if !c.hasAnswered[s.Broker] && o.t.Runtime.Mono()-s.heardAt < o.dest.GroupLease() {
+		lasts := o.dest.GroupLease()
+		if s.first() <= g.lastTaken { // the one that it has named has come, and there may be no other
+			lasts = min(lasts, relinkTime)
+		}
+		if !c.hasAnswered[s.Broker] && o.t.Runtime.Mono()-s.heardAt < lasts {
 			found = append(found, s)
 		}
 	}
-	hasSameOldest := func(a, b sighting) bool { return slices.Equal(a.Oldest, b.Oldest) }
-	if g.movedAt == 0 || !slices.EqualFunc(g.sightings, found, hasSameOldest) {
+	isStalled := func(a, b sighting) bool { return slices.Equal(a.Oldest, b.Oldest) && !b.IsPaused }
+	if g.movedAt == 0 || !slices.EqualFunc(g.sightings, found, isStalled) {
 		g.movedAt = c.askedAt
 	}
 	holders, next := g.holders(), g.next

@@ -94,9 +94,15 @@ func (o *order) awaitsRelink() bool {
 	return slices.ContainsFunc(o.leases, func(l *lease) bool { return l.coversAll })
 }
 
-// endLeasesOf is called when a route to a broker appears.
-func (o *order) endLeasesOf(broker message.BrokerID) {
-	o.endLeases(o.t.clock.next(), func(l *lease) bool { return l.broker == broker })
+// recheckLeasesOf is called when a route to a broker appears. That may be one on its way out, so it
+// is for a census to end the lease. No broker answers for a summary.
+func (o *order) recheckLeasesOf(broker message.BrokerID) {
+	isIts := func(l *lease) bool { return l.broker == broker }
+	if network.IsBeyond(broker) {
+		o.endLeases(o.t.clock.next(), isIts)
+	} else if slices.ContainsFunc(o.leases, isIts) {
+		o.voidBefore = o.t.clock.next()
+	}
 }
 
 // endAnsweredLeases ends the leases of the brokers that have said in a census what they have.
@@ -105,7 +111,9 @@ func (o *order) endAnsweredLeases(c *census) {
 		if l.broker == "" {
 			return o.t.Runtime.Roaming && !o.t.Channels.Directory().AnyAway()
 		}
-		return l.began < c.askedAt && c.hasAnswered[l.broker]
+		// Its consumers keep their groups until the messages can get there.
+		isCutOff := c.hasConsumers[l.broker] && len(o.routeTo(l.broker).cursors) == 0
+		return l.began < c.askedAt && c.hasAnswered[l.broker] && !isCutOff
 	})
 }
 

@@ -57,7 +57,8 @@ type group struct {
 	movedAt   stamp // when the oldest messages on other brokers last changed
 
 	// id is its JMSXGroupID, if the last of its messages has gone to a local consumer.
-	id string
+	id        string
+	lastTaken stamp // by a local consumer
 	// next is the broker to which the group is going while no consumer has it, or "".
 	next message.BrokerID
 	// proposed is the broker to which the others were told to send its later messages, or "".
@@ -237,6 +238,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 		o.noteForward(g, e, c, owner)
 	} else {
 		g.id = e.Message.GroupID
+		g.lastTaken = p.Stamp
 		if g.next == o.self() {
 			g.next = ""
 			o.offerAgain(p.Group)

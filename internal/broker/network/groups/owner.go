@@ -43,7 +43,8 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 	// After a partition, two consumers may have the group. All brokers choose the same.
 	for i := range g.sightings {
 		s := &g.sightings[i]
-		if s.Holds && (owner == "" || s.Broker < owner) && o.mayGoTo(s.Broker, e) {
+		wins := owner == "" || rank(s.Group, s.Broker) < rank(s.Group, owner)
+		if s.Holds && wins && o.mayGoTo(s.Broker, e) {
 			owner = s.Broker
 		}
 	}
@@ -51,6 +52,12 @@ func (o *order) ownerOf(g *group, e *queue.Entry) (owner message.BrokerID) {
 		owner = g.next
 	}
 	return owner
+}
+
+// rank orders brokers, differently for each group.
+func rank(k key, broker message.BrokerID) uint64 {
+	const spread = 0x9e3779b97f4a7c15 // ids often differ only in their last letter
+	return addToHash(k, string(broker)) * spread
 }
 
 // Direction says how an entry relates to a bridge's subscription.

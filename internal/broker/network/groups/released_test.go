@@ -14,7 +14,8 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 	golden.JSON[command](t, `{"clock":1, "id":2, "queue":"Q", "question":{"asker":"a", "groups":[3],
 		"held":[3], "exclusive":true, "changed":true, "all":true, "asked":["a"]}}`)
 	golden.JSON[command](t, `{"clock":1, "id":2, "answer":{"reports":[{"broker":"b",
-		"sightings":[{"group":3, "holds":true, "oldest":[0, 4], "next":"c", "unwanted":true}],
+		"sightings":[{"group":3, "holds":true, "oldest":[0, 4], "next":"c", "unwanted":true,
+			"paused":true}],
 		"consumers":true, "leftovers":true, "busy":true}], "incomplete":true}}`)
 }
 

@@ -36,6 +36,8 @@ type sighting struct {
 	Next message.BrokerID `json:"next,omitempty"`
 	// HasUnwanted means that messages are left out because no consumer selects them.
 	HasUnwanted bool `json:"unwanted,omitempty"`
+	// IsPaused means that an operator keeps those messages from moving.
+	IsPaused bool `json:"paused,omitempty"`
 
 	heardAt time.Duration
 }
@@ -178,6 +180,7 @@ func (o *order) sightOthers(s *sighting) {
 		s.HasUnwanted = s.HasUnwanted || passedAny
 		if found {
 			o.sight(s, p, q.InMemory(p.Seq))
+			s.IsPaused = q.Suspended()
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 	q := o.dest.Queue
 	// A route may be on its way.
 	expectsRoute := o.t.Runtime.Mono()-max(o.t.linkChangedAt, o.routeEndedAt) < relinkTime
-	if q.Suspended() || (len(q.Cursors()) == 0 && !expectsRoute) {
+	if (q.Suspended() && !o.waitsForPause()) || (len(q.Cursors()) == 0 && !expectsRoute) {
 		return first, false, o.hasEntries(x.start.Group)
 	}
 	if o.skipsAt != q.Changes() {
@@ -52,6 +52,10 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 	}
 	return first, false, passedAny
 }
+
+// waitsForPause reports whether the messages of a paused queue keep their turn. One broker would
+// dispatch none of the later ones either.
+func (o *order) waitsForPause() bool { return o.hasOwners && o.t.Runtime.Roaming }
 
 func (o *order) addSkip(x search, to queue.Place) {
 	if o.skips[x.start] == nil {

@@ -1,11 +1,13 @@
 package groups
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -202,7 +204,7 @@ func (o *order) attached(c *queue.Cursor) {
 	o.consumerAddedAt = o.t.clock.next()
 	if c.Network {
 		o.routeChanged(c)
-		o.endLeasesOf(brokerOf(c))
+		o.recheckLeasesOf(brokerOf(c))
 	}
 	if !c.Network && c == o.dest.Queue.ExclusiveOwner() { // an older one may not be advertised yet
 		o.voidBefore = o.t.clock.next()
@@ -291,6 +293,20 @@ func (o *order) countWaits(askedAt stamp, sinceLast time.Duration) {
 		}
 		if s.waited >= maxOrderWait {
 			s.gaveUpAt = askedAt
+			s.waited = 0
+			o.warnOfStall(g)
+		}
+	}
+}
+
+func (o *order) warnOfStall(g *group) {
+	for _, s := range g.sightings {
+		if len(s.Oldest) > 0 {
+			name := o.t.Channels.Directory().Name(s.Broker)
+			o.t.Runtime.Emit(event.Event{Kind: event.ConsumerWarning, Dest: o.dest.Name, Count: 1,
+				Text: fmt.Sprintf("a message group goes on without an earlier message on broker %.200s,"+
+					" which has not moved for %v; run hopwire explain there", name, maxOrderWait)})
+			return
 		}
 	}
 }

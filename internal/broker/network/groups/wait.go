@@ -61,6 +61,8 @@ func (o *order) waitOf(c *queue.Cursor, e *queue.Entry) wait {
 	case isFree && o.isLeased(p.Group):
 		return forOwner
 	case o.hasGivenUp(c, g):
+	case isFree && slices.ContainsFunc(o.routeTo(g.next).cursors, o.isClosing): // a lease may follow
+		return forEarlier
 	case isFree && o.awaitsRelink(), o.hasEarlierElsewhere(g, e, p):
 		return forEarlier
 	case isFree && owner == "" && !c.Network && !o.mayOpen(g, e, p):
