@@ -42,10 +42,13 @@ func (o *order) leaseGroupsOf(c *queue.Cursor) {
 	link, balances := s.Sink.(network.Balancer)
 	// A neighbour that has said so itself may be about to stop, and would not answer a census.
 	hasClosed := balances && link.Linked() && (broker == s.Peer || network.IsBeyond(broker))
-	if !c.Ungrouped || hasClosed {
-		return
+	if c.Ungrouped && !hasClosed {
+		o.leaseGroups(broker, s.Groups)
 	}
-	l := &lease{broker: broker, buckets: s.Groups, coversAll: true}
+}
+
+func (o *order) leaseGroups(broker message.BrokerID, advertised network.Buckets) {
+	l := &lease{broker: broker, buckets: advertised, coversAll: true}
 	for k, g := range o.groups {
 		if g.next == broker || slices.Contains(g.holders(), broker) {
 			l.buckets.Add(bucketOf(k))
@@ -112,7 +115,7 @@ func (o *order) endAnsweredLeases(c *census) {
 			return o.t.Runtime.Roaming && !o.t.Channels.Directory().AnyAway()
 		}
 		// Its consumers keep their groups until the messages can get there.
-		isCutOff := c.hasConsumers[l.broker] && len(o.routeTo(l.broker).cursors) == 0
+		isCutOff := c.hasConsumers[l.broker] && !o.mayGoTo(l.broker, nil)
 		return l.began < c.askedAt && c.hasAnswered[l.broker] && !isCutOff
 	})
 }

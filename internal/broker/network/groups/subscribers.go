@@ -244,6 +244,8 @@ func (o *order) routeEnded(c *queue.Cursor) {
 	if len(r.cursors) == 0 {
 		r.missingSince = o.t.Runtime.Mono()
 		o.routeEndedAt = r.missingSince
+	}
+	if !slices.ContainsFunc(r.cursors, func(x *queue.Cursor) bool { return x.Ungrouped }) {
 		o.leaseGroupsOf(c)
 	}
 }

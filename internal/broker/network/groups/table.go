@@ -159,6 +159,16 @@ func (t *Table) Detached(d *dest.Destination, c *queue.Cursor) {
 	}
 }
 
+// RouteWithdrawn is called when a bridge's cursor stays, but no longer leads to owners. buckets are
+// those that it has advertised.
+func (t *Table) RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets) {
+	if orderOf(d) != nil || (buckets != network.Buckets{} && d.IsPlainQueue()) {
+		o := t.open(d)
+		o.noteChange()
+		o.leaseGroups(brokerOf(c), buckets)
+	}
+}
+
 // RouteChanged is called when the consumers behind a bridge's cursor have changed.
 func RouteChanged(d *dest.Destination, c *queue.Cursor) {
 	if o := orderOf(d); o != nil {

@@ -233,7 +233,11 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 	}
 	n.sub.RemoteDemand = demand
 	for _, c := range n.cursors {
+		ledToOwners := c.Ungrouped
 		n.applyDemand(c)
+		if ledToOwners && !c.Ungrouped {
+			p.groups.RouteWithdrawn(c.dest, c.Cursor, old.Groups)
+		}
 		pooled := (demand.Prefetch > 0) != (old.Prefetch > 0)
 		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
