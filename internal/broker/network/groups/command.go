@@ -32,7 +32,7 @@ type command struct {
 
 type question struct {
 	Asker      message.BrokerID   `json:"asker"`
-	Groups     []key              `json:"groups"`
+	Groups     []key              `json:"groups"`         // sorted
 	Held       []key              `json:"held,omitempty"` // those that the asker's consumers have
 	IsOneGroup bool               `json:"exclusive,omitempty"`
 	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange

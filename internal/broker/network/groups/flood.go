@@ -257,6 +257,12 @@ func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
 		if v.question != nil && carrier != nil && carrier.Peer == v.question.Asker {
 			continue // the asker reports last
 		}
+		v.hadLeftovers = v.hadLeftovers || p.Stamp < o.changedAt
+		if v.question != nil {
+			if _, isAsked := slices.BinarySearch(v.question.Groups, p.Group); !isAsked {
+				continue
+			}
+		}
 		if v.departed == nil {
 			v.departed = map[key]sighting{}
 		}
@@ -264,6 +270,5 @@ func (t *Table) recordDeparture(o *order, e *queue.Entry, p queue.Place) {
 		s.add(p)
 		s.Next = o.nextOf(p.Group, e)
 		v.departed[p.Group] = s
-		v.hadLeftovers = v.hadLeftovers || p.Stamp < o.changedAt
 	}
 }

@@ -36,6 +36,8 @@ type order struct {
 	index
 	groups  map[key]*group
 	sweepAt int
+	// lastPlace is the last result of PlaceOf, which one dispatch needs many times.
+	lastPlace queue.Place
 
 	// changedAt is when messages last had a reason to change their way.
 	changedAt stamp
@@ -91,6 +93,7 @@ func (o *order) wantsOneGroup() bool {
 // restart forgets all that depends on the keys of the groups.
 func (o *order) restart(isOneGroup bool) {
 	o.isOneGroup = isOneGroup
+	o.lastPlace = queue.Place{}
 	o.groups = map[key]*group{}
 	o.voidBefore = o.t.clock.next()
 	o.dest.Queue.SetOrder(o)
@@ -136,10 +139,14 @@ func (o *order) originOf(path []message.BrokerID) message.BrokerID {
 
 // PlaceOf implements queue.Order. A message without a stamp is older than all that have one.
 func (o *order) PlaceOf(e *queue.Entry) queue.Place {
+	if o.lastPlace.Seq == e.Seq {
+		return o.lastPlace
+	}
 	p := queue.Place{Group: o.keyOf(e.Message), Stamp: e.Message.Arrival, Seq: e.Seq}
 	if p.Stamp < network.FirstStamp {
 		p.Stamp = o.t.clock.stampOf(int64(message.Position(e.Seq)))
 	}
+	o.lastPlace = p
 	return p
 }
 

@@ -77,7 +77,7 @@ func DirectionOf(d *dest.Destination, s *network.Subscription, e *queue.Entry) D
 	if o == nil || !o.hasOwners {
 		return Unordered
 	}
-	k := o.keyOf(e.Message)
+	k := o.PlaceOf(e).Group
 	if k == noGroup {
 		return Unordered
 	}
@@ -141,7 +141,7 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 	var chosen message.BrokerID
 	if to := network.Targets(e.Message); len(to) > 0 && !network.IsBeyond(to[0]) {
 		chosen = to[0]
-	} else if g := o.groups[o.keyOf(e.Message)]; g != nil {
+	} else if g := o.groups[o.PlaceOf(e).Group]; g != nil {
 		chosen = g.proposed
 	}
 	if chosen != "" {

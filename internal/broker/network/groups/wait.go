@@ -82,7 +82,7 @@ func (o *order) Decide(c *queue.Cursor, e *queue.Entry) message.Decision {
 		return message.Deferred(message.WakeEarlier)
 	case forOwner:
 	}
-	g := o.groups[o.keyOf(e.Message)]
+	g := o.groups[o.PlaceOf(e).Group]
 	switch {
 	case !o.hasOwners:
 	case o.dest.Queue.ExclusiveOwner() != nil:
