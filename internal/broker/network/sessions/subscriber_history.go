@@ -332,7 +332,7 @@ func (s *Session) endGap(o *offer) {
 	for _, l := range s.t.directory.absentListings(s.header.ClientID, s.header.Login) {
 		// A neighbour whose link is still down may have sent this offer through other brokers.
 		hasOffered := !o.isOwn() && o.from.Broker() == l.peer && o.Stamp >= l.Stamp
-		if !hasOffered {
+		if !hasOffered || o.Taken { // a session that is taken lacks its successor's history
 			return
 		}
 	}
