@@ -71,7 +71,7 @@ func (q *Queue) checkCursor(c *Cursor, now time.Duration) error {
 		return nil
 	case c.ready && v.Outcome != message.Deliver:
 		return nil // the next dispatch blocks it
-	case c.deferred.isFull():
+	case c.defersTooMany():
 		return nil
 	}
 	for b := range q.Bands() {
@@ -117,10 +117,12 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 		return fmt.Errorf("%s: entry %d was not offered (network %v) and no dispatch is due",
 			q.Destination, e.Seq, c.Network)
 	}
-	if first, has := c.deferred.first(); has && first.Seq != e.Seq && c.Defers(q.order.PlaceOf(e)) {
-		return nil // it is decided when it is the first
-	}
 	v := q.decide(c, e, now)
+	// Each dispatch offers the first deferred entry again, and the others wait behind it.
+	if first, has := c.deferred.first(); has && c.Defers(q.order.PlaceOf(e)) &&
+		(first.Seq != e.Seq || v.Outcome != message.Deliver) {
+		return nil
+	}
 	if v.Reason == message.GroupOwned && *q.groups.refused(e) > e.key {
 		v = q.decideUngrouped(c, e, now) // it was refused before the group had an owner
 	}

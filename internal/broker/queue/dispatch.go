@@ -383,7 +383,7 @@ func (q *Queue) startPass(b int, l int8) bool {
 	q.pass = pass{band: b, list: l, at: noKey}
 	first := q.firstPending(b)
 	for _, c := range q.ready {
-		behind := q.retriesFirst(c, b) || (l == main && c.deferred.isFull())
+		behind := q.retriesFirst(c, b) || (l == main && c.defersTooMany())
 		if !behind && first != b {
 			behind = c.hasUnseen(first, b)
 		}

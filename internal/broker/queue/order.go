@@ -114,9 +114,12 @@ func (d *deferred) remove(p Place) {
 	}
 }
 
-// isFull reports whether the cursor takes no part in passes; see Lookahead.
-func (d *deferred) isFull() bool {
-	return d.places != nil && d.places.Len() >= Lookahead && d.wake != message.WakeEarlier
+// defersTooMany reports whether the cursor takes no part in passes; see Lookahead.
+func (c *Cursor) defersTooMany() bool {
+	d := &c.deferred
+	first, has := d.first()
+	return has && d.places.Len() >= Lookahead && d.wake != message.WakeEarlier &&
+		c.hasSeen(c.queue.locate(first.Seq))
 }
 
 func isDeferral(v message.Decision) bool {
@@ -251,6 +254,8 @@ func (q *Queue) offerDeferred(band int, now time.Duration, budget *Budget) {
 		switch e, isPending := q.PendingEntry(p.Seq); {
 		case !isPending:
 			c.deferred.remove(p)
+		case !c.hasSeen(q.locate(p.Seq)): // it was rewound, and must see the earlier entries first
+			c.deferred.isStalled = true
 		case e == nil:
 			q.want(pageRequest{by: &c.deferred.reader, from: p.Seq})
 			c.deferred.isStalled = true
@@ -276,9 +281,10 @@ func (q *Queue) nextDeferred() (next *Cursor, earliest Place) {
 // offerFirstDeferred is offerToReady for the cursors whose first deferred entry is e.
 func (q *Queue) offerFirstDeferred(e *Entry, p Place, now time.Duration) {
 	q.preferFewestGroups(e)
+	at := location{e.list, e.key}
 	for i := 0; i < len(q.ready); i++ {
 		c := q.ready[i]
-		if first, _ := c.deferred.first(); first != p || c.deferred.isStalled {
+		if first, _ := c.deferred.first(); first != p || c.deferred.isStalled || !c.hasSeen(at) {
 			continue
 		}
 		if q.offer(c, e, q.decide(c, e, now)) || q.paused || !c.ready {

@@ -65,6 +65,8 @@ type group struct {
 	next message.BrokerID
 	// proposed is the broker to which the others were told to send its later messages, or "".
 	proposed message.BrokerID
+	// hasRefusals means that a subscriber has passed over a message, for another owner's sake.
+	hasRefusals bool
 
 	// Since steadyFrom, all its messages have come by path, and no other broker has announced one.
 	path       []message.BrokerID
@@ -236,7 +238,7 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 	if g == nil {
 		return
 	}
-	owner := o.ownerOf(g, e)
+	owner, wasFree := o.ownerOf(g, e), o.consumerOf(g) == nil
 	if owner == "" {
 		o.countNewGroup(c, e)
 		g.proposed = ""
@@ -248,13 +250,12 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 		g.lastTaken = p.Stamp
 		if g.next == o.self() {
 			g.next = ""
-			o.offerAgain(p.Group)
 		}
 	}
-	if owner == "" && c.Network {
+	opensHere := !c.Network && wasFree && g.hasRefusals
+	if opensHere || (c.Network && owner == "") {
+		g.hasRefusals = false
 		o.offerAgain(p.Group)
-	} else if owner == "" && o.hasOwners { // that consumer may not select the next
-		o.offerFirstAgain(p)
 	}
 }
 

@@ -84,7 +84,7 @@ func (o *order) Decide(c *queue.Cursor, e *queue.Entry) message.Decision {
 	}
 	g := o.groups[o.PlaceOf(e).Group]
 	switch {
-	case !o.hasOwners:
+	case !o.hasOwners, o.isOutsider(c):
 	case o.dest.Queue.ExclusiveOwner() != nil:
 		return message.RefusedUntilConsumersChange(message.ExclusiveOwned)
 	case g != nil && o.consumerOf(g) != nil && o.ownerOf(g, e) == o.self():
@@ -106,6 +106,9 @@ func (o *order) Refused(c *queue.Cursor, e *queue.Entry) {
 	case forOwner:
 		if o.hasOwners {
 			o.recheck(p.Group)
+			if g := o.groups[p.Group]; g != nil && !o.isOutsider(c) {
+				g.hasRefusals = true
+			}
 		} else if earlier, has := o.predecessor(c, p); has {
 			o.awaited[earlier.Seq] = true
 		}
@@ -206,7 +209,7 @@ func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place
 			break
 		}
 		e, isPending := q.PendingEntry(earlier.Seq)
-		if isPending && c.MayTakeLater(earlier) && o.mayTake(c, e) {
+		if isPending && (e != nil || c.MayTakeLater(earlier)) && o.mayTake(c, e) {
 			return earlier, true
 		}
 		if held := q.HeldEntry(earlier.Seq); held != nil && c.Holds(held) {
