@@ -31,7 +31,9 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	}
 	plainURL, _, _ := strings.Cut(l.clientURL, "?")
 	add("java", l.produceInJava, l.clientURL)
-	add("java-without-options", l.produceInJava, plainURL)
+	// This one must be the master's own client, which tries the address that has failed last. The
+	// client of a slave may dial the silent address next, and so needs the connectionTimeout.
+	add("java-without-a-timeout", l.produceInJava, plainURL+"?randomize=false")
 	add("go-in-order", l.produce, plainURL+"?randomize=false")
 	add("hopwire-bridge", l.produce, l.bridgeFrom(broker.Hopwire).URL())
 	if need.Soaks() {
@@ -39,7 +41,7 @@ func TestClientsAndBridgesSendAgainSoonAfterTheMasterGoesSilent(t *testing.T) {
 	}
 	l.advance(flows)
 	// This connection is new, and its write blocks, because the client's socket buffer has 64 KiB.
-	large := jms.Start(t, jms.V6).Connect(l.clientURL).Session(jms.Auto)
+	large := jms.Start(t, jms.V6).Connect(l.clientURL + "&randomize=false").Session(jms.Auto)
 
 	l.silence(1)
 	began := time.Now()
