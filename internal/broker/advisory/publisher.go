@@ -49,7 +49,7 @@ type Deps struct {
 
 // Publisher is the advisory publisher of one broker.
 type Publisher struct {
-	// SpokeSyncs is notified before a spoke is told that it has the routes of its new queues.
+	// SpokeSyncs is notified before the hub confirms the routes of a spoke's new queues.
 	SpokeSyncs core.Listeners[*channels.Link]
 
 	rt        *core.Runtime

@@ -69,7 +69,8 @@ func (s *Staged) AfterAnnouncing(done func()) func() {
 	}
 	left := 1
 	confirm := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			done()
 		}
 	}

@@ -105,7 +105,8 @@ func (d *deferred) remove(p Place) {
 		return
 	}
 	if _, from, had := d.places.Delete(p); had {
-		if d.bySource[from]--; d.bySource[from] == 0 {
+		d.bySource[from]--
+		if d.bySource[from] == 0 {
 			delete(d.bySource, from)
 		}
 	}

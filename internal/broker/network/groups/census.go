@@ -154,7 +154,8 @@ func (o *order) wantDeferred() {
 				o.groupOf(p.Group)
 				o.want(p.Group)
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				break
 			}
 		}

@@ -46,7 +46,8 @@ func (o *order) firstWanted(x search) (first queue.Place, found, passedAny bool)
 			continue
 		}
 		passedAny = true
-		if passed++; maySkip && passed%minSkip == 0 {
+		passed++
+		if maySkip && passed%minSkip == 0 {
 			o.addSkip(x, p)
 		}
 	}

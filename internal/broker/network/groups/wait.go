@@ -205,7 +205,8 @@ func (o *order) predecessor(c *queue.Cursor, p queue.Place) (earlier queue.Place
 	q := o.dest.Queue
 	passed := 0
 	for earlier = range o.before(p) {
-		if passed++; passed == minSkip && !o.isOutsider(c) && o.oldestQueued(p.Group) > earlier.Stamp {
+		passed++
+		if passed == minSkip && !o.isOutsider(c) && o.oldestQueued(p.Group) > earlier.Stamp {
 			break
 		}
 		e, isPending := q.PendingEntry(earlier.Seq)
