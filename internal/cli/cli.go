@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/demo"
+	"hopwire/internal/cli/members"
 	"hopwire/internal/cli/messaging"
 	"hopwire/internal/cli/process"
 	"hopwire/internal/domain/message"
@@ -118,7 +119,8 @@ const description = "Hopwire is a message broker that replaces ActiveMQ Classic 
 	" lock or a broker)."
 
 // vars are the values of ${name} in struct tags.
-var vars = kong.Vars{"version": about(), "brokerURL": messaging.LocalURL}
+var vars = kong.Vars{"version": about(), "brokerURL": messaging.LocalURL,
+	"memberActions": members.Actions}
 
 // newParser builds kong's model of the command line.
 func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {

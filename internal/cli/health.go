@@ -44,7 +44,8 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	failed := false
 	for _, h := range all {
-		isCritical := h.Attention != nil && h.Attention.Critical > 0
+		// A slave also shows the findings of its master, but its own make it unhealthy.
+		isCritical := h.Attention != nil && h.Attention.Critical > 0 && h.status.Waits == ""
 		failed = failed || !h.Healthy || (c.Strict && isCritical)
 		if c.Strict {
 			err = errors.Join(err, h.err)

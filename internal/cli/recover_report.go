@@ -6,24 +6,27 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/base/terminal"
+	"hopwire/internal/cli/members"
 	"hopwire/internal/server"
 )
 
 // recoveryJSON is the output of hopwire recover --json.
 type recoveryJSON struct {
-	Broker     string   `json:"broker"`
-	DataFolder string   `json:"dataFolder"`
-	Member     string   `json:"member"`
-	Voter      bool     `json:"voter"`
-	Term       uint64   `json:"term"`
-	Index      uint64   `json:"index"`
-	OldMembers []string `json:"oldMembers"`
-	NewMembers []string `json:"newMembers"`
-	Damage     string   `json:"damage,omitempty"`
-	LogDamage  string   `json:"logDamage,omitempty"`
-	Recovered  bool     `json:"recovered"`
+	Broker     string    `json:"broker"`
+	DataFolder string    `json:"dataFolder"`
+	Member     string    `json:"member"`
+	Voter      bool      `json:"voter"`
+	Term       uint64    `json:"term"`
+	Index      uint64    `json:"index"`
+	OldMembers []string  `json:"oldMembers"`
+	NewMembers []string  `json:"newMembers"`
+	Damage     string    `json:"damage,omitempty"`
+	LogDamage  string    `json:"logDamage,omitempty"`
+	Recovered  bool      `json:"recovered"`
+	CurrentAt  time.Time `json:"currentAt,omitzero"`
 }
 
 // printRecovery describes a member, what its recovery may lose, and the next steps. done says
@@ -33,7 +36,7 @@ func printRecovery(w io.Writer, s *server.Setup, r *server.Recovery, done, asJSO
 		text, err := json.MarshalIndent(recoveryJSON{Broker: s.Name(), DataFolder: s.StoreDirectory(),
 			Member: r.Member, Voter: r.Votes, Term: r.Term, Index: r.Index,
 			OldMembers: append([]string{}, r.Members...), NewMembers: r.Voters, Damage: r.Damage,
-			LogDamage: r.LogDamage, Recovered: done}, "", "  ")
+			LogDamage: r.LogDamage, Recovered: done, CurrentAt: r.CurrentAt}, "", "  ")
 		if err == nil {
 			_, err = terminal.Fprintf(w, "%s\n", terminal.JSON(text))
 		}
@@ -42,8 +45,8 @@ func printRecovery(w io.Writer, s *server.Setup, r *server.Recovery, done, asJSO
 	describeRecovery(w, s, r)
 	terminal.Fprintf(w, `
 What the old group confirmed without this member is lost: sent messages may be missing, and
-consumed ones may be delivered again. The old members must stay down, or be emptied. Nothing can
-stop a majority of them from serving clients beside the new group.
+consumed ones may be delivered again. The old members must stay down: a majority of them would
+serve clients beside the new group. Only hopwire members recover, on running members, stops them.
 
 Next:
 `)
@@ -61,6 +64,9 @@ Next:
 func describeRecovery(w io.Writer, s *server.Setup, r *server.Recovery) {
 	terminal.Fprintf(w, "broker %s, member %s, store %s\n", s.Name(), r.Member, s.StoreDirectory())
 	terminal.Fprintf(w, "  log position: term %d, index %d\n", r.Term, r.Index)
+	if !r.CurrentAt.IsZero() {
+		terminal.Fprintf(w, "  last current: %s\n", members.DescribeAge(r.CurrentAt))
+	}
 	terminal.Fprintf(w, "  old group:    %s\n", cmp.Or(strings.Join(r.Members, ", "), "unknown"))
 	terminal.Fprintf(w, "  new group:    %s\n", strings.Join(r.Voters, ", "))
 	if r.Damage != "" {
@@ -90,6 +96,6 @@ func recoverySteps(s *server.Setup, r *server.Recovery, done bool) (list []strin
 			" same members, and start them. The new group waits for all of them.")
 	}
 	return append(list, "Start this member: hopwire start "+s.File(),
-		"Empty the directory of any other old member before it starts again, and add it with"+
+		"Move the directory of any other old member aside before it starts again, and add it with"+
 			" hopwire members add.")
 }

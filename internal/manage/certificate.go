@@ -8,4 +8,6 @@ type Certificate struct {
 	NotAfter    string `json:"notAfter"`    // in RFC 3339
 	ExpiresInMs int64  `json:"expiresInMs"` // negative once it has expired
 	Expiring    bool   `json:"expiring"`    // the end is near or past
+	// Unusable means that it has expired, and that a port has no other certificate.
+	Unusable bool `json:"unusable,omitempty"`
 }

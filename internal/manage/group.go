@@ -15,6 +15,14 @@ type Group struct {
 	Problem string       `json:"problem,omitempty"`
 	Advice  *Advice      `json:"advice,omitempty"`
 	Members List[Member] `json:"members"`
+
+	Switching bool `json:"switching,omitempty"` // the votes are moving to the other site
+	// OtherMaster is the master of another group that shares a member's address with this one.
+	OtherMaster string `json:"otherMaster,omitempty"`
+	// BestCopy is the member on which a recovery would found a new group. NoRecovery says why there is
+	// none. Both are empty while the group has a master.
+	BestCopy   string `json:"bestCopy,omitempty"`
+	NoRecovery string `json:"noRecovery,omitempty"`
 }
 
 // Member is a broker of a Group.
@@ -22,12 +30,33 @@ type Member struct {
 	Address   string `json:"address"`
 	Role      string `json:"role"`
 	Condition string `json:"condition"`
-	Lag       int64  `json:"lag"`                // the committed writes that it lacks
+	Lag       int64  `json:"lag"`                // the writes that it lacks; at least, without a master
 	SilentMs  int64  `json:"silentMs,omitempty"` // since it was last heard, if it ever was
 	Version   string `json:"version,omitempty"`  // of Hopwire, if it was ever heard
 	Error     string `json:"error,omitempty"`    // why no connection to it can be made
 	// SlowWriteMs is how long a write to its disk takes, if that is slow.
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"`
+	// BehindMs is the time since it was last known to have all confirmed writes, if that is known.
+	BehindMs *int64 `json:"behindMs,omitempty"`
+	// Superseded means that it has the store of the group from which this one was recovered.
+	Superseded bool `json:"superseded,omitempty"`
+
+	// The rest is what a takeover needs. It is empty for a member that cannot be reached.
+	InvalidFile bool `json:"invalidFile,omitempty"`
+	// CertificateExpiresInMs is negative once its certificate has expired, and nil without one.
+	CertificateExpiresInMs *int64 `json:"certificateExpiresInMs,omitempty"`
+	// Differs names the settings that are not the master's, such as "users".
+	Differs []string `json:"differs,omitempty"`
+}
+
+// HasExpired reports whether the member's certificate has.
+func (m *Member) HasExpired() bool {
+	return m.CertificateExpiresInMs != nil && *m.CertificateExpiresInMs < 0
+}
+
+// IsReady reports whether the member has its copy, and would serve as the master does.
+func (m *Member) IsReady() bool {
+	return m.Condition == MemberOK && !m.InvalidFile && !m.HasExpired() && len(m.Differs) == 0
 }
 
 // The values of Member.Role.

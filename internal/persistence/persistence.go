@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"
+	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 )
 
@@ -56,6 +57,9 @@ type Params struct {
 	// OnGroup reports a member's view of its group, ten times a second until the store is closed. It
 	// must return quickly, and may be nil.
 	OnGroup func(*member.Status)
+	// Readiness and OnMember are the Readiness and OnStart of replicated.Options.
+	Readiness func() *member.Readiness
+	OnMember  func(replicated.Recoverer)
 	// OnPort reports that a member has opened its port. OnCommands and OnClient get the connections
 	// that another member has made with its MemberDialer; see peer.Options. All may be nil.
 	OnPort     func(MemberDialer)

@@ -32,8 +32,11 @@ func Replicated(ctx context.Context, p Params) (store.Store, error) {
 			p.OnGroup(s)
 		}
 		announce.Do(func() {
-			p.OnWait(fmt.Sprintf("store %s: member %s: waiting as slave until its group elects it",
-				p.Dir, o.Member.Address))
+			what := "waiting as slave until its group elects it"
+			if s.IsLearner() {
+				what = "waiting as a learner, which keeps a copy and is never elected"
+			}
+			p.OnWait(fmt.Sprintf("store %s: member %s: %s", p.Dir, o.Member.Address, what))
 		})
 	}
 	st, err := replicated.Open(ctx, o)
@@ -62,7 +65,7 @@ func memberOptions(ctx context.Context, p Params) replicated.Options {
 			Weight: r.Weight, Version: p.Version, TakesRelayed: p.OnClient != nil,
 			Tuning: member.Tuning{ElectionTimeout: r.ElectionTimeout}},
 		Disk: diskOptions(ctx, p), Copier: backup.Replicas{}, Log: log,
-		OnLease: p.OnLease, OnFatal: p.OnFatal,
+		OnLease: p.OnLease, OnFatal: p.OnFatal, Readiness: p.Readiness, OnStart: p.OnMember,
 		Listen: func(to replicated.Receiver) (replicated.Network, error) {
 			network, err := peer.Listen(peer.Options{Bind: r.Bind.Text(), Address: r.Address,
 				Token: r.Token, Keys: p.Keys, Log: log, Commands: p.OnCommands, Clients: p.OnClient}, to)

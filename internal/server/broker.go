@@ -24,6 +24,7 @@ import (
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/server/keystores"
+	"hopwire/internal/server/readiness"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 )
@@ -61,6 +62,7 @@ type Broker struct {
 	relay      *clientRelay
 	unopened   []string // why each other transport connector is not open
 	keys       *keystores.Set
+	readiness  *readiness.Watcher   // nil without a group
 	inProcess  *transport.InProcess // connections from within the process
 	identities identities
 	control    *control.Server
@@ -148,9 +150,13 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	slave.writesBlocked = &b.writesBlocked
 	b.relay = b.newClientRelay(slave)
 	slave.clients = b.relay
+	slave.keys = b.keys
+	b.readiness = b.watchReadiness(s)
+	slave.readiness = b.readiness
 	defer func() {
 		if err != nil {
 			b.relay.close()
+			b.readiness.Close()
 		}
 	}()
 	if b.http, err = s.openHTTP(b, slave); err != nil {

@@ -1,16 +1,20 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/config"
 	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/server/readiness"
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 )
@@ -24,7 +28,11 @@ func groupOf(s *member.Status) *manage.Group {
 		return nil
 	}
 	g := &manage.Group{Address: s.Address, Master: s.Master, Term: int64(s.Term), Full: s.NoRoom,
-		Problem: string(s.Problem.Kind)}
+		Problem: string(s.Problem.Kind), Switching: s.Switching, OtherMaster: s.OtherMaster,
+		BestCopy: s.BestCopy}
+	if s.NoRecovery != nil {
+		g.NoRecovery = s.NoRecovery.Error()
+	}
 	if s.Problem.Kind != "" {
 		g.Advice = new(manage.Advice(s.Problem.Advice))
 	}
@@ -32,10 +40,9 @@ func groupOf(s *member.Status) *manage.Group {
 		g.Advice.Text = fmt.Sprintf("nothing is confirmed (%s): %s", message.NoMajority, s.Problem.Text)
 	}
 	voters, working := 0, 0
-	for _, m := range s.Members {
-		g.Members = append(g.Members, manage.Member{Address: m.Address, Role: string(m.Role),
-			Condition: string(m.Condition), Lag: int64(m.Lag), SilentMs: m.Silent.Milliseconds(),
-			Version: m.Version, Error: m.Fault, SlowWriteMs: m.SlowWrite.Milliseconds()})
+	for i := range s.Members {
+		m := &s.Members[i]
+		g.Members = append(g.Members, memberOf(m))
 		if m.Address == s.Address && s.Problem.Kind != member.Excluded {
 			g.Role = string(m.Role)
 		}
@@ -49,6 +56,55 @@ func groupOf(s *member.Status) *manage.Group {
 	}
 	g.SpareVoters = working - (voters/2 + 1)
 	return g
+}
+
+func memberOf(m *member.Info) manage.Member {
+	out := manage.Member{Address: m.Address, Role: string(m.Role), Condition: string(m.Condition),
+		Lag: int64(m.Lag), SilentMs: m.Silent.Milliseconds(), Version: m.Version, Error: m.Fault,
+		SlowWriteMs: m.SlowWrite.Milliseconds(), Superseded: m.IsSuperseded, Differs: m.Differs}
+	if m.IsBehindKnown {
+		out.BehindMs = new(m.Behind.Milliseconds())
+	}
+	if r := m.Readiness; r != nil {
+		out.InvalidFile = r.InvalidFile
+		if r.CertificateEnd != 0 {
+			out.CertificateExpiresInMs = new(r.CertificateEnd - time.Now().UnixMilli())
+		}
+	}
+	return out
+}
+
+// watchReadiness returns nil unless the broker is a member of a group.
+func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
+	if !s.Replicated() {
+		return nil
+	}
+	return readiness.Watch(readiness.Sources{Token: b.config.Persistence.Replication.Token,
+		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(),
+		Config: func() (*config.Broker, bool) {
+			if b.followsFile() {
+				return cmp.Or(s.reloaded.Load(), s).config.Broker(), !b.reloader.isInvalid.Load()
+			}
+			info, err := os.Stat(b.file)
+			wasTemporary := err != nil || !info.Mode().IsRegular()
+			return b.config, wasTemporary || b.edits.current(b.file, b.options.config()) != nil
+		}})
+}
+
+// decidedHandOver is replicated.Store.HandOver. For any other store it never delivers.
+func (b *Broker) decidedHandOver() <-chan member.HandOver {
+	if st, is := b.store.(*replicated.Store); is {
+		return st.HandOver()
+	}
+	return nil
+}
+
+func (b *Broker) logHandOver(h member.HandOver) {
+	if h.Cause == member.SlowDisk {
+		b.log.Warn("this member's disk slows the group down; handing over", "to", h.To)
+		return
+	}
+	b.log.Warn("handing over", "to", h.To, "why", string(h.Cause))
 }
 
 // isReplicated reports whether the broker is the master of a group.
@@ -92,7 +148,7 @@ func parseMember(text string) (string, error) {
 
 var memberChanges = map[operate.MemberAction]member.ChangeKind{operate.AddMember: member.Add,
 	operate.AddLearner: member.AddLearner, operate.PromoteMember: member.Promote,
-	operate.RemoveMember: member.Remove}
+	operate.RemoveMember: member.Remove, operate.SwitchSites: member.Switch}
 
 // ChangeMember implements operate.Membership.
 func (b *Broker) ChangeMember(ctx context.Context, action operate.MemberAction, text string) error {
@@ -140,7 +196,9 @@ func (b *Broker) Transfer(ctx context.Context, address string) (*operate.Success
 	if !b.transferring.CompareAndSwap(false, true) { // another Prefer would replace the choice
 		return nil, message.Errorf(message.Unavailable, "another transfer is under way")
 	}
-	if address, err = st.Prefer(address); err != nil {
+	// A script may run the command on each member before it stops that one.
+	asked, _ := ctx.Value(relayingMember{}).(string)
+	if address, err = st.Prefer(address, asked); err != nil {
 		b.transferring.Store(false)
 		return nil, err
 	}

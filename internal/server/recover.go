@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/persistence"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/replicated"
@@ -62,4 +63,29 @@ func (s *Setup) Recover(ctx context.Context, dryRun bool) (*Recovery, error) {
 		return nil, err
 	}
 	return &Recovery{Recovery: found, Member: own.Address, Voters: own.Voters}, nil
+}
+
+// setMember takes the running member, which is replaced when it rebuilds itself.
+func (x *slave) setMember(m replicated.Recoverer) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.member = m
+}
+
+// Recover implements operate.Recoverer.
+func (x *slave) Recover(ctx context.Context, founder string) error {
+	if err := manage.MayChange(ctx); err != nil {
+		return err
+	}
+	x.mu.Lock()
+	m := x.member
+	x.mu.Unlock()
+	if m == nil {
+		return x.refusal()
+	}
+	if err := m.Recover(ctx, founder); err != nil {
+		return err
+	}
+	x.log.Warn("operator action", "what", "members recover "+founder, "by", manage.Operator(ctx))
+	return nil
 }

@@ -133,9 +133,13 @@ func (b *Broker) serveSlaves() {
 	}
 }
 
+// relayingMember is the key of the address of the slave that has relayed a request.
+type relayingMember struct{}
+
 // serveSlave answers a connection on which another member relays a request.
 func (b *Broker) serveSlave(member string, c net.Conn) {
 	control.ServeRelayed(c, member, func(w http.ResponseWriter, r *http.Request, from control.Origin) {
+		r = r.WithContext(context.WithValue(r.Context(), relayingMember{}, member))
 		switch handlers := b.forSlaves.Load(); {
 		case handlers == nil:
 			web.Refuse(w, r, message.Errorf(message.Unavailable, "the group is changing its master; try"+

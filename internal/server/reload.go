@@ -27,7 +27,8 @@ type reloader struct {
 	// lastValid is Setup.reloaded, which outlives the broker.
 	lastValid *atomic.Pointer[Setup]
 	// opening is set while new network connectors must be left for StartBridges to start.
-	opening bool
+	opening   bool
+	isInvalid atomic.Bool // the last read has failed
 }
 
 func (b *Broker) followsFile() bool { return b.file != "" && b.config.CheckPeriod > 0 }
@@ -151,7 +152,8 @@ func (r *reloader) changeDestinations(changed []string, now *config.Broker) (lat
 }
 
 // read loads and validates the file as a start would. It must still describe the same broker.
-func (r *reloader) read() (*Setup, error) {
+func (r *reloader) read() (_ *Setup, err error) {
+	defer func() { r.isInvalid.Store(err != nil) }()
 	c, err := config.LoadAgain(r.b.file, r.b.options.config())
 	if err != nil {
 		return nil, err

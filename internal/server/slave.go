@@ -13,6 +13,9 @@ import (
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/persistence"
+	"hopwire/internal/server/keystores"
+	"hopwire/internal/server/readiness"
+	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 )
 
@@ -32,6 +35,8 @@ type slave struct {
 	// onCommands serves the requests that other members relay, once this one is their master.
 	onCommands func(member string, c net.Conn)
 	clients    *clientRelay
+	keys       *keystores.Set
+	readiness  *readiness.Watcher // nil without a group
 	server     *control.Server
 	group      *rungroup.Group
 	// writesBlocked is the broker's, which goes on reading it after the wait.
@@ -49,6 +54,7 @@ type slave struct {
 	// sawMaster means that another broker was the master during the wait, so its end is a failover.
 	sawMaster bool
 	dial      persistence.MemberDialer  // set before the first view
+	member    replicated.Recoverer      // the same
 	relayed   map[*relayedConn]struct{} // the open connections to the master
 }
 
@@ -98,6 +104,8 @@ func (x *slave) follow(view *member.Status) {
 	case view.Master == view.Address:
 		x.note(manage.WaitsForStore, "this member has been elected, and is starting")
 		return
+	case view.IsLearner():
+		line = "this member is a learner, and the master is " + view.Master
 	}
 	x.note(kind, line)
 	if old != nil && (old.Master != view.Master || old.Problem.Kind != view.Problem.Kind) {
@@ -215,10 +223,14 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 	if x.fileError != "" {
 		warnings = append(warnings, x.fileError)
 	}
-	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
+	s := &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
 		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
 		Database: x.setup.Database(), Waits: x.line, WaitKind: x.kind, Group: groupOf(x.view),
-		LockedAt: locked, Warnings: warnings}, nil
+		LockedAt: locked, Warnings: warnings}
+	if x.view != nil { // other slaves do not reload their key stores
+		x.keys.Describe(s)
+	}
+	return s, nil
 }
 
 // Operations implements operate.Subject.

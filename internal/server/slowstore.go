@@ -7,7 +7,6 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/latency"
-	"hopwire/internal/store/replicated"
 )
 
 // timedStore is a store of any kind, with a meter on its writes.
@@ -47,12 +46,4 @@ func (s *timedStore) slowWrite() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.meter.Slow(time.Since(s.opened))
-}
-
-// slowDisk is replicated.Store.SlowDisk. For any other store it never delivers.
-func (b *Broker) slowDisk() <-chan string {
-	if st, is := b.store.(*replicated.Store); is {
-		return st.SlowDisk()
-	}
-	return nil
 }

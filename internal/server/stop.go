@@ -67,9 +67,10 @@ func (b *Broker) watch(ctx context.Context) {
 	case successor = <-b.transfer:
 		why = "handing over to " + successor
 		b.log.Info("handing over", "to", successor)
-	case successor = <-b.slowDisk():
-		why = "its disk is slow, so it hands over to " + successor
-		b.log.Warn("this member's disk slows the group down; handing over", "to", successor)
+	case h := <-b.decidedHandOver():
+		successor = h.To
+		why = string(h.Cause) + ", so it hands over to " + successor
+		b.logHandOver(h)
 	case err = <-b.failed:
 		if b.isReplicated() && errors.Is(err, ErrLeaseLost) {
 			why = becomingSlave + ": " + err.Error()
@@ -111,6 +112,7 @@ func (b *Broker) shutdown(cause error) error {
 		b.withdraw()
 	}
 	b.relay.close()
+	b.readiness.Close()
 	for _, l := range b.listeners {
 		l.Close()
 	}

@@ -47,6 +47,7 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *keystores.Set, fa
 		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
 		Log: s.options.Log, OnFull: slave.full, OnSpace: slave.hasSpace, OnFatal: fatal, OnLease: renewed,
 		Version: Version, Keys: keys, OnGroup: slave.follow,
+		Readiness: slave.readiness.Current, OnMember: slave.setMember,
 		OnPort: slave.setDialer, OnCommands: slave.onCommands, OnClient: slave.clients.onClient(),
 		OnWait:        func(line string) { slave.wait(manage.WaitsForMaster, line) },
 		OnUnreachable: func(line string) { slave.wait(manage.WaitsForDatabase, line) }})

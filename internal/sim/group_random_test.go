@@ -251,7 +251,8 @@ func (s *story) changeMembers() {
 		s.spare.Start()
 	}
 	if master := s.Master(); master != nil {
-		kind := oneOf(s.cluster, member.Add, member.AddLearner, member.Promote, member.Remove)
+		kind := oneOf(s.cluster, member.Add, member.AddLearner, member.Promote, member.Remove,
+			member.Switch)
 		target := oneOf(s.cluster, s.spare, oneOf(s.cluster, s.Machines()...))
 		if s.rnd.IntN(4) == 0 {
 			s.Partition(master.Machine())
@@ -267,7 +268,7 @@ func (s *story) chooseFaults() {
 		clocks = s.suspend
 	}
 	s.faults = []func(*group.Machine) func(){clocks, s.crash, s.powerLoss, s.stop, s.freeze, s.split,
-		s.cutLinks, s.disturb, s.outlast, s.slowDisk, s.stallDisk, s.fillDisk, s.handOver}
+		s.cutLinks, s.disturb, s.outlast, s.slowDisk, s.stallDisk, s.fillDisk, s.handOver, s.expire}
 	shuffle(s.cluster, s.faults)
 	s.faults = s.faults[:2+s.rnd.IntN(len(s.faults)-1)]
 }
@@ -355,6 +356,11 @@ func (s *story) stallDisk(m *group.Machine) func() {
 func (s *story) fillDisk(m *group.Machine) func() {
 	m.SetCapacity(m.Space().UsedBytes+oneOf[int64](s.cluster, 1, 3000, 7000), 8000)
 	return oneOf(s.cluster, func() {}, func() { m.SetCapacity(0, 0) })
+}
+
+func (s *story) expire(m *group.Machine) func() {
+	m.Readiness.Expired = true
+	return oneOf(s.cluster, func() {}, func() { m.Readiness.Expired = false })
 }
 
 func (s *story) handOver(m *group.Machine) func() {

@@ -18,6 +18,7 @@ import (
 
 // The limits of a slave's concurrent requests to its master. Each takes a connection there.
 const (
+	maxRelayedStreams = 32 // see isStream
 	maxRelayedLasting = 16 // see lasts
 	maxRelayedOthers  = 8
 )
@@ -30,9 +31,9 @@ const (
 
 // relaying is the part of a slave's site that asks the master.
 type relaying struct {
-	relay           *control.Relay
-	origin          control.Origin
-	lasting, others slots
+	relay                    *control.Relay
+	origin                   control.Origin
+	streams, lasting, others slots
 }
 
 // newRelaying returns nil for a subject that is no slave of a group.
@@ -42,6 +43,7 @@ func newRelaying(subject operate.Subject, o *Options) *relaying {
 		return nil
 	}
 	x := &relaying{relay: slave.Relay(), origin: control.FromLocal,
+		streams: make(slots, maxRelayedStreams),
 		lasting: make(slots, maxRelayedLasting), others: make(slots, maxRelayedOthers)}
 	if o.Login != nil {
 		x.origin = control.FromLogin
@@ -61,11 +63,16 @@ func isForMaster(r *http.Request) bool {
 	}
 }
 
+// isStream reports whether a request lasts for as long as a console is open.
+func isStream(r *http.Request) bool {
+	return r.URL.Path == streamPath || r.URL.Path == api.Prefix+"/messages/watch"
+}
+
 // lasts reports whether a request may take long, so that it must not keep the others out.
 func lasts(r *http.Request) bool {
 	switch r.URL.Path {
-	case streamPath, api.Prefix + "/messages/watch", api.Prefix + "/messages/search",
-		api.Prefix + "/messages/export", commandsPath + "dead-letters", commandsPath + "backup":
+	case api.Prefix + "/messages/search", api.Prefix + "/messages/export",
+		commandsPath + "dead-letters", commandsPath + "backup":
 		return true
 	}
 	return false
@@ -83,7 +90,9 @@ func (x *relaying) serve(w http.ResponseWriter, r *http.Request) (answered bool)
 		return true
 	}
 	limit := x.others
-	if lasts(r) {
+	if isStream(r) {
+		limit = x.streams
+	} else if lasts(r) {
 		limit = x.lasting
 	}
 	release := takeSlot(r.Context(), limit, nil)

@@ -221,6 +221,11 @@ func (s withoutNewConnectors) Operations() (operate.Operations, error) {
 	return existingConnectorsOnly{ops}, nil
 }
 
+// Recover implements operate.Recoverer.
+func (s withoutNewConnectors) Recover(ctx context.Context, founder string) error {
+	return operate.Recover(ctx, s.Subject, founder)
+}
+
 type existingConnectorsOnly struct{ operate.Operations }
 
 // ChangeConnector implements operate.Changes.

@@ -70,7 +70,7 @@ var flagHelp = map[string]string{
 	"demoReplicated": "Run three members of a replicated store under load, kill the master and" +
 		" delete its disk. Fails if a confirmed message is lost or duplicated.",
 
-	"memberVerb":    "list (the default), add, promote, remove or transfer.",
+	"memberVerb":    "list (the default), add, promote, remove, transfer, switch or recover.",
 	"memberAddress": "The member's HOST:PORT, as in the members attribute.",
 
 	"statusAll": "Include empty and temporary destinations, and do not shorten lists.",
@@ -313,9 +313,14 @@ asked. Only the master makes changes, one at a time.
     hopwire members promote dr:61619          a learner becomes a voter
     hopwire members remove 10.0.0.2:61619     refused if no running majority would be left
     hopwire members transfer [ADDRESS]        the master hands over, and becomes a slave
+    hopwire members switch dr:61619           the learners get the votes, and the voters learn
+    hopwire members recover [--accept-loss]   the majority is lost; found a new group
 
-Lag counts the committed writes that a member lacks. The list exits with 0 whatever it shows; use
-hopwire health for monitoring.`,
+A switch loses nothing, and a repeated one changes nothing. To switch back, name a member of the
+other site. Without --accept-loss, recover only shows the best copy and its age, and exits with 1.
+
+Lag counts the committed writes that a member lacks. Behind is the time since it was known to have
+them all. The list exits with 0 whatever it shows; use hopwire health for monitoring.`,
 	"move": `Moves the messages that are waiting in the queue, in their order. Messages that are in
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
 in exactly one of the two destinations. A message keeps its JMSMessageID.`,
@@ -328,11 +333,12 @@ With --from, each message keeps its body, properties and headers, and gets a new
 Its time to live starts anew. The whole file is checked before the first message is sent.`,
 	"purge": `Deletes the messages that are waiting in the queue. Messages that are in flight, in
 a transaction or in doubt are kept. This cannot be undone.`,
-	"recover": `For a replicated store whose majority is lost for good. Stop all members first. Without
+	"recover": `After a disaster, prefer hopwire members recover, which works on running members. This
+command is for a drill, a damaged member or new addresses. Stop all members first. Without
 --accept-loss nothing is changed: it prints the member's log position, by which to choose the member
 that has lost the least, and the next steps. With --accept-loss the member leaves its group, and at
 its next start founds a new one with the members in its file. What the old group confirmed without
-it is lost. The old members must stay down, or be emptied.
+it is lost. The old group is not stopped: if it runs too, both only report each other.
 
 Exit codes: 0 recovered, 1 not recovered (also without --accept-loss), 2 wrong file or user, 3 the
 member is running.`,

@@ -11,18 +11,27 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config/uri"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 )
 
 // Request has the arguments of hopwire members.
 type Request struct {
-	Action  string `arg:"" enum:"list,add,promote,remove,transfer" default:"list" help:"@memberVerb"`
+	Action  string `arg:"" enum:"${memberActions}" default:"list" help:"@memberVerb"`
 	Address string `arg:"" optional:"" help:"@memberAddress"`
 	Learner bool   `help:"With add: the member keeps a copy, but never votes."`
+
+	AcceptLoss bool `help:"With recover: give up what only the missing members have."`
 }
 
-const transferAction = "transfer"
+// Actions are the values of Request.Action.
+const Actions = "list,add,promote,remove,transfer,switch,recover"
+
+const (
+	transferAction = "transfer"
+	recoverAction  = "recover"
+)
 
 // IsChange reports whether the request changes a group.
 func (r *Request) IsChange() bool { return r.Action != "list" }
@@ -32,9 +41,14 @@ func (r *Request) Check(json bool) error {
 	switch {
 	case r.Learner && r.Action != string(operate.AddMember):
 		return command.UsageError("--learner is for hopwire members add")
+	case r.AcceptLoss && r.Action != recoverAction:
+		return command.UsageError("--accept-loss is for hopwire members recover")
+	case r.Address != "" && r.Action == recoverAction:
+		return command.UsageError("hopwire members recover takes no address; it picks the best copy")
 	case json && r.IsChange():
 		return command.UsageError("--json is for the list of members")
-	case r.Address == "" && r.IsChange() && r.Action != transferAction:
+	case r.Address == "" && r.IsChange() && r.Action != transferAction &&
+		r.Action != recoverAction:
 		return command.UsageError("hopwire members " + r.Action + " needs the member's HOST:PORT")
 	case r.Address == "":
 		return nil
@@ -64,8 +78,13 @@ func (r *Request) Change(ctx context.Context, out io.Writer, groups []Broker) er
 	if err != nil {
 		return err
 	}
-	if r.Action == transferAction {
+	switch r.Action {
+	case transferAction:
 		return transfer(ctx, out, b, r.Address)
+	case recoverAction:
+		return recoverGroup(ctx, out, b, r.AcceptLoss)
+	case string(operate.SwitchSites):
+		return switchSites(ctx, out, b, r.Address)
 	}
 	action := operate.MemberAction(r.Action)
 	if r.Learner {
@@ -112,22 +131,31 @@ func transfer(ctx context.Context, out io.Writer, b Broker, address string) erro
 		return err
 	}
 	old := b.Presence.Group
+	g := await(ctx, b, func(g *manage.Group) bool { return g.Term > old.Term })
+	switch {
+	case g == nil:
+		return message.Errorf(message.Unavailable, "broker %s: %s began to hand over to %s, but has not"+
+			" reported a new master; run hopwire members on another member", b.Name, old.Master,
+			successor.Address)
+	case g.Master == old.Master, address != "" && g.Master != successor.Address:
+		return fmt.Errorf("broker %s: %s did not take over, and %s was elected; see their logs", b.Name,
+			successor.Address, g.Master)
+	}
+	terminal.Fprintf(out, "broker %s: %s is the master now, and %s a slave\n", b.Name, g.Master,
+		old.Master)
+	return nil
+}
+
+// await returns the member's view once that has a master and passes a test, or nil after
+// transferTimeout.
+func await(ctx context.Context, b Broker, test func(*manage.Group) bool) *manage.Group {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	for rungroup.Sleep(ctx, pollInterval) == nil {
-		p, err := b.Ping(ctx) // it fails until the broker has started again
-		switch {
-		case err != nil || p.Group == nil || p.Group.Master == "" || p.Group.Term <= old.Term:
-		case p.Group.Master == old.Master, address != "" && p.Group.Master != successor.Address:
-			return fmt.Errorf("broker %s: %s did not take over, and %s was elected; see their logs", b.Name,
-				successor.Address, p.Group.Master)
-		default:
-			terminal.Fprintf(out, "broker %s: %s is the master now, and %s a slave\n", b.Name,
-				p.Group.Master, old.Master)
-			return nil
+		p, err := b.Ping(ctx) // it fails while the broker starts again in another role
+		if err == nil && p.Group != nil && p.Group.Master != "" && test(p.Group) {
+			return p.Group
 		}
 	}
-	return message.Errorf(message.Unavailable, "broker %s: %s began to hand over to %s, but has not"+
-		" reported a new master; run hopwire members on another member", b.Name, old.Master,
-		successor.Address)
+	return nil
 }

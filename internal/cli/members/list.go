@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"text/tabwriter"
+	"time"
 
 	"hopwire/internal/base/plural"
 	"hopwire/internal/base/terminal"
@@ -82,11 +83,13 @@ func Print(out io.Writer, brokers []Broker) {
 		g := b.Presence.Group
 		terminal.Fprintf(out, "broker %s  term %d  %s  (as seen by %s)\n", b.Name, g.Term, margin(g),
 			g.Address)
-		printTable(out, g.Members)
-		for j := range g.Members {
-			if text := operate.MemberTrouble(&g.Members[j]); text != "" {
-				terminal.Fprintf(out, "  %s %s\n", g.Members[j].Address, text)
-			}
+		printTable(out, g)
+		if g.Switching {
+			terminal.Fprintf(out, "  the votes are moving to the other site\n")
+		}
+		findings := operate.MemberFindings(g)
+		for j := range findings {
+			terminal.Fprintf(out, "  %s\n", findings[j].Text)
 		}
 		if line := operate.GroupProblem(g); line != "" {
 			terminal.Fprintf(out, "  %s\n", line)
@@ -94,16 +97,21 @@ func Print(out io.Writer, brokers []Broker) {
 	}
 }
 
-func printTable(out io.Writer, list []manage.Member) {
+func printTable(out io.Writer, g *manage.Group) {
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
-	terminal.Fprintf(w, "  member\trole\tcondition\tlag\tversion\n")
-	for _, m := range list {
-		lag := "-"
-		if m.Version != "" { // it has been heard
+	terminal.Fprintf(w, "  member\trole\tcondition\tlag\tversion\tbehind\n")
+	for i := range g.Members {
+		m := &g.Members[i]
+		lag, behind := "-", "-"
+		// Without a master, nobody knows what has been confirmed elsewhere.
+		if m.Version != "" && g.Master != "" && m.Condition != manage.MemberOtherData {
 			lag = strconv.FormatInt(m.Lag, 10)
 		}
-		terminal.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", m.Address, m.Role, m.Condition, lag,
-			cmp.Or(m.Version, "-"))
+		if m.BehindMs != nil {
+			behind = (time.Duration(*m.BehindMs/1000) * time.Second).String()
+		}
+		terminal.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\n", m.Address, m.Role, m.Condition, lag,
+			cmp.Or(m.Version, "-"), behind)
 	}
 	w.Flush()
 }

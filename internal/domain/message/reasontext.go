@@ -156,7 +156,7 @@ var capacityReasons = []ReasonText{
 		"start the other members, and check their disks and the network between them",
 		"A master needs more than half of the voters. Without them it holds back all output and" +
 			" becomes a slave, and no other member takes over. `hopwire members` shows which are missing." +
-			" If they are lost for good, see `hopwire recover`."},
+			" If they are lost for good, see `hopwire members recover`."},
 	{TempFull, "producers are blocked because memory and the temp store are full",
 		"consume messages, raise tempUsage or memoryUsage, or free disk space",
 		"The temp store, which would free memory, is full or cannot be written. The broker checks" +

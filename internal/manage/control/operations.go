@@ -198,6 +198,11 @@ func (c *Client) Transfer(ctx context.Context, address string) (*operate.Success
 	return call[operate.Successor](ctx, c, http.MethodPost, "/transfer?"+q.Encode())
 }
 
+// Recover implements operate.Recoverer.
+func (c *Client) Recover(ctx context.Context, founder string) error {
+	return c.post(ctx, "/recover?"+url.Values{"founder": {founder}}.Encode())
+}
+
 // Pause implements operate.Operations.
 func (c *Client) Pause(ctx context.Context, queue string, paused bool) error {
 	q := url.Values{"queue": {queue}, "paused": {strconv.FormatBool(paused)}}

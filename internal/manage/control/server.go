@@ -168,6 +168,9 @@ func handler(subject operate.Subject) http.Handler {
 		reply(w, struct{}{}, nil)
 		subject.Stop()
 	})
+	mux.HandleFunc("POST /recover", func(w http.ResponseWriter, r *http.Request) {
+		reply(w, struct{}{}, operate.Recover(r.Context(), subject, r.URL.Query().Get("founder")))
+	})
 	asMaster := ForSlaves(subject)
 	mux.HandleFunc(MasterPrefix+"/", func(w http.ResponseWriter, r *http.Request) {
 		// Package web relays the requests to the HTTP port, and hides this interface.

@@ -38,6 +38,7 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	rest.StoreDamaged = false
 	rest.StoreLimitBytes = 0
 	rest.Bridges = nil
+	rest.Warnings = nil
 	limits := limitFindings(s.Limits)
 	isFull := func(reason message.Reason) bool {
 		return slices.ContainsFunc(limits, func(f Finding) bool {
@@ -54,8 +55,7 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 		all = append(all, storeWarning(s, line))
 	}
 	for _, line := range s.Warnings {
-		all = append(all, Finding{Severity: manage.Warning, Part: "listener", Text: line,
-			Fix: "replace the file with a valid one; the broker reloads it"})
+		all = append(all, fileFinding(s, line))
 	}
 	if StoreDamage(s) != "" {
 		all = append(all, Finding{Severity: manage.Critical, Part: "store",
@@ -83,29 +83,11 @@ func storeWarning(s *manage.Status, line string) Finding {
 		}
 		return f
 	}
-	if line == noSpareVoter {
-		f.Fix = "bring the missing members back, or add one; hopwire members lists them"
-	}
-	for i := range s.Group.Members {
-		if m := &s.Group.Members[i]; line == memberWarning(m) {
-			f.Fix = memberFix(m)
-		}
+	ofGroup := groupFindings(s.Group)
+	if i := slices.IndexFunc(ofGroup, func(g Finding) bool { return g.Text == line }); i >= 0 {
+		return ofGroup[i]
 	}
 	return f
-}
-
-// memberFix returns "" if MemberTrouble has the fix.
-func memberFix(m *manage.Member) string {
-	switch {
-	case m.Condition == manage.MemberUnreachable:
-		return "start that member, or check the network to it; if it is gone for good, run hopwire" +
-			" members remove " + advice.Argument(m.Address)
-	case m.Condition == manage.MemberCopying:
-		return "wait until it has its copy; hopwire members shows its state"
-	case m.Condition == manage.MemberOK && m.SlowWriteMs > 0:
-		return "find out what else uses that disk, or give the member a faster one"
-	}
-	return ""
 }
 
 // clockFindings has one notice for all peers whose clocks differ. The bridges correct for that.

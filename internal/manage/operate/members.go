@@ -2,10 +2,7 @@ package operate
 
 import (
 	"context"
-	"fmt"
-	"time"
 
-	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -20,6 +17,21 @@ type Membership interface {
 	Transfer(ctx context.Context, address string) (*Successor, error)
 }
 
+// Recoverer is implemented by a Subject that may be a member of a group without a master.
+type Recoverer interface {
+	// Recover begins to found a new group on a member, which must be manage.Group.BestCopy.
+	Recover(ctx context.Context, founder string) error
+}
+
+// Recover calls the Recover of a subject that has one.
+func Recover(ctx context.Context, subject Subject, founder string) error {
+	if r, is := subject.(Recoverer); is {
+		return r.Recover(ctx, founder)
+	}
+	return message.Errorf(message.IllegalState, "the broker serves clients, so there is nothing to"+
+		" recover")
+}
+
 // MemberAction is a change of one member.
 type MemberAction string
 
@@ -29,16 +41,15 @@ const (
 	AddLearner    MemberAction = "add-learner"
 	PromoteMember MemberAction = "promote"
 	RemoveMember  MemberAction = "remove"
+	// SwitchSites begins to make the learners voters and the voters learners, unless the member is a
+	// voter already.
+	SwitchSites MemberAction = "switch"
 )
 
 // Successor is the member to which a master hands over.
 type Successor struct {
 	Address string `json:"address"`
 }
-
-// maxLag is the lag above which a member is behind. A member that keeps up can seem to lack the
-// writes of one tick.
-const maxLag = 5000
 
 // GroupProblem returns a group's problem and its fix on one line, or "".
 func GroupProblem(g *manage.Group) string {
@@ -64,37 +75,6 @@ func SlaveRefusal(p *manage.Presence) string {
 	return p.Waits
 }
 
-// MemberTrouble says what is wrong with a member, as a clause after its address, or returns "".
-func MemberTrouble(m *manage.Member) string {
-	switch m.Condition {
-	case manage.MemberUnreachable:
-		text := "cannot be reached"
-		if m.SilentMs > 0 {
-			text = fmt.Sprint("has not been heard for ",
-				(time.Duration(m.SilentMs) * time.Millisecond).Round(time.Second))
-		}
-		if m.Error != "" {
-			text += ": " + m.Error
-		}
-		return text
-	case manage.MemberCopying:
-		return "has no copy of the store yet"
-	case manage.MemberFull:
-		return "has a full disk, and keeps no further writes; free some space"
-	case manage.MemberDamaged:
-		return "has a damaged store; it rebuilds itself while the group has a master"
-	case manage.MemberOtherData:
-		return "has a store that is not this group's; give it an empty directory"
-	}
-	if m.SlowWriteMs > 0 {
-		return "has a slow disk: " + writeTime(m.SlowWriteMs)
-	}
-	if m.Lag > maxLag {
-		return "lags by " + plural.Of(m.Lag, "write") + "; check its disk and its network"
-	}
-	return ""
-}
-
 func groupProblems(s *manage.Status) (list []Problem) {
 	if line := GroupProblem(s.Group); line != "" {
 		list = append(list, Problem{"store", line})
@@ -104,26 +84,4 @@ func groupProblems(s *manage.Status) (list []Problem) {
 			message.StoreFull.Releases()})
 	}
 	return list
-}
-
-func groupWarnings(g *manage.Group) (lines []string) {
-	for i := range g.Members {
-		if line := memberWarning(&g.Members[i]); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	if g.SpareVoters == 0 {
-		lines = append(lines, noSpareVoter)
-	}
-	return lines
-}
-
-const noSpareVoter = "if one more voter fails, the group has no majority and confirms nothing"
-
-// memberWarning returns "" for a member without trouble.
-func memberWarning(m *manage.Member) string {
-	if text := MemberTrouble(m); text != "" {
-		return "member " + m.Address + " " + text
-	}
-	return ""
 }

@@ -33,7 +33,8 @@ const (
 // Set has the key stores of one broker, and keeps them up to date. It is safe for
 // concurrent use, and never reads a file while it is locked.
 type Set struct {
-	log *slog.Logger
+	log    *slog.Logger
+	served []keystore.Files // see servedFiles
 
 	mu    sync.Mutex
 	files []keystore.Files // the broker's, then those of network connectors; only appended to
@@ -43,7 +44,7 @@ type Set struct {
 
 // Open reads the files that the broker's connectors need.
 func Open(c *config.Broker, log *slog.Logger) (*Set, error) {
-	s := &Set{log: log, files: []keystore.Files{c.TLS},
+	s := &Set{log: log, served: servedFiles(c), files: []keystore.Files{c.TLS},
 		open: map[keystore.Files]*keystore.Context{}, first: make(chan struct{})}
 	for _, used := range c.SSLContexts() {
 		// A connector that needs optional files reports their error when it is opened.
@@ -84,7 +85,7 @@ func (s *Set) Get(f keystore.Files) (*keystore.Context, error) {
 // slave may wait for months, so the files are watched until opened is called. The broker then does.
 func (s *Set) ForMember(c *config.Broker) (keys tlsconfig.Source, opened func()) {
 	r := c.Persistence.Replication
-	if r == nil || (!r.Bind.Encrypted() && !r.RelayClients) {
+	if r == nil {
 		return nil, func() {}
 	}
 	g := rungroup.New(context.Background())
@@ -237,11 +238,13 @@ func (s *Set) Describe(to *manage.Status) {
 			to.Warnings = append(to.Warnings, line)
 		}
 	}
+	ends := s.servedEnds()
 	for _, c := range s.all() {
 		for _, v := range c.Validities(now) {
 			row := manage.Certificate{Use: string(v.Role), File: v.Path, Subject: v.Subject,
 				NotAfter: v.NotAfter.UTC().Format(time.RFC3339), Expiring: v.Due(now),
 				ExpiresInMs: v.NotAfter.UnixMilli() - now.UnixMilli()}
+			row.Unusable = v.Role == keystore.KeyStore && v.NotAfter.Equal(ends[c]) && now.After(ends[c])
 			if !slices.Contains(to.Certificates, row) {
 				to.Certificates = append(to.Certificates, row)
 			}

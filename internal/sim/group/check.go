@@ -19,13 +19,18 @@ type history struct {
 	sums      []uint32       // of the first n writes, by n
 	writesAt  map[uint64]int // the number of writes up to an index of the log
 	confirmed int            // the number of writes up to the last confirmed one
-	// synced has the durable state of each raft id's log. It outlives the disk, because a member that
-	// has synced an entry counts for its commit.
-	synced map[uint64]*raftlog.Log
 }
 
-func newHistory() history {
-	return history{sums: []uint32{0}, writesAt: map[uint64]int{}, synced: map[uint64]*raftlog.Log{}}
+// historyOf returns the history to which a state belongs. Only a recovery begins another one.
+func (g *Group) historyOf(s member.State) *history {
+	if s.Group != nil && g.successors[s.Group.ID] != nil {
+		return g.successors[s.Group.ID]
+	}
+	return g.history
+}
+
+func newHistory() *history {
+	return &history{sums: []uint32{0}, writesAt: map[uint64]int{}}
 }
 
 // prefix identifies the writes that a store has. It is a metadata entry that is written with them.
@@ -46,8 +51,9 @@ func readPrefix(m *Machine) prefix {
 
 // extendHistory checks the payloads that bring a machine's store up to an index, and returns the
 // batch that records them there.
-func (g *Group) extendHistory(m *Machine, payloads [][]byte, index uint64) *store.Batch {
-	h, x := &g.history, readPrefix(m)
+func (g *Group) extendHistory(m *Machine, payloads [][]byte, s member.State) *store.Batch {
+	index := s.Index
+	h, x := g.historyOf(s), readPrefix(m)
 	for _, payload := range payloads {
 		x = prefix{x.writes + 1, crc32.Update(x.sum, crc32.IEEETable, payload)}
 		if x.writes == len(h.sums) {
@@ -68,10 +74,10 @@ func (g *Group) extendHistory(m *Machine, payloads [][]byte, index uint64) *stor
 }
 
 // noteSynced records the state of a machine's log, which has no unsynced write.
-func (h *history) noteSynced(m *Machine) {
+func (g *Group) noteSynced(m *Machine) {
 	if log, err := raftlog.Open(offlineLog{&m.disk.log}); err == nil {
 		id, _ := log.Identity()
-		h.synced[id] = log
+		g.synced[id] = log
 	}
 }
 
@@ -83,7 +89,7 @@ func (g *Group) checkMajority(s, before member.State) {
 			continue
 		}
 		voters++
-		if log := g.history.synced[seat.Voter]; log != nil && log.Last() >= s.Index {
+		if log := g.synced[seat.Voter]; log != nil && log.Last() >= s.Index {
 			if term, err := log.Term(s.Index); err != nil || term == s.Term { // or it is compacted
 				have++
 			}
@@ -98,22 +104,24 @@ func (g *Group) checkMajority(s, before member.State) {
 }
 
 func (g *Group) checkNewMaster(m *Machine) {
-	if has, h := readPrefix(m).writes, &g.history; has < max(h.confirmed, len(h.sums)-1) {
+	h := g.historyOf(m.process.written)
+	if has := readPrefix(m).writes; has < max(h.confirmed, len(h.sums)-1) {
 		g.violate("the new master %s has %d writes, but %d were confirmed and %d applied", m.Address, has,
 			h.confirmed, len(h.sums)-1)
 	}
 }
 
 func (g *Group) checkLeases() {
-	var holder *Machine
+	holders := map[*history]*Machine{}
 	for _, m := range g.machines {
 		if m.process == nil || !m.process.leased() {
 			continue
 		}
-		if holder != nil {
+		h := g.historyOf(m.process.written)
+		if holder := holders[h]; holder != nil {
 			g.violate("both %s and %s have a lease", holder.Address, m.Address)
 		}
-		holder = m
+		holders[h] = m
 	}
 }
 

@@ -120,7 +120,7 @@ func (p *process) Install(done func()) {
 		d.data, d.rotten = p.incoming.reopened(0), false
 		p.written, _ = member.ReadState(d.data) // receive has read it
 		p.m.trace("installs a copy at index %d", p.written.Index)
-		p.m.g.extendHistory(p.m, nil, p.written.Index)
+		p.m.g.extendHistory(p.m, nil, p.written)
 		p.m.g.stats.Copies++
 	}, true, done)
 }

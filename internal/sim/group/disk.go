@@ -6,14 +6,16 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
+	"hopwire/internal/store/replicated/member"
 	"hopwire/internal/store/replicated/raftlog"
 )
 
 // Disk is the directory of a member.
 type Disk struct {
-	data, log volume
-	mark      error // why it must not be trusted, or nil
-	rotten    bool  // data has damage that a scrub may find
+	data, log  volume
+	mark       error // why it must not be trusted, or nil
+	superseded member.Succession
+	rotten     bool // data has damage that a scrub may find
 }
 
 func newDisk() *Disk { return &Disk{data: newVolume(), log: newVolume()} }
@@ -161,7 +163,7 @@ func (l *logStore) Commit(b *store.Batch, done func(error)) {
 			}
 			p.onDisk(&p.m.LogStalls, p.syncTime(), func() {
 				l.sync()
-				g.history.noteSynced(p.m)
+				g.noteSynced(p.m)
 				if g.opt.Fault != LogLies {
 					done(nil)
 				}

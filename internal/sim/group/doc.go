@@ -12,5 +12,6 @@
 //   - A confirmed write is synced on a majority, and every later master has it.
 //   - All stores have prefixes of one sequence of writes, and the same prefix at the same index.
 //
+// After a recovery, the rules hold for the old group and for its successor, each by itself.
 // [Group.Unsettled] checks what must hold some time after the faults have ended.
 package group

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/store/replicated/member"
+	"hopwire/internal/store/replicated/raftlog"
 )
 
 // Scheduler is the simulated time.
@@ -52,8 +53,13 @@ type Group struct {
 	opt      Options
 	machines []*Machine
 	master   *Master // the newest
-	history  history
 	stats    Stats
+
+	history    *history
+	successors map[uint64]*history // by the id of each recovered group
+	// synced has the durable state of each raft id's log. It outlives the disk, because a member that
+	// has synced an entry counts for its commit.
+	synced map[uint64]*raftlog.Log
 }
 
 // Stats counts what has happened in a group.
@@ -64,7 +70,8 @@ type Stats struct {
 
 // New creates a group whose machines have empty disks and are switched off.
 func New(clock Scheduler, rnd *rand.Rand, o Options) *Group {
-	g := &Group{clock: clock, rnd: rnd, opt: o, history: newHistory()}
+	g := &Group{clock: clock, rnd: rnd, opt: o, history: newHistory(),
+		successors: map[uint64]*history{}, synced: map[uint64]*raftlog.Log{}}
 	var names []string
 	for range o.Voters + o.Learners {
 		names = append(names, g.addMachine().Address)
@@ -135,6 +142,7 @@ func (g *Group) Repair(machines ...*Machine) {
 		}
 		m.Slow, m.LogStalls, m.StoreStalls = 0, false, false
 		m.SetCapacity(0, 0)
+		m.Readiness.Expired = false
 		m.Resume()
 		m.Start()
 	}
@@ -145,6 +153,7 @@ type Link struct {
 	Cut         bool          // all packets are lost, also those in transit
 	LossPercent int           // of the packets
 	LatePercent int           // of the packets; they take up to two seconds longer, and are overtaken
+	Delay       time.Duration // added to all packets
 	BulkDelay   time.Duration // added to the packets with log entries
 }
 
@@ -211,7 +220,7 @@ func (p *process) Send(to string, packet []byte, bulk bool) {
 	if l.Cut || g.rnd.IntN(100) < l.LossPercent {
 		return
 	}
-	delay = p.inOrder(connection{target, bulk}, delay)
+	delay = p.inOrder(connection{target, bulk}, delay+l.Delay)
 	if g.rnd.IntN(100) < l.LatePercent {
 		delay += g.within(2 * time.Second)
 	}

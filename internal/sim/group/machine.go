@@ -19,6 +19,7 @@ type Machine struct {
 	LogStalls, StoreStalls bool
 	// ElectionTimeout, if it is not 0, replaces that of the group from the next start on.
 	ElectionTimeout time.Duration
+	Readiness       member.Readiness
 
 	g                 *Group
 	disk              *Disk

@@ -84,8 +84,9 @@ func (s *Master) Apply(b *store.Batch, done func(error)) {
 
 func (s *Master) replicate(payload []byte, finish func(error)) {
 	p, g := s.p, s.p.m.g
+	h := g.historyOf(p.written)
 	if g.opt.Fault == ConfirmsAtOnce {
-		g.history.confirmed = max(g.history.confirmed, s.Writes()+1)
+		h.confirmed = max(h.confirmed, s.Writes()+1)
 	}
 	p.member.Propose(payload, func(state member.State, err error) {
 		if err != nil {
@@ -96,7 +97,7 @@ func (s *Master) replicate(payload []byte, finish func(error)) {
 		g.checkMajority(state, p.written)
 		p.onDisk(&p.m.StoreStalls, writeTime, func() {
 			p.apply([][]byte{payload}, state)
-			g.history.confirmed = max(g.history.confirmed, s.Writes())
+			h.confirmed = max(h.confirmed, s.Writes())
 			g.stats.Confirmed++
 			finish(nil)
 		})
@@ -113,7 +114,7 @@ func (s *Master) Change(kind member.ChangeKind, address string, done func(error)
 // the successor's address, or the reason why the master stays.
 func (s *Master) HandOver(address string, done func(string, error)) {
 	s.p.post(func() {
-		successor, err := s.p.member.Prefer(address)
+		successor, err := s.p.member.Prefer(address, "")
 		if err == nil {
 			s.p.end(errStopped)
 		}

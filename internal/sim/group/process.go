@@ -34,9 +34,8 @@ type process struct {
 }
 
 var (
-	errStopped  = errors.New("it is stopped")
-	errSlowDisk = errors.New("its disk is slow")
-	errRebuild  = errors.New("it rebuilds itself")
+	errStopped = errors.New("it is stopped")
+	errRebuild = errors.New("it rebuilds itself")
 )
 
 // open starts a member on the machine's disk.
@@ -67,7 +66,8 @@ func (p *process) open(o member.Options) (err error) {
 	if d.mark != nil {
 		return d.mark
 	}
-	p.m.g.history.noteSynced(p.m)
+	p.m.g.noteSynced(p.m)
+	o.Superseded = d.superseded
 	o.Log = &logStore{volume: &d.log, p: p}
 	o.State, err = member.ReadState(d.data)
 	if err == nil && o.State.Group == nil {
@@ -188,7 +188,7 @@ func (p *process) apply(payloads [][]byte, s member.State) {
 	for i := 0; err == nil && i < len(payloads); i++ {
 		batches, err = record.DecodeBatches(batches, payloads[i])
 	}
-	batches = append(batches, g.extendHistory(p.m, payloads, s.Index))
+	batches = append(batches, g.extendHistory(p.m, payloads, s))
 	if g.opt.Fault == PositionApart {
 		err, batches = errors.Join(err, data.write(batches...)), nil
 	}
@@ -200,6 +200,9 @@ func (p *process) apply(payloads [][]byte, s member.State) {
 
 // Space implements member.Host.
 func (p *process) Space() store.Space { return p.m.Space() }
+
+// Readiness implements member.Host.
+func (p *process) Readiness() *member.Readiness { return new(p.m.Readiness) }
 
 // Lease implements member.Host.
 func (p *process) Lease(until member.Lease) {
@@ -218,8 +221,8 @@ func (p *process) Status(s *member.Status) {
 		p.m.trace("term %d, index %d: %s", s.Term, p.written.Index, s.Problem.Text)
 	}
 	p.status = s
-	if s.HandOverTo != "" {
-		p.end(errSlowDisk)
+	if s.HandOver.To != "" {
+		p.end(errors.New(string(s.HandOver.Cause)))
 	}
 }
 

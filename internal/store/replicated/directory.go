@@ -3,7 +3,6 @@ package replicated
 import (
 	"context"
 	"errors"
-	"io"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,6 +19,9 @@ const (
 	incomingName = "incoming"
 	damagedName  = "damaged"
 	asideName    = "set-aside"
+
+	supersededName = "superseded"
+	currentName    = "current-at"
 )
 
 // storeOptions returns the options of the member's store. Two members never share a directory, so
@@ -69,12 +71,27 @@ func MarkDamaged(dir, why string) error {
 }
 
 func (o *Options) markDamaged(why string) error {
-	f, err := o.fs().Create(o.path(damagedName), vfs.WriteCategoryUnspecified)
-	if err == nil {
-		_, err = io.WriteString(f, why)
-		err = errors.Join(err, f.Sync(), f.Close(), integrity.SyncDir(o.fs(), o.Disk.Dir))
+	return o.fileError("record that it is damaged", o.writeFile(damagedName, []byte(why)))
+}
+
+// writeFile writes a file of the directory durably. After a failure, a part of it may exist.
+func (o *Options) writeFile(name string, content []byte) error {
+	f, err := o.fs().Create(o.path(name), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
 	}
-	return o.fileError("record that it is damaged", err)
+	_, err = f.Write(content)
+	return errors.Join(err, f.Sync(), f.Close(), integrity.SyncDir(o.fs(), o.Disk.Dir))
+}
+
+// replaceFile is writeFile for a file that must never be incomplete.
+func (o *Options) replaceFile(name string, content []byte) error {
+	temporary := name + ".new"
+	if err := o.writeFile(temporary, content); err != nil {
+		return err
+	}
+	return errors.Join(integrity.Rename(o.fs(), o.path(temporary), o.path(name)),
+		integrity.SyncDir(o.fs(), o.Disk.Dir))
 }
 
 // markedDamage returns a Corrupt error if the directory is marked as damaged.
@@ -96,7 +113,7 @@ func (o *Options) setAside() error {
 		return err
 	}
 	err := errors.Join(integrity.RemoveAll(fs, aside), integrity.MakeDir(fs, aside))
-	for _, name := range append(disk.Names(), logName) {
+	for _, name := range append(disk.Names(), logName, supersededName, currentName) {
 		if _, absent := fs.Stat(o.path(name)); err == nil && !integrity.Missing(absent) {
 			err = integrity.Rename(fs, o.path(name), fs.PathJoin(aside, name))
 		}
@@ -105,7 +122,7 @@ func (o *Options) setAside() error {
 		err = integrity.SyncDir(fs, aside)
 	}
 	if err != nil {
-		return o.fileError("set the damaged store aside", err)
+		return o.fileError("set the store aside", err)
 	}
 	return o.remove(damagedName)
 }

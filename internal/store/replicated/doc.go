@@ -18,7 +18,9 @@
 //	raft/       the disk store of the log, which also has the member's identity
 //	incoming/   a copy of the master's store, while it arrives
 //	damaged     says why the member must not be trusted; it then neither votes nor serves
-//	set-aside/  the stores that were last found damaged; they are never read again
+//	superseded  a member.Succession in JSON; the member then neither votes nor serves
+//	current-at  when each member last had all confirmed writes, in JSON; only operators need it
+//	set-aside/  the stores from before the last rebuild; they are never read again
 //
 // # Damage
 //

@@ -44,6 +44,10 @@ func logChanges(log *slog.Logger, old, s *member.Status) {
 	if s.Master != old.Master && s.Master != "" {
 		log.Info("the group has a master", "master", s.Master, "term", s.Term)
 	}
+	if s.OtherMaster != old.OtherMaster && s.OtherMaster != "" && s.Master != "" {
+		log.Warn("another group with members of this one has a master too, so clients may reach either",
+			"master", s.OtherMaster)
+	}
 	for _, x := range s.Members {
 		i := slices.IndexFunc(old.Members, func(o member.Info) bool { return o.Address == x.Address })
 		if x.Address == s.Address ||

@@ -37,10 +37,12 @@ type node struct {
 	warned    atomic.Pointer[string]
 	lease     atomic.Pointer[member.Lease]
 	status    atomic.Pointer[member.Status]
+	timed     atomic.Pointer[timedStatus]
 	damage    atomic.Pointer[error]
+	successor atomic.Pointer[member.Succession]
 	problems  problemLog // used on the loop
 
-	slowDisk chan string   // see Store.SlowDisk
+	handOver chan member.HandOver
 	master   chan struct{} // closed when it has become master
 	ended    chan struct{} // closed when cause is set
 	endOnce  sync.Once
@@ -51,7 +53,8 @@ type node struct {
 func start(ctx context.Context, o Options) (n *node, err error) {
 	n = &node{epoch: time.Now(), loop: loop.New(), worker: loop.New(),
 		group:  rungroup.New(context.Background()), // close stops it
-		master: make(chan struct{}), ended: make(chan struct{}), slowDisk: make(chan string, 1)}
+		master: make(chan struct{}), ended: make(chan struct{}),
+		handOver: make(chan member.HandOver, 1)}
 	o.Disk.OnDamage, o.Disk.OnFatal = n.fail, n.end
 	n.opts = o
 	n.lease.Store(&member.Lease{})
@@ -71,6 +74,9 @@ func start(ctx context.Context, o Options) (n *node, err error) {
 	}
 	n.loop.OnIteration(n.member.EndIteration)
 	n.started.Store(true)
+	if o.OnStart != nil {
+		o.OnStart(n)
+	}
 	for name, l := range map[string]*loop.Loop{"member": n.loop, "member's writes": n.worker} {
 		n.group.Go(name, func(ctx context.Context) error {
 			l.Run(ctx)
@@ -78,6 +84,7 @@ func start(ctx context.Context, o Options) (n *node, err error) {
 		})
 	}
 	n.group.Go("scrub", n.scrub)
+	n.group.Go("age of the copies", n.recordCurrent)
 	return n, nil
 }
 
@@ -109,6 +116,13 @@ func (n *node) open(ctx context.Context) error {
 		err = o.Copier.CheckComplete(data)
 	}
 	if err == nil {
+		m.Superseded, err = o.readSuperseded()
+	}
+	if err == nil {
+		m.Behind = map[string]time.Duration{}
+		for address, at := range o.readCurrent(m.State) {
+			m.Behind[address] = time.Since(at)
+		}
 		n.written = m.State
 		n.loop.Look() // opening the stores took time
 		n.member, err = member.New(n.loop, n, m)
@@ -127,6 +141,9 @@ func (n *node) close() error {
 	var marked error
 	if why := n.damage.Load(); why != nil {
 		marked = n.opts.markDamaged((*why).Error())
+	}
+	if s := n.successor.Load(); s != nil {
+		marked = errors.Join(marked, n.opts.markSuperseded(*s))
 	}
 	n.group.Stop()
 	// Closing the stores ends a write that waits for space. Install may have opened another since.
@@ -240,14 +257,21 @@ func (n *node) Write(payloads []member.Payload, s member.State, sync bool, done 
 }
 
 // applyPayloads writes committed payloads atomically with the changes of the member's state.
-func applyPayloads(data *disk.Store, payloads []member.Payload, state *store.Batch) (err error) {
-	var batches []*store.Batch
-	for _, p := range payloads {
-		if batches, err = record.DecodeBatches(batches, p.Bytes()); err != nil {
-			return message.Errorf(message.Corrupt, "an entry of the log is damaged: %w", err)
-		}
+func applyPayloads(data *disk.Store, payloads []member.Payload, state *store.Batch) error {
+	batches, err := decodePayloads(payloads)
+	if err != nil {
+		return err
 	}
 	return data.ApplyCommitted(append(batches, state), false)
+}
+
+func decodePayloads(payloads []member.Payload) (batches []*store.Batch, err error) {
+	for _, p := range payloads {
+		if batches, err = record.DecodeBatches(batches, p.Bytes()); err != nil {
+			return nil, message.Errorf(message.Corrupt, "an entry of the log is damaged: %w", err)
+		}
+	}
+	return batches, nil
 }
 
 // Space implements member.Host.
@@ -256,6 +280,14 @@ func (n *node) Space() store.Space {
 		return data.Space()
 	}
 	return store.Space{FreeBytes: -1}
+}
+
+// Readiness implements member.Host.
+func (n *node) Readiness() *member.Readiness {
+	if n.opts.Readiness == nil {
+		return &member.Readiness{}
+	}
+	return n.opts.Readiness()
 }
 
 // Lease implements member.Host.
@@ -292,10 +324,11 @@ func (n *node) Status(s *member.Status) {
 		}
 	}
 	logChanges(n.opts.Log, n.status.Swap(s), s)
+	n.timed.Store(&timedStatus{s, time.Now()})
 	n.problems.note(n.opts.Log, s.Problem, time.Now())
-	if s.HandOverTo != "" {
+	if s.HandOver.To != "" {
 		select {
-		case n.slowDisk <- s.HandOverTo:
+		case n.handOver <- s.HandOver:
 		default: // the broker has been told
 		}
 	}

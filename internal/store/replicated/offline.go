@@ -77,15 +77,9 @@ func replay(ctx context.Context, data *disk.Store, log *raftlog.Log, state *memb
 		if err = errors.Join(err, context.Cause(ctx)); err != nil {
 			return err
 		}
-		var payloads []member.Payload
-		for _, e := range entries {
-			payload, _, err := r.Next(e, false)
-			if err != nil {
-				return err
-			}
-			if payload != nil {
-				payloads = append(payloads, payload)
-			}
+		payloads, err := r.Payloads(entries)
+		if err != nil {
+			return err
 		}
 		if err := applyPayloads(data, payloads, r.State.Batch(*state)); err != nil {
 			return err
@@ -106,6 +100,8 @@ type Recovery struct {
 	// Damage says why the member was marked as damaged, and LogDamage why its log could not be read
 	// or applied to its end. They are "" otherwise.
 	Damage, LogDamage string
+	// CurrentAt is when it was last known to have all confirmed writes, or the zero time.
+	CurrentAt time.Time
 }
 
 // Recover takes a stopped member out of its group. Its store gets its whole log, and founds a new
@@ -151,6 +147,7 @@ func Recover(ctx context.Context, o Options, dryRun bool) (r Recovery, err error
 		return r, o.errorf(logErr)
 	}
 	r.describe(state, logErr)
+	r.CurrentAt = o.readCurrent(state)[r.Address]
 	if dryRun {
 		return r, nil
 	}
@@ -181,5 +178,5 @@ func (o *Options) leaveGroup(data *disk.Store) error {
 	if err != nil {
 		return err
 	}
-	return o.remove(logName, damagedName)
+	return o.remove(logName, supersededName, damagedName)
 }

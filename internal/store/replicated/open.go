@@ -19,7 +19,7 @@ import (
 // Options configures a member. The callbacks may be nil. They are called on any goroutine and must
 // return quickly.
 type Options struct {
-	// Member describes the member and its group. Its Log, State, HasData and Damage are ignored.
+	// Member describes the member and its group. What comes from the directory is ignored.
 	Member member.Options
 	// Disk configures the member's store. Its NoWait, Replica, OnDamage and OnFatal are ignored.
 	Disk disk.Options
@@ -28,6 +28,10 @@ type Options struct {
 	Copier Copier
 	Log    *slog.Logger
 
+	// Readiness implements member.Host.
+	Readiness func() *member.Readiness
+	// OnStart gets a member that has started. A later call replaces it.
+	OnStart func(Recoverer)
 	// OnStatus gets the member's view of the group at each tick, from its start until Close.
 	OnStatus func(*member.Status)
 	// OnLease reports that the master's lease was extended.
@@ -85,7 +89,7 @@ func (o *Options) errorf(err error) error {
 	return message.Errorf(message.KindOf(err), "store %s: %w", o.Disk.Dir, err)
 }
 
-// errRebuild ends a damaged member that can start again with empty stores.
+// errRebuild ends a member that can start again with empty stores.
 var errRebuild = errors.New("the member rebuilds itself")
 
 // Open runs a member until it has become the master, and returns its store. Until then the member
@@ -113,8 +117,11 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 				return nil, err
 			}
 			o.Disk.Prepare = nil // it would import old data into the empty store
-			o.Log.Warn("the damaged store was set aside and can be deleted; this member gets a new"+
-				" copy", "folder", o.path(asideName))
+			what := "the damaged store was set aside and can be deleted; this member gets a new copy"
+			if n.data.Load() != nil {
+				what = "the store of the old group was set aside; delete it when this member has its new copy"
+			}
+			o.Log.Warn(what, "folder", o.path(asideName))
 		case !errors.Is(n.cause, store.ErrLeaseLost):
 			return nil, n.cause
 		}

@@ -67,7 +67,7 @@ func (g *group) stepDown(from *replicated.Store, to string) *replicated.Store {
 	g.waitWhole(from)
 	// A member that has just started reports that it is up to date before it can take over.
 	wait.For(g.t, wait.Timeout, to+" able to take over", func() (string, bool) {
-		_, err := from.Prefer(to)
+		_, err := from.Prefer(to, "")
 		return fmt.Sprint(err), err == nil
 	})
 	must.OK(g.t, g.stop(from.Status().Address))

@@ -206,18 +206,18 @@ func (s *Store) Change(ctx context.Context, kind member.ChangeKind, address stri
 	}
 }
 
-// Prefer chooses the member to which Close hands over, or lets the master choose if address is "".
-// It returns that member's address, or an error if it could not take over now.
-func (s *Store) Prefer(address string) (successor string, err error) {
-	if !s.n.loop.Call(context.Background(), func() { successor, err = s.n.member.Prefer(address) }) {
+// Prefer chooses the member to which Close hands over, as member.Member.Prefer does.
+func (s *Store) Prefer(address, except string) (successor string, err error) {
+	prefer := func() { successor, err = s.n.member.Prefer(address, except) }
+	if !s.n.loop.Call(context.Background(), prefer) {
 		return "", errClosed
 	}
 	return successor, err
 }
 
-// SlowDisk delivers the address of a successor when the master's disk holds up the group. The
-// broker should then stop cleanly and Close the store, which works until then.
-func (s *Store) SlowDisk() <-chan string { return s.n.slowDisk }
+// HandOver delivers the master's decision to give up its role. The broker should then stop cleanly
+// and Close the store, which works until then.
+func (s *Store) HandOver() <-chan member.HandOver { return s.n.handOver }
 
 // Close implements store.Store. It hands the master's role to another member first.
 func (s *Store) Close() (err error) {

@@ -8,7 +8,7 @@ import (
 
 // MemberChange changes one member of a replicated store.
 type MemberChange struct {
-	Action  operate.MemberAction `json:"action" enum:"add,add-learner,promote,remove"`
+	Action  operate.MemberAction `json:"action" enum:"add,add-learner,promote,remove,switch"`
 	Address string               `json:"address" doc:"HOST:PORT"`
 }
 
@@ -19,7 +19,7 @@ type Transfer struct {
 
 // addMembers adds the changes of a group. The overview has its members.
 func (s *service) addMembers() {
-	change(s, route{"/members/change", "changeMember", "Add, promote or remove a member"},
+	change(s, route{"/members/change", "changeMember", "Change a member, or switch to its site"},
 		func(ctx context.Context, ops operations, c MemberChange) (Done, error) {
 			return Done{}, ops.ChangeMember(ctx, c.Action, c.Address)
 		})

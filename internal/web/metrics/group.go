@@ -1,12 +1,36 @@
 package metrics
 
-import "hopwire/internal/manage"
+import (
+	"math"
 
-var memberColumns = []column[manage.Member]{
-	{"ok", gauge, "1 while the member can be reached and keeps a copy of the store.",
-		func(m *manage.Member) float64 { return flag(m.Condition == manage.MemberOK) }},
-	{"lag_writes", gauge, "Committed writes that the member lacks.",
-		func(m *manage.Member) float64 { return float64(m.Lag) }},
+	"hopwire/internal/manage"
+)
+
+func memberColumns(g *manage.Group) []column[manage.Member] {
+	return []column[manage.Member]{
+		{"ok", gauge, "1 while the member can be reached and keeps a copy of the store.",
+			func(m *manage.Member) float64 { return flag(m.Condition == manage.MemberOK) }},
+		{"ready", gauge, "1 while the member is ok, and would serve as the master does.",
+			func(m *manage.Member) float64 { return flag(m.IsReady()) }},
+		{"lag_writes", gauge, "Committed writes that the member lacks; NaN without a master.",
+			func(m *manage.Member) float64 {
+				if g.Master == "" {
+					return math.NaN()
+				}
+				return float64(m.Lag)
+			}},
+		{"behind_seconds", gauge, "Time since the member was known to have all confirmed writes.",
+			func(m *manage.Member) float64 { return secondsOrNaN(m.BehindMs) }},
+		{"certificate_expiry_seconds", gauge, "Time until the member's certificate expires.",
+			func(m *manage.Member) float64 { return secondsOrNaN(m.CertificateExpiresInMs) }},
+	}
+}
+
+func secondsOrNaN(ms *int64) float64 {
+	if ms == nil {
+		return math.NaN()
+	}
+	return seconds(*ms)
 }
 
 // writeGroup writes a member's view of a replicated store. A slave has one too, because there may
@@ -31,6 +55,6 @@ func writeGroup(t *text, g *manage.Group) {
 		manage.MemberFull, manage.MemberDamaged, manage.MemberOtherData} {
 		t.sample(labels("condition", condition), count[condition])
 	}
-	writeTable(t, "hopwire_member_", memberColumns,
+	writeTable(t, "hopwire_member_", memberColumns(g),
 		distinct(g.Members, func(m *manage.Member) string { return labels("member", m.Address) }))
 }

@@ -112,7 +112,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.Status.Group != nil {
 		writeGroup(t, s.Status.Group)
 	}
-	if !s.slave {
+	if s.slave {
+		writeCertificates(t, s.Status.Certificates)
+	} else {
 		writeBroker(t, &s)
 		writeBridges(t, &s.Status)
 		writeDurables(t, s.durables)

@@ -36,5 +36,6 @@
 //
 // All members send each other a report at each tick, outside of raft. From the reports, new members
 // learn that they can found a group, the leader learns of new ids, and each member knows the
-// others' condition.
+// others' condition. Reports also carry what a takeover needs (readiness.go), and the news that a
+// group has been replaced (recovery.go). sites.go moves the votes between two sites.
 package member

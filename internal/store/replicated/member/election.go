@@ -13,6 +13,7 @@ type election struct {
 	voteFrom     time.Duration // before this, a leader's lease may depend on this member
 	campaignFrom time.Duration
 	takeOver     *pb.Message // the last request of a leader to succeed it
+	sawLeader    bool        // since the member's start
 }
 
 // retryTakeOver repeats a hand-over that raft has ignored because a change of the group was still
@@ -67,7 +68,7 @@ func (m *Member) campaign() {
 	case m.betterCandidate():
 		from += 4 * m.opts.Tuning.Tick
 	}
-	if _, busy := m.log.Progress(); now < from || busy {
+	if _, busy := m.log.Progress(); now < from || busy || m.awaitsOtherSite() {
 		return
 	}
 	e.campaignFrom = now + m.opts.Tuning.Tick + m.jitter()
@@ -100,7 +101,7 @@ func (m *Member) noteRole() {
 		m.finishRequest(errNotMaster)
 	}
 	if leads && m.leadership == nil {
-		m.leadership = &leadership{term: s.GetTerm(), changed: never}
+		m.leadership = &leadership{term: s.GetTerm(), changed: never, began: m.env.Mono()}
 		if m.deposed == nil {
 			m.requestLease()
 		}

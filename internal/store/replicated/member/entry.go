@@ -81,3 +81,17 @@ func (r *Reader) Next(e *pb.Entry, discard bool) (payload Payload, c *pb.ConfCha
 	r.State.Index, r.State.Term = e.GetIndex(), e.GetTerm()
 	return payload, c, nil
 }
+
+// Payloads is Next for several entries. It returns the payloads that they complete.
+func (r *Reader) Payloads(entries []*pb.Entry) (payloads []Payload, err error) {
+	for _, e := range entries {
+		payload, _, err := r.Next(e, false)
+		if err != nil {
+			return nil, err
+		}
+		if payload != nil {
+			payloads = append(payloads, payload)
+		}
+	}
+	return payloads, nil
+}

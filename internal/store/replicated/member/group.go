@@ -19,6 +19,8 @@ type Group struct {
 	Seats  []Seat `json:"seats"`
 	// Outgoing has the previous voters while a joint change is under way.
 	Outgoing []uint64 `json:"outgoing,omitempty"`
+	// Predecessors are the groups from which this one was recovered, oldest first.
+	Predecessors []Predecessor `json:"predecessors,omitempty"`
 }
 
 // Seat is the place of one address in a group. It has two ids while a member replaces its
@@ -50,7 +52,7 @@ func (g *Group) addressOf(id uint64) string {
 	return ""
 }
 
-func (s *Seat) has(id uint64) bool { return id != 0 && (s.Voter == id || s.Learner == id) }
+func (s Seat) has(id uint64) bool { return id != 0 && (s.Voter == id || s.Learner == id) }
 
 // joins reports whether the member of a voter's seat does not count in every majority yet.
 func (g *Group) joins(s Seat) bool {
@@ -110,8 +112,7 @@ func (g *Group) changeTo(next *Group) *pb.ConfChangeV2 {
 	case len(c.Changes) == 0 && len(g.Outgoing) == 0: // raft ignores id 0; no change would end a joint
 		add(pb.ConfChangeUpdateNode, []uint64{0}, nil)
 	}
-	vacant := slices.ContainsFunc(next.Seats, func(s Seat) bool { return s.Votes && s.Voter == 0 })
-	next.Formed = next.Formed || !vacant
+	next.Formed = next.Formed || !slices.ContainsFunc(next.Seats, Seat.awaitsVote)
 	c.Context = next.encode()
 	return c
 }

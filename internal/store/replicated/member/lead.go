@@ -17,6 +17,9 @@ import (
 type leadership struct {
 	term  uint64
 	lease Lease
+	began time.Duration
+	// yielded means that the leader has asked another member to take over; see yield.
+	yielded bool
 	// changed is the index of the term's first entry or of the last change of the group, and never
 	// while that is not committed.
 	changed    uint64
@@ -46,6 +49,8 @@ func (m *Member) lead() {
 	m.leadership.lastCommit = m.raft.BasicStatus().GetCommit()
 	m.checkDisk()
 	m.checkCopies()
+	m.considerHandOver()
+	m.yield()
 }
 
 // requestLease asks a majority whether the member still leads. The request carries the lease that
@@ -57,7 +62,7 @@ func (m *Member) requestLease() {
 }
 
 func (m *Member) extendLease(answers []raft.ReadState) {
-	if len(answers) == 0 || m.leadership == nil || m.deposed != nil {
+	if len(answers) == 0 || m.leadership == nil || m.leadership.yielded || m.deposed != nil {
 		return
 	}
 	request := answers[len(answers)-1].RequestCtx
@@ -65,6 +70,9 @@ func (m *Member) extendLease(answers []raft.ReadState) {
 		Wall: int64(binary.BigEndian.Uint64(request[8:]))}
 	m.host.Lease(m.leadership.lease)
 	m.becomeMaster()
+	if m.master {
+		m.currentAt[m.opts.Address] = m.env.Mono()
+	}
 }
 
 func (m *Member) leased() bool {
@@ -88,8 +96,10 @@ func (m *Member) settled() bool {
 }
 
 func (m *Member) becomeMaster() {
-	if !m.master && m.leased() && m.settled() && m.group().Formed {
+	if !m.master && m.leased() && m.settled() && m.group().Formed && !m.shouldYield() {
 		m.master = true
+		m.difference = difference{}
+		m.currentAt[m.opts.Address] = m.env.Mono()
 		m.host.Status(m.status())
 		m.host.Master()
 	}
@@ -158,22 +168,38 @@ func (m *Member) depose(why error) {
 }
 
 // successor returns the voter to which a leader hands over, or 0 if there is none.
-func (m *Member) successor() (id uint64) {
+func (m *Member) successor() uint64 { return m.successorExcept("") }
+
+func (m *Member) successorExcept(address string) uint64 {
 	if m.leadership == nil {
 		return 0
 	}
-	var best *peer
+	var best Seat
 	for _, s := range m.group().Seats {
 		p := m.liveVoter(s)
 		switch {
-		case p == nil || m.progress()[p.ID].State != tracker.StateReplicate:
+		case p == nil || s.Address == address || m.progress()[p.ID].State != tracker.StateReplicate:
 		case s.Address == m.preferred:
 			return p.ID
-		case best == nil || m.caughtUp(p.ID) && (!m.caughtUp(id) || p.preferredTo(&best.report)):
-			best, id = p, p.ID
+		case best.Voter == 0 || m.isBetterSuccessor(s, best):
+			best = s
 		}
 	}
-	return id
+	return best.Voter
+}
+
+// isBetterSuccessor compares two seats with live voters.
+func (m *Member) isBetterSuccessor(s, other Seat) bool {
+	p, q := m.peers[s.Address], m.peers[other.Address]
+	switch {
+	case p.isExpired() != q.isExpired():
+		return q.isExpired()
+	case s.Votes != other.Votes:
+		return s.Votes
+	case m.keepsUp(p) != m.keepsUp(q):
+		return m.keepsUp(p)
+	}
+	return p.preferredTo(&q.report)
 }
 
 // progress returns how far each member's log is known to match the leader's.
@@ -183,23 +209,31 @@ func (m *Member) progress() map[uint64]tracker.Progress {
 	return all
 }
 
-// caughtUp reports whether a member has all that was committed a tick ago.
-func (m *Member) caughtUp(id uint64) bool {
-	p := m.progress()[id]
-	return p.State == tracker.StateReplicate && p.Match >= m.leadership.lastCommit
+// keepsUp reports whether a member has all that was committed a tick ago. A distant one never has
+// under load, so it may be half an election timeout behind by its own measure.
+func (m *Member) keepsUp(p *peer) bool {
+	progress := m.progress()[p.ID]
+	if progress.State != tracker.StateReplicate {
+		return false
+	}
+	isClose := p.BehindMs != nil &&
+		m.env.Mono()-p.heard+time.Duration(*p.BehindMs)*time.Millisecond < m.times(0.5)
+	return isClose || progress.Match >= m.leadership.lastCommit
 }
 
-// Prefer chooses the member to which Leave hands over, or lets the master choose if address is "".
-// It returns that member's address, or an error if it could not take over now.
-func (m *Member) Prefer(address string) (string, error) {
+// Prefer chooses the member to which Leave hands over. If address is "", the master chooses any but
+// the member except. It returns that member's address, or an error if it could not take over now.
+func (m *Member) Prefer(address, except string) (string, error) {
 	if !m.master || m.deposed != nil {
 		return "", errNotMaster
 	}
 	m.preferred = ""
 	if address == "" {
-		address = m.group().addressOf(m.successor())
+		address = m.group().addressOf(m.successorExcept(except))
 	}
 	switch s := m.group().seat(address); {
+	case address == "" && m.successor() != 0:
+		return "", refuse("only %s, which was asked, could take over; name it if you want that", except)
 	case address == "":
 		return "", refuse("no other voter is up to date; start one, or wait until it has caught up")
 	case s == nil:
@@ -207,9 +241,11 @@ func (m *Member) Prefer(address string) (string, error) {
 	case address == m.opts.Address:
 		return "", refuse("%s is the master already", address)
 	case !s.Votes:
-		return "", refuse("%s is a learner; promote it first", address)
-	case m.liveVoter(*s) == nil || !m.caughtUp(s.Voter):
+		return "", refuse("%s is a learner; promote it first, or see hopwire members switch", address)
+	case m.liveVoter(*s) == nil || !m.keepsUp(m.peers[address]):
 		return "", refuse("%s is not up to date; start it, or wait until it has caught up", address)
+	case m.peers[address].isExpired():
+		return "", refuse("the certificate of %s has expired; renew it first", address)
 	}
 	m.preferred = address
 	return address, nil

@@ -22,7 +22,7 @@ type Member struct {
 
 	id     uint64
 	log    *raftlog.Log
-	raft   *raft.RawNode // nil while the member has no durable id, and if its log is damaged
+	raft   *raft.RawNode // nil while the member has no durable id, or if it is damaged or superseded
 	reader Reader        // its State has been handed to the host, which may still be writing it
 	peers  map[string]*peer
 
@@ -32,6 +32,11 @@ type Member struct {
 	snapshots  snapshots
 	disk       diskWatch
 	catchUp    catchUp
+	difference difference
+	handOver   HandOver // set for good
+	started    time.Duration
+	// currentAt has, for this member and the others, a time at which it had all confirmed writes.
+	currentAt map[string]time.Duration
 
 	master   bool      // Host.Master has been called
 	stoodBy  bool      // a Status has had StandsBy
@@ -53,6 +58,11 @@ func New(env loop.Env, host Host, o Options) (*Member, error) {
 	m := &Member{env: env, host: host, opts: o, peers: map[string]*peer{}}
 	m.snapshots.sending = map[uint64]bool{}
 	m.holdVote(o.Tuning.StartWait)
+	m.started = env.Mono()
+	m.currentAt = map[string]time.Duration{}
+	for address, behind := range o.Behind {
+		m.currentAt[address] = m.started - behind
+	}
 	if o.Damage == nil {
 		if err := m.openLog(); err != nil {
 			return nil, err
@@ -80,7 +90,10 @@ func (m *Member) openLog() (err error) {
 	case id == 0 || address != m.opts.Address:
 		m.log.SetIdentity(m.newID(), m.opts.Address)
 	}
-	m.startRaft(state)
+	m.reader = Reader{State: state}
+	if m.successorAddress() == "" {
+		m.startRaft(state)
+	}
 	return nil
 }
 
@@ -104,6 +117,9 @@ func (m *Member) startRaft(state State) {
 	m.confirmedTerm = term
 	m.log.SetHardState(term, vote, max(hard.GetCommit(), state.Index))
 	m.log.Sync(func() {
+		if m.successorAddress() != "" {
+			return
+		}
 		m.id, _ = m.log.Identity()
 		var err error
 		if m.raft, err = raft.NewRawNode(m.raftConfig()); err != nil {

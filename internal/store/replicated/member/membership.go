@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/domain/message"
@@ -18,6 +19,7 @@ const (
 	AddLearner ChangeKind = "add-learner"
 	Promote    ChangeKind = "promote"
 	Remove     ChangeKind = "remove"
+	Switch     ChangeKind = "switch" // the member's site gets the votes; see sites.go
 )
 
 // request is a change that an operator waits for.
@@ -80,7 +82,7 @@ func (m *Member) reconcile() {
 		}
 		r.proposed = true
 	default:
-		next = m.fillSeat()
+		next = cmp.Or(m.fillSeat(), m.demoteVoter())
 	}
 	if next != nil && m.raft.ProposeConfChange(m.group().changeTo(next)) == nil {
 		m.leadership.changed = never
@@ -97,7 +99,7 @@ func (m *Member) fillSeat() *Group {
 		case g.addressOf(p.ID) == "":
 			s.Learner = p.ID
 			return g.with(s)
-		case p.ID == s.Learner && s.Votes && m.caughtUp(p.ID):
+		case p.ID == s.Learner && s.Votes && m.keepsUp(p):
 			s.Voter, s.Learner = p.ID, 0
 			return g.with(s)
 		case p.ID == s.Voter && s.Learner != 0: // its old disk is back
@@ -121,10 +123,12 @@ func (m *Member) requested(r *request) (*Group, error) {
 		return g.with(Seat{Address: r.address, Votes: r.kind == Add}), nil
 	case s == nil:
 		return nil, errNoMember(r.address)
+	case r.kind == Switch:
+		return m.switchTo(s)
 	case r.kind == Promote && s.Votes:
 		return nil, refuse("%s is not a learner", r.address)
 	case r.kind == Promote:
-		return g.with(Seat{Address: s.Address, Votes: true, Learner: s.Learner}), nil
+		return g.with(Seat{Address: s.Address, Votes: true, Voter: s.Voter, Learner: s.Learner}), nil
 	case r.kind != Remove:
 		return nil, refuse("%q is not a change of the members", r.kind)
 	case r.address == m.opts.Address:
@@ -133,6 +137,9 @@ func (m *Member) requested(r *request) (*Group, error) {
 	}
 	next := *g
 	next.Seats = slices.DeleteFunc(slices.Clone(g.Seats), func(x Seat) bool { return x == *s })
+	if !slices.ContainsFunc(next.Seats, func(s Seat) bool { return s.Votes }) {
+		return nil, refuse("%s is the last voter of an unfinished switch; switch back first", r.address)
+	}
 	if live, all := m.countVoters(&next, nil); 2*live <= all {
 		return nil, refuse("without %s only %d of %d voters would be running, which is no majority;"+
 			" start or remove the others first", r.address, live, all)
@@ -143,7 +150,7 @@ func (m *Member) requested(r *request) (*Group, error) {
 // found creates a group if this member is its founder. The others then join like replacements.
 func (m *Member) found() {
 	// A learner may yet report a group, and so may a member that the file does not list.
-	if m.env.Mono() < m.election.voteFrom {
+	if m.env.Mono() < m.election.voteFrom || m.awaitsOtherSite() {
 		return
 	}
 	if founder, _ := m.founder(); founder != m.opts.Address {

@@ -24,6 +24,10 @@ type Options struct {
 	HasData bool  // see the function of that name; it matters only without a group
 	// Damage says why the member's disk cannot be used, or is nil. Log and State are then not needed.
 	Damage error
+	// Superseded is what Host.Superseded has recorded. It is ignored if State has another group.
+	Superseded Succession
+	// Behind has Info.Behind by address, as far as the host knows it from earlier runs.
+	Behind map[string]time.Duration
 }
 
 // Tuning has the times and sizes of a member. Except for ElectionTimeout, only tests change them.
@@ -71,6 +75,10 @@ type Host interface {
 	Install(done func())
 	// Space is that of the store.
 	Space() store.Space
+	// Readiness never returns nil.
+	Readiness() *Readiness
+	// FoundSuccessor is a Write with a sync, for a store that may lack the last confirmed writes.
+	FoundSuccessor(payloads []Payload, s State, done func())
 
 	// Lease reports the end of the lease. It takes effect before the call returns.
 	Lease(until Lease)
@@ -84,10 +92,13 @@ type Host interface {
 	// Damaged reports that the disk cannot be trusted. The host records that durably, and from then
 	// on starts the member with Options.Damage. Deposed follows.
 	Damaged(why error)
+	// Superseded reports that the group has been replaced. The host records that durably, and from
+	// then on starts the member with Options.Superseded. Deposed follows.
+	Superseded(s Succession)
 	// Failed reports an error after which the broker must stop.
 	Failed(err error)
-	// Rebuild reports that the group has a leader without this damaged member. The host sets the
-	// stores aside, and starts a new member on empty ones.
+	// Rebuild reports that the group has a leader without this damaged or superseded member. The host
+	// sets the stores aside, and starts a new member on empty ones.
 	Rebuild()
 }
 

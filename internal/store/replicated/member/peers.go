@@ -18,7 +18,10 @@ import (
 const (
 	reportPacket = 1 // a report in JSON
 	raftPacket   = 2 // the group's id in 8 bytes, big-endian, and raft's message in protobuf
-	raftHeader   = 9
+	// recoverPacket has the id of a group in the same way, and asks to found its successor.
+	recoverPacket = 3
+
+	raftHeader = 9
 )
 
 // report is what a member says about itself.
@@ -50,12 +53,26 @@ type report struct {
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"` // the time of a write, if its disk is slow
 	// SlowHandOver is set while it hands over because of its disk. It counts such hand-overs.
 	SlowHandOver int `json:"slowHandOver,omitempty"`
+
+	// Hopwire 0.5.0 sends none of the following fields. Later versions always send Readiness.
+	Readiness    *Readiness    `json:"readiness,omitempty"`
+	Differs      []string      `json:"differs,omitempty"`  // see Info
+	BehindMs     *int64        `json:"behindMs,omitempty"` // see Info; nil if it is unknown
+	Survey       *survey       `json:"survey,omitempty"`
+	Predecessors []Predecessor `json:"predecessors,omitempty"` // of its group
+	Successor    string        `json:"successor,omitempty"`    // Succession.By, if it is superseded
 }
 
 // preferredTo reports whether a member would be a better master than another.
 func (r *report) preferredTo(other *report) bool {
+	if r.isExpired() != other.isExpired() {
+		return other.isExpired()
+	}
 	if r.Full != other.Full {
 		return other.Full
+	}
+	if r.isOutdated() != other.isOutdated() {
+		return other.isOutdated()
 	}
 	if slow, otherSlow := r.SlowWriteMs > 0, other.SlowWriteMs > 0; slow != otherSlow {
 		return otherSlow
@@ -85,11 +102,19 @@ func (m *Member) ownReport() report {
 	r.TakesRelayed = m.opts.TakesRelayed
 	r.Starting = m.starting()
 	r.SlowWriteMs = m.disk.meter.Slow(m.env.Mono()).Milliseconds()
-	if m.disk.successor != "" {
+	r.Readiness = m.host.Readiness()
+	r.Differs = m.difference.lasting(m.env.Mono())
+	r.Survey = m.ownSurvey()
+	r.Successor = m.successorAddress()
+	if behind, known := m.behind(m.opts.Address); known {
+		r.BehindMs = new(behind.Milliseconds())
+	}
+	if m.handOver.Cause == SlowDisk {
 		r.SlowHandOver = m.disk.handOvers
 	}
 	if g := m.group(); g != nil {
 		r.Group = g.ID
+		r.Predecessors = g.Predecessors
 	} else {
 		r.HasData = m.opts.HasData
 		r.Voters = strings.Join(slices.Sorted(slices.Values(m.opts.Voters)), ",")
@@ -136,7 +161,7 @@ func (m *Member) live(address string) *peer {
 // liveVoter returns the peer that has the vote of a seat, if it runs and could become master.
 func (m *Member) liveVoter(s Seat) *peer {
 	if p := m.live(s.Address); p != nil && s.Voter != 0 && p.ID == s.Voter && !p.Damaged &&
-		!p.Leaving {
+		!p.Leaving && !p.foreign(m.group()) {
 		return p
 	}
 	return nil
@@ -182,6 +207,8 @@ func (m *Member) Receive(from string, packet []byte) {
 	switch packet[0] {
 	case reportPacket:
 		m.receiveReport(from, packet[1:])
+	case recoverPacket:
+		m.receiveRecover(from, packet[1:])
 	case raftPacket:
 		if msg := m.accept(from, packet); msg != nil && msg.GetType() != pb.MsgSnap {
 			m.withRaft(func() { m.receiveRaft(msg) })
@@ -202,7 +229,10 @@ func (m *Member) receiveReport(from string, text []byte) {
 	p.report, p.heard = r, m.env.Mono()
 	if r.Master && !r.foreign(m.group()) {
 		m.noteMaster(r.Index)
+		m.difference.update(m.host.Readiness(), r.Readiness, p.heard)
 	}
+	m.noteBehind(from, &r)
+	m.noteSuccessor(from, &r)
 	if r.SlowHandOver > 0 {
 		m.disk.noteHandOver(r.SlowHandOver, p.heard)
 	}
@@ -280,6 +310,7 @@ func (m *Member) receiveRaft(msg *pb.Message) {
 	kind, current := msg.GetType(), msg.GetTerm() >= m.raft.BasicStatus().GetTerm()
 	if current && (kind == pb.MsgApp || kind == pb.MsgHeartbeat) {
 		m.holdVote(m.times(1))
+		m.election.sawLeader = true
 	}
 	switch {
 	case kind == pb.MsgHeartbeat && current && m.rolledBack(msg):

@@ -40,7 +40,6 @@ type diskWatch struct {
 	spent, waited time.Duration // by the writes of this period; and of that, for its own disk
 	slowPeriods   int
 	streakWait    time.Duration // the sum of waited over the slowPeriods
-	successor     string        // set for good when it has decided to hand over
 
 	handOvers    int // because of a slow disk, by any master, as far as this member has heard
 	lastHandOver time.Duration
@@ -98,10 +97,11 @@ func (m *Member) judgeDisk(p *proposal) {
 	d.spent = 0
 	d.waited = 0
 	slow := d.slowPeriods >= slowPeriods && d.streakWait >= minStreakWait
-	if !slow || d.successor != "" || d.paused(now) {
+	if !slow || d.paused(now) {
 		return
 	}
-	if d.successor = m.group().addressOf(m.successor()); d.successor == "" {
+	decided := m.decideHandOver(SlowDisk)
+	if !decided {
 		return
 	}
 	if now-d.lastHandOver > handOverMemory {

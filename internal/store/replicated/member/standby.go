@@ -11,8 +11,6 @@ type catchUp struct {
 	goal    uint64
 	goalSet time.Duration
 	reached bool // one of the goals has been
-	// hadAll is a time by which the master had nothing that the member lacks now.
-	hadAll time.Duration
 }
 
 // noteMaster takes the index in a report of the master.
@@ -26,10 +24,27 @@ func (m *Member) noteMaster(index uint64) {
 	}
 	if c.goal != 0 {
 		c.reached = true
-		c.hadAll = c.goalSet
+		m.currentAt[m.opts.Address] = c.goalSet
 	}
 	c.goal = index
 	c.goalSet = m.env.Mono()
+}
+
+// noteBehind takes another member's own measure, which then grows while that member is silent.
+func (m *Member) noteBehind(address string, r *report) {
+	g := m.group()
+	isKnown := slices.ContainsFunc(m.seats(), func(s Seat) bool { return s.Address == address })
+	if r.BehindMs == nil || r.foreign(g) || !isKnown {
+		delete(m.currentAt, address)
+		return
+	}
+	m.currentAt[address] = m.env.Mono() - time.Duration(*r.BehindMs)*time.Millisecond
+}
+
+// behind returns the time since a member was last known to have all confirmed writes.
+func (m *Member) behind(address string) (d time.Duration, known bool) {
+	at, known := m.currentAt[address]
+	return max(0, m.env.Mono()-at), known
 }
 
 // unheard returns the other members that have been silent for an election timeout. That is half of
@@ -63,7 +78,7 @@ func (m *Member) standsBy(s *Status) bool {
 	if own.Votes && g.joins(*own) {
 		return false // it does not count in a majority yet
 	}
-	if !m.catchUp.reached || m.env.Mono()-m.catchUp.hadAll > m.times(2) {
+	if !m.catchUp.reached || m.env.Mono()-m.currentAt[m.opts.Address] > m.times(2) {
 		return false
 	}
 	// The master may be the next to stop, so the slaves must also hear each other. After a change of

@@ -1,12 +1,8 @@
 package member
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"hopwire/internal/base/advice"
 )
 
 // Status is one member's view of its group. It is not modified after Host.Status.
@@ -29,9 +25,26 @@ type Status struct {
 	MasterTakesRelayed, MasterHears bool
 	// NoRoom means that a majority runs, but no majority has free disk space.
 	NoRoom bool
-	// HandOverTo names a successor once the master's slow disk holds up the group. The host should
-	// then stop its broker cleanly, and call Leave.
-	HandOverTo string
+	// HandOver is set once the master should give up its role. The host then stops its broker
+	// cleanly, and calls Leave.
+	HandOver HandOver
+	// Group is the id of this member's group, or 0.
+	Group uint64
+	// Switching means that the votes are moving to the other site.
+	Switching bool
+	// OtherMaster is the address of the master of another group that shares a member's address with
+	// this one, or "". Both may be serving the same clients.
+	OtherMaster string
+	// BestCopy is the argument for Recover. If it is "", NoRecovery says why. Both are zero while the
+	// group has a master.
+	BestCopy   string
+	NoRecovery error
+}
+
+// IsLearner reports whether this member is one.
+func (s *Status) IsLearner() bool {
+	return slices.ContainsFunc(s.Members,
+		func(x Info) bool { return x.Address == s.Address && x.Role == RoleLearner })
 }
 
 // Info describes one member.
@@ -50,6 +63,17 @@ type Info struct {
 	SlowWrite time.Duration
 	// Fault says why no connection to it can be made, or is "". The host fills it in.
 	Fault string
+
+	// Behind is the time since it was last known to have all confirmed writes. That grows while it is
+	// cut off from the master, even if nothing is written.
+	Behind        time.Duration
+	IsBehindKnown bool
+	// Readiness is nil if it cannot be reached, or runs Hopwire 0.5.0 or older.
+	Readiness *Readiness
+	// Differs names the Readiness.Digests that have differed from the master's for DifferenceGrace.
+	Differs []string
+	// IsSuperseded means that it has the store of a group from which this one was recovered.
+	IsSuperseded bool
 }
 
 // Role is the part that a member has in its group.
@@ -76,39 +100,24 @@ const (
 	OtherData   Condition = "other-data" // its directory has a store that is not this group's
 )
 
-// Problem is a cause and its fix.
-type Problem struct {
-	Kind ProblemKind // "" if there is none
-	advice.Advice
-}
-
-// ProblemKind is the kind of a Problem.
-type ProblemKind string
-
-// The kinds of Problem.
-const (
-	NoMajority ProblemKind = "no-majority" // also during an election
-	Forming    ProblemKind = "forming"     // a new group waits for its members
-	Rebuilding ProblemKind = "rebuilding"  // this member has no copy yet, and the group works
-	Damaged    ProblemKind = "damaged"     // this member's disk is, and the others have no leader
-	Excluded   ProblemKind = "excluded"    // the group works, but will not take this member
-)
-
-func problem(kind ProblemKind, fix, format string, args ...any) Problem {
-	return Problem{kind, advice.Advice{Text: fmt.Sprintf(format, args...), Fix: fix}}
-}
-
 func (m *Member) status() *Status {
-	s := &Status{Address: m.opts.Address, HandOverTo: m.disk.successor}
 	own := m.ownReport()
+	s := &Status{Address: m.opts.Address, HandOver: m.handOver, Group: own.Group,
+		Switching: m.group().isSwitching()}
 	reports := map[string]*report{m.opts.Address: &own}
 	var leader string
 	for _, address := range m.addresses() {
-		if p := m.peers[address]; p != nil {
-			reports[address] = &p.report
-			if p.Leads && m.env.Mono()-p.heard < m.times(1) {
-				leader = address
-			}
+		p := m.peers[address]
+		if p == nil {
+			continue
+		}
+		reports[address] = &p.report
+		switch {
+		case !p.Leads || m.env.Mono()-p.heard >= m.times(1):
+		case p.foreign(m.group()):
+			s.OtherMaster = address
+		case own.Successor == "":
+			leader = address
 		}
 	}
 	if own.Leads {
@@ -122,13 +131,16 @@ func (m *Member) status() *Status {
 	if m.raft != nil {
 		s.Term = m.raft.BasicStatus().GetTerm()
 	}
+	if s.Master == "" {
+		s.BestCopy, s.NoRecovery = m.bestCopy(&own)
+	}
 	s.Members = m.describe(reports, s.Master)
 	s.Problem = m.problem(s, leader)
 	s.StandsBy = m.standsBy(s)
 	m.stoodBy = m.stoodBy || s.StandsBy
 	if g := m.group(); g != nil {
 		live, all := m.countVoters(g, nil)
-		s.Electing = 2*live > all && s.Master == ""
+		s.Electing = 2*live > all && s.Master == "" && own.Successor == ""
 		s.NoRoom = 2*live > all && !m.majorityHasRoom()
 	}
 	return s
@@ -159,8 +171,12 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 			info.Condition = m.conditionOf(s.Address, r)
 			if info.Condition != Unreachable {
 				info.SlowWrite = time.Duration(r.SlowWriteMs) * time.Millisecond
+				info.Readiness = r.Readiness
+				info.Differs = r.Differs
+				info.IsSuperseded = g != nil && predecessor(g.Predecessors, r.Group) != nil
 			}
 		}
+		info.Behind, info.IsBehindKnown = m.behind(s.Address)
 		if p := m.peers[s.Address]; p != nil {
 			info.Silent = m.env.Mono() - p.heard
 			if m.leadership != nil && s.has(p.ID) {
@@ -170,6 +186,8 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 		switch {
 		case s.Address == master:
 			info.Role = RoleMaster
+		case s.awaitsDemotion():
+			info.Role = RoleSlave
 		case !s.Votes:
 			info.Role = RoleLearner
 		case r != nil && r.Group == 0, g != nil && g.joins(s):
@@ -197,69 +215,4 @@ func (m *Member) conditionOf(address string, r *report) Condition {
 		return Copying
 	}
 	return OK
-}
-
-const recoverFix = "start the other members and check the network between them; if a majority" +
-	" is lost for good, see hopwire recover"
-
-// problem explains a status. leader is the address of the member that holds a lease, or "".
-func (m *Member) problem(s *Status, leader string) Problem {
-	g, p := m.group(), m.peers[leader]
-	switch {
-	case m.opts.Damage != nil:
-		return problem(Damaged, "it rebuilds itself as soon as the other members have a master;"+
-			" without them, run hopwire repair and hopwire recover", "this member's store is damaged: %s",
-			m.opts.Damage)
-	case p != nil && (g == nil && m.opts.HasData || g != nil && p.Group != g.ID):
-		return problem(Excluded, "it is never overwritten, so give this member an empty directory",
-			"this member's directory has a store that does not belong to the group of %s", leader)
-	case p != nil && !p.Seated:
-		return problem(Excluded, "run hopwire members add "+m.opts.Address+" there, or stop this broker",
-			"this broker is not a member of the group of %s", leader)
-	case p != nil && g == nil:
-		return problem(Rebuilding, "", "this member gets a copy of the store from %s", leader)
-	case g == nil:
-		if founder, obstacle := m.founder(); founder != "" {
-			return problem(Forming, "", "%s is forming the group", founder)
-		} else if obstacle.Kind != "" {
-			return obstacle
-		}
-		return problem(NoMajority, recoverFix, "this member is empty, and the others have no master")
-	case !g.Formed:
-		return problem(Forming, formingFix(s), "the group is being formed, and waits for %s", missing(s))
-	case m.proposal != nil && m.env.Mono()-m.proposal.progressed > m.times(2):
-		return problem(NoMajority, "check the disks of the members",
-			"a majority of the members has not synced a write for over %s", m.times(2))
-	case s.Master != "":
-		return Problem{}
-	}
-	live, all := m.countVoters(g, nil)
-	if 2*live > all {
-		return problem(NoMajority, "if this lasts, check the members' disks and the network between"+
-			" them", "the members are electing a master")
-	}
-	return problem(NoMajority, recoverFix, "only %d of %d voters can be reached, which is no"+
-		" majority, without %s", live, all, missing(s))
-}
-
-// formingFix returns "" if a new group only waits for copies.
-func formingFix(s *Status) string {
-	for _, x := range s.Members {
-		if x.Role != RoleLearner && x.Condition != OK && x.Condition != Copying {
-			return "start them with empty directories"
-		}
-	}
-	return ""
-}
-
-// missing lists the members that should vote and cannot, with their conditions.
-func missing(s *Status) string {
-	var list []string
-	for _, x := range s.Members {
-		works := x.Role != RoleJoining && (x.Condition == OK || x.Condition == DiskFull)
-		if x.Role != RoleLearner && !works {
-			list = append(list, fmt.Sprintf("%s (%s)", x.Address, x.Condition))
-		}
-	}
-	return strings.Join(list, ", ")
 }

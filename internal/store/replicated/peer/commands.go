@@ -14,7 +14,7 @@ import (
 
 // maxCommands limits the connections for commands that a member serves at once, so that they leave
 // room for those of the replication.
-const maxCommands = 64
+const maxCommands = 128
 
 var (
 	// ErrNoToken is the error of a Dialer in a group without a token. Every user of the machine

@@ -37,6 +37,8 @@ type link struct {
 type lane struct {
 	outbox atomic.Pointer[outbox] // nil while there is no connection
 	fault  atomic.Pointer[string] // of the last attempt; nil if that has succeeded
+	// invited means that the member has connected to this one since the last attempt.
+	invited atomic.Bool
 }
 
 // startLink connects both lanes, so that the first write of a new master finds its connection.
@@ -52,10 +54,24 @@ func (n *network) startLink(to string) *link {
 	return l
 }
 
+// noteAlive ends the pause between the lookups of a member that has connected to this one. A member
+// that starts must hear the others before it takes part in an election.
+func (n *network) noteAlive(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l := n.links[address]; l != nil {
+		l.small.invited.Store(true)
+		l.bulk.invited.Store(true)
+	}
+}
+
 func (n *network) keepConnected(ctx context.Context, to string, k kind, way *lane) {
 	redial := redialer{member: to}
 	for next := time.Now(); rungroup.Sleep(ctx, time.Until(next)) == nil; {
 		next = time.Now().Add(redialPause)
+		if way.invited.Swap(false) {
+			redial.lookupAt = time.Time{}
+		}
 		address := redial.next(time.Now())
 		if address == "" {
 			continue

@@ -105,7 +105,7 @@ func Listen(o Options, r replicated.Receiver) (Network, error) {
 	// Otherwise too many clients would cost a master its majority.
 	n.listener.UseReservedFiles()
 	n.group = rungroup.New(context.Background()) // Close stops it
-	p := newPort(o, r, n.group)
+	p := newPort(o, r, n.group, n.noteAlive)
 	if u.Encrypted() {
 		n.listener.UseTLS(o.Keys, func(remote string, f *tlsconfig.Failure) { p.refused(remote, f) })
 		if o.Clients != nil {

@@ -30,7 +30,8 @@ type port struct {
 	opts     Options
 	receiver replicated.Receiver
 	group    *rungroup.Group
-	commands chan struct{} // has an element for each connection of commandKind
+	commands chan struct{}        // has an element for each connection of commandKind
+	onMember func(address string) // called for each new connection for packets
 
 	mu       sync.Mutex
 	unproven []*transport.Conn // oldest first
@@ -45,9 +46,9 @@ type reader struct {
 	done chan struct{}
 }
 
-func newPort(o Options, r replicated.Receiver, group *rungroup.Group) *port {
+func newPort(o Options, r replicated.Receiver, group *rungroup.Group, onMember func(string)) *port {
 	return &port{opts: o, receiver: r, group: group, readers: map[hello]*reader{},
-		commands: make(chan struct{}, maxCommands)}
+		commands: make(chan struct{}, maxCommands), onMember: onMember}
 }
 
 // accept takes a new connection, and does not block.
@@ -79,6 +80,7 @@ func (p *port) accept(c *transport.Conn) {
 		case said.kind == streamKind:
 			p.receiver.Serve(said.from, &stream{conn: c, ended: ctx.Err})
 		default:
+			p.onMember(said.from)
 			p.receive(c, said)
 		}
 		return nil

@@ -1,0 +1,196 @@
+// Package readiness finds out what a member of a replicated store would serve with, if it took over
+// now. The member reports that to the others.
+//
+// Users, rights and policies are reported as digests. Each is an HMAC with the members'
+// securityToken, so a password cannot be tested against it without that token, whose holder may do
+// anything to the group anyway. Without a token, passwords are left out. No command, route or log
+// shows a digest.
+package readiness
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/base/rungroup"
+	"hopwire/internal/config"
+	"hopwire/internal/java/properties"
+	"hopwire/internal/setup/settings"
+	"hopwire/internal/store/replicated/member"
+)
+
+// period is how often the sources are asked.
+const period = time.Second
+
+// The names of the digests, which operators see. A digest that is computed in another way needs
+// another name, or members of two versions would seem to differ.
+const (
+	users     = "users"
+	httpUsers = "HTTP users"
+	rights    = "rights"
+	policies  = "policies"
+)
+
+// Sources are what a Watcher reads. The functions may read files.
+type Sources struct {
+	Token string // the securityToken, or ""
+	// Config returns the settings that the broker has or would have as master, and whether its file
+	// can be loaded as it is now.
+	Config func() (b *config.Broker, isValid bool)
+	// CertificateEnd returns the zero time if the broker has no certificate.
+	CertificateEnd func() time.Time
+	Web            *config.Web // nil without an HTTP port
+}
+
+// Watcher keeps the readiness of one member up to date.
+type Watcher struct {
+	sources Sources
+	group   *rungroup.Group
+	current atomic.Pointer[member.Readiness]
+
+	digested      *config.Broker // of which ofConfig is
+	ofConfig      map[string]string
+	clients, http loginFiles
+}
+
+// Watch reads the sources now, and then in the background until Close.
+func Watch(s Sources) *Watcher {
+	w := &Watcher{sources: s, group: rungroup.New(context.Background())}
+	w.update(w.group.Context())
+	w.group.Go("readiness of a member", func(ctx context.Context) error {
+		rungroup.Every(ctx, period, func() { w.update(ctx) })
+		return nil
+	})
+	return w
+}
+
+// Current returns the last result. Any goroutine may call it.
+func (w *Watcher) Current() *member.Readiness { return w.current.Load() }
+
+// Close ends the watching. w may be nil.
+func (w *Watcher) Close() {
+	if w != nil {
+		w.group.Stop()
+		_ = w.group.Wait() // the goroutine returns no error
+	}
+}
+
+func (w *Watcher) update(ctx context.Context) {
+	b, isValid := w.sources.Config()
+	if b != w.digested {
+		w.digested = b
+		w.ofConfig = map[string]string{users: w.digest(w.describeUsers(b.Auth)),
+			rights: w.digest(describeRights(b.Authorization)), policies: w.digest(b.DescribePolicies())}
+	}
+	r := &member.Readiness{InvalidFile: !isValid, Digests: maps.Clone(w.ofConfig)}
+	if b.JAAS != nil {
+		r.Digests[users] = w.digestFiles(&w.clients,
+			func() []string { return settings.LoginFiles(ctx, b.JAAS) })
+	}
+	if web := w.sources.Web; web != nil && web.HasLogin() {
+		r.Digests[httpUsers] = w.digestFiles(&w.http, func() []string {
+			if web.JAAS != nil {
+				return settings.LoginFiles(ctx, web.JAAS)
+			}
+			return []string{web.Users}
+		})
+	}
+	if end := w.sources.CertificateEnd(); !end.IsZero() {
+		r.CertificateEnd = end.UnixMilli()
+		r.Expired = time.Now().After(end)
+	}
+	w.current.Store(r)
+}
+
+// digest ignores the order of the lines.
+func (w *Watcher) digest(lines []string) string {
+	mac := hmac.New(sha256.New, []byte(w.sources.Token))
+	mac.Write([]byte("settings\n")) // no proof of the members' handshake begins like this
+	mac.Write([]byte(strings.Join(slices.Sorted(slices.Values(lines)), "\n")))
+	return base64.RawStdEncoding.EncodeToString(mac.Sum(nil)[:9])
+}
+
+// secret returns a text that may be a password, if the digest has a key.
+func (w *Watcher) secret(text string) string {
+	if w.sources.Token == "" {
+		return ""
+	}
+	return text
+}
+
+func (w *Watcher) describeUsers(a *config.SimpleAuth) (lines []string) {
+	if a == nil {
+		return nil
+	}
+	for _, u := range a.Users {
+		lines = append(lines, fmt.Sprintf("%q %q %q", u.Name, w.secret(u.Password), sorted(u.Groups)))
+	}
+	return append(lines, fmt.Sprintf("%t %q %q", a.Anonymous, a.AnonymousUser, a.AnonymousGroup))
+}
+
+func describeRights(a *config.Authorization) []string {
+	if a == nil {
+		return nil
+	}
+	describe := func(subject string, r *config.Rights) string {
+		if r == nil {
+			return subject
+		}
+		return fmt.Sprintf("%q %q %q %q", subject, sorted(r.Read), sorted(r.Write), sorted(r.Admin))
+	}
+	// Each site may ask its own replica of a directory, so the address of that is left out.
+	lines := []string{fmt.Sprint(a.LDAP != nil), describe("default", a.Default),
+		describe("temp", a.Temp)}
+	for i := range a.Entries {
+		lines = append(lines, describe(a.Entries[i].Destination.String(), &a.Entries[i].Rights))
+	}
+	return lines
+}
+
+func sorted(list []string) []string { return slices.Sorted(slices.Values(list)) }
+
+// loginFiles is the digest of the properties files that have users and their groups.
+type loginFiles struct {
+	paths  []string
+	stamp  string // the sizes and times that the files had
+	digest string
+}
+
+// digestFiles reads the files only if one has changed. list returns their paths.
+func (w *Watcher) digestFiles(f *loginFiles, list func() []string) string {
+	if f.digest != "" && f.stamp == stampOf(f.paths) {
+		return f.digest
+	}
+	f.paths = list()
+	f.stamp = stampOf(f.paths)
+	var lines []string
+	for _, path := range f.paths {
+		text, _ := config.ReadRegularFile(path) // a file that cannot be read lets nobody in
+		for name, value := range properties.Decode(string(text)) {
+			lines = append(lines, fmt.Sprintf("%q %q", name, w.secret(value)))
+		}
+	}
+	f.digest = w.digest(lines)
+	return f.digest
+}
+
+func stampOf(paths []string) string {
+	var stamp strings.Builder
+	for _, path := range paths {
+		f, err := os.Stat(path)
+		if err != nil {
+			stamp.WriteString("missing\n")
+			continue
+		}
+		fmt.Fprintln(&stamp, f.Size(), f.Mode(), f.ModTime().UnixNano())
+	}
+	return stamp.String()
+}
