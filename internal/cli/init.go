@@ -23,9 +23,12 @@ type initCommand struct {
 	Replicated bool     `xor:"task" help:"Write the files of members that replicate one store."`
 	Mesh       bool     `xor:"task" help:"Write the files of brokers that are bridged. Needs --hosts."`
 	Hosts      nameList `placeholder:"HOST,..." help:"@initHosts"`
+	SecondSite nameList `placeholder:"HOST,..." help:"@initSecondSite"`
 	Alias      nameList `placeholder:"NAME,..." help:"@initAlias"`
 	Add        nameList `xor:"task" placeholder:"HOST,..." help:"Add hosts to the cluster."`
+	Remove     nameList `xor:"task" placeholder:"HOST,..." help:"Remove hosts from the cluster."`
 	Renew      bool     `xor:"task" help:"Renew the certificates of the cluster in DIR."`
+	Update     bool     `xor:"task" help:"Copy the files of DIR/shared into the hosts' folders."`
 }
 
 // nameList is the names of a flag that can be repeated, and takes several between commas.
@@ -48,13 +51,17 @@ func (l *nameList) Decode(ctx *kong.DecodeContext) error {
 
 // Run writes a new configuration, or changes that of a cluster.
 func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
-	hasHosts, adds := len(c.Hosts) > 0, len(c.Add) > 0
+	hasHosts := len(c.Hosts) > 0
+	hasSite := len(c.SecondSite) > 0
+	changes := len(c.Add) > 0 || len(c.Remove) > 0 || c.Renew || c.Update
 	var err error
 	switch {
 	case c.Dir == "":
 		return command.UsageError("the directory name is empty; use . for the current directory")
-	case hasHosts && (adds || c.Renew):
-		return command.UsageError("--hosts is for a new cluster; --add and --renew know the hosts")
+	case hasHosts && changes:
+		return command.UsageError("--hosts is for a new cluster; an existing one knows its hosts")
+	case hasSite && changes:
+		return command.UsageError("--second-site adds hosts by itself; make one change at a time")
 	case len(c.Alias) > 0 && !hasHosts && !c.Renew:
 		return command.UsageError("--alias needs --hosts or --renew")
 	case c.Mesh && !hasHosts:
@@ -64,8 +71,12 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 			" survive the loss of a host, or --mesh, so that all hosts serve clients")
 	case hasHosts:
 		err = c.createCluster(s.Out)
-	case adds:
+	case len(c.Add) > 0 || hasSite:
 		err = c.addHosts(ctx, s.Out)
+	case len(c.Remove) > 0:
+		return c.removeHosts(ctx, s.Out)
+	case c.Update:
+		err = c.updateFolders(s.Out)
 	case c.Renew:
 		err = c.renewCertificates(s.Out)
 	default:

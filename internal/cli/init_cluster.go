@@ -5,13 +5,11 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/cluster"
-	"hopwire/internal/cli/command"
-	"hopwire/internal/cli/members"
-	"hopwire/internal/manage/operate"
 )
 
 // createCluster is hopwire init --hosts. One host is a mesh that can grow.
@@ -21,20 +19,22 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		kind = cluster.Replicated
 	}
 	now := time.Now()
-	created, _, err := cluster.Create(c.Dir, kind, c.Hosts, c.Alias, now)
+	created, _, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, now)
 	if err != nil {
 		return err
 	}
 	for _, host := range created.Hosts {
 		printHostFolder(out, created, host)
 	}
+	terminal.Fprintf(out, "created %s: edit users, rights and limits here\n",
+		filepath.Join(c.Dir, cluster.SharedFolder))
 	applications := filepath.Join(c.Dir, "applications")
 	terminal.Fprintf(out, "created %s: give it to your applications; see its README.md\n",
 		applications)
 	terminal.Fprintf(out, "created %s: keep it private, because it has the authority's key\n",
 		filepath.Join(c.Dir, "admin"))
 	terminal.Fprintln(out)
-	printHowToStart(out)
+	printHowToStart(out, created)
 	if created.Entrance != "" {
 		terminal.Fprintf(out, "Point %s at a load balancer in front of all hosts. A DNS record for each"+
 			" host works too, but Java clients try only the first.\n", created.Entrance)
@@ -53,15 +53,40 @@ func (c *initCommand) createCluster(out io.Writer) error {
 
 func printHostFolder(out io.Writer, c *cluster.Cluster, host string) {
 	folder := filepath.Dir(filepath.Dir(c.ConfigFile(host)))
-	terminal.Fprintf(out, "created %s: copy it to %s\n", folder, host)
+	terminal.Fprintf(out, "created %s: the files of %s\n", folder, host)
 }
 
-func printHowToStart(out io.Writer) {
-	terminal.Fprintln(out, "On each new host, in its folder:")
+func printHowToStart(out io.Writer, c *cluster.Cluster) {
+	for _, host := range c.ClientHosts() {
+		if strings.Contains(host, ":") {
+			terminal.Fprintf(out, "warning: ActiveMQ's Java client cannot use TLS with an IPv6 address"+
+				" such as %s; for Java applications, give the hosts by their DNS names\n", host)
+			break
+		}
+	}
+	printHowToDeploy(out, c)
+	terminal.Fprintln(out, "To run a new host without the package, in its folder:")
 	terminal.Fprintln(out, "  hopwire start conf/activemq.xml")
-	terminal.Fprintln(out, "or, with the Debian package or the RPM:")
-	terminal.Fprintln(out, "  sudo install -o hopwire -m 600 conf/* /etc/hopwire/ &&"+
-		" sudo systemctl enable --now hopwire")
+}
+
+func printHowToDeploy(out io.Writer, c *cluster.Cluster) {
+	if !c.IsTrial() {
+		terminal.Fprintln(out, "To install the files on hosts with the Debian package or the RPM:")
+		terminal.Fprintln(out, "  hopwire deploy", shellQuote(c.Dir))
+	}
+}
+
+func warnOfEvenSite(out io.Writer, c *cluster.Cluster) {
+	if len(c.FirstSite())%2 == 0 {
+		terminal.Fprintln(out, "An even number of members survives no more failures than one"+
+			" less; add another host, or remove one.")
+	}
+}
+
+func printCreated(out io.Writer, r cluster.Result) {
+	for _, path := range r.Created {
+		terminal.Fprintln(out, "created", path)
+	}
 }
 
 func printReplaced(out io.Writer, r cluster.Result) {
@@ -84,25 +109,28 @@ func (c *initCommand) renewCertificates(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range result.Created {
-		terminal.Fprintln(out, "created", path)
-	}
+	printCreated(out, result)
 	printReplaced(out, result)
-	terminal.Fprintln(out, "Copy each host.pem over the one on its host. A running broker uses it"+
-		" within seconds.")
+	terminal.Fprintln(out, "A running broker uses its new host.pem within seconds.")
+	printHowToDeploy(out, existing)
 	terminal.Fprintf(out, "The new certificates last until %s. Applications need no change.\n",
 		cluster.Expiry(now).Format(time.DateOnly))
 	return nil
 }
 
-// addHosts is hopwire init --add.
+// addHosts is hopwire init --add, and --second-site for a group that exists.
 func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 	existing, err := cluster.Open(c.Dir)
 	if err != nil {
 		return err
 	}
 	older := slices.Clone(existing.Hosts)
-	result, err := existing.Add(c.Add, time.Now())
+	var result cluster.Result
+	if len(c.SecondSite) > 0 {
+		result, err = existing.AddSecondSite(c.SecondSite, time.Now())
+	} else {
+		result, err = existing.Add(c.Add, time.Now())
+	}
 	if err != nil {
 		return err
 	}
@@ -114,12 +142,8 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 	terminal.Fprintln(out)
 	advice := "Clients use the new hosts once they have this URL, and the old one goes on working:"
 	if existing.Kind == cluster.Replicated {
-		c.tellGroup(ctx, out, older, added)
-		terminal.Fprintln(out, "Copy members.properties to the other hosts too. They need no restart.")
-		if len(existing.Hosts)%2 == 0 {
-			terminal.Fprintln(out, "An even number of members survives no more failures than one"+
-				" less; add another host, or remove one.")
-		}
+		addMembers(ctx, out, existing, added)
+		warnOfEvenSite(out, existing)
 	}
 	switch {
 	case existing.Entrance != "":
@@ -131,31 +155,59 @@ func (c *initCommand) addHosts(ctx context.Context, out io.Writer) error {
 	}
 	terminal.Fprintln(out, advice)
 	terminal.Fprintln(out, " ", existing.ClientURL())
-	printHowToStart(out)
+	printHowToStart(out, existing)
 	return nil
 }
 
-// tellGroup adds members to a running group, through the HTTP ports of its hosts. A failure is no
-// error of the command, because the group may never have been started.
-func (c *initCommand) tellGroup(ctx context.Context, out io.Writer, running, added []string) {
-	remote := remoteFlags{User: cluster.ConsoleUser, CA: filepath.Join(c.Dir, cluster.CAFile),
-		PasswordFile: filepath.Join(c.Dir, cluster.ConsolePasswordFile)}
-	for _, host := range running {
-		remote.URLs = append(remote.URLs, cluster.ConsoleURL(host))
+// removeHosts is hopwire init --remove. The group comes first, because it may refuse.
+func (c *initCommand) removeHosts(ctx context.Context, out io.Writer) error {
+	existing, err := cluster.Open(c.Dir)
+	if err != nil {
+		return initError(err)
 	}
-	for i, host := range added {
-		add := membersCommand{brokerFlag: brokerFlag{remoteFlags: remote},
-			Request: members.Request{Action: string(operate.AddMember),
-				Address: cluster.MemberAddress(host)}}
-		if err := add.Run(ctx, &command.Streams{Out: io.Discard, Err: io.Discard}); err != nil {
-			terminal.Fprintf(out, "The group was NOT told of %s: %v\n", host, err)
-			terminal.Fprintln(out, "Unless the group has never been started, run this on a member:")
-			for _, host := range added[i:] {
-				terminal.Fprintln(out, "  hopwire members add", shellQuote(cluster.MemberAddress(host)))
-			}
-			return
-		}
-		terminal.Fprintf(out, "The running group has added %s, which votes once it has caught up.\n",
-			host)
+	leaving, err := existing.Removable(c.Remove)
+	if err != nil {
+		return initError(err)
 	}
+	if existing.Kind == cluster.Replicated {
+		err = removeMembers(ctx, out, existing, leaving)
+	}
+	if err != nil {
+		return err
+	}
+	result, err := existing.Remove(leaving, time.Now())
+	if err != nil {
+		return initError(err)
+	}
+	printReplaced(out, result)
+	terminal.Fprintln(out)
+	terminal.Fprintf(out, "Unless you have done so, run this on %s:\n", strings.Join(leaving, ", "))
+	terminal.Fprintln(out, "  sudo systemctl disable --now hopwire")
+	if existing.Kind == cluster.Replicated {
+		warnOfEvenSite(out, existing)
+	} else {
+		terminal.Fprintln(out, "  sudo hopwire hand-over --peer-connector mesh /etc/hopwire/activemq.xml")
+		terminal.Fprintln(out, "Keep the disk until its store is empty. For a dead host, use hopwire"+
+			" retire.")
+	}
+	printHowToDeploy(out, existing)
+	terminal.Fprintln(out, "Clients connect to", existing.ClientURL())
+	return nil
+}
+
+// updateFolders is hopwire init --update.
+func (c *initCommand) updateFolders(out io.Writer) error {
+	existing, err := cluster.Open(c.Dir)
+	if err != nil {
+		return err
+	}
+	result, err := existing.Update(time.Now())
+	if err != nil {
+		return err
+	}
+	printCreated(out, result)
+	printReplaced(out, result)
+	terminal.Fprintln(out, "The hosts' folders have the files of",
+		filepath.Join(c.Dir, cluster.SharedFolder))
+	return nil
 }

@@ -67,7 +67,7 @@ func TestEachSecretOfAClusterIsPrivateAndOnlyWhereItIsNeeded(t *testing.T) {
 		return regexp.MustCompile(pattern).FindStringSubmatch(tree[file])[1]
 	}
 	onHosts := func(name string) []string {
-		return []string{"a/conf/" + name, "b/conf/" + name, "c/conf/" + name}
+		return []string{"a/conf/" + name, "b/conf/" + name, "c/conf/" + name, "shared/" + name}
 	}
 	const credentials, users, key = "credentials.properties", "console-users.properties",
 		`PRIVATE KEY-----\n.*\n(.*)`

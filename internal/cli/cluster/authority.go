@@ -89,9 +89,9 @@ func keyPEM(key crypto.PrivateKey) (string, error) {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), err
 }
 
-// trustStore returns the authority's certificate in PKCS#12, for Java.
-func (a *authority) trustStore() ([]byte, error) {
-	return pkcs12.Modern2023.EncodeTrustStore([]*x509.Certificate{a.certificate}, trustStorePassword)
+// encodeTrustStore returns certificates in PKCS#12, for Java.
+func encodeTrustStore(certificates []*x509.Certificate) ([]byte, error) {
+	return pkcs12.Modern2023.EncodeTrustStore(certificates, trustStorePassword)
 }
 
 // issue returns a host's new key and certificate. They share a file, so that a running broker
@@ -120,5 +120,5 @@ func (a *authority) issue(host string, aliases []string, now time.Time) (file, e
 		return file{}, err
 	}
 	private, err := keyPEM(key)
-	return secretFile(confPath(host, hostKeyFile), certificatePEM(der)+private), err
+	return secretFile(confPath(host, HostKeyFile), certificatePEM(der)+private), err
 }

@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"crypto/rand"
+	"crypto/x509"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"hopwire/internal/config/spring"
@@ -15,7 +15,7 @@ import (
 
 // Create writes a new cluster into dir. If one of its files exists, nothing is written and the
 // error matches os.ErrExist.
-func Create(dir string, kind Kind, hosts, aliases []string, now time.Time,
+func Create(dir string, kind Kind, hosts, secondSite, aliases []string, now time.Time,
 ) (*Cluster, Result, error) {
 	absolute, err := filepath.Abs(dir)
 	if err != nil {
@@ -31,6 +31,12 @@ func Create(dir string, kind Kind, hosts, aliases []string, now time.Time,
 	if n := len(c.Hosts); kind == Replicated && (n == 1 || n%2 == 0) {
 		return nil, Result{}, inputErrorf("a replicated group needs a majority of its hosts, so give"+
 			" it three or five, not %d", n)
+	}
+	if len(secondSite) > 0 {
+		err = c.addSecondSite(secondSite)
+	}
+	if err != nil {
+		return nil, Result{}, err
 	}
 	c.RelayClients = kind == Replicated
 	if c.RelayClients && len(c.Aliases) > 0 {
@@ -54,7 +60,7 @@ func (c *Cluster) newFiles(now time.Time) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	trustStore, err := ca.trustStore()
+	trustStore, err := encodeTrustStore([]*x509.Certificate{ca.certificate})
 	if err != nil {
 		return nil, err
 	}
@@ -64,11 +70,15 @@ func (c *Cluster) newFiles(now time.Time) ([]file, error) {
 	if c.Kind == Replicated {
 		credentials += "group.token=" + rand.Text() + "\n"
 	}
+	xml := c.brokerXML()
+	if len(c.SecondSite) > 0 {
+		xml = withLearners(xml)
+	}
 	common := []file{
-		publicFile("activemq.xml", c.brokerXML()),
-		publicFile("ca.pem", ca.certificatePEM()),
-		secretFile("credentials.properties", credentials),
-		secretFile("console-users.properties", fill("host/console-users.properties",
+		publicFile(BrokerFile, xml),
+		publicFile(TrustFile, ca.certificatePEM()),
+		secretFile(credentialsFile, credentials),
+		secretFile(ConsoleUsersFile, fill("host/console-users.properties",
 			"@ADMIN@", consolePassword, "@PROMETHEUS@", rand.Text())),
 	}
 	hostFiles, err := c.hostFiles(c.Hosts, common, ca, now)
@@ -78,9 +88,9 @@ func (c *Cluster) newFiles(now time.Time) ([]file, error) {
 		publicFile(CAFile, ca.certificatePEM()),
 		secretFile(ConsolePasswordFile, consolePassword+"\n"),
 		secretFile(passwordFile, appPassword+"\n"),
-		publicFile(applicationsFolder+"/ca.pem", ca.certificatePEM()),
-		publicFile(applicationsFolder+"/truststore.p12", string(trustStore)),
-	}, c.programs(), hostFiles), err
+		publicFile(applicationsCAFile, ca.certificatePEM()),
+		publicFile(trustStoreFile, string(trustStore)),
+	}, c.programs(), sharedFiles(common), hostFiles), err
 }
 
 // hostFiles returns the folders of some hosts. The paths of common are names in a conf directory.
@@ -103,6 +113,16 @@ func (c *Cluster) hostFiles(hosts []string, common []file, ca *authority, now ti
 // Add writes the folders of further hosts, which it appends to c.Hosts, and puts them into the
 // lists of members and the applications' URL. After an error, c must not be used.
 func (c *Cluster) Add(hosts []string, now time.Time) (Result, error) {
+	before := len(c.Hosts)
+	err := c.addHosts(hosts)
+	if err != nil {
+		return Result{}, err
+	}
+	return c.writeAdded(before, nil, now)
+}
+
+// writeAdded writes the folders of c.Hosts[before:], together with some edited files of the others.
+func (c *Cluster) writeAdded(before int, edited []file, now time.Time) (Result, error) {
 	ca, err := openAuthority(c.Dir, now)
 	if err != nil {
 		return Result{}, err
@@ -111,15 +131,18 @@ func (c *Cluster) Add(hosts []string, now time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	before := len(c.Hosts)
-	if err := c.addHosts(hosts); err != nil {
-		return Result{}, err
+	for _, e := range edited {
+		i := slices.IndexFunc(common, func(f file) bool { return confPath(c.Hosts[0], f.path) == e.path })
+		if i >= 0 {
+			common[i].data = e.data
+		}
 	}
 	fresh, err := c.hostFiles(c.Hosts[before:], common, ca, now)
 	if err != nil {
 		return Result{}, err
 	}
-	updated := slices.Concat(c.memberLists(c.Hosts[:before]), c.programs(), []file{c.record()})
+	updated := slices.Concat(c.memberLists(c.Hosts[:before]), edited, c.programs(),
+		[]file{c.record()})
 	return write(c.Dir, now, fresh, updated)
 }
 
@@ -137,9 +160,7 @@ func (c *Cluster) commonFiles() (files []file, err error) {
 		return nil, err
 	}
 	for _, entry := range entries {
-		// This includes a copy such as host.pem.bak, which has that host's key.
-		isOwn := func(name string) bool { return strings.HasPrefix(entry.Name(), name) }
-		if slices.ContainsFunc([]string{hostKeyFile, hostFile, membersFile}, isOwn) {
+		if isHostsOwn(entry.Name()) {
 			continue
 		}
 		path := filepath.Join(conf, entry.Name())

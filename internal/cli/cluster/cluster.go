@@ -37,6 +37,8 @@ const (
 const (
 	adminFolder        = "admin"
 	applicationsFolder = "applications"
+	// SharedFolder has the files that are the same on all hosts, for the operator to edit.
+	SharedFolder = "shared"
 )
 
 // The files of the admin folder, as paths in a cluster's directory.
@@ -72,6 +74,9 @@ type Cluster struct {
 	Kind Kind
 	// Hosts are the names or IP addresses by which brokers and clients reach the hosts, oldest first.
 	Hosts []string
+	// SecondSite has those of Hosts that the files list as learners. The running group may have
+	// given them other roles since.
+	SecondSite []string
 	// Aliases are further names in every certificate, such as that of a load balancer.
 	Aliases []string
 	// RelayClients means that every member of the group takes clients. The groups of Hopwire 0.5.0
@@ -110,6 +115,13 @@ func Open(dir string) (*Cluster, error) {
 	if err := errors.Join(c.addHosts(list("hosts")), c.addAliases(list("aliases"))); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	for _, name := range list("secondSite") {
+		host, err := c.Host(name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: secondSite: %w", path, err)
+		}
+		c.SecondSite = append(c.SecondSite, host)
+	}
 	c.RelayClients = strings.TrimSpace(values["relayClients"]) == "true"
 	c.Entrance = strings.TrimSpace(values["entrance"])
 	if c.Entrance != "" && !slices.Contains(c.Aliases, c.Entrance) {
@@ -121,9 +133,12 @@ func Open(dir string) (*Cluster, error) {
 
 // record returns the file that Open reads.
 func (c *Cluster) record() file {
-	text := fmt.Sprintf("# What hopwire init --add and --renew know about this"+
-		" cluster. Take out a host that has left.\nkind=%s\nname=%s\nhosts=%s\naliases=%s\n",
+	text := fmt.Sprintf("# What hopwire init and hopwire deploy know about this cluster.\n"+
+		"kind=%s\nname=%s\nhosts=%s\naliases=%s\n",
 		c.Kind, c.name, strings.Join(c.Hosts, ","), strings.Join(c.Aliases, ","))
+	if len(c.SecondSite) > 0 {
+		text += "secondSite=" + strings.Join(c.SecondSite, ",") + "\n"
+	}
 	if c.RelayClients {
 		text += "relayClients=true\nentrance=" + c.Entrance + "\n"
 	}
@@ -159,6 +174,28 @@ func canonical(text string) (string, error) {
 	}
 	return name, nil
 }
+
+// Host returns the entry of c.Hosts that a user means by name.
+func (c *Cluster) Host(name string) (string, error) {
+	host, err := canonical(name)
+	if err == nil && !slices.Contains(c.Hosts, host) {
+		return "", inputErrorf("%s is not one of the hosts, which are %s", host,
+			strings.Join(c.Hosts, ", "))
+	}
+	return host, err
+}
+
+// FirstSite returns the hosts that are not at the second site.
+func (c *Cluster) FirstSite() []string { return Without(c.Hosts, c.SecondSite) }
+
+// Without returns the hosts that are not among others.
+func Without(hosts, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(hosts),
+		func(host string) bool { return slices.Contains(others, host) })
+}
+
+// IsTrial reports whether all hosts are loopback addresses of one machine.
+func (c *Cluster) IsTrial() bool { return isLoopback(c.Hosts[0]) }
 
 func (c *Cluster) addHosts(names []string) error {
 	if n := len(c.Hosts) + len(names); len(names) == 0 || n > maxHosts {
@@ -208,7 +245,7 @@ func folderOf(host string) string { return strings.ReplaceAll(host, ":", "_") }
 
 // ConfigFile returns the path of a host's activemq.xml.
 func (c *Cluster) ConfigFile(host string) string {
-	return filepath.Join(c.Dir, confPath(host, "activemq.xml"))
+	return filepath.Join(c.Dir, confPath(host, BrokerFile))
 }
 
 func confPath(host, name string) string { return folderOf(host) + "/conf/" + name }
@@ -224,8 +261,8 @@ func sslAddresses(hosts []string, port int) string {
 	return strings.Join(all, ",")
 }
 
-// clientHosts returns the names that applications dial.
-func (c *Cluster) clientHosts() []string {
+// ClientHosts returns the names that applications dial.
+func (c *Cluster) ClientHosts() []string {
 	if c.Entrance != "" {
 		return []string{c.Entrance}
 	}
@@ -235,7 +272,7 @@ func (c *Cluster) clientHosts() []string {
 // ClientURL returns the URL for OpenWire clients. Without its option, ActiveMQ's client would wait
 // 30 s for an address that does not answer.
 func (c *Cluster) ClientURL() string {
-	return "failover:(" + sslAddresses(c.clientHosts(), openWirePort) +
+	return "failover:(" + sslAddresses(c.ClientHosts(), openWirePort) +
 		")?nested.connectionTimeout=2000"
 }
 

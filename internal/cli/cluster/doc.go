@@ -1,6 +1,7 @@
-// Package cluster writes the folders of hopwire init --hosts, and later adds hosts to them and
+// Package cluster writes the folders of hopwire init --hosts, and later adds and removes hosts and
 // renews their certificates. It opens no connection.
 //
+//	DIR/shared        what all hosts have in common, which Update copies into their folders
 //	DIR/HOST/conf     what one host needs. Only host.properties and host.pem differ between hosts
 //	DIR/applications  the trust store, the password, and a first program in each language
 //	DIR/admin         the certificate authority's key, the list of hosts, the console's password

@@ -38,10 +38,10 @@ type writer struct {
 
 // write creates the files of fresh, which must not exist, and creates or replaces those of
 // updated. After an error the directory is as it was. The error for a file that exists matches
-// os.ErrExist.
-func write(dir string, now time.Time, fresh, updated []file) (Result, error) {
+// os.ErrExist. The folders of removed are moved to the saved files.
+func write(dir string, now time.Time, fresh, updated []file, removed ...string) (Result, error) {
 	w := &writer{dir: dir, now: now}
-	err := w.writeAll(fresh, updated)
+	err := w.writeAll(fresh, updated, removed)
 	if err != nil {
 		for _, undo := range slices.Backward(w.undo) {
 			undo()
@@ -51,7 +51,7 @@ func write(dir string, now time.Time, fresh, updated []file) (Result, error) {
 	return w.Result, nil
 }
 
-func (w *writer) writeAll(fresh, updated []file) error {
+func (w *writer) writeAll(fresh, updated []file, removed []string) error {
 	for _, f := range fresh {
 		if err := w.add(f); err != nil {
 			return err
@@ -62,6 +62,36 @@ func (w *writer) writeAll(fresh, updated []file) error {
 			return err
 		}
 	}
+	for _, name := range removed {
+		err := w.remove(name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove moves a folder to the saved files, and deletes its parent if that is then empty.
+func (w *writer) remove(name string) error {
+	path := filepath.Join(w.dir, name)
+	saved, err := w.savedPath(name)
+	if err == nil {
+		err = w.makeDir(filepath.Dir(saved))
+	}
+	if err == nil {
+		err = os.Rename(path, saved)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	os.Remove(filepath.Dir(path))
+	w.undo = append(w.undo, func() {
+		_ = os.MkdirAll(filepath.Dir(path), 0o700)
+		_ = os.Rename(saved, path)
+	})
 	return nil
 }
 
@@ -99,6 +129,15 @@ func (w *writer) update(f file) error {
 
 // save keeps the earlier content of a file, and returns where.
 func (w *writer) save(name string, data []byte, mode os.FileMode) (path string, err error) {
+	path, err = w.savedPath(name)
+	if err != nil {
+		return "", err
+	}
+	return path, w.create(path, data, mode)
+}
+
+// savedPath returns where the earlier content of a file belongs.
+func (w *writer) savedPath(name string) (string, error) {
 	if w.Saved == "" {
 		parent := filepath.Join(w.dir, adminFolder, "replaced")
 		if err := w.makeDir(parent); err != nil {
@@ -111,8 +150,7 @@ func (w *writer) save(name string, data []byte, mode os.FileMode) (path string, 
 		w.Saved = dir
 		w.undo = append(w.undo, func() { os.Remove(dir) })
 	}
-	path = filepath.Join(w.Saved, name)
-	return path, w.create(path, data, mode)
+	return filepath.Join(w.Saved, name), nil
 }
 
 // create writes a file that must not exist. It syncs, because a lost key cannot be made again.

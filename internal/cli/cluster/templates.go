@@ -14,12 +14,22 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// The files of a host's conf directory that are not the same on all hosts, or change later.
+// The files of a host's conf directory.
 const (
-	hostKeyFile  = "host.pem"
-	hostFile     = "host.properties"
-	membersFile  = "members.properties"
-	passwordFile = applicationsFolder + "/password"
+	BrokerFile       = "activemq.xml"
+	ConsoleUsersFile = "console-users.properties"
+	TrustFile        = "ca.pem"
+	HostKeyFile      = "host.pem"
+	credentialsFile  = "credentials.properties"
+	hostFile         = "host.properties"
+	membersFile      = "members.properties"
+)
+
+// Files of the applications' folder, as paths in a cluster's directory.
+const (
+	passwordFile       = applicationsFolder + "/password"
+	applicationsCAFile = applicationsFolder + "/ca.pem"
+	trustStoreFile     = applicationsFolder + "/truststore.p12"
 )
 
 // fill returns a template with each of some variables replaced by the value that follows it.
@@ -70,14 +80,15 @@ func (c *Cluster) memberLists(hosts []string) (files []file) {
 		return nil
 	}
 	text := fmt.Sprintf("# The group's members. A member reads this only while its store is empty.\n"+
-		"group.members=%s\n", sslAddresses(c.Hosts, brokersPort))
+		"group.members=%s\ngroup.learners=%s\n", sslAddresses(c.FirstSite(), brokersPort),
+		sslAddresses(c.SecondSite, brokersPort))
 	for _, host := range hosts {
 		files = append(files, publicFile(confPath(host, membersFile), text))
 	}
 	return files
 }
 
-// programs returns the files for applications that name the hosts. None of them has a secret.
+// programs returns the scripts and programs that name the hosts. None of them has a secret.
 func (c *Cluster) programs() (files []file) {
 	advice := "Give a client all the hosts, so that it finds a running broker."
 	if c.Entrance != "" {
@@ -85,16 +96,26 @@ func (c *Cluster) programs() (files []file) {
 			" error."
 	}
 	var quoted []string
-	for _, host := range c.clientHosts() {
+	for _, host := range c.ClientHosts() {
 		quoted = append(quoted, strconv.Quote(host))
 	}
 	for _, name := range []string{"README.md", "env.sh", "Hello.java", "SpringHello.java", "hello.py",
 		"hello.mjs", "hello.go"} {
 		// With its own ending, the tools of this repository would take a template for a source.
 		text := fill("applications/"+name+".txt", "@URL@", c.ClientURL(),
-			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.clientHosts(), ", "),
+			"@QUOTED_HOSTS@", strings.Join(quoted, ", "), "@HOSTS@", strings.Join(c.ClientHosts(), ", "),
 			"@ADVICE@", advice, "@TRUST_STORE_PASSWORD@", trustStorePassword)
 		files = append(files, publicFile(applicationsFolder+"/"+name, text))
 	}
-	return files
+	return append(files, c.adminScript())
+}
+
+// adminScript returns the script that points an operator's commands at the hosts.
+func (c *Cluster) adminScript() file {
+	var urls []string
+	for _, host := range c.Hosts {
+		urls = append(urls, ConsoleURL(host))
+	}
+	return publicFile(adminFolder+"/env.sh", fill("admin/env.sh.txt", "@USER@", ConsoleUser,
+		"@URLS@", strings.Join(urls, ","), "@TRUST@", confPath(c.Hosts[0], TrustFile)))
 }

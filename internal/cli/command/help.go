@@ -31,6 +31,8 @@ var flagHelp = map[string]string{
 		" $HOPWIRE_BROKER_PASSWORD and $HOPWIRE_BROKER_CA give the login and the trust store.",
 	"initHosts": "The names or IP addresses by which brokers and clients reach the machines," +
 		" separated by commas.",
+	"initSecondSite": "Hosts of a replicated group that keep a copy at another site, as learners." +
+		" Without --hosts, they are added to the group in DIR.",
 	"initAlias": "Further names for every certificate, such as that of a load balancer." +
 		" The applications of a new replicated group get the first.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
@@ -284,17 +286,20 @@ its data in DIR/data. Existing files are never overwritten.
 With --replicated it writes DIR/conf/member-1.xml to member-3.xml instead. They share a random
 token, so only their owner can read them.
 
-With --hosts it writes a cluster for production: a folder for each host, one for applications, and
-one to keep private. The brokers have TLS, logins, rights and a console. docs/start/production.md
-is the guide.
+With --hosts it writes a cluster for production: a folder for each host, one with their shared
+files, one for applications, and one to keep private. The brokers have TLS, logins, rights and a
+console. docs/start/production.md is the guide.
 
     hopwire init --replicated --hosts mq1,mq2,mq3 prod   messages survive the loss of a host
     hopwire init --mesh --hosts mq1,mq2,mq3 prod         all hosts serve clients
     hopwire init --hosts mq1 prod                        one broker
     hopwire init --add mq4 prod                          also tells a running replicated group
+    hopwire init --second-site b1,b2,b3 prod             likewise, for hosts that do not vote
+    hopwire init --remove mq2 prod                       likewise
     hopwire init --renew prod                            new certificates for the hosts
 
-A file that --add or --renew updates is first saved below DIR/admin/replaced.`,
+hopwire deploy installs the result. A file that is updated or removed is first saved below
+DIR/admin/replaced.`,
 	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
 brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see
 them.`,

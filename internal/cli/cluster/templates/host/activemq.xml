@@ -1,12 +1,13 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  This file is the same on every host; host.properties has what differs. After a change, run
-  "hopwire check" on it, and copy it to all hosts. Users, rights and policies apply within seconds.
-  The log names any other change, which needs a restart of one host after another.
+  This file is the same on every host; host.properties has what differs. Edit it in the folder
+  "shared", and run "hopwire deploy". Users, rights and policies apply within seconds. For other
+  changes, that command restarts one host after another.
 -->
 <beans xmlns="http://www.springframework.org/schema/beans">
 
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer">
+    <property name="fileEncoding" value="UTF-8"/>
     <property name="locations">
       <list>
         <value>file:${activemq.conf}/host.properties</value>
@@ -27,8 +28,13 @@
     <destinationPolicy>
       <policyMap>
         <policyEntries>
-          <!-- Messages follow a consumer that moves to another broker, even to ActiveMQ. -->
-          <policyEntry queue=">">
+          <!--
+            At its storeLimit, only the producers of that destination wait. So one dead consumer
+            cannot use up the storeUsage below, which would stop all producers.
+          -->
+          <policyEntry topic=">" storeLimit="2 gb"/>
+          <policyEntry queue=">" storeLimit="2 gb">
+            <!-- Messages follow a consumer that moves to another broker, even to ActiveMQ. -->
             <networkBridgeFilterFactory>
               <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>
