@@ -14,5 +14,6 @@
 // members, and adds the real ActiveMQ.
 //
 // A machine that goes silent needs lost packets, which a proxy cannot give. For that, the group of
-// hopwire init runs in network namespaces, which are joined by a switch.
+// hopwire init runs in network namespaces, which are joined by a switch. So do the tests of two
+// sites, of a recovery, and of members that are not ready to take over.
 package failover
