@@ -82,6 +82,7 @@ type Broker struct {
 	reloader         reloader
 	writesBlocked    atomic.Bool // the store's disk takes no write
 
+	asSlave   *slave                    // the broker before its start, which keeps the way to the other members
 	forSlaves atomic.Pointer[forSlaves] // nil until the master of a group has started
 
 	transferring atomic.Bool // an operator's transfer has been accepted, or is being checked
@@ -146,6 +147,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	c, fatal := b.config, b.onFatal()
 	slave := newSlave(ctx, s, controlSubject{b}.Stop)
+	b.asSlave = slave
 	slave.onCommands = b.serveSlave
 	slave.writesBlocked = &b.writesBlocked
 	b.relay = b.newClientRelay(slave)

@@ -141,6 +141,8 @@ func (b *Broker) serveSlave(member string, c net.Conn) {
 	control.ServeRelayed(c, member, func(w http.ResponseWriter, r *http.Request, from control.Origin) {
 		r = r.WithContext(context.WithValue(r.Context(), relayingMember{}, member))
 		switch handlers := b.forSlaves.Load(); {
+		case r.URL.Path == control.ReportPath:
+			b.serveReport(w, r, from)
 		case handlers == nil:
 			web.Refuse(w, r, message.Errorf(message.Unavailable, "the group is changing its master; try"+
 				" again"))

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/eventlog"
 	"hopwire/internal/setup/configcheck"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
@@ -70,6 +71,9 @@ type Setup struct {
 	beside  []string // store directories of the brokers in this process
 	// reloaded is the latest valid content of the file that a broker of this Setup has read, or nil.
 	reloaded atomic.Pointer[Setup]
+	// recent is the log for a report. Unlike Broker.recent, it has the lines of the store and of the
+	// slave, and outlasts a change of the role.
+	recent eventlog.Recent
 }
 
 // Load reads a configuration file.
@@ -117,7 +121,9 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 	if err := checkSampling(o.TraceOneIn); err != nil {
 		return nil, err
 	}
-	return &Setup{config: c, options: o.withDefaults()}, nil
+	s := &Setup{config: c, options: o.withDefaults()}
+	s.options.Log = s.recent.Tee(s.options.Log)
+	return s, nil
 }
 
 // refusedSettings is an ErrRefused of several lines.

@@ -26,6 +26,7 @@ const (
 	maxSearches = 4  // searches and exports, which read a whole queue
 	maxWatches  = 16 // each may hold 8 MiB of messages
 	maxCommands = 16 // other methods
+	maxReports  = 32 // one for each member of a group, and the pings
 	maxScrapes  = 4
 	maxJolokia  = 8
 	maxStreams  = 64 // each of /api/v1/stream and /api/message
@@ -39,6 +40,7 @@ type site struct {
 	ctx    context.Context //nolint:containedctx // ends the site's requests
 	cancel context.CancelFunc
 	mounts []mount
+	origin control.Origin
 	master *relaying // nil unless the subject is a slave of a group
 
 	queries, browses, commands slots
@@ -55,9 +57,12 @@ type mount struct {
 
 func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 	s := &site{queries: make(slots, maxQueries), browses: make(slots, maxBrowses),
-		commands: make(slots, maxCommands),
-		sends:    sendSlots{shared: make(slots, maxSends), own: map[string]*ownSlot{}}}
+		commands: make(slots, maxCommands), origin: control.FromLocal,
+		sends: sendSlots{shared: make(slots, maxSends), own: map[string]*ownSlot{}}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
+	if o.Login != nil {
+		s.origin = control.FromLogin
+	}
 	s.master = newRelaying(subject, o)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
@@ -66,7 +71,8 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 	})
 	commands := sync.OnceValue(func() http.Handler { return control.Remote(subject, o.Log) })
 	searches := make(slots, maxSearches)
-	s.mounts = []mount{ // the first that matches is used
+	reports := make(slots, maxReports) // requests to a loop that hangs may hold all other slots
+	s.mounts = []mount{                // the first that matches is used
 		{api.Prefix + "/messages/search", jsonAPI, searches},
 		{api.Prefix + "/messages/export", jsonAPI, searches},
 		{control.Prefix + "/dead-letters", commands, searches},
@@ -81,6 +87,8 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		}), make(slots, maxJolokia)},
 		{classic.XMLPrefix, activeMQ, nil},
 		{classic.MessagePrefix, activeMQ, make(slots, maxStreams)},
+		{control.Prefix + control.PingPath, commands, reports},
+		{control.Prefix + control.ReportPath, commands, reports},
 		{control.Prefix, commands, nil},
 		{"", sync.OnceValue(console.New), make(slots, maxConnections)},
 	}
@@ -88,7 +96,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 }
 
 func (s *site) serve(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancel(control.WithOrigin(r.Context(), s.origin))
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	if s.master.serve(w, r.WithContext(ctx)) {

@@ -28,6 +28,10 @@ type subject struct {
 
 func (s *subject) Presence() *manage.Presence { return &manage.Presence{} }
 
+func (s *subject) Report(context.Context, operate.ReportQuery) (*operate.Report, error) {
+	return &operate.Report{}, nil
+}
+
 func (s *subject) Status(context.Context) (*manage.Status, error) {
 	return &manage.Status{Broker: "b", ID: "ID:b"}, nil
 }

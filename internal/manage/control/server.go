@@ -60,7 +60,7 @@ func Listen(name, dir string, subject operate.Subject) (*Server, net.Listener, e
 	}
 	s.http = http.Server{Handler: handler(subject), ReadHeaderTimeout: 10 * time.Second,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return manage.WithOperator(ctx, operator(c))
+			return manage.WithOperator(WithOrigin(ctx, FromSocket), operator(c))
 		}}
 	return s, l, nil
 }
@@ -171,6 +171,9 @@ func handler(subject operate.Subject) http.Handler {
 	mux.HandleFunc("POST /recover", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, struct{}{}, operate.Recover(r.Context(), subject, r.URL.Query().Get("founder")))
 	})
+	mux.HandleFunc("POST "+ReportPath, func(w http.ResponseWriter, r *http.Request) {
+		ServeReport(w, r, subject)
+	})
 	asMaster := ForSlaves(subject)
 	mux.HandleFunc(MasterPrefix+"/", func(w http.ResponseWriter, r *http.Request) {
 		// Package web relays the requests to the HTTP port, and hides this interface.
@@ -193,7 +196,7 @@ func ForSlaves(subject operate.Subject) http.Handler {
 // commands serves all that a slave may ask of its master.
 func commands(subject operate.Subject) *http.ServeMux {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET "+PingPath, func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, subject.Presence(), nil)
 	})
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) {

@@ -17,6 +17,9 @@ type Subject interface {
 	Presence() *manage.Presence
 	// Status returns a snapshot of the broker.
 	Status(ctx context.Context) (*manage.Status, error)
+	// Report returns the files for a bug report, also if the loop hangs. A read-only operator is
+	// refused.
+	Report(ctx context.Context, q ReportQuery) (*Report, error)
 	// Stop begins a clean stop.
 	Stop()
 	// Operations fails while the broker is waiting to start.
