@@ -52,6 +52,7 @@ type grammar struct {
 	History    historyCommand    `cmd:"" help:"Show the last day's backlogs and incidents."`
 	Map        mapCommand        `cmd:"" help:"Print the brokers and bridges of the network."`
 	Trace      traceCommand      `cmd:"" help:"Follow a message through the network."`
+	Report     reportCommand     `cmd:"" help:"Write one archive for a bug report, with profiles."`
 	Disconnect disconnectCommand `cmd:"" help:"Close a client's connection."`
 
 	DeadLetters deadLettersCommand `cmd:"" help:"Group dead letters by their origin and cause."`

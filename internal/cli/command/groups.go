@@ -14,7 +14,7 @@ var groups = []struct {
 }{
 	{"Everyday", []string{"start", "send", "tail", "status", "explain", "browse", "list", "stop"}},
 	{"Set up", []string{"init", "check", "demo", "container", "encrypt", "decrypt"}},
-	{"Diagnose", []string{"health", "history", "map", "trace", "dead-letters"}},
+	{"Diagnose", []string{"health", "history", "map", "trace", "dead-letters", "report"}},
 	{"Change queues and messages", []string{"move", "copy", "retry", "pause", "resume", "purge",
 		"delete", "remove-job"}},
 	{"Manage clients and bridges", []string{"disconnect", "remove-durable", "adopt-durable",

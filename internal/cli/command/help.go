@@ -52,6 +52,9 @@ var flagHelp = map[string]string{
 	"tlsKeyPassword": "The password of the key, if it differs.",
 	"tlsKeyFile":     "The key in PEM, if --keyStore has only the certificate. Alias: --key.",
 
+	"reportFile": "The zip archive to write, or - for standard output. Default:" +
+		" hopwire-report-DATE-TIME.zip.",
+
 	"brokerFlag": "Select the broker with this name or URL. Repeatable.",
 	"urlFlag": "Select a remote broker by its HTTP port, such as" +
 		" https://USER@HOST:8161. Repeatable.",
@@ -202,6 +205,13 @@ complete, and only its owner can read it.
 
 Exit codes: 0 done, 1 failure or unreadable messages, 2 wrong file or user, 3 the broker is not
 running, or the store of the named configuration is in use.`,
+	"report": `The archive has the version, status, findings, history, recent log and settings of each
+selected broker and of the other members of its group, with profiles of the heap, the goroutines and
+the CPU. It has no password and no message body. With --url, the user must be an administrator.
+Whatever a broker cannot supply is listed as missing.
+
+Exit codes: 0 written, also with missing parts, 1 failure, 2 the file exists or cannot be created,
+3 no broker answers.`,
 	"check": "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
 		" risks. Several files are also checked as a network. Nothing is written and no port is" +
 		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
