@@ -82,7 +82,7 @@ type Broker struct {
 	reloader         reloader
 	writesBlocked    atomic.Bool // the store's disk takes no write
 
-	asSlave   *slave                    // the broker before its start, which keeps the way to the other members
+	asSlave   *slave                    // it keeps the way to the other members
 	forSlaves atomic.Pointer[forSlaves] // nil until the master of a group has started
 
 	transferring atomic.Bool // an operator's transfer has been accepted, or is being checked

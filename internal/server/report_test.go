@@ -47,7 +47,7 @@ func TestAReportShowsWhereTheLoopHangs(t *testing.T) {
 }
 
 func TestAReportLeavesOutTheExceptionsOfConsumers(t *testing.T) {
-	b := operated(t, `persistent="false"`, "")
+	b := operated(t, "", "")
 	b.loop.Call(t.Context(), func() {
 		e := event.Event{Kind: event.DeadLettered, Count: 1, Text: "ID:1: cannot parse PLANTED",
 			Dest: message.Destination{Kind: message.Queue, Name: "orders"}}

@@ -57,6 +57,9 @@ func (s *Source) findingsOfSlave(ctx context.Context) ([]byte, error) {
 
 func (s *Source) history(ctx context.Context) ([]byte, error) {
 	h, err := s.History(ctx, operate.HistoryQuery{})
+	if message.KindOf(err) == message.NotFound { // a member that has never been the master
+		return indented(&operate.History{})
+	}
 	if err != nil {
 		return nil, err
 	}
