@@ -123,7 +123,7 @@ func (v View) header(name string) (any, bool) {
 	case "JMSReplyTo":
 		return text(m.ReplyTo.String()), true
 	case "JMSType":
-		return text(m.Type), true
+		return m.nullable(m.Type, EmptyType), true
 	case "JMSDeliveryMode":
 		if m.Persistent {
 			return "PERSISTENT", true
@@ -136,7 +136,7 @@ func (v View) header(name string) (any, bool) {
 	case "JMSTimestamp":
 		return m.Timestamp, true
 	case "JMSCorrelationID":
-		return text(m.CorrelationID), true
+		return m.nullable(m.CorrelationID, EmptyCorrelationID), true
 	case "JMSExpiration":
 		return m.Expiration, true
 	case "JMSRedelivered":
@@ -151,13 +151,13 @@ func (v View) extension(name string) (any, bool) {
 	case "JMSXDeliveryCount":
 		return v.Redelivery + 1, true
 	case "JMSXGroupID":
-		return text(m.GroupID), true
+		return m.nullable(m.GroupID, EmptyGroupID), true
 	case "JMSXGroupSeq":
 		return m.GroupSequence, true
 	case "JMSXGroupFirstForConsumer":
 		return m.GroupFirst, true
 	case "JMSXUserID":
-		return text(m.UserID), true
+		return m.nullable(m.UserID, EmptyUserID), true
 	case "JMSXProducerTXID":
 		if t := m.Extras().OriginalTransaction; !t.IsZero() {
 			return t.String(), true

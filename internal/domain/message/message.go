@@ -41,7 +41,7 @@ type Message struct {
 	GroupSequence       int32
 	Priority            uint8 // 0 to 9
 	Body                Body
-	Empty               uint16 // for the wire codec: which strings are empty rather than null
+	Empty               uint16 // which strings are empty rather than null; see Has
 	Persistent          bool
 	Compressed          bool
 	GroupFirst          bool // jmsxGroupFirstForConsumer
