@@ -28,8 +28,10 @@ func SetNamedHeader(m *message.Message, name string, value any) {
 	switch name {
 	case "JMSCorrelationID":
 		m.CorrelationID = text
+		m.NoteSet(text, message.EmptyCorrelationID)
 	case "JMSType":
 		m.Type = text
+		m.NoteSet(text, message.EmptyType)
 	case "JMSXGroupID":
 		m.GroupID = text
 	case "JMSReplyTo":

@@ -158,8 +158,12 @@ func (w *headerWriter) jmsHeaders(d *delivery) {
 		w.text("original-destination", formatDestination(m.OriginalDestination))
 	}
 	w.optional("reply-to", d.replyTo)
-	w.optional("correlation-id", m.CorrelationID)
-	w.optional("type", m.Type)
+	if m.Has(m.CorrelationID, message.EmptyCorrelationID) {
+		w.text("correlation-id", m.CorrelationID)
+	}
+	if m.Has(m.Type, message.EmptyType) {
+		w.text("type", m.Type)
+	}
 	w.optional("JMSXUserID", m.UserID)
 	w.optional("JMSXGroupID", m.GroupID)
 	if m.GroupSequence != 0 {
@@ -210,9 +214,9 @@ func (d *delivery) hasHeader(name string, body *body) (taken, varies bool) {
 	case "original-destination":
 		return !m.OriginalDestination.IsZero(), true
 	case "correlation-id":
-		return m.CorrelationID != "", true
+		return m.Has(m.CorrelationID, message.EmptyCorrelationID), true
 	case "type":
-		return m.Type != "", true
+		return m.Has(m.Type, message.EmptyType), true
 	case "JMSXGroupID":
 		return m.GroupID != "", true
 	case "JMSXGroupSeq":

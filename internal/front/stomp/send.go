@@ -84,8 +84,10 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 	switch h.name {
 	case "correlation-id", "JMSCorrelationID":
 		m.CorrelationID, err = shortText(h)
+		m.NoteSet(m.CorrelationID, message.EmptyCorrelationID)
 	case "type", "JMSType":
 		m.Type, err = shortText(h)
+		m.NoteSet(m.Type, message.EmptyType)
 	case "JMSXGroupID":
 		m.GroupID, err = shortText(h)
 	case "JMSXGroupSeq":

@@ -232,7 +232,11 @@ func (in *Inbound) readProperties(section codec.Value) error {
 	m.Destination = in.address(f.Text("to"), in.toKind)
 	m.Type = cmp.Or(in.short(f.Text("subject")), m.Type)
 	m.ReplyTo = cmp.Or(in.address(f.Text("reply-to"), in.replyToKind), m.ReplyTo)
-	m.CorrelationID = cmp.Or(in.id(f.Value()), m.CorrelationID)
+	correlation := f.Value()
+	m.CorrelationID = cmp.Or(in.id(correlation), m.CorrelationID)
+	if correlation.Type() == codec.String && len(correlation.Bytes()) == 0 {
+		m.NoteSet(m.CorrelationID, message.EmptyCorrelationID)
+	}
 	in.contentType = in.addText(propContentType, f.Text("content-type"))
 	in.addText(propContentEncoding, f.Text("content-encoding"))
 	m.Expiration = cmp.Or(f.Time("absolute-expiry-time"), m.Expiration)

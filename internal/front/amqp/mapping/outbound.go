@@ -204,7 +204,11 @@ func (o *outbound) appendProperties(b []byte, m *message.Message) []byte {
 	l.String(m.Destination.String())
 	l.String(m.Type)
 	l.String(m.ReplyTo.String())
-	addID(&l, m.CorrelationID)
+	if m.CorrelationID == "" && m.Empty&message.EmptyCorrelationID != 0 {
+		l.Set(codec.AppendString(l.Next(), ""))
+	} else {
+		addID(&l, m.CorrelationID)
+	}
 	l.Symbol(o.contentType)
 	l.Symbol(o.contentEncoding)
 	l.Time(m.Expiration)
