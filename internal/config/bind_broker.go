@@ -46,6 +46,7 @@ func (b *builder) broker(n *bean) *Broker {
 	if out.Persistence.Memory {
 		b.warnNoStoreToLimit(n.one("destinationPolicy"))
 	}
+	b.warnUnreachableLimits(n.one("destinationPolicy"), out)
 	if out.PurgePeriod == 0 {
 		b.warnNoSweep(n.one("destinationPolicy"))
 	}
@@ -190,6 +191,10 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 			b.Risk(u.at("password"), "ENC(...) is decrypted only in a property file").
 				So("the encrypted text itself is the password of %s, as in ActiveMQ", user.Name).
 				Fix("move it to a property file, and use a placeholder here")
+		}
+		if u.has("password") && user.Password == "" {
+			b.Risk(u.at("password"), "user %s has an empty password", user.Name).
+				So("anyone can log in as that user").Fix("set a password, or remove the user")
 		}
 		switch i, seen := index[user.Name]; {
 		case user.Name == "":

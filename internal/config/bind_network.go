@@ -189,6 +189,7 @@ func (b *builder) destinations(n *bean, property string) []NetworkDestination {
 	var out []NetworkDestination
 	for _, d := range n.many(property) {
 		dest := b.destination(d)
+		b.warnFalseWildcards(d.pos, dest.Destination)
 		for _, o := range dest.Options {
 			switch durable, err := schema.ParseBool(o.Value); {
 			case o.Name != "forceDurable":

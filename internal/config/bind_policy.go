@@ -69,6 +69,7 @@ func (b *builder) subject(n *bean) message.Destination {
 		b.Risk(n.pos, "<%s> names more than one kind of destination", n.el.Name).
 			So("only %s counts, as in ActiveMQ", last).Fix("write one <%s> for each", n.el.Name)
 	}
+	b.warnFalseWildcards(n.pos, last)
 	return last
 }
 

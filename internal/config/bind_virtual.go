@@ -20,7 +20,7 @@ func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 		for _, rule := range n.many("virtualDestinations") {
 			switch rule.el.Name {
 			case "virtualTopic":
-				v.Topics = append(v.Topics, virtualTopic(rule))
+				v.Topics = append(v.Topics, b.virtualTopic(rule))
 			case "compositeQueue":
 				v.Composites = append(v.Composites, b.composite(rule, message.Queue))
 			case "compositeTopic":
@@ -60,7 +60,8 @@ func (b *builder) checkVirtualDemand(n *bean, c *Network) {
 	}
 }
 
-func virtualTopic(n *bean) policy.VirtualTopic {
+func (b *builder) virtualTopic(n *bean) policy.VirtualTopic {
+	b.warnFalseWildcards(n.pos, message.Destination{Kind: message.Topic, Name: n.text("name")})
 	return policy.VirtualTopic{
 		Name: n.text("name"), Prefix: n.text("prefix"), Postfix: n.text("postfix"),
 		SelectorAware: n.bool("selectorAware"), Local: n.bool("local"),
@@ -76,6 +77,7 @@ func (b *builder) composite(n *bean, kind message.Kind) policy.Composite {
 		b.Problem(n.pos, "<%s> has no name", n.el.Name).Fix("set name")
 		return c
 	}
+	b.warnFalseWildcards(n.pos, c.Name)
 	for _, target := range n.many("forwardTo") {
 		f := b.forward(target)
 		for _, to := range f.To.Split() {

@@ -35,6 +35,7 @@ func (b *builder) value(a *schema.Attribute, written string, at Pos, what string
 		value = nearest
 	}
 	b.noteUse(a, value, at, what)
+	b.warnCredentialSlips(a, setting{text: value, pos: at, written: written}, what)
 	return value, true
 }
 

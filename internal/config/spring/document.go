@@ -45,6 +45,7 @@ type Document struct {
 	imported  map[string]bool
 	unread    []string // imports that failed
 	asked     map[string]bool
+	repeated  map[string]string // the file in which a property has several lines
 	jasypt    encryptor
 	console   bool // see Console
 
@@ -58,7 +59,7 @@ func Open(root *Node, env Environment, log *finding.Log) *Document {
 	d := &Document{env: env, log: log, root: root, own: make(map[*Node]bool),
 		named: make(map[string]*Node), used: make(map[*Node]bool), files: make(map[string][]byte),
 		imported: map[string]bool{filepath.Clean(root.Pos.File): true}, asked: make(map[string]bool),
-		beanProperties: make(map[*Node]map[string]string)}
+		beanProperties: make(map[*Node]map[string]string), repeated: make(map[string]string)}
 	for _, n := range root.Children {
 		d.own[n] = true
 	}

@@ -27,6 +27,8 @@ type resolver struct {
 	lookups      int
 	visits       int  // of elements that hold properties
 	firstRelease bool // see ResolveAsFirstRelease
+
+	onLookup func(name string) // may be nil
 }
 
 // errReported is the failure of a value that follows from a problem that is in the log.
@@ -241,6 +243,9 @@ func (p *pass) placeholder(inner string, depth int) (string, error) {
 		return "", err
 	}
 	p.doc.asked[name] = true
+	if p.onLookup != nil {
+		p.onLookup(name)
+	}
 	value, found, err := p.lookup(name)
 	switch {
 	case err != nil:

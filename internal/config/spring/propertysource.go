@@ -172,7 +172,10 @@ func (s source) decode(path string, data []byte, to map[string]string) error {
 			So("values with them are garbled").
 			Fix("save it as UTF-8, and set the bean's fileEncoding to UTF-8")
 	}
-	found := properties.Decode(string(text))
+	found, repeated := properties.DecodeWithRepeats(string(text))
+	for _, name := range repeated {
+		s.doc.repeated[name] = path
+	}
 	if !wide && s.encoding != "UTF8" && !isASCII(text) {
 		latin := properties.Decode(string(fromLatin1(text)))
 		switch {

@@ -158,7 +158,7 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 			"keep one line, and give a group all its members there")
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if value := values[key]; len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {
+		if properties.IsQuoted(values[key]) {
 			warn("the value of "+quote(key)+" is in quotes", "they are part of the value, as in ActiveMQ",
 				"remove them")
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hopwire/internal/java/jasypt"
+	"hopwire/internal/java/properties"
 	"hopwire/internal/security"
 )
 
@@ -81,7 +82,7 @@ func parsePasswords(values map[string]string, warn warnFunc) passwords {
 			warn("the password of "+quote(user)+" is ENC(...), but the module does not decrypt",
 				"the encrypted text itself is the password, as in ActiveMQ",
 				"add decrypt=true to the module in login.config")
-		case strings.TrimRight(password, " \t") != password:
+		case properties.EndsInBlank(password):
 			warn("the password of "+quote(user)+" ends in a blank",
 				"the blank is part of the password, as in ActiveMQ", "remove it")
 		}

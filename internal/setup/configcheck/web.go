@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/config"
+	"hopwire/internal/java/jetty"
 	"hopwire/internal/netio/tlsconfig/keystore"
 	"hopwire/internal/security/jaas"
 	"hopwire/internal/setup/settings"
@@ -27,7 +29,8 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err err
 	}
 	switch {
 	case w.JAAS != nil:
-		for _, p := range settings.JAAS(context.Background(), w.JAAS).Check() {
+		logins := settings.JAAS(context.Background(), w.JAAS)
+		for _, p := range append(logins.Check(), logins.CheckMembers()...) {
 			if p.Severity != jaas.Suspect {
 				a := p.Advice()
 				return nil, advice.New(a.Text, a.Fix)
@@ -41,6 +44,11 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err err
 		}
 		for _, problem := range realm.Problems {
 			warnings = append(warnings, advice.Of(fmt.Errorf("%s: %w", w.Users, problem)))
+		}
+		data, _ := config.ReadRegularFile(w.Users) // it has just been read
+		for _, slip := range jetty.Slips(data, slices.Concat(w.Admins, w.Readers)) {
+			slip.Text = w.Users + ": " + slip.Text
+			warnings = append(warnings, slip)
 		}
 		if stock := realm.StockUsers(); len(stock) > 0 && !allowStock && !w.IsLoopback() &&
 			!w.Clients.AreLocal() {
@@ -67,7 +75,7 @@ func webServer(w *config.Web) (out []Finding) {
 		add(NotServed, advice.Of(err), "on this machine, the web server's port is not opened")
 	}
 	for _, a := range warnings {
-		add(Risk, a, "some logins to the web server fail")
+		add(Risk, a, "some logins to the web server fail, or lack a right")
 	}
 	if !w.IsLoopback() && !w.HasLogin() {
 		add(Differs, advice.Advice{Text: "the web server is open to the network without a login",
