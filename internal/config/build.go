@@ -80,6 +80,8 @@ const (
 		"keep this broker on ActiveMQ"
 	unlessItRestricts = "keep this broker on ActiveMQ, unless you know that it restricts no access " +
 		"and that you can do without it"
+	orLoginService = "; code that checks logins can move into a service that " +
+		"hopwire.HTTPLoginModule asks"
 )
 
 // use reports a setting that is not supported, and returns whether its content counts.

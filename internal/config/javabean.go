@@ -187,11 +187,11 @@ func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what 
 		b.Notice(at, Restricting, Unserved, "%s restricts access and is not supported", what).
 			So("its restrictions would not be enforced").
 			Fix("use <simpleAuthenticationPlugin> and <authorizationPlugin> with users and rights in the " +
-				"file")
+				"file" + orLoginService)
 	case intercepts:
 		b.Notice(at, UnknownPlugin, Unserved, "%s is not supported", what).
 			So("Hopwire cannot run Java code, and cannot tell whether it protects the broker").
-			Fix(unlessItRestricts)
+			Fix(unlessItRestricts + orLoginService)
 	default:
 		b.Unserved(at, "%s is not supported", what).
 			So("Hopwire cannot run Java code, and goes on without it").

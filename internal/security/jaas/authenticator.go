@@ -147,7 +147,7 @@ func (a *Authenticator) Poll() (changed []string) {
 	return slices.Compact(changed)
 }
 
-// Check reads all files, and returns their mistakes. It does not contact a directory.
+// Check reads all files, and returns their mistakes. It does not contact a directory or a service.
 func (a *Authenticator) Check() (problems []*Problem) {
 	for _, name := range slices.Compact([]string{a.options.PasswordRealm,
 		a.options.CertificateRealm}) {
@@ -164,6 +164,7 @@ func (a *Authenticator) Check() (problems []*Problem) {
 		}
 		problems = append(problems, r.checkOptions(a.options.File)...)
 		problems = append(problems, r.checkTokens(a.options.File)...)
+		problems = append(problems, r.checkServices(a.options.File)...)
 		for _, f := range r.files {
 			problems = append(problems, f.problems()...)
 		}

@@ -65,6 +65,8 @@ func (b builder) module(class string) (module, error) {
 		return b.token(oidc.Artemis)
 	case oauth2Class:
 		return b.token(oidc.ActiveMQ)
+	case httpClass:
+		return b.http()
 	case karafClass:
 		users := addFile(b, cmp.Or(b.options["users"], b.env.KarafUsers), parseKarafUsers)
 		users.reload = true // Karaf reads it at each login
@@ -72,7 +74,7 @@ func (b builder) module(class string) (module, error) {
 	}
 	return nil, advice.Add(fmt.Errorf("login module %.200q is not supported", class), "use "+activeMQ+
 		"PropertiesLoginModule, GuestLoginModule, TextFileCertificateLoginModule, LDAPLoginModule or"+
-		" OAuth2LoginModule")
+		" OAuth2LoginModule; or move your own code into a service that "+httpClass+" asks")
 }
 
 func (b builder) isTrue(option string) bool { return strings.EqualFold(b.options[option], "true") }

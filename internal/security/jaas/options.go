@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/security/httplogin"
 	"hopwire/internal/security/oidc"
 )
 
@@ -28,6 +29,7 @@ var knownOptions = map[string]string{
 	activeMQ + "LDAPLoginModule": ldapOptions,
 	activeMQ + "EncryptableLDAPLoginModule": ldapOptions +
 		" encryptionPassword encryptionAlgorithm passwordEnvName",
+	httpClass:   httplogin.Options,
 	oidcClass:   oidc.ArtemisOptions,
 	oauth2Class: oidc.ActiveMQOptions,
 }

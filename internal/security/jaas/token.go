@@ -22,14 +22,11 @@ const (
 type tokenModule struct{ verifier *oidc.Verifier }
 
 func (b builder) token(spelling oidc.Spelling) (module, error) {
-	reach := oidc.Access{Trust: oidc.TLSConfig(b.env.DirectoryTLS)}
-	if path := b.besideLoginConfig("caCertificate"); path != "" {
-		reach.Trust = oidc.TrustFile(path, b.env.ReadFile)
-		if _, err := reach.Trust(""); err != nil {
-			return nil, advice.New("caCertificate: "+err.Error(),
-				"name a file with the certificate of the provider's CA")
-		}
+	trust, err := b.trust("provider")
+	if err != nil {
+		return nil, err
 	}
+	reach := oidc.Access{Trust: trust}
 	if path := b.besideLoginConfig("bearerTokenFile"); path != "" {
 		reach.Bearer = func() ([]byte, error) { return b.env.ReadFile(path) }
 		if _, err := reach.Bearer(); err != nil {
@@ -39,6 +36,20 @@ func (b builder) token(spelling oidc.Spelling) (module, error) {
 	}
 	v, err := oidc.New(b.ctx, spelling, b.options, reach)
 	return tokenModule{v}, err
+}
+
+// trust returns how a module verifies its server, which an error calls by the given word.
+func (b builder) trust(server string) (oidc.TLSConfig, error) {
+	path := b.besideLoginConfig("caCertificate")
+	if path == "" {
+		return oidc.TLSConfig(b.env.DirectoryTLS), nil
+	}
+	trust := oidc.TrustFile(path, b.env.ReadFile)
+	if _, err := trust(""); err != nil {
+		return nil, advice.New("caCertificate: "+err.Error(),
+			"name a file with the certificate of the "+server+"'s CA")
+	}
+	return trust, nil
 }
 
 // besideLoginConfig returns the path that an option names, or "".

@@ -1,0 +1,161 @@
+// Package httplogin asks an HTTP service whether a user may log in.
+//
+// It makes the request that RabbitMQ's rabbitmq_auth_backend_http makes to its user_path with
+// http_method=post. The tags of the answer are the user's groups. Nothing is cached, and whatever
+// is not an explicit "allow" refuses the login. No error quotes the body of a response, which may
+// repeat the password.
+package httplogin
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/base/advice"
+)
+
+// Options lists the options of the login module.
+const Options = "url httpTimeout caCertificate"
+
+const (
+	maxConnections = 64       // further logins wait, within their timeout
+	maxLoginBytes  = 16 << 10 // of a name and its password
+	maxAnswerBytes = 64 << 10 // of a response's header, and of its body
+	maxTimeoutMs   = 25_000   // a connection must log in within 30 s
+	idleTimeout    = time.Minute
+	// outageMemory is how long a failure is reported if no later login shows whether it has ended.
+	outageMemory = 5 * time.Minute
+)
+
+var errDenied = errors.New("the login service has denied the login")
+
+// Service is a login service. It is safe for concurrent use.
+type Service struct {
+	url       *url.URL
+	timeout   time.Duration
+	transport *http.Transport
+	outage    atomic.Pointer[outage] // nil if the latest request was answered
+}
+
+type outage struct {
+	err error
+	at  time.Time
+}
+
+// New checks a module's options, and does not contact the service. trust is called for each TLS
+// connection. Idle connections are closed when ctx ends. The error carries a fix.
+func New(ctx context.Context, options map[string]string,
+	trust func(host string) (*tls.Config, error)) (*Service, error) {
+	u, err := url.Parse(options["url"])
+	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" ||
+		strings.Contains(options["url"], "@") {
+		return nil, advice.New("the option url is missing or invalid",
+			`write url="https://HOST/PATH", without a password`)
+	}
+	ms, err := strconv.Atoi(cmp.Or(options["httpTimeout"], "5000"))
+	if err != nil || ms < 1 || ms > maxTimeoutMs {
+		return nil, advice.New(fmt.Sprintf("httpTimeout is %.40q", options["httpTimeout"]),
+			fmt.Sprintf("write a number of milliseconds from 1 to %d", maxTimeoutMs))
+	}
+	s := &Service{url: u, timeout: time.Duration(ms) * time.Millisecond}
+	dialer := &net.Dialer{Timeout: s.timeout} // a dial outlives the request that began it
+	// It has no proxy, so that a variable of the environment cannot lead the passwords elsewhere.
+	s.transport = &http.Transport{MaxConnsPerHost: maxConnections, MaxIdleConnsPerHost: maxConnections,
+		IdleConnTimeout: idleTimeout, MaxResponseHeaderBytes: maxAnswerBytes,
+		DialContext: dialer.DialContext,
+		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			config, err := trust(u.Hostname())
+			if err != nil {
+				return nil, err
+			}
+			return (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, network, address)
+		}}
+	context.AfterFunc(ctx, s.transport.CloseIdleConnections)
+	return s, nil
+}
+
+// Login returns the groups of a user whom the service allows.
+func (s *Service) Login(ctx context.Context, user, password string) (groups []string, err error) {
+	switch {
+	case password == "":
+		// RabbitMQ asks without a password when it has checked a certificate, so a service may allow it.
+		return nil, errors.New("the password is empty")
+	case len(user)+len(password) > maxLoginBytes:
+		return nil, fmt.Errorf("the name and the password have more than %d bytes", maxLoginBytes)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, s.timeout,
+		fmt.Errorf("no answer within %v", s.timeout))
+	defer cancel()
+	groups, err = s.ask(ctx, url.Values{"username": {user}, "password": {password}})
+	if err == nil || errors.Is(err, errDenied) {
+		s.outage.Store(nil)
+		return groups, err
+	}
+	// The URL's query may have a key.
+	err = fmt.Errorf("the login service %s://%s%.200s fails: %w", s.url.Scheme, s.url.Host,
+		s.url.EscapedPath(), err)
+	s.outage.Store(&outage{err, time.Now()})
+	return nil, err
+}
+
+// Outage returns why the latest request has failed, or nil.
+func (s *Service) Outage() error {
+	if o := s.outage.Load(); o != nil && time.Since(o.at) < outageMemory {
+		return o.err
+	}
+	return nil
+}
+
+func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url.String(),
+		strings.NewReader(form.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	// This is not sent. It lets net/http repeat the request if the service has closed the connection.
+	r.Header["Idempotency-Key"] = nil
+	response, err := s.transport.RoundTrip(r) // unlike a client, it follows no redirect
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	switch status := response.StatusCode; status {
+	case http.StatusOK, http.StatusCreated:
+		return parseAnswer(string(body))
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
+		// Some services deny in this way, and a wrong password must not look like an outage.
+		return nil, fmt.Errorf("%w, with HTTP status %d", errDenied, status)
+	default:
+		return nil, fmt.Errorf("it answers a POST with HTTP status %d, not 200", status)
+	}
+}
+
+// parseAnswer reads "allow", "allow TAG TAG", "deny" or "deny REASON".
+func parseAnswer(body string) (tags []string, err error) {
+	words := strings.Fields(body)
+	switch {
+	case len(body) > maxAnswerBytes:
+		return nil, fmt.Errorf("its answer has more than %d bytes", maxAnswerBytes)
+	case len(words) == 0:
+	case strings.EqualFold(words[0], "allow"):
+		return words[1:], nil
+	case strings.EqualFold(words[0], "deny"):
+		return nil, errDenied
+	}
+	return nil, errors.New("its answer is neither allow nor deny")
+}
