@@ -32,6 +32,16 @@ type configFlags struct {
 
 // setup reads a configuration for its store. The store's warnings go to log.
 func (f *configFlags) setup(ctx context.Context, arg string, log io.Writer) (*server.Setup, error) {
+	args := []string{arg}
+	err := adoptService(args, &f.Define, log)
+	if err != nil {
+		return nil, err
+	}
+	return f.load(ctx, args[0], log)
+}
+
+// load is setup for a caller that has looked for the service's file itself.
+func (f *configFlags) load(ctx context.Context, arg string, log io.Writer) (*server.Setup, error) {
 	// Access restrictions do not matter here, because no port is opened.
 	options := server.Options{Compat: f.Compat, Defines: f.Define, IgnoreSecurity: true,
 		IgnoreUnknownPlugins: true, Log: (&logging.Flags{LogLevel: "warn"}).Logger(log)}
@@ -103,7 +113,28 @@ func (c *backupCommand) source(ctx context.Context, s *command.Streams) (source,
 		return nil, command.UsageError("give either the configuration of a stopped broker, or options" +
 			" that select a running one")
 	}
-	setup, err := c.setup(ctx, c.Config, s.Err)
+	f := serviceFileIn([]string{c.Config}, c.Define, s.Err)
+	if f == nil {
+		return c.stoppedSource(ctx, c.Config, s.Err)
+	}
+	c.Define = f.defines
+	// Only the store is read as the service. The backup is the caller's, in the caller's directory.
+	return func(ctx context.Context, w io.Writer) error {
+		leave, err := f.enter(s.Err)
+		if err != nil {
+			return err
+		}
+		from, err := c.stoppedSource(ctx, f.path, s.Err)
+		if err == nil {
+			err = from(ctx, w)
+		}
+		return cmp.Or(err, leave())
+	}, nil
+}
+
+func (c *backupCommand) stoppedSource(ctx context.Context, file string, log io.Writer,
+) (source, error) {
+	setup, err := c.load(ctx, file, log)
 	if err != nil {
 		return nil, err
 	}

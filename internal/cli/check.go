@@ -59,6 +59,7 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Production && c.Path.given {
 		return command.UsageError("--production and --path are different questions; give one")
 	}
+	adoptServiceForCheck(c.Files, &c.Define, s.Err)
 	files, err := c.read(ctx)
 	if err != nil {
 		return err

@@ -38,6 +38,10 @@ func (c *handOverCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	start := startCommand{Files: []string{c.File}, Compat: c.Compat, Define: c.Define,
 		OneHop: c.OneHop, IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
+	err := adoptService(start.Files, &start.Define, s.Err)
+	if err != nil {
+		return err
+	}
 	return start.handOver(ctx, s, handover.Options{To: c.To, Connectors: c.PeerConnector,
 		Timeout: c.Timeout, Wait: c.Wait})
 }

@@ -23,6 +23,10 @@ type repairCommand struct {
 
 // Run repairs the stores of stopped brokers.
 func (c *repairCommand) Run(ctx context.Context, s *command.Streams) error {
+	err := adoptService(c.Files, &c.Define, s.Err)
+	if err != nil {
+		return err
+	}
 	var setups []*hopwire.Setup
 	for _, f := range c.Files {
 		file, err := fileOf(f)

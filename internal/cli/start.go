@@ -58,6 +58,10 @@ type startCommand struct {
 
 // Run runs the brokers until a signal or hopwire stop.
 func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
+	err := c.adoptService(s.Err)
+	if err != nil {
+		return err
+	}
 	log, err := c.Open(s, c.Check)
 	if err != nil {
 		return err
