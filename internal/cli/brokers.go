@@ -23,6 +23,8 @@ type brokerFlag struct {
 	// DataDir is a pointer so that an empty value, as from an unset variable, is not taken for "all".
 	DataDir *string `name:"data-dir" help:"@dataDirFlag" placeholder:"DIR"`
 	remoteFlags
+
+	ignoresAdminURL bool
 }
 
 // candidates returns the brokers in the data directory if one is given, or else in the registry.

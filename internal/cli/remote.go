@@ -108,7 +108,8 @@ func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
 	property := func(name string) string {
 		return startscript.Property("javax.net.ssl." + name)
 	}
-	keys, err := keystore.Open(keystore.Files{TrustStore: cmp.Or(f.CA, property("trustStore")),
+	trusted := cmp.Or(f.CA, os.Getenv(adminCAVariable), property("trustStore"))
+	keys, err := keystore.Open(keystore.Files{TrustStore: trusted,
 		TrustStorePassword: property("trustStorePassword"), KeyStore: property("keyStore"),
 		KeyStorePassword: property("keyStorePassword")})
 	if err != nil {
@@ -122,6 +123,10 @@ func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
 // brokers that are not running. With a URL, brokers on this machine must be named to be selected.
 func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err error) {
 	defer func() { assignMasters(out) }()
+	if f.usesAdminURL() {
+		out, err = f.findAtAdminURL(ctx)
+		return out, nil, err
+	}
 	urls := slices.Concat(f.URLs, slices.DeleteFunc(slices.Clone(f.Broker),
 		func(name string) bool { return !isURL(name) }))
 	f.Broker = slices.DeleteFunc(slices.Clone(f.Broker), isURL)

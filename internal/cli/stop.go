@@ -22,6 +22,7 @@ type stopCommand struct {
 // Run stops the brokers and waits until they have exited.
 func (c *stopCommand) Run(ctx context.Context, s *command.Streams) error {
 	c.Broker = append(c.Broker, c.Names...)
+	c.ignoresAdminURL = true // nothing could start a remote broker again, so it must be named
 	brokers, err := c.findAll(ctx)
 	if err != nil {
 		return err
