@@ -42,5 +42,6 @@ service.send(request.headers["reply-to"], "hello, " + request.body)
 service.ack(request.headers["ack"])
 
 print(replies.get(timeout=60).body)
-service.disconnect()
-requester.disconnect()
+# Without a receipt, the last frames can be lost.
+service.disconnect(receipt="bye")
+requester.disconnect(receipt="bye")

@@ -2,6 +2,8 @@ package docs
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"hopwire/internal/cli"
+	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -55,6 +58,7 @@ type reader struct {
 	bin     string // the first directory of the PATH
 	runtime string
 	output  string // of the last sh block
+	last    string // the last command
 	brokers []*exec.Cmd
 }
 
@@ -113,6 +117,7 @@ func (r *reader) run(line string) {
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), maxWait)
 	r.t.Cleanup(cancel)
+	r.last = line
 	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+line)
 	cmd.Dir, cmd.WaitDelay = r.dir, time.Second
 	cmd.Env = append(os.Environ(), "HOPWIRE_RUNTIME_DIR="+r.runtime,
@@ -144,6 +149,29 @@ func (r *reader) expect(lines string) {
 			r.t.Fatalf("the tutorial shows\n%sbut the output is\n%s", lines, r.output)
 		}
 	}
+}
+
+// awaitGreetings waits until the programs' queue has no consumer, and so many messages.
+func (r *reader) awaitGreetings(want int64) {
+	awaitGreetings(r.t, want, func() string {
+		r.output = ""
+		r.run("hopwire status --json")
+		return r.output
+	})
+}
+
+func awaitGreetings(t *testing.T, want int64, statusJSON func() string) {
+	t.Helper()
+	wait.For(t, wait.Timeout, fmt.Sprint(want, " messages in greetings"), func() (string, bool) {
+		var all []manage.Status
+		must.OK(t, json.Unmarshal([]byte(statusJSON()), &all))
+		for _, d := range all[0].Destinations {
+			if d.Name == "queue://greetings" {
+				return fmt.Sprintf("%+v", d), d.Size == want && d.Consumers == 0
+			}
+		}
+		return "no such queue", false
+	})
 }
 
 // open checks that the console is at url, and that it has the queue that the reader is to click.
@@ -200,6 +228,15 @@ func TestTheTutorialsProgramsWorkAsTheyAreWritten(t *testing.T) {
 			if compared != 1 {
 				t.Errorf("compared %d outputs, want that of the program", compared)
 			}
+			r.awaitGreetings(0)
+
+			// With a backlog, the program must take only the message that it prints.
+			url := regexp.MustCompile(`tcp://127.0.0.1:\d+`).FindString(r.page)
+			program := r.last
+			r.run("hopwire send greetings earlier --brokerUrl " + url)
+			r.run(program)
+			r.expect("earlier\n")
+			r.awaitGreetings(1)
 		})
 	}
 }

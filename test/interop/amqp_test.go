@@ -124,8 +124,7 @@ func TestAMQPClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 			if err != nil || string(out) != "hello, world\n" {
 				t.Errorf("from %s to %s: %v\n%s", way[0].Name(), way[1].Name(), err, out)
 			}
-			ours.For(t).WaitConsumers("greetings", 0, wait.Timeout)
-			theirs.For(t).WaitConsumers("greetings", 0, wait.Timeout)
+			awaitNothingLeft(ours.For(t), theirs.For(t))
 		}
 	})
 }

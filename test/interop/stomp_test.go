@@ -70,7 +70,14 @@ func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 		if got := stompPy(t, example, way...); got != "hello, world\n" {
 			t.Errorf("from %s: the example printed %q", way[0].Name(), got)
 		}
-		ours.WaitConsumers("greetings", 0, wait.Timeout)
-		theirs.WaitConsumers("greetings", 0, wait.Timeout)
+		awaitNothingLeft(ours, theirs)
+	}
+}
+
+// awaitNothingLeft waits until an example's queue has neither consumers nor messages.
+func awaitNothingLeft(brokers ...*broker.Broker) {
+	for _, b := range brokers {
+		b.WaitConsumers("greetings", 0, wait.Timeout)
+		b.WaitQueue("greetings", wait.Timeout, "empty", func(s broker.Stats) bool { return s.Size == 0 })
 	}
 }
