@@ -59,7 +59,7 @@ func (c *Cluster) peerListsWithout(removed []string) (files []file, err error) {
 	later := regexp.MustCompile(`,[\s\\]*` + entry)
 	first := regexp.MustCompile(entry + ` *,? *`)
 	for _, host := range c.Hosts {
-		f, err := c.read(confPath(host, hostFile))
+		f, err := c.read(confPath(host, HostFile))
 		if err != nil {
 			return nil, err
 		}

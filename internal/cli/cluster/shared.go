@@ -143,11 +143,21 @@ func (c *Cluster) agreedFiles() (common []file, err error) {
 // isHostsOwn reports whether a file is written for each host. That includes a copy such as
 // host.pem.bak, which has that host's key.
 func isHostsOwn(name string) bool {
-	return slices.ContainsFunc([]string{HostKeyFile, hostFile, membersFile},
+	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile},
 		func(own string) bool { return strings.HasPrefix(name, own) })
 }
 
-// Files returns the content of a host's conf directory, by name. No name needs quotes in a shell.
+// SourceOf returns the shared file of which a host's file is a copy, or else that file itself.
+func (c *Cluster) SourceOf(path string) string {
+	source := filepath.Join(c.Dir, SharedFolder, filepath.Base(path))
+	info, err := os.Stat(source)
+	if err != nil || info.IsDir() {
+		return path
+	}
+	return source
+}
+
+// Files returns the content of a host's conf directory, by name.
 func (c *Cluster) Files(host string) (map[string][]byte, error) {
 	files, err := c.readFolder(confPath(host, ""))
 	all := map[string][]byte{}

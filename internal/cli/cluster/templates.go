@@ -21,7 +21,7 @@ const (
 	TrustFile        = "ca.pem"
 	HostKeyFile      = "host.pem"
 	credentialsFile  = "credentials.properties"
-	hostFile         = "host.properties"
+	HostFile         = "host.properties"
 	membersFile      = "members.properties"
 )
 
@@ -71,7 +71,7 @@ func (c *Cluster) hostProperties(host string) file {
 		text += "# This host dials the hosts that came before it. Those after it dial this one.\n" +
 			"host.peers=" + sslAddresses(older, brokersPort) + "\n"
 	}
-	return publicFile(confPath(host, hostFile), text)
+	return publicFile(confPath(host, HostFile), text)
 }
 
 // memberLists returns each host's list of the members of a replicated group.

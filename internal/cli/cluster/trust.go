@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"slices"
 
 	"software.sslmate.com/src/go-pkcs12"
 )
@@ -44,6 +45,13 @@ func VerifyHost(host string, hostPEM, trusted []byte) error {
 		}
 	}
 	return nil
+}
+
+// ShareAuthority reports whether two PEM files have a certificate in common.
+func ShareAuthority(a, b []byte) bool {
+	others := certificatesIn(b)
+	return slices.ContainsFunc(certificatesIn(a),
+		func(c *x509.Certificate) bool { return slices.ContainsFunc(others, c.Equal) })
 }
 
 // changedTrustStore returns a new trust store for the applications if theirs does not have the
