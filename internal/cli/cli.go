@@ -41,6 +41,7 @@ const (
 type grammar struct {
 	Start   startCommand   `cmd:"" help:"Run one or more brokers in the foreground."`
 	Init    initCommand    `cmd:"" help:"Write a commented configuration for a new broker."`
+	Deploy  deployCommand  `cmd:"" help:"Install the files of a cluster on its hosts, with ssh."`
 	Check   checkCommand   `cmd:"" help:"Check activemq.xml files, alone or as a network."`
 	Demo    demoCommand    `cmd:"" help:"Run three scenarios on two bridged brokers."`
 	Status  statusCommand  `cmd:"" help:"Show running brokers, their bridges and destinations."`

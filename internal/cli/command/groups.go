@@ -13,7 +13,7 @@ var groups = []struct {
 	commands []string
 }{
 	{"Everyday", []string{"start", "send", "tail", "status", "explain", "browse", "list", "stop"}},
-	{"Set up", []string{"init", "check", "demo", "container", "encrypt", "decrypt"}},
+	{"Set up", []string{"init", "check", "deploy", "demo", "container", "encrypt", "decrypt"}},
 	{"Diagnose", []string{"health", "history", "map", "trace", "dead-letters", "report"}},
 	{"Change queues and messages", []string{"move", "copy", "retry", "pause", "resume", "purge",
 		"delete", "remove-job"}},

@@ -310,6 +310,18 @@ console. docs/start/production.md is the guide.
 
 hopwire deploy installs the result. A file that is updated or removed is first saved below
 DIR/admin/replaced.`,
+	"deploy": `Copies DIR/shared into the hosts' folders, checks them, shows what differs on each host,
+and installs that in /etc/hopwire. It starts stopped brokers. Where a change needs a restart, it
+takes one host at a time, waits until that has joined, and stops at the first problem. It does not
+restart a voter that its group needs for a majority, and never changes the group's members.
+
+    hopwire deploy --dry-run prod
+    hopwire deploy --skip mq2 prod                         while mq2 is down
+    hopwire deploy --package hopwire_0.6.0_amd64.deb prod  install or upgrade
+
+"ssh HOST" must log in with a key, as root or as a user who may use sudo without a password. A
+second run changes nothing, and an interrupted run can be repeated. docs/start/production.md is the
+guide.`,
 	"map": `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
 brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see
 them.`,
