@@ -3,7 +3,7 @@
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
 # database, benchstat, strace, ip, OpenLDAP, PostgreSQL, PgBouncer, MariaDB, Keycloak, Helm, promtool,
-# Chromium, Node.js and the console's npm packages.
+# OpenSSH, sudo, Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -55,6 +55,8 @@ packages() {
   command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
   command -v npm >/dev/null || need+=(nodejs npm)
   [ -x /usr/sbin/dnsmasq ] || need+=(dnsmasq-base)
+  command -v sudo >/dev/null || need+=(sudo)
+  [ -x /usr/sbin/sshd ] || services+=(ssh) # openssh-server and its client
   [ -x /usr/sbin/slapd ] || services+=(slapd)
   [ -x /usr/sbin/haproxy ] || services+=(haproxy)
   [ -x /usr/sbin/mosquitto ] || services+=(mosquitto)

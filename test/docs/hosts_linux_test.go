@@ -3,6 +3,8 @@ package docs
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,63 +14,74 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// hostNames are the machines of docs/start/production.md.
-var hostNames = []string{"mq1", "mq2", "mq3", "mq4"}
+// hostNames are the machines of docs/start/production.md. Their addresses begin at 192.0.2.1.
+var hostNames = []string{"mq1", "mq2", "mq3", "mq4", "far1"}
 
-// standIns replace the programs by which the page reaches its machines. Each machine has a home
-// directory in /mnt/hosts, and beside it the id of a process in its namespaces.
-var standIns = map[string]string{
-	"ssh": `host=$1; shift
-exec nsenter --net --mount --pid --target "$(cat /mnt/hosts/$host.pid)" env -i PATH="$PATH" \
-  HOME=/mnt/hosts/$host sh -c "cd; $*"`,
-	"scp":  `exec cp -r "$2" "/mnt/hosts/${3%:}/"`,
-	"sudo": `exec "$@"`,
-	// It runs the packaged unit's command, as its user and with its variables, and restarts it.
-	"systemctl": `unit() { sed -n "s/^$1=//p" /mnt/hopwire.service; }
-case "$*" in
-"enable --now hopwire")
-  install -d -o hopwire -m 700 /run/hopwire /var/lib/hopwire
-  log=$HOME.log
-  cd "$(unit WorkingDirectory)"
-  while :; do
-    env $(unit Environment) setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups \
-      $(unit ExecStart | sed s,/usr/bin/,,) &
-    echo $! > /run/hopwire.pid
-    wait $! || sleep "$(unit RestartSec)"
-  done < /dev/null >> "$log" 2>&1 &
-  until grep -qs 'ready\|waiting' "$log"; do sleep 0.1; done ;;
-"kill --signal KILL hopwire") kill -KILL "$(cat /run/hopwire.pid)" || true ;;
-*) exit 2 ;;
-esac`,
-}
-
-// prepareSandbox gives the sandbox the user hopwire, the names of the machines, and a switch at
+// prepareSandbox gives the sandbox the names of the machines, a login for them, and a switch at
 // which the test has 192.0.2.100. All its changes are to private mounts.
 const prepareSandbox = `mount -t tmpfs -o mode=755 none /mnt
-mkdir /mnt/bin /mnt/hosts
+mkdir -p /mnt/bin /mnt/hosts /mnt/home/.ssh
 cp "$1" /mnt/bin/hopwire
-cp "$2" /mnt/hopwire.service
+cp testdata/systemctl.sh /mnt
 cp -a /etc /mnt/etc
 mount --bind /mnt/etc /etc
-mkdir -p /etc/hopwire
-sed -i /^hopwire:/d /etc/passwd /etc/group
-echo hopwire:x:4242:4242::/var/lib/hopwire:/bin/false >> /etc/passwd
-echo hopwire:x:4242: >> /etc/group
+rm -rf /etc/hopwire /etc/ssh/* /etc/systemd/system/hopwire*
+sed -i '/^hopwire:/d; s,:/root:,:/mnt/home:,' /etc/passwd /etc/group /etc/shadow /etc/gshadow
+echo ann:x:4242:100::/tmp:/bin/sh >> /etc/passwd
+echo 'ann:*:::::::' >> /etc/shadow
+printf '%s\n' 'Defaults secure_path=/usr/sbin:/usr/bin:/sbin:/bin' 'ann ALL=(ALL) NOPASSWD: ALL' \
+  > /etc/sudoers
+ssh-keygen -q -t ed25519 -N '' -f /mnt/home/.ssh/id_ed25519
+install -m 644 /mnt/home/.ssh/id_ed25519.pub /etc/ssh/authorized_keys
+printf '%s\n' 'AuthorizedKeysFile /etc/ssh/authorized_keys' 'HostKey /run/host_key' \
+  > /etc/ssh/sshd_config
+printf '%s\n' 'User ann' 'BatchMode yes' 'IdentityAgent none' 'StrictHostKeyChecking accept-new' \
+  'LogLevel ERROR' 'KexAlgorithms curve25519-sha256' > /etc/ssh/ssh_config
 echo 127.0.0.1 localhost "$(hostname)" > /etc/hosts
+n=0
+for name in $2; do n=$((n + 1)); echo 192.0.2.$n $name >> /etc/hosts; done
 ip link add name switch type bridge
 ip address add 192.0.2.100/24 dev switch
 ip link set switch up`
 
-// plugHost gives machine $1, which process $2 holds, the address 192.0.2.$3, and the directories
-// that the package leaves.
-const plugHost = `echo 192.0.2.$3 $1 >> /etc/hosts
-mkdir /mnt/hosts/$1
-echo $2 > /mnt/hosts/$1.pid
-ip link add $1 type veth peer name eth0 netns $2
+// bootHost is the first process of machine $1, which has a disk of its own and no package.
+const bootHost = `hostname $1
+for dir in /run /var/lib /var/log; do mount -t tmpfs -o mode=755 none $dir; done
+mount -t tmpfs none /tmp
+for dir in /etc /usr; do
+  mkdir -p /run/disk$dir /run/work$dir
+  mount -t overlay -o userxattr,lowerdir=$dir,upperdir=/run/disk$dir,workdir=/run/work$dir \
+    none $dir
+done
+rm -f /usr/bin/hopwire
+install /mnt/systemctl.sh /usr/bin/systemctl
+mkdir -p /run/sshd /run/systemd/system /var/lib/dpkg/info /var/lib/dpkg/updates
+touch /var/lib/dpkg/status
+ssh-keygen -q -t ed25519 -N '' -f /run/host_key
+exec /usr/sbin/sshd -D -e`
+
+// plugHost gives machine $1, whose first process is $2, the address 192.0.2.$3. A successor has the
+// same hardware address, so that no machine waits for its ARP cache.
+const plugHost = `echo $2 > /mnt/hosts/$1.pid
+ip link add $1 type veth peer name eth0 address 02:00:00:00:00:0$3 netns $2
 ip link set $1 master switch up
-ssh $1 "set -e; ip link set lo up; ip link set eth0 up; ip address add 192.0.2.$3/24 dev eth0
-  for dir in /run /tmp /var/lib; do mount -t tmpfs none \$dir; done
-  mount -t tmpfs -o mode=750,gid=4242 none /etc/hopwire"`
+nsenter --net --target $2 sh -ec "ip link set lo up; ip link set eth0 up
+  ip address add 192.0.2.$3/24 dev eth0"`
+
+// packageScript writes version $1 of the Debian package into $3, with the real unit and scripts.
+// Its executable is a link to $2, which saves copying that to each machine.
+const packageScript = `tree=/mnt/package-$1
+mkdir -p $tree/DEBIAN $tree/usr/bin $tree/usr/lib/systemd/system $tree/etc
+install "$4"/debian/* $tree/DEBIAN
+cp "$4/hopwire.service" $tree/usr/lib/systemd/system
+ln -s $2 $tree/usr/bin/hopwire
+$2 init $tree/new
+mv $tree/new/conf $tree/etc/hopwire
+rm -r $tree/new
+printf '/etc/hopwire/%s\n' activemq.xml credentials.properties > $tree/DEBIAN/conffiles
+printf '%s\n' 'Package: hopwire' "Version: $1" 'Architecture: all' 'Maintainer: test' \
+  'Description: test' > $tree/DEBIAN/control
+dpkg-deb --build $tree "$3/hopwire_$1_amd64.deb"`
 
 func runScript(t *testing.T, script string, args ...string) {
 	t.Helper()
@@ -78,30 +91,43 @@ func runScript(t *testing.T, script string, args ...string) {
 	}
 }
 
-// startHosts makes a machine for each name, as network, mount and process namespaces inside the
-// sandbox. The end of the test ends all their processes.
-func startHosts(t *testing.T) {
-	runScript(t, prepareSandbox, must.Get(os.Executable())(t), root+"/packaging/hopwire.service")
-	for name, script := range standIns {
-		must.OK(t, os.WriteFile("/mnt/bin/"+name, []byte("#!/bin/sh -e\n"+script+"\n"), 0o755))
-	}
+// prepareNetwork prepares the sandbox for startHost.
+func prepareNetwork(t *testing.T) {
 	t.Setenv("PATH", "/mnt/bin:"+os.Getenv("PATH")+":/usr/sbin")
-	for i, name := range hostNames {
-		holder := child.Start(t, exec.Command("unshare", "--net", "--mount", "--pid", "--kill-child",
-			"sleep", "infinity"))
-		t.Cleanup(func() {
-			holder.Kill()
-			if log, err := os.ReadFile("/mnt/hosts/" + name + ".log"); t.Failed() && err == nil {
+	runScript(t, prepareSandbox, must.Get(os.Executable())(t), strings.Join(hostNames, " "))
+	t.Cleanup(func() {
+		for _, name := range hostNames {
+			log, err := os.ReadFile("/mnt/hosts/" + name + ".log")
+			if t.Failed() && err == nil {
 				t.Logf("the log of %s:\n%s", name, log[max(0, len(log)-3000):])
 			}
-		})
-		pid := strconv.Itoa(holder.PID())
-		var first string
-		wait.For(t, wait.Timeout, "the first process of "+name, func() (string, bool) {
-			children, _ := os.ReadFile("/proc/" + pid + "/task/" + pid + "/children") // not yet there
-			first = strings.TrimSpace(string(children))
-			return first, first != ""
-		})
-		runScript(t, plugHost, name, first, strconv.Itoa(i+1))
-	}
+		}
+	})
+}
+
+func (o *operator) buildPackage(version, executable string) {
+	runScript(o.t, packageScript, version, executable, o.dir, filepath.Join(root, "packaging"))
+}
+
+// startHost makes a fresh machine that runs sshd, as namespaces inside the sandbox. The end of the
+// test ends all its processes.
+func startHost(t *testing.T, name string) {
+	var output wait.Output
+	cmd := exec.Command("unshare", "--net", "--uts", "--pid", "--mount-proc", "--kill-child",
+		"sh", "-ec", bootHost, "sh", name)
+	cmd.Stderr = &output
+	holder := child.Start(t, cmd)
+	t.Cleanup(holder.Kill)
+	wait.For(t, wait.Timeout, "sshd on "+name, func() (string, bool) {
+		return output.String(), strings.Contains(output.String(), "Server listening")
+	})
+	pid := strconv.Itoa(holder.PID())
+	first := must.Get(os.ReadFile("/proc/" + pid + "/task/" + pid + "/children"))(t)
+	runScript(t, plugHost, name, strings.TrimSpace(string(first)),
+		strconv.Itoa(slices.Index(hostNames, name)+1))
+}
+
+// destroyHost ends a machine, whose disk is lost.
+func destroyHost(t *testing.T, name string) {
+	runScript(t, `ip link delete $1; kill -KILL "$(cat /mnt/hosts/$1.pid)"`, name)
 }

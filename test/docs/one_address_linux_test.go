@@ -13,28 +13,21 @@ import (
 
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
-	"hopwire/test/kit/sandbox"
 	"hopwire/test/kit/wait"
 )
 
 func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
-	need.Slow(t)
-	need.JMS6(t)
 	need.HAProxy(t)
 	need.Dnsmasq(t)
 	need.Mosquitto(t, "mosquitto_pub")
 	python := need.Python(t, "stomp")
-	if _, entered := sandbox.Entered(t); !entered {
-		t.Parallel()
-		sandbox.Repeat(t, "")
+	production, entered := newOperator(t, "--replicated")
+	if !entered {
 		return
 	}
-	startHosts(t)
-	o := &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/storage/one-address.md")},
-		"--replicated"}
+	o := &operator{reader{t: t, dir: production.dir, page: read(t, "docs/storage/one-address.md")},
+		production.kind}
 	o.section("Give the group a name")
-	production := &operator{reader{t: t, dir: o.dir, page: read(t, "docs/start/production.md")},
-		o.kind}
 	production.section("2. Start the brokers")
 	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
 		if name := match[step.SubexpIndex("file")]; name != "" {
@@ -77,8 +70,8 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 func (o *operator) killEach(use func()) {
 	for _, host := range hostNames[:3] {
 		o.awaitMembers()
-		o.shell(fmt.Sprintf(`ssh %s 'pid=$(cat /run/hopwire.pid); kill -KILL $pid
-			while kill -0 $pid; do sleep 0.01; done'`, host))
+		o.shell(fmt.Sprintf(`ssh %s 'pid=$(cat /run/hopwire.pid); sudo kill -KILL $pid
+			while [ -d /proc/$pid ]; do sleep 0.01; done'`, host))
 		use()
 	}
 }

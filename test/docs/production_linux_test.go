@@ -2,8 +2,6 @@ package docs
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,6 +25,28 @@ type operator struct {
 	kind string // the flag of hopwire init
 }
 
+// newOperator repeats the test in a sandbox. There it returns an operator with three machines.
+func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
+	need.Slow(t)
+	need.JMS6(t)
+	need.SSH(t)
+	need.OpenSSL(t)
+	need.PackageTool(t, "dpkg-deb")
+	_, entered = sandbox.Entered(t)
+	if !entered {
+		t.Parallel()
+		sandbox.Repeat(t, "")
+		return nil, false
+	}
+	o = &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/start/production.md")}, kind}
+	prepareNetwork(t)
+	o.buildPackage("0.6.0", "/mnt/bin/hopwire")
+	for _, name := range hostNames[:3] {
+		startHost(t, name)
+	}
+	return o, true
+}
+
 // shell runs a script, and returns its output. A failed command fails the test.
 func (o *operator) shell(script string) string {
 	o.t.Helper()
@@ -41,10 +61,13 @@ func (o *operator) shell(script string) string {
 	return string(out)
 }
 
-// section runs each sh block below a heading, and expects the text blocks in their output.
+// section runs each sh block below a heading, and expects the text blocks in their output. It
+// puts each line of an xml block beside its like in the shared file.
 func (o *operator) section(heading string) {
 	o.t.Helper()
-	current, ran := "", false
+	current := ""
+	commands := 0
+	begun := time.Now()
 	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
 		part := func(name string) string { return match[step.SubexpIndex(name)] }
 		switch {
@@ -53,14 +76,50 @@ func (o *operator) section(heading string) {
 		case current != heading:
 		case part("kind") == "sh":
 			o.output = o.shell(strings.ReplaceAll(part("text"), "--replicated", o.kind))
-			ran = true
+			commands += strings.Count(part("text"), "\n")
+		case part("kind") == "xml":
+			for line := range strings.Lines(part("text")) {
+				like := map[string]string{"<authenticationUser": "</users>",
+					"<authorizationEntry": "</authorizationEntries>"}[strings.Fields(line)[0]]
+				o.edit(like, line+like)
+			}
 		case part("kind") == "text":
 			o.expect(part("text"))
 		}
 	}
-	if !ran {
+	if commands == 0 {
 		o.t.Fatalf("the page has no commands below %q", heading)
 	}
+	o.t.Logf("%s: %d commands, %.0f s", heading, commands, time.Since(begun).Seconds())
+}
+
+// edit replaces a text in the shared activemq.xml.
+func (o *operator) edit(old, text string) {
+	o.t.Helper()
+	xml := o.file("shared/activemq.xml")
+	if old == "" || !strings.Contains(xml, old) {
+		o.t.Fatalf("activemq.xml does not have %q", old)
+	}
+	must.OK(o.t, os.WriteFile(filepath.Join(o.dir, "prod/shared/activemq.xml"),
+		[]byte(strings.Replace(xml, old, text, 1)+"\n"), 0o600))
+}
+
+// prints runs a script, whose output must match a pattern.
+func (o *operator) prints(script, pattern string) {
+	o.t.Helper()
+	out := o.shell(script)
+	if !regexp.MustCompile("(?s)" + pattern).MatchString(out) {
+		o.t.Fatalf("%s printed\n%s\nwant %s", script, out, pattern)
+	}
+}
+
+// await repeats a script until its output matches a pattern.
+func (o *operator) await(script, pattern string) {
+	o.t.Helper()
+	wait.For(o.t, wait.Timeout, script+" to print "+pattern, func() (string, bool) {
+		out := o.shell(script + " || true")
+		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
+	})
 }
 
 func TestTheProductionPageWorksForAReplicatedGroup(t *testing.T) {
@@ -70,15 +129,10 @@ func TestTheProductionPageWorksForAReplicatedGroup(t *testing.T) {
 func TestTheProductionPageWorksForAMesh(t *testing.T) { followProduction(t, "--mesh") }
 
 func followProduction(t *testing.T, kind string) {
-	need.Slow(t)
-	need.JMS6(t)
-	if _, entered := sandbox.Entered(t); !entered {
-		t.Parallel()
-		sandbox.Repeat(t, "")
+	o, entered := newOperator(t, kind)
+	if !entered {
 		return
 	}
-	startHosts(t)
-	o := &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/start/production.md")}, kind}
 	o.section("1. Write the files")
 	o.section("2. Start the brokers")
 	o.section("3. Connect")
@@ -89,21 +143,6 @@ func followProduction(t *testing.T, kind string) {
 
 	java := o.connectJava()
 	sent := java.Send("queue://java", 50, "before {}")
-	o.addUser()
-	o.section("Add a host")
-	o.awaitFourthHost()
-	before := o.certificates()
-	o.section("Renew the certificates")
-	wait.For(t, wait.Timeout, "new certificates on all hosts", func() (string, bool) {
-		now := o.certificates()
-		isOld := func(serial string) bool { return slices.Contains(before, serial) }
-		return fmt.Sprint(before, now), !slices.ContainsFunc(now, isOld)
-	})
-	if n := java.Interrupted(); n > 0 {
-		t.Errorf("the Java client reconnected %d times while the cluster was changed", n)
-	}
-
-	java = o.connectJava() // with the new URL
 	o.section("4. Kill a broker")
 	sent = append(sent, java.Send("queue://java", 50, "after {}")...)
 	if java.Interrupted() == 0 {
@@ -157,20 +196,28 @@ func (o *operator) runPrograms() {
 		if p.lib != "" {
 			script += fmt.Sprintf("ln -sfn %q lib; ", p.lib)
 		}
-		// A program that has not acknowledged its message would leave it for the next.
 		out := o.shell(script + row[2])
 		if p.prints == "" || !strings.Contains(out, p.prints+"\n") {
 			t.Errorf("%s printed %q, want %q", row[2], out, p.prints)
 		}
+		awaitGreetings(t, 0, func() string { return o.shell(asAdmin + "hopwire status --json") })
 	}
+	// On a broker's own machine, stomp.py would first dial loopback without TLS. The message that it
+	// leaves in place of the earlier one must be text for the next program.
+	o.prints(`cd prod/applications; . ./env.sh; hopwire send greetings earlier
+		nsenter --net --uts --target "$(cat /mnt/hosts/mq1.pid)" python3 hello.py; node hello.mjs
+		hopwire consumer greetings --messageCount 1`, `earlier\nhello from Python\n.*hello from Node`)
+	o.shell("! grep 'plain text' /mnt/hosts/mq1.log")
 	need.Mosquitto(t, "mosquitto_pub")
 	o.shell(`for host in mq1 mq2 mq3; do mosquitto_pub -h $host -p 8883 -u app -t t -m hello -q 1 \
 		-P "$(cat prod/applications/password)" --cafile prod/applications/ca.pem && exit; done; false`)
 }
 
-// console are the flags that reach a host's HTTP port.
-const console = " --url https://admin@mq1:8161 --ca prod/admin/ca.pem" +
-	" --password-file prod/admin/console-password"
+// These begin a script.
+const (
+	asAdmin       = ". prod/admin/env.sh; "
+	asApplication = ". prod/applications/env.sh; "
+)
 
 // checkLogins checks that nothing works without the passwords.
 func (o *operator) checkLogins() {
@@ -183,48 +230,4 @@ func (o *operator) checkLogins() {
 			o.t.Errorf("%s printed %q, want a refusal with %q", script, out, want)
 		}
 	}
-}
-
-// addUser adds a user with the rights of the file's example.
-func (o *operator) addUser() {
-	o.shell(`cd prod/mq1/conf; echo shop.password=x7Kq2mZp >> credentials.properties
-		user='<authenticationUser username="shop" password="${shop.password}" groups="shop"/>'
-		entry=$(grep -o '<authorizationEntry queue="orders.*' activemq.xml)
-		sed -i "s,<users>,&$user,; s,<authorizationEntries>,&$entry," activemq.xml`)
-	o.section("Add a user, or change rights and limits")
-	const send = ". prod/applications/env.sh; hopwire send --user shop --password x7Kq2mZp "
-	// In a mesh, each command may reach another host.
-	for script, want := range map[string]string{"orders.new x": "sent", "other x": "not authorized"} {
-		wait.For(o.t, wait.Timeout, send+script+" to print "+want, func() (string, bool) {
-			out := o.shell(send + script + " || true")
-			return out, strings.Contains(out, want)
-		})
-	}
-}
-
-// awaitFourthHost waits until the new host is a full part of the cluster.
-func (o *operator) awaitFourthHost() {
-	command, want := "hopwire members", `mq4:61619 +slave +ok`
-	if o.kind == "--mesh" {
-		command, want = "hopwire map", `mq4`
-	}
-	wait.For(o.t, wait.Timeout, command+" to show mq4", func() (string, bool) {
-		out := o.shell(command + console)
-		return out, regexp.MustCompile(want).MatchString(out)
-	})
-}
-
-// certificates returns the serial number that each host shows on its console's port. The handshake
-// verifies the certificate, with the applications' trust store.
-func (o *operator) certificates() (serials []string) {
-	trusted := x509.NewCertPool()
-	trusted.AppendCertsFromPEM([]byte(o.file("applications/ca.pem")))
-	for _, host := range hostNames {
-		dialer := tls.Dialer{Config: &tls.Config{RootCAs: trusted}}
-		conn := must.Get(dialer.DialContext(o.t.Context(), "tcp", host+":8161"))(o.t)
-		certificate := conn.(*tls.Conn).ConnectionState().PeerCertificates[0]
-		serials = append(serials, certificate.SerialNumber.String())
-		conn.Close()
-	}
-	return serials
 }

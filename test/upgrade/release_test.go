@@ -1,15 +1,13 @@
 package upgrade
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"hopwire/test/interop/broker"
-	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
+	"hopwire/test/kit/released"
 )
 
 // release is a released version, with the features in which the releases differ.
@@ -53,35 +51,7 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 	}
 }
 
-// building keeps parallel tests from building the same release.
-var building sync.Mutex
-
-// binary returns the release's executable, and builds it if the cache lacks it.
-func (r release) binary(t *testing.T) string {
-	t.Helper()
-	building.Lock()
-	defer building.Unlock()
-	dir := filepath.Join(need.Cache(), "releases", r.commit)
-	binary := filepath.Join(dir, "hopwire")
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	clone := need.Commit(t, r.commit)
-
-	// Another process may be building too, so the finished file is renamed into place.
-	must.OK(t, os.MkdirAll(dir, 0o755))
-	source, err := os.MkdirTemp(dir, "source")
-	must.OK(t, err)
-	defer os.RemoveAll(source)
-	archive := filepath.Join(source, "source.tar")
-	run(t, clone, "git", "archive", "--output", archive, r.commit)
-	run(t, source, "tar", "-xf", archive)
-	// With the flags of `make build`, every unchanged package comes from Go's build cache.
-	run(t, source, "env", "CGO_ENABLED=0", "GOWORK=off", "go", "build", "-trimpath", "-buildvcs=false",
-		"-ldflags=-X hopwire/internal/cli.releaseCommit="+r.commit, "-o", "bin/", "./cmd/hopwire")
-	must.OK(t, os.Rename(filepath.Join(source, "bin", "hopwire"), binary))
-	return binary
-}
+func (r release) binary(t *testing.T) string { return released.Binary(t, r.commit) }
 
 // install makes a broker run the release from its next start.
 func (r release) install(t *testing.T, b *broker.Broker) {
@@ -98,13 +68,4 @@ func (r release) install(t *testing.T, b *broker.Broker) {
 func installThisTree(b *broker.Broker) {
 	b.Stop()
 	b.Become(broker.Hopwire, nil)
-}
-
-func run(t *testing.T, dir, program string, args ...string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, out)
-	}
 }

@@ -60,6 +60,10 @@ func dnsmasq() probe   { return program("dnsmasq", "/usr/sbin/dnsmasq") }
 func haproxy() probe   { return program("haproxy", "/usr/sbin/haproxy") }
 func helm() probe      { return program("helm", filepath.Join(Cache(), "helm", "bin", "helm")) }
 
+func ssh() probe {
+	return probe{why: cmp.Or(program("ssh").why, file("/usr/sbin/sshd").why, program("sudo").why)}
+}
+
 func mdBook() probe { return program("mdbook", filepath.Join(Cache(), "mdbook", "bin", "mdbook")) }
 
 func kubeAPIServer() probe {
@@ -123,7 +127,7 @@ func Missing() (lines []string) {
 	}{{"Java", java()}, {"ActiveMQ", activeMQ()}, {"JMS6", jars("jms6")},
 		{"ActiveMQ6", jars("activemq6")}, {"Joram", jars("joram")}, {"Slapd", slapd()},
 		{"OpenSSL", program("openssl")}, {"Chromium", chromium()}, {"Node", node()},
-		{"Dnsmasq", dnsmasq()},
+		{"Dnsmasq", dnsmasq()}, {"SSH", ssh()},
 		{"HAProxy", haproxy()}, {"KubeAPIServer", kubeAPIServer()}, {"Keycloak", keycloak()},
 		{"Jolokia", jars("jolokia")}, {"Mosquitto", mosquitto("mosquitto_pub")},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
@@ -264,6 +268,12 @@ func MdBook(t testing.TB) {
 func Promtool(t testing.TB) string {
 	t.Helper()
 	return require(t, "Promtool", promtool())
+}
+
+// SSH requires OpenSSH's client and server, and sudo.
+func SSH(t testing.TB) {
+	t.Helper()
+	require(t, "SSH", ssh())
 }
 
 // PackageTool requires a program that reads packages: dpkg-deb or rpm.
