@@ -36,7 +36,8 @@ install -m 644 /mnt/home/.ssh/id_ed25519.pub /etc/ssh/authorized_keys
 printf '%s\n' 'AuthorizedKeysFile /etc/ssh/authorized_keys' 'HostKey /run/host_key' \
   > /etc/ssh/sshd_config
 printf '%s\n' 'User ann' 'BatchMode yes' 'IdentityAgent none' 'StrictHostKeyChecking accept-new' \
-  'LogLevel ERROR' 'KexAlgorithms curve25519-sha256' > /etc/ssh/ssh_config
+  'LogLevel ERROR' 'KexAlgorithms curve25519-sha256' 'ControlMaster auto' 'ControlPersist 20' \
+  'ControlPath /mnt/hosts/%h.ssh' > /etc/ssh/ssh_config
 echo 127.0.0.1 localhost "$(hostname)" > /etc/hosts
 n=0
 for name in $2; do n=$((n + 1)); echo 192.0.2.$n $name >> /etc/hosts; done
@@ -129,5 +130,6 @@ func startHost(t *testing.T, name string) {
 
 // destroyHost ends a machine, whose disk is lost.
 func destroyHost(t *testing.T, name string) {
-	runScript(t, `ip link delete $1; kill -KILL "$(cat /mnt/hosts/$1.pid)"`, name)
+	runScript(t, `ssh -O exit $1 || true # there may be no connection
+		ip link delete $1; kill -KILL "$(cat /mnt/hosts/$1.pid)"`, name)
 }

@@ -140,6 +140,8 @@ func followProduction(t *testing.T, kind string) {
 		o.runPrograms()
 	}
 	o.checkLogins()
+	o.prints(asApplication+"hopwire verify --duration 8s & hopwire deploy --restart prod; wait $!",
+		"3 restarted")
 
 	java := o.connectJava()
 	sent := java.Send("queue://java", 50, "before {}")

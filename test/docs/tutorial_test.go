@@ -228,11 +228,11 @@ func TestTheTutorialsProgramsWorkAsTheyAreWritten(t *testing.T) {
 			if compared != 1 {
 				t.Errorf("compared %d outputs, want that of the program", compared)
 			}
+			program := r.last
 			r.awaitGreetings(0)
 
 			// With a backlog, the program must take only the message that it prints.
 			url := regexp.MustCompile(`tcp://127.0.0.1:\d+`).FindString(r.page)
-			program := r.last
 			r.run("hopwire send greetings earlier --brokerUrl " + url)
 			r.run(program)
 			r.expect("earlier\n")

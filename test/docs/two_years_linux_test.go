@@ -121,7 +121,7 @@ func (o *operator) renewWithoutOneHost() {
 }
 
 func (o *operator) useCompanyAuthority() {
-	o.shell(`new="openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+	o.shell(`new="openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365"
 		$new -subj /CN=Company -keyout company-ca.key -out company-ca.pem
 		issue() {
 			$new -subj /CN=$2 -keyout $1.key -out $1.crt -CA company-ca.pem -CAkey company-ca.key \
@@ -172,19 +172,28 @@ func (o *operator) removeHost() {
 		"from-the-first-day.*from-the-removed-host")
 }
 
-// surviveBadRestarts deploys a change that stops a broker, and one that is interrupted.
+// surviveBadRestarts deploys changes that break a broker, and one that is interrupted.
 func (o *operator) surviveBadRestarts() {
 	o.edit("schedulerSupport=", "schedulerSuport=")
 	o.prints("! hopwire deploy prod", `shared/activemq.xml:\d+.*no host was changed`)
 	o.edit("schedulerSuport=", "schedulerSupport=")
 
-	o.edit(`value="8161"`, `value="22"`) // only the host can know that this port is taken
-	for range 2 {
+	o.edit(":5671", ":22")
+	o.prints("! hopwire deploy prod", "no host was changed.*port 22, which is in use")
+	o.edit(":22", ":5671")
+
+	breaksOneHost := func(why string) {
+		o.prints("! hopwire deploy prod", why)
 		o.shell("! hopwire deploy prod")
+		o.prints("hopwire deploy --dry-run prod | grep -c '^mq.: install'", "^2\n")
 	}
-	o.prints("hopwire deploy --dry-run prod | grep -c 'install activemq.xml'", "^2\n")
-	o.edit(`value="22"`, `value="8161"`)
+	o.edit(`value="8161"`, `value="80"`) // the service's user may not open it
+	breaksOneHost("without its console")
+	o.edit(`value="80"`, `value="8161"`)
 	o.prints("hopwire deploy prod", "deployed: 1 host changed")
+	o.shell("echo HOPWIRE_HTTP=127.0.0.1:80 > prod/shared/environment")
+	breaksOneHost("hopwire.service failed")
+	o.shell(": > prod/shared/environment; hopwire deploy prod")
 
 	o.edit("512 mb", "400 mb")
 	o.shell("ssh mq4 sudo touch /run/interrupt; ! hopwire deploy prod")

@@ -122,7 +122,7 @@ func Open(dir string) (*Cluster, error) {
 		}
 		c.SecondSite = append(c.SecondSite, host)
 	}
-	c.RelayClients = strings.TrimSpace(values["relayClients"]) == "true"
+	c.RelayClients = strings.EqualFold(strings.TrimSpace(values["relayClients"]), "true")
 	c.Entrance = strings.TrimSpace(values["entrance"])
 	if c.Entrance != "" && !slices.Contains(c.Aliases, c.Entrance) {
 		return nil, inputErrorf("%s: entrance is %.40q, which no certificate would name; write one of"+

@@ -196,6 +196,9 @@ func (d *deployment) awaitJoined(ctx context.Context, h *host) error {
 		case !h.isRunning() || h.pid != pid:
 			return fmt.Errorf("the broker on %s has exited; see ssh %s sudo journalctl -u hopwire",
 				h.name, h.name)
+		case why == "" && h.lacksConsole():
+			return fmt.Errorf("the broker on %s runs without its console and metrics; see ssh %s sudo"+
+				" journalctl -u hopwire, and add --restart once that is corrected", h.name, h.name)
 		case why == "":
 			return nil
 		case time.Since(begun) > d.Timeout:

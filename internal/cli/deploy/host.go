@@ -18,6 +18,9 @@ import (
 // environmentFile has the service's variables.
 const environmentFile = "environment"
 
+// earlierChange is the reason for a restart that an interrupted run has left.
+const earlierChange = "an earlier change"
+
 // files is the content of a conf directory, by name.
 type files map[string][]byte
 
@@ -30,9 +33,11 @@ type host struct {
 	wanted    files
 	config    *config.Config // of wanted
 
-	isEnabled bool
-	pid       string  // of the service; "0" if it is stopped
-	status    *status // nil if the broker does not answer
+	isEnabled  bool
+	pid        string   // of the service; "0" if it is stopped
+	status     *status  // nil if the broker does not answer
+	listening  []string // the machine's open TCP ports
+	hasOwnHTTP bool     // --http replaces the console's port of the file
 
 	newPackage string   // the name and version to install, or ""
 	changed    []string // the files to install
@@ -97,7 +102,7 @@ func (d *deployment) survey(ctx context.Context, name string) (*host, error) {
 		h.newPackage = offered
 	}
 	if r.has("due") {
-		h.restartFor = []string{"an earlier change"}
+		h.restartFor = []string{earlierChange}
 	}
 	return h, h.noteBroker(r)
 }
@@ -118,6 +123,8 @@ func (h *host) noteBroker(r reports) error {
 		return fmt.Errorf("%s has not run the command; use a login with an ordinary shell", h.name)
 	}
 	h.pid = string(r["pid"])
+	h.listening = parsePorts(r["ports"])
+	h.hasOwnHTTP = r.has("own-http")
 	h.status = nil
 	var all []*status
 	err := json.Unmarshal(r["status"], &all) // a broker that is starting does not answer yet
@@ -132,6 +139,9 @@ func (h *host) noteBroker(r reports) error {
 func (d *deployment) apply(ctx context.Context, h *host) error {
 	var s script
 	s.call("lock")
+	if !h.isRunning() && (len(h.changed) > 0 || h.newPackage != "") {
+		s.call("keep_stopped")
+	}
 	if h.newPackage != "" {
 		if h.isRunning() {
 			s.call("note_restart") // the package usually restarts the broker itself
@@ -147,7 +157,9 @@ func (d *deployment) apply(ctx context.Context, h *host) error {
 	if len(h.changed) > 0 {
 		s.call("install_files", h.changed...)
 	}
-	if h.restarts() {
+	if len(h.restartFor) > 0 {
+		s.call("restart")
+	} else if h.restarts() {
 		s.call("restart_if_due")
 	}
 	if h.start {

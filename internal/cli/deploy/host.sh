@@ -18,6 +18,8 @@ fail() {
 
 main_pid() { systemctl show --property MainPID hopwire | cut -d= -f2; }
 
+status() { HOPWIRE_RUNTIME_DIR=/run/hopwire hopwire status --json --pid "$1" 2>/dev/null; }
+
 is_restart_due() { [ -f $due ] && [ "$(cat $due)" = "$(main_pid)" ]; }
 
 # lock waits for what an interrupted run has left running.
@@ -31,8 +33,13 @@ report_broker() {
   [ -n "$pid" ] || fail "systemd does not answer"
   printf %s "$pid" | report pid
   if [ "$pid" != 0 ]; then
-    HOPWIRE_RUNTIME_DIR=/run/hopwire hopwire status --json --pid "$pid" 2>/dev/null | report status
+    status "$pid" | report status
+    if grep -qsz '^--http$\|^--http=\|^HOPWIRE_HTTP=' "/proc/$pid/cmdline" "/proc/$pid/environ"; then
+      echo | report own-http
+    fi
   fi
+  # The ports in the state LISTEN, in hexadecimal.
+  cat /proc/net/tcp* | sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [^ ]* 0A .*/\1/p' | report ports
 }
 
 report_service() {
@@ -110,9 +117,20 @@ install_files() {
 
 note_restart() { main_pid >$due; }
 
-restart_if_due() {
-  if is_restart_due; then quietly systemctl restart hopwire; fi
+restart() {
+  quietly systemctl restart hopwire
   rm -f $due
+}
+
+restart_if_due() { if is_restart_due; then restart; fi; }
+
+# keep_stopped ends systemd's attempts to start a failing broker, which would read the old files.
+keep_stopped() {
+  pid=$(main_pid)
+  if [ "$pid" != 0 ] && status "$pid" >/dev/null; then
+    fail "its broker has started meanwhile; repeat the command"
+  fi
+  systemctl stop hopwire 2>/dev/null || true # a fresh host has no unit
 }
 
 start() { quietly systemctl enable --now hopwire; }

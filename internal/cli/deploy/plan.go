@@ -99,8 +99,11 @@ func (h *host) plan(file string, o Options) (err error) {
 		return h.mustStop("trusts no authority of this ca.pem, so it may belong to another cluster")
 	}
 	for _, name := range h.changed {
-		// A broker cannot have read a file that is new. The variables are read by systemd.
-		if name == environmentFile || (!followed[name] && h.installed[name] != nil) {
+		isStale := !followed[name] && h.installed[name] != nil // no broker has read a new file
+		if name == environmentFile {
+			isStale = !maps.Equal(h.installed.variables(), h.wanted.variables())
+		}
+		if isStale {
 			h.restartFor = append(h.restartFor, name)
 		}
 	}
@@ -133,6 +136,11 @@ func (h *host) planChangeFrom(old *config.Config) error {
 	}
 	if before.Replication != nil && before.Replication.Token != after.Replication.Token {
 		return h.mustStop("has another securityToken, which can only change while no member runs")
+	}
+	// While a restart is due, the broker itself may have ports that the installed files lack.
+	port := h.takenPort(old)
+	if port != "" && !slices.Contains(h.restartFor, earlierChange) {
+		return h.mustStop("would listen on port " + port + ", which is in use")
 	}
 	h.settings = old.Broker().Differences(h.config.Broker())
 	h.restartFor = append(h.restartFor, restartReasons(old, h.config)...)

@@ -36,8 +36,11 @@ start() {
 
 stop() {
   rm -f /run/hopwire.wanted
-  kill "$(cat /run/hopwire.pid)" || true
-  while [ -f /run/hopwire.active ]; do sleep 0.1; done
+  signalled=
+  while [ -f /run/hopwire.active ]; do
+    if [ -z "$signalled" ] && kill "$(cat /run/hopwire.pid)"; then signalled=yes; fi
+    sleep 0.1
+  done
 } 2>/dev/null
 
 case "$*" in
