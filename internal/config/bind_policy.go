@@ -173,6 +173,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.MaxAuditDepth = n.int("maxAuditDepth")
 	e.SendDuplicateFromStoreToDLQ = n.bool("sendDuplicateFromStoreToDLQ")
 	e.MaxDestinations = n.int("maxDestinations")
+	e.BacklogWarningAge = n.millis("backlogWarningAge")
 	e.MaxDeliveryAttempts = n.int("maxDeliveryAttempts")
 	e.ForgetsDeliveries = !n.bool("persistJMSRedelivered")
 	e.MaxBrowsePageSize = n.int("maxBrowsePageSize")

@@ -249,6 +249,9 @@ var policyAttributes = []Attribute{
 	attr("maxDeliveryAttempts", Int, "0", Supported, "a message becomes a dead letter when its "+
 		"consumer has lost the connection or was aborted in this many deliveries, at least two. 0 or "+
 		"-1 means no limit").own().within(-1, 1000),
+	attr("backlogWarningAge", Millis, "0", Supported, "how long a message may wait in a queue or "+
+		"durable subscription before hopwire explain warns. It changes no delivery. With 0, the broker "+
+		"judges by what the consumers have done so far").own().from(0),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,
 		"how long a queue waits before its first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,

@@ -20,6 +20,9 @@ type Principal struct {
 	// Outdated reports whether the user has been removed or has left a group since the login. The
 	// broker then closes the connection. It does not block, and may be nil.
 	Outdated func() bool
+	// PasswordChanged reports whether the password of the login is no longer the user's. It does not
+	// block, and may be nil.
+	PasswordChanged func() bool
 }
 
 // IsOutdated calls Outdated, if there is one.

@@ -78,3 +78,28 @@ func Exception(err error) *Throwable {
 	kind := KindOf(err)
 	return &Throwable{Class: classes[kind], Message: err.Error(), Kind: kind}
 }
+
+// reasoned is an error with a reason code.
+type reasoned struct {
+	error
+	reason Reason
+}
+
+func (e reasoned) Unwrap() error { return e.error }
+
+// WithReason gives an error a reason code. Its text, kind and wire form stay the same.
+func WithReason(r Reason, err error) error { return reasoned{err, r} }
+
+// ReasonOf returns the reason code that an error was given or that its kind implies, or "".
+func ReasonOf(err error) Reason {
+	if e, ok := errors.AsType[reasoned](err); ok {
+		return e.reason
+	}
+	switch Exception(err).Kind {
+	case Denied:
+		return AccessDenied
+	case NoTempDestination:
+		return TempGone
+	}
+	return ""
+}

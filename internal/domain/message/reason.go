@@ -102,8 +102,21 @@ const (
 	RedeliveryLoop       Reason = "REDELIVERY_LOOP"
 	Uncommitted          Reason = "UNCOMMITTED"
 	SimilarName          Reason = "SIMILAR_NAME"
+	CommandRefused       Reason = "REFUSED"
+	Disconnected         Reason = "DISCONNECTED"
+	HandshakeFailed      Reason = "HANDSHAKE_FAILED"
+	AddressDenied        Reason = "ADDRESS_DENIED"
+	PasswordChanged      Reason = "PASSWORD_CHANGED"
+	Returned             Reason = "RETURNED"
+	TempGone             Reason = "TEMP_GONE"
 )
 
 // Class returns the exception class that carries the reason between Hopwire brokers. ActiveMQ peers
 // receive Java classes instead.
 func (r Reason) Class() string { return "hopwire." + string(r) }
+
+// IsShortage reports whether the reason says that there is no room for a message.
+func (r Reason) IsShortage() bool {
+	return r == MemoryFull || r == StoreFull || r == TempFull || r == DestinationFull ||
+		r == SchedulerFull
+}

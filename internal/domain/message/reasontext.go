@@ -87,8 +87,16 @@ var consumerReasons = []ReasonText{
 	{RedeliveryLoop, "a message keeps being redelivered, and may crash its consumer",
 		"correct the consumer, or set maxDeliveryAttempts in the policyEntry, which makes such a" +
 			" message a dead letter",
-		"The oldest message has come back five times, and its consumer has finished no other. For a" +
+		"The oldest message has come back five times, and its consumer has finished no other; or it" +
+			" was released or rolled back ten times. For a" +
 			" queue, `explain` gives the commands that set it aside. Another row counts it too."},
+	{Returned, "a consumer gave messages back",
+		"find out in the consumer's log why it fails, and give it a redelivery limit",
+		"It rolled back, released them, or ended without acknowledging them. An occasional return among" +
+			" consumed messages is no finding."},
+	{TempGone, "a reply was refused because its temporary destination no longer exists",
+		"speed up the service that replies, or make the requesters wait longer and stay connected",
+		"The counters have these replies under `NO_CONSUMER`."},
 	{SimilarName, "sent to a destination with a similar name",
 		"use the same destination in producers and consumers",
 		"This destination has a consumer and has had no message since the start, while the other one" +
@@ -96,7 +104,8 @@ var consumerReasons = []ReasonText{
 			" error, or one is a queue and the other a topic."},
 	{Uncommitted, "part of a transaction that has not been committed", "make the producer commit",
 		"The messages are not in the destination yet, so its size does not include them. The" +
-			" transaction needs attention once it has sent nothing for 10 s."},
+			" transaction needs attention once it has sent nothing for 10 s, or is a minute old. A" +
+			" `backlogWarningAge` replaces both times."},
 	{Isolated, "after a lost connection, the consumer gets the affected messages one at a time",
 		"wait until the consumer has acknowledged what it holds",
 		"The policy has [`maxDeliveryAttempts`](../messaging/destinations.md#messages-that-crash-their-" +
@@ -216,6 +225,23 @@ var connectionReasons = []ReasonText{
 			" not read or create the destination here; the bridge retries after 1 s, doubling to 60 s." +
 			" On a wildcard durable subscription, the messages wait for another member of a shared" +
 			" subscription, or were kept before the subscription had a recorded user."},
+	{PasswordChanged, "a connection logged in with a password that is no longer valid",
+		"give these clients the new password and restart them, or restore the old password",
+		"They work until they have to reconnect. The broker cannot see a change in an LDAP directory."},
+	{CommandRefused, "a client's command was refused",
+		"correct the client; the error that it receives says what is wrong",
+		"This is the code of every refusal that has no other, such as that of an invalid selector," +
+			" destination, acknowledgement or frame."},
+	{Disconnected, "the broker disconnected a client",
+		"remove that cause in the client; if it falls silent, check its heartbeats, what blocks it, and" +
+			" the network",
+		"This is the code of every [disconnection](../operating/log.md#why-a-client-was-disconnected)" +
+			" that has no other."},
+	{HandshakeFailed, "a connection failed before its login",
+		"check the port, the protocol, the trust store and the certificate of that client",
+		"A health check that connects and closes without sending anything does not count."},
+	{AddressDenied, "a connection was refused for its address",
+		"stop that client, or change the allowList or denyList of the connector", ""},
 	{ConnectionLimit, "connections were refused because there are too many",
 		"raise maximumConnections or the limit of open files; the log says which was reached", ""},
 	{MaxDestinations, "a policy allows no more destinations",

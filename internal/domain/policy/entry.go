@@ -52,6 +52,9 @@ type Entry struct {
 	// MaxDeliveryAttempts is the number of deliveries that may end with a lost connection or an
 	// aborted consumer before the message becomes a dead letter; default 0, no limit.
 	MaxDeliveryAttempts int
+	// BacklogWarningAge is how long a message may wait before that is a warning. With the default, 0,
+	// the broker judges by what the consumers have done so far.
+	BacklogWarningAge time.Duration
 	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
 	// message is then marked as redelivered after a restart.
 	ForgetsDeliveries bool
