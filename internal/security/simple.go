@@ -43,7 +43,7 @@ type userTable struct {
 }
 
 type entry struct {
-	salt      [16]byte
+	salt      [sha256.Size]byte
 	hash      [sha256.Size]byte
 	principal message.Principal
 }
@@ -77,9 +77,13 @@ func NewSimple(o SimpleOptions) (*Simple, error) {
 // Replace takes over the users of another authenticator. It may be called during logins.
 func (s *Simple) Replace(with *Simple) { s.current.Store(with.current.Load()) }
 
+// saltSeed gives a user the same salt after each reload, so that the hashes show whether the
+// password has changed.
+var saltSeed = rand.Text()
+
 func newEntry(u User) entry {
 	e := entry{principal: message.Principal{User: u.Name, Groups: slices.Clone(u.Groups)}}
-	rand.Read(e.salt[:]) // it never fails
+	e.salt = sha256.Sum256([]byte(saltSeed + u.Name))
 	e.hash = e.digest(u.Password)
 	return e
 }
@@ -101,7 +105,9 @@ func (s *Simple) Authenticate(l access.Login) (message.Principal, error) {
 	}
 	got := e.digest(l.Password)
 	if subtle.ConstantTimeCompare(got[:], e.hash[:]) == 1 && known {
-		return s.watched(name, e.principal), nil
+		p := s.watched(name, e.principal)
+		p.PasswordChanged = func() bool { return s.current.Load().users[name].hash != got }
+		return p, nil
 	}
 	return message.Principal{}, access.InvalidLogin(name, nil)
 }

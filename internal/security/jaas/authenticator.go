@@ -116,6 +116,11 @@ func (a *Authenticator) principal(c credentials, identities []identity) message.
 	}
 	slices.Sort(p.Groups)
 	p.Groups = slices.Compact(p.Groups)
+	p.PasswordChanged = func() bool {
+		return slices.ContainsFunc(identities, func(id identity) bool {
+			return id.passwordChanged != nil && id.passwordChanged()
+		})
+	}
 	p.Outdated = func() bool {
 		return slices.ContainsFunc(identities, func(id identity) bool {
 			return id.outdated != nil && id.outdated()

@@ -56,6 +56,11 @@ func (m karafModule) login(_ context.Context, c credentials) (identity, error) {
 		users, readable := m.users.loaded()
 		now, known := users[name]
 		return readable && (!known || security.LostGroup(u.roles, now.roles))
+	}, passwordChanged: func() bool {
+		users, readable := m.users.loaded()
+		now := users[name].digest
+		// Digests of different algorithms do not show whether the password is the same.
+		return readable && len(now) == len(u.digest) && !slices.Equal(now, u.digest)
 	}}, nil
 }
 

@@ -56,6 +56,9 @@ func (m propertiesModule) login(_ context.Context, c credentials) (identity, err
 		users, readable := m.users.loaded()
 		_, known := users[user]
 		return readable && !known || leftGroup(m.groups, user, groups)
+	}, passwordChanged: func() bool {
+		users, readable := m.users.loaded()
+		return readable && users[user] != want
 	}}, nil
 }
 

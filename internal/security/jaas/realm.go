@@ -34,6 +34,8 @@ type identity struct {
 	expires  time.Time   // of a token; zero for other credentials
 	guest    bool        // the credentials were not checked
 	outdated func() bool // see message.Principal; may be nil
+
+	passwordChanged func() bool // likewise
 }
 
 // module is a login module.
