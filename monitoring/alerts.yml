@@ -20,11 +20,14 @@ groups:
           description: "hopwire health says what is wrong."
 
       - alert: HopwireNeedsAttention
-        expr: hopwire_findings{severity!="notice"} > 0
+        # The second line is for brokers before 0.6.0.
+        expr: >
+          hopwire_findings_by_reason{severity!="notice"} > 0
+          or on (instance) hopwire_findings{severity!="notice"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Something on {{ $labels.instance }} has needed attention for 15 minutes"
+          summary: "Something on {{ $labels.instance }} has needed attention for 15 minutes{{ with $labels.reason }} ({{ . }}){{ end }}"
           description: "hopwire explain lists each finding with its cause and fix."
 
       - alert: HopwireBridgeDown

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/deadletter"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/journal"
@@ -354,6 +355,9 @@ func (b *Broker) Explain(name message.Destination, id *message.MessageID,
 	done func(*inspect.Explanation)) {
 	b.inspector.Explain(name, id, done)
 }
+
+// Fail counts a failure outside the core, for the findings.
+func (b *Broker) Fail(f failure.Failure) { b.rt.Fail(f) }
 
 // Attention says which destinations need attention; see inspect.Inspector.Attention.
 func (b *Broker) Attention(limit int, done func(*inspect.Attention)) {

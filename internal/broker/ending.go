@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 )
 
@@ -20,6 +22,7 @@ func (c *Connection) close(why string) {
 	}
 	inOrder := why == ""
 	if !inOrder {
+		c.countEnd(cn.ClosedFor, why)
 		c.reportEnd(why, cn.ClosedFor != "")
 		if cn.ClosedFor != message.LinkStolen { // that client has had an error of a special class
 			c.Explain(why)
@@ -52,10 +55,11 @@ func (c *Connection) Explain(why string) bool {
 
 // Dropped reports why the front has ended the connection. Call it before Gone. It returns false for
 // a connection that has never tried to log in, which may be a port scan and is left to the caller.
-func (c *Connection) Dropped(why string) (reported bool) {
+func (c *Connection) Dropped(why error) (reported bool) {
 	cn := c.conn
 	if !cn.Closed {
-		c.reportEnd(why, !cn.IsBridge) // the loss of a bridge has its own warning
+		c.countEnd(message.ReasonOf(why), why.Error())
+		c.reportEnd(why.Error(), !cn.IsBridge) // the loss of a bridge has its own warning
 	}
 	return cn.Closed || c.refused || c.hasLoggedIn()
 }
@@ -99,4 +103,28 @@ func (c *Connection) reportEnd(why string, isFault bool) {
 		e.Of = cn.Principal.User + " at " + cn.Remote.Host()
 	}
 	c.b.rt.Emit(e)
+}
+
+// countEnd counts a connection that the broker ends. reason may be "".
+func (c *Connection) countEnd(reason message.Reason, why string) {
+	cn := c.conn
+	expires := cn.Principal.Expires
+	switch {
+	case c.refused: // the login has been counted
+	case cn.IsBridge && reason == "": // the bridge has its own finding
+	case !expires.IsZero() && expires.UnixMilli() <= c.b.rt.Wall(): // every token ends
+	case c.hasLoggedIn():
+		cn.CountDisconnection(cmp.Or(reason, message.Disconnected), why)
+	default:
+		cn.CountDisconnection(cmp.Or(reason, message.HandshakeFailed), why)
+	}
+}
+
+// CountRefusal counts something that the front has refused without asking the core.
+func (c *Connection) CountRefusal(err error) { c.conn.CountRefusal(message.Destination{}, err) }
+
+// CountFailedConnection counts a connection that has ended before Connect.
+func (b *Broker) CountFailedConnection(reason message.Reason, connector, remote, why string) {
+	b.rt.Fail(failure.Failure{Reason: reason, Client: event.Client{Address: remote},
+		Source: connector, Text: why + " (connector " + connector + ")"})
 }

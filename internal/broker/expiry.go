@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 )
 
@@ -74,6 +75,12 @@ func (c *Connection) finishRenewal(info *message.ConnectionInfo, as message.Prin
 		c.b.rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
 			Of: "renewal of " + old.User, Text: "the new token of client " + cn.ClientID + " at " +
 				cn.Remote.Address + ": " + access.Explain(err)})
+		cn.Fail(failure.Failure{Reason: message.LoginRefused,
+			Text: "its new token: " + access.Explain(err)})
+		if info.ResponseRequired { // a bridge would take a ConnectionError for the loss of a message
+			cn.SendError(&info.Header, err)
+		}
+		return
 	case as.Expires.IsZero() || as.User != old.User || !slices.Equal(as.Names, old.Names) ||
 		!slices.Equal(as.Groups, old.Groups):
 		c.close("its new token has another user or other groups")
@@ -82,7 +89,5 @@ func (c *Connection) finishRenewal(info *message.ConnectionInfo, as message.Prin
 		old.Expires = as.Expires
 		c.watchExpiry()
 	}
-	if info.ResponseRequired { // a bridge would take a ConnectionError for the loss of a message
-		cn.Answer(info, err)
-	}
+	cn.Answer(info, nil)
 }

@@ -5,11 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/domain/message"
 )
 
-func TestAQueueNeedsAttentionWhileItsConsumersRejectEveryMessage(t *testing.T) {
+func TestAQueueNeedsAttentionWhileItsConsumersKeepRejectingMessages(t *testing.T) {
 	h := startBroker(t, nil, nil)
 	q := queueNamed("orders")
 	c, p := h.connect("c", "c", "", nil), h.connect("p", "p", "", nil)
@@ -28,8 +29,8 @@ func TestAQueueNeedsAttentionWhileItsConsumersRejectEveryMessage(t *testing.T) {
 		var found *inspect.Attention
 		h.b.Attention(10, func(a *inspect.Attention) { found = a })
 		h.run()
-		if got := slices.ContainsFunc(found.Worst, func(f inspect.Finding) bool {
-			return f.Name == q && f.Severity == inspect.Warning && f.Row.Reason == message.Poisoned
+		if got := slices.ContainsFunc(found.Failing, func(f inspect.Failing) bool {
+			return f.Dest == q && f.Severity == inspect.Warning && f.Reason == message.Poisoned
 		}); got != want {
 			t.Errorf("%s: warning = %v, want %v", when, got, want)
 		}
@@ -39,7 +40,9 @@ func TestAQueueNeedsAttentionWhileItsConsumersRejectEveryMessage(t *testing.T) {
 	expect("after two", false)
 	handle(message.PoisonAck)
 	expect("after three", true)
-	handle(message.StandardAck)
+	for range failure.Occasional {
+		handle(message.StandardAck)
+	}
 	handle(message.PoisonAck)
-	expect("after a message was consumed", false)
+	expect("after one among many that were consumed", false)
 }

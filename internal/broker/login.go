@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 )
 
@@ -187,7 +188,7 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 			of += ", client " + info.ClientID
 		}
 		c.reject(of, c.conn.Identity(info.ClientID, info.UserName), err)
-		cn.Refuse(&info.Header, err)
+		cn.SendError(&info.Header, err)
 		return
 	}
 	if gate, ok := cn.Out.(conn.LoginGate); ok {
@@ -219,6 +220,12 @@ func (c *Connection) reject(of string, client *event.Client, err error) {
 	}
 	rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
 		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + access.Explain(err), Client: client})
+	f := failure.Failure{Reason: message.LoginRefused, Kind: message.KindOf(err), Client: *client,
+		Text: access.Explain(err)}
+	if f.Kind == message.InvalidClientID {
+		f.Fix = message.LinkStolen.Releases()
+	}
+	cn.Fail(f)
 	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
 }
 

@@ -69,7 +69,7 @@ func (c *Connection) openConsumer(info *message.ConsumerInfo) {
 	if name != "" && c.b.subscribers.Follows(c.conn, name) {
 		attaches, err := c.consumers.CheckSubscriber(info)
 		if err != nil {
-			c.conn.Refuse(&info.Header, err)
+			c.conn.Answer(info, err)
 			return
 		}
 		if attaches && c.fetch(info, name, info, func() { c.consumers.Open(info) }) {
@@ -93,7 +93,7 @@ func (c *Connection) fetch(cmd message.Command, name string, wanted *message.Con
 	execute func()) (waits bool) {
 	waits = c.b.subscribers.Fetch(c.conn, name, wanted, c.after(cmd, func(err error) {
 		if err != nil {
-			c.conn.Refuse(cmd.Head(), err)
+			c.conn.Answer(cmd, err)
 		} else {
 			execute()
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/tlsconfig"
 )
@@ -34,12 +35,13 @@ const (
 type closeLog struct {
 	connector string
 	log       *slog.Logger
+	// failed, if set, is told of each failed handshake, also of those that get no line.
+	failed func(reason message.Reason, remote, why string)
 
 	mu         sync.Mutex
 	seen       map[string]reportedSource
 	overflowAt time.Time // when the line for sources beyond maxSources was written
 	overflowed int64     // lines of such sources left out since then
-	failures   handshakeFailures
 }
 
 // reportedSource is a host that has been logged.
@@ -56,13 +58,14 @@ func (s *closeLog) beforeHandshake(protocol, remote string, err error) {
 			slog.String("connector", s.connector), slog.String("remote", remote))
 		return
 	}
-	s.failures.note(hostOf(remote), err.Error(), time.Now())
+	s.count(remote, err.Error())
 	s.report(slog.LevelInfo, "connection closed: not "+article(protocol)+" client", remote, err)
 }
 
 // unselected logs a connection for which a Selector found no protocol.
 func (s *closeLog) unselected(remote string, err error) {
 	if !peerClosed(err) {
+		s.count(remote, err.Error())
 		s.report(slog.LevelInfo, "connection refused", remote, err)
 	}
 }
@@ -74,8 +77,14 @@ func (s *closeLog) refused(protocol, remote string, err error) {
 
 // handshakeFailed logs a failed TLS handshake.
 func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
-	s.failures.note(hostOf(remote), f.Reason, time.Now())
+	s.count(remote, "TLS: "+f.Reason)
 	s.report(slog.LevelWarn, "TLS handshake failed", remote, errors.New(f.Reason))
+}
+
+func (s *closeLog) count(remote, why string) {
+	if s.failed != nil {
+		s.failed(message.HandshakeFailed, remote, why)
+	}
 }
 
 // isRoutineEnd reports whether a connection was ended by its peer or by the broker's stop.

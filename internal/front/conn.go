@@ -2,6 +2,7 @@ package front
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -101,9 +102,21 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 // Down logs that, even if the client closes first.
 func (c *Conn) Refuse(err error) { c.cause = cmp.Or(c.cause, err) }
 
-// Warn logs why something that a client has sent is refused while its connection goes on.
-// Repetitions are held back.
+// Warn counts and logs something that is refused while the client's connection goes on.
 func (c *Conn) Warn(err error) {
+	c.CountRefusal(err)
+	c.LogRefusal(err)
+}
+
+// CountRefusal counts a refusal for the findings, unless it is the core's, which has counted it.
+func (c *Conn) CountRefusal(err error) {
+	if _, isOfCore := errors.AsType[*message.Throwable](err); !isOfCore {
+		c.Core.CountRefusal(err)
+	}
+}
+
+// LogRefusal logs a refusal that has been counted. Repetitions are held back.
+func (c *Conn) LogRefusal(err error) {
 	c.refusals.report(slog.LevelWarn, c.protocol+" frame refused", c.remote, err)
 }
 
@@ -119,7 +132,7 @@ func (c *Conn) Down(err error) {
 		why = err
 	}
 	switch {
-	case why == nil || c.Core.Dropped(why.Error()):
+	case why == nil || c.Core.Dropped(why):
 	case c.cause != nil:
 		c.closeLog.refused(c.protocol, c.remote, why)
 	default:

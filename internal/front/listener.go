@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync/atomic"
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker"
@@ -81,6 +82,8 @@ type Listener struct {
 	socket   *transport.Listener
 	closeLog closeLog
 	refusals closeLog // for Conn.Warn, so that its lines cannot crowd out the others
+
+	postedFailures atomic.Int64
 }
 
 // Listen opens the connector's port. Nothing is accepted before Start.
@@ -104,6 +107,8 @@ func Listen(o Options) (*Listener, error) {
 		_ = socket.Close()
 		return nil, err
 	}
+	l.closeLog.failed = l.countFailure
+	socket.OnRefusal(l.countFailure)
 	if ignored := socket.Options().Ignored; len(ignored) > 0 {
 		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
 			slog.String("connector", o.Name), slog.Any("options", ignored))

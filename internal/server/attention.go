@@ -22,7 +22,7 @@ const (
 // detail says how much a list of findings has.
 type detail struct {
 	destinations int  // the most that it describes
-	log          bool // it quotes the log
+	log          bool // it names users and hosts, as the log does
 }
 
 var (
@@ -119,12 +119,14 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 		out.Findings = append(out.Findings, described)
 	}
 	ofState := operate.FindingsOf(&o.Status)
-	ofEvents := operate.FindingsOfEvents(mg.b.config.Name, mg.b.recent.After(0), o.NowMs, wanted.log)
+	view := operate.FailureView{Broker: mg.b.config.Name, Details: wanted.log,
+		Reloads: mg.b.followsFile() || mg.b.identities.ldap != nil}
+	ofFailures := view.Findings(found.Failing, ofState)
 	out.Add(ofState...)
 	out.Add(absent...)
-	out.Add(mg.surroundingFindings(wanted, ofState, ofEvents)...)
+	out.Add(mg.surroundingFindings(ofState, ofFailures)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
-	out.Add(operate.WithoutCovered(ofEvents, ofState, found.Expiring)...)
+	out.Add(ofFailures...)
 	out.Cut(operate.MaxFindings)
 	return &out, nil
 }

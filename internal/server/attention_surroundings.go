@@ -7,25 +7,23 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hopwire/internal/base/plural"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/store/disk/integrity"
 )
 
-// surroundingFindings returns what is wrong outside the core: in the store's directory, in the
-// configuration file, and on the ports. It leaves out what other findings say. It reads files, so
+// surroundingFindings returns what is wrong outside the core: in the store's directory and in the
+// configuration file. It leaves out what other findings say. It reads files, so
 // it must not run on the loop.
-func (mg *management) surroundingFindings(wanted detail, others ...[]operate.Finding,
-) []operate.Finding {
+func (mg *management) surroundingFindings(others ...[]operate.Finding) []operate.Finding {
 	isSaid := func(reason message.Reason, severities ...string) bool {
 		return slices.ContainsFunc(slices.Concat(others...), func(f operate.Finding) bool {
 			return f.Reason == string(reason) && slices.Contains(severities, f.Severity)
 		})
 	}
 	b := mg.b
-	all := mg.handshakeFindings(wanted)
+	var all []operate.Finding
 	if b.writesBlocked.Load() && !isSaid(message.StoreFull, manage.Critical) {
 		all = append(all, operate.Finding{Severity: manage.Critical, Part: "store",
 			Reason: string(message.StoreFull), Text: "the store's disk refuses all writes",
@@ -64,22 +62,4 @@ func (mg *management) hasInvalidFile() bool {
 		return false
 	}
 	return mg.edits.current(b.file, b.options.config()) == nil
-}
-
-// handshakeFindings are only notices, because scanners and some health checks cause them too.
-func (mg *management) handshakeFindings(wanted detail) (all []operate.Finding) {
-	for _, l := range mg.b.listeners {
-		h, found := l.FailingHost()
-		if !found {
-			continue
-		}
-		text := plural.Of(h.Count, "connection") + " of one host to the connector " + l.config.Name +
-			" have failed in the handshake"
-		if wanted.log {
-			text += ": " + h.Host + ", " + h.Reason
-		}
-		all = append(all, operate.Finding{Severity: manage.Notice, Part: "listener", Text: text,
-			Fix: "check the port, the protocol and the TLS settings of that client"})
-	}
-	return all
 }

@@ -2,8 +2,6 @@ package server
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,14 +41,6 @@ func TestTheSurroundingsOfABrokerNeedAttentionWhileTheyAreWrong(t *testing.T) {
 		b.writesBlocked.Store(isBlocked)
 		expect(manage.Critical, "refuses all writes", isBlocked)
 	}
-
-	for range 10 {
-		c := must.Get(net.Dial("tcp", b.listeners[0].Addr()))(t)
-		must.Get(io.WriteString(c, "CONNECT\naccept-version:1.2\nhost:b\n\n\x00"))(t)
-		_, _ = io.Copy(io.Discard, c) // the broker closes or resets the connection
-		must.OK(t, c.Close())
-	}
-	expect(manage.Notice, "127.0.0.1, STOMP on the OpenWire port", true)
 
 	expect(manage.Critical, "lock file is gone", false)
 	must.OK(t, os.Remove(filepath.Join(b.DataFolder(), integrity.LockName)))

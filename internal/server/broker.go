@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/selectorset"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -206,6 +207,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.committer.OnFatal = fatal
 	events := eventlog.New(b.log, b.loop)
 	b.events = events
+	events.OnFailure = func(f failure.Failure) { b.core.Fail(f) }
 	if b.history != nil {
 		events.OnIncident = b.history.Note
 		events.OnLaterCause = b.history.NoteLaterCause

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 )
@@ -69,7 +70,7 @@ func (r *reloader) followAsSlave(x *slave) (stop func()) {
 			}
 			what := "the file is invalid, so a takeover would use its last valid content: " + err.Error()
 			if isNew := x.noteFileError(what); isNew {
-				r.refuse(what)
+				r.logRefusal(what)
 			}
 		})
 		return nil
@@ -164,7 +165,13 @@ func (r *reloader) read() (_ *Setup, err error) {
 	return newSetup(c, r.b.options)
 }
 
+// refuse reports a change that the running broker does not apply.
 func (r *reloader) refuse(what string) {
+	r.b.loop.Post(func() { r.b.core.Fail(failure.Failure{Reason: message.NotReloaded, Text: what}) })
+	r.logRefusal(what)
+}
+
+func (r *reloader) logRefusal(what string) {
 	r.b.reloadFailures.Add(1)
 	r.b.log.Warn("configuration change not applied", "reason", string(message.NotReloaded),
 		"file", r.b.file, "what", what)

@@ -213,7 +213,7 @@
 //	browse a q.orders
 //	tailed T                   what a watcher has seen, and how many messages it has skipped
 //	explain a q.orders [hints]
-//	attention a                the destinations that need attention
+//	attention a                the destinations and failures that need attention
 //	departures a q.orders      where its messages have gone
 //	trace a on|off · trace a m0
 //	                           switches tracing; the steps that a has recorded for a message

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
@@ -201,6 +202,10 @@ func (r *Rights) deny(a Action, d, named message.Destination) error {
 	}
 	if cause := r.causeOf(a.right, d); cause != "" {
 		label += "; " + cause
+	}
+	if r.isBridge { // a client's connection counts its own refusals
+		r.control.rt.Fail(failure.Failure{Reason: message.AccessDenied, Dest: d,
+			Text: text + " (" + label + ")"})
 	}
 	r.control.rt.Emit(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d,
 		Count: 1, Of: "user " + r.user.User + " " + a.verb, Text: text + " (" + label + ")"})

@@ -161,8 +161,10 @@ type Conn struct {
 	// Sends measures the messages from the client, and Deliveries those to it.
 	Sends, Deliveries traffic.Meter
 
-	rt       *core.Runtime
-	sessions map[int64]bool // by SessionID.Value
+	rt            *core.Runtime
+	sessions      map[int64]bool // by SessionID.Value
+	lastLateReply int64          // the total of Sends at that time
+	failedUntil   time.Duration  // the end of the aftermath of its last failure
 }
 
 // New creates a connection that has not logged in.
@@ -207,12 +209,16 @@ func (c *Conn) Answer(cmd message.Command, err error) {
 	case err == nil && h.ResponseRequired:
 		c.Out.Respond(h.CommandID)
 	case err != nil:
-		c.Refuse(h, err)
+		if !asksForQueueList(cmd) {
+			c.CountRefusal(destinationOf(cmd), err)
+		}
+		c.SendError(h, err)
 	}
 }
 
-// Refuse sends an error: as the response if the client waits for one, else as a ConnectionError.
-func (c *Conn) Refuse(h *message.Header, err error) {
+// SendError sends an error that the caller has counted: as the response if the client waits for
+// one, else as a ConnectionError.
+func (c *Conn) SendError(h *message.Header, err error) {
 	t := message.Exception(err)
 	if h.ResponseRequired {
 		c.Out.Send(&message.Response{Correlation: h.CommandID, Exception: t})
@@ -256,7 +262,7 @@ func (c *Conn) CheckSession(id message.SessionID) error {
 // "Producers" or "Consumers".
 func (c *Conn) QuotaError(rt *core.Runtime, kind string, limit int) error {
 	rt.Count(message.ConnectionQuota)
-	return message.Errorf(message.IllegalState,
+	return message.WithReason(message.ConnectionQuota, message.Errorf(message.IllegalState,
 		"connection %s has reached maximum%sAllowedPerConnection (%d) of transport connector %s:"+
-			" close one first", c.ID, kind, limit, c.Remote.Connector)
+			" close one first", c.ID, kind, limit, c.Remote.Connector))
 }

@@ -176,10 +176,14 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	case message.DeliveredAck:
 		c.window.MarkDelivered(r, int(a.Count))
 	case message.RedeliveredAck:
+		c.countRedelivery(a)
 		return
 	case message.PoisonAck:
 		cause := poisonCause(a)
+		how := rejected
+		how.Text = cause
 		c.window.Take(r, func(x *delivery) {
+			c.countReturn(how, x)
 			if d := c.settle(x); x.Ref == nil {
 				c.dropPoisoned(x.Destination, a, 1)
 			} else if d != nil {
@@ -215,7 +219,9 @@ func (c *Consumer) acknowledged(x *delivery) {
 // settle handles a delivery that leaves the window for good. It counts a topic message as dequeued,
 // and returns the queue from which the caller must remove any other message.
 func (c *Consumer) settle(x *delivery) *dest.Destination {
-	c.finished.Add(c.m.rt.Mono(), 1)
+	now := c.m.rt.Mono()
+	c.finished.Add(now, 1)
+	c.milestones.note(now, c.furthest.number)
 	if x.Number > c.furthest.number {
 		c.furthest = settled{x.Number, x.Message.BrokerSequence}
 	}
@@ -276,7 +282,13 @@ func (c *Consumer) ownedBySelfOr(tx Transaction, e *queue.Entry) bool {
 // Rollback undoes a transaction's acknowledgements. The messages stay in the window, because the
 // client redelivers them itself.
 func (c *Consumer) Rollback(tx Transaction) {
+	c.rollsBack = true
+	isCounted := false
 	c.window.Rollback(tx.ID(), func(x *delivery) {
+		if !isCounted {
+			isCounted = true
+			c.countRetry(rolledBack, x)
+		}
 		if x.Ref != nil {
 			x.Ref.Tx = nil
 		}
@@ -287,8 +299,13 @@ func (c *Consumer) Rollback(tx Transaction) {
 // rollback. Queue messages go back to their queues; topic messages are not redelivered.
 func (c *Consumer) RollbackAndReturn(tx Transaction) {
 	var back dest.ByQueue
+	isCounted := false
 	c.window.Commit(tx.ID(), func(x *delivery) {
 		if d := c.queueHolding(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
+			if !isCounted {
+				isCounted = true
+				c.countReturn(rolledBack, x)
+			}
 			d.Redeliver(x.Ref)
 			back.Add(d, x.Ref)
 		}

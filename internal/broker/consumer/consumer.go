@@ -41,8 +41,13 @@ type Consumer struct {
 	closed   bool
 	resumes  bool // its durable subscription is older than it
 
-	window    *inflight.Window[*queue.Entry]
-	furthest  settled // the latest delivery among those that have left the window for good
+	window     *inflight.Window[*queue.Entry]
+	furthest   settled // the latest delivery among those that have left the window for good
+	milestones milestones
+
+	lastTopicReturn int64 // the total of finished at that time
+	rollsBack       bool  // it has rolled back a transaction
+
 	cursors   []cursor
 	durable   *dest.Durable
 	browser   *browser

@@ -89,6 +89,7 @@ func (s *Set) Release(cmd *message.MessageRelease) {
 	if cmd.Destination.IsTopic() && c.durable == nil && !c.mixed {
 		if cmd.Published != nil && c.topicInFlight > 0 {
 			c.topicInFlight--
+			c.countTopicReturn(outcomeOf(cmd), cmd.Destination)
 			c.republish(cmd.Destination, cmd.Published, cmd.Failed)
 		}
 		c.drainBacklog()
@@ -101,6 +102,7 @@ func (s *Set) Release(cmd *message.MessageRelease) {
 	}
 	var back dest.ByQueue
 	c.window.Take(r, func(x *delivery) {
+		c.countRetry(outcomeOf(cmd), x)
 		if x.Ref == nil {
 			c.republish(x.Destination, x.Message, cmd.Failed)
 		} else if d := c.queueHolding(x); d != nil {

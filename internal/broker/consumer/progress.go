@@ -38,3 +38,29 @@ func (c *Consumer) HoldsUp(d *dest.Destination) bool {
 
 // QueueCount returns the number of queues that the consumer reads.
 func (c *Consumer) QueueCount() int { return len(c.cursors) }
+
+// milestones remembers how far a consumer had got some time ago, in numbers of deliveries.
+type milestones struct {
+	older, newer uint64        // older is at least a minute old
+	at           time.Duration // of newer
+}
+
+func (m *milestones) note(now time.Duration, furthest uint64) {
+	if now-m.at >= time.Minute {
+		*m = milestones{older: m.newer, newer: furthest, at: now}
+	}
+}
+
+// PassedOver counts the messages of a queue that the consumer still holds, although it finished a
+// later one more than a minute ago.
+func (c *Consumer) PassedOver(d *dest.Destination) (count int64) {
+	c.window.Each(func(x *delivery) {
+		if x.Number < c.milestones.older && c.queueHolding(x) == d {
+			count++
+		}
+	})
+	return count
+}
+
+// HasFinishedAny reports whether the consumer has ever finished a message.
+func (c *Consumer) HasFinishedAny() bool { return c.finished.Total() > 0 }

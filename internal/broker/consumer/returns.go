@@ -59,6 +59,7 @@ func (c *Consumer) returnAll(last lastSeen) {
 	seen, possibly := c.seenUpTo(last)
 	var back dest.ByQueue
 	var poison dest.Ref
+	isCounted := false
 	suspect := c.soleSuspect()
 	c.window.Each(func(x *delivery) {
 		d := c.queueHolding(x)
@@ -73,6 +74,10 @@ func (c *Consumer) returnAll(last lastSeen) {
 		asActiveMQ := d.Policy.ForgetsDeliveries && d.Durable == nil
 		switch {
 		case x.Number <= seen:
+			if !isCounted {
+				isCounted = true
+				c.countReturn(leftBehind, x)
+			}
 			if c.countFailure(d, x.Ref) && x.Ref == suspect {
 				poison = dest.Ref{Dest: d, Entry: x.Ref}
 				return

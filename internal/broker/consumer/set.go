@@ -54,7 +54,7 @@ func (s *Set) open(info *message.ConsumerInfo, owner string) {
 	}
 	c, err := s.newConsumer(info)
 	if err != nil {
-		s.conn.Refuse(&info.Header, err)
+		s.conn.Answer(info, err)
 		return
 	}
 	s.byID[info.ID] = c

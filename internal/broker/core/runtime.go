@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/domain/message"
 )
@@ -30,6 +31,8 @@ type Runtime struct {
 
 	// Trace is nil while tracing is off.
 	Trace *trace.Recorder
+
+	Failures failure.Table // added to by Fail
 
 	Counts  Counts
 	Started time.Duration // when the broker started; monotonic
@@ -65,7 +68,10 @@ func (r *Runtime) ResetCounts() {
 }
 
 // Emit reports an event to the broker's owner.
-func (r *Runtime) Emit(e event.Event) { r.Observe(e) }
+func (r *Runtime) Emit(e event.Event) {
+	r.failWith(&e)
+	r.Observe(e)
+}
 
 // Count adds one to the broker's total for a reason code.
 func (r *Runtime) Count(reason message.Reason) { r.Counts.Reasons[reason]++ }

@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/domain/message"
 )
@@ -129,15 +130,21 @@ func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
 		return
 	}
 	d.CountReason(message.NotScheduled, 1)
-	if d.Reasons[message.NotScheduled] > 1 {
-		return
-	}
 	why := `the broker has no schedulerSupport="true"`
 	if in.scheduler != nil {
 		why = "a peer has forwarded it with a scheduledJobId, as a scheduler has already had it"
 		if _, err := in.scheduler.Classify(s.Message, false); err != nil {
 			why = err.Error()
 		}
+	}
+	f := failure.Failure{Reason: message.NotScheduled, Dest: d.Name, Text: why}
+	if s.Conn != nil {
+		s.Conn.Fail(f)
+	} else {
+		in.rt.Fail(f)
+	}
+	if d.Reasons[message.NotScheduled] > 1 {
+		return
 	}
 	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.NotScheduled, Dest: d.Name,
 		Count: 1, Text: s.Message.ID.String() + " is delivered at once, not as scheduled: " + why})

@@ -357,12 +357,15 @@ func (s *Send) Answer(err error) {
 		s.done(err)
 	}
 	c := s.Conn
+	if c != nil && err != nil {
+		c.CountRefusal(s.Name, err)
+	}
 	if c == nil || c.Closed {
 		return
 	}
 	switch {
 	case err != nil:
-		c.Refuse(&s.header, err)
+		c.SendError(&s.header, err)
 	case s.header.ResponseRequired:
 		c.Out.Respond(s.header.CommandID)
 	}
@@ -415,7 +418,7 @@ func (s *Send) RefuseFor(d *dest.Destination, reason message.Reason, err error) 
 	}
 	rt.Emit(event.Event{Kind: event.SendRefused, Reason: reason, Dest: dest.First(s.Name), Count: 1,
 		Text: s.senderLabel() + ": message " + s.Message.ID.String() + ": " + err.Error()})
-	s.refuse(reason, err)
+	s.refuse(reason, message.WithReason(reason, err))
 }
 
 // Abandon makes sure that the sender is never answered.

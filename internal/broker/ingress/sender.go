@@ -307,12 +307,13 @@ func (sd *Sender) RefuseOversized(m *message.Oversized) {
 	err := m.Err()
 	sd.txs.SendFailed(m.Transaction, &m.Header, err)
 	sd.ReportOversized(m)
-	sd.conn.Refuse(&m.Header, err)
+	sd.conn.SendError(&m.Header, err)
 }
 
 // ReportOversized counts and logs a message that exceeded the frame limit.
 func (sd *Sender) ReportOversized(m *message.Oversized) {
 	rt := sd.in.rt
+	sd.conn.CountRefusal(m.Destination, message.WithReason(message.FrameTooBig, m.Err()))
 	rt.Report(event.Event{Kind: event.SendRefused, Reason: message.FrameTooBig, Dest: m.Destination,
 		Text: sd.label() + ", connector " + sd.conn.Remote.Connector + ": message " + m.ID.String() +
 			": " + m.Err().Error(), Count: 1})

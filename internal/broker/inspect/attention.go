@@ -3,9 +3,11 @@ package inspect
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -14,10 +16,17 @@ import (
 
 // Attention has the destinations and durable subscriptions that need attention.
 type Attention struct {
-	Counts [Critical + 1]int // by severity, including those that Worst leaves out
-	Worst  []Finding         // worst first
-	// Expiring has the destinations whose finding is that their messages expire.
-	Expiring []message.Destination
+	// Counts has the findings about destinations, including those that Worst leaves out.
+	Counts map[Class]int
+	Worst  []Finding // worst first
+	// Failing has the findings about failures, which Counts does not include.
+	Failing []Failing
+}
+
+// Class is what findings are counted by.
+type Class struct {
+	Severity Severity
+	Reason   message.Reason
 }
 
 // Finding is the main fault of one destination or durable subscription.
@@ -39,7 +48,8 @@ func (f *Finding) IsUnconsumed() bool {
 
 // Attention judges all destinations in slices, and describes at most limit of them.
 func (in *Inspector) Attention(limit int, done func(*Attention)) {
-	s := &scan{judge: in.newJudge(), limit: limit, done: done, stalled: map[queue.Subscriber]bool{}}
+	s := &scan{judge: in.newJudge(), limit: limit, done: done, stalled: map[queue.Subscriber]bool{},
+		explained: map[failureAt]bool{}, out: Attention{Counts: map[Class]int{}}}
 	s.slice()
 }
 
@@ -49,10 +59,16 @@ type scan struct {
 	limit int
 	done  func(*Attention)
 
-	next    store.DestID
-	out     Attention
-	worst   []verdict
-	stalled map[queue.Subscriber]bool // topic consumers that have been counted
+	next      store.DestID
+	out       Attention
+	worst     []verdict
+	stalled   map[queue.Subscriber]bool // topic consumers that have been counted
+	explained map[failureAt]bool        // by the finding of their destination
+}
+
+type failureAt struct {
+	reason message.Reason
+	dest   message.Destination
 }
 
 func (s *scan) slice() {
@@ -83,11 +99,22 @@ func (s *scan) count(v verdict) {
 		}
 		s.stalled[v.by] = true
 	}
-	if v.reason == message.Expired || v.reason == message.ClockSkew {
-		s.out.Expiring = append(s.out.Expiring, v.d.Name)
+	switch v.reason {
+	case message.Expired, message.ClockSkew:
+		s.explained[failureAt{message.Expired, v.d.Name}] = true
+	case message.RedeliveryLoop:
+		s.explained[failureAt{message.Returned, v.d.Name}] = true
 	}
-	s.out.Counts[v.severity]++
+	v.reason = s.classOf(v).Reason
+	s.out.Counts[s.classOf(v)]++
 	s.worst = append(s.worst, v)
+}
+
+func (s *scan) classOf(v verdict) Class {
+	if v.reason == "" { // only the holder of the messages tells
+		return Class{v.severity, s.findingOf(v).Row.Reason}
+	}
+	return Class{v.severity, v.reason}
 }
 
 func (s *scan) keepWorst() {
@@ -100,12 +127,12 @@ func (s *scan) keepWorst() {
 func (s *scan) finish() {
 	for _, earlier := range s.worst {
 		// The destination may have changed since its slice.
-		s.out.Counts[earlier.severity]--
+		s.out.Counts[Class{earlier.severity, earlier.reason}]--
 		if earlier.d.Gone {
 			continue
 		}
 		if v := s.verdictOn(earlier.d); v.severity != Fine {
-			s.out.Counts[v.severity]++
+			s.out.Counts[s.classOf(v)]++
 			s.out.Worst = append(s.out.Worst, s.findingOf(v))
 		}
 	}
@@ -113,12 +140,14 @@ func (s *scan) finish() {
 		if s.Dests.Exists(name) || s.Journal.JobsOf(name).Delayed == "" {
 			continue
 		}
-		s.out.Counts[Warning]++
+		s.out.Counts[Class{Warning, s.Journal.JobsOf(name).Delayed}]++
 		if len(s.out.Worst) < s.limit {
 			s.out.Worst = append(s.out.Worst, Finding{Severity: Warning, Name: name,
 				Row: s.jobRow(name, message.Reason.Releases)})
 		}
 	}
+	isExplained := func(x *failure.Series) bool { return s.explained[failureAt{x.Reason, x.Dest}] }
+	s.out.Failing = append(s.failings(isExplained), s.changedPasswords()...)
 	s.done(&s.out)
 }
 
@@ -127,6 +156,9 @@ func (j *judge) findingOf(v verdict) Finding {
 	x := &explainer{judge: j, named: v.d, d: v.d, rows: map[rowKey]*ExplainRow{}}
 	row := v.describe(x, v)
 	x.judgeConsumers()
+	if v.note != "" {
+		row.Remark = strings.TrimPrefix(row.Remark+"; "+v.note, "; ")
+	}
 	f := Finding{Severity: v.severity, Name: v.d.Name, Row: *row}
 	if v.reason == message.InFlight {
 		for _, other := range x.rows {
@@ -144,13 +176,17 @@ func (j *judge) findingOf(v verdict) Finding {
 	return f
 }
 
-// worstVerdictOn is verdictOn, except that a topic includes its durable subscriptions.
+// worstVerdictOn is verdictOn, except that a topic includes its durable subscriptions, and that
+// failures which repeat there raise its severity.
 func (j *judge) worstVerdictOn(d *dest.Destination) verdict {
 	worst := j.verdictOn(d)
 	for _, h := range d.Bindings {
 		if v := j.verdictOn(h.Sub.Dest); v.severity > worst.severity {
 			worst = v
 		}
+	}
+	if len(j.repeatingAt(d.Name)) > 0 {
+		worst.severity = max(worst.severity, Warning)
 	}
 	return worst
 }

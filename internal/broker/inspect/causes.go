@@ -28,12 +28,20 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 	id := e.Message.ID.String()
 	row.Remark = fmt.Sprintf("message %s was delivered %d times and never acknowledged", id,
 		e.Redelivery)
+	forGood := "with maxDeliveryAttempts in the policyEntry, the broker does so itself"
+	// maxDeliveryAttempts counts only the deliveries that end with their connection.
+	if s := x.lastReturn(x.d.Name); s != nil && e.Retries > 0 {
+		row.Remark = fmt.Sprintf("it is message %s; client %s at %s gave messages back %s: %s", id,
+			s.Client.ID, s.Host(), x.howOften(s), s.Text)
+		forGood = cmp.Or(s.Fix, s.Reason.Releases())
+		row.Remedy = forGood
+	}
 	if x.d.IsPlainQueue() && x.d.Durable == nil {
 		name := x.d.Name.Name
 		from, to := advice.Argument(ShortName(x.d.Name)), advice.Argument("queue://"+name+".held")
 		row.Remedy = "set the message aside with hopwire pause " + from + ", hopwire move " + from +
 			" " + to + " --id=" + advice.Argument(id) + " and hopwire resume " + from +
-			"; with maxDeliveryAttempts in the policyEntry, the broker does so itself"
+			"; " + forGood
 	}
 	return row
 }
@@ -54,7 +62,7 @@ func (x *explainer) addUncommitted(u txn.Uncommitted) *ExplainRow {
 	row.Address = u.Conn.Remote.Address
 	row.Member = u.Conn.Remote.Member
 	row.Protocol = u.Conn.Remote.Protocol
-	row.Working = u.Idle < maxWait
+	row.Working = u.Idle < maxWait && u.Age < longTransaction
 	row.Remark = "its first message was sent " + Roughly(u.Age) + " ago"
 	row.Remedy = "make the producer commit, " + termsOf(row.Protocol).commit +
 		"; closing its connection would discard the messages"

@@ -119,22 +119,3 @@ func (j *judge) onlyExit(d *dest.Destination, how traffic.How) (lost series, isS
 	isRead := taken.count > 0 && j.now-taken.last <= lost.maxIdleGap()
 	return lost, !isRead && lost.goesOn(j.now)
 }
-
-// allRejected finds a queue whose consumers turn every message into a dead letter.
-func (j *judge) allRejected(d *dest.Destination) verdict {
-	if j.Runtime.Counts.DeadLetters < minLosses || d.Queue == nil || len(d.Consumers) == 0 {
-		return verdict{}
-	}
-	rejected, isSteady := j.onlyExit(d, traffic.DeadLettered)
-	if !isSteady {
-		return verdict{}
-	}
-	return verdict{severity: Warning, reason: message.Poisoned, count: rejected.count,
-		describe: func(x *explainer, v verdict) *ExplainRow {
-			row := x.row(message.Poisoned, "")
-			row.Count = v.count
-			row.Remark = "the last one " + Roughly(x.now-rejected.last) + " ago"
-			row.Remedy = "find out why the consumers fail; hopwire dead-letters shows the causes"
-			return row
-		}}
-}

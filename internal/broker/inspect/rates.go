@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
@@ -214,10 +215,15 @@ func (x *explainer) queueRemedy(r *Rates) string {
 	switch {
 	case x.d.IsExclusive(first.of.Info()):
 		return "speed up the consumer; it is exclusive, so further consumers would get nothing"
+	case hasGroups(x.d.Queue) && x.idleConsumers() > 0:
+		idle := x.idleConsumers()
+		return fmt.Sprintf("spread the messages over more values of JMSXGroupID: the group %.200q stays"+
+			" with one consumer, while %s %s idle", x.d.Queue.OldestInMemory().Message.GroupID,
+			plural.Of(idle, "consumer"), plural.Form(idle, "is", "are"))
 	case hasGroups(x.d.Queue):
 		return "speed up the consumers, or add some; a message group stays with its consumer, so new" +
 			" ones get only new groups"
-	case first.Hoards && x.hasIdleConsumer():
+	case first.Hoards && x.idleConsumers() > 0 && x.d.Queue.Pending() == 0:
 		return lower + ", so that the idle consumers get the messages that it holds"
 	case first.Hoards && first.Prefetch > fairPrefetch:
 		return "add consumers, and " + lower + ", so that they also get the messages that it holds"
@@ -230,14 +236,16 @@ func hasGroups(q *queue.Queue) bool {
 	return first != nil && first.Message.GroupID != ""
 }
 
-// hasIdleConsumer reports whether a consumer of the current queue would take any message, and has
+// idleConsumers counts the consumers of the current queue that would take any message, and have
 // none.
-func (x *explainer) hasIdleConsumer() bool {
-	return slices.ContainsFunc(x.d.Consumers, func(k dest.Consumer) bool {
+func (x *explainer) idleConsumers() (idle int) {
+	for _, k := range x.d.Consumers {
 		c, ok := k.(*consumer.Consumer)
-		return ok && c.Info().Selector == "" && c.Stats().InFlight == 0 && c.Prefetch() > 0 &&
-			x.d.Queue.Pending() == 0
-	})
+		if ok && c.Info().Selector == "" && c.Stats().InFlight == 0 && c.Prefetch() > 0 {
+			idle++
+		}
+	}
+	return idle
 }
 
 // text puts the rates into clauses.
@@ -312,8 +320,30 @@ func (x *explainer) judgeConsumers() {
 		switch p := row.consumer.Progress(); {
 		case p.Stalled:
 			row.Remark = "it has acknowledged nothing for " + Roughly(p.Silence)
+			if mayNotBeStarted(row.consumer) {
+				row.Remedy += "; it has never acknowledged one, so first check that the application calls" +
+					" Connection.start()"
+			}
+		case row.Reason == message.InFlight && row.consumer.PassedOver(queueOf(row.consumer, x.named)) > 0:
+			row.Remark = "it acknowledges later messages, but has left some for more than a minute"
+			row.Remedy = "make the consumer acknowledge or reject every message, also after an error; if" +
+				" some take that long, set backlogWarningAge in the policyEntry"
 		case p.PerSecond > 0 || tooSlow && p.Silence > 0:
 			row.Working, row.Remedy = true, ""
 		}
 	}
+}
+
+// mayNotBeStarted reports whether a consumer may be that of a JMS connection which was never
+// started. Such a client fills its prefetch, and passes nothing to the application.
+func mayNotBeStarted(c *consumer.Consumer) bool {
+	return c.Conn().Remote.Protocol == conn.OpenWire && !c.HasFinishedAny()
+}
+
+// queueOf returns the queue from which a consumer of a destination gets its messages.
+func queueOf(c *consumer.Consumer, named *dest.Destination) *dest.Destination {
+	if sub := c.Durable(); sub != nil {
+		return sub.Dest
+	}
+	return named
 }

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/network/sessions"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
@@ -38,6 +40,9 @@ const (
 	longBacklog = time.Minute
 	// loopRedeliveries is the number of redeliveries from which a message is thought to be the cause.
 	loopRedeliveries = 5
+	// loopRetries is the same for releases and rollbacks. It is above the six redeliveries after which
+	// ActiveMQ's client gives up by itself.
+	loopRetries = 10
 	// maxCounted limits the messages that are examined to describe a verdict.
 	maxCounted = 1000
 )
@@ -50,6 +55,7 @@ type verdict struct {
 	d        *dest.Destination
 	entry    *queue.Entry     // the message that shows the fault, if any
 	by       queue.Subscriber // that holds or refuses it, if any
+	note     string           // added to the remark of its row
 	describe func(*explainer, verdict) *ExplainRow
 }
 
@@ -58,23 +64,24 @@ type judge struct {
 	*Inspector
 	now time.Duration // one time for all ages, so that they can be compared
 
-	resting    map[message.Destination][]txn.Uncommitted
-	unconsumed *nameIndex     // built when it is first needed
-	users      *advice.Advice // likewise; see storeUsers
-	capacity   int64          // likewise; see storeCapacity
+	repeating   map[message.Destination][]*failure.Series // see repeatingAt
+	uncommitted map[message.Destination][]txn.Uncommitted
+	unconsumed  *nameIndex     // built when it is first needed
+	users       *advice.Advice // likewise; see storeUsers
+	capacity    int64          // likewise; see storeCapacity
 }
 
 func (in *Inspector) newJudge() *judge {
 	return &judge{Inspector: in, now: in.Runtime.Mono(),
-		resting: in.Transactions.Uncommitted(maxWait)}
+		uncommitted: in.Transactions.Uncommitted(maxWait)}
 }
 
 // verdictOn returns the first critical fault or warning, or else the first notice.
 func (j *judge) verdictOn(d *dest.Destination) (worst verdict) {
 	for _, find := range [...]func(*judge, *dest.Destination) verdict{(*judge).blockedSends,
-		(*judge).damage, (*judge).redeliveryLoop, (*judge).stalledConsumer, (*judge).stuckHeld,
-		(*judge).skewedSender, (*judge).expiryUnread, (*judge).allRejected, (*judge).stuckPending,
-		(*judge).restingTransaction, (*judge).overdueJobs, (*judge).wrongName} {
+		(*judge).damage, (*judge).redeliveryLoop, (*judge).heldTooLong, (*judge).stuckHeld,
+		(*judge).skewedSender, (*judge).expiryUnread, (*judge).waitsTooLong,
+		(*judge).openTransaction, (*judge).overdueJobs, (*judge).wrongName} {
 		if v := find(j, d); v.severity > worst.severity {
 			worst = v
 			worst.d = d
@@ -122,6 +129,9 @@ func loopingEntry(d *dest.Destination) *queue.Entry {
 		return nil
 	}
 	e := d.Queue.OldestInMemory()
+	if e != nil && e.Retries >= loopRetries {
+		return e
+	}
 	// The count that a message has brought along is not about this queue's consumers.
 	if e == nil || e.Redelivery-e.Message.RedeliveryCounter < loopRedeliveries {
 		return nil
@@ -197,7 +207,8 @@ func (j *judge) troubledSubscriber(d *dest.Destination) (found verdict) {
 		if work := timeFor(float64(stats.Pending), p.PerSecond); work >= maxWait+p.Pause {
 			found = verdict{severity: Notice, reason: message.ConsumersTooSlow, by: c,
 				count: stats.Pending, describe: (*explainer).describeSlowSubscriber}
-			if work >= longBacklog {
+			shrinks := p.PerSecond > d.Traffic.In.ArrivalRate(j.now)*minGrowth
+			if work >= cmp.Or(d.Policy.BacklogWarningAge, longBacklog) && !shrinks {
 				found.severity = Warning
 				return found
 			}
@@ -305,6 +316,8 @@ func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 	case j.fillsStore(d):
 	case offline, IsDeadLetterQueue(d.Name):
 		v.severity = Notice
+	case v.reason == message.NoConsumer && d.Durable == nil && j.expectsConsumer(d):
+		v.severity = Notice
 	}
 	return v
 }
@@ -344,8 +357,16 @@ func (j *judge) refusal(d *dest.Destination, e *queue.Entry) verdict {
 		return verdict{}
 	case busy.reason == message.RemoteBusy:
 		busy.severity = Notice // the broker of those consumers judges them
+	case isBetweenPolls(busy) && j.now-e.Arrived < restartTime:
+		busy.severity = Notice
 	}
 	return busy
+}
+
+// isBetweenPolls reports whether a consumer that has worked before only asks for no message now.
+func isBetweenPolls(v verdict) bool {
+	c, ok := v.by.(*consumer.Consumer)
+	return ok && v.reason == c.CapacityReason() && c.HasFinishedAny()
 }
 
 func lacksCapacity(r message.Reason) bool {
@@ -372,22 +393,17 @@ func (j *judge) slowConsumers(d *dest.Destination, oldest *queue.Entry) verdict 
 	v := verdict{severity: Notice, reason: message.ConsumersTooSlow, count: r.Backlog,
 		describe: func(x *explainer, v verdict) *ExplainRow {
 			x.explainQueueRates()
-			return x.largestRow(v.reason)
+			row := x.largestRow(v.reason)
+			endsSoon := row.Rates != nil && row.Rates.Clears > 0 && row.Rates.Clears <= briefBacklog
+			if endsSoon && v.severity == Notice && x.idleConsumers() == 0 {
+				row.Remedy = "wait; the backlog is shrinking"
+			}
+			return row
 		}}
 	if r.In > r.Out*minGrowth && oldest != nil && j.now-oldest.Arrived >= longBacklog {
 		v.severity = Warning
 	}
 	return v
-}
-
-func (j *judge) restingTransaction(d *dest.Destination) verdict {
-	if len(j.resting) == 0 || d.Durable != nil || len(j.resting[d.Name]) == 0 {
-		return verdict{}
-	}
-	return verdict{severity: Warning, reason: message.Uncommitted, count: j.resting[d.Name][0].Count,
-		describe: func(x *explainer, v verdict) *ExplainRow {
-			return x.addUncommitted(x.resting[v.d.Name][0])
-		}}
 }
 
 func (j *judge) overdueJobs(d *dest.Destination) verdict {

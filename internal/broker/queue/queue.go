@@ -53,6 +53,7 @@ type Queue struct {
 	pagedOutCount int64
 	spilledCount  int64 // the part of pagedOutCount that is in the temp store
 	pagedOutDate  pagedOutDate
+	absences      Absences
 	withheld      withheld
 	damage        damage
 	reading       bool        // a page read is in progress
@@ -467,6 +468,9 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 	}
 	c.selective, _ = sub.(Selective)
 	q.beginSearch(c)
+	if len(q.cursors) == 0 {
+		q.absences.end(q.env.Mono(), q.Len())
+	}
 	q.cursors = append(q.cursors, c)
 	q.insertReady(c)
 	q.offerOwnership(c)
@@ -483,6 +487,9 @@ func (q *Queue) Detach(c *Cursor) {
 	q.cancelCursorRetries(c)
 	loop.Stop(&c.gateTimer)
 	lists.Remove(&q.cursors, c)
+	if len(q.cursors) == 0 {
+		q.absences.begin(q.env.Mono())
+	}
 	c.queue, c.inPass = nil, false
 	q.passOwnership(c)
 	q.groups.closeAllOf(c)

@@ -90,3 +90,13 @@ func (r *Record) AppendDepartures(all []Departure) []Departure {
 	}
 	return all
 }
+
+// Count returns the number of messages that have left in one way.
+func (r *Record) Count(how How) (n int64) {
+	for i := range r.departures {
+		if d := &r.departures[i]; d.How == how {
+			n += d.Count
+		}
+	}
+	return n
+}

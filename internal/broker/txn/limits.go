@@ -47,6 +47,7 @@ func (s *Set) checkLimits(id message.TransactionID) (err error) {
 	if id.XA {
 		err = xaError(xaOther, "%s", err)
 	}
+	err = message.WithReason(message.TransactionLimit, err)
 	// A transaction that is forgotten here still fails, as one that has not been started.
 	if s.refused == nil || len(s.refused) >= MaxPerConnection {
 		s.refused = map[message.TransactionID]error{}

@@ -321,6 +321,7 @@ func (tx *Tx) unregister() {
 }
 
 func (tx *Tx) rollback() {
+	tx.countDiscarded()
 	tx.unregister()
 	tx.undo()
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 )
@@ -20,24 +21,24 @@ type Uncommitted struct {
 	Idle  time.Duration // since its last send
 }
 
-// Uncommitted returns the sends of the open transactions that have sent nothing for minIdle, by
+// Uncommitted returns the sends of the open transactions whose first send is minAge old, by
 // destination, oldest transaction first.
-func (m *Manager) Uncommitted(minIdle time.Duration) map[message.Destination][]Uncommitted {
-	var idle []*Tx
+func (m *Manager) Uncommitted(minAge time.Duration) map[message.Destination][]Uncommitted {
+	var old []*Tx
 	now := m.rt.Mono()
 	for s := range m.sending {
 		for tx := range maps.Values(s.open) {
-			if tx.hasSent && !tx.committing && now-tx.lastSend >= minIdle {
-				idle = append(idle, tx)
+			if tx.hasSent && !tx.committing && now-tx.firstSend >= minAge {
+				old = append(old, tx)
 			}
 		}
 	}
-	if len(idle) == 0 {
+	if len(old) == 0 {
 		return nil
 	}
-	slices.SortFunc(idle, func(x, y *Tx) int { return cmp.Compare(x.number, y.number) })
+	slices.SortFunc(old, func(x, y *Tx) int { return cmp.Compare(x.number, y.number) })
 	all := map[message.Destination][]Uncommitted{}
-	for _, tx := range idle {
+	for _, tx := range old {
 		for name, n := range tx.sendsByName() {
 			all[name] = append(all[name], Uncommitted{ID: tx.id, Conn: tx.owner.conn, Count: n,
 				Age: now - tx.firstSend, Idle: now - tx.lastSend})
@@ -77,4 +78,20 @@ func (tx *Tx) sendsByName() map[message.Destination]int64 {
 		add(tx.lastName, n)
 	}
 	return counts
+}
+
+// countDiscarded counts a producer's transaction that ends without a commit. One that has also
+// consumed is counted by its consumers.
+func (tx *Tx) countDiscarded() {
+	if !tx.hasSent || tx.owner == nil || len(tx.consumers) > 0 {
+		return
+	}
+	f := failure.Failure{Reason: message.Uncommitted, Dest: tx.lastName, Excuse: failure.Occasional,
+		Summary:   "sent messages were discarded because their transaction ended without a commit",
+		Fix:       "make the producer commit before it closes, or find out why it rolls back",
+		Successes: tx.m.rt.Counts.Enqueued}
+	if d := tx.m.dests.Find(tx.lastName); d != nil && !d.IsVirtual() {
+		f.Successes = d.Counts.Enqueued
+	}
+	tx.owner.conn.Fail(f)
 }

@@ -106,7 +106,7 @@ func (tx *Tx) answerUnchecked() {
 		case s.ResponseRequired():
 			s.Refuse(tx.sendRefusal())
 		case !s.Conn.Closed:
-			s.Conn.Refuse(&s.Message.Header, tx.sendRefusal())
+			s.Conn.Answer(s.Message, tx.sendRefusal())
 		}
 	}
 }

@@ -105,7 +105,8 @@ func (s *Set) checkRights(tx *Tx) error {
 		s.m.rt.Report(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Count: 1,
 			Of: user + " XA", Text: user + " may not use transaction " + tx.id.String() +
 				": scopeXaTransactionsByUser keeps it to user " + access.ShownName(w.Users[0])})
-		return notStarted(tx.id) // as in ActiveMQ, which does not reveal that it exists
+		// As in ActiveMQ, the error does not reveal that the branch exists.
+		return message.WithReason(message.AccessDenied, notStarted(tx.id))
 	}
 	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
 	return s.conn.Rights.DenyStored("use transaction "+tx.id.String(), first,

@@ -50,3 +50,14 @@ func asError(t *message.Throwable) error {
 	}
 	return t
 }
+
+// countDetach counts the error that ends a link.
+func (c *connection) countDetach(err error) {
+	switch amqpError(err).Condition {
+	case codec.DetachForced: // the core has aborted the consumer, and counted that
+	case codec.MessageSizeExceeded:
+		c.client.CountRefusal(message.WithReason(message.FrameTooBig, err))
+	default:
+		c.client.CountRefusal(err)
+	}
+}

@@ -108,6 +108,7 @@ func (l *link) opened(err error) bool {
 func (l *link) fail(err error) {
 	if l.failure == nil {
 		l.failure = err
+		l.s.c.countDetach(err)
 	}
 	if !l.released {
 		l.release(false)

@@ -161,8 +161,10 @@ func (p *producer) finish(a *arrival, success codec.State, err error) {
 		amqpError(err).Condition == codec.MessageSizeExceeded):
 		p.fail(err)
 	case err != nil && a.settled:
-		p.s.c.client.Warn(amqpError(err))
+		p.s.c.client.CountRefusal(err)
+		p.s.c.client.LogRefusal(amqpError(err))
 	case err != nil:
+		p.s.c.client.CountRefusal(err)
 		p.s.answer(a.id, !p.settleSecond, codec.State{Outcome: codec.Rejected, Error: amqpError(err),
 			Transaction: success.Transaction})
 	case !a.settled:

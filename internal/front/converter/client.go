@@ -254,7 +254,7 @@ func (c *Client) DropUnreadReply(to message.Destination,
 	if c.Core.MayMissTemps() {
 		return err // the requester may be behind a bridge that is not up yet
 	}
-	c.Warn(errUnreadReply)
+	c.LogRefusal(errUnreadReply)
 	return nil
 }
 

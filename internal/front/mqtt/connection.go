@@ -62,7 +62,7 @@ func (c *connection) Frame(frame message.Command) {
 		if c.peer == nil && f.version != 0 {
 			c.peer = &peer{version: f.version, packetLimit: maxPacket}
 		}
-		c.client.Refuse(f)
+		c.client.Refuse(f.withReason())
 		c.abort(f)
 	case *connectPacket:
 		c.connect(f)

@@ -112,13 +112,24 @@ const (
 // invalid packet that must end the connection.
 type refusal struct {
 	message.Header
-	code code
-	text string
+	code  code
+	text  string
+	cause error // the broker's error, or nil
 	// version is that of the client's CONNECT, or 0 if it is unknown. Only the reader sets it.
 	version version
 }
 
 func (r *refusal) Error() string { return r.text }
+
+func (r *refusal) Unwrap() error { return r.cause }
+
+// withReason returns the refusal with the broker's reason code for it, if there is one.
+func (r *refusal) withReason() error {
+	if r.code == tooLarge {
+		return message.WithReason(message.FrameTooBig, r)
+	}
+	return r
+}
 
 func refuse(c code, format string, args ...any) *refusal {
 	return &refusal{code: c, text: fmt.Sprintf(format, args...)}
@@ -134,7 +145,7 @@ func refusalOf(err error, byKind map[message.ErrorKind]code) *refusal {
 	if !ok {
 		c = unspecified
 	}
-	return &refusal{code: c, text: err.Error()}
+	return &refusal{code: c, text: err.Error(), cause: err}
 }
 
 // peer holds the version and limits that the client declared in its CONNECT. It is immutable, so

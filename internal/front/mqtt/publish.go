@@ -48,6 +48,7 @@ func (c *connection) publish(p *publishPacket) {
 	}
 	c.in.unanswered = append(c.in.unanswered, a)
 	if p.refused != nil {
+		c.client.CountRefusal(p.refused)
 		c.answer(a, p.refused)
 		return
 	}
@@ -63,7 +64,7 @@ func (c *connection) publish(p *publishPacket) {
 			(err.Kind == message.Denied || err.Kind == message.NoTempDestination):
 			// As in ActiveMQ, a message that can never be accepted is acknowledged and dropped. The client
 			// would otherwise send it again after each reconnect, ahead of all its other messages.
-			c.client.Warn(refuse(notAuthorized, "a PUBLISH is dropped: %s", err.Message))
+			c.client.LogRefusal(refuse(notAuthorized, "a PUBLISH is dropped: %s", err.Message))
 			c.answer(a, nil)
 		default:
 			c.answer(a, refusalOf(err, publishCodes))

@@ -60,6 +60,9 @@ func (c *connection) changeSubscriptions(p *subscribePacket) {
 		default:
 			ack.codes[i], refused = c.subscribe(q, &due)
 		}
+		if refused != nil {
+			c.client.CountRefusal(refused)
+		}
 		switch {
 		case refused == nil:
 		case refused.code == notAuthorized && c.peer.version == v31:

@@ -176,13 +176,17 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 func (r *reader) tooLarge() error {
 	switch {
 	case r.bodyLimit == r.limits.body && r.limits.body < r.limits.frame:
-		return message.Errorf(message.Limit, "The maximum data length was exceeded: a body may have"+
+		return tooBig("The maximum data length was exceeded: a body may have"+
 			" %d bytes (maxDataLength)", r.limits.body)
 	case r.bodyLimit == session.PreLoginFrame && !r.source.Trusted():
 		return message.Errorf(message.Limit, "before the login, a body may have %d bytes", r.bodyLimit)
 	}
-	return message.Errorf(message.Limit, "The maximum frame size was exceeded: a body may have"+
+	return tooBig("The maximum frame size was exceeded: a body may have"+
 		" %d bytes (maxFrameSize)", r.limits.frame)
+}
+
+func tooBig(format string, limit int) error {
+	return message.WithReason(message.FrameTooBig, message.Errorf(message.Limit, format, limit))
 }
 
 // endOfHeaders returns the position after the line that ends the headers, or 0. The first from

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 )
@@ -48,6 +49,8 @@ type Log struct {
 	// OnLaterCause, if set, is told that a bridge which went down with the text first now fails for
 	// another cause.
 	OnLaterCause func(bridge, first, latest string)
+	// OnFailure, if set, gets the failures of bridges and of discovery, which the core does not see.
+	OnFailure func(failure.Failure)
 
 	log  *slog.Logger
 	env  Clock

@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/address"
 )
@@ -139,6 +140,7 @@ func levelOf(e bridge.Event) slog.Level {
 // always shows its current state.
 func (l *Log) Bridge(e bridge.Event) {
 	l.bridgeIncident(&e)
+	l.bridgeFailure(&e)
 	level := levelOf(e)
 	if !l.enabled(level) {
 		return
@@ -183,6 +185,7 @@ func (l *Log) Bridge(e bridge.Event) {
 
 // Discovery logs a failure or refusal that keeps brokers from finding each other.
 func (l *Log) Discovery(connector string, r message.Reason, what string) {
+	l.fail(failure.Failure{Reason: r, Source: connector, Text: what})
 	l.emit(eventKey{bridge: "*" + connector, reason: r}, line{level: slog.LevelWarn, text: "discovery",
 		attrs: []any{"connector", connector, "reason", string(r), "what", what}})
 }

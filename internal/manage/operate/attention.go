@@ -24,7 +24,12 @@ type Attention struct {
 	Notices  int `json:"notices"`
 	// Findings has the worst, worst first.
 	Findings manage.List[Finding] `json:"findings"`
+	// ByClass divides the counts. It is complete only for one broker, in that broker's process.
+	ByClass map[Class]int `json:"-"`
 }
+
+// Class has the fields of a Finding by which alerts tell findings apart.
+type Class struct{ Severity, Part, Reason string }
 
 // NetworkAttention is the Attention of the brokers that have answered.
 type NetworkAttention struct {
@@ -71,16 +76,25 @@ func (a *Attention) Total() int { return a.Critical + a.Warnings + a.Notices }
 // Add counts and appends findings. Call Cut afterwards.
 func (a *Attention) Add(findings ...Finding) {
 	for i := range findings {
-		switch findings[i].Severity {
-		case manage.Critical:
-			a.Critical++
-		case manage.Warning:
-			a.Warnings++
-		default:
-			a.Notices++
-		}
+		f := &findings[i]
+		a.count(Class{Severity: f.Severity, Part: f.Part, Reason: f.Reason}, 1)
 	}
 	a.Findings = append(a.Findings, findings...)
+}
+
+func (a *Attention) count(c Class, n int) {
+	switch c.Severity {
+	case manage.Critical:
+		a.Critical += n
+	case manage.Warning:
+		a.Warnings += n
+	default:
+		a.Notices += n
+	}
+	if a.ByClass == nil {
+		a.ByClass = map[Class]int{}
+	}
+	a.ByClass[c] += n
 }
 
 // Merge adds the counts and findings of another broker. Call Cut afterwards.
@@ -118,8 +132,14 @@ func (a *Attention) Cut(limit int) {
 
 // FromCounts returns an Attention with the core's counts, and no findings.
 func FromCounts(a *inspect.Attention) Attention {
-	return Attention{Critical: a.Counts[inspect.Critical], Warnings: a.Counts[inspect.Warning],
-		Notices: a.Counts[inspect.Notice]}
+	var out Attention
+	for c, n := range a.Counts {
+		if n > 0 {
+			out.count(Class{Severity: manage.SeverityName(c.Severity), Part: DestinationPart,
+				Reason: string(c.Reason)}, n)
+		}
+	}
+	return out
 }
 
 // FromFinding describes a destination's fault as its explanation would. ways are the bridges that
@@ -135,12 +155,8 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
 		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
 	out.SetCause(d.cause())
-	switch f.Row.Reason {
-	case message.Expired:
+	if f.Row.Reason == message.Expired {
 		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
-	case message.Poisoned:
-		out.Text = "its consumers reject every message; " + plural.Of(out.Count, "message") +
-			" have become dead letters, " + f.Row.Remark
 	}
 	if n := f.Row.Behind; n > 0 {
 		out.Text += "; the queue has " + plural.Of(n, "more message")

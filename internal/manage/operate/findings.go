@@ -2,9 +2,7 @@ package operate
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"hopwire/internal/base/advice"
@@ -21,8 +19,8 @@ const (
 	slowBridgeMs = 60_000
 	// undecidedMs is how long an XA branch may stay prepared.
 	undecidedMs = 60_000
-	// A warning in the log is a notice for recentMs. It is a warning if it has come repeatedEvents
-	// times, the last within ongoingMs.
+	// A refusal at a limit is of interest for recentMs. Refusals go on if there have been
+	// repeatedEvents of them, the last within ongoingMs.
 	recentMs       = 10 * 60_000
 	ongoingMs      = 2 * 60_000
 	repeatedEvents = 3
@@ -215,116 +213,4 @@ func branchFindings(s *manage.Status) []Finding {
 			" hopwire transactions lists the branches"
 	}
 	return []Finding{f}
-}
-
-// pastReasons are about single events, which leave no state to look at. They have the part that
-// they concern unless they name a destination.
-var pastReasons = map[message.Reason]string{
-	message.LoginRefused: "login", message.AccessDenied: "login", message.LinkStolen: "login",
-	message.FrameTooBig: "listener", message.FrameSlow: "listener",
-	message.MaxDestinations: "broker", message.TransactionLimit: "broker",
-	message.NotReloaded: "broker", message.NotScheduled: "broker", message.SlowConsumer: "broker",
-	message.PendingLimit: "broker", message.Poisoned: "broker", message.Expired: "broker",
-	message.OfflineTimeout: "broker", message.AdvisoryTopic: "broker", message.SameName: "broker",
-	message.DiscoveryFailed: "broker",
-}
-
-// mayBeRoutine reports whether a healthy system can have an event all the time: devices reconnect,
-// messages have a time to live, and an operator has limited a backlog.
-func mayBeRoutine(r message.Reason) bool {
-	return r == message.LinkStolen || r == message.Expired || r == message.PendingLimit
-}
-
-// isDropForRoom reports whether an event is about messages for which there was no room.
-func isDropForRoom(e *Event) bool {
-	shortages := []message.Reason{message.MemoryFull, message.StoreFull, message.TempFull,
-		message.DestinationFull}
-	return e.Text == "message dropped" && slices.Contains(shortages, message.Reason(e.field("reason")))
-}
-
-func isFixedInFile(r message.Reason) bool {
-	return r == message.AccessDenied || r == message.NotScheduled || r == message.FrameTooBig
-}
-
-func (e *Event) field(name string) string {
-	if i := slices.IndexFunc(e.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
-		return e.Fields[i].Value
-	}
-	return ""
-}
-
-// FindingsOfEvents returns what the log has lately said was refused or discarded, with one finding
-// for each reason and destination. quote adds the log's details, which name users and hosts.
-func FindingsOfEvents(broker string, events []Event, nowMs int64, quote bool) (all []Finding) {
-	type key struct{ reason, destination string }
-	type series struct {
-		latest *Event
-		times  int64
-	}
-	found := map[key]*series{}
-	var order []key
-	for i := range events {
-		e := &events[i]
-		k := key{e.field("reason"), e.field("destination")}
-		isDrop := isDropForRoom(e)
-		isKnown := isDrop || pastReasons[message.Reason(k.reason)] != ""
-		if e.Level == "INFO" || nowMs-e.TimeMs > recentMs || !isKnown {
-			continue
-		}
-		if isDrop { // the shortage is one, however many destinations it hits
-			k.destination = ""
-		}
-		if found[k] == nil {
-			found[k] = &series{}
-			order = append(order, k)
-		}
-		heldBack, _ := strconv.ParseInt(e.field("sinceLastLine"), 10, 64) // absent if none was
-		found[k].latest = e
-		found[k].times += 1 + heldBack
-	}
-	for _, k := range order {
-		e, times, reason := found[k].latest, found[k].times, message.Reason(k.reason)
-		agoMs := max(0, nowMs-e.TimeMs)
-		when := roughly(agoMs) + " ago"
-		if times > 1 {
-			when = fmt.Sprintf("%d times, last %s", times, when)
-		}
-		f := Finding{Severity: manage.Notice, Broker: broker, Part: pastReasons[reason],
-			Reason: k.reason, Text: reason.Words() + ", " + when, Fix: reason.Releases()}
-		if isDropForRoom(e) {
-			f.Part = "broker"
-			f.Text = "messages were dropped for lack of room, " + when
-		}
-		if isFixedInFile(reason) {
-			f.Fix += "; unless the broker reloads its file, then " + manage.RestartAdvice(broker)
-		}
-		if quote {
-			f.Text = joinClauses(f.Text, ": ", e.field("what"))
-		}
-		if k.destination != "" {
-			f.Part = DestinationPart
-			f.Subject = k.destination
-		}
-		if times >= repeatedEvents && agoMs <= ongoingMs && !mayBeRoutine(reason) {
-			f.Severity = manage.Warning
-		}
-		all = append(all, f)
-	}
-	return all
-}
-
-// WithoutCovered removes the findings of events that a finding of the state already explains: one
-// about a limit, or one about a destination whose messages expire.
-func WithoutCovered(ofEvents, ofState []Finding, expiring []message.Destination) []Finding {
-	isExpiring := map[string]bool{}
-	for _, name := range expiring {
-		isExpiring[name.String()] = true
-	}
-	return slices.DeleteFunc(ofEvents, func(e Finding) bool {
-		if e.Reason == string(message.Expired) {
-			return isExpiring[e.Subject]
-		}
-		return slices.ContainsFunc(ofState,
-			func(f Finding) bool { return f.Limit != "" && f.Reason == e.Reason })
-	})
 }

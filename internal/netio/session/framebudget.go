@@ -214,10 +214,10 @@ func (b *frameBudget) closeSlow() {
 			waitedFor := standsStill && (r.held > r.heldSmall || smallWaits)
 			if waitedFor && r.want == 0 && r.lastReceived >= 0 && received-r.lastReceived < least {
 				slow = append(slow, func() {
-					r.fail(message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
+					err := message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
 						" so far, fewer than %d in the last %v) while other connections wait for its memory",
-						message.FrameSlow, received, least,
-						slowCheck))
+						message.FrameSlow, received, least, slowCheck)
+					r.fail(message.WithReason(message.FrameSlow, err))
 				})
 				b.slow++
 				delete(b.reading, r) // report it only once

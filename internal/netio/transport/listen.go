@@ -37,7 +37,8 @@ type Listener struct {
 	open atomic.Int64
 	use  useCounts
 
-	screen screen
+	screen    screen
+	onRefusal atomic.Pointer[RefusalFunc]
 
 	handshakes *handshakes // nil without TLS
 
@@ -105,6 +106,18 @@ func (l *Listener) Encrypted() bool { return l.uri.Encrypted() }
 // UseReservedFiles lets the listener accept connections when only the files of [ReservedFiles] are
 // left. It is for the store's own port, and must be called before Serve.
 func (l *Listener) UseReservedFiles() { l.files = func() uint64 { return 0 } }
+
+// RefusalFunc is told of a connection that a listener has refused. It must not block.
+type RefusalFunc func(reason message.Reason, remote, why string)
+
+// OnRefusal sets the function that is told of refusals. It may be called during Serve.
+func (l *Listener) OnRefusal(f RefusalFunc) { l.onRefusal.Store(&f) }
+
+func (l *Listener) tellRefusal(reason message.Reason, remote, why string) {
+	if f := l.onRefusal.Load(); f != nil {
+		(*f)(reason, remote, why)
+	}
+}
 
 // Close ends Serve. Open connections continue.
 func (l *Listener) Close() error { return l.l.Close() }
@@ -212,6 +225,7 @@ func (l *Listener) takePlace(c net.Conn, from net.Addr) (release func()) {
 func (l *Listener) refuse(c net.Conn, from net.Addr, why string, limits ...any) {
 	l.screen.forget(c)
 	l.open.Add(-1)
+	l.tellRefusal(message.ConnectionLimit, from.String(), why)
 	l.refusalMu.Lock()
 	defer l.refusalMu.Unlock()
 	refused := l.refused.Add(1)

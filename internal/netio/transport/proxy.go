@@ -18,6 +18,7 @@ import (
 	proxyproto "github.com/pires/go-proxyproto"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
 )
 
 // This file reads the header of the PROXY protocol, versions 1 and 2, with which a load balancer
@@ -89,9 +90,14 @@ func (p *proxies) start(c *Conn, handle func(*Conn)) {
 }
 
 func (p *proxies) report(c *Conn, err error) {
-	now, last := time.Now().Unix(), p.logged.Load()
-	if c.reads.Load() == 0 || // a health check connects and sends nothing
-		now-last < int64(reportEvery.Seconds()) || !p.logged.CompareAndSwap(last, now) {
+	if c.reads.Load() == 0 { // a health check connects and sends nothing
+		return
+	}
+	p.listener.tellRefusal(message.HandshakeFailed, c.Remote(),
+		"its address is in proxyProtocolFrom: "+reason(err, c.opt.handshakeTimeout()))
+	now := time.Now().Unix()
+	last := p.logged.Load()
+	if now-last < int64(reportEvery.Seconds()) || !p.logged.CompareAndSwap(last, now) {
 		return
 	}
 	p.listener.log.Warn("a connection from an address in proxyProtocolFrom is refused; make the load"+

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/address/iplist"
 )
 
@@ -64,6 +65,7 @@ func (l *Listener) admitsAddress(socket net.Conn, client net.Addr) bool {
 		s.unlogged = 0
 	}
 	s.mu.Unlock()
+	l.tellRefusal(message.AddressDenied, client.String(), "the address lists do not admit it")
 	if isDue {
 		l.log.Warn("a connection is refused for its address; if that is wrong, change the allowList or"+
 			" denyList of the connector", slog.String("connector", l.uri.String()),

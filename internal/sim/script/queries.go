@@ -239,7 +239,7 @@ func (s *Script) explain(l line) error {
 	return nil
 }
 
-// attention prints the destinations of a broker that need attention.
+// attention prints the destinations and failures of a broker that need attention.
 func (s *Script) attention(l line) error {
 	n, err := s.running(l.word(0))
 	if err != nil {
@@ -249,7 +249,7 @@ func (s *Script) attention(l line) error {
 	severities := [...]string{inspect.Notice: "notice", inspect.Warning: "warning",
 		inspect.Critical: "critical"}
 	n.Core().Attention(limit, func(a *inspect.Attention) {
-		if len(a.Worst) == 0 {
+		if len(a.Worst)+len(a.Failing) == 0 {
 			s.printf("nothing needs attention on %s", n.Name())
 		}
 		for i := range a.Worst {
@@ -259,6 +259,10 @@ func (s *Script) attention(l line) error {
 			if f.Row.Remark != "" {
 				s.printf("  %s", f.Row.Remark)
 			}
+		}
+		for i := range a.Failing {
+			f := &a.Failing[i]
+			s.printf("%s %s: %s", severities[f.Severity], f.Reason, f.Sentence())
 		}
 	})
 	s.w.Run(10 * time.Millisecond)

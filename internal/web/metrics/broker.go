@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"hopwire/internal/bridge"
@@ -53,6 +54,7 @@ func writeBroker(t *text, s *snapshot) {
 	t.sample(labels("severity", manage.Critical), float64(s.attention.Critical))
 	t.sample(labels("severity", manage.Warning), float64(s.attention.Warnings))
 	t.sample(labels("severity", manage.Notice), float64(s.attention.Notices))
+	writeFindingClasses(t, s.attention.ByClass)
 	t.family("hopwire_reasons_total", counter,
 		"Messages and commands that were refused, dropped or suppressed, by reason code.")
 	for _, r := range b.Reasons {
@@ -217,4 +219,15 @@ func writeIncoming(t *text, list []manage.Incoming) {
 		{"received_total", counter, "Messages received over one-way bridges from the peer.",
 			func(p *peer) float64 { return float64(p.received) }},
 	}, rows)
+}
+
+func writeFindingClasses(t *text, counts map[operate.Class]int) {
+	t.family("hopwire_findings_by_reason", gauge, "The findings, by their part and reason code.")
+	classes := slices.SortedFunc(maps.Keys(counts), func(x, y operate.Class) int {
+		return cmp.Or(cmp.Compare(x.Severity, y.Severity), cmp.Compare(x.Part, y.Part),
+			cmp.Compare(x.Reason, y.Reason))
+	})
+	for _, c := range classes {
+		t.sample(labels("severity", c.Severity, "part", c.Part, "reason", c.Reason), float64(counts[c]))
+	}
 }

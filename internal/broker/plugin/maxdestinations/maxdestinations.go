@@ -156,6 +156,6 @@ func (p *Plugin) refuse(c *conn.Conn, name message.Destination, e *policy.Entry)
 		Of:   entry,
 		Text: "client " + c.ClientID + " at " + c.Remote.Address + ": " + text})
 	// Elsewhere ActiveMQ throws the IllegalStateException of java.lang.
-	return &message.Throwable{Class: "javax.jms.IllegalStateException", Message: text,
-		Kind: message.IllegalState}
+	return message.WithReason(message.MaxDestinations, &message.Throwable{
+		Class: "javax.jms.IllegalStateException", Message: text, Kind: message.IllegalState})
 }

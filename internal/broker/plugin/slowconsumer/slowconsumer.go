@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -60,7 +61,10 @@ func (p *Plugin) check(e *policy.Entry) {
 		}
 	}
 	if !ignoreNetwork {
-		h.Peering.CloseSlow(e, p.report)
+		h.Peering.CloseSlow(e, func(d *dest.Destination, text string) {
+			p.report(d, text)
+			h.Fail(failure.Failure{Reason: message.SlowConsumer, Dest: d.Name, Text: text})
+		})
 	}
 }
 
@@ -68,6 +72,7 @@ func (p *Plugin) abort(c *consumer.Consumer, d *dest.Destination, why string) {
 	text := c.Label() + " at " + c.Conn().Remote.Address +
 		" was aborted (slowConsumerStrategy): " + why
 	p.report(d, text)
+	c.Conn().Fail(failure.Failure{Reason: message.SlowConsumer, Dest: d.Name, Text: why})
 	if d.Policy.SlowConsumer.AbortConnection {
 		c.AbortConnection(text)
 	} else {

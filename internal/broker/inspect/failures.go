@@ -1,0 +1,191 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/base/advice"
+	"hopwire/internal/base/plural"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/failure"
+	"hopwire/internal/domain/message"
+)
+
+// This file makes findings of failures. There is one rule: a failure is a warning while it repeats,
+// and a notice for some time afterwards. A reason needs no entry here to be reported.
+
+// maxPerReason limits the findings about failures that have one reason.
+const maxPerReason = 10
+
+// Failing is a finding about a failure.
+type Failing struct {
+	Severity Severity
+	Reason   message.Reason
+	Dest     message.Destination // zero unless it is about one destination
+	Count    int64
+	Text     string // what has failed, and how often
+	Details  string // for whom and why; it names users and hosts, and may be ""
+	Fix      string
+}
+
+// Sentence joins Text and Details.
+func (f *Failing) Sentence() string {
+	if f.Details == "" {
+		return f.Text
+	}
+	return f.Text + ": " + f.Details
+}
+
+// severityOfSeries applies the rule.
+func (j *judge) severityOfSeries(s *failure.Series) Severity {
+	switch {
+	case s.Reason.Releases() == "" && s.Client.Address == "":
+		return Fine // the broker has discarded what it was meant to, such as a duplicate
+	case s.GoesOn(j.now) && !j.mayBeRoutine(s):
+		return Warning
+	case s.HasRepeated() || !isTrivialOnce(s):
+		return Notice
+	}
+	return Fine
+}
+
+// isTrivialOnce reports whether a failure is not even a notice unless it repeats.
+func isTrivialOnce(s *failure.Series) bool {
+	switch s.Reason {
+	case message.CommandRefused, message.Disconnected, message.HandshakeFailed, message.AddressDenied,
+		message.Returned, message.TempGone, message.Uncommitted, message.NoConsumer,
+		message.SelectorNoMatch, message.BridgeDown, message.ConnectionLimit:
+		return true
+	case message.Poisoned: // the dead letter queue has its own notice
+		return s.Client.Address != ""
+	}
+	return false
+}
+
+// mayBeRoutine reports whether a healthy system can have a series all the time.
+func (j *judge) mayBeRoutine(s *failure.Series) bool {
+	switch s.Reason {
+	case message.Expired, message.PendingLimit, message.OfflineTimeout, message.NoConsumer,
+		message.SelectorNoMatch:
+		return true // a time to live, a policy or a filter asks for these discards
+	case message.HandshakeFailed, message.AddressDenied:
+		return s.IsScattered // port scanners
+	case message.LinkStolen:
+		// A device replaces its own dead connection now and then. Two with one id do so at once.
+		return s.IsScattered || s.UsualPause() > time.Minute
+	case message.Disconnected:
+		// In a fleet, each device may lose its network once an hour.
+		isDevice := s.Client.Protocol == string(conn.MQTT)
+		perHour := s.PerSecond() * time.Hour.Seconds()
+		return (isDevice || s.IsScattered) && perHour < float64(len(j.Conns.All()))
+	}
+	return false
+}
+
+// failings returns the worst findings of each reason, except those that isCovered selects.
+func (j *judge) failings(isCovered func(*failure.Series) bool) (all []Failing) {
+	for _, list := range j.Runtime.Failures.Recent(j.now) {
+		list = slices.DeleteFunc(list,
+			func(s *failure.Series) bool { return j.severityOfSeries(s) == Fine || isCovered(s) })
+		slices.SortStableFunc(list, func(x, y *failure.Series) int {
+			return cmp.Or(cmp.Compare(j.severityOfSeries(y), j.severityOfSeries(x)),
+				cmp.Compare(y.Count, x.Count))
+		})
+		for _, s := range list[:min(len(list), maxPerReason)] {
+			all = append(all, j.failingOf(s))
+		}
+		if more := len(list) - maxPerReason; more > 0 {
+			all[len(all)-1].Text += " (the list leaves out " + plural.Of(more, "similar finding") + ")"
+		}
+	}
+	return all
+}
+
+func (j *judge) failingOf(s *failure.Series) Failing {
+	f := Failing{Severity: j.severityOfSeries(s), Reason: s.Reason, Count: s.Count,
+		Text:    cmp.Or(s.Summary, s.Reason.Words()) + ", " + j.howOften(s),
+		Details: detailsOf(s),
+		Fix:     cmp.Or(s.Fix, s.Reason.Releases(), message.CommandRefused.Releases())}
+	if !s.SeveralDests {
+		f.Dest = s.Dest
+	}
+	return f
+}
+
+func (j *judge) howOften(s *failure.Series) string {
+	ago := Roughly(j.now-s.Last) + " ago"
+	switch {
+	case s.Count == 1:
+		return ago
+	case s.GoesOn(j.now):
+		return fmt.Sprintf("%d times in %s (%s), last %s", s.Count, Roughly(s.Last-s.First),
+			rateText(s.PerSecond()), ago)
+	case s.HasRepeated():
+		return fmt.Sprintf("%d times, until it stopped %s", s.Count, ago)
+	}
+	return fmt.Sprintf("%d times, last %s", s.Count, ago)
+}
+
+// detailsOf names the client and the cause of a series' latest failure.
+func detailsOf(s *failure.Series) string {
+	cause := strings.TrimSuffix(s.Text, ".")
+	if s.SeveralDests && !s.Dest.IsZero() {
+		cause += " (on several destinations, last " + s.Dest.String() + ")"
+	}
+	c := &s.Client
+	if c.Address == "" {
+		return cause
+	}
+	who := strings.TrimSpace(c.Protocol + " client " + c.ID)
+	if c.User != "" {
+		who += " of user " + c.User
+	}
+	who += " at " + s.Host()
+	switch {
+	case s.IsScattered:
+		who = "different clients, last " + who
+	case s.SeveralIDs:
+		who += ", and other client ids there"
+	}
+	if cause == "" {
+		return who
+	}
+	return who + ": " + cause
+}
+
+// repeatingAt returns the series that are warnings about one destination.
+func (j *judge) repeatingAt(name message.Destination) []*failure.Series {
+	if j.repeating == nil {
+		j.repeating = map[message.Destination][]*failure.Series{}
+		for _, s := range slices.Concat(j.Runtime.Failures.Recent(j.now)...) {
+			if !s.SeveralDests && j.severityOfSeries(s) == Warning {
+				j.repeating[s.Dest] = append(j.repeating[s.Dest], new(*s)) // a query outlasts an Add
+			}
+		}
+	}
+	return j.repeating[name]
+}
+
+// failureHints describes the failures that repeat at a destination.
+func (j *judge) failureHints(name message.Destination) (hints []advice.Advice) {
+	list := j.repeatingAt(name)
+	for _, s := range list[:min(len(list), maxPerReason)] {
+		f := j.failingOf(s)
+		hints = append(hints, advice.Advice{Text: f.Text + " (" + string(f.Reason) + ")",
+			Fix: f.Fix + "; hopwire explain --local has the details"})
+	}
+	return hints
+}
+
+// lastReturn returns the latest series of returns at a destination, or nil.
+func (j *judge) lastReturn(name message.Destination) *failure.Series {
+	for _, s := range slices.Concat(j.Runtime.Failures.Recent(j.now)...) {
+		if s.Reason == message.Returned && s.Dest == name {
+			return s
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package operate
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
+)
+
+// FailureView says how the findings about a broker's failures are worded.
+type FailureView struct {
+	Broker  string
+	Reloads bool // the broker applies changed rights without a restart
+	Details bool // the reader may see users and hosts
+}
+
+// Findings converts the core's findings. It leaves out those that a limit among ofState explains.
+func (v FailureView) Findings(failing []inspect.Failing, ofState []Finding) (all []Finding) {
+	for i := range failing {
+		f := v.finding(&failing[i])
+		isCovered := slices.ContainsFunc(ofState, func(limit Finding) bool {
+			return limit.Limit != "" && limit.Reason == f.Reason &&
+				severityRank(limit.Severity) >= severityRank(f.Severity)
+		})
+		if !isCovered {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+func (v FailureView) finding(x *inspect.Failing) Finding {
+	f := Finding{Severity: manage.SeverityName(x.Severity), Broker: v.Broker, Part: partOf(x.Reason),
+		Reason: string(x.Reason), Count: x.Count, Text: x.Text, Fix: x.Fix}
+	if v.Details {
+		f.Text = x.Sentence()
+	}
+	if !x.Dest.IsZero() {
+		f.Part = DestinationPart
+		f.Subject = x.Dest.String()
+	}
+	neverReloaded := x.Reason == message.NotScheduled || x.Reason == message.FrameTooBig
+	if neverReloaded || (x.Reason == message.AccessDenied && !v.Reloads) {
+		f.Fix += "; a change in the file takes effect when you " + manage.RestartAdvice(v.Broker)
+	}
+	return f
+}
+
+// partOf returns the part that a failure concerns unless it has a destination.
+func partOf(r message.Reason) string {
+	switch r {
+	case message.LoginRefused, message.AccessDenied, message.LinkStolen, message.PasswordChanged:
+		return "login"
+	case message.FrameTooBig, message.FrameSlow, message.HandshakeFailed, message.AddressDenied,
+		message.ConnectionLimit, message.Disconnected:
+		return "listener"
+	}
+	return "broker"
+}
