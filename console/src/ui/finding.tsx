@@ -145,9 +145,10 @@ export function FindingList({ of, onMap }: ListProps & { of: Attention }) {
   const shown = all ? findings : findings.slice(0, firstLines);
   const keys = keysOf(shown);
   const more = critical + warnings + notices - shown.length;
+  const title = critical + warnings > 0 ? "Needs attention" : "Notices";
   return (
     <section class={onMap ? "section findings" : "card findings"} aria-label="Needs attention">
-      <h3>Needs attention</h3>
+      <h3>{title}</h3>
       <ul>
         {shown.map((finding, i) => (
           <Line key={keys[i]} of={finding} onMap={onMap} />
