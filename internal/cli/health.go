@@ -102,7 +102,7 @@ func (h *healthReport) hasPrinted(f *operate.Finding) bool {
 	if f.Part == "store" && f.Severity == manage.Warning && f.Reason == "" {
 		return len(h.Warnings) > 0
 	}
-	return slices.ContainsFunc(h.Problems,
+	return slices.Contains(h.Warnings, f.Text) || slices.ContainsFunc(h.Problems,
 		func(p operate.Problem) bool { return strings.HasPrefix(p.Text, f.Text) })
 }
 

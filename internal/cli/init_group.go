@@ -52,6 +52,7 @@ func bestMember(brokers []*localBroker) *localBroker {
 	for _, suits := range []func(*manage.Group) bool{
 		func(g *manage.Group) bool { return g.Role == manage.RoleMaster && g.Problem == "" },
 		func(g *manage.Group) bool { return g.Master != "" && g.Problem == "" },
+		func(g *manage.Group) bool { return g.BestCopy != "" },
 		func(*manage.Group) bool { return true },
 	} {
 		for _, b := range brokers {

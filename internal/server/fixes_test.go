@@ -179,6 +179,12 @@ var fixesElsewhere = []fixCase{
 		"TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn"}},
 	{message.NoMajority, "start the other members", elsewhere{"internal/cli/members_test.go",
 		"TestAnOperatorSeesAndChangesAGroup"}},
+	{message.MemberNotReady, "the same files as the master", elsewhere{
+		"test/failover/readiness_linux_test.go", "TestASlaveThatIsNotReadyToTakeOverIsAFinding"}},
+	{message.CertificateExpiry, "replace the file", elsewhere{
+		"test/failover/readiness_linux_test.go", "TestASlaveThatIsNotReadyToTakeOverIsAFinding"}},
+	{message.TwoGroups, "stop the group", elsewhere{"test/failover/second_site_linux_test.go",
+		"TestADrillDoesNotStopProduction"}},
 	{message.FrameSlow, "speed up the sender or its network, and send the message again", elsewhere{
 		"internal/netio/session/session_test.go", "TestAFrameThatWasTooSlowArrivesOverAFasterNetwork"}},
 	{message.Draining, "run hopwire drain until the old queue is empty", elsewhere{

@@ -90,7 +90,7 @@ func TestASlaveThatIsNotReadyToTakeOverIsAFinding(t *testing.T) {
 	for _, h := range w.first {
 		h.awaitOutput("explain", odd.address()+" has other users than the master",
 			odd.address()+" has a certificate that expires within a day", "hopwire init --renew",
-			broken.address()+" has a configuration file that does not load")
+			broken.address()+" has a configuration file that does not load", "MEMBER_NOT_READY")
 	}
 	master.awaitMetrics(`hopwire_member_ready{member="`+odd.address()+`"} 0`,
 		`hopwire_member_ready{member="`+master.address()+`"} 1`)
@@ -100,6 +100,9 @@ func TestASlaveThatIsNotReadyToTakeOverIsAFinding(t *testing.T) {
 	}
 	odd.expireIn(1000 * time.Hour)
 	master.awaitOutput("explain", "Nothing needs attention")
+
+	_, slaves = w.roles()
+	w.expect(slaves[0].local("members", "transfer"), 0, slaves[1].address()+" is the master now")
 
 	master, slaves = w.roles()
 	expired, valid := slaves[0], slaves[1]
@@ -111,9 +114,16 @@ func TestASlaveThatIsNotReadyToTakeOverIsAFinding(t *testing.T) {
 	w.expect(valid.client("send", "orders", "served"), 0)
 
 	valid.expireIn(-time.Minute)
-	valid.awaitOutput("health", "is healthy", "critical", "no client that verifies it can connect")
+	valid.awaitOutput("health", "is healthy", "critical", "no client that verifies it can connect",
+		"CERTIFICATE_EXPIRY")
 	w.expect(valid.local("health", "--strict"), 1, "1 critical finding")
 	w.expect(expired.local("health", "--strict"), 0)
+	valid.expireIn(1000 * time.Hour)
+	valid.poll("no critical finding", func() (string, bool) {
+		out, err := valid.local("health", "--strict").CombinedOutput()
+		return string(out), err == nil
+	})
+	w.expect(valid.client("send", "orders", "served again"), 0)
 }
 
 func TestTwoOfThreeHostsAreLostAndReplaced(t *testing.T) {

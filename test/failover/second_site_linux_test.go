@@ -31,8 +31,7 @@ func TestASecondSiteTakesOverByPlanAndAfterADisaster(t *testing.T) {
 
 func (w *wan) switchTo(site []*host) {
 	w.t.Helper()
-	w.expect(w.hopwire(w.own, "admin", "members", "switch", site[0].address(),
-		"--url", "https://"+w.first[1].name+":8161", "--ca", w.dir+"/admin/ca.pem"),
+	w.expect(w.hopwire(w.own, "admin", "members", "switch", site[0].address()),
 		0, "the voters are "+site[0].address())
 }
 
@@ -87,8 +86,7 @@ func (w *wan) loseFirstSite() {
 
 	lost := time.Now()
 	w.t.Log(w.expect(far.local("members", "recover"), 1, "s ago", "nothing was changed"))
-	w.expect(w.hopwire(w.own, "admin", "members", "recover", "--accept-loss",
-		"--url", "https://"+far.name+":8161", "--ca", w.dir+"/admin/ca.pem"),
+	w.expect(w.hopwire(w.own, "admin", "members", "recover", "--accept-loss"),
 		0, "recovered")
 	w.expect(w.hopwire(w.own, "applications", "send", "orders", "recovered"), 0)
 	took := time.Since(lost)
@@ -157,6 +155,9 @@ func TestADrillDoesNotStopProduction(t *testing.T) {
 		}
 		w.expect(h.client("send", "orders", "through "+h.name), 0)
 	}
+	w.first[0].awaitOutput("explain", "TWO_GROUPS")
+	drill.process.Stop(t)
+	w.first[0].awaitView("one master", func(g *manage.Group) bool { return g.OtherMaster == "" })
 	w.expect(w.first[0].client("browse", "orders"), 0, "through "+w.first[0].name,
 		"through "+w.first[1].name, "through "+w.first[2].name)
 }

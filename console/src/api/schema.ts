@@ -270,6 +270,7 @@ export interface Certificate {
   file: string;
   notAfter: string;
   subject: string;
+  unusable?: boolean;
   use: string;
 }
 
@@ -561,12 +562,16 @@ export interface Flow {
 export interface Group {
   address: string;
   advice?: Advice;
+  bestCopy?: string;
   full?: boolean;
   master?: string;
   members: Member[];
+  noRecovery?: string;
+  otherMaster?: string;
   problem?: string;
   role: string;
   spareVoters: number;
+  switching?: boolean;
   term: number;
 }
 
@@ -725,12 +730,17 @@ export interface Match {
 
 export interface Member {
   address: string;
+  behindMs?: number;
+  certificateExpiresInMs?: number;
   condition: string;
+  differs?: string[];
   error?: string;
+  invalidFile?: boolean;
   lag: number;
   role: string;
   silentMs?: number;
   slowWriteMs?: number;
+  superseded?: boolean;
   version?: string;
 }
 

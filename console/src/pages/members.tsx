@@ -22,6 +22,15 @@ function MakeMaster({ address }: { address: string }) {
   return <Action onClick={transfer}>Make master</Action>;
 }
 
+/** flawsOf lists what would go wrong if a member took over. */
+function flawsOf({ invalidFile, certificateExpiresInMs, differs }: Member): string[] {
+  return [
+    ...((certificateExpiresInMs ?? 0) < 0 ? ["expired certificate"] : []),
+    ...(invalidFile ? ["invalid file"] : []),
+    ...(differs ?? []).map((name) => `other ${name}`),
+  ];
+}
+
 function toneOfMember({ condition }: Member): Tone {
   return condition === "ok" ? "good" : condition === "copying" ? "warn" : "bad";
 }
@@ -30,7 +39,13 @@ function MemberBox({ member, group }: { member: Member; group: Group }) {
   const { address, role, condition, silentMs, error, lag, version } = member;
   const tone = toneOfMember(member);
   const silence = condition === "unreachable" && silentMs ? ` for ${duration(silentMs)}` : "";
-  const facts = [role, version && role !== "master" && `lag ${count(lag)}`, version];
+  const behindMs = member.behindMs ?? 0;
+  const facts = [
+    role,
+    version && group.master && role !== "master" && `lag ${count(lag)}`,
+    behindMs >= 1000 && `${duration(behindMs)} behind`,
+    version,
+  ];
   const mayLead = group.role === "master" && role === "slave" && condition === "ok";
   return (
     <li class={tone}>
@@ -40,6 +55,11 @@ function MemberBox({ member, group }: { member: Member; group: Group }) {
         </strong>
         <span class="inline">
           <Badge tone={tone}>{condition.replace("-", " ") + silence}</Badge>
+          {flawsOf(member).map((flaw) => (
+            <Badge key={flaw} tone="warn">
+              {flaw}
+            </Badge>
+          ))}
           {address === group.address && <Badge>this broker</Badge>}
         </span>
         <small>

@@ -75,7 +75,8 @@ func (h *host) notInGroup() string {
 		case i < 0:
 			return "it is not in the running group; run hopwire members add " + own.Address
 		case g.Members[i].Role == manage.RoleJoining || !isCurrent(g.Members[i]):
-			return "it " + cmp.Or(operate.MemberTrouble(&g.Members[i]), "is catching up")
+			trouble, _ := operate.CopyTrouble(g, &g.Members[i])
+			return "it " + cmp.Or(trouble, "is catching up")
 		}
 	}
 	for _, voter := range view.Members { // an election needs the links between slaves

@@ -1,9 +1,9 @@
 package operate
 
 import (
-	"slices"
 	"strings"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
@@ -12,14 +12,19 @@ const renewFix = "for a cluster from hopwire init, run hopwire init --renew and 
 // fileFinding turns one of Status.Warnings, which are about files, into a finding.
 func fileFinding(s *manage.Status, line string) Finding {
 	f := Finding{Severity: manage.Warning, Part: "listener", Text: line,
-		Fix: "replace the file with a valid one; the broker reloads it"}
+		Fix: message.CertificateExpiry.Releases()}
+	isUnusable := false
+	for _, c := range s.Certificates {
+		if !strings.Contains(line, c.File+" expire") {
+			continue
+		}
+		f.Reason = string(message.CertificateExpiry)
+		isUnusable = isUnusable || (c.Unusable && strings.Contains(line, c.File+" expired"))
+	}
 	if strings.Contains(line, "host.pem expire") {
 		f.Fix += "; " + renewFix
 	}
-	refusesClients := func(c manage.Certificate) bool {
-		return c.Unusable && strings.Contains(line, c.File+" expired")
-	}
-	if s.Waits == "" && slices.ContainsFunc(s.Certificates, refusesClients) {
+	if isUnusable && s.Waits == "" {
 		f.Severity = manage.Critical
 		f.Text += ", so no client that verifies it can connect"
 	}

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
 
@@ -54,12 +55,11 @@ func MemberFindings(g *manage.Group) (all []Finding) {
 		all = append(all, Finding{
 			Text: g.OtherMaster + " is the master of another group, as after hopwire recover, so clients" +
 				" may reach either group",
-			Fix: "stop the group that clients should not use, and keep its directories, which have the" +
-				" only copy of its messages"})
+			Reason: string(message.TwoGroups), Fix: message.TwoGroups.Releases()})
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
-		if text, fix := copyTrouble(g, m); text != "" {
+		if text, fix := CopyTrouble(g, m); text != "" {
 			all = append(all, Finding{Text: m.Address + " " + text, Fix: fix})
 		}
 		if m.Role != manage.RoleMaster && m.Condition != manage.MemberOtherData {
@@ -69,8 +69,8 @@ func MemberFindings(g *manage.Group) (all []Finding) {
 	return all
 }
 
-// copyTrouble says what is wrong with a member's copy of the store, as a clause, or returns "".
-func copyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
+// CopyTrouble says what is wrong with a member's copy of the store, as a clause, or returns "".
+func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 	switch {
 	case m.Condition == manage.MemberUnreachable:
 		return silence(m), "start that member, or check the network to it; if it is gone for good, run" +
@@ -116,7 +116,8 @@ func silence(m *manage.Member) string {
 // takeoverFindings says what would go wrong if a slave or a learner became the master.
 func takeoverFindings(m *manage.Member) (all []Finding) {
 	add := func(text, fix string) {
-		all = append(all, Finding{Text: m.Address + " " + text, Fix: fix})
+		all = append(all, Finding{Text: m.Address + " " + text, Fix: fix,
+			Reason: string(message.MemberNotReady)})
 	}
 	const renew = "give it a new certificate, which it reloads; " + renewFix
 	switch left := m.CertificateExpiresInMs; {
