@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -93,6 +94,7 @@ func TestASlaveAnswersForItsMasterWithTheSameRights(t *testing.T) {
 			"q"}
 	})
 	s.askAll()
+	s.backUpBesideConsoles()
 	s.refuseAll()
 	s.refuseWithoutLogin(group[3])
 
@@ -178,6 +180,29 @@ func (s slaves) refuseWithoutLogin(learner groupMember) {
 		always("list", "queues", learner.url))
 	repeatUntil(s.t, exitDone, `^ *queue://q `, always("list", "queues", "--data-dir", learner.Dir()))
 	learner.Stop()
+}
+
+// backUpBesideConsoles takes all of a slave's places for streams.
+func (s slaves) backUpBesideConsoles() {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	slave := s.one()
+	for range 32 {
+		r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet,
+			strings.TrimPrefix(slave.url, "--url=")+"/api/v1/stream?master=true", http.NoBody))(s.t)
+		r.SetBasicAuth("viewer", "hunter22")
+		wait.For(s.t, wait.Timeout, "a stream", func() (string, bool) {
+			resp, err := http.DefaultClient.Do(r)
+			if err != nil {
+				return err.Error(), false
+			}
+			s.t.Cleanup(func() { resp.Body.Close() })
+			return resp.Status, resp.StatusCode == http.StatusOK
+		})
+	}
+	repeatUntil(s.t, exitDone, `1 message`, func() []string {
+		return []string{"backup", filepath.Join(s.t.TempDir(), "b"), slave.url, "--user", "operator"}
+	})
 }
 
 func TestASlaveOfASharedStoreGivesNoAllClear(t *testing.T) {

@@ -94,9 +94,14 @@ var statusKeys = map[string]map[string]string{
 			" lost.",
 		"full": "Whether no majority has free disk space.",
 		"problem": "Why nothing is confirmed, or why this member takes no part: 'no-majority'," +
-			" 'forming', 'rebuilding', 'damaged' or 'excluded'.",
+			" 'forming', 'rebuilding', 'damaged', 'excluded' or 'superseded'.",
 		"advice":  "'problem' in words.",
 		"members": "All members, including this one.",
+
+		"switching":   "The votes are moving to the other site.",
+		"otherMaster": "The master of another group that shares a member's address with this one.",
+		"bestCopy":    "The member on which 'hopwire members recover' would found a new group.",
+		"noRecovery":  "Why a group without a master has no 'bestCopy'.",
 	},
 	"Member": {
 		"address": "Its 'host:port'.",
@@ -104,11 +109,18 @@ var statusKeys = map[string]map[string]string{
 			" caught up).",
 		"condition": "'ok', 'unreachable', 'copying' (it gets a copy of the store), 'full', 'damaged'" +
 			" or 'other-data' (its directory has another store).",
-		"lag":         "The committed writes that it lacks. A write has one or more messages.",
+		"lag": "The committed writes that it lacks. A write has one or more messages." +
+			" Without a master, it may lack more.",
 		"silentMs":    "Time since it was last heard. Absent for this member, and if it never was.",
 		"version":     "Its version of Hopwire. Absent if it was never heard.",
 		"slowWriteMs": "The time that a write to its disk takes. Absent unless the disk is slow.",
 		"error":       "Why no connection to it can be made.",
+		"behindMs":    "Time since it was last known to have all confirmed writes.",
+		"superseded":  "It has the store of the group from which this one was recovered.",
+		"invalidFile": "Its configuration file does not load.",
+		"differs":     "What is not as on the master: 'users', 'HTTP users', 'rights' or 'policies'.",
+
+		"certificateExpiresInMs": "Time until its certificate expires; negative afterwards.",
 	},
 	"Advice": {"text": "The fault.", "fix": "What to do about it; may be empty."},
 	"Limit": {
@@ -134,6 +146,7 @@ var statusKeys = map[string]map[string]string{
 		"expiresInMs": "The time until then; negative once it has expired.",
 		"expiring": "It has less than 30 days left; a revocation list also less than a quarter of its" +
 			" life.",
+		"unusable": "It has expired, and a port has no other certificate.",
 	},
 	"Connector": {"name": "The transport connector's name.", "address": "The address it listens on."},
 	"Bridge": {

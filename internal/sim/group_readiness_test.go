@@ -81,3 +81,17 @@ func TestOnlyALastingDifferenceIsReportedAndItsMemberIsNotPreferred(t *testing.T
 	s.w.Run(time.Second)
 	check()
 }
+
+func TestAMasterKeepsItsClientsWhenAllCertificatesExpireTogether(t *testing.T) {
+	s := formed(t, group.Options{})
+	master, _ := s.roles()
+	for _, m := range s.Machines() {
+		m.Readiness.CertificateEnd = s.w.Wall() + 1000
+	}
+	s.w.Run(time.Second)
+	master.Readiness.Expired = true // it is the first to notice
+	s.w.Run(2 * time.Second)
+	if !master.IsServing() {
+		t.Error("the master has handed over")
+	}
+}

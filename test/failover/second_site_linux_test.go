@@ -95,6 +95,14 @@ func (w *wan) loseFirstSite() {
 		w.t.Errorf("the far site served after %v, want 30 s at most", took)
 	}
 	far.awaitView("three voters", func(g *manage.Group) bool { return g.SpareVoters == 1 })
+	aside := must.Get(filepath.Glob(w.dir + "/*/data/store/set-aside"))(w.t)
+	if len(aside) != 2 {
+		w.t.Fatalf("old stores = %q, want those of two learners", aside)
+	}
+	data := w.t.TempDir()
+	must.OK(w.t, os.Rename(aside[0], filepath.Join(data, "store")))
+	w.expect(w.hopwire(w.own, "", "recover", "-D", "activemq.data="+data,
+		filepath.Join(aside[0], "../../../conf/activemq.xml")), 1, "old group:    "+near.address())
 }
 
 func (w *wan) bringFirstSiteBack() {

@@ -102,7 +102,8 @@ func recoverGroup(ctx context.Context, out io.Writer, b Broker, accepted bool) e
 	if !accepted {
 		terminal.Fprintf(out, `
 If the missing members can be started, do that instead: it loses nothing. If they are only cut off,
-they may still be serving. After a recovery they stop as soon as they hear of the new group.
+they may still be serving. After a recovery they stop as soon as they hear of the new group, if they
+run 0.6.0 or later.
 
 nothing was changed; to found a new group on %s, add --accept-loss
 `, g.BestCopy)

@@ -176,3 +176,21 @@ func (a *Authenticator) Check() (problems []*Problem) {
 	}
 	return problems
 }
+
+// UserFiles returns the paths of the files in which the modules have users and groups.
+func (a *Authenticator) UserFiles() (paths []string) {
+	for _, name := range []string{a.options.PasswordRealm, a.options.CertificateRealm} {
+		if name == "" {
+			continue
+		}
+		r, err := a.realm(name)
+		if err != nil {
+			continue // it lets nobody in, and Check says why
+		}
+		for _, f := range r.files {
+			paths = append(paths, f.name())
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}

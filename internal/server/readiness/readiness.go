@@ -93,12 +93,12 @@ func (w *Watcher) update(ctx context.Context) {
 	r := &member.Readiness{InvalidFile: !isValid, Digests: maps.Clone(w.ofConfig)}
 	if b.JAAS != nil {
 		r.Digests[users] = w.digestFiles(&w.clients,
-			func() []string { return settings.LoginFiles(ctx, b.JAAS) })
+			func() []string { return userFiles(ctx, b.JAAS) })
 	}
 	if web := w.sources.Web; web != nil && web.HasLogin() {
 		r.Digests[httpUsers] = w.digestFiles(&w.http, func() []string {
 			if web.JAAS != nil {
-				return settings.LoginFiles(ctx, web.JAAS)
+				return userFiles(ctx, web.JAAS)
 			}
 			return []string{web.Users}
 		})
@@ -157,6 +157,12 @@ func describeRights(a *config.Authorization) []string {
 
 func sorted(list []string) []string { return slices.Sorted(slices.Values(list)) }
 
+func userFiles(ctx context.Context, j *config.JAAS) []string {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return settings.JAAS(ctx, j).UserFiles()
+}
+
 // loginFiles is the digest of the properties files that have users and their groups.
 type loginFiles struct {
 	paths  []string
@@ -166,7 +172,7 @@ type loginFiles struct {
 
 // digestFiles reads the files only if one has changed. list returns their paths.
 func (w *Watcher) digestFiles(f *loginFiles, list func() []string) string {
-	if f.digest != "" && f.stamp == stampOf(f.paths) {
+	if len(f.paths) > 0 && f.stamp == stampOf(f.paths) {
 		return f.digest
 	}
 	f.paths = list()

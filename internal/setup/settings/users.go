@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"path/filepath"
-	"slices"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
@@ -52,30 +51,11 @@ func Authenticator(a *config.SimpleAuth) (*security.Simple, error) {
 
 // JAAS returns the authenticator for a JAAS plugin. Its waiting logins fail when ctx ends.
 func JAAS(ctx context.Context, j *config.JAAS) *jaas.Authenticator {
-	return jaas.New(ctx, jaasOptions(j))
-}
-
-// LoginFiles returns the paths of the files that the login modules read, apart from login.config.
-func LoginFiles(ctx context.Context, j *config.JAAS) (paths []string) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	o := jaasOptions(j)
-	o.ReadFile = func(path string) ([]byte, error) {
-		if path != j.File && !slices.Contains(paths, path) {
-			paths = append(paths, path)
-		}
-		return config.ReadRegularFile(path)
-	}
-	jaas.New(ctx, o).Check()
-	return paths
-}
-
-func jaasOptions(j *config.JAAS) jaas.Options {
-	return jaas.Options{File: j.File, PasswordRealm: j.PasswordRealm,
+	return jaas.New(ctx, jaas.Options{File: j.File, PasswordRealm: j.PasswordRealm,
 		CertificateRealm: j.CertificateRealm, UsePrincipalName: j.UsePrincipalName,
 		KarafUsers: filepath.Join(j.Properties()["activemq.conf"], "users.properties"),
 		Properties: j.Properties(), Getenv: j.Getenv, ReadFile: config.ReadRegularFile,
-		DirectoryTLS: directoryTLS(j.TrustStore)}
+		DirectoryTLS: directoryTLS(j.TrustStore)})
 }
 
 // directoryTLS reads the trust store anew for each connection, so that a renewed one needs no

@@ -25,8 +25,15 @@ func OpenOffline(ctx context.Context, o Options) (store.Store, error) {
 	if err == nil && state.Group == nil {
 		return data, nil
 	}
+	var superseded member.Succession
+	if err == nil {
+		superseded, err = o.readSuperseded()
+	}
 	if err == nil {
 		err = o.withLog(ctx, func(log *raftlog.Log) error {
+			if superseded.Group == state.Group.ID { // it will never learn which entries were committed
+				return replay(ctx, data, log, &state, log.Last())
+			}
 			return replay(ctx, data, log, &state, log.HardState().GetCommit())
 		})
 	}

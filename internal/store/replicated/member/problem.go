@@ -42,8 +42,7 @@ func (m *Member) problem(s *Status, leader string) Problem {
 			" without them, run hopwire repair and hopwire recover", "this member's store is damaged: %s",
 			m.opts.Damage)
 	case m.successorAddress() != "":
-		return problem(Superseded, "its store may have messages that the new group lacks, so keep it:"+
-			" stop this member, move its directory aside, and start it again to join the new group",
+		return problem(Superseded, supersededFix(s),
 			"this member serves no more, because hopwire members recover has replaced its group by"+
 				" that of %s", m.successorAddress())
 	case p != nil && g == nil && m.opts.HasData:
@@ -78,6 +77,17 @@ func (m *Member) problem(s *Status, leader string) Problem {
 	}
 	return noMajority(s, fmt.Sprintf("only %d of %d voters can be reached, which is no majority,"+
 		" without %s", live, all, missing(s)))
+}
+
+// supersededFix offers to join only a successor that is heard. Empty members that hear no group
+// would found a new one.
+func supersededFix(s *Status) string {
+	const keep = "its store may have messages that the new group lacks, so keep it"
+	if s.OtherMaster == "" {
+		return keep + ", and restore the link to that group; if that is lost too, see hopwire help" +
+			" recover"
+	}
+	return keep + ": stop this member, move its directory aside, and start it again to join"
 }
 
 func otherStore(leader string) Problem {

@@ -127,10 +127,21 @@ func (m *Member) considerHandOver() {
 		m.decideHandOver(SiteSwitch)
 	} else if m.host.Readiness().Expired {
 		// It cannot connect to the others again, so they must be a majority without it.
-		if others, all := m.countVoters(m.group(), (*report).canServe); 2*others > all {
+		if others, all := m.countVoters(m.group(), m.willServe); 2*others > all {
 			m.decideHandOver(ExpiredCertificate)
 		}
 	}
+}
+
+// willServe reports whether a member can serve for a while yet. Certificates that were issued
+// together expire together, but the members notice that one after another. A hand-over would then
+// only end connections that still work.
+func (m *Member) willServe(r *report) bool {
+	const margin = 10 * time.Minute
+	if r.Readiness == nil || r.Readiness.CertificateEnd == 0 {
+		return r.canServe()
+	}
+	return r.canServe() && r.Readiness.CertificateEnd > m.env.Wall()+margin.Milliseconds()
 }
 
 // decideHandOver reports whether the master has now decided to hand over.

@@ -92,7 +92,8 @@ func (m *Member) bestCopy(own *report) (address string, err error) {
 		}
 		switch {
 		case r.Successor != "" && !r.foreign(m.group()) && own.Group != 0:
-			return "", refuse("the group has been recovered already, by %s", r.Successor)
+			return "", refuse("the group has been recovered already, by %s; if that group is lost too,"+
+				" see hopwire help recover", r.Successor)
 		case r.Group == 0 || r.Damaged || r.Successor != "" || r.foreign(m.group()):
 		case r.Leads:
 			return "", refuse("%s leads the group, so there is nothing to recover", s.Address)
@@ -112,7 +113,8 @@ func (m *Member) bestCopy(own *report) (address string, err error) {
 	}
 	switch {
 	case best == nil:
-		return "", refuse("no running member has an undamaged copy; start one, or restore a backup")
+		return "", refuse("no running member has an undamaged copy; start one, or recover from the" +
+			" set-aside in a member's directory, or else restore a backup")
 	case !best.Survey.NoMajority:
 		return "", refuse("a majority of the voters is running, and can elect a master without a loss")
 	}

@@ -13,13 +13,11 @@ func (m *Member) switchTo(target *Seat) (*Group, error) {
 		return new(*g), nil // the switch has been made or begun, and a repeated command waits for it
 	}
 	for _, s := range g.Seats {
-		if s.Votes || s.Voter != 0 { // the latter still has its vote, after an unfinished switch
-			continue
-		}
 		switch p := m.live(s.Address); {
 		case p != nil && p.Readiness == nil:
 			return nil, refuse("%s runs version %s, which cannot switch sites; upgrade it first",
 				s.Address, p.Version)
+		case s.Votes || s.Voter != 0: // the latter still has its vote, after an unfinished switch
 		case p == nil || p.ID != s.Learner || p.Damaged || !m.keepsUp(p):
 			return nil, refuse("%s is not up to date; start it and wait until it has caught up, or remove"+
 				" it", s.Address)
