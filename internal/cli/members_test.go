@@ -153,7 +153,7 @@ func addAndRemoveLearner(t *testing.T, m groupMember) {
 			return []string{"members"}
 		})
 	}
-	change(m.address+` +learner +unreachable +- +-\n`, "members", "add", "--learner", m.address)
+	change(m.address+` +learner +unreachable +- +- +-\n`, "members", "add", "--learner", m.address)
 	m.Launch()
 	repeatUntil(t, exitDone, m.address+` +learner +ok`, always("members"))
 	repeatUntil(t, exitDone, `stopped`, always("stop", "--data-dir", m.Dir()))
