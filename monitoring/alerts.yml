@@ -22,8 +22,8 @@ groups:
       - alert: HopwireNeedsAttention
         # The second line is for brokers before 0.6.0.
         expr: >
-          hopwire_findings_by_reason{severity!="notice"} > 0
-          or on (instance) hopwire_findings{severity!="notice"} > 0
+          sum without (severity) (hopwire_findings_by_reason{severity!="notice"}) > 0
+          or on (instance) sum without (severity) (hopwire_findings{severity!="notice"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -32,8 +32,10 @@ func TestAConnectionIsNamedWhileItsPasswordIsNoLongerValid(t *testing.T) {
 		must.OK(t, os.WriteFile(b.file, []byte(changed), 0o600))
 		wait.For(t, wait.Timeout, "the findings with "+password, func() (string, bool) {
 			all := fmt.Sprint(must.Get(b.Attention(t.Context(), operate.AttentionQuery{Local: true}))(t))
-			isNamed := strings.Contains(all, "failover: user app, client till at ")
+			isNamed := strings.Contains(all, "failover: user app, client till at ") &&
+				strings.Contains(all, "PASSWORD_CHANGED")
 			return all, isNamed == (changed != content) && !strings.Contains(all, "-secret")
 		})
 	}
+	awaitEcho(t, b, 0, "CONNECT\nlogin:app\npasscode:first-secret\n\n\x00"+stompEcho("/queue/q"))
 }

@@ -28,7 +28,7 @@ func TestFollowingTheFixOfEachReasonCodeMakesMessagesFlow(t *testing.T) {
 	t.Parallel()
 	cases := map[message.Reason][]fixCase{}
 	for _, table := range [][]fixCase{consumerFixes, capacityFixes, forwardingFixes, bridgeFixes,
-		discardFixes, brokerFixes, damageFixes, fixesElsewhere} {
+		discardFixes, brokerFixes, damageFixes, failureFixes, fixesElsewhere} {
 		for _, c := range table {
 			cases[c.reason] = append(cases[c.reason], c)
 		}
@@ -141,6 +141,13 @@ func printedFixes(w *sim.World, name message.Destination) map[message.Reason]str
 			}
 			for r := range x.Status.Reasons {
 				general(r)
+			}
+		})
+		n.Core().Attention(0, func(a *inspect.Attention) {
+			for _, f := range a.Failing {
+				if f.Reason == message.Returned { // no row and no counter has it
+					fixes[f.Reason] += f.Fix
+				}
 			}
 		})
 		w.Run(10 * time.Millisecond)

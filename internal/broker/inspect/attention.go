@@ -3,7 +3,6 @@ package inspect
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
@@ -35,6 +34,7 @@ type Finding struct {
 	Name     message.Destination
 	Durable  network.DurableKey // zero for a queue or topic
 	Row      ExplainRow
+	Note     string // how long its messages are expected to wait; may be ""
 	// Alike has the rows of the other consumers that hold messages like the one of Row.
 	Alike   []ExplainRow
 	Refused []access.Refusal
@@ -156,10 +156,7 @@ func (j *judge) findingOf(v verdict) Finding {
 	x := &explainer{judge: j, named: v.d, d: v.d, rows: map[rowKey]*ExplainRow{}}
 	row := v.describe(x, v)
 	x.judgeConsumers()
-	if v.note != "" {
-		row.Remark = strings.TrimPrefix(row.Remark+"; "+v.note, "; ")
-	}
-	f := Finding{Severity: v.severity, Name: v.d.Name, Row: *row}
+	f := Finding{Severity: v.severity, Name: v.d.Name, Row: *row, Note: v.note}
 	if v.reason == message.InFlight {
 		for _, other := range x.rows {
 			if other != row && other.Reason == row.Reason {

@@ -25,9 +25,8 @@ type Failing struct {
 	Severity Severity
 	Reason   message.Reason
 	Dest     message.Destination // zero unless it is about one destination
-	Count    int64
-	Text     string // what has failed, and how often
-	Details  string // for whom and why; it names users and hosts, and may be ""
+	Text     string              // what has failed, and how often
+	Details  string              // for whom and why; it names users and hosts, and may be ""
 	Fix      string
 }
 
@@ -105,7 +104,7 @@ func (j *judge) failings(isCovered func(*failure.Series) bool) (all []Failing) {
 }
 
 func (j *judge) failingOf(s *failure.Series) Failing {
-	f := Failing{Severity: j.severityOfSeries(s), Reason: s.Reason, Count: s.Count,
+	f := Failing{Severity: j.severityOfSeries(s), Reason: s.Reason,
 		Text:    cmp.Or(s.Summary, s.Reason.Words()) + ", " + j.howOften(s),
 		Details: detailsOf(s),
 		Fix:     cmp.Or(s.Fix, s.Reason.Releases(), message.CommandRefused.Releases())}

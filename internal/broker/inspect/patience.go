@@ -35,8 +35,9 @@ func (j *judge) expectsConsumer(d *dest.Destination) bool {
 		return wereStored && j.now-j.Runtime.Started < restartTime
 	}
 	patience := max(restartTime, 2*a.Usual())
-	fallsBehind := a.Usual() > 0 && !a.Shrinks
-	return age < patience || (j.now-a.Since < patience && !fallsBehind)
+	// An older backlog is no fault while a service restarts, or a job catches up with it.
+	mayRestart := a.Usual() == 0 && a.Stay >= maxWait
+	return age < patience || (j.now-a.Since < patience && (mayRestart || a.Shrinks))
 }
 
 // isWithinPolicy reports whether a queue has a backlogWarningAge that no message has reached.

@@ -217,7 +217,7 @@ func (x *explainer) queueRemedy(r *Rates) string {
 		return "speed up the consumer; it is exclusive, so further consumers would get nothing"
 	case hasGroups(x.d.Queue) && x.idleConsumers() > 0:
 		idle := x.idleConsumers()
-		return fmt.Sprintf("spread the messages over more values of JMSXGroupID: the group %.200q stays"+
+		return fmt.Sprintf("spread the messages over more values of JMSXGroupID; the group %.200q stays"+
 			" with one consumer, while %s %s idle", x.d.Queue.OldestInMemory().Message.GroupID,
 			plural.Of(idle, "consumer"), plural.Form(idle, "is", "are"))
 	case hasGroups(x.d.Queue):
@@ -324,10 +324,14 @@ func (x *explainer) judgeConsumers() {
 				row.Remedy += "; it has never acknowledged one, so first check that the application calls" +
 					" Connection.start()"
 			}
-		case row.Reason == message.InFlight && row.consumer.PassedOver(queueOf(row.consumer, x.named)) > 0:
+		case row.Reason == message.InFlight &&
+			row.consumer.PassedOver(queueOf(row.consumer, x.named)) > 0:
 			row.Remark = "it acknowledges later messages, but has left some for more than a minute"
 			row.Remedy = "make the consumer acknowledge or reject every message, also after an error; if" +
 				" some take that long, set backlogWarningAge in the policyEntry"
+		case row.Reason == message.NoCredit && p.Silence == 0 && row.Protocol == conn.AMQP &&
+			!row.consumer.HasFinishedAny():
+			row.Remedy += "; in a JMS application, check that it calls Connection.start()"
 		case p.PerSecond > 0 || tooSlow && p.Silence > 0:
 			row.Working, row.Remedy = true, ""
 		}

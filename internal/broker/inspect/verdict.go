@@ -55,7 +55,7 @@ type verdict struct {
 	d        *dest.Destination
 	entry    *queue.Entry     // the message that shows the fault, if any
 	by       queue.Subscriber // that holds or refuses it, if any
-	note     string           // added to the remark of its row
+	note     string           // see Finding.Note
 	describe func(*explainer, verdict) *ExplainRow
 }
 
@@ -309,6 +309,9 @@ func (j *judge) stuckPending(d *dest.Destination) verdict {
 func (j *judge) withoutSubscriber(d *dest.Destination) verdict {
 	v := verdict{severity: Warning, reason: j.reasonWithoutSubscriber(d), count: d.Queue.Pending(),
 		describe: (*explainer).describeWhole}
+	if usual := d.Queue.Absences().Usual(); usual > 0 && d.Durable == nil {
+		v.note = "its consumer usually comes back after " + Roughly(usual)
+	}
 	offline := isSessionQueue(d.Name) || (d.Durable != nil && !d.Durable.Key.IsProxy())
 	switch {
 	case v.count == 0:

@@ -12,7 +12,9 @@ type Absences struct {
 	HadSubscriber bool
 	Shrinks       bool          // the latest run found fewer messages than the one before
 	Since         time.Duration // when the last subscriber left
+	Stay          time.Duration // how long the queue had had subscribers by then
 
+	arrived time.Duration    // when the first of those came
 	lengths [2]time.Duration // the latest first
 	ended   time.Duration    // the end of the latest
 	found   int64            // the messages at that time
@@ -30,6 +32,7 @@ func (a *Absences) begin(now time.Duration) {
 		a.lengths = [2]time.Duration{} // those were outages of a consumer that normally stays
 	}
 	a.Since = now
+	a.Stay = now - a.arrived
 }
 
 func (a *Absences) end(now time.Duration, messages int64) {
@@ -39,5 +42,6 @@ func (a *Absences) end(now time.Duration, messages int64) {
 		a.Shrinks = messages < a.found
 		a.found = messages
 	}
+	a.arrived = now
 	a.HadSubscriber = true
 }

@@ -55,6 +55,8 @@ type Finding struct {
 	Fix     string `json:"fix"`              // likewise; "" if Text has it, or none is known
 	// Unconsumed means that this broker knows no consumer, so the cause may lie on another.
 	Unconsumed bool `json:"unconsumed,omitempty"`
+
+	note string // ends Text, whatever the cause
 }
 
 // DestinationPart is the Part of a Finding about a destination or a durable subscription.
@@ -153,7 +155,7 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 	at := &Whereabouts{Broker: broker, Explanation: x, Consumers: consumers}
 	d := diagnosis{byName: map[string]*Whereabouts{broker: at}, at: at, row: &x.Rows[0]}
 	out := Finding{Severity: manage.SeverityName(f.Severity), Broker: broker, Part: DestinationPart,
-		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed()}
+		Subject: f.Name.String(), Unconsumed: f.IsUnconsumed(), note: f.Note}
 	out.SetCause(d.cause())
 	if f.Row.Reason == message.Expired {
 		out.Text = plural.Of(out.Count, "message") + " have expired unread, " + f.Row.Remark
@@ -168,7 +170,7 @@ func FromFinding(broker string, f *inspect.Finding, ways []manage.ExplanationOfW
 func (f *Finding) SetCause(c *Cause) {
 	f.Reason = c.Reason
 	f.Count = c.Count
-	f.Text = c.Sentence("")
+	f.Text = joinClauses(c.Sentence(""), "; ", f.note)
 	f.Fix = c.Fix
 }
 

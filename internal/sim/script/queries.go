@@ -259,6 +259,9 @@ func (s *Script) attention(l line) error {
 			if f.Row.Remark != "" {
 				s.printf("  %s", f.Row.Remark)
 			}
+			if f.Note != "" {
+				s.printf("  %s", f.Note)
+			}
 		}
 		for i := range a.Failing {
 			f := &a.Failing[i]

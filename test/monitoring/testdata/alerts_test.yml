@@ -139,3 +139,14 @@ tests:
             exp_annotations:
               summary: a knows of no master in its group
               description: Without a majority nothing is confirmed. hopwire members shows who is missing.
+
+  - name: each reason of a finding has its own alert, and a notice has none
+    interval: 1m
+    input_series:
+      - {series: 'hopwire_findings{instance="a", severity="warning"}', values: 1x20}
+      - {series: 'hopwire_findings_by_reason{instance="a", severity="warning", reason="DENIED"}', values: 1x20}
+      - {series: 'hopwire_findings_by_reason{instance="a", severity="notice", reason="PAUSED"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (reason) (ALERTS{alertname="HopwireNeedsAttention", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{reason="DENIED"}', value: 1}]

@@ -1,0 +1,26 @@
+package server
+
+import (
+	"strings"
+
+	"hopwire/internal/domain/message"
+)
+
+// inTheFronts stages its causes together, because each has to go on for 10 s.
+var inTheFronts = elsewhere{"internal/server/attention_failures_test.go",
+	"TestWhatTheFrontsRefuseAgainAndAgainIsOneWarningEach"}
+
+var failureFixes = []fixCase{
+	{message.CommandRefused, "correct the client", inTheFronts},
+	{message.Disconnected, "remove that cause in the client", inTheFronts},
+	{message.HandshakeFailed, "check the port", inTheFronts},
+	{message.AddressDenied, "change the allowList or denyList", inTheFronts},
+	{message.TempGone, "stay connected", inTheFronts},
+	{message.PasswordChanged, "restore the old password", elsewhere{
+		"internal/server/attention_passwords_test.go",
+		"TestAConnectionIsNamedWhileItsPasswordIsNoLongerValid"}},
+	{message.Returned, "make it acknowledge", played{"",
+		"broker a; send a Q n=2" +
+			strings.Repeat("; sub a Q as X ack=manual prefetch=1; run 6s; kill X; run 1s", 3),
+		"sub a Q as C prefetch=1; run 1s", 2}},
+}
