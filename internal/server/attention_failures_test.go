@@ -40,7 +40,7 @@ func TestWhatTheFrontsRefuseAgainAndAgainIsOneWarningEach(t *testing.T) {
 			"FRAME_TOO_BIG", "STOMP client .* at 127.0.0.1, and other client ids"},
 		{1, stomp + "SUBSCRIBE\nid:1\ndestination:q\nselector:a =" + stompEnd, "REFUSED", "selector"},
 		{1, stomp + "COMMIT\ntransaction:none" + stompEnd, "REFUSED", "transaction"},
-		{2, mqtt + "\x82\x08\x00\x01\x00\x03#/a\x00\xe0\x00", "REFUSED", "MQTT .* not a topic filter"},
+		{2, mqtt + "\x32\x06\x00\x02$a\x00\x01\xe0\x00", "REFUSED", `MQTT client .*\$`},
 		{1, stomp + "SEND\ndestination:/remote-temp-queue/ID\\cgone\\c1" + stompEnd,
 			"TEMP_GONE", "STOMP"},
 		{3, "", "ADDRESS_DENIED", "127.0.0.1"},
