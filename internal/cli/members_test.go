@@ -159,7 +159,7 @@ func addAndRemoveLearner(t *testing.T, m groupMember) {
 	repeatUntil(t, exitDone, `stopped`, always("stop", "--data-dir", m.Dir()))
 	repeatUntil(t, exitDone, `warning: member `+m.address+` has not been heard for`, always("health"))
 	change(m.address+` +joining +unreachable`, "members", "promote", m.address)
-	change(`version\n([^\n]* ok [^\n]*\n){3}`+slowWrites+`\z`, "members", "remove", m.address)
+	change(`behind\n([^\n]* ok [^\n]*\n){3}`+slowWrites+`\z`, "members", "remove", m.address)
 }
 
 func loseMajority(t *testing.T, group []groupMember) {
@@ -192,6 +192,9 @@ func TestMembersRefusesArgumentsThatDoNotFit(t *testing.T) {
 		"remove a:1 --learner": "--learner is for",
 		"transfer --json":      "--json is for",
 		"list a:1":             "takes no address",
+		"switch":               "needs the member's HOST:PORT",
+		"recover a:1":          "picks the best copy",
+		"list --accept-loss":   "--accept-loss is for",
 		"drop a:1":             "must be one of",
 	} {
 		expect(t, exitUsage, want, strings.Fields("members "+args)...)
