@@ -91,7 +91,7 @@ func servePrices(ctx context.Context, session *client.Session) error {
 	return err
 }
 
-func startBroker(t *testing.T) *client.Conn {
+func startBroker(t *testing.T) (*hopwire.Broker, *client.Conn) {
 	b, err := hopwire.Embed(context.Background(), "test", hopwire.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func startBroker(t *testing.T) *client.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
-	return conn
+	return b, conn
 }
 
 func TestTheGoClientsPageShowsOnlyCodeOfThisFile(t *testing.T) {
@@ -122,7 +122,7 @@ func TestTheGoClientsPageShowsOnlyCodeOfThisFile(t *testing.T) {
 func TestTheGoClientsExamplesWork(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
-	conn := startBroker(t)
+	b, conn := startBroker(t)
 	session := must.Get(conn.Session(ctx, client.AutoAck))(t)
 	orders := must.Get(session.Producer(ctx, client.Queue("orders")))(t)
 
@@ -152,6 +152,14 @@ func TestTheGoClientsExamplesWork(t *testing.T) {
 	if got := must.Get(askPrice(ctx, must.Get(conn.Requester(ctx))(t), "tea"))(t); got != "9.99" {
 		t.Errorf("price = %q, want 9.99", got)
 	}
+	wait.For(t, wait.Timeout, "the examples to leave no message", func() (string, bool) {
+		for _, d := range must.Get(b.Status(ctx))(t).Destinations {
+			if d.Size > 0 {
+				return d.Name, false
+			}
+		}
+		return "", true
+	})
 }
 
 func TestTheGoClientsExampleConnects(t *testing.T) {

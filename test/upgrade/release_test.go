@@ -69,3 +69,12 @@ func installThisTree(b *broker.Broker) {
 	b.Stop()
 	b.Become(broker.Hopwire, nil)
 }
+
+func run(t *testing.T, dir, program string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+}
