@@ -54,7 +54,8 @@ func TestEachMistakeFailsItsItemOfTheChecklist(t *testing.T) {
 	for _, c := range []struct{ file, old, text, want string }{
 		{xml, store, `<kahaDB/>`, "store"},
 		{xml, store, `<kahaDB directory="store"/>`, "store"},
-		{xml, store, `<memoryPersistenceAdapter/>`, "store"},
+		{xml, store, `<memoryPersistenceAdapter/>`,
+			"store findings"}, // the storeLimit has no store
 		{xml, `<tempUsage><tempUsage limit="2 gb"/></tempUsage>`, ``, "limits"},
 		{xml, `limit="10 gb"`, `limit="0"`, "limits"},
 		{xml, `mqtt+ssl://${host.listen}`, `mqtt://0.0.0.0`, "encryption"},
