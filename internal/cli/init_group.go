@@ -125,10 +125,18 @@ const (
 func removeMembers(ctx context.Context, out io.Writer, c *cluster.Cluster, leaving []string) error {
 	staying := cluster.Without(c.Hosts, leaving)
 	group := groupAt(c, staying)
-	_, err := group.member(ctx)
+	asked, err := group.member(ctx)
 	if err != nil {
 		printNotTold(out, string(operate.RemoveMember), leaving, err)
 		return ctx.Err()
+	}
+	votes := func(host string) bool {
+		role := roleOf(asked.Presence.Group, host)
+		return role == manage.RoleMaster || role == manage.RoleSlave
+	}
+	if slices.ContainsFunc(leaving, votes) && !slices.ContainsFunc(staying, votes) {
+		return errors.New("nothing was changed, because the group would have no voter left; first run" +
+			" hopwire members switch with a member that stays")
 	}
 	for _, host := range leaving {
 		err := group.remove(ctx, host, staying)

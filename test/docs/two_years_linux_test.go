@@ -255,6 +255,18 @@ func (o *operator) addAndRemoveSecondSite() {
 	o.section("At a second site")
 	o.expect("deployed: 4 hosts changed, 0 restarted\n")
 	o.await(asAdmin+"hopwire members", `far1:61619 +learner +ok`)
+	o.await(asAdmin+"hopwire members switch far1:61619", "the voters are far1:61619,")
+	o.prints("hopwire deploy prod", unchanged)
+	o.prints("! hopwire init --remove far1 prod", "no voter left")
+
+	// The stopped site cannot reach the master, so its hosts must not all be started.
+	o.shell(`for host in mq1 mq3 mq4; do
+		ssh $host 'sudo systemctl stop hopwire && sudo ip route add blackhole 192.0.2.5'; done`)
+	o.prints("! hopwire deploy --timeout 15s prod", "mq1 has not")
+	o.prints("hopwire deploy --dry-run prod", "mq3: start\n.*mq4: start\n")
+	o.shell(`for host in mq1 mq3 mq4; do ssh $host sudo ip route delete blackhole 192.0.2.5; done
+		hopwire deploy prod`)
+	o.await(asAdmin+"hopwire members switch mq1:61619", "the voters are mq")
 	o.prints("hopwire init --remove far1 prod; hopwire deploy prod",
 		"far1 is no longer a member.*3 hosts changed, 0 restarted")
 }

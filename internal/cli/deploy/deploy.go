@@ -122,6 +122,10 @@ func (d *deployment) printWarnings() {
 		}
 	}
 	for _, h := range d.hosts {
+		if other := h.mastersView(); other != nil && other.Master != view.Master {
+			terminal.Fprintf(d.out, "warning: %s has the master %s, and another host %s; see hopwire"+
+				" members on both\n", h.name, other.Master, view.Master)
+		}
 		why := d.whyNeeded(h)
 		if d.DryRun && h.restarts() && why != "" {
 			terminal.Fprintf(d.out, "warning: %s cannot restart now: %s\n", h.name, why)
@@ -137,10 +141,25 @@ func (d *deployment) mastersView() (view *manage.Group) {
 	return view
 }
 
-// changeWithoutRestart takes the steps of the hosts that need no restart. Stopped brokers start
-// together, because a new group needs all its voters.
+// changeWithoutRestart takes the steps of the hosts that need no restart.
 func (d *deployment) changeWithoutRestart(ctx context.Context) error {
 	hosts := slices.DeleteFunc(slices.Clone(d.hosts), (*host).restarts)
+	if d.mastersView() == nil { // a new group needs all its voters
+		return d.changeTogether(ctx, hosts)
+	}
+	// Several hosts that cannot reach the master could elect another, as a lost site does after a
+	// recovery. So each must join before the next one starts.
+	stopped := slices.DeleteFunc(slices.Clone(hosts), (*host).isRunning)
+	running := slices.DeleteFunc(hosts, func(h *host) bool { return !h.isRunning() })
+	err := d.changeTogether(ctx, running)
+	for i := 0; err == nil && i < len(stopped); i++ {
+		err = d.changeTogether(ctx, stopped[i:i+1])
+	}
+	return err
+}
+
+// changeTogether takes the steps of some hosts, and then waits until all have joined.
+func (d *deployment) changeTogether(ctx context.Context, hosts []*host) error {
 	for _, h := range hosts {
 		if !h.hasSteps() {
 			continue

@@ -34,10 +34,10 @@ func (j *judge) expectsConsumer(d *dest.Destination) bool {
 		wereStored := d.Queue.Len() > d.Counts.Enqueued
 		return wereStored && j.now-j.Runtime.Started < restartTime
 	}
-	patience := max(restartTime, 2*a.Usual())
+	allowed := max(restartTime, 2*a.Usual())
 	// An older backlog is no fault while a service restarts, or a job catches up with it.
 	mayRestart := a.Usual() == 0 && a.Stay >= maxWait
-	return age < patience || (j.now-a.Since < patience && (mayRestart || a.Shrinks))
+	return age < allowed || (j.now-a.Since < allowed && (mayRestart || a.Shrinks))
 }
 
 // isWithinPolicy reports whether a queue has a backlogWarningAge that no message has reached.
