@@ -45,8 +45,8 @@ type Member struct {
 	InvalidFile bool `json:"invalidFile,omitempty"`
 	// CertificateExpiresInMs is negative once its certificate has expired, and nil without one.
 	CertificateExpiresInMs *int64 `json:"certificateExpiresInMs,omitempty"`
-	// Differs names the settings that are not the master's, such as "users".
-	Differs []string `json:"differs,omitempty"`
+	// Differs names the settings that are not the master's, between commas: "users,rights".
+	Differs string `json:"differs,omitempty"`
 }
 
 // HasExpired reports whether the member's certificate has.
@@ -56,7 +56,7 @@ func (m *Member) HasExpired() bool {
 
 // IsReady reports whether the member has its copy, and would serve as the master does.
 func (m *Member) IsReady() bool {
-	return m.Condition == MemberOK && !m.InvalidFile && !m.HasExpired() && len(m.Differs) == 0
+	return m.Condition == MemberOK && !m.InvalidFile && !m.HasExpired() && m.Differs == ""
 }
 
 // The values of Member.Role.

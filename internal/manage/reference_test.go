@@ -118,7 +118,8 @@ var statusKeys = map[string]map[string]string{
 		"behindMs":    "Time since it was last known to have all confirmed writes.",
 		"superseded":  "It has the store of the group from which this one was recovered.",
 		"invalidFile": "Its configuration file does not load.",
-		"differs":     "What is not as on the master: 'users', 'HTTP users', 'rights' or 'policies'.",
+		"differs": "What is not as on the master, between commas: 'users', 'HTTP users', 'rights' or" +
+			" 'policies'.",
 
 		"certificateExpiresInMs": "Time until its certificate expires; negative afterwards.",
 	},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker/event"
@@ -61,7 +62,8 @@ func groupOf(s *member.Status) *manage.Group {
 func memberOf(m *member.Info) manage.Member {
 	out := manage.Member{Address: m.Address, Role: string(m.Role), Condition: string(m.Condition),
 		Lag: int64(m.Lag), SilentMs: m.Silent.Milliseconds(), Version: m.Version, Error: m.Fault,
-		SlowWriteMs: m.SlowWrite.Milliseconds(), Superseded: m.IsSuperseded, Differs: m.Differs}
+		SlowWriteMs: m.SlowWrite.Milliseconds(), Superseded: m.IsSuperseded,
+		Differs: strings.Join(m.Differs, ",")}
 	if m.IsBehindKnown {
 		out.BehindMs = new(m.Behind.Milliseconds())
 	}

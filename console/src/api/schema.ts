@@ -733,7 +733,7 @@ export interface Member {
   behindMs?: number;
   certificateExpiresInMs?: number;
   condition: string;
-  differs?: string[];
+  differs?: string;
   error?: string;
   invalidFile?: boolean;
   lag: number;

@@ -27,7 +27,7 @@ function flawsOf({ invalidFile, certificateExpiresInMs, differs }: Member): stri
   return [
     ...((certificateExpiresInMs ?? 0) < 0 ? ["expired certificate"] : []),
     ...(invalidFile ? ["invalid file"] : []),
-    ...(differs ?? []).map((name) => `other ${name}`),
+    ...(differs?.split(",") ?? []).map((name) => `other ${name}`),
   ];
 }
 

@@ -133,10 +133,11 @@ func takeoverFindings(m *manage.Member) (all []Finding) {
 		add("has a configuration file that does not load, so its next start will fail",
 			"correct the file; hopwire check on that member says where")
 	}
-	if len(m.Differs) > 0 {
-		add("has other "+strings.Join(m.Differs, " and ")+" than the master, so a failover would change"+
-			" them", "give all members the same files, as hopwire deploy does, and restart those that do"+
-			" not reload them")
+	if m.Differs != "" {
+		settings := strings.ReplaceAll(m.Differs, ",", " and ")
+		add("has other "+settings+" than the master, so a failover would change them",
+			"give all members the same files, as hopwire deploy does, and restart those that do"+
+				" not reload them")
 	}
 	return all
 }
