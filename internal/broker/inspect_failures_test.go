@@ -109,3 +109,33 @@ func TestAMessageThatAWorkingConsumerNeverAcknowledgesIsAWarning(t *testing.T) {
 		t.Errorf("findings = %+v, want a warning of the first message", got)
 	}
 }
+
+func TestAnExpirationInSecondsNamesItsProducer(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	h.now += 50 * 365 * 24 * time.Hour // its clock begins in 1970
+	p := h.connect("p", "billing", "", nil)
+	h.b.conns.ByID(p.cid("p")).Remote.Address = "tcp://10.0.0.7:4711"
+	var sequence int64
+	send := func(unitMs int64) inspect.Failing {
+		for range 7 {
+			sequence++
+			m := p.newMessage("p", queueNamed("orders"), sequence)
+			m.Expiration = (h.b.rt.Wall() + 600_000) / unitMs
+			p.do(m)
+			h.advance(6 * time.Second)
+		}
+		for _, f := range h.attention().Failing {
+			if f.Reason == "WRONG_TIME" {
+				return f
+			}
+		}
+		return inspect.Failing{}
+	}
+	const want = "billing at 10.0.0.7: it expired on 1970"
+	if got := send(1000); got.Severity != inspect.Warning || !strings.Contains(got.Details, want) {
+		t.Errorf("finding = %+v, want a warning with %q", got, want)
+	}
+	if got := send(1); got.Severity != inspect.Notice {
+		t.Errorf("finding after the fix = %+v, want a notice", got)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire/internal/cli/checkreport"
+	"hopwire/internal/cli/cluster"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/setup/configcheck"
@@ -107,6 +108,10 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 		path, err := fileOf(arg)
 		if err != nil {
 			return nil, err
+		}
+		if cluster.IsShared(path) {
+			return nil, command.UsageError(arg + " needs a host's own files; check it with hopwire deploy" +
+				" --dry-run, or run hopwire init --update and check the copies in the hosts' folders")
 		}
 		if seen[path] {
 			continue

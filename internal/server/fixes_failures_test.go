@@ -12,7 +12,9 @@ var inTheFronts = elsewhere{"internal/server/attention_failures_test.go",
 
 var failureFixes = []fixCase{
 	{message.CommandRefused, "correct the client", inTheFronts},
-	{message.Disconnected, "remove that cause in the client", inTheFronts},
+	{message.Disconnected, "correct the client", inTheFronts},
+	{message.WrongTime, "in milliseconds since 1970", elsewhere{
+		"internal/broker/inspect_failures_test.go", "TestAnExpirationInSecondsNamesItsProducer"}},
 	{message.HandshakeFailed, "check the port", inTheFronts},
 	{message.AddressDenied, "change the allowList or denyList", inTheFronts},
 	{message.TempGone, "stay connected", inTheFronts},

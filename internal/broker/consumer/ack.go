@@ -181,7 +181,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	case message.PoisonAck:
 		cause := poisonCause(a)
 		how := rejected
-		how.Text = cause
+		how.Text = listenersException(cause)
 		c.window.Take(r, func(x *delivery) {
 			c.countReturn(how, x)
 			if d := c.settle(x); x.Ref == nil {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"math"
+	"strings"
 
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/traffic"
@@ -62,6 +63,16 @@ func (c *Consumer) countRetry(how failure.Failure, x *delivery) {
 	if d != nil && x.Ref.Retries < math.MaxUint8 && d.Queue.OldestInMemory() == x.Ref {
 		x.Ref.Retries++
 	}
+}
+
+// listenersException leaves out the redelivery policy, which ActiveMQ's client puts before the
+// exception in the cause of a rejection.
+func listenersException(cause string) string {
+	limit, rest, _ := strings.Cut(cause, ":RedeliveryPolicy {")
+	if _, exception, found := strings.Cut(rest, "}, cause:"); found && exception != "null" {
+		return exception
+	}
+	return limit
 }
 
 func outcomeOf(cmd *message.MessageRelease) failure.Failure {

@@ -212,6 +212,7 @@ func (in *Ingress) inspect(s *Send) error {
 	if s.Message.Expiration != 0 && dest.SuggestsClockSkew(s.Message, in.rt.Wall()) {
 		in.warnOfClockSkew(s)
 	}
+	in.checkExpiration(s)
 	return in.classify(s)
 }
 

@@ -28,8 +28,9 @@ type Scheduler interface {
 	Full() bool
 	// LimitBytes returns jobSchedulerUsage, or 0 for no limit.
 	LimitBytes() int64
-	// Schedule stores a message of purpose Later in the open write group.
-	Schedule(m *message.Message)
+	// Schedule stores a message of purpose Later in the open write group. It returns when that is
+	// first due, in ms since 1970.
+	Schedule(m *message.Message) (due int64)
 	// Manage executes a message of purpose Management with the rights of its sender. It calls done
 	// when the effect is durable.
 	Manage(m *message.Message, by *access.Rights, done func(error))
@@ -96,7 +97,8 @@ func (in *Ingress) schedule(s *Send) {
 	if in.rt.Trace.Follows(s.Message) {
 		in.rt.Trace.FinishSend(s.Message, trace.Step{Kind: trace.Scheduled, Dest: s.Name})
 	}
-	in.scheduler.Schedule(s.Message)
+	due := in.scheduler.Schedule(s.Message)
+	in.checkDue(s, due)
 	if in.rt.Persistent {
 		in.storeProducerSequence(s)
 	}

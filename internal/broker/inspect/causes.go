@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/txn"
@@ -30,18 +31,25 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 		e.Redelivery)
 	forGood := "with maxDeliveryAttempts in the policyEntry, the broker does so itself"
 	// maxDeliveryAttempts counts only the deliveries that end with their connection.
-	if s := x.lastReturn(x.d.Name); s != nil && e.Retries > 0 {
+	s := x.lastReturn(x.d.Name)
+	if s != nil && e.Retries > 0 {
 		row.Remark = fmt.Sprintf("it is message %s; client %s at %s gave messages back %s: %s", id,
 			s.Client.ID, s.Host(), x.howOften(s), s.Text)
 		forGood = cmp.Or(s.Fix, s.Reason.Releases())
 		row.Remedy = forGood
+	} else if s != nil {
+		row.Remark = "client " + s.Client.ID + " was the last to give messages back; " + row.Remark
 	}
 	if x.d.IsPlainQueue() && x.d.Durable == nil {
 		name := x.d.Name.Name
 		from, to := advice.Argument(ShortName(x.d.Name)), advice.Argument("queue://"+name+".held")
-		row.Remedy = "set the message aside with hopwire pause " + from + ", hopwire move " + from +
-			" " + to + " --id=" + advice.Argument(id) + " and hopwire resume " + from +
-			"; " + forGood
+		steps := "hopwire pause " + from
+		// A JMS client keeps a message that it retries, and a message in flight cannot be moved.
+		if c, isHeld := e.Owner.(*consumer.Consumer); isHeld && e.Held() && e.Retries > 0 {
+			steps += ", hopwire disconnect " + advice.Argument(c.Conn().ClientID)
+		}
+		row.Remedy = "set the message aside with " + steps + ", hopwire move " + from + " " + to +
+			" --id=" + advice.Argument(id) + " and hopwire resume " + from + "; " + forGood
 	}
 	return row
 }

@@ -209,3 +209,10 @@ func (c *Cluster) read(path string) (file, error) {
 	data, err := spring.ReadRegularFile(full)
 	return file{path, data, info.Mode().Perm()}, err
 }
+
+// IsShared reports whether a file is in the shared folder of a cluster's directory.
+func IsShared(path string) bool {
+	folder := filepath.Dir(path)
+	_, err := os.Stat(filepath.Join(filepath.Dir(folder), digestsFile))
+	return err == nil && filepath.Base(folder) == SharedFolder
+}

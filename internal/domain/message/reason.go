@@ -112,6 +112,7 @@ const (
 	PasswordChanged      Reason = "PASSWORD_CHANGED"
 	Returned             Reason = "RETURNED"
 	TempGone             Reason = "TEMP_GONE"
+	WrongTime            Reason = "WRONG_TIME"
 )
 
 // Class returns the exception class that carries the reason between Hopwire brokers. ActiveMQ peers

@@ -91,7 +91,7 @@ var consumerReasons = []ReasonText{
 			" was released or rolled back ten times. For a" +
 			" queue, `explain` gives the commands that set it aside. Another row counts it too."},
 	{Returned, "a consumer gave messages back",
-		"find out in the consumer's log why it fails, and give it a redelivery limit",
+		"find out in the consumer's log why it fails; if it has no redelivery limit, give it one",
 		"It rolled back, released them, or ended without acknowledging them. An occasional return among" +
 			" consumed messages is no finding."},
 	{TempGone, "a reply was refused because its temporary destination no longer exists",
@@ -233,8 +233,8 @@ var connectionReasons = []ReasonText{
 		"This is the code of every refusal that has no other, such as that of an invalid selector," +
 			" destination, acknowledgement or frame."},
 	{Disconnected, "the broker disconnected a client",
-		"remove that cause in the client; if it falls silent, check its heartbeats, what blocks it, and" +
-			" the network",
+		"correct the client; if it falls silent, check its heartbeats, what blocks it and the network," +
+			" and let a device disconnect before it sleeps",
 		"This is the code of every [disconnection](../operating/log.md#why-a-client-was-disconnected)" +
 			" that has no other."},
 	{HandshakeFailed, "a connection failed before its login",
@@ -299,6 +299,9 @@ var discardReasons = []ReasonText{
 	{AdvisoryTopic, "a client's message to an advisory topic was discarded",
 		"send to another topic",
 		"Only the broker publishes advisories. The send is still confirmed."},
+	{WrongTime, "a message's expiration or delay is off by decades",
+		"give an expiration in milliseconds since 1970, and a delay in milliseconds from now",
+		"The message is accepted, but expires at once or waits for more than 20 years."},
 	{NotScheduled, "a scheduled message was delivered at once",
 		`set schedulerSupport="true"; the log has the cause`,
 		"A message with `AMQ_SCHEDULED_DELAY`, `AMQ_SCHEDULED_PERIOD` or `AMQ_SCHEDULED_CRON` is" +

@@ -85,18 +85,19 @@ func (s *Scheduler) Full() bool {
 func (s *Scheduler) LimitBytes() int64 { return s.cfg.LimitBytes }
 
 // Schedule implements ingress.Scheduler. As in ActiveMQ, each member of a composite gets a job.
-func (s *Scheduler) Schedule(m *message.Message) {
+func (s *Scheduler) Schedule(m *message.Message) int64 {
 	when, _ := parseSchedule(m) // Classify has checked it
 	due := when.first(s.host.Wall(), s.cfg.Zone)
 	if !m.Destination.IsComposite() {
 		s.add(store.Job{JobKey: store.JobKey{Due: due}, Message: m})
-		return
+		return due
 	}
 	for _, to := range m.Destination.Split() {
 		own := m.Clone()
 		own.Destination, own.OriginalDestination = to, cmp.Or(m.OriginalDestination, m.Destination)
 		s.add(store.Job{JobKey: store.JobKey{Due: due}, Message: own})
 	}
+	return due
 }
 
 // Redeliver stores a job in the open write group that returns a message to the queue or the durable
