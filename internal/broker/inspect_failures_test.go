@@ -111,8 +111,7 @@ func TestAMessageThatAWorkingConsumerNeverAcknowledgesIsAWarning(t *testing.T) {
 }
 
 func TestAnExpirationInSecondsNamesItsProducer(t *testing.T) {
-	h := startBroker(t, nil, nil)
-	h.now += 50 * 365 * 24 * time.Hour // its clock begins in 1970
+	h := startBrokerAt(t, 50*365*24*time.Hour, nil, nil) // its clock begins in 1970
 	p := h.connect("p", "billing", "", nil)
 	h.b.conns.ByID(p.cid("p")).Remote.Address = "tcp://10.0.0.7:4711"
 	var sequence int64
