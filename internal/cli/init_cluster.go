@@ -78,7 +78,7 @@ func printHowToDeploy(out io.Writer, c *cluster.Cluster) {
 
 func warnOfEvenSite(out io.Writer, c *cluster.Cluster) {
 	if len(c.FirstSite())%2 == 0 {
-		terminal.Fprintln(out, "An even number of members survives no more failures than one"+
+		terminal.Fprintln(out, "An even number of voters survives no more failures than one"+
 			" less; add another host, or remove one.")
 	}
 }

@@ -35,7 +35,7 @@ func groupAt(c *cluster.Cluster, hosts []string) runningGroup {
 
 // member returns the member that knows most about the group.
 func (g runningGroup) member(ctx context.Context) (members.Broker, error) {
-	brokers, err := g.dial(ctx, g.URLs)
+	brokers, err := g.dialCluster(ctx, g.URLs)
 	if err != nil {
 		return members.Broker{}, err
 	}

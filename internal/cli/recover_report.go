@@ -45,8 +45,8 @@ func printRecovery(w io.Writer, s *server.Setup, r *server.Recovery, done, asJSO
 	describeRecovery(w, s, r)
 	terminal.Fprintf(w, `
 What the old group confirmed without this member is lost: sent messages may be missing, and
-consumed ones may be delivered again. The old members must stay down: a majority of them would
-serve clients beside the new group. Only hopwire members recover, on running members, stops them.
+consumed ones may be delivered again. Unless this is a drill, the old members must stay down: a
+majority of them would serve clients beside the new group. Only hopwire members recover stops them.
 
 Next:
 `)
@@ -95,7 +95,7 @@ func recoverySteps(s *server.Setup, r *server.Recovery, done bool) (list []strin
 		list = append(list, "Empty the directories of "+strings.Join(others, ", ")+", give them the"+
 			" same members, and start them. The new group waits for all of them.")
 	}
-	return append(list, "Start this member: hopwire start "+s.File(),
-		"Move the directory of any other old member aside before it starts again, and add it with"+
+	return append(list, "Start this member as usual, such as with its service or hopwire start "+s.File(),
+		"If another old member is to join the new group, move its directory aside, and add it with"+
 			" hopwire members add.")
 }

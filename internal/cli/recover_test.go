@@ -158,7 +158,7 @@ func TestAGroupIsRecoveredFromARepairedLearner(t *testing.T) {
 	expect(t, exitDone, `does not vote any more.*hopwire recover`, "repair", learner.file)
 	expect(t, exitFailed, `"voter": false.*"damage": "it has been repaired".*"recovered": false`,
 		"recover", "--json", learner.file)
-	expect(t, exitDone, `must stay down, or be emptied.*^recovered`, "recover", "--accept-loss",
+	expect(t, exitDone, `must stay down.*^recovered`, "recover", "--accept-loss",
 		learner.file)
 	expect(t, exitFailed, `nothing to recover`, "recover", "--accept-loss", learner.file)
 	learner.Launch()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config/spring"
@@ -32,7 +33,40 @@ type remoteFlags struct {
 func isURL(text string) bool { return strings.Contains(text, "://") }
 
 // dial returns the brokers at some URLs, and pings each.
-func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroker, err error) {
+func (f remoteFlags) dial(ctx context.Context, urls []string) ([]*localBroker, error) {
+	out, err := f.brokersAt(urls)
+	if len(out) == 0 {
+		return nil, err
+	}
+	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
+		a.presence, a.err = a.Identify(ctx)
+	})
+	return out, ctx.Err()
+}
+
+// otherMembersWait is how long dialCluster waits for further answers after that of a member.
+const otherMembersWait = 2 * time.Second
+
+// dialCluster is dial for the hosts of one cluster. Any member of a group can stand for the
+// others, so a lost site does not hold the command up.
+func (f remoteFlags) dialCluster(ctx context.Context, urls []string) ([]*localBroker, error) {
+	out, err := f.brokersAt(urls)
+	if err != nil {
+		return nil, err
+	}
+	pings, cancel := context.WithCancel(ctx)
+	defer cancel()
+	concurrently(ctx, out, func(_ context.Context, a *localBroker) {
+		a.presence, a.err = a.Identify(pings)
+		if a.err == nil && a.presence.Group != nil {
+			time.AfterFunc(otherMembersWait, cancel)
+		}
+	})
+	return out, ctx.Err()
+}
+
+// brokersAt returns the brokers at some URLs, and connects to none.
+func (f remoteFlags) brokersAt(urls []string) (out []*localBroker, err error) {
 	if len(urls) == 0 {
 		if f.User+f.Password+f.PasswordFile+f.CA != "" {
 			err = command.UsageError("a login and --ca are for a remote broker; add --url URL")
@@ -57,10 +91,7 @@ func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroke
 			out = append(out, &localBroker{Client: c, named: true})
 		}
 	}
-	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
-		a.presence, a.err = a.Identify(ctx)
-	})
-	return out, ctx.Err()
+	return out, nil
 }
 
 func (f remoteFlags) password() (string, error) {

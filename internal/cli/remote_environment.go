@@ -25,8 +25,8 @@ func (f brokerFlag) usesAdminURL() bool {
 // findAtAdminURL returns the brokers of the environment, or those of them that --broker names. One
 // member stands for a replicated group, so that commands work while a host is down.
 func (f brokerFlag) findAtAdminURL(ctx context.Context) ([]*localBroker, error) {
-	all, err := f.dial(ctx, strings.Split(strings.ReplaceAll(os.Getenv(adminURLVariable), " ", ""),
-		","))
+	urls := strings.Split(strings.ReplaceAll(os.Getenv(adminURLVariable), " ", ""), ",")
+	all, err := f.dialCluster(ctx, urls)
 	if err != nil {
 		return nil, err
 	}

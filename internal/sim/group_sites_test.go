@@ -88,9 +88,13 @@ func TestASwitchIsRefusedUnlessAllOfTheOtherSiteAreReady(t *testing.T) {
 	for want, fault := range map[string]func(*group.Machine){
 		"m6 is not up to date": (*group.Machine).Crash,
 		"m6 could not serve":   func(m *group.Machine) { m.Readiness.Expired = true },
+		"m6 has other users": func(m *group.Machine) {
+			m.Readiness.Digests = map[string]string{"users": "old"}
+		},
 	} {
 		t.Run(want, func(t *testing.T) {
 			s, near, far := twoSites(t)
+			s.Master().Machine().Readiness.Digests = map[string]string{"users": "new"}
 			fault(far[2])
 			s.w.Run(time.Second)
 			if err := s.change(member.Switch, far[0]); !strings.Contains(fmt.Sprint(err), want) {

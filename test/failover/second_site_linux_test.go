@@ -72,6 +72,7 @@ func (w *wan) loseFirstSite() {
 	w.expect(far.local("members", "recover", "--accept-loss"), 1, "nothing to recover")
 	w.cut()
 	w.expect(near.client("send", "orders", "stranded"), 0)
+	stranded := time.Now()
 	isBehind := func(g *manage.Group) bool {
 		ms := g.Members[4].BehindMs
 		return ms != nil && *ms > 3000 && *ms < 60_000
@@ -86,8 +87,12 @@ func (w *wan) loseFirstSite() {
 
 	lost := time.Now()
 	w.t.Log(w.expect(far.local("members", "recover"), 1, "s ago", "nothing was changed"))
-	w.expect(w.hopwire(w.own, "admin", "members", "recover", "--accept-loss"),
-		0, "recovered")
+	out := w.expect(w.hopwire(w.own, "admin", "members", "recover", "--accept-loss"), 0, "recovered")
+	_, until, _ := strings.Cut(out, "confirmed until ")
+	complete, err := time.ParseInLocation(time.DateTime, until[:len(time.DateTime)], time.Local)
+	if err != nil || complete.After(stranded) {
+		w.t.Errorf("the copy is complete until %v (%v), but lacks a send of %v", complete, err, stranded)
+	}
 	w.expect(w.hopwire(w.own, "applications", "send", "orders", "recovered"), 0)
 	took := time.Since(lost)
 	w.t.Logf("a client with all six addresses has sent %v after the disaster", took)
@@ -124,8 +129,9 @@ func (w *wan) bringFirstSiteBack() {
 	w.cut() // it must remember by itself
 	old := w.first[0]
 	old.process.Stop(w.t)
-	w.expect(w.hopwire(old.machine, "", "backup", filepath.Join(w.t.TempDir(), "old.backup"),
-		old.path("conf/activemq.xml")), 0, "2 messages")
+	backup := filepath.Join(w.t.TempDir(), "old.backup")
+	w.expect(w.hopwire(old.machine, "", "backup", backup, old.path("conf/activemq.xml")), 0,
+		"2 messages")
 	old.start()
 	old.awaitOutput("health", "has replaced its group")
 	w.heal()
@@ -135,7 +141,20 @@ func (w *wan) bringFirstSiteBack() {
 	}
 	w.second[0].awaitWhole()
 	w.switchTo(w.first)
-	w.expect(old.client("consumer", "orders", "--messageCount", "2"), 0, "copied", "recovered")
+	w.resendFrom(backup)
+	w.expect(old.client("consumer", "orders", "--messageCount", "3"), 0, "copied", "recovered",
+		"stranded")
+}
+
+func (w *wan) resendFrom(backup string) {
+	dir := w.t.TempDir()
+	file, found := filepath.Join(dir, "old/conf/activemq.xml"), filepath.Join(dir, "orders.jsonl")
+	w.expect(w.hopwire(w.own, "", "init", filepath.Join(dir, "old")), 0)
+	w.expect(w.hopwire(w.own, "", "restore", backup, file), 0)
+	w.t.Cleanup(child.Start(w.t, w.hopwire(w.own, "", "start", file)).Kill)
+	w.expect(w.hopwire(w.own, "", "browse", "orders", "--brokerUrl", "failover:tcp://localhost:61616",
+		"--grep", "stranded", "--export", found), 0)
+	w.expect(w.hopwire(w.own, "applications", "producer", "orders", "--from", found), 0)
 }
 
 func TestADrillDoesNotStopProduction(t *testing.T) {

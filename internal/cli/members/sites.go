@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -57,20 +58,32 @@ func switchSites(ctx context.Context, out io.Writer, b Broker, target string) er
 // surveyTimeout is how long the members may need to agree that they have no master.
 const surveyTimeout = 10 * time.Second
 
-// bestCopy returns a view that has a BestCopy.
-func bestCopy(ctx context.Context, b Broker) (*manage.Group, error) {
-	g := b.Presence.Group
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
-	// A master that has just been lost is still listed for a moment.
-	for g.BestCopy == "" && rungroup.Sleep(ctx, surveyTimeout/20) == nil {
+const surveyPoll = 500 * time.Millisecond
+
+// survey is a member's view, and a time before it was asked for.
+type survey struct {
+	*manage.Group
+	at time.Time
+}
+
+// bestCopy returns a view that has a BestCopy. It asks anew, because the ages in an earlier answer
+// would make the copy seem more recent than it is.
+func bestCopy(ctx context.Context, b Broker) (g *survey, err error) {
+	for begun := time.Now(); time.Since(begun) < surveyTimeout; {
+		// The member renews its view ten times a second.
+		g = &survey{at: time.Now().Add(-time.Second / 10)}
 		p, err := b.Ping(ctx)
-		if err != nil || p.Group == nil {
-			continue
+		if err != nil {
+			return nil, err
 		}
-		g = p.Group
-		if hearsMaster(g) {
+		g.Group = cmp.Or(p.Group, &manage.Group{NoRecovery: "it is starting; try again"})
+		// A master that has just been lost is still listed for a moment.
+		hasMaster := time.Since(begun) > surveyPoll && hearsMaster(g.Group)
+		if g.BestCopy != "" || hasMaster {
 			break
+		}
+		if err := rungroup.Sleep(ctx, surveyPoll); err != nil {
+			return nil, err
 		}
 	}
 	switch {
@@ -101,9 +114,9 @@ func recoverGroup(ctx context.Context, out io.Writer, b Broker, accepted bool) e
 	describeLoss(out, b.Name, g)
 	if !accepted {
 		terminal.Fprintf(out, `
-If the missing members can be started, do that instead: it loses nothing. If they are only cut off,
-they may still be serving. After a recovery they stop as soon as they hear of the new group, if they
-run 0.6.0 or later.
+If a majority of the voters can be started with their data, do that instead: it loses nothing.
+Members that are only cut off may still be serving. After a recovery they stop as soon as they hear
+of the new group, if they run 0.6.0 or later.
 
 nothing was changed; to found a new group on %s, add --accept-loss
 `, g.BestCopy)
@@ -121,9 +134,9 @@ nothing was changed; to found a new group on %s, add --accept-loss
 	return nil
 }
 
-func describeLoss(out io.Writer, broker string, g *manage.Group) {
+func describeLoss(out io.Writer, broker string, g *survey) {
 	terminal.Fprintf(out, "broker %s has lost its majority\n", broker)
-	printTable(out, g)
+	printTable(out, g.Group)
 	terminal.Fprintf(out, "\nThe best copy is that of %s.\n", g.BestCopy)
 	i := slices.IndexFunc(g.Members, func(m manage.Member) bool { return m.Address == g.BestCopy })
 	if i < 0 || g.Members[i].BehindMs == nil {
@@ -131,7 +144,7 @@ func describeLoss(out io.Writer, broker string, g *manage.Group) {
 	} else {
 		age := time.Duration(*g.Members[i].BehindMs) * time.Millisecond
 		terminal.Fprintf(out, "It has all that was confirmed until %s.\nWhat was confirmed later may be"+
-			" lost:", DescribeAge(time.Now().Add(-age)))
+			" lost:", DescribeAge(g.at.Add(-age)))
 	}
 	terminal.Fprintf(out, " sent messages are missing, and consumed ones come again.\n")
 }

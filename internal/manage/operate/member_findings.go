@@ -87,7 +87,7 @@ func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 		return "has a damaged store; it rebuilds itself while the group has a master", ""
 	case m.Superseded:
 		return "has the store from before the recovery, which may have messages that this group lacks",
-			"stop it, move its directory aside, and start it again"
+			"stop it, back it up, move its store's directory aside, and start it again"
 	case m.Condition == manage.MemberOtherData && (g.OtherMaster != "" || g.Master == ""):
 		return "belongs to another group", "keep its directory, which that group needs"
 	case m.Condition == manage.MemberOtherData:

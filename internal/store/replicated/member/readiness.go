@@ -35,15 +35,19 @@ func (d *difference) update(own, master *Readiness, now time.Duration) {
 	if d.names == nil {
 		d.since = now
 	}
-	d.names = nil
+	d.names = differing(own, master)
+}
+
+func differing(own, master *Readiness) (names []string) {
 	if own == nil || master == nil {
-		return
+		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(own.Digests)) {
 		if other, known := master.Digests[name]; known && other != own.Digests[name] {
-			d.names = append(d.names, name)
+			names = append(names, name)
 		}
 	}
+	return names
 }
 
 // lasting returns the names of the settings that have differed for DifferenceGrace.

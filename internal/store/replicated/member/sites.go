@@ -18,11 +18,17 @@ func (m *Member) switchTo(target *Seat) (*Group, error) {
 			return nil, refuse("%s runs version %s, which cannot switch sites; upgrade it first",
 				s.Address, p.Version)
 		case s.Votes || s.Voter != 0: // the latter still has its vote, after an unfinished switch
+		case p != nil && p.foreign(g):
+			return nil, refuse("%s has the store of another group; hopwire explain says how it can join",
+				s.Address)
 		case p == nil || p.ID != s.Learner || p.Damaged || !m.keepsUp(p):
 			return nil, refuse("%s is not up to date; start it and wait until it has caught up, or remove"+
 				" it", s.Address)
 		case !p.canServe():
 			return nil, refuse("%s could not serve clients; hopwire members says why", s.Address)
+		case differing(p.Readiness, m.host.Readiness()) != nil:
+			return nil, refuse("%s has other users, rights or policies than the master; first give all"+
+				" members the same files, as hopwire deploy does", s.Address)
 		}
 	}
 	return g.withSitesExchanged(), nil
