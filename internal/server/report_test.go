@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
@@ -55,6 +56,7 @@ func TestAReportLeavesOutTheExceptionsOfConsumers(t *testing.T) {
 		e.Kind = event.MessageDropped
 		e.Reason = message.Poisoned
 		b.onCoreEvent(e)
+		b.core.Fail(failure.Failure{Reason: e.Reason, Dest: e.Dest, Text: e.Text})
 	})
 	wait.For(t, wait.Timeout, "the events in the log, the findings and the history",
 		func() (string, bool) {

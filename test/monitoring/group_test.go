@@ -3,6 +3,7 @@ package monitoring
 import (
 	"context"
 	"fmt"
+	"math"
 	"regexp"
 	"strings"
 	"testing"
@@ -48,7 +49,7 @@ func lonelyMember(t *testing.T) scrape {
 		`hopwire_group_role{role="joining"}`:                       1,
 		`hopwire_group_members{condition="unreachable"}`:           2,
 		`hopwire_member_ok{member="` + addresses[1] + `"}`:         0,
-		`hopwire_member_lag_writes{member="` + addresses[1] + `"}`: 0,
+		`hopwire_member_lag_writes{member="` + addresses[1] + `"}`: math.NaN(),
 	})
 }
 

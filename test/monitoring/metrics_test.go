@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -71,7 +72,7 @@ func (s *site) awaitSeries(want map[string]float64) (last scrape) {
 	wait.For(s.t, wait.Timeout, "the expected metrics", func() (string, bool) {
 		last = s.scrape()
 		for series, value := range want {
-			if got, ok := last.values[series]; !ok || got != value {
+			if got, ok := last.values[series]; !ok || cmp.Compare(got, value) != 0 { // NaN equals NaN
 				return fmt.Sprintf("%s = %v (present: %t), want %v", series, got, ok, value), false
 			}
 		}
