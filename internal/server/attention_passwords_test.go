@@ -39,3 +39,18 @@ func TestAConnectionIsNamedWhileItsPasswordIsNoLongerValid(t *testing.T) {
 	}
 	awaitEcho(t, b, 0, "CONNECT\nlogin:app\npasscode:first-secret\n\n\x00"+stompEcho("/queue/q"))
 }
+
+func TestARefusedHTTPLoginIsAFindingButAMissingOneIsNot(t *testing.T) {
+	t.Parallel()
+	s, _ := withJetty(t, inMemory, "0", "ann: a, user", fromFile)
+	b := startUntilCleanup(t, s)
+	for _, login := range []string{"", "ann:old-secret@"} {
+		fetch(strings.Replace(b.HTTPURLs()[0], "//", "//"+login, 1) + "metrics")
+		all := fmt.Sprint(must.Get(b.Attention(t.Context(), operate.AttentionQuery{Local: true}))(t))
+		isNamed := strings.Contains(all, "HTTP client of user ann at 127.0.0.1")
+		if isNamed != (login != "") || isNamed != strings.Contains(all, "HTTP client") ||
+			strings.Contains(all, "secret") {
+			t.Errorf("findings after the login %q = %s", login, all)
+		}
+	}
+}

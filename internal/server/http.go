@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/platform"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
@@ -25,12 +27,13 @@ const withoutHTTP = "; the broker runs without its console, API and metrics"
 // httpPort is a broker's HTTP server. It opens before the store, so that it answers probes while
 // the broker waits as a slave. It is nil if the broker serves no HTTP.
 type httpPort struct {
-	asked   *HTTPOptions
-	plan    *config.Web
-	options web.Options
-	cancel  context.CancelFunc // ends logins that wait for a directory
-	server  *web.Server        // nil while the ports are not open
-	ready   atomic.Bool
+	asked     *HTTPOptions
+	plan      *config.Web
+	options   web.Options
+	cancel    context.CancelFunc // ends logins that wait for a directory
+	server    *web.Server        // nil while the ports are not open
+	ready     atomic.Bool
+	uncounted atomic.Int32 // refused logins that wait for the loop
 }
 
 // checkHTTP returns the warnings about HTTP. If the options ask for something that cannot be
@@ -69,6 +72,10 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		NotLive:   func() string { return h.notLive(b) },
 		NoClients: func() string { return h.noClients(b, waiting) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}
+	h.options.OnRefusedLogin = func(address, user, why string) {
+		h.countRefusal(b, failure.Failure{Reason: message.LoginRefused, Text: why,
+			Client: event.Client{Protocol: "HTTP", User: user, Address: address}})
+	}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
 		if p.Keys != nil {
@@ -90,6 +97,19 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		return nil, err
 	}
 	return h, nil
+}
+
+// countRefusal passes a failure to the core. A flood must not fill the queue of a loop that hangs.
+func (h *httpPort) countRefusal(b *Broker, f failure.Failure) {
+	const maxUncounted = 100
+	if !h.ready.Load() || h.uncounted.Load() >= maxUncounted {
+		return
+	}
+	h.uncounted.Add(1)
+	b.loop.Post(func() {
+		h.uncounted.Add(-1)
+		b.core.Fail(f)
+	})
 }
 
 func (h *httpPort) setUpLogin() {

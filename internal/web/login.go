@@ -117,6 +117,7 @@ func (s *Server) admit(r *http.Request, l *logins,
 	if l != nil {
 		var refused *refusal
 		if session, refused = l.check(r, s.isLocal(r)); refused != nil {
+			s.reportRefusedLogin(r, refused)
 			return nil, session, refused
 		}
 		operator = "user " + session.User + ", " + operator
@@ -134,6 +135,15 @@ func (s *Server) admit(r *http.Request, l *logins,
 			" broker; use the console, or a program such as curl")
 	}
 	return ctx, session, nil
+}
+
+// reportRefusedLogin leaves out a request without credentials, with which many clients begin.
+func (s *Server) reportRefusedLogin(r *http.Request, x *refusal) {
+	if s.options.OnRefusedLogin == nil || r.Header.Get("Authorization") == "" {
+		return
+	}
+	user, _, _ := r.BasicAuth()
+	s.options.OnRefusedLogin(r.RemoteAddr, fmt.Sprintf("%.200s", access.ShownName(user)), x.detail)
 }
 
 // logins checks the credentials of requests.

@@ -49,6 +49,8 @@ type Options struct {
 	// NotReady returns why the broker does not serve clients, and NotLive why it should be restarted,
 	// or "". Anybody can read the texts.
 	NotReady, NotLive func() string
+	// OnRefusedLogin gets each request whose credentials are refused. It may be nil.
+	OnRefusedLogin func(address, user, why string)
 	// NotJoined is NotReady, except that it returns "" for a slave that could take over.
 	NotJoined func() string
 	// NoClients is NotReady, except that it returns "" for a slave that relays clients.
