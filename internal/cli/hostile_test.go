@@ -124,7 +124,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"init", file + hostile + "d"}, {"check", file + hostile}, {"completion", hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{"import", file + hostile}, {"recover", file + hostile},
-		{"deploy", file + hostile},
+		{"deploy", file + hostile}, {"report", file + hostile + "r", "--cpu", "0s"},
 		{"hand-over", file + hostile}, {"container", "activemq", hostile},
 		{"backup", file + hostile + "b"}, {"restore", "--dry-run", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
