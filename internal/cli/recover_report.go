@@ -95,7 +95,7 @@ func recoverySteps(s *server.Setup, r *server.Recovery, done bool) (list []strin
 		list = append(list, "Empty the directories of "+strings.Join(others, ", ")+", give them the"+
 			" same members, and start them. The new group waits for all of them.")
 	}
-	return append(list, "Start this member as usual, such as with its service or hopwire start "+s.File(),
+	return append(list, "Start this member with its service, or with hopwire start "+s.File(),
 		"If another old member is to join the new group, move its directory aside, and add it with"+
 			" hopwire members add.")
 }

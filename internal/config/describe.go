@@ -74,13 +74,13 @@ func (d *describer) value(a *schema.Attribute, text string) string {
 	}
 	// Any text may be a URI. Of its options, only numbers and switches are certain to be harmless.
 	text = d.secretOption.ReplaceAllString(text, "$1=")
-	shown := strconv.Quote(address.Shown(text))
+	shown := []string{strconv.Quote(address.Shown(text))}
 	for _, m := range d.option.FindAllStringSubmatch(text, -1) {
 		if isURIOption(m[1]) {
-			shown += " " + m[1] + "=" + m[2]
+			shown = append(shown, m[1]+"="+m[2])
 		}
 	}
-	return shown
+	return strings.Join(shown, " ")
 }
 
 // isURIOption reports whether the schema has an option of that name, with or without its prefix.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/base/plural"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/java/properties"
@@ -81,8 +80,8 @@ func (b *builder) warnUnreachableLimits(policies *bean, broker *Broker) {
 		// A percentage and a default depend on the machine that runs the broker.
 		isFixed := outer.Bytes > 0 && !outer.Default
 		if isFixed && bytes > outer.Bytes {
-			b.Risk(at, "%s is above the limit of <%s>, which is %s", name, outerName,
-				plural.Bytes(outer.Bytes)).
+			b.Risk(at, "%s is above the limit of <%s>, which is %d bytes", name, outerName,
+				outer.Bytes).
 				So("it is never reached, so one destination can still take the room of all others").
 				Fix("lower it, or raise <%s>", outerName)
 		}

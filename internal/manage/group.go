@@ -30,7 +30,7 @@ type Member struct {
 	Address   string `json:"address"`
 	Role      string `json:"role"`
 	Condition string `json:"condition"`
-	Lag       int64  `json:"lag"`                // the writes that it lacks; at least, without a master
+	Lag       int64  `json:"lag"`                // the committed writes that it is known to lack
 	SilentMs  int64  `json:"silentMs,omitempty"` // since it was last heard, if it ever was
 	Version   string `json:"version,omitempty"`  // of Hopwire, if it was ever heard
 	Error     string `json:"error,omitempty"`    // why no connection to it can be made

@@ -50,8 +50,8 @@ func (s *Setup) Backup(ctx context.Context, w io.Writer) error {
 		return errNoStore(s.StoreDirectory(), "backup")
 	}
 	if replicated.IsMember(s.StoreDirectory()) && s.Replicated() {
-		s.options.Log.Warn("a stopped member lacks what its group has confirmed without it; for that, back" +
-			" up the running master")
+		s.options.Log.Warn("a stopped member lacks what its group has confirmed without it; for that," +
+			" back up the running master")
 	}
 	return s.withStore(ctx, func(ctx context.Context, st store.Store) error {
 		if err := s.checkRestored(st); err != nil {

@@ -126,8 +126,8 @@ nothing was changed; to found a new group on %s, add --accept-loss
 		return err
 	}
 	if await(ctx, b, func(now *manage.Group) bool { return now.Master == g.BestCopy }) == nil {
-		return message.Errorf(message.Unavailable, "broker %s: %s has not become the master; see its log,"+
-			" and run hopwire members there", b.Name, g.BestCopy)
+		return message.Errorf(message.Unavailable, "broker %s: %s has not become the master; see its"+
+			" log, and run hopwire members there", b.Name, g.BestCopy)
 	}
 	terminal.Fprintf(out, "\nrecovered: %s is the master of a new group\nIt has the only copy until"+
 		" hopwire members shows the others as ok.\n", g.BestCopy)

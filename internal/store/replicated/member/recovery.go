@@ -10,10 +10,10 @@ import (
 )
 
 // When a majority is lost, an operator lets the member with the longest log found a successor: a
-// group with a new id and the same seats, in which only the founder has a vote yet. Its reports name
-// the old group. A member of the old group that hears one is superseded, and never runs raft again.
-// If the successor has all that is in its log, it joins with an empty store. Otherwise it keeps its
-// store, which has the only copy of some writes.
+// group with a new id and the same seats, in which only the founder has a vote yet. Its reports
+// name the old group. A member of the old group that hears one is superseded, and never runs raft
+// again. If the successor has all that is in its log, it joins with an empty store. Otherwise it
+// keeps its store, which has the only copy of some writes.
 
 // Position is the end of a log.
 type Position struct {
