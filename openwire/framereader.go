@@ -19,6 +19,7 @@ const (
 	smallBuffer      = 4 << 10  // the least once more than idleBuffer was needed
 	largeBuffer      = 64 << 10 // holds any frame that is not large
 	largeStep        = 1 << 20  // at most this is allocated at first: the size may be false
+	maxExpected      = 8 << 20  // or up to this, if the last large frame had at least half the size
 	largeGrowth      = 4        // factor by which a large frame's memory grows
 	shrinkAfterReads = 64       // nearly empty reads after which the buffer shrinks
 )
@@ -36,6 +37,7 @@ type FrameReader struct {
 	start, end int    // unread bytes of buf
 	large      []byte // the part of a large frame that has been read
 	largeSize  int    // its full size; 0 if no large frame is being read
+	lastLarge  int    // the size of the last large frame that was read in parts
 	frames     [][]byte
 	quietReads int
 	err        error // of the last read; returned once its data is used up
@@ -114,6 +116,7 @@ func (f *FrameReader) split() error {
 			return nil
 		}
 		f.frames = append(f.frames, f.large)
+		f.lastLarge = f.largeSize
 		f.large, f.largeSize = nil, 0
 	}
 	for f.end-f.start >= 4 && (f.helloDone || len(f.frames) == 0) {
@@ -164,13 +167,14 @@ func (f *FrameReader) beginLarge(size int) error {
 	have := f.buf[f.start+4 : f.end]
 	first := min(size, max(LargeFrame, len(have)))
 	if f.helloDone {
-		first = max(nextCapacity(size, largeStep), len(have))
+		step := max(largeStep, 2*min(f.lastLarge, maxExpected/2))
+		first = max(nextCapacity(size, step), len(have))
 	}
 	if err := f.take(first, size); err != nil {
 		return err
 	}
 	f.largeSize = size
-	f.large = append(make([]byte, 0, first), have...)
+	f.large = append(uncleared(first), have...)
 	f.start, f.end = 0, 0
 	f.progress(len(have))
 	return nil
@@ -221,7 +225,7 @@ func (f *FrameReader) readLarge() error {
 		if err := f.take(to-cap(f.large), f.largeSize); err != nil {
 			return err
 		}
-		more := make([]byte, len(f.large), to)
+		more := uncleared(to)[:len(f.large)]
 		stepwise.Copy(more, f.large)
 		f.large = more
 	}

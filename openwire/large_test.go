@@ -67,6 +67,35 @@ func TestMemoryOfALargeFrameIsAskedForAsItsBytesArrive(t *testing.T) {
 	}
 }
 
+func TestAFrameGetsItsMemoryAtOnceOnlyAfterOneOfHalfItsSize(t *testing.T) {
+	for _, c := range []struct{ last, size, want int }{
+		{0, 2 << 20, 512 << 10},
+		{1 << 20, 2 << 20, 2 << 20},
+		{1<<20 - 1, 2 << 20, 512 << 10},
+		{maxExpected, maxExpected, maxExpected},
+		{maxExpected, 2 * maxExpected, maxExpected / 2},
+	} {
+		var stream bytes.Buffer
+		f := NewFrameReader(&stream)
+		f.SetLimit(0)
+		if c.last > 0 {
+			stream.Write(binary.BigEndian.AppendUint32(nil, uint32(c.last)))
+			stream.Write(make([]byte, c.last))
+			if _, err := f.ReadBatch(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r := &roomCount{limit: c.size}
+		f.SetRoom(r)
+		stream.Write(binary.BigEndian.AppendUint32(nil, uint32(c.size)))
+		frames, err := f.ReadBatch()
+		if len(frames) > 0 || !errors.Is(err, io.ErrUnexpectedEOF) || r.taken != c.want {
+			t.Errorf("after %d bytes, the size %d takes %d with %d frames and %v, want %d with none",
+				c.last, c.size, r.taken, len(frames), err, c.want)
+		}
+	}
+}
+
 // Inserting the cuts yields the frame that Append writes.
 func TestAppendApartYieldsTheSameFrame(t *testing.T) {
 	for _, f := range benchFormats {
