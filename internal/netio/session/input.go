@@ -13,6 +13,8 @@ const (
 	maxInput = 64 << 10
 	// quietReads small reads in a row shrink the buffer.
 	quietReads = 4
+	// maxExpected limits the memory that a frame gets at once because the last one was as large.
+	maxExpected = 8 << 20
 )
 
 // PreLoginFrame is the frame limit of a peer that has not logged in.
@@ -26,13 +28,14 @@ type Source interface {
 	FrameBudget() FrameBudget
 }
 
-// Input buffers a Stream for a Reader. It takes memory as bytes arrive, whatever size a frame
-// claims to have, and reserves that of large frames from the FrameBudget.
+// Input buffers a Stream for a Reader. It takes memory as bytes arrive, unless the peer has sent a
+// frame of about the claimed size before. It reserves that of large frames from the FrameBudget.
 type Input struct {
 	from       Source
 	buf        []byte
 	start, end int // of the unread bytes
 	quiet      int
+	expected   int // twice the size of the last frame above maxInput, up to maxExpected
 }
 
 // NewInput returns an Input that holds no memory yet.
@@ -51,7 +54,7 @@ func (in *Input) ReadFrames(parse Parser) error {
 	for frames := 0; ; {
 		size := 0
 		if in.end > in.start {
-			used, n, err := parse(in.buf[in.start:in.end])
+			used, n, err := parse(in.unread())
 			size = n
 			if err != nil {
 				return err
@@ -59,6 +62,7 @@ func (in *Input) ReadFrames(parse Parser) error {
 			if used > 0 {
 				in.start += used
 				if len(in.buf) > maxInput {
+					in.expected = min(2*used, maxExpected)
 					in.resize(maxInput)
 				}
 				frames++
@@ -83,15 +87,18 @@ func (in *Input) Peek(n int) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return in.buf[in.start:in.end], nil
+	return in.unread(), nil
 }
+
+// unread has no spare capacity, because the rest of the buffer may be from another connection.
+func (in *Input) unread() []byte { return in.buf[in.start:in.end:in.end] }
 
 // fill reads once, for a frame of at most size bytes.
 func (in *Input) fill(size int) error {
 	unread := in.end - in.start
 	switch {
 	case unread >= maxInput && unread == len(in.buf):
-		to := max(unread+1, min(4*unread, size))
+		to := max(unread+1, min(max(4*unread, in.expected), size))
 		if err := in.from.FrameBudget().Take(to-len(in.buf), size); err != nil {
 			return err
 		}
@@ -120,9 +127,10 @@ func (in *Input) fill(size int) error {
 }
 
 func (in *Input) resize(n int) {
-	unread := in.buf[in.start:in.end]
-	in.buf = make([]byte, n)
+	old, unread := in.buf, in.unread()
+	in.buf = takeBuffer(n)
 	in.start = 0
 	in.end = stepwise.Copy(in.buf, unread)
+	returnBuffer(old)
 	in.quiet = 0
 }
