@@ -277,13 +277,14 @@ func (in *Ingress) deliver(s *Send) outcome {
 
 // scheduleWrite decides whether the write of a send's message may wait for a later sync.
 func (in *Ingress) scheduleWrite(s *Send) {
+	expectsAcks := in.journal.LingerForConsumers(s.Message.Size())
 	switch p := s.Peer; {
 	case p != nil && p.Hopwire && p.Prefetch > 1 && s.Name.IsQueue():
 		// The peer keeps the message on its disk until the confirmation, and sends more meanwhile.
 		in.journal.LingerForPeer(p.ID, s.Name)
 	case s.producer != nil && s.producer.Info.WindowSize == 0 && !s.header.ResponseRequired:
 		in.journal.AllowLinger()
-	default:
+	case !expectsAcks:
 		in.journal.Hurry()
 	}
 }

@@ -59,7 +59,11 @@ func (j *Journal) Remove(d *State, e *queue.Entry) {
 		j.cancelPut(put, j.open)
 		return
 	}
-	j.delete(d, e, store.Seq(e.Seq), e.Message.Expiration, e.Message.Size())
+	size := e.Message.Size()
+	if e.PendingWrite != nil && size >= LargeMessageBytes {
+		d.ackRace().consumedWhileWritten(e, j.rt.Mono())
+	}
+	j.delete(d, e, store.Seq(e.Seq), e.Message.Expiration, size)
 	if e.ConfirmedByPeer {
 		j.countForwarded()
 	}

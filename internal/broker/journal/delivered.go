@@ -65,8 +65,9 @@ type reviews struct {
 	due     []*State // a timer is set while there are any
 	batches int64    // Journal.batches when the period began
 
-	writeBegan time.Duration // of the batch in flight; monotonic
-	writeTime  time.Duration // a moving average
+	writeBegan    time.Duration // of the batch in flight; monotonic
+	lastWriteTime time.Duration
+	writeTime     time.Duration // a moving average
 }
 
 // period returns the length of a period, without the time for held entries.
@@ -76,7 +77,8 @@ func (r *reviews) period() time.Duration {
 
 // writeEnded measures the batch that was in flight.
 func (r *reviews) writeEnded(now time.Duration) {
-	r.writeTime += (now - r.writeBegan - r.writeTime) / 4
+	r.lastWriteTime = now - r.writeBegan
+	r.writeTime += (r.lastWriteTime - r.writeTime) / 4
 }
 
 // deliveredOf returns the mark of a band. The pointer is valid until the next call.

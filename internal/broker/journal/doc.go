@@ -9,7 +9,8 @@
 // handed to the store yet. A batch has no size limit of its own. Instead, package ingress blocks
 // sends while more than 64 MiB are waiting for the disk (Journal.Backlogged).
 //
-// A small batch that nobody waits for lingers, so that it can share a later sync. See linger.go.
+// A small batch that nobody waits for lingers, so that it can share a later sync. See linger.go. So
+// does a large message while its consumer is faster than the disk. See linger_consumer.go.
 //
 // # Write groups
 //

@@ -3,6 +3,7 @@ package journal
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/store"
@@ -22,7 +23,9 @@ type Group struct {
 	// after lists the groups that consumed this group's messages before they were written. This
 	// group must not become durable before them.
 	after []*Group
-	stage stage
+	// ackDeadline is until when its write waits for consumers, or 0; see LingerForConsumers.
+	ackDeadline time.Duration
+	stage       stage
 	// shared marks a group of unrelated changes that add nothing, such as acknowledgements. It is
 	// never held.
 	shared    bool
@@ -61,6 +64,9 @@ type op struct {
 	// cancelled with the put.
 	redelivery *op
 }
+
+// putsEntry reports whether the op stores a queue entry, as a message or as a reference.
+func (o *op) putsEntry() bool { return o.entry != nil && o.Puts() }
 
 // batch is the content of one write, without the headers.
 type batch struct {

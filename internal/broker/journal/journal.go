@@ -276,7 +276,10 @@ func (j *Journal) committed(b *batch) {
 	for _, g := range b.groups {
 		j.pendingBytes -= g.pendingBytes
 		for _, o := range g.ops {
-			if o.entry != nil && o.Puts() {
+			if o.putsEntry() {
+				if o.size >= LargeMessageBytes && !o.cancelled {
+					o.dest.ackRace().written(o, j.reviews.lastWriteTime)
+				}
 				o.markDurable()
 			}
 			j.records.committed(o)

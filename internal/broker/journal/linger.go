@@ -31,6 +31,7 @@ type linger struct {
 	forwardedUntil time.Duration // replaces until if the batch has nothing else
 	patientWaits   int           // callbacks in the collected batch that are no reason to write it
 	peers          peerWindows
+	expectsAcks    bool // a group of the collected batch has an ackDeadline
 }
 
 // delayFlush reports whether the collected batch should wait, and if so schedules its flush.
@@ -54,30 +55,45 @@ func (j *Journal) Lingers() bool { return j.rt.Mono() < j.lingersUntil() }
 
 // lingersUntil returns the time at which the collected changes must be written.
 func (j *Journal) lingersUntil() time.Duration {
+	return max(j.lingersForSyncUntil(), j.lingersForAcksUntil())
+}
+
+// lingersForSyncUntil returns until when the collected batch waits to share a sync, or 0.
+func (j *Journal) lingersForSyncUntil() time.Duration {
 	l := &j.linger
-	if j.rt.Mono() >= max(l.until, l.forwardedUntil) || j.hasWaiters() ||
-		j.pendingBytes > MaxLingerBytes {
+	if j.rt.Mono() >= max(l.until, l.forwardedUntil) || j.hasWaiters() {
 		return 0
 	}
-	ops := 0
+	ops, bytes := 0, j.pendingBytes
 	for _, g := range j.next.groups {
-		if ops += len(g.ops); ops >= MaxLingerOps || !g.shared && !g.mayLinger {
+		if ops += len(g.ops); ops >= MaxLingerOps || !g.canLinger() {
 			return 0
 		}
+		if g.isConsumed() {
+			bytes -= g.pendingBytes
+		}
 	}
-	switch ops {
-	case 0:
+	switch {
+	case ops == 0 || bytes > MaxLingerBytes:
 		return 0
-	case l.forwarded:
+	case ops == l.forwarded:
 		return l.forwardedUntil
 	}
 	return l.until
 }
 
 func (j *Journal) hasWaiters() bool {
-	return len(j.next.waits) > j.linger.patientWaits || len(j.next.meta)+len(j.reads) > 0 ||
-		j.drained != nil || !j.held.empty() || j.host.SendsBlocked()
+	return len(j.next.waits) > j.linger.patientWaits || j.hasOtherWaiters()
 }
+
+// hasOtherWaiters reports whether anything but the batch's callbacks needs it to be written.
+func (j *Journal) hasOtherWaiters() bool {
+	return len(j.next.meta)+len(j.reads) > 0 || j.drained != nil || !j.held.empty() ||
+		j.host.SendsBlocked()
+}
+
+// canLinger reports whether no sender waits for the group.
+func (g *Group) canLinger() bool { return g.shared || g.mayLinger || g.isConsumed() }
 
 // AllowLinger declares that nobody waits for the open write group.
 func (j *Journal) AllowLinger() { j.open.mayLinger = true }

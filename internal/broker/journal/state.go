@@ -28,6 +28,7 @@ type State struct {
 	hasHeader    bool   // a header has been handed to the store
 
 	deliveries
+	race     *ackRace          // nil until a large message is written
 	failures map[uint64]uint16 // failed deliveries by sequence; nil for most
 
 	log      topicLog  // of a topic
