@@ -2,7 +2,7 @@
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
 	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
-	clients sizing bench-relay bench-duplicates bench-ids deps-bench
+	clients sizing bench-relay bench-duplicates bench-ids bench-floor bench-artemis-perf deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -38,13 +38,15 @@ bench-manual:
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=protocols OUT=bench-protocols
 	$(MAKE) bench-scaling ROUNDS=$(ROUNDS) ROWS=devices
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=replicated OUT=bench-replicated
+	$(MAKE) bench-floor ROUNDS=$(ROUNDS)
+	$(MAKE) bench-artemis-perf ROUNDS=$(ROUNDS)
 	$(MAKE) bench-tail
 	$(MAKE) bench-stored ROUNDS=1 ROWS=90,91 BACKLOG=500000 MEASURE=20s
 	$(MAKE) bench-stored ROUNDS=1 ROWS=92 BACKLOG=500000 MEASURE=20s PEERS=none OUT=bench-large
 	$(MAKE) bench-stored ROUNDS=1 ROWS=93,94,95 OUT=bench-behind
 	$(MAKE) bench-peers ROUNDS=$(ROUNDS) ROWS=1,9 PEERS=activemq,artemis,nats,jetstream
 	$(MAKE) bench-chart
-	cat out/bench.md $(patsubst %,out/bench-%.md,peers protocols scaling replicated tail stored large behind) >out/$@.md
+	cat out/bench.md $(patsubst %,out/bench-%.md,peers floor artemis-perf protocols scaling replicated tail stored large behind) >out/$@.md
 
 # Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
 bench-relay:
@@ -89,6 +91,18 @@ bench-patterns: ROUNDS ?= 3
 bench-patterns: MEASURE ?= 5s
 bench-patterns:
 	@$(call measure,Patterns,-rows '$(ROWS)' -peers '$(PEERS)' -bridges '$(BRIDGES)')
+
+# Waiting senders beside a program that only reads, writes and syncs. BASE names another hopwire binary.
+bench-floor: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-floor: ROUNDS ?= 5
+bench-floor:
+	@$(call measure,Floor)
+
+# The load of Artemis's own generator, beside ActiveMQ 6 and Artemis.
+bench-artemis-perf: ROUNDS ?= 3
+bench-artemis-perf: MEASURE ?= 15s
+bench-artemis-perf:
+	@$(call measure,ArtemisPerf)
 
 # PEERS selects among activemq, artemis and rabbitmq. BASE names another hopwire binary.
 bench-tail: export HOPWIRE_BASE = $(abspath $(BASE))

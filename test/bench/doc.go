@@ -9,6 +9,9 @@
 // A comparison runs the rows that need only one broker on the brokers of other makers too, the
 // peers. The rows of the replicated store compare three processes of each kind.
 //
+// The floor is a program that only reads, writes and syncs. It shows how much of a broker's CPU is
+// the machine's.
+//
 // A pattern is something that JMS applications commonly do. The real JMS client plays it, with its
 // default settings, on one broker and over a bridge.
 //

@@ -109,7 +109,7 @@ func (l *lab) sites(keys []string, bridged bool) []site {
 	if slices.Contains(keys, broker.ActiveMQ.String()) {
 		all = append(all, l.startSite(broker.ActiveMQ6, bridged))
 	}
-	p := peers[slices.IndexFunc(peers, func(p peer) bool { return p.key == "artemis" })]
+	p := peerOf("artemis")
 	if bridged || !slices.Contains(keys, p.key) {
 		return all
 	}

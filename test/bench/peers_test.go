@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"hopwire/test/bench/load"
@@ -75,6 +76,11 @@ var peers = []peer{{
 }}
 
 const openWireTerms = "OpenWire; consumers acknowledge each message"
+
+// peerOf returns the peer with a key of PEERS.
+func peerOf(key string) peer {
+	return peers[slices.IndexFunc(peers, func(p peer) bool { return p.key == key })]
+}
 
 // takes reports whether the peer runs a load.
 func (p peer) takes(o load.Options) bool {

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"slices"
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
@@ -11,7 +10,7 @@ import (
 // protocolTable compares the CPU time of Hopwire's protocols with core NATS and with OpenWire.
 func (l *lab) protocolTable() {
 	l.heading()
-	p := peers[slices.IndexFunc(peers, func(p peer) bool { return p.key == "nats" })]
+	p := peerOf("nats")
 	program, err := p.find()
 	if err != nil {
 		fmt.Fprintf(l.out, "Skipped: %s is not installed; run: %s\n\n", p.name, p.install)

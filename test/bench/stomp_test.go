@@ -20,17 +20,23 @@ func overAMQP(o load.Options) trial {
 	}
 }
 
+// withScheme returns a broker with a connector of a protocol. It runs until the test ends.
+func (l *lab) withScheme(scheme string, k broker.Kind) *broker.Broker {
+	key := scheme + " " + k.String()
+	if l.chains[key] == nil {
+		options := l.options()
+		options.Protocols = []string{scheme}
+		b := broker.Start(l.t, k, options)
+		l.pids = append(l.pids, b.PID())
+		l.chains[key] = []*broker.Broker{b}
+	}
+	return l.chains[key][0]
+}
+
 // overScheme returns a trial that runs a load with the clients of a protocol on a single broker.
 func overScheme(scheme string, p load.Protocol, o load.Options) trial {
 	return func(l *lab, k broker.Kind) figures {
-		key := scheme + " " + k.String()
-		if l.chains[key] == nil {
-			options := l.options()
-			options.Protocols = []string{scheme}
-			b := broker.Start(l.t, k, options)
-			l.pids, l.chains[key] = append(l.pids, b.PID()), []*broker.Broker{b}
-		}
-		b, aimed := l.chains[key][0], o
+		b, aimed := l.withScheme(scheme, k), o
 		aimed.Protocol, aimed.PIDs = p, []int{b.PID()}
 		aimed.ProducerAddr = fmt.Sprint("127.0.0.1:", b.PortOf(scheme))
 		aimed.ConsumerAddr = aimed.ProducerAddr

@@ -39,6 +39,8 @@ func newClient(c *conn, o Options) client {
 		return newNATS(c, o)
 	case MQTT:
 		return newMQTT(c, o)
+	case Floor:
+		return floorClient{c}
 	}
 	return newOpenWire(c, o)
 }

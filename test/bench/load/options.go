@@ -18,6 +18,7 @@ const (
 	NATS
 	MQTT
 	AMQP
+	Floor // that of ServeFloor, which needs a Window
 )
 
 // Options describe a load.
