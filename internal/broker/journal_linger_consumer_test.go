@@ -181,6 +181,62 @@ func TestOneStallOfTheDiskMakesOnlyOneSendWaitForASlowConsumer(t *testing.T) {
 	}
 }
 
+func TestAStallOfTheDiskCountsOnceHoweverManyMessagesItHolds(t *testing.T) {
+	r := startAckRace(t)
+	r.writeTime = 10 * raceWrite
+	first := r.template.ID
+	const burst = 8
+	for range burst {
+		r.producer.submit(r.next())
+	}
+	r.pass(3 * raceWrite)
+	first.Sequence++
+	r.consumer.Handle(&message.MessageAck{Consumer: r.id, Destination: queueQ, Count: burst,
+		Type: message.StandardAck, First: first, HasFirst: true, Last: r.template.ID, HasLast: true})
+	r.pass(time.Second)
+	r.writeTime = raceWrite
+	for _, want := range []time.Duration{3 * raceWrite, raceWrite} {
+		if waited := r.send(3 * raceWrite); waited != want {
+			t.Errorf("the sender waits %v, want %v", waited, want)
+		}
+	}
+}
+
+// Every nth acknowledgement is late if one of n consumers is slow, or in a batch of n.
+func TestFewSendsWaitInVainWhenFastAndSlowAcknowledgementsAlternate(t *testing.T) {
+	const rounds = 10
+	for n := 2; n <= 2*journal.WinsPerLoss; n++ {
+		r, inVain := startAckRace(t), 0
+		for range rounds {
+			for range n - 1 {
+				r.send(fastAck)
+			}
+			if r.send(3*raceWrite) > raceWrite {
+				inVain++
+			}
+		}
+		if most := rounds * n / journal.WinsPerLoss; inVain > most {
+			t.Errorf("with one late acknowledgement in %d, %d sends wait in vain, want at most %d", n,
+				inVain, most)
+		}
+		if n == 2*journal.WinsPerLoss && r.written > rounds*n/3 {
+			t.Errorf("with one late acknowledgement in %d, %d of %d messages are written, want a third",
+				n, r.written, rounds*n)
+		}
+	}
+}
+
+func TestAMessageForABridgeIsWrittenAtOnce(t *testing.T) {
+	r := startAckRace(t)
+	r.earnTrust()
+	r.consumer.do(&message.RemoveInfo{Object: r.id})
+	r.subscribeBridge("ID:p", queueQ, &testBridge{})
+	r.pass(time.Second)
+	if waited := r.await(r.producer, r.producer.submit(r.next())); waited != raceWrite {
+		t.Errorf("the sender waits %v, want %v", waited, raceWrite)
+	}
+}
+
 func TestAWriteThatLingersForAConsumerHoldsUpNobodyElse(t *testing.T) {
 	for name, command := range map[string]func(*ackRace, *testClient) message.Command{
 		"a small send": func(_ *ackRace, c *testClient) message.Command {
@@ -230,7 +286,11 @@ func TestAMuchSmallerMessageDoesNotWaitAsLongAsTheWriteOfALargerOne(t *testing.T
 func TestAMessageWhoseWriteLingersIsConfirmedOnlyWhenItIsDurable(t *testing.T) {
 	r := startAckRace(t)
 	r.earnTrust()
-	r.await(r.producer, r.producer.submit(r.next()))
+	command := r.producer.submit(r.next())
+	if r.pass(raceStep); r.written != 0 {
+		t.Fatal("the write does not linger")
+	}
+	r.await(r.producer, command)
 	if stored := len(r.storedMessages(queueQ)); stored != 1 {
 		t.Errorf("%d messages are in the store at the confirmation, want 1", stored)
 	}
@@ -254,26 +314,31 @@ func TestConsumedMessagesShareTheSyncOfTheirQueuesHeader(t *testing.T) {
 	}
 }
 
-func TestAPeersLargeMessageIsConfirmedAfterItsAcknowledgementAndASmallWrite(t *testing.T) {
-	r := startAckRace(t)
-	r.b.Receive(&message.Message{Destination: queueQ, Persistent: true,
-		BrokerPath: []message.BrokerID{peerP.ID}, ID: message.MessageID{Producer: producerP}},
-		peerP, func(error) {}) // a peer's first message has further records, which do not linger
-	r.pass(time.Second)
-	r.written = 0
-	r.earnTrust()
-	r.template.Content = make([]byte, journal.MaxLingerBytes)
-	r.template.BrokerPath = []message.BrokerID{peerP.ID}
-	r.template.ID.Producer = producerP
-	confirmed := false
-	r.b.Receive(r.next(), peerP, func(error) { confirmed = true })
-	r.pass(fastAck)
-	r.ackLast()
-	if r.pass(0); confirmed {
-		t.Fatal("the message is confirmed before its duplicate-detection record is written")
-	}
-	r.pass(journal.DefaultLinger)
-	if !confirmed || r.written != 0 {
-		t.Errorf("confirmed = %v with %d messages written, want true with none", confirmed, r.written)
+func TestAPeersLargeMessageLingersUnlessItsPrefetchIsOne(t *testing.T) {
+	for prefetch, want := range map[int]int{1: 1, 2: 0} {
+		r, peer := startAckRace(t), peerP
+		peer.Prefetch = prefetch
+		// A peer's first message has further records, which do not linger.
+		r.b.Receive(&message.Message{Destination: queueQ, Persistent: true,
+			BrokerPath: []message.BrokerID{peer.ID}, ID: message.MessageID{Producer: producerP}},
+			peer, func(error) {})
+		r.pass(time.Second)
+		r.written = 0
+		r.earnTrust()
+		r.template.Content = make([]byte, journal.MaxLingerBytes)
+		r.template.BrokerPath = []message.BrokerID{peer.ID}
+		r.template.ID.Producer = producerP
+		confirmed := false
+		r.b.Receive(r.next(), peer, func(error) { confirmed = true })
+		r.pass(fastAck)
+		r.ackLast()
+		if r.pass(0); confirmed {
+			t.Fatal("the message is confirmed before its duplicate-detection record is written")
+		}
+		r.pass(raceWrite)
+		if !confirmed || r.written != want {
+			t.Errorf("with a prefetch of %d, confirmed = %v and %d messages are written, want true and %d",
+				prefetch, confirmed, r.written, want)
+		}
 	}
 }

@@ -277,7 +277,10 @@ func (in *Ingress) deliver(s *Send) outcome {
 
 // scheduleWrite decides whether the write of a send's message may wait for a later sync.
 func (in *Ingress) scheduleWrite(s *Send) {
-	expectsAcks := in.journal.LingerForConsumers(s.Message.Size())
+	// A peer is confirmed only after one more sync, of its duplicate-detection record. With a prefetch
+	// of 1, it would send nothing meanwhile.
+	isInLockstep := s.Peer != nil && s.Peer.Prefetch == 1
+	expectsAcks := !isInLockstep && in.journal.LingerForConsumers(s.Message.Size())
 	switch p := s.Peer; {
 	case p != nil && p.Hopwire && p.Prefetch > 1 && s.Name.IsQueue():
 		// The peer keeps the message on its disk until the confirmation, and sends more meanwhile.

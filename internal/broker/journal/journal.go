@@ -278,7 +278,7 @@ func (j *Journal) committed(b *batch) {
 		for _, o := range g.ops {
 			if o.putsEntry() {
 				if o.size >= LargeMessageBytes && !o.cancelled {
-					o.dest.ackRace().written(o, j.reviews.lastWriteTime)
+					o.dest.ackRace().written(o, j.batches, j.reviews.lastWriteTime)
 				}
 				o.markDurable()
 			}

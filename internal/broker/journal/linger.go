@@ -92,7 +92,7 @@ func (j *Journal) hasOtherWaiters() bool {
 		j.host.SendsBlocked()
 }
 
-// canLinger reports whether no sender waits for the group.
+// canLinger reports whether the group is no reason to write at once. Its callbacks may still be.
 func (g *Group) canLinger() bool { return g.shared || g.mayLinger || g.isConsumed() }
 
 // AllowLinger declares that nobody waits for the open write group.
@@ -106,5 +106,5 @@ func (j *Journal) countForwarded() {
 	}
 }
 
-// Hurry makes the next batch go without delay.
+// Hurry makes the next batch go without waiting to share a sync. It may still wait for consumers.
 func (j *Journal) Hurry() { j.linger.until, j.linger.forwardedUntil = 0, 0 }

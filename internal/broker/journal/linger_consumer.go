@@ -12,7 +12,7 @@ import (
 //
 // So each destination compares the two times whenever such a message is written. While its
 // consumers are faster, the write of a delivered message lingers for as long as the last one took.
-// The acknowledgement cancels it. If none comes in time, the sender waits for twice a write, once.
+// The acknowledgement cancels it. If none comes in time, that sender waits for two writes.
 const (
 	// LargeMessageBytes is the size from which a write lingers for an acknowledgement.
 	LargeMessageBytes = 32 << 10
@@ -20,6 +20,9 @@ const (
 	MaxAckWait = 50 * time.Millisecond
 	// MaxSkippedWrites is how many writes in a row may linger before one measures the disk again.
 	MaxSkippedWrites = 64
+	// WinsPerLoss is how often the consumers must beat the disk to make up for one loss. So about one
+	// send in that many waits in vain at most, whatever the mixture of fast and slow consumers.
+	WinsPerLoss = 10
 )
 
 // ackRace is the part of a State that compares its consumers with the disk.
@@ -27,10 +30,10 @@ type ackRace struct {
 	ackTime   time.Duration // from arrival to acknowledgement, for the last one during a write
 	writeTime time.Duration // of the last write that the consumers have beaten
 	bytes     int64         // the size of that message
-	// trust doubles when the consumers win and halves when they lose. So a single stall of the disk
-	// does not make many sends wait for a slow consumer.
-	trust int32
-	skips int32 // writes that may still linger
+	score     int           // from -WinsPerLoss to MaxSkippedWrites
+	skips     int           // writes that may still linger
+	// A batch counts once, because one stall of the disk says little about the consumers.
+	lastWon, lastLost int64 // values of Journal.batches
 }
 
 func (d *State) ackRace() *ackRace {
@@ -45,25 +48,36 @@ func (r *ackRace) consumedWhileWritten(e *queue.Entry, now time.Duration) {
 	r.ackTime = now - e.Arrived
 }
 
-// written judges the write of a large entry, which has taken this long.
-func (r *ackRace) written(put *op, took time.Duration) {
-	if !put.entry.Removed() || r.ackTime >= took {
-		r.trust /= 2
+// written judges the write of a large entry, whose batch has taken this long.
+func (r *ackRace) written(put *op, batch int64, took time.Duration) {
+	isWon := put.entry.Removed() && r.ackTime < took
+	switch {
+	case r.lastLost == batch:
+	case !isWon:
+		r.lastLost = batch
+		r.score = max(r.score-WinsPerLoss, -WinsPerLoss)
 		r.skips = 0
-		return
+	case r.lastWon != batch:
+		r.lastWon = batch
+		r.score = min(r.score+1, MaxSkippedWrites)
+		r.skips = max(0, r.score)
+		r.writeTime = took
+		r.bytes = put.size
 	}
-	r.trust = min(max(1, 2*r.trust), MaxSkippedWrites)
-	r.skips = r.trust
-	r.writeTime = took
-	r.bytes = put.size
+}
+
+// skip counts a write that lingers as a win. If it is written after all, that costs far more.
+func (r *ackRace) skip() {
+	r.skips--
+	r.score = min(r.score+1, MaxSkippedWrites)
 }
 
 // expectsAck reports whether the consumers will probably beat the write of a message of this size.
 // A much smaller message than the measured one would be written sooner.
 func (r *ackRace) expectsAck(size int64) bool { return r != nil && r.skips > 0 && 2*size > r.bytes }
 
-// LingerForConsumers declares that the open write group is a send, which is confirmed as soon as
-// its entries are consumed. It reports whether their write will wait for that.
+// LingerForConsumers declares that the open write group is a send, whose entries need no write once
+// they are consumed. It reports whether their write will wait for that.
 func (j *Journal) LingerForConsumers(messageBytes int64) bool {
 	if messageBytes < LargeMessageBytes {
 		return false
@@ -84,7 +98,7 @@ func (j *Journal) LingerForConsumers(messageBytes int64) bool {
 	}
 	for _, o := range j.open.ops {
 		if o.putsEntry() {
-			o.dest.race.skips--
+			o.dest.race.skip()
 		}
 	}
 	j.open.ackDeadline = j.rt.Mono() + wait
@@ -136,7 +150,10 @@ func (g *Group) isConsumed() bool { return g.ackDeadline != 0 && g.puts == 0 }
 // isDelivered reports whether consumers have all the entries that the group still puts.
 func (g *Group) isDelivered() bool {
 	for _, o := range g.ops {
-		if o.putsEntry() && !o.cancelled && !o.entry.Held() {
+		if !o.putsEntry() || o.cancelled {
+			continue
+		}
+		if !o.entry.Held() || o.entry.Claimed() { // a bridge forwards it only when it is durable
 			return false
 		}
 	}

@@ -89,6 +89,12 @@ func (e *Entry) markLoaded() { e.Stored, e.Durable = !e.Spilled, !e.Spilled }
 // Held reports whether the entry is held, as opposed to pending.
 func (e *Entry) Held() bool { return e.held }
 
+// Claimed reports whether the entry is held for a subscriber that takes it once it is durable.
+func (e *Entry) Claimed() bool {
+	_, isCursor := e.Owner.(*Cursor)
+	return isCursor
+}
+
 // Removed reports whether the entry was removed from its queue.
 func (e *Entry) Removed() bool { return e.removed }
 

@@ -525,7 +525,7 @@ func (q *Queue) rewindForConsumers(cause *Cursor) {
 func (q *Queue) Committed(e *Entry) {
 	e.Durable = true
 	q.countEvictable(e)
-	if _, claimed := e.Owner.(*Cursor); claimed || e == q.awaited {
+	if e.Claimed() || e == q.awaited {
 		q.wake()
 	}
 }
