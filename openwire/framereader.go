@@ -19,9 +19,12 @@ const (
 	smallBuffer      = 4 << 10  // the least once more than idleBuffer was needed
 	largeBuffer      = 64 << 10 // holds any frame that is not large
 	largeStep        = 1 << 20  // at most this is allocated at first: the size may be false
-	maxExpected      = 8 << 20  // or up to this, if the last large frame had at least half the size
 	largeGrowth      = 4        // factor by which a large frame's memory grows
 	shrinkAfterReads = 64       // nearly empty reads after which the buffer shrinks
+
+	// maxExpected limits the memory that a frame gets at once because the last large frame had at
+	// least half its size.
+	maxExpected = 8 << 20
 )
 
 // FrameReader splits a byte stream into frames. Its buffer grows from 512 bytes to 64 KiB with

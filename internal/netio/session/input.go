@@ -28,8 +28,9 @@ type Source interface {
 	FrameBudget() FrameBudget
 }
 
-// Input buffers a Stream for a Reader. It takes memory as bytes arrive, unless the peer has sent a
-// frame of about the claimed size before. It reserves that of large frames from the FrameBudget.
+// Input buffers a Stream for a Reader. Whatever size a frame claims to have, it takes memory as
+// bytes arrive, or at once for twice the last large frame. It reserves that of large frames from
+// the FrameBudget.
 type Input struct {
 	from       Source
 	buf        []byte

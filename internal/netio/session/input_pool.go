@@ -8,19 +8,27 @@ import (
 // A large frame is read into a buffer and then copied by its parser. A new buffer for each would
 // cost as much again as that copy, for clearing and for garbage collection.
 
-// pooledSizes is how many powers of two have a pool, from maxInput up to 8 MiB.
-const pooledSizes = 8
+const (
+	// maxPooledInput is the size of the largest buffer that is reused. The smallest is maxInput.
+	maxPooledInput  = maxInput << pooledDoublings
+	pooledDoublings = 7
+	// Each doubling has four sizes, so a buffer is at most a quarter larger than is reserved.
+	sizesPerDoubling = 4
+)
 
-var inputPools [pooledSizes]sync.Pool
+var inputPools [pooledDoublings*sizesPerDoubling + 1]sync.Pool
 
 // poolOf returns the pool for buffers of n bytes and their capacity. The pool is nil for a size
 // that has none.
 func poolOf(n int) (pool *sync.Pool, capacity int) {
-	class := bits.Len(uint(n-1) / maxInput)
-	if n < maxInput || class >= pooledSizes {
+	if n < maxInput || n > maxPooledInput {
 		return nil, n
 	}
-	return &inputPools[class], maxInput << class
+	doublings := bits.Len(uint(n/maxInput)) - 1
+	base := maxInput << doublings
+	step := base / sizesPerDoubling
+	steps := (n - base + step - 1) / step
+	return &inputPools[doublings*sizesPerDoubling+steps], base + steps*step
 }
 
 // takeBuffer returns a buffer of n bytes, which may have the input of another connection.

@@ -2,10 +2,12 @@ package session
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"io"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 )
 
@@ -55,15 +57,27 @@ func readSizedFrame(t *testing.T, in *Input) (frame []byte) {
 func TestInputsThatShareBuffersKeepTheirFramesApart(t *testing.T) {
 	sources := []*frameSource{{}, {}}
 	inputs := []*Input{NewInput(sources[0]), NewInput(sources[1])}
-	largestPooled := maxInput << (pooledSizes - 1)
-	sizes := []int{maxInput, maxInput + 1, 100, 2 * maxInput, 2*maxInput + 1, largestPooled,
-		largestPooled + 1, maxInput - 1, 3 * maxInput}
+	sizes := []int{maxInput, maxInput + 1, 100, 2 * maxInput, 2*maxInput + 1, maxPooledInput,
+		maxPooledInput + 1, maxInput - 1, 3 * maxInput}
 	for n, size := range sizes {
 		for i, in := range inputs {
 			want := sizedFrame(byte(2*n+i), size)
 			sources[i].Reader = bytes.NewReader(want)
 			if !bytes.Equal(readSizedFrame(t, in), want) {
 				t.Errorf("input %d changes a frame of %d bytes", i, size)
+			}
+		}
+	}
+}
+
+func TestEachPoolHasOneCapacityOfAtMostAQuarterMore(t *testing.T) {
+	capacities := map[*sync.Pool]int{}
+	for size := maxInput; size <= maxPooledInput; size += 1 << 10 {
+		for _, n := range []int{size, min(size+1, maxPooledInput)} {
+			pool, capacity := poolOf(n)
+			capacities[pool] = cmp.Or(capacities[pool], capacity)
+			if capacity != capacities[pool] || capacity < n || capacity > n+n/4 {
+				t.Fatalf("%d bytes get a capacity of %d, in a pool of %d", n, capacity, capacities[pool])
 			}
 		}
 	}
