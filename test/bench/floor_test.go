@@ -90,6 +90,7 @@ func (l *lab) floorTable() {
 			l.cells(c.title, r.name, s.show(cpu), digits(s.median(cpu)/least), s.show(rate))
 		}
 	}
+	fmt.Fprint(l.out, "\nThe floor writes every message. Hopwire does so only without a consumer.\n")
 	fmt.Fprintf(l.out, "\n* floor: %s\n", l.verifySyncs(floor.name, l.aim(floor.load(synced))))
 }
 

@@ -19,11 +19,13 @@ import (
 // reference. Compactions move the references, so the body is written twice: to the write-ahead log,
 // and by the flush. A blob file is deleted with the last table that refers to it.
 //
-// Ingesting a table would write a large body only once, but is less safe. It is not atomic with the
-// message's record, so a power cut leaves a body whose key may be used again. Its sequence number
-// is only in the manifest, and is higher than those of unflushed writes, while repair must order
-// tables and logs without the manifest. And it cannot use a blob file, so damage to the body would
-// stall compactions.
+// Ingesting a body as a table would write it only once, but is less safe:
+//
+//   - The body is not atomic with its message's records, so a power cut can leave a key that is
+//     used again. Ingesting those records too would flush the memtable for each message.
+//   - Only the manifest has the table's sequence number, which may be above that of unflushed
+//     writes. Repair must put tables and logs in order without the manifest.
+//   - An ingested table cannot refer to a blob file, so a damaged body would stall compactions.
 //
 // Pebble can rewrite a single blob file that is partly garbage. That is switched off, because in
 // version 2.1 it panics after a read error. The store has compactions do it instead (rewriteBlobs).
