@@ -102,6 +102,8 @@ func (d *demandSub) Decide(c network.Candidate) message.Decision {
 		if v := d.replay(c, visits); v.Outcome != message.Deliver {
 			return v
 		}
+	} else if !topic && d.isDetourFor(c) {
+		return message.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	if v := d.session.suspended.decide(dest, c.Now()); v.Outcome != message.Deliver {
 		if topic {
@@ -190,6 +192,13 @@ func (d *demandSub) replay(c network.Candidate, visits int) message.Decision {
 		return message.RefusedUntil(message.TTLMessage, at)
 	}
 	return message.RefusedUntil(message.ReplayDelay, at)
+}
+
+// isDetourFor reports whether a message has come back to a local consumer, while only a static list
+// asks for it on the peer. The message would otherwise try each such peer in turn.
+func (d *demandSub) isDetourFor(c network.Candidate) bool {
+	hasComeBack := message.Visited(c.Message().BrokerPath, d.session.self.ID)
+	return hasComeBack && !d.HasConsumers() && c.LocalConsumer(true)
 }
 
 // replayDelay returns the policy's delay, doubled for each return after the first.
