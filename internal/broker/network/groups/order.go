@@ -253,7 +253,8 @@ func (o *order) Taken(c *queue.Cursor, e *queue.Entry) {
 		}
 	}
 	opensHere := !c.Network && wasFree && g.hasRefusals
-	if opensHere || (c.Network && owner == "") {
+	closesHere := !c.Network && e.Message.GroupSequence < 0 // a bridge may take the rest now
+	if opensHere || closesHere || (c.Network && owner == "") {
 		g.hasRefusals = false
 		o.offerAgain(p.Group)
 	}
