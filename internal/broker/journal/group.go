@@ -245,6 +245,8 @@ const (
 	// maxPooled is large because a topic message needs one op for each durable subscription.
 	maxPooled         = 1 << 15
 	maxPooledGroupOps = 1 << 10
+	// smallGroupOps is the room that a pooled group keeps even if its last use needed less.
+	smallGroupOps = 16
 )
 
 func (p *pool[T]) get() *T {
@@ -281,7 +283,9 @@ func (j *Journal) recycle(b *batch) {
 			o.dest, o.entry, o.logged, o.redelivery = nil, nil, nil, nil
 			j.freeOps.put(o)
 		}
-		if cap(g.ops) > maxPooledGroupOps {
+		// If each group kept the room of its largest use, all would be large in time.
+		isOversized := cap(g.ops) > max(smallGroupOps, 4*len(g.ops))
+		if isOversized || cap(g.ops) > maxPooledGroupOps {
 			g.ops = nil
 		}
 		*g = Group{ops: g.ops[:0], stage: handedOver, pinned: g.pinned}
