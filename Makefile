@@ -57,7 +57,7 @@ pgo = cmd/hopwire/release.pgo
 
 .PHONY: help build dist site test test-core test-slow test-unraced test-system test-timed test-all \
 	race lint api console lint-console fmt vuln fuzz sim searches pairings mutants interop unittests soak \
-	soak-short failover devices platforms deps
+	soak-short ageing failover devices platforms deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ \
@@ -84,8 +84,8 @@ dist:
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
 busy = test test-core test-slow test-unraced test-system
-$(busy) test-timed soak-short interop sim searches fuzz lint api: export CGO_ENABLED = 0
-$(busy) test-timed soak-short race interop sim searches fuzz lint api: export GOFLAGS += -trimpath -vet=off
+$(busy) test-timed soak-short ageing interop sim searches fuzz lint api: export CGO_ENABLED = 0
+$(busy) test-timed soak-short ageing race interop sim searches fuzz lint api: export GOFLAGS += -trimpath -vet=off
 $(busy) race: export HOPWIRE_BUSY = 1
 test test-core: export HOPWIRE_QUICK = 1
 
@@ -190,6 +190,12 @@ unittests:
 failover:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -run 'NoConfirmedMessage/$(STORE)' ./test/failover \
 		-rounds $(or $(ROUNDS),0) -fault '$(FAULT)'
+
+# CASE is one, mesh or group. FLAGS are those of test/ageing, such as -profiles.
+ageing:
+	HOPWIRE_SOAK=1 go test -C test/ageing -count 1 -v -timeout 0 -run 'DoNotAge/$(CASE)' $(FLAGS)
+	$(if $(CASE),,HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/ageing -run PlantedLeak)
+	$(if $(CASE),,HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./internal/sim -run AfterAYear)
 
 # FLAGS are those of test/devices, such as -seed.
 devices:

@@ -28,8 +28,17 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make searches
+  ageing:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make ageing
   release:
-    needs: [ci, soak-short, searches]
+    needs: [ci, soak-short, searches, ageing]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
