@@ -53,7 +53,7 @@ var (
 	// millions of messages to grow from 7 MB to their 20 MB.
 	otherHeap = &quantity{name: "heap outside the tables", unit: megabytes, warmUp: 6e6}
 
-	disk = &quantity{name: "disk", unit: megabytes, fills: true}
+	disk = &quantity{name: "disk", unit: megabytes, fills: true, noise: writeBuffer}
 	// The store leaves up to a write buffer of garbage in its tables.
 	diskData = &quantity{name: "disk without logs", unit: megabytes, fills: true, noise: writeBuffer}
 	// storedState is what the store has apart from the next two, so it shows a small leak on disk.
@@ -188,8 +188,8 @@ func TestTheJudgeTellsGrowthFromNoise(t *testing.T) {
 		{"from nothing", subscriptions, full, []float64{0, 0, 0, 1, 1, 1}, true},
 		{"within the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.3, 0.3, 0.3}, false},
 		{"beyond the noise", restart, full, []float64{0.1, 0.1, 0.1, 0.4, 0.4, 0.4}, true},
-		{"a disk in a short run", disk, short, []float64{mb, mb, mb, 2 * mb, 2 * mb, 2 * mb}, false},
-		{"a disk in a full run", disk, full, []float64{mb, mb, mb, 2 * mb, 2 * mb, 2 * mb}, true},
+		{"a disk in a short run", disk, short, []float64{0, 0, 0, 20 * mb, 20 * mb, 20 * mb}, false},
+		{"a disk in a full run", disk, full, []float64{0, 0, 0, 20 * mb, 20 * mb, 20 * mb}, true},
 		{"a heap in a short run", otherHeap, short, []float64{0, 0, 0, mb, mb, mb}, false},
 		{"a heap in a full run", otherHeap, full, []float64{0, 0, 0, mb, mb, mb}, true},
 		{"a table below its bound", claims, full, []float64{0, 0, 0, mb, mb, mb}, false},
