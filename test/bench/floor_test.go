@@ -15,7 +15,7 @@ import (
 	"hopwire/test/kit/need"
 )
 
-var floorFlag = flag.String("floor", "", "a file with the address at which this process is the floor")
+var floorFlag = flag.String("floor", "", "a file with the address at which to serve the floor")
 
 // floorPeer is load.ServeFloor, in a second process of this test binary.
 var floorPeer = peer{name: "floor", protocol: load.Floor, persistent: true,
