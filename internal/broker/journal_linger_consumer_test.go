@@ -255,7 +255,8 @@ func TestAWriteThatLingersForAConsumerHoldsUpNobodyElse(t *testing.T) {
 		c := command(r, other)
 		r.earnTrust()
 		r.producer.submit(r.next())
-		if r.pass(raceStep); r.written != 0 {
+		r.pass(raceStep)
+		if r.written != 0 {
 			t.Fatalf("%s: the first write does not linger", name)
 		}
 		if waited := r.await(other, other.submit(c)); waited != raceWrite {
@@ -287,7 +288,8 @@ func TestAMessageWhoseWriteLingersIsConfirmedOnlyWhenItIsDurable(t *testing.T) {
 	r := startAckRace(t)
 	r.earnTrust()
 	command := r.producer.submit(r.next())
-	if r.pass(raceStep); r.written != 0 {
+	r.pass(raceStep)
+	if r.written != 0 {
 		t.Fatal("the write does not linger")
 	}
 	r.await(r.producer, command)
@@ -332,7 +334,8 @@ func TestAPeersLargeMessageLingersUnlessItsPrefetchIsOne(t *testing.T) {
 		r.b.Receive(r.next(), peer, func(error) { confirmed = true })
 		r.pass(fastAck)
 		r.ackLast()
-		if r.pass(0); confirmed {
+		r.pass(0)
+		if confirmed {
 			t.Fatal("the message is confirmed before its duplicate-detection record is written")
 		}
 		r.pass(raceWrite)
