@@ -24,6 +24,20 @@ type History interface {
 	Postponed(delay time.Duration)
 }
 
+// Withheld identifies a subscription's message that an XA branch of the previous run has
+// acknowledged.
+type Withheld struct {
+	Sub   *Durable
+	Seq   store.Seq
+	ID    message.MessageID
+	Topic message.Destination
+}
+
+// Lasts reports whether the subscription still withholds the message.
+func (w Withheld) Lasts() bool {
+	return !w.Sub.Dest.Gone && w.Sub.Dest.Queue.IsWithheld(uint64(w.Seq))
+}
+
 // Acknowledge removes an entry that a client has acknowledged outside a transaction.
 func (d *Destination) Acknowledge(e *queue.Entry) {
 	d.noteAcknowledged(e)

@@ -187,6 +187,9 @@ type Events struct {
 	DispatchEnded core.Listeners[*Destination]
 	// Unsubscribed is notified after a durable subscription has been removed.
 	Unsubscribed core.Listeners[*Durable]
+	// Withheld is notified after a start, when the message of a withheld entry has been read.
+	// WithheldConsumed is notified in the write group that commits its acknowledgement.
+	Withheld, WithheldConsumed core.Listeners[Withheld]
 	// RetainedChanged is notified of the message that has replaced or cleared a topic's retained one.
 	// There is no message if that has expired or was dropped for lack of memory.
 	RetainedChanged core.Listeners[Target]

@@ -219,8 +219,9 @@ func (s *Set) Finish() {
 func (s *Set) AwaitsOutcome() bool {
 	deferred := func(d deferredCommand) bool { return d.set == s }
 	for tx := range s.branches {
-		if x := tx.branch; x.reading &&
-			(tx.endedBy == s.conn || slices.ContainsFunc(x.deferred, deferred)) {
+		x := tx.branch
+		awaitsRead := x.reading || (x.identifying && x.state == branchCompleting)
+		if awaitsRead && (tx.endedBy == s.conn || slices.ContainsFunc(x.deferred, deferred)) {
 			return true
 		}
 	}

@@ -77,6 +77,10 @@ type branch struct {
 	acked      int            // messages that it has acknowledged
 	withheld   []store.AckRef // those of them that were acknowledged in the previous run
 
+	identified     []dest.Withheld // see identifyWithheld
+	identifying    bool            // until all of those have been read
+	whenIdentified func()          // continues a commit or rollback that has come meanwhile; may be nil
+
 	sent      map[message.MessageID]bool    // its messages; nil if not known
 	resenders map[message.ConnectionID]bool // whose clients may resend them; nil if not known
 	resent    bool                          // by a client that has failed over

@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
-	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 )
@@ -52,7 +51,12 @@ func (tx *Tx) complete(commit bool, done func(error)) {
 		done(tx.reportIncomplete())
 		return
 	}
-	x.state, x.commit = branchCompleting, commit
+	x.state = branchCompleting
+	x.commit = commit
+	if x.identifying {
+		x.whenIdentified = func() { tx.complete(commit, done) }
+		return
+	}
 	completed := func() {
 		tx.unregister()
 		tx.sends, tx.consumers = nil, nil
@@ -200,34 +204,9 @@ func (tx *Tx) sendsLeft() int64 {
 	return tx.branch.stored + tx.spill.len() + int64(len(tx.sends)) - tx.branch.lost
 }
 
-// deleteStored adds to a commit the deletion of the withheld messages and of the branch itself.
-func (tx *Tx) deleteStored() {
-	for _, ref := range tx.branch.withheld {
-		if d := tx.m.dests.ByID(ref.Dest); d != nil {
-			tx.m.journal.Delete(&d.State, ref.Seq, ref.Expiration, ref.Size)
-		}
-	}
-	tx.dropStored()
-}
-
 func (tx *Tx) dropStored() {
 	if id := tx.branch.storeID; id != 0 {
 		tx.m.journal.DropDestination(id)
-	}
-}
-
-// removeWithheld removes the withheld messages from their queues after a durable commit.
-func (tx *Tx) removeWithheld() {
-	for _, ref := range tx.branch.withheld {
-		d := tx.m.dests.ByID(ref.Dest)
-		if d == nil || !d.Queue.RemoveWithheld(uint64(ref.Seq)) {
-			continue
-		}
-		d.CountDequeued(1)
-		d.CountDeparture(traffic.Exit{How: traffic.Consumed}, 1)
-		if d.Durable != nil {
-			tx.m.journal.Touch(&d.State) // the heads of its topic logs may advance
-		}
 	}
 }
 
@@ -281,6 +260,7 @@ func (m *Manager) Restore(headers []store.Header) {
 	})
 	for _, tx := range found {
 		m.branches[tx.id] = tx
+		tx.identifyWithheld()
 		m.rt.Emit(event.Event{Kind: event.XARecovered, Count: 1, Text: tx.id.String() + " " +
 			tx.summary() + "; if its transaction manager does not complete it, use hopwire transactions"})
 	}

@@ -52,6 +52,8 @@ type subscriber struct {
 	announced roaming.Stamp
 	// delivered has the sequences of the messages that the consumer has got and not acknowledged.
 	delivered map[unfinished]uint64
+	// withheld has the messages that XA branches of the previous run have acknowledged.
+	withheld map[unfinished]dest.Withheld
 	// marked has the messages that a copy of the subscription has marked as redelivered. Another copy
 	// may reach the subscriber first. hasOwnMarks means that it has all those of this broker's copy.
 	marked      audit.Digest
@@ -66,6 +68,8 @@ func NewSubscribers(d Deps, cfg Config, devices *Table) *Subscribers {
 	devices.directory.sibling = &t.directory
 	x := &Subscribers{t}
 	d.Dests.Events.Unsubscribed.Add(x.unsubscribed)
+	d.Dests.Events.Withheld.Add(x.withheld)
+	d.Dests.Events.WithheldConsumed.Add(x.withheldConsumed)
 	d.Network.Declined.Add(t.directory.forget)
 	return x
 }
@@ -396,6 +400,15 @@ func (x *Subscribers) sessionOf(d *dest.Durable) *Session {
 		return nil
 	}
 	return x.t.byClientID[sessionID(d.Key)]
+}
+
+// sessionOfPart is sessionOf for a subscription that may have been set aside as a part.
+func (x *Subscribers) sessionOfPart(d *dest.Durable) *Session {
+	key := d.Key
+	if rest, isPart := strings.CutPrefix(key.Name, partPrefix); isPart {
+		_, key.Name, _ = strings.Cut(rest, ":") // see createForSubscriber
+	}
+	return x.t.byClientID[sessionID(key)]
 }
 
 // unsubscribed handles a subscription that its client, an operator or a timeout has deleted.

@@ -39,6 +39,37 @@ func (c consumerHistory) Consumed(e *queue.Entry) {
 	}
 }
 
+// withheld remembers a message that waits for the outcome of an XA branch of the previous run.
+func (x *Subscribers) withheld(w dest.Withheld) {
+	s := x.sessionOfPart(w.Sub)
+	if s == nil {
+		return
+	}
+	if s.jms.withheld == nil {
+		s.jms.withheld = map[unfinished]dest.Withheld{}
+	}
+	s.jms.withheld[unfinished{jmsFilter, w.ID, w.Topic.Name}] = w
+}
+
+// withheldConsumed is Consumed for such a branch. The subscriber need not have connected since the
+// start, so the subscription may have no History yet.
+func (x *Subscribers) withheldConsumed(w dest.Withheld) {
+	s := x.sessionOfPart(w.Sub)
+	if s == nil {
+		return
+	}
+	delete(s.jms.withheld, unfinished{jmsFilter, w.ID, w.Topic.Name})
+	if !s.header.left() {
+		s.Consumed(jmsFilter, &w.ID, w.Topic)
+	}
+}
+
+// isWithheld reports whether such a branch holds another copy of a message.
+func (s *Session) isWithheld(m *message.Message) bool {
+	w, was := s.jms.withheld[unfinishedOf(m)]
+	return was && w.Lasts()
+}
+
 // Repeats implements dest.History.
 func (c consumerHistory) Repeats(e *queue.Entry) bool {
 	s, m := c.s, e.Message
@@ -51,7 +82,7 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 	// postponed is gone, and the redeliveryPlugin brings it back.
 	first, wasDelivered := s.jms.delivered[unfinishedOf(m)]
 	isSecond := wasDelivered && first != e.Seq && c.d.Dest.Queue.HeldEntry(first) != nil
-	if isSecond || h.Has(m) {
+	if isSecond || s.isWithheld(m) || h.Has(m) {
 		return true
 	}
 	if s.jms.delivered == nil {
