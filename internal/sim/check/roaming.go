@@ -170,6 +170,9 @@ func (m *mesh) end() {
 
 // mayRepeat returns why a subscriber that roams may get a message again, or "".
 func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
+	if d.Dispatched < earlier.Dispatched { // acknowledgements become durable in any order
+		earlier, d = d, earlier
+	}
 	switch {
 	case d.Durable == "" || !m.wasDisturbed(d.History):
 		return ""
@@ -177,7 +180,7 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 		return TwoInstances
 	case d.Redelivery == 0 && m.isUnheardOf(earlier, d):
 		return VisitUnheard
-	case d.Redelivery > 0 || earlier.Redelivery > 0: // acknowledgements become durable in any order
+	case d.Redelivery > 0 || earlier.Redelivery > 0: // redeliveryChecker finds a mark that is lost
 		return MovedInAFault
 	}
 	return ""
