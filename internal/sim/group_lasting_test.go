@@ -75,3 +75,30 @@ func TestAFullMasterHandsOverToAMajorityThatItHearsOnlyInPart(t *testing.T) {
 	master.SetCapacity(1, 8000)
 	s.requireProgress()
 }
+
+func TestAMasterGivesUpIfOnlyItsOwnMajorityHasAStalledDisk(t *testing.T) {
+	for name, isCutBothWays := range map[string]bool{"one way": false, "both ways": true} {
+		t.Run(name, func(t *testing.T) {
+			s := formed(t, group.Options{Voters: 5})
+			master, slaves := s.roles()
+			slaves[0].LogStalls = true
+			for _, unreachable := range slaves[2:] {
+				master.Link(unreachable).Cut = true
+				unreachable.Link(master).Cut = isCutBothWays
+			}
+			s.requireProgress()
+		})
+	}
+}
+
+func TestAMasterStaysIfNoMajorityCanSync(t *testing.T) {
+	s := formed(t, group.Options{Voters: 3})
+	master, slaves := s.roles()
+	slaves[0].LogStalls = true
+	master.Link(slaves[1]).Cut = true
+	slaves[1].Link(master).Cut = true
+	s.w.Run(time.Minute)
+	if got := s.Master(); got == nil || got.Machine() != master || s.Stats().Masters != 1 {
+		t.Errorf("after %d masters, %s is not master any more", s.Stats().Masters, master.Address)
+	}
+}

@@ -3,6 +3,7 @@ package member
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -32,7 +33,7 @@ type leadership struct {
 
 // A leader gives up after so many election timeouts.
 const (
-	stallTimeouts = 10 // for which its disk has not finished a write
+	stallTimeouts = 10 // for which its disk, or the majority that it hears, has not finished a write
 	copyTimeouts  = 3  // for which a write has waited for a voter that needs a copy
 	fullTimeouts  = 5  // for which its disk has been full; compacting the log may free it
 )
@@ -49,6 +50,7 @@ func (m *Member) lead() {
 	m.leadership.lastCommit = m.raft.BasicStatus().GetCommit()
 	m.checkDisk()
 	m.checkCopies()
+	m.checkMajority()
 	m.considerHandOver()
 	m.yield()
 }
@@ -141,6 +143,36 @@ func (m *Member) checkCopies() {
 		if m.snapshots.sending[s.Voter] {
 			m.depose(errors.New("there is no majority until " + s.Address + " has a copy of the store"))
 		}
+	}
+}
+
+// checkMajority makes a master give up if its write has no majority, and would have one under
+// another master. A voter whose disk has stalled still answers heartbeats. So the master would keep
+// its lease, and keep the others from electing a member that reaches more of them.
+func (m *Member) checkMajority() {
+	if m.proposal == nil || m.env.Mono()-m.proposal.progressed < m.times(stallTimeouts) {
+		return
+	}
+	commit, progress := m.raft.BasicStatus().GetCommit(), m.progress()
+	hasSynced := func(r *report) bool { return progress[r.ID].Match > commit }
+	synced, all := m.countVoters(m.group(), hasSynced)
+	beyond := 0 // the voters that only the others reach
+	for _, s := range m.group().Seats {
+		p := m.live(s.Address)
+		isReached := p != nil && !slices.Contains(p.Unheard, m.opts.Address)
+		if s.Voter == 0 || s.Voter == m.id || isReached || progress[s.Voter].Match > commit {
+			continue
+		}
+		hearsIt := func(r *report) bool {
+			sendsUnheard := r.Readiness != nil
+			return r.ID != m.id && hasSynced(r) && sendsUnheard && !slices.Contains(r.Unheard, s.Address)
+		}
+		if witnesses, _ := m.countVoters(m.group(), hearsIt); witnesses > 0 {
+			beyond++
+		}
+	}
+	if beyond > 0 && 2*(synced+beyond) > all {
+		m.depose(errors.New("its write has no majority, and another member reaches more voters"))
 	}
 }
 
