@@ -43,6 +43,8 @@ type Member struct {
 
 	// The rest is what a takeover needs. It is empty for a member that cannot be reached.
 	InvalidFile bool `json:"invalidFile,omitempty"`
+	// ClosedPort means that it relays clients, and cannot open one of its transport connectors.
+	ClosedPort bool `json:"closedPort,omitempty"`
 	// CertificateExpiresInMs is negative once its certificate has expired, and nil without one.
 	CertificateExpiresInMs *int64 `json:"certificateExpiresInMs,omitempty"`
 	// Differs names the settings that are not the master's, between commas: "users,rights".
@@ -56,7 +58,8 @@ func (m *Member) HasExpired() bool {
 
 // IsReady reports whether the member has its copy, and would serve as the master does.
 func (m *Member) IsReady() bool {
-	return m.Condition == MemberOK && !m.InvalidFile && !m.HasExpired() && m.Differs == ""
+	hasFlaw := m.InvalidFile || m.ClosedPort || m.HasExpired() || m.Differs != ""
+	return m.Condition == MemberOK && !hasFlaw
 }
 
 // The values of Member.Role.

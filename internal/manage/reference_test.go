@@ -118,6 +118,7 @@ var statusKeys = map[string]map[string]string{
 		"behindMs":    "Time since it was last known to have all confirmed writes.",
 		"superseded":  "It has the store of the group from which this one was recovered.",
 		"invalidFile": "Its configuration file does not load.",
+		"closedPort":  "It relays clients, and cannot open one of its transport connectors.",
 		"differs": "What is not as on the master, between commas: 'users', 'HTTP users', 'rights' or" +
 			" 'policies'.",
 

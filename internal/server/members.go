@@ -69,6 +69,7 @@ func memberOf(m *member.Info) manage.Member {
 	}
 	if r := m.Readiness; r != nil {
 		out.InvalidFile = r.InvalidFile
+		out.ClosedPort = r.ClosedPort
 		if r.CertificateEnd != 0 {
 			out.CertificateExpiresInMs = new(r.CertificateEnd - time.Now().UnixMilli())
 		}
@@ -82,7 +83,7 @@ func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
 		return nil
 	}
 	return readiness.Watch(readiness.Sources{Token: b.config.Persistence.Replication.Token,
-		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(),
+		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(), HasClosedPort: b.relay.hasClosedPort,
 		Config: func() (*config.Broker, bool) {
 			if b.followsFile() {
 				return cmp.Or(s.reloaded.Load(), s).config.Broker(), !b.reloader.isInvalid.Load()

@@ -60,6 +60,8 @@ func (c *clientRelay) follow(view *member.Status) {
 	}
 }
 
+func (c *clientRelay) hasClosedPort() bool { return c != nil && c.slave.HasClosedPort() }
+
 // changeAddressLists gives a slave's ports the address lists of a newer file.
 func (c *clientRelay) changeAddressLists(now *config.Broker) {
 	if c == nil {

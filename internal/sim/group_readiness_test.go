@@ -95,3 +95,17 @@ func TestAMasterKeepsItsClientsWhenAllCertificatesExpireTogether(t *testing.T) {
 		t.Error("the master has handed over")
 	}
 }
+
+func TestASlaveWithAClosedPortIsTheLastToTakeOver(t *testing.T) {
+	for name, closed := range map[string]int{"the first": 0, "the second": 1} {
+		t.Run(name, func(t *testing.T) {
+			s := formed(t, group.Options{})
+			master, slaves := s.roles()
+			s.busy = false // so that both slaves are equally up to date
+			slaves[closed].Readiness.ClosedPort = true
+			s.w.Run(2 * time.Second)
+			master.Crash()
+			s.expect("the other slave takes over", 3*time.Second, slaves[1-closed].IsServing)
+		})
+	}
+}

@@ -732,6 +732,7 @@ export interface Member {
   address: string;
   behindMs?: number;
   certificateExpiresInMs?: number;
+  closedPort?: boolean;
   condition: string;
   differs?: string;
   error?: string;

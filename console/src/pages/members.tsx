@@ -23,10 +23,11 @@ function MakeMaster({ address }: { address: string }) {
 }
 
 /** flawsOf lists what would go wrong if a member took over. */
-function flawsOf({ invalidFile, certificateExpiresInMs, differs }: Member): string[] {
+function flawsOf({ invalidFile, closedPort, certificateExpiresInMs, differs }: Member): string[] {
   return [
     ...((certificateExpiresInMs ?? 0) < 0 ? ["expired certificate"] : []),
     ...(invalidFile ? ["invalid file"] : []),
+    ...(closedPort ? ["closed port"] : []),
     ...(differs?.split(",") ?? []).map((name) => `other ${name}`),
   ];
 }

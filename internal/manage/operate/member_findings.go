@@ -133,6 +133,10 @@ func takeoverFindings(m *manage.Member) (all []Finding) {
 		add("has a configuration file that does not load, so its next start will fail",
 			"correct the file; hopwire check on that member says where")
 	}
+	if m.ClosedPort {
+		add("cannot open a transport connector, so it could not serve all clients",
+			"free the port or correct the connector; that member's log says which")
+	}
 	if m.Differs != "" {
 		settings := strings.ReplaceAll(m.Differs, ",", " and ")
 		add("has other "+settings+" than the master, so a failover would change them",

@@ -157,9 +157,15 @@ func TestAPortThatIsTakenIsOpenedWhenItIsFree(t *testing.T) {
 	holder := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	p := newPair(t, "tcp://"+holder.Addr().String())
 	p.expectRefusal(portClosed)
+	if !p.slave.HasClosedPort() {
+		t.Error("HasClosedPort() = false while the port is taken")
+	}
 	must.OK(t, holder.Close())
 	p.slave.apply(viewOf("a", 0), time.Now().Add(reopenPause))
 	p.expectRefusal("")
+	if p.slave.HasClosedPort() {
+		t.Error("HasClosedPort() = true after the port has been opened")
+	}
 }
 
 func TestTheMasterAdmitsOnlyAValidIntroductionByAMember(t *testing.T) {

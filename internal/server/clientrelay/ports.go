@@ -2,6 +2,7 @@ package clientrelay
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"hopwire/internal/netio/address/iplist"
@@ -68,6 +69,15 @@ func (s *Slave) open(p *port) error {
 		return l.Serve(ctx, func(c *transport.Conn) { s.accept(p.Key, c) })
 	})
 	return nil
+}
+
+// HasClosedPort reports whether the last attempt to open a port has failed, as it would after a
+// takeover.
+func (s *Slave) HasClosedPort() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hasFailed := func(p *port) bool { return !p.failed.IsZero() }
+	return !s.tookOver && slices.ContainsFunc(s.ports, hasFailed)
 }
 
 func (s *Slave) closePorts() {

@@ -47,7 +47,9 @@ type Sources struct {
 	Config func() (b *config.Broker, isValid bool)
 	// CertificateEnd returns the zero time if the broker has no certificate.
 	CertificateEnd func() time.Time
-	Web            *config.Web // nil without an HTTP port
+	// HasClosedPort returns the value of member.Readiness.ClosedPort. It may be nil.
+	HasClosedPort func() bool
+	Web           *config.Web // nil without an HTTP port
 }
 
 // Watcher keeps the readiness of one member up to date.
@@ -91,6 +93,7 @@ func (w *Watcher) update(ctx context.Context) {
 			rights: w.digest(describeRights(b.Authorization)), policies: w.digest(b.DescribePolicies())}
 	}
 	r := &member.Readiness{InvalidFile: !isValid, Digests: maps.Clone(w.ofConfig)}
+	r.ClosedPort = w.sources.HasClosedPort != nil && w.sources.HasClosedPort()
 	if b.JAAS != nil {
 		r.Digests[users] = w.digestFiles(&w.clients,
 			func() []string { return userFiles(ctx, b.JAAS) })

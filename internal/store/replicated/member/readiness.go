@@ -11,6 +11,8 @@ import (
 type Readiness struct {
 	// InvalidFile means that its configuration cannot be loaded as it is now.
 	InvalidFile bool `json:"invalidFile,omitempty"`
+	// ClosedPort means that it is a slave that relays clients, and cannot open a transport connector.
+	ClosedPort bool `json:"closedPort,omitempty"`
 	// CertificateEnd is when its certificate expires, in Unix milliseconds, or 0 if it has none.
 	CertificateEnd int64 `json:"certificateEnd,omitempty"`
 	// Expired means that CertificateEnd has passed, so that clients would refuse the member.
@@ -63,9 +65,10 @@ func (r *report) isExpired() bool { return r.Readiness != nil && r.Readiness.Exp
 func (r *report) canServe() bool { return !r.isExpired() && !r.Full }
 
 // isOutdated reports whether the member would serve with other settings than the last master's, or
-// than those in its file.
+// than those in its file, or without one of its ports.
 func (r *report) isOutdated() bool {
-	return len(r.Differs) > 0 || (r.Readiness != nil && r.Readiness.InvalidFile)
+	hasFlaw := r.Readiness != nil && (r.Readiness.InvalidFile || r.Readiness.ClosedPort)
+	return len(r.Differs) > 0 || hasFlaw
 }
 
 // servingSuccessor returns the successor if that could serve clients and stay master, or nil.
