@@ -79,7 +79,7 @@ type branch struct {
 
 	identified     []dest.Withheld // see identifyWithheld
 	identifying    bool            // until all of those have been read
-	whenIdentified func()          // continues a commit or rollback that has come meanwhile; may be nil
+	whenIdentified func()          // continues a commit or rollback that waits for that; may be nil
 
 	sent      map[message.MessageID]bool    // its messages; nil if not known
 	resenders map[message.ConnectionID]bool // whose clients may resend them; nil if not known
