@@ -82,6 +82,7 @@ func (m *mesh) launch(host string) {
 	cmd.Stdout = log
 	cmd.Stderr = log
 	m.running[host] = child.Start(m.t, cmd)
+	m.t.Cleanup(m.running[host].Kill) // before its directory is removed
 }
 
 // end kills a broker, or stops it cleanly.
