@@ -209,8 +209,9 @@ func TestRecoveredBranchesFollowStrategy(t *testing.T) {
 func TestBranchWithUndecodableMessageIsNotCommitted(t *testing.T) {
 	h, _ := startWithPreparedBranch(t)
 	h = h.crashAndRestart()
+	h.run() // the reads of the start, which identify what the branch has acknowledged
 	h.unreadableSeqs = map[store.Seq]bool{2: true}
-	h.failingReads = 1 // and the first read fails
+	h.failingReads = 1 // and the commit's first read fails
 	m := h.connect("m", "m", "", nil)
 	if got := m.xaStep(xid(1), commit2); got != "nothing" {
 		t.Fatalf("the commit returned %s", got)
