@@ -40,7 +40,7 @@ func newOperator(t *testing.T, kind string) (o *operator, entered bool) {
 	}
 	o = &operator{reader{t: t, dir: t.TempDir(), page: read(t, "docs/start/production.md")}, kind}
 	prepareNetwork(t)
-	o.buildPackage("0.6.0", "/mnt/bin/hopwire")
+	o.buildPackage("0.7.0", "/mnt/bin/hopwire")
 	for _, name := range hostNames[:3] {
 		startHost(t, name)
 	}

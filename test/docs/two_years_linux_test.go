@@ -26,17 +26,23 @@ func TestAMeshFollowsTheManualThroughTwoYears(t *testing.T) { followTwoYears(t, 
 
 func followTwoYears(t *testing.T, kind string) {
 	need.Slow(t)
-	old := released.Binary(t, release050)
+	version := released.LastVersion
+	commit := released.LastCommit
+	if need.Soaks() {
+		version = "0.5.0"
+		commit = release050
+	}
+	old := released.Binary(t, commit)
 	o, entered := newOperator(t, kind)
 	if !entered {
 		return
 	}
-	o.installAs050(old)
+	o.installByHand(version, old)
 	o.shell(o.at("mq1") + "hopwire send ledger from-the-first-day")
 	o.prints("hopwire deploy prod", "created prod/shared.*"+unchanged)
 	o.section("Upgrade")
-	o.prints(asAdmin+"hopwire status --json", `"version": "0.6.0`)
-	o.prints("hopwire deploy --package hopwire_0.6.0_amd64.deb prod", unchanged)
+	o.prints(asAdmin+"hopwire status --json", `"version": "0.7.0`)
+	o.prints("hopwire deploy --package hopwire_0.7.0_amd64.deb prod", unchanged)
 
 	java := o.connectJava()
 	o.changeUsers()
@@ -74,13 +80,16 @@ func (o *operator) at(host string) string {
 	return asApplication + "HOPWIRE_BROKER_URL=ssl://" + host + ":61617; "
 }
 
-// installAs050 sets up a cluster with Hopwire 0.5.0, by hand.
-func (o *operator) installAs050(executable string) {
+// installByHand sets up a cluster with a release, without hopwire deploy. The directory is left as
+// 0.5.0 wrote it: without the shared folder and the administrator's script.
+func (o *operator) installByHand(version, executable string) {
 	o.shell(fmt.Sprintf("install -D %q /mnt/old/hopwire", executable))
-	o.buildPackage("0.5.0", "/mnt/old/hopwire")
+	o.buildPackage(version, "/mnt/old/hopwire")
 	o.shell("/mnt/old/hopwire init " + o.kind + ` --hosts mq1,mq2,mq3 prod
+		rm -rf prod/shared prod/admin/shared.sha256 prod/admin/env.sh
+		package=hopwire_` + version + `_amd64.deb
 		for host in mq1 mq2 mq3; do
-			tar -c hopwire_0.5.0_amd64.deb prod/$host | ssh $host "tar -x && sudo dpkg -i *.deb &&
+			tar -c $package prod/$host | ssh $host "tar -x && sudo dpkg -i *.deb &&
 				sudo install -o hopwire -m 600 prod/$host/conf/* /etc/hopwire/ &&
 				sudo systemctl enable --now hopwire"
 		done`)

@@ -114,16 +114,22 @@ func startWith(t *testing.T, attributes, data, name, peer, clientID string) *tes
 // startLinked is startWith with the attributes of the network connector, if there is one.
 func startLinked(t *testing.T, attributes, data, name, connector, clientID string) *testBroker {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
-	t.Cleanup(cancel)
 	if connector != "" {
 		connector = `<networkConnectors><networkConnector name="next" ` + connector +
 			`/></networkConnectors>`
 	}
+	return startConfigured(t, attributes, data, name, connector, clientID)
+}
+
+// startConfigured is startWith with further elements of <broker> in place of a peer.
+func startConfigured(t *testing.T, attributes, data, name, elements, clientID string) *testBroker {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
+	t.Cleanup(cancel)
 	config := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q %s>%s
 		<persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
 		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
-		</broker>`, name, attributes, connector, filepath.Join(data, name))
+		</broker>`, name, attributes, elements, filepath.Join(data, name))
 	setup, err := hopwire.Parse(filepath.Join(data, name+".xml"), config,
 		hopwire.Options{NoControl: true, Log: inproc.Log(t.Output())})
 	must.OK(t, err)

@@ -23,7 +23,8 @@ func (g *group) upgradeToRelay(b *broker.Broker) {
 	g.upgrade(b)
 }
 
-func TestASlaveRefusesClientsWhileItsMasterIsTooOldToTakeThem(t *testing.T) {
+// The master is older than 0.6.0, or is not yet configured with relayClients.
+func TestASlaveRefusesClientsWhileAReleasedMasterCannotTakeThem(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		if !r.replication {
 			need.NotApplicable(t, "the release has no replicated store")

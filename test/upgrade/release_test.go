@@ -27,6 +27,8 @@ type release struct {
 
 // releases has the last release first.
 var releases = []release{
+	{version: released.LastVersion, commit: released.LastCommit,
+		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},
 	{version: "0.5.0", commit: "44652532006dd80956cc796fcc83e17b17fc91ec",
 		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},
 	{version: "0.4.0", commit: "5bbdd2ec3223355efa00d82c886e1adc0cf144a9",

@@ -317,7 +317,7 @@ restart a voter that its group needs for a majority, and never changes the group
 
     hopwire deploy --dry-run prod
     hopwire deploy --skip mq2 prod                         while mq2 is down
-    hopwire deploy --package hopwire_0.6.0_amd64.deb prod  install or upgrade
+    hopwire deploy --package hopwire_0.7.0_amd64.deb prod  install or upgrade
 
 "ssh HOST" must log in with a key, as root or as a user who may use sudo without a password. A
 second run changes nothing, and an interrupted run can be repeated. docs/start/production.md is the

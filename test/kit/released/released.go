@@ -12,6 +12,12 @@ import (
 	"hopwire/test/kit/need"
 )
 
+// The last release. CI builds no other, because each build takes minutes.
+const (
+	LastVersion = "0.6.0"
+	LastCommit  = "af603d9d1428c67c5845feae9091769a5c172969"
+)
+
 // building keeps parallel tests from building the same release.
 var building sync.Mutex
 
