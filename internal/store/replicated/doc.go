@@ -22,6 +22,9 @@
 //	current-at  when each member last had all confirmed writes, in JSON; only operators need it
 //	set-aside/  the stores from before the last rebuild; they are never read again
 //
+// The log of a superseded member has format 2, so that releases which ignore the file superseded
+// refuse the directory.
+//
 // # Damage
 //
 // The core deletes a message that it cannot decode, and replicating that would destroy the good

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/store/disk"
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
 	"hopwire/test/kit/must"
@@ -47,6 +48,7 @@ func TestARecoveryOfRunningMembersLeavesEachOldStoreUsable(t *testing.T) {
 		g.start(address)
 		g.waitProblem(address, member.Superseded)
 		must.OK(t, g.stop(address))
+		g.wantLogFormat(address, 2)
 		old := must.Get(replicated.OpenOffline(t.Context(), g.options(address)))(t)
 		wantMessages(t, old, 20)
 		must.OK(t, old.Close())
@@ -57,4 +59,39 @@ func TestARecoveryOfRunningMembersLeavesEachOldStoreUsable(t *testing.T) {
 	must.Get(replicated.Recover(t.Context(), g.options("c"), false))(t)
 	g.start(addresses...)
 	wantMessages(t, g.master(), 20)
+	must.OK(t, g.stopAll())
+	g.wantLogFormat("c", 1)
+}
+
+// Each sample is the directory of member a in the test above, just after it was superseded.
+func TestAStoredSupersededMemberKeepsItsMessagesAndShutsOutOlderReleases(t *testing.T) {
+	t.Parallel()
+	for name, format := range map[string]byte{
+		"log1-superseded-0.6.0.zip": 1,
+		"log2-superseded.zip":       2,
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGroup(t, readSample(t, "testdata/"+name))
+			g.wantLogFormat("a", format)
+			g.start("a")
+			g.waitProblem("a", member.Superseded)
+			must.OK(t, g.stop("a"))
+			g.wantLogFormat("a", 2)
+			old := must.Get(replicated.OpenOffline(t.Context(), g.options("a")))(t)
+			wantMessages(t, old, 20)
+			must.OK(t, old.Close())
+		})
+	}
+}
+
+// wantLogFormat checks the log of a stopped member. Releases before 0.7.0 open only format 1.
+func (g *group) wantLogFormat(address string, want byte) {
+	t := g.t
+	t.Helper()
+	log, err := disk.Open(t.Context(), disk.Options{Dir: address + "/raft", FS: g.fs, Replica: true})
+	must.OK(t, err)
+	if got := must.Get(log.Meta("log"))(t)[0]; got != want {
+		t.Errorf("the log of %s has format %d, want %d", address, got, want)
+	}
+	must.OK(t, log.Close())
 }

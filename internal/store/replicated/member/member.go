@@ -93,6 +93,8 @@ func (m *Member) openLog() (err error) {
 	m.reader = Reader{State: state}
 	if m.successorAddress() == "" {
 		m.startRaft(state)
+	} else {
+		m.log.Seal() // 0.6.0 did not seal the log, and a crash may have lost the write
 	}
 	return nil
 }

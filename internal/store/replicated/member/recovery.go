@@ -239,6 +239,7 @@ func (m *Member) supersede(by string) {
 	m.opts.Superseded = Succession{Group: m.group().ID, By: by}
 	m.raft = nil
 	m.leadership = nil
+	m.log.Seal()
 	m.host.Superseded(m.opts.Superseded)
 	m.depose(errors.New("its group has been replaced by that of " + by))
 }

@@ -89,6 +89,15 @@ func (l *Log) SetIdentity(id uint64, address string) {
 	l.id, l.address, l.dirty = id, address, true
 }
 
+// Seal starts a write that gives the log a format which releases before 0.7.0 refuse. It is for a
+// member whose group has been replaced: 0.5.0 and earlier would let that group serve again.
+func (l *Log) Seal() {
+	if !l.sealed {
+		l.sealed = true
+		l.write()
+	}
+}
+
 // HardState returns raft's term, vote and commit index.
 func (l *Log) HardState() *pb.HardState {
 	return &pb.HardState{Term: new(l.term), Vote: new(l.vote), Commit: new(l.commit)}

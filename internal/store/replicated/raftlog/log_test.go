@@ -200,7 +200,7 @@ func FuzzState(f *testing.F) {
 	f.Add(good.encode())
 	good.commit = 10
 	f.Add(good.encode())
-	f.Add([]byte{format + 1})
+	f.Add([]byte{sealedFormat + 1})
 	f.Fuzz(func(t *testing.T, rec []byte) {
 		s, err := decodeState(rec)
 		if err != nil {

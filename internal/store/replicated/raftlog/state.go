@@ -15,12 +15,15 @@ import (
 const (
 	metaName = "log"
 	format   = 1
+	// sealedFormat has the same fields. It is the format of a log whose group has been replaced.
+	sealedFormat = 2
 )
 
 // state is all of a log except the content of its entries.
 type state struct {
 	id      uint64
 	address string
+	sealed  bool // see Log.Seal
 
 	term, vote, commit uint64 // raft's hard state
 
@@ -41,6 +44,9 @@ func (r run) seqOf(index uint64) store.Seq { return r.seq + store.Seq(index-r.in
 
 func (s *state) encode() []byte {
 	b := append(make([]byte, 0, 128), format)
+	if s.sealed {
+		b[0] = sealedFormat
+	}
 	for _, n := range [...]uint64{s.id, s.term, s.vote, s.commit, s.base, s.baseTerm, s.last,
 		uint64(s.head), uint64(s.next), uint64(s.bytes), uint64(len(s.runs))} {
 		b = binary.AppendUvarint(b, n)
@@ -60,11 +66,12 @@ func (s *state) consistent() bool {
 }
 
 func decodeState(rec []byte) (state, error) {
-	if len(rec) > 0 && rec[0] > format {
+	if len(rec) > 0 && rec[0] > sealedFormat {
 		return state{}, message.Errorf(message.IllegalState, "its log has format %d, but this version"+
-			" reads format %d: use a newer Hopwire", rec[0], format)
+			" reads format %d: use a newer Hopwire", rec[0], sealedFormat)
 	}
-	valid := len(rec) > 0 && rec[0] == format
+	valid := len(rec) > 0 && rec[0] >= format
+	sealed := valid && rec[0] == sealedFormat
 	rec = rec[min(1, len(rec)):]
 	next := func() uint64 {
 		n, size := binary.Uvarint(rec)
@@ -77,6 +84,7 @@ func decodeState(rec []byte) (state, error) {
 		s.runs = append(s.runs, run{next(), next(), store.Seq(next())})
 	}
 	s.address = string(rec)
+	s.sealed = sealed
 	if !valid || !s.consistent() {
 		return state{}, message.Errorf(message.Corrupt, "the state of its log cannot be decoded")
 	}
