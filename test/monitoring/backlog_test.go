@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/server"
+	"hopwire/test/kit/proxy"
 	"hopwire/test/kit/wait"
 )
 
@@ -38,5 +39,24 @@ func TestAScalerReadsTheMessagesOfAWholeNetworkOnAnyBroker(t *testing.T) {
 		if got := a.get("/api/v1/backlog?queue=" + url.QueryEscape(name)); got.status/100 != 4 {
 			t.Errorf("%q: %d %s, want a refusal", name, got.status, got.body)
 		}
+	}
+}
+
+func TestAScalerWaitsLessForASilentBrokerThanKEDADoes(t *testing.T) {
+	t.Parallel()
+	a := start(t, "")
+	link := proxy.Start(t, strings.TrimPrefix(a.openWire, "tcp://"))
+	b := startWith(t, configuration("b", inMemory, bridgeTo(&site{openWire: link.URL()}, "")),
+		server.HTTPOptions{})
+	a.post("/api/message/jobs?type=queue", "body=x")
+	wait.For(t, wait.Timeout, "the peer's message", func() (string, bool) {
+		body := b.get("/api/v1/backlog?queue=jobs").body
+		return body, strings.Contains(body, `"messages":1,`)
+	})
+	link.Stall(proxy.Both)
+	defer link.Heal()
+	got := b.get("/api/v1/backlog?queue=jobs")
+	if got.status != http.StatusOK || !strings.Contains(got.body, "no answer within 2s") {
+		t.Errorf("%d %s, want an answer that has waited for 2s", got.status, got.body)
 	}
 }

@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
@@ -12,11 +13,13 @@ import (
 type Result struct {
 	reports []*Report // the asking broker's first
 	index   map[message.BrokerID]int
-	cut     bool // reports were dropped at the limits of a survey
+	cut     bool          // reports were dropped at the limits of a survey
+	timeout time.Duration // how long the reports were awaited
 }
 
-func newResult(own *Report) *Result {
-	return &Result{reports: []*Report{own}, index: map[message.BrokerID]int{own.ID: 0}}
+func newResult(own *Report, timeout time.Duration) *Result {
+	return &Result{reports: []*Report{own}, index: map[message.BrokerID]int{own.ID: 0},
+		timeout: timeout}
 }
 
 // add adds a report, which may be nil. A broker's first report counts, unless it is a refusal.
@@ -43,7 +46,7 @@ func (r *Result) whyMissing() string {
 	if r.cut {
 		return "the network has more reports than one question may collect"
 	}
-	return "no answer within " + Timeout.String()
+	return "no answer within " + r.timeout.String()
 }
 
 // unanswered returns the brokers that have refused, and the peers that have sent no report.

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
+	"hopwire/internal/manage/operate"
 )
 
 // Host is the broker that a Surveyor works for.
@@ -50,9 +52,10 @@ func New(host Host, self Broker, private bool) *Surveyor {
 }
 
 // Ask surveys the network. It returns after Timeout at the latest, once this broker has its own
-// report. It must not be called on the loop.
+// report. operate.WithPeerTimeout sets another timeout. Ask must not be called on the loop.
 func (s *Surveyor) Ask(ctx context.Context, q Question) (*Result, error) {
-	r := &round{Surveyor: s, id: rand.Uint64(), question: q}
+	r := &round{Surveyor: s, id: rand.Uint64(), question: q,
+		timeout: cmp.Or(operate.PeerTimeout(ctx), Timeout)}
 	text, err := r.nextQuestion()
 	if err != nil {
 		return nil, err
@@ -65,7 +68,7 @@ func (s *Surveyor) Ask(ctx context.Context, q Question) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result, budget := newResult(r.complete(own)), maxSurveyValues
+	result, budget := newResult(r.complete(own), r.timeout), maxSurveyValues
 	err = r.gather(ctx, func(reports []string) {
 		for _, text := range reports {
 			if budget -= values(text); budget >= 0 {
@@ -79,7 +82,7 @@ func (s *Surveyor) Ask(ctx context.Context, q Question) (*Result, error) {
 
 // serve answers a peer's question.
 func (s *Surveyor) serve(ctx context.Context, from *link, c command) {
-	r := &round{Surveyor: s, id: c.id}
+	r := &round{Surveyor: s, id: c.id, timeout: Timeout}
 	if json.Unmarshal([]byte(c.body), &r.question) != nil {
 		return
 	}
@@ -144,6 +147,7 @@ type round struct {
 	*Surveyor
 	id       uint64
 	question Question
+	timeout  time.Duration // for the reports of the peers
 
 	// begin sets these, unless the broker has seen the survey.
 	gathering *gathering
@@ -168,7 +172,7 @@ func (r *round) nextQuestion() (string, error) {
 // begin runs on the loop.
 func (r *round) begin(text string, from *link) {
 	if r.see(r.id) {
-		r.deadline = time.Now().Add(Timeout)
+		r.deadline = time.Now().Add(r.timeout)
 		r.gathering, r.peers = r.passOn(r.id, &r.question, text, from)
 	}
 }

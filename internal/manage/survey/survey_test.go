@@ -239,6 +239,28 @@ func TestASilentBrokerDelaysOneSurveyAndHidesNoOther(t *testing.T) {
 	})
 }
 
+func TestTheAskerCanWaitLessForASilentBroker(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.nodes(3)
+		connect(all[0], all[1])
+		there, _ := connect(all[1], all[2])
+		there.deliver = func(string) {}
+		ctx := operate.WithPeerTimeout(t.Context(), time.Second)
+		// The second question comes while n1 is still waiting for an answer to the first.
+		for range 2 {
+			began := time.Now()
+			r, err := all[0].Ask(ctx, Question{Kind: Map})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := fmt.Sprint(r.Map().Unanswered)
+			if got != "[{n2 no answer within 1s}]" || time.Since(began) > time.Second {
+				t.Errorf("unanswered = %s after %v, want only n2 within 1s", got, time.Since(began))
+			}
+		}
+	})
+}
+
 func TestAReportArrivesInPiecesUpToALimit(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		all := w.nodes(3)

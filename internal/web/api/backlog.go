@@ -2,11 +2,16 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 )
+
+// backlogPeerTimeout leaves a second for the rest of the request, because KEDA gives up after 3 s
+// (the default of KEDA_HTTP_DEFAULT_TIMEOUT).
+const backlogPeerTimeout = 2 * time.Second
 
 type backlogQuery struct {
 	Queue string `query:"queue" required:"true" doc:"The name of one queue."`
@@ -27,7 +32,7 @@ func getBacklog(ctx context.Context, ops operations, q *backlogQuery) (*Backlog,
 		return nil, message.Errorf(message.IllegalState, "%.200q is not the name of one queue", q.Queue)
 	}
 	b := &Backlog{Queue: name.String()}
-	l, err := ops.Locate(ctx, q.Queue, "")
+	l, err := ops.Locate(operate.WithPeerTimeout(ctx, backlogPeerTimeout), q.Queue, "")
 	switch {
 	case err == nil:
 	case message.KindOf(err) == message.NotFound:
