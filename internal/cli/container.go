@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/base/terminal"
 	"hopwire/internal/cli/command"
@@ -109,6 +110,15 @@ func (c *containerCommand) configure(s *command.Streams) error {
 	maps.Copy(e.Defines, start.Define)
 	start.Define, start.user, start.password = e.Defines, e.User, e.Password
 	start.builtIn, start.afterReady = container.DefaultBroker, container.Started+"\n"
+	start.afterSetup = func(setup *hopwire.Setup) {
+		file := ""
+		if len(start.Files) > 0 {
+			file = setup.File()
+		}
+		for _, line := range e.Ignored(file, setup.Folder()) {
+			terminal.Fprintln(s.Out, "warning:", line)
+		}
+	}
 	if err := c.configureHTTP(e); err != nil {
 		return err
 	}

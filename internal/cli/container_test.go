@@ -5,9 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"hopwire/internal/cli/container"
+	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
 )
 
@@ -56,4 +58,53 @@ func TestTheContainersDefaultFileNamesTheSameStoreForEveryCommand(t *testing.T) 
 	store := regexp.QuoteMeta(filepath.Join(home, "data", "kahadb"))
 	expect(t, exitDone, store, "container", "--check", "--http=off")
 	expect(t, exitFailed, store+`: not found`, "container", "hopwire", "backup", "-", file)
+}
+
+func TestTheMountsOfAnotherImageAreNamedWithTheSettingsThatUseThem(t *testing.T) {
+	home := inContainer(t)
+	conf := filepath.Join(home, "..", "activemq", "conf")
+	data := filepath.Join(home, "..", "activemq", "data")
+	text := strings.Replace(container.DefaultBroker, `"localhost"`, `"theirs"`, 1)
+	must.OK(t, errors.Join(os.MkdirAll(conf, 0o700), os.Mkdir(data, 0o700),
+		os.WriteFile(filepath.Join(conf, "activemq.xml"), []byte(text), 0o600)))
+	check := []string{"container", "--check", "--http=off"}
+
+	// The container keeps its configuration and its store.
+	expect(t, exitDone, `default configuration applies.*ACTIVEMQ_CONF=`+regexp.QuoteMeta(conf)+
+		`\nwarning: the store is in `+regexp.QuoteMeta(filepath.Join(home, "data", "kahadb"))+
+		`.*ACTIVEMQ_DATA=`+regexp.QuoteMeta(data), check...)
+
+	t.Setenv("ACTIVEMQ_CONF", conf)
+	t.Setenv("ACTIVEMQ_DATA", data)
+	out, code := play(t, check...)
+	usesBoth := strings.Contains(out, "theirs") && strings.Contains(out, filepath.Join(data, "kahadb"))
+	if code != exitDone || !usesBoth || strings.Contains(out, "set ACTIVEMQ_") {
+		t.Errorf("with both settings, the exit code is %d:\n%s", code, out)
+	}
+}
+
+func TestTheVariablesOfAnotherImageAreNamedAndLockOutNoClient(t *testing.T) {
+	inContainer(t)
+	t.Setenv("ACTIVEMQ_ADMIN_LOGIN", "PLANTED1")
+	t.Setenv("ACTIVEMQ_ADMIN_PASSWORD", "PLANTED2")
+	t.Setenv("ACTIVEMQ_WEB_PASSWORD", "PLANTED3")
+	const warning = "does not read ACTIVEMQ_ADMIN_LOGIN or ACTIVEMQ_ADMIN_PASSWORD; for the clients'"
+	expectWarning := func(want bool, file ...string) {
+		t.Helper()
+		out, code := play(t, append([]string{"container", "--check", "--http=off"}, file...)...)
+		if code != exitDone || strings.Contains(out, warning) != want ||
+			strings.Contains(out, "PLANTED") {
+			t.Errorf("the exit code is %d; want 0, no value, and a warning: %v\n%s", code, want, out)
+		}
+	}
+	expectWarning(false) // this image's variables are set too
+
+	t.Setenv("ACTIVEMQ_CONNECTION_USER", "")
+	t.Setenv("ACTIVEMQ_CONNECTION_PASSWORD", "")
+	expectWarning(true)
+	expect(t, exitUsage, `refused by --strict-listeners`, // clients still need no login
+		"container", "--check", "--http=off", "--strict-listeners")
+	expectWarning(false, writeBroker(t, `<plugins><simpleAuthenticationPlugin><users>
+		<authenticationUser username="${ACTIVEMQ_ADMIN_LOGIN}" password="${ACTIVEMQ_ADMIN_PASSWORD}"
+		groups="users"/></users></simpleAuthenticationPlugin></plugins>`))
 }

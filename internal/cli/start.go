@@ -52,6 +52,8 @@ type startCommand struct {
 	implied        []string // the names in Define that are not from the command line
 	afterReady     string   // a line that follows "ready"
 	user, password string   // a login for clients
+	// afterSetup is called when the configuration has been read. It may be nil.
+	afterSetup func(*hopwire.Setup)
 
 	masters atomic.Int32 // counts the brokers that accept clients
 }
@@ -114,6 +116,9 @@ func (c *startCommand) run(ctx context.Context, s *command.Streams, log *logging
 	terminal.Fprintln(s.Out, about())
 	c.printUnused(s.Out, setups)
 	c.printUnusedHTTP(s.Out, setups)
+	if c.afterSetup != nil {
+		c.afterSetup(setups[0])
+	}
 	if c.Check {
 		return printChecked(ctx, s.Out, setups)
 	}

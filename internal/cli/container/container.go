@@ -55,6 +55,9 @@ type Environment struct {
 	Notes []string
 
 	webPassword, metricsPassword string
+
+	home     string
+	variable func(name string) string // "" if it is not set
 }
 
 var webUserName = sync.OnceValue(func() *regexp.Regexp {
@@ -70,7 +73,7 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 	home := cmp.Or(get("ACTIVEMQ_HOME"), defaultHome)
 	base := cmp.Or(get("ACTIVEMQ_BASE"), home)
 	conf := cmp.Or(get("ACTIVEMQ_CONF"), filepath.Join(base, "conf"))
-	e := &Environment{File: filepath.Join(conf, "activemq.xml"),
+	e := &Environment{File: filepath.Join(conf, "activemq.xml"), home: home, variable: get,
 		Defines: startscript.FromEnvironment(lookupEnv).Properties(),
 		User:    get("ACTIVEMQ_CONNECTION_USER"), Password: get("ACTIVEMQ_CONNECTION_PASSWORD"),
 		webPassword: get("ACTIVEMQ_WEB_PASSWORD"), metricsPassword: get("HOPWIRE_METRICS_PASSWORD")}
