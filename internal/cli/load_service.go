@@ -18,6 +18,7 @@ type serviceFile struct {
 	*service.Service
 	path    string            // absolute, because the working directory changes
 	defines map[string]string // the service's, and over them the command's
+	callers []string          // the caller's files that callersPath has found
 }
 
 // serviceFileIn returns the service's file if that is a command's only file. It returns nil if the
@@ -41,8 +42,13 @@ func serviceFileIn(args []string, defines map[string]string, warnings io.Writer)
 		}
 		isGiven = isGiven || given != ""
 	}
-	f := &serviceFile{s, path, maps.Clone(s.Defines)}
+	f := &serviceFile{Service: s, path: path, defines: maps.Clone(s.Defines)}
 	maps.Copy(f.defines, defines)
+	for _, property := range pathProperties {
+		if value := defines[property]; value != "" {
+			f.defines[property] = f.callersPath(value)
+		}
+	}
 	if !isGiven && f.hasDataBeside() && !f.hasRun() {
 		f.warnOfDataBeside(warnings)
 		return nil
@@ -89,23 +95,38 @@ func (f *serviceFile) enter(warnings io.Writer) (leave func() error, err error) 
 	return leave, nil
 }
 
+// update replaces a command's arguments by those that it needs after enter.
+func (f *serviceFile) update(files []string, defines *map[string]string, paths []*string) {
+	files[0] = f.path
+	*defines = f.defines
+	for _, path := range paths {
+		*path = f.callersPath(*path)
+	}
+}
+
 // adoptService makes the rest of a command work as the service does, if files has only the
-// service's file. It updates files and defines. Every command that takes a broker's file calls it.
-func adoptService(files []string, defines *map[string]string, warnings io.Writer) error {
+// service's file. It updates files, defines and the paths in other flags. Every command that takes
+// a broker's file calls it.
+func adoptService(files []string, defines *map[string]string, warnings io.Writer,
+	paths ...*string) error {
 	f := serviceFileIn(files, *defines, warnings)
 	if f == nil {
 		return nil
 	}
-	files[0] = f.path
-	*defines = f.defines
+	f.update(files, defines, paths)
 	_, err := f.enter(warnings)
 	return err
 }
 
 // adoptServiceForCheck is adoptService for a command that is of use without the store.
-func adoptServiceForCheck(files []string, defines *map[string]string, warnings io.Writer) {
-	err := adoptService(files, defines, warnings)
-	if err != nil {
+func adoptServiceForCheck(files []string, defines *map[string]string, warnings io.Writer,
+	paths ...*string) {
+	f := serviceFileIn(files, *defines, warnings)
+	if f == nil {
+		return
+	}
+	f.update(files, defines, paths)
+	if err := f.enterForCheck(warnings); err != nil {
 		terminal.Fprintln(warnings, "warning:", err)
 	}
 }
@@ -114,7 +135,7 @@ func adoptServiceForCheck(files []string, defines *map[string]string, warnings i
 // started by hand keeps its own store, and so does one that systemd has started.
 func (c *startCommand) adoptService(warnings io.Writer) error {
 	if c.Check {
-		adoptServiceForCheck(c.Files, &c.Define, warnings)
+		adoptServiceForCheck(c.Files, &c.Define, warnings, c.paths()...)
 		return nil
 	}
 	hasBase := os.Getenv("ACTIVEMQ_BASE") != "" || c.Define["activemq.base"] != ""
@@ -129,5 +150,5 @@ func (c *startCommand) adoptService(warnings io.Writer) error {
 		f.warnOfDataBeside(warnings)
 		return nil
 	}
-	return adoptService(c.Files, &c.Define, warnings)
+	return adoptService(c.Files, &c.Define, warnings, c.paths()...)
 }

@@ -252,6 +252,10 @@ func (o *operator) useStoppedStore() {
 		}
 	}
 	o.prints("ssh mq1 'cd private && sudo hopwire backup b"+file+" && stat -c %U b'", "\nroot\n$")
+	// A relative path names the caller's file, even if the service's user cannot read that file.
+	o.shell("ssh mq1 'echo ann: x7Kq2mZp, admin > private/users'")
+	o.prints("ssh mq1 'cd private && sudo hopwire start --check --http 127.0.0.1:9000"+
+		" --http-users users"+file+"'", "cannot read .*private/users.*"+store)
 	o.shell("ssh mq1 'sudo hopwire start" + file + " > by-hand.log 2>&1 &'")
 	o.await("ssh mq1 sudo hopwire stop --data-dir /var/lib/hopwire", "stopped")
 	o.prints("ssh mq1 sudo find /var/lib/hopwire ! -user hopwire", "^$")
