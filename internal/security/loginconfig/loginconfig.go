@@ -135,7 +135,7 @@ func (p *parser) module() Module {
 	for p.advance(); !p.token.is(";") && p.err == nil; {
 		key := p.text("an option or ; (put a value with punctuation in double quotes)")
 		p.expect("=", "after the name of an option, or ; before the next module")
-		m.Options[key] = p.expand(p.token.text)
+		m.Options[key] = p.expand(key, p.token.text)
 		p.text("the value of the option")
 	}
 	p.advance()
@@ -143,7 +143,9 @@ func (p *parser) module() Module {
 }
 
 // expand replaces ${name} and ${/}. It leaves ${{...}} and an unclosed ${ as they are.
-func (p *parser) expand(value string) string {
+func (p *parser) expand(option, value string) string {
+	lower := strings.ToLower(option)
+	isSecret := strings.Contains(lower, "password") || strings.Contains(lower, "secret")
 	var out strings.Builder
 	for rest := value; rest != "" && p.err == nil; {
 		before, after, _ := strings.Cut(rest, "${")
@@ -162,6 +164,8 @@ func (p *parser) expand(value string) string {
 			property = "${" + name + end
 		case name == "/":
 			property = "/"
+		case !known && isSecret && value != "${"+name+end: // the name may be a part of the secret
+			p.fail("a ${...} in %.100s is not defined: pass it with -D", option)
 		case !known:
 			p.fail("${%.100s} is not defined: pass it with -D", name)
 		}

@@ -59,3 +59,11 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestAnUndefinedPlaceholderInsideAPasswordIsNotNamed(t *testing.T) {
+	_, err := Parse(`r { M required connectionPassword="ab${rest}"; };`, nil)
+	const want = "line 1: a ${...} in connectionPassword is not defined: pass it with -D"
+	if err == nil || err.Error() != want {
+		t.Errorf("error = %v, want %s", err, want)
+	}
+}
