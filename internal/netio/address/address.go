@@ -276,6 +276,9 @@ func Shown(uri string) string {
 		out.WriteString(uri[:i])
 		options := untilAny(uri[i:], "),")
 		uri = uri[i+len(options):]
+		if continuesSecret(options, uri) {
+			break
+		}
 	}
 	return out.String()
 }
