@@ -142,7 +142,7 @@ func (b *Broker) loginErrors() (lines []string) {
 		return lines
 	}
 	for _, p := range b.identities.jaas.Check() {
-		if p.Severity != jaas.Suspect {
+		if !p.Severity.IsWarning() {
 			lines = append(lines, p.Error())
 		}
 	}

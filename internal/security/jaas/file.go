@@ -158,9 +158,12 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 			"keep one line, and give a group all its members there")
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if properties.IsQuoted(values[key]) {
+		if properties.IsQuoted(values[key]) && len(v.warnings) < maxWarnings {
 			warn("the value of "+quote(key)+" is in quotes", "they are part of the value, as in ActiveMQ",
 				"remove them")
+			if values[key][0] != '"' { // 0.5.0 reported only double quotes
+				v.warnings[len(v.warnings)-1].Severity = Caution
+			}
 		}
 	}
 	v.content = f.parse(values, warn)

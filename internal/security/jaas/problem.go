@@ -16,7 +16,13 @@ const (
 	Suspect    Severity = iota // an entry probably does not do what its author wanted
 	Unreadable                 // a file is missing or cannot be read, perhaps only on this machine
 	Broken                     // the realm or module lets nobody in
+	// Caution is Suspect for a mistake with which files have passed check --production in some
+	// release. It fails that checklist only with --strict.
+	Caution
 )
+
+// IsWarning reports whether the realm works despite the problem.
+func (s Severity) IsWarning() bool { return s == Suspect || s == Caution }
 
 // Problem is a mistake in login.config or in a file that it names. It never contains a password.
 type Problem struct {
