@@ -60,6 +60,9 @@ func parseURI(uri string) (_ *target, err error) {
 	} else {
 		err = t.parseTCP(uri, "")
 	}
+	if err != nil && t.failover != nil && address.CutsSecret(uri) {
+		err = address.ErrCutSecret
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address.Shown(uri), err)
 	}
@@ -230,7 +233,7 @@ func apply(query string, options map[string]setter) error {
 	for _, o := range given {
 		set, ok := options[o.Name]
 		if !ok {
-			return fmt.Errorf("unknown option %s; known options are %s", o.Name,
+			return fmt.Errorf("unknown option %s; known options are %s", address.ShownNames(given)[o.Name],
 				similarOptions(o.Name, options))
 		}
 		if err := set(o.Value); err != nil {

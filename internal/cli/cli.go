@@ -203,7 +203,8 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 		return code
 	}
 	if err != nil {
-		terminal.Fprintln(errOut, "hopwire:", describeParseError(err, parser, args[0]))
+		terminal.Fprintln(errOut, "hopwire:", describeParseError(withoutSecrets(err, args), parser,
+			args[0]))
 		return exitUsage
 	}
 	ctx, cancel := interruptible(ctx)

@@ -162,8 +162,8 @@ func TestXMLMistakesAreOneLineWithPlace(t *testing.T) {
 			"into one <beans>",
 		"</broker>":             "f.xml:1:1: </broker> has no opening tag; remove it",
 		"<broker a='1' a='2'/>": "f.xml:1:15: attribute a appears twice on <broker>; remove one",
-		"<broker brokerName='a&b'/>": "f.xml:1:24: invalid XML: &b (no semicolon) is not a character " +
-			"entity; write & as &amp;, also in a URI",
+		"<broker brokerName='a&b'/>": "f.xml:1:24: invalid XML: an & does not begin a character " +
+			"entity; write & as &amp;, also in a URI or a password",
 		"<beens/>": "f.xml:1:1: the root element <beens> is neither <beans> nor " +
 			"<broker>; did you mean beans?",
 		"<beans/>": "f.xml:1:1: the file has no <broker>; add one to <beans>, or " +

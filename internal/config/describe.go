@@ -18,7 +18,8 @@ func (c *Config) Describe() string {
 	d := describer{used: map[string]*schema.Element{},
 		option: regexp.MustCompile(`[?&]([\w.]+)=(true|false|-?\d+)\b`),
 		// A password may have any character but the one that begins the next option.
-		secretOption: regexp.MustCompile(`(?i)(` + strings.Join(secretWords, "|") + `)\w*=[^&]*`)}
+		secretOption: regexp.MustCompile(
+			`(?i)(` + strings.Join(address.SecretWords, "|") + `)\w*=[^&]*`)}
 	d.element(c.Broker().source, "")
 	fmt.Fprintf(&d.out, "\nDefaults of what is not set above, with --compat=%d:\n", c.Compat)
 	for _, name := range slices.Sorted(maps.Keys(d.used)) {
@@ -29,14 +30,6 @@ func (c *Config) Describe() string {
 		}
 	}
 	return d.out.String()
-}
-
-// secretWords are parts of the names of settings and placeholders that hold a secret.
-var secretWords = []string{"passw", "passcode", "pwd", "secret", "securitytoken", "credential"}
-
-func namesSecret(name string) bool {
-	name = strings.ToLower(name)
-	return slices.ContainsFunc(secretWords, func(w string) bool { return strings.Contains(name, w) })
 }
 
 type describer struct {
@@ -65,7 +58,7 @@ func (d *describer) element(n *bean, indent string) {
 func (d *describer) value(a *schema.Attribute, text string) string {
 	const leftOut = "(left out)"
 	switch {
-	case a == nil, namesSecret(a.Name):
+	case a == nil, address.NamesSecret(a.Name):
 		return leftOut
 	case a.Type != schema.Text && a.Type != schema.Object:
 		return strconv.Quote(text)

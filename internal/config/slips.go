@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/config/schema"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/java/properties"
+	"hopwire/internal/netio/address"
 )
 
 // This file finds values that are valid, but cannot do what their author wanted. They are only
@@ -20,7 +21,7 @@ var identityAttributes = []string{"user", "username", "remoteusername", "connect
 // never shows the value.
 func (b *builder) warnCredentialSlips(a *schema.Attribute, s setting, what string) {
 	name := strings.ToLower(a.Name)
-	isCredential := namesSecret(name) || slices.Contains(identityAttributes, name)
+	isCredential := address.NamesSecret(name) || slices.Contains(identityAttributes, name)
 	if !isCredential || a.Type != schema.Text || a.Status != schema.Supported {
 		return
 	}

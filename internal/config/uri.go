@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/uri"
+	"hopwire/internal/netio/address"
 )
 
 // URI is a transport's or a discovery agent's address.
@@ -53,12 +54,13 @@ func (b *builder) options(u *URI, at Pos, base string, places ...string) map[str
 		out[place] = b.newBean(schema.OptionsAt(place), at)
 	}
 	var kept []Option
+	shown := address.ShownNames(u.Options)
 	for _, o := range b.once(u.Options, at, u.String()) {
 		place, name := optionPlace(o.Name, base)
 		place, name = optionAlias(u, place, name)
 		to := out[place]
 		if to == nil || to.el.Option(name) == nil {
-			b.unknownOption(u, o.Name, at, out)
+			b.unknownOption(u, o.Name, shown[o.Name], at, out)
 			continue
 		}
 		a := to.el.Option(name)
@@ -121,7 +123,7 @@ func (b *builder) once(options []Option, at Pos, of string) []Option {
 
 // unknownOption warns of an option that ActiveMQ does not know either. If it looks like one that
 // restricts access, the broker does not start.
-func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*bean) {
+func (b *builder) unknownOption(u *URI, name, shown string, at Pos, known map[string]*bean) {
 	near, a := b.nearestOption(name, known)
 	fix := seeReference
 	switch {
@@ -136,10 +138,10 @@ func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*b
 	}
 	if a != nil && a.Guards {
 		b.Notice(at, Restricting, Risk, "unknown option %s of %s looks like one that restricts access",
-			name, u).So("it would not be enforced").Fix("%s", fix)
+			shown, u).So("it would not be enforced").Fix("%s", fix)
 		return
 	}
-	b.Risk(at, "unknown option %s of %s", name, u).So("it has no effect").Fix("%s", fix)
+	b.Risk(at, "unknown option %s of %s", shown, u).So("it has no effect").Fix("%s", fix)
 }
 
 // isAddressListOption reports whether an option looks like a list of addresses. ActiveMQ has none

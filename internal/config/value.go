@@ -10,7 +10,7 @@ import (
 // names the setting. If the result is false, the attribute counts as not set; after a problem, its
 // position is muted as well.
 func (b *builder) value(a *schema.Attribute, written string, at Pos, what string) (string, bool) {
-	value, ok := b.doc.Resolve(written, at)
+	value, ok := b.doc.ResolveSetting(a.Name, written, at)
 	if ok && strings.Contains(value, "#{") {
 		value, ok = b.evaluate(a, value, at, what)
 	}

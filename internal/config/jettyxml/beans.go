@@ -55,25 +55,25 @@ func (r *reader) target(b bean, name string) bean {
 // valueOf returns the text of a setting, or its list joined by commas.
 func (r *reader) valueOf(s *spring.Setting) string {
 	if s.HasValue {
-		return r.resolve(s.Value, s.Pos)
+		return r.resolve(s.Name, s.Value, s.Pos)
 	}
 	if n := r.doc.Named(s.Ref); n != nil {
 		text, _ := r.doc.Constant(n)
-		return r.resolve(text, n.Pos)
+		return r.resolve(s.Name, text, n.Pos)
 	}
 	var items []string
 	for _, inner := range s.Inner {
 		walk(inner, func(n *spring.Node) {
 			if n.Name == "value" {
-				items = append(items, r.resolve(n.Text, n.Pos))
+				items = append(items, r.resolve(s.Name, n.Text, n.Pos))
 			}
 		})
 	}
 	return strings.Join(items, ",")
 }
 
-func (r *reader) resolve(text string, at finding.Pos) string {
-	text, _ = r.doc.Resolve(text, at) // it logs a failure
+func (r *reader) resolve(name, text string, at finding.Pos) string {
+	text, _ = r.doc.ResolveSetting(name, text, at) // it logs a failure
 	result, err := r.doc.Evaluate(text)
 	if err != nil {
 		r.log.Problem(at, "%v", err).Fix("write the value itself, or a placeholder")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/finding"
+	"hopwire/internal/netio/address"
 )
 
 // Limits on placeholders.
@@ -27,6 +28,7 @@ type resolver struct {
 	lookups      int
 	visits       int  // of elements that hold properties
 	firstRelease bool // see ResolveAsFirstRelease
+	isSecret     bool // see ResolveSetting
 
 	onLookup func(name string) // may be nil
 }
@@ -46,6 +48,14 @@ func (d *Document) Resolve(text string, at finding.Pos) (string, bool) {
 	}
 	d.log.Mute(at)
 	return "", false
+}
+
+// ResolveSetting is Resolve for the value of a named setting. In a password, an undefined
+// placeholder amid other text may be a part of the password itself, so findings do not name it.
+func (d *Document) ResolveSetting(name, text string, at finding.Pos) (string, bool) {
+	d.resolver.isSecret = address.NamesSecret(name)
+	defer func() { d.resolver.isSecret = false }()
+	return d.Resolve(text, at)
 }
 
 // TryResolve is Resolve for a value whose failure is not a problem of the file.
@@ -187,6 +197,7 @@ func (p *pass) expand(text string, depth int) (string, error) {
 			"than %d deep", maxPlaceholderDepth), "give one of them a plain value")
 	}
 	var b strings.Builder
+	whole := len(strings.TrimSpace(text))
 	for {
 		before, rest, found := strings.Cut(text, p.prefix)
 		end := p.outside(rest, p.suffix)
@@ -197,7 +208,9 @@ func (p *pass) expand(text string, depth int) (string, error) {
 		if !found || end < 0 {
 			return b.String() + text, nil
 		}
-		value, err := p.placeholder(rest[:end], depth)
+		isAmidText := len(p.prefix)+end+len(p.suffix) < whole
+		hideName := (p.isSecret && isAmidText) || address.IsInsideSecret(before, rest[end:])
+		value, err := p.placeholder(rest[:end], depth, hideName)
 		if err != nil {
 			return "", err
 		}
@@ -231,8 +244,8 @@ func (s syntax) outside(text, mark string) int {
 }
 
 // placeholder returns the value of what stands between prefix and suffix. The default is looked at
-// only if it is needed.
-func (p *pass) placeholder(inner string, depth int) (string, error) {
+// only if it is needed. With hideName, a finding does not name an undefined placeholder.
+func (p *pass) placeholder(inner string, depth int, hideName bool) (string, error) {
 	p.lookups++
 	name, fallback, hasFallback := inner, "", false
 	if i := p.outside(inner, p.separator); i >= 0 {
@@ -254,6 +267,8 @@ func (p *pass) placeholder(inner string, depth int) (string, error) {
 		return p.expand(value, depth+1)
 	case hasFallback:
 		return p.expand(fallback, depth+1)
+	case p.unknown != nil && hideName:
+		err = p.unknown("...", p.at)
 	case p.unknown != nil:
 		err = p.unknown(name, p.at)
 	}

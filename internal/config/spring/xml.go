@@ -137,8 +137,9 @@ func ReadXML(file string, data []byte) (*Node, error) {
 }
 
 const (
-	saveAsUTF8   = "save the file as UTF-8"
-	simplifyFile = "simplify the file"
+	saveAsUTF8      = "save the file as UTF-8"
+	simplifyFile    = "simplify the file"
+	correctOrEscape = `correct it; in a value, write < as &lt; and " as &quot;`
 )
 
 func mistake(at finding.Pos, text, fix string) error {
@@ -183,10 +184,21 @@ func (r *reader) syntax(err error) error {
 	if se, ok := errors.AsType[*xml.SyntaxError](err); ok {
 		text = se.Msg
 	}
-	if entity, ok := strings.CutPrefix(text, "invalid character entity "); ok {
-		text, fix = entity+" is not a character entity", "write & as &amp;, also in a URI"
-	}
-	if text == "invalid UTF-8" {
+	// These errors of the decoder quote the file, perhaps from the middle of a password.
+	switch {
+	case strings.HasPrefix(text, "invalid character entity"):
+		text = "an & does not begin a character entity"
+		fix = "write & as &amp;, also in a URI or a password"
+	case strings.HasPrefix(text, "invalid XML name"):
+		text = "the name of an element or an attribute is invalid"
+		fix = correctOrEscape
+	case strings.HasPrefix(text, "invalid characters between </"):
+		text = "a closing tag contains more than a name"
+		fix = correctOrEscape
+	case strings.HasPrefix(text, "illegal character code"):
+		text = "the text before this position contains a control character"
+		fix = "remove it"
+	case text == "invalid UTF-8":
 		fix = saveAsUTF8
 	}
 	text = strings.NewReplacer("\n", " ", "\r", " ").Replace(text)
@@ -362,9 +374,24 @@ func (r *reader) unclosed(at finding.Pos, what string) error {
 				"did you mean </"+inner.Raw+">?")
 		}
 	}
+	// The tags after the start of a text may be parts of a password, so they are not named.
+	if i := slices.IndexFunc(r.stack, holdsText); i >= 0 {
+		n := r.stack[i]
+		return mistake(n.Pos, fmt.Sprintf("<%s> is not closed, or its text contains a <", n.Raw),
+			"close it with </"+n.Raw+">, and write < as &lt;")
+	}
 	top := r.stack[len(r.stack)-1]
 	return mistake(at, fmt.Sprintf("<%s> from line %d is still open at %s", top.Raw, top.Pos.Line,
 		what), "close it with </"+top.Raw+">")
+}
+
+// holdsText reports whether the content of an open element is a value, which may be a secret.
+func holdsText(n *Node) bool {
+	if n.Name == "Set" { // Jetty's setter takes a text or elements
+		return strings.TrimSpace(strings.Join(n.pieces, "")) != ""
+	}
+	return n.Name == "value" || n.Name == "prop" ||
+		strings.HasSuffix(strings.ToLower(n.Name), "password")
 }
 
 // isWrapped reports whether an element may stand in a property of the same name.

@@ -41,6 +41,9 @@ func BrokerElement(text string, at finding.Pos) (*spring.Node, error) {
 		}
 	}
 	for _, m := range members {
+		if !strings.Contains(m, ":") && address.CutsSecret(text) {
+			return nil, address.ErrCutSecret
+		}
 		at.Col++
 		kind := "transportConnector"
 		for _, prefix := range []string{"network", "proxy"} {

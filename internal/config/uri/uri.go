@@ -82,7 +82,13 @@ func (u *URI) Address() string {
 }
 
 // Parse reads a URI, also a composite one.
-func Parse(text string) (*URI, error) { return parseURI(strings.TrimSpace(text), 0) }
+func Parse(text string) (*URI, error) {
+	u, err := parseURI(strings.TrimSpace(text), 0)
+	if err != nil && address.CutsSecret(text) {
+		return nil, address.ErrCutSecret
+	}
+	return u, err
+}
 
 func parseURI(text string, depth int) (*URI, error) {
 	if depth > maxURIDepth {
