@@ -25,6 +25,7 @@ type checkCommand struct {
 	Host map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
 
 	Production bool `help:"Also go through the checklist for production."`
+	Strict     bool `help:"With --production, fail for every risk, even one that a release passed."`
 
 	configFlags
 	OneHop bool `help:"@startOneHop"`
@@ -60,6 +61,9 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Production && c.Path.given {
 		return command.UsageError("--production and --path are different questions; give one")
 	}
+	if c.Strict && !c.Production {
+		return command.UsageError("--strict applies to the checklist; add --production")
+	}
 	adoptServiceForCheck(c.Files, &c.Define, s.Err)
 	files, err := c.read(ctx)
 	if err != nil {
@@ -82,7 +86,7 @@ func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.ExitStatus(exitFailed)
 	}
 	if c.Production {
-		report.CheckProduction()
+		report.CheckProduction(c.Strict)
 	}
 	if err := checkreport.Report(s.Out, report, o); err != nil {
 		return err

@@ -88,6 +88,26 @@ func TestEachMistakeFailsItsItemOfTheChecklist(t *testing.T) {
 	}
 }
 
+func TestAFileThatPassedTheChecklistOfAReleaseFailsOnlyWithStrict(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ file, old, text, risk string }{
+		{"credentials.properties", "app.password=", "app.password=earlier\napp.password=",
+			"more than one line"},
+		{"activemq.xml", `limit="10 gb"`, `limit="1 gb"`, "storeLimit is above"},
+		{"activemq.xml", "<policyEntries>",
+			`<policyEntries><policyEntry queue="orders.>" duplicateWindow="600000"/>`,
+			`lacks storeLimit="2 gb"`},
+	} {
+		conf := newCluster(t, "--replicated", "--hosts", "a,b,c") + "/b/conf/"
+		editFile(t, conf+c.file, c.old, c.text)
+		expect(t, exitDone, c.risk+`.*with --strict\nready for production\n\z`,
+			"check", "--production", conf+"activemq.xml")
+		expect(t, exitFailed, c.risk+`.*\nnot ready for production\n\z`,
+			"check", "--production", "--strict", conf+"activemq.xml")
+	}
+	expect(t, exitUsage, `add --production`, "check", "--strict", "activemq.xml")
+}
+
 func TestAFileFromActiveMQFailsTheChecklistAndStaysServed(t *testing.T) {
 	t.Parallel()
 	file := simFile(t, "m.xml", `<broker><networkConnectors>
@@ -113,6 +133,8 @@ func TestTheChecklistReadsTheLoginModules(t *testing.T) {
 	for _, c := range []struct{ modules, password, want string }{
 		{users, "x7Kq2mZp", ""},
 		{users, "admin", "login"},
+		{users, `"x7Kq2mZp"`, "findings"},
+		{users, `'x7Kq2mZp'`, ""}, // a risk that 0.5.0 passed
 		{users + jaas + "GuestLoginModule sufficient;", "x7Kq2mZp", "login"},
 		{ldap + `"ldaps://a ldap://b";`, "", "encryption"},
 		{ldap + `"ldap://b" connectionProtocol=ssl;`, "", ""},

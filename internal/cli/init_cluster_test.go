@@ -41,7 +41,7 @@ func expectReady(t *testing.T, dir string) {
 	t.Helper()
 	files := must.Get(filepath.Glob(dir + "/*/conf/activemq.xml"))(t)
 	expect(t, exitDone, ` 0 differences, 0 risks.*\nready for production\n\z`,
-		append([]string{"check", "--production", "--one-hop"}, files...)...)
+		append([]string{"check", "--production", "--strict", "--one-hop"}, files...)...)
 }
 
 func TestEveryKindOfClusterIsReadyForProduction(t *testing.T) {

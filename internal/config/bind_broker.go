@@ -195,7 +195,7 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 				Fix("move it to a property file, and use a placeholder here")
 		}
 		if u.has("password") && user.Password == "" {
-			b.Risk(u.at("password"), "user %s has an empty password", user.Name).
+			b.Caution(u.at("password"), "user %s has an empty password", user.Name).
 				So("anyone can log in as that user").Fix("set a password, or remove the user")
 		}
 		switch i, seen := index[user.Name]; {

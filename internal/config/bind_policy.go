@@ -44,6 +44,7 @@ func (b *builder) policyMap(n *bean) policy.Map {
 		b.reportVMCursor(d, m.Default)
 	}
 	b.warnUnusedWindows(&m, beans)
+	b.warnLostLimits(&m, beans, n.one("defaultEntry"))
 	return m
 }
 

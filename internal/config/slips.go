@@ -26,7 +26,7 @@ func (b *builder) warnCredentialSlips(a *schema.Attribute, s setting, what strin
 		return
 	}
 	for _, r := range b.doc.RepeatsIn(s.written) {
-		b.Risk(s.pos, "%.100q has more than one line in %s", r.Name, r.File).
+		b.Caution(s.pos, "%.100q has more than one line in %s", r.Name, r.File).
 			So("only the last line counts, as in ActiveMQ").Fix("keep one line")
 	}
 	where := ""
@@ -35,13 +35,13 @@ func (b *builder) warnCredentialSlips(a *schema.Attribute, s setting, what strin
 	}
 	switch {
 	case properties.IsQuoted(strings.TrimSpace(s.text)):
-		b.Risk(s.pos, "%s is in quotes", what).So("they are part of the value, as in ActiveMQ").
+		b.Caution(s.pos, "%s is in quotes", what).So("they are part of the value, as in ActiveMQ").
 			Fix("remove them%s", where)
 	case strings.Contains(name, "password") && properties.EndsInBlank(s.text): // others are trimmed
-		b.Risk(s.pos, "%s ends in a blank", what).
+		b.Caution(s.pos, "%s ends in a blank", what).
 			So("the blank is part of the password, as in ActiveMQ").Fix("remove it%s", where)
 	case b.isMisspeltPlaceholder(s.text):
-		b.Risk(s.pos, "%s looks like a placeholder, but is none", what).
+		b.Caution(s.pos, "%s looks like a placeholder, but is none", what).
 			So("that very text is the value, as in ActiveMQ").Fix("write it as ${NAME}%s", where)
 	}
 }
@@ -67,7 +67,7 @@ func (b *builder) warnFalseWildcards(at Pos, d message.Destination) {
 		}
 		isFalse := func(s string) bool { return s != "*" && strings.ContainsAny(s, "*>") }
 		if slices.ContainsFunc(segments, isFalse) {
-			b.Risk(at, "%.200s has a * or a > that is no wildcard", one).
+			b.Caution(at, "%.200s has a * or a > that is no wildcard", one).
 				So("it matches only a name with that very character").
 				Fix("write * as a whole segment, as in orders.*, and > as the last one, as in orders.>")
 		}
@@ -81,7 +81,7 @@ func (b *builder) warnUnreachableLimits(policies *bean, broker *Broker) {
 		// A percentage and a default depend on the machine that runs the broker.
 		isFixed := outer.Bytes > 0 && !outer.Default
 		if isFixed && bytes > outer.Bytes {
-			b.Risk(at, "%s is above the limit of <%s>, which is %d bytes", name, outerName,
+			b.Caution(at, "%s is above the limit of <%s>, which is %d bytes", name, outerName,
 				outer.Bytes).
 				So("it is never reached, so one destination can still take the room of all others").
 				Fix("lower it, or raise <%s>", outerName)

@@ -30,6 +30,9 @@ func TestNoFileIsReadForLong(t *testing.T) {
 			`</destinations></broker>`,
 		"unknown options": `<broker><transportConnectors><transportConnector uri="tcp://a:1?` +
 			many(200_000, `x%d=1&amp;`) + `"/></transportConnectors></broker>`,
+		"policies": `<broker><destinationPolicy><policyMap><policyEntries>` +
+			many(10_000, `<policyEntry queue="q%d.*"/>`) +
+			`</policyEntries></policyMap></destinationPolicy></broker>`,
 		"addresses": `<broker><networkConnectors><networkConnector uri="static:(` +
 			many(60_000, `tcp://a:%d,`) + `)"/></networkConnectors></broker>`,
 		"groups": `<broker>` + fmt.Sprintf(users,

@@ -42,6 +42,7 @@ type finding struct {
 	Text        string            `json:"text"`
 	Consequence string            `json:"consequence"`
 	Fix         string            `json:"fix"`
+	StrictOnly  bool              `json:"strictOnly,omitempty"`
 }
 
 type path struct {
@@ -86,7 +87,8 @@ func findingsJSON(findings []configcheck.Finding) []finding {
 	out := []finding{}
 	for _, f := range findings {
 		out = append(out, finding{Level: f.Level, Rule: f.Rule, File: f.Pos.File, Line: f.Pos.Line,
-			Column: f.Pos.Col, Text: f.Text, Consequence: f.Consequence, Fix: f.Fix})
+			Column: f.Pos.Col, Text: f.Text, Consequence: f.Consequence, Fix: f.Fix,
+			StrictOnly: f.StrictOnly})
 	}
 	return out
 }

@@ -32,6 +32,9 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 	}
 	for _, f := range o.shown(r.Findings) {
 		printFinding(w, string(f.Level)+": ", f)
+		if f.StrictOnly && r.Tolerated > 0 {
+			terminal.Fprintln(w, "    This fails the checklist only with --strict.")
+		}
 		terminal.Fprintln(w)
 	}
 	for _, f := range r.Files {
@@ -78,6 +81,10 @@ func printProduction(w io.Writer, r *configcheck.Report) error {
 	}
 	terminal.Fprintln(w, "Files cannot show backups, monitoring, free space or the flags of hopwire"+
 		" start; see docs/operating/checklist.md.")
+	if r.Tolerated > 0 {
+		terminal.Fprintf(w, "warning: %s above would fail the checklist with --strict\n",
+			plural.Of(r.Tolerated, "risk"))
+	}
 	verdict := "ready for production"
 	if !r.IsReady() {
 		verdict = "not " + verdict

@@ -75,6 +75,8 @@ type Notice struct {
 	Text        string // what was found
 	Consequence string // what happens because of it
 	Fix         string // what to do about it
+	// StrictOnly marks a Risk that fails check --production only with --strict; see Log.Caution.
+	StrictOnly bool
 }
 
 // Message returns text, consequence and fix on one line.

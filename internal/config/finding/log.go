@@ -76,9 +76,21 @@ func (l *Log) Notice(at Pos, kind Kind, impact Impact, format string, args ...an
 	return Entry{&n.Consequence, &n.Fix}
 }
 
-// Risk adds a warning about something that is probably a mistake.
+// Risk adds a warning about something that is probably a mistake. It fails check --production, so
+// a new rule about settings that a release already has must use Caution.
 func (l *Log) Risk(at Pos, format string, args ...any) Entry {
 	return l.Notice(at, Warning, Risk, format, args...)
+}
+
+// Caution is Risk for a mistake with which a file has passed check --production in some release.
+// Scripts depend on that exit code, so the risk fails the checklist only with --strict.
+func (l *Log) Caution(at Pos, format string, args ...any) Entry {
+	if l.muted[at] {
+		return Entry{}
+	}
+	entry := l.Risk(at, format, args...)
+	l.Notices[len(l.Notices)-1].StrictOnly = true
+	return entry
 }
 
 // Unserved adds a notice about a feature that Hopwire does not have.

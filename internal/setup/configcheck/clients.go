@@ -45,7 +45,7 @@ func (r *Report) checkLeftOut(n *topology.Node) {
 		}
 	}
 	if len(roaming) > 1 {
-		r.add(Risk, ClientsStay, n.Pos,
+		r.caution(ClientsStay, n.Pos,
 			"this broker lacks roamingClients, but several of its peers have it",
 			"a client that moves to or from it does not get what one broker would give",
 			`set roamingClients="true" here too, unless its clients never use another broker`)

@@ -90,7 +90,8 @@ func Read(path string, o Options) *File {
 }
 
 func ofNotice(n config.Notice, o Options) Finding {
-	f := Finding{Level: LevelOf(n), Pos: n.Pos, Text: n.Text, Consequence: n.Consequence, Fix: n.Fix}
+	f := Finding{Level: LevelOf(n), Pos: n.Pos, Text: n.Text, Consequence: n.Consequence, Fix: n.Fix,
+		StrictOnly: n.StrictOnly}
 	flag := ""
 	switch {
 	case n.Kind == config.Restricting && !o.IgnoreSecurity:

@@ -106,6 +106,9 @@ type Finding struct {
 	Text, Consequence, Fix string
 	// Err is the cause, for a key store that cannot be used.
 	Err error
+	// StrictOnly marks a risk with which files have passed the checklist for production in some
+	// release. Scripts depend on that exit code, so the risk fails only the strict checklist.
+	StrictOnly bool
 }
 
 // Line returns the finding in one line, without its level, as the log has it.

@@ -24,7 +24,7 @@ func loginFiles(b *config.Broker) (out []Finding) {
 		}
 		seen[*p] = true
 		f := Finding{Level: Risk, Rule: LoginFile, Pos: config.Pos{File: p.File, Line: p.Line},
-			Text: p.Text, Consequence: p.Consequence, Fix: p.Fix}
+			Text: p.Text, Consequence: p.Consequence, Fix: p.Fix, StrictOnly: p.Severity == jaas.Caution}
 		if p.Line > 0 {
 			f.Pos.Col = 1
 		}

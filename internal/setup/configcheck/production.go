@@ -53,11 +53,17 @@ var productionItems = []struct {
 }
 
 // CheckProduction goes through the checklist. It fills in r.Production, and adds a risk for each
-// place that fails an item.
-func (r *Report) CheckProduction() {
-	clean := !slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		return f.Level == Error || f.Level == NotServed || f.Level == Risk
-	})
+// place that fails an item. A risk that is StrictOnly fails the last item only if strict is set.
+func (r *Report) CheckProduction(strict bool) {
+	clean := true
+	for _, f := range r.Findings {
+		switch {
+		case f.Level == Risk && f.StrictOnly && !strict:
+			r.Tolerated++
+		case f.Level == Error, f.Level == NotServed, f.Level == Risk:
+			clean = false
+		}
+	}
 	items := productionItems
 	if slices.ContainsFunc(r.Files, func(f *File) bool { return !f.isComplete }) {
 		items = nil // a file with errors lacks the values that they need
@@ -74,8 +80,11 @@ func (r *Report) CheckProduction() {
 		}
 		r.Production = append(r.Production, Item{item.rule, item.text, passed})
 	}
-	r.Production = append(r.Production,
-		Item{ProductionFindings, "the files are served, without any other risk", clean})
+	text := "the files are served, without any other risk"
+	if r.Tolerated > 0 {
+		text += " that this checklist counts"
+	}
+	r.Production = append(r.Production, Item{ProductionFindings, text, clean})
 	sortFindings(r.Findings, r.Files)
 	r.Notes = nil // they compare with ActiveMQ, and would bury the checklist
 }

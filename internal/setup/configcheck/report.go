@@ -25,6 +25,8 @@ type Report struct {
 	Notes []string
 	// Production is the checklist, after CheckProduction.
 	Production []Item
+	// Tolerated counts the risks that would have failed the checklist if it had been strict.
+	Tolerated int
 
 	network *topology.Network
 	keys    map[keystore.Files]*tlsconfig.Credentials // nil for files that cannot be read
@@ -119,6 +121,12 @@ const maxListed = 8
 func (r *Report) add(level Level, rule Rule, at config.Pos, text, consequence, fix string) {
 	r.Findings = append(r.Findings, Finding{Level: level, Rule: rule, Pos: at, Text: text,
 		Consequence: consequence, Fix: fix})
+}
+
+// caution adds a risk that is StrictOnly.
+func (r *Report) caution(rule Rule, at config.Pos, text, consequence, fix string) {
+	r.Findings = append(r.Findings, Finding{Level: Risk, Rule: rule, Pos: at, Text: text,
+		Consequence: consequence, Fix: fix, StrictOnly: true})
 }
 
 // lineOf returns file:line.

@@ -78,6 +78,9 @@ func TestASlipInAnyFileIsOneRiskAndTheFileIsStillServed(t *testing.T) {
 			if f.Level == Risk {
 				risks = append(risks, f.Line())
 			}
+			if f.Level == Risk && !f.StrictOnly {
+				t.Errorf("with %q: the risk fails check --production, which 0.5.0 passed", c.now)
+			}
 		}
 		got := strings.Join(risks, "\n")
 		if len(risks) != min(len(c.want), 1) || !strings.Contains(got, c.want) {

@@ -86,7 +86,7 @@ func (r *Report) checkCopyRule(n *topology.Node, rule copyRule,
 				without = append(without, peer.Name)
 			}
 		case !b.To.AdvisorySupport:
-			r.add(Risk, CopiedTwice, b.To.Pos,
+			r.caution(CopiedTwice, b.To.Pos,
 				fmt.Sprintf(`brokers %s and %s both have %s, and %[2]s has advisorySupport="false"`,
 					b.From.Name, b.To.Name, rule.text),
 				"a message that crosses the bridge is copied on both",
@@ -97,7 +97,7 @@ func (r *Report) checkCopyRule(n *topology.Node, rule copyRule,
 	if len(without) == 0 {
 		return false
 	}
-	r.add(Risk, RulesDiffer, n.Pos,
+	r.caution(RulesDiffer, n.Pos,
 		fmt.Sprintf("broker %s has %s, but these peers lack it or have other targets: %s", n.Name,
 			rule.text, listOf(without, maxListed)),
 		"a message that passes no broker with the rule is not copied, and a topic's message that"+

@@ -15,10 +15,18 @@ import (
 	"hopwire/internal/setup/settings"
 )
 
+// WebWarning says why some users of a web server cannot log in.
+type WebWarning struct {
+	advice.Advice
+	strictOnly bool // as in Finding
+}
+
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be
 // served, and each warning why some users cannot log in.
 // allowStock is --http-allow-stock-passwords.
-func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err error) {
+func WebFiles(w *config.Web, allowStock bool) (warnings []WebWarning, err error) {
+	warn := func(a advice.Advice) { warnings = append(warnings, WebWarning{Advice: a}) }
+	caution := func(a advice.Advice) { warnings = append(warnings, WebWarning{a, true}) }
 	for _, p := range w.Ports {
 		if p.Keys == nil {
 			continue
@@ -30,12 +38,15 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err err
 	switch {
 	case w.JAAS != nil:
 		logins := settings.JAAS(context.Background(), w.JAAS)
-		for _, p := range append(logins.Check(), logins.CheckMembers()...) {
-			if p.Severity != jaas.Suspect {
+		for _, p := range logins.Check() {
+			if !p.Severity.IsWarning() {
 				a := p.Advice()
 				return nil, advice.New(a.Text, a.Fix)
 			}
-			warnings = append(warnings, p.Advice())
+			warnings = append(warnings, WebWarning{p.Advice(), p.Severity == jaas.Caution})
+		}
+		for _, p := range logins.CheckMembers() {
+			caution(p.Advice())
 		}
 	case w.Users != "":
 		realm, err := settings.UsersFile(w.Users).Read()
@@ -43,16 +54,16 @@ func WebFiles(w *config.Web, allowStock bool) (warnings []advice.Advice, err err
 			return nil, err
 		}
 		for _, problem := range realm.Problems {
-			warnings = append(warnings, advice.Of(fmt.Errorf("%s: %w", w.Users, problem)))
+			warn(advice.Of(fmt.Errorf("%s: %w", w.Users, problem)))
 		}
 		data, _ := config.ReadRegularFile(w.Users) // it has just been read
 		for _, slip := range jetty.Slips(data, slices.Concat(w.Admins, w.Readers)) {
 			slip.Text = w.Users + ": " + slip.Text
-			warnings = append(warnings, slip)
+			caution(slip)
 		}
 		if stock := realm.StockUsers(); len(stock) > 0 && !allowStock && !w.IsLoopback() &&
 			!w.Clients.AreLocal() {
-			warnings = append(warnings, advice.Advice{
+			warn(advice.Advice{
 				Text: w.Users + ": stock passwords (" + strings.Join(stock, ", ") +
 					") work from this machine only",
 				Fix: "change them, or add --http-allow-stock-passwords"})
@@ -74,8 +85,9 @@ func webServer(w *config.Web) (out []Finding) {
 	if err != nil {
 		add(NotServed, advice.Of(err), "on this machine, the web server's port is not opened")
 	}
-	for _, a := range warnings {
-		add(Risk, a, "some logins to the web server fail, or lack a right")
+	for _, warning := range warnings {
+		add(Risk, warning.Advice, "some logins to the web server fail, or lack a right")
+		out[len(out)-1].StrictOnly = warning.strictOnly
 	}
 	if !w.IsLoopback() && !w.HasLogin() {
 		add(Differs, advice.Advice{Text: "the web server is open to the network without a login",
