@@ -1,6 +1,7 @@
 package message
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -45,6 +46,10 @@ func (m *Message) ShortString(name string) []byte {
 // DeadLetterCause is the property in which ActiveMQ records why a message was dead-lettered.
 const DeadLetterCause = "dlqDeliveryFailureCause"
 
+// DeliveryID is the property by which duplicateWindow recognises that a consumer has copied an
+// application's id from a message that it has received.
+const DeliveryID = "hopwireDeliveryId"
+
 // Property is a name with a value of a primitive type: nil, bool, int8 to int64, float32, float64,
 // string or []byte.
 type Property struct {
@@ -76,6 +81,22 @@ func (m *Message) SetProperties(set ...Property) error {
 	m.Properties = raw
 	m.Unsampled = false // it may have a trace context now
 	return nil
+}
+
+// SetShortString is a faster SetProperties for one property whose name and value are short ASCII
+// texts. It keeps the existing properties even if they do not parse.
+func (m *Message) SetShortString(name, value string) {
+	const countBytes, overheadBytes = 4, 5
+	if _, found := m.Property(name); found || len(m.Properties) <= countBytes {
+		_ = m.SetProperties(Property{Name: name, Value: value}) // what has been parsed can be written
+		return
+	}
+	raw := make([]byte, 0, len(m.Properties)+len(name)+len(value)+overheadBytes)
+	raw = append(raw, m.Properties...)
+	binary.BigEndian.PutUint32(raw, binary.BigEndian.Uint32(raw)+1)
+	raw = append(binary.BigEndian.AppendUint16(raw, uint16(len(name))), name...)
+	raw = append(raw, byte(primitive.CodeString))
+	m.Properties = append(binary.BigEndian.AppendUint16(raw, uint16(len(value))), value...)
 }
 
 // RemoveProperty deletes a property. The message must not be shared yet.

@@ -226,6 +226,8 @@ func userProperties(all primitive.Map) (user [][2]string) {
 		if text, _ := value.(string); json.Unmarshal([]byte(text), &user) != nil {
 			user = nil
 		}
+		// The publisher has copied an earlier delivery id, which the broker has replaced since.
+		user = slices.DeleteFunc(user, func(p [2]string) bool { return p[0] == message.DeliveryID })
 		listed = make(map[string]bool, len(user))
 		for _, p := range user {
 			listed[p[0]] = true

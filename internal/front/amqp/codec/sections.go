@@ -13,6 +13,9 @@ type Sections struct {
 	BodyParts int        // the number of body sections
 	// AfterHeader is the message without its header section.
 	AfterHeader []byte
+	// FromApplication, FromBody and FromFooter are the message from the place of the application
+	// properties, the body or the footer on, even if it lacks that section.
+	FromApplication, FromBody, FromFooter []byte
 }
 
 // sectionTypes has the type of each section from HeaderSection on; Invalid allows any.
@@ -21,7 +24,7 @@ var sectionTypes = [...]Type{ListType, MapType, MapType, ListType, MapType, Bina
 
 // SplitMessage checks the order and the types of a message's sections, but not their elements.
 func SplitMessage(b []byte) (s Sections, err error) {
-	s.AfterHeader = b
+	s = Sections{AfterHeader: b, FromApplication: b, FromBody: b, FromFooter: b}
 	for last := Descriptor(0); len(b) > 0; {
 		var section Value
 		if section, b, err = Split(b); err != nil {
@@ -42,6 +45,15 @@ func SplitMessage(b []byte) (s Sections, err error) {
 		last = d
 		if d == HeaderSection {
 			s.AfterHeader = b
+		}
+		if d < ApplicationPropertiesSection {
+			s.FromApplication = b
+		}
+		if d < DataSection {
+			s.FromBody = b
+		}
+		if d < FooterSection {
+			s.FromFooter = b
 		}
 		s.set(d, v)
 	}

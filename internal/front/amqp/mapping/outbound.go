@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -67,44 +66,6 @@ func (out Outbound) Encode(m *message.Message, redelivery int32, nowMS int64) (P
 		tail = nil
 	}
 	return Payload{Head: head, Tail: tail}, err
-}
-
-// nativeEntry is propNative with the value true, as an entry of a primitive map.
-var nativeEntry = append(append([]byte{0, byte(len(propNative))}, propNative...),
-	byte(primitive.CodeBool), 1)
-
-// encodeNative returns the original AMQP encoding of a message that was stored in that form. Only
-// the header is replaced, and only for a redelivery. The sections are validated, because any client
-// can set propNative.
-func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
-	if m.Body != message.BytesBody {
-		return p, false
-	}
-	if !bytes.HasSuffix(m.Properties, nativeEntry) { // fast path: Inbound appends this entry last
-		if native, _ := m.Property(propNative); native != true {
-			return p, false
-		}
-	}
-	content, err := converter.Content(m)
-	if err != nil {
-		return p, false
-	}
-	if bytes.Contains(m.Properties, []byte(propMessageFormat)) { // cheaper than a lookup
-		format, _ := m.Property(propMessageFormat)
-		if n, _ := wholeNumber(format); uint32(n) != 0 {
-			return Payload{Tail: content, Format: uint32(n)}, true
-		}
-	}
-	s, err := codec.SplitMessage(content)
-	if err != nil || count == 0 {
-		return Payload{Tail: content}, err == nil
-	}
-	h, err := codec.ParseHeader(s.Header)
-	if h.DeliveryCount >= count {
-		return Payload{Tail: content}, err == nil
-	}
-	h.DeliveryCount, h.FirstAcquirer = count, false
-	return Payload{Head: h.Append(nil), Tail: s.AfterHeader}, err == nil
 }
 
 // outbound holds the properties of a JMS message, grouped by the AMQP section that they belong in.
