@@ -155,7 +155,9 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Conns: b.conns, Peers: b.peers, Access: b.access},
 		ingress.Config{StoreLimitBytes: o.StoreLimitBytes, FailIfNoSpace: o.SendFailIfNoSpace,
 			FailAfter: o.SendFailIfNoSpaceAfter, PopulateUserID: o.PopulateUserID,
-			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories, MaxIDs: o.MaxDuplicateIDs})
+			CreateTemps: o.CreateTempsOnSend, Advisories: o.Advisories, MaxIDs: o.MaxDuplicateIDs,
+			BytesBody: o.BytesBody})
+	b.consumers.SetDeliveryIDs(b.ingress)
 	b.transactions = txn.New(rt, b.journal, b.dests, b.ingress, txn.Config{Recovered: o.Recovered,
 		MaxUncommitted: o.MaxUncommitted, CommitWithoutFailed: o.CommitWithoutFailed,
 		Limits: o.TransactionLimits, ScopeByUser: o.ScopeXAByUser && o.Authenticator != nil})

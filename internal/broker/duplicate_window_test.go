@@ -51,7 +51,7 @@ func (h *testBroker) storedIDs(q message.Destination) int {
 	if i < 0 {
 		return 0
 	}
-	return len(state.Peers[i].List)
+	return (len(state.Peers[i].List) + 1) / 2 // each id has a second record, for its fingerprint
 }
 
 func TestAnIDIsTheSameAsTextNumberAndBytes(t *testing.T) {
@@ -207,7 +207,9 @@ func TestADeletedQueueGivesItsIDsBack(t *testing.T) {
 	for n := range int64(2) {
 		g.do(messageWithID(g, q, n+1, fmt.Sprint(n)))
 	}
-	blocked := g.submit(messageWithID(g, other, 3, "x"))
+	g.do(messageWithID(g, other, 3, "from the reserve"))
+	h.purge(other)
+	blocked := g.submit(messageWithID(g, other, 4, "x"))
 	h.run()
 	if got := h.waitsOf(other); !slices.Equal(got, []message.Reason{message.DuplicateIDsFull}) {
 		t.Errorf("the send waits for %v, want DUPLICATE_IDS_FULL", got)

@@ -52,7 +52,10 @@ func TestEveryReasonIsAFindingWhileItRepeats(t *testing.T) {
 				t.Errorf("finding = %q, want the rate and the client", f.Sentence())
 			}
 			h.advance(30 * time.Second)
-			wantFailing(t, h, inspect.Notice, text.Reason)
+			if text.Reason != message.IDReused { // which is a warning for as long as it is shown
+				want = inspect.Notice
+			}
+			wantFailing(t, h, want, text.Reason)
 			h.advance(10 * time.Minute) // the next round requires that it is gone
 		}
 	}

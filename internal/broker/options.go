@@ -89,6 +89,10 @@ type Options struct {
 	// UserLimits are maxConnectionsPerUser and userLimits.
 	UserLimits policy.UserLimits
 
+	// BytesBody returns the application's body in a bytes message, for duplicateWindow. The content
+	// may be a whole AMQP message, whose headers differ in a repeat. nil takes the whole content.
+	BytesBody func(*message.Message) []byte
+
 	MaxDuplicateIDs     int  // maxDuplicateIds; 0 for ingress.DefaultMaxIDs
 	MaxUncommitted      int  // maxUncommittedCount
 	CommitWithoutFailed bool // rollbackOnlyOnAsyncException=false

@@ -23,6 +23,7 @@ func (b *builder) duplicateWindow(n *bean, e *policy.Entry) {
 	e.DuplicateWindow = n.millis("duplicateWindow")
 	property := cmp.Or(n.text(attribute), policy.DefaultIDProperty)
 	e.DuplicateIDProperty = property
+	e.DropsReusedIDs = !n.bool("sendReusedIdToDLQ")
 	isHeader := slices.ContainsFunc(headerNames, func(name string) bool {
 		return strings.EqualFold(name, property)
 	})

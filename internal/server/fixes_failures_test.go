@@ -15,6 +15,8 @@ var failureFixes = []fixCase{
 	{message.Disconnected, "correct the client", inTheFronts},
 	{message.WrongTime, "in milliseconds since 1970", elsewhere{
 		"internal/broker/inspect_failures_test.go", "TestAnExpirationInSecondsNamesItsProducer"}},
+	{message.IDReused, "hopwire retry", elsewhere{
+		"internal/broker/duplicate_bodies_test.go", "TestAReusedIDIsADeadLetterThatCanBeRetried"}},
 	{message.HandshakeFailed, "check the port", inTheFronts},
 	{message.AddressDenied, "change the allowList or denyList", inTheFronts},
 	{message.TempGone, "stay connected", inTheFronts},

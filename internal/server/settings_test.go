@@ -368,7 +368,7 @@ func TestTheMemoryEstimateIncludesTheIDsOfADuplicateWindow(t *testing.T) {
 	const attributes = `maxDuplicateIds="1000000"`
 	without := must.Get(load(t, attributes, policyXML(``)))(t).MemoryBytes()
 	with := must.Get(load(t, attributes, policyXML(`duplicateWindow="1"`)))(t).MemoryBytes()
-	if with-without != 64_000_000 {
-		t.Errorf("a million ids add %d bytes, want 64,000,000", with-without)
+	if with-without != 120_000_000 {
+		t.Errorf("a million ids add %d bytes, want 120,000,000", with-without)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -37,13 +38,13 @@ c.set_listener("", Listener())
 c.connect(wait=True)
 for id in sys.argv[1:-1]:
     headers = {"_AMQ_DUPL_ID": id, "via": "stomp", "persistent": "true", "receipt": id}
-    c.send("/topic/orders", "", headers=headers)
+    c.send("/topic/orders", "x", headers=headers)
     frame = frames.get(timeout=120)
     assert frame.cmd == "RECEIPT", frame
 `
 
 func putWithID(conn *jms.Conn, dest, id, via string) {
-	conn.Put(jms.SendOptions{Dest: dest,
+	conn.Put(jms.SendOptions{Dest: dest, Body: "x",
 		Props: map[string]string{duplicateID: "string:" + id, "via": "string:" + via}})
 }
 
@@ -67,7 +68,7 @@ func publishWithIDs(t *testing.T, b *broker.Broker, ids []string) {
 	must.Get(c.Connect(ctx, &paho.Connect{CleanStart: true}))(t)
 	for _, id := range ids {
 		user := paho.UserProperties{{Key: duplicateID, Value: id}, {Key: "via", Value: "mqtt"}}
-		must.Get(c.Publish(ctx, &paho.Publish{Topic: "orders", QoS: 1,
+		must.Get(c.Publish(ctx, &paho.Publish{Topic: "orders", QoS: 1, Payload: []byte("x"),
 			Properties: &paho.PublishProperties{User: user}}))(t)
 	}
 	must.OK(t, c.Disconnect(&paho.Disconnect{}))
@@ -134,6 +135,80 @@ func TestARepeatedIDIsConfirmedAndDroppedInEveryProtocol(t *testing.T) {
 	}
 	putWithID(java, "topic://orders", "last", "jms")
 	expectIDs(t, subscriber, append(want, "last via jms")...)
+	if n := b.Queue("ActiveMQ.DLQ").Size; n > 0 {
+		t.Errorf("%d repeats are dead letters, although all have the same body", n)
+	}
+}
+
+// sendBack has a Python client for each protocol that sends a message with an id, and repeats the
+// send. It sends what it receives back to the same destination, twice, and repeats that too. Last
+// it prints all that it has received. Its arguments are the protocol and the port.
+const sendBack = `
+import os, queue, sys
+protocol, port = sys.argv[1], int(sys.argv[2])
+inbox = queue.Queue()
+receive = lambda: inbox.get(timeout=120)
+if protocol == "stomp":
+    import stomp
+    class Listener(stomp.ConnectionListener):
+        on_message = lambda self, frame: inbox.put((frame.body, frame.headers))
+    c = stomp.Connection12([("127.0.0.1", port)])
+    c.set_listener("", Listener())
+    c.connect(wait=True)
+    c.subscribe("/queue/stomp", 1)
+    send = lambda body, headers: c.send("/queue/stomp", body, headers=dict(headers))
+elif protocol == "mqtt":
+    import paho.mqtt.client as mqtt
+    c = mqtt.Client(protocol=mqtt.MQTTv5)
+    c.on_message = lambda c, _, m: inbox.put((m.payload.decode(), dict(m.properties.UserProperty)))
+    c.connect("127.0.0.1", port)
+    c.subscribe("orders", 1)
+    c.loop_start()
+    def send(body, headers):
+        properties = mqtt.Properties(mqtt.PUBLISH >> 4)
+        properties.UserProperty = list(headers.items())
+        c.publish("orders", body, 1, properties=properties)
+else:
+    import proton.utils, uuid
+    c = proton.utils.BlockingConnection(f"amqp://127.0.0.1:{port}", timeout=120)
+    sender, receiver = c.create_sender(f"q{port}"), c.create_receiver(f"q{port}")
+    def send(body, headers):
+        sender.send(proton.Message(body, id=uuid.uuid4(), durable=True, properties=headers))
+    def receive():
+        m = receiver.receive()
+        receiver.accept()
+        return m.body, m.properties
+message, got = ("job", {"_AMQ_DUPL_ID": "x", "other": "kept"}), []
+for _ in range(3):
+    send(*message)
+    send(*message)
+    send("end", {"other": "none"})
+    while (received := receive())[0] != "end":
+        message = received
+        got.append(message[0] + " " + message[1]["other"])
+    got.append("end")
+print(*got, sep=", ", end="", flush=True)
+os._exit(0)  # Proton prints errors from its destructors
+`
+
+func TestAConsumerMaySendAMessageBackInEveryProtocol(t *testing.T) {
+	t.Parallel()
+	python := need.Python(t, "stomp")
+	need.Python(t, "paho.mqtt")
+	need.Python(t, "proton")
+	protocols := []string{"stomp", "mqtt", amqpNative, amqpJMS}
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true, Policy: windowPolicy,
+		Protocols: protocols})
+	for _, protocol := range protocols {
+		port := fmt.Sprint(b.PortOf(protocol))
+		out, err := exec.CommandContext(t.Context(), python, "-c", sendBack, protocol, port).CombinedOutput()
+		if want := "job kept, end, job kept, end, job kept, end"; err != nil || string(out) != want {
+			t.Errorf("%s: got %q, %v, want %q", protocol, out, err, want)
+		}
+	}
+	if n := b.Queue("ActiveMQ.DLQ").Size; n > 0 {
+		t.Errorf("there are %d dead letters, want none", n)
+	}
 }
 
 func TestAMessageWithAnIDCrossesABridgeToActiveMQOnce(t *testing.T) {

@@ -150,6 +150,7 @@
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.
 //	    An anonymous producer has no client id of its own, as most have.
 //	    type is the JMSType, and any unknown option becomes a property.
+//	    copy=C begins with the properties of the last message that C has received.
 //	pool a,b,c q.orders [n=30] [groups=4] [fresh=3] [commit=2] [each=3s] [within=5s] …
 //	    Sends to the brokers in turn, each message as soon as the previous one is confirmed, and
 //	    advances the time until the last one is. fresh begins a new group after that many messages,
@@ -159,6 +160,8 @@
 //	    Sends numbered rows, each with an _AMQ_DUPL_ID. When its connection ends, it opens a new one
 //	    to the next broker, and repeats from the start of the first batch that is not confirmed. With
 //	    commit, a batch is a transaction. outboxed prints how many rows are missing or doubled.
+//	sub a q.orders as S prefetch=1 ack=manual splits=q.parts
+//	    Sends three parts with each message's properties, and acknowledges when they are confirmed.
 //	lose P1 [after=2ms] [noticed=5s]
 //	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.
 //	ask a q.requests as CA [n=3] [volatile]

@@ -26,19 +26,7 @@ func newOutboxRun(seed uint64, window string) *outboxRun {
 	hitsBrokers := isAlone || r.random.IntN(2) == 0
 	commit := r.pick("", "", " commit")
 	r.isExact = isAlone || (!hitsBrokers && commit == "")
-	r.add("world seed=%d diskJitter=%s", seed, r.pick("1ms", "20ms"))
-	options := " roamingClients=true"
-	if isAlone {
-		options = r.pick("", " members=3")
-	}
-	for _, name := range r.brokers {
-		r.add("broker %s policy.duplicateWindow=%s%s", name, window, options)
-	}
-	for j, to := range r.brokers {
-		for _, from := range r.brokers[:j] {
-			r.addLink(from, to, " inDoubtTimeout=never")
-		}
-	}
+	r.addBrokers(seed, window)
 	r.add("sub %s Q as C stays", r.pick(r.brokers...))
 	r.add("run 5s")
 	r.add("outbox %s Q as O n=%d every=%s batch=%s%s", strings.Join(r.brokers, ","), outboxRows,
@@ -50,6 +38,22 @@ func newOutboxRun(seed uint64, window string) *outboxRun {
 	r.add("run 300s")
 	r.add("outboxed O")
 	return r
+}
+
+func (r *outboxRun) addBrokers(seed uint64, window string) {
+	r.add("world seed=%d diskJitter=%s", seed, r.pick("1ms", "20ms"))
+	options := " roamingClients=true"
+	if len(r.brokers) == 1 {
+		options = r.pick("", " members=3")
+	}
+	for _, name := range r.brokers {
+		r.add("broker %s policy.duplicateWindow=%s%s", name, window, options)
+	}
+	for j, to := range r.brokers {
+		for _, from := range r.brokers[:j] {
+			r.addLink(from, to, " inDoubtTimeout=never")
+		}
+	}
 }
 
 func (r *outboxRun) addFault(hitsBrokers bool) {
@@ -104,4 +108,52 @@ func TestAnOutboxDoublesRowsWithoutADuplicateWindow(t *testing.T) {
 		}
 	}
 	t.Error("no row is doubled in 10 runs, so the check of the outbox would notice nothing")
+}
+
+// splitterRun returns a script in which a consumer splits each row of an outbox into three parts,
+// while its connection or its only broker fails.
+func splitterRun(seed uint64, window string) string {
+	r := &outboxRun{churn: churn{random: rand.New(rand.NewPCG(seed, 2))}}
+	r.brokers = []string{"a", "b", "c"}[:1+r.random.IntN(3)]
+	r.addBrokers(seed, window)
+	r.add("sub %s PARTS as C stays", r.pick(r.brokers...))
+	r.add("run 5s")
+	r.add("outbox a Q as O n=%d every=1ms", outboxRows)
+	for range 8 {
+		r.add("sub %s Q as S prefetch=1 ack=manual splits=PARTS", r.pick(r.brokers...))
+		r.add("run %dus", 1+r.random.IntN(120_000))
+		if len(r.brokers) == 1 && r.random.IntN(2) == 0 {
+			r.add("crash a")
+			r.add("start a")
+		} else {
+			r.add("kill S noticed=%s", r.pick("0s", "30ms"))
+		}
+		r.add("run 10s")
+	}
+	r.add("sub a Q as S prefetch=1 ack=manual splits=PARTS")
+	r.add("run 300s")
+	r.add("count C")
+	return strings.Join(r.lines, "\n")
+}
+
+func TestASplitterMayCrashAtAnyTime(t *testing.T) {
+	want := fmt.Sprintf(", %d different", 3*outboxRows)
+	from, to := churnSeedRange(t)
+	for seed := from; seed <= to; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			lines := splitterRun(seed, "600000")
+			got, err := script.New(script.Options{}).Play(lines)
+			if err != nil || !strings.Contains(got, want) {
+				t.Errorf("got %q, %v, want %q, in this script:\n%s", got, err, want, lines)
+			}
+		})
+	}
+	for seed := range uint64(10) {
+		got, err := script.New(script.Options{}).Play(splitterRun(seed, "0"))
+		if err == nil && !strings.Contains(got, want) {
+			return
+		}
+	}
+	t.Error("without a window no part is doubled in 10 runs, so the faults cause no repeat")
 }

@@ -12,7 +12,8 @@
 // clients, which may resend, are stored too.
 //
 // IDs holds the ids that applications have given their messages, for as long as the duplicateWindow
-// lasts. They are stored like the records of one more peer.
+// lasts. They are stored like the records of one more peer. ids_match.go decides whether a
+// message with a known id is a repeat.
 //
 // Digest is a small set of recent message ids.
 package audit

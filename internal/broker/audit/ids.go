@@ -12,7 +12,7 @@ import (
 const IDSeries message.BrokerID = "(ids)"
 
 // BytesPerID is the most memory that an id takes in a large table.
-const BytesPerID = 32
+const BytesPerID = 40
 
 // ID is an 86-bit hash of a destination and of the id that an application has given a message.
 // Among 40 million remembered ids, a new one is mistaken for a repeat once in 10^18 sends.
@@ -44,15 +44,18 @@ func (id ID) Record(atMs int64) (key message.DedupKey) {
 
 // ParseIDRecord is the reverse of ID.Record.
 func ParseIDRecord(key message.DedupKey) (id ID, atMs int64) {
-	e := idEntry{binary.BigEndian.Uint64(key[:8]), binary.BigEndian.Uint64(key[8:])}
+	e := idEntry{high: binary.BigEndian.Uint64(key[:8]), low: binary.BigEndian.Uint64(key[8:])}
 	return e.id(), e.time()
 }
 
 // idEntry is an id with the time of its arrival.
-type idEntry struct{ high, low uint64 }
+type idEntry struct {
+	high, low   uint64
+	fingerprint Fingerprint
+}
 
 func (id ID) at(ms int64) idEntry {
-	return idEntry{id.High, id.Low | uint64(min(max(ms, 0), timeMask))}
+	return idEntry{high: id.High, low: id.Low | uint64(min(max(ms, 0), timeMask))}
 }
 func (e idEntry) id() ID      { return ID{e.high, e.low &^ timeMask} }
 func (e idEntry) time() int64 { return int64(e.low & timeMask) }
@@ -89,26 +92,28 @@ func (t *IDs) Len() int {
 	return int(t.tail - t.head)
 }
 
-func (t *IDs) entry(position uint64) idEntry {
+func (t *IDs) entry(position uint64) *idEntry {
 	block := position/idBlockEntries - t.head/idBlockEntries
-	return t.blocks[block].entries[position%idBlockEntries]
+	return &t.blocks[block].entries[position%idBlockEntries]
 }
 
-// Find returns when an id has arrived, if that was after some time. The table may be nil.
-func (t *IDs) Find(id ID, afterMs int64) (atMs int64, found bool) {
+// Has reports whether an id has arrived after some time. The table may be nil.
+func (t *IDs) Has(id ID, afterMs int64) bool { return t.find(id, afterMs) != nil }
+
+func (t *IDs) find(id ID, afterMs int64) *idEntry {
 	if t == nil {
-		return 0, false
+		return nil
 	}
 	for position := range t.index.candidates(id, t.head, t.tail) {
 		if e := t.entry(position); e.id() == id && e.time() > afterMs {
-			return e.time(), true
+			return e
 		}
 	}
-	return 0, false
+	return nil
 }
 
 // Add remembers an id. One that is older than its predecessor is kept as long as that.
-func (t *IDs) Add(id ID, atMs int64) {
+func (t *IDs) Add(id ID, f Fingerprint, atMs int64) {
 	if t.tail%idBlockEntries == 0 {
 		block := idBlock{firstRecord: t.next}
 		if len(t.blocks) > 0 { // otherwise it grows, because most destinations have few ids
@@ -118,12 +123,14 @@ func (t *IDs) Add(id ID, atMs int64) {
 	}
 	t.latest = max(t.latest, atMs)
 	last := &t.blocks[len(t.blocks)-1]
-	last.entries = append(last.entries, id.at(t.latest))
+	e := id.at(t.latest)
+	e.fingerprint = f
+	last.entries = append(last.entries, e)
 	t.tail++
 	t.index.add(id, t.head, t.tail)
 }
 
-// NewRecord returns the number under which to store the id that was added last.
+// NewRecord returns the number under which to store the newest id, or its fingerprint.
 func (t *IDs) NewRecord() uint64 {
 	t.next++
 	return t.next - 1

@@ -27,6 +27,44 @@ func TestTheRecordOfAnIDIsStable(t *testing.T) {
 	}
 }
 
+// These values are stored and sent to peers too.
+func TestChecksumsAndFingerprintsAreStable(t *testing.T) {
+	// The halves are the published check values of CRC-32C and CRC-32.
+	sum := Checksum([]byte("123456789"))
+	if sum != 0xe3069283_cbf43926 {
+		t.Errorf("Checksum = %x", sum)
+	}
+	id := NewID(orders, []byte("order-4711"))
+	for want, stored := range map[string]ID{
+		"9b500001cbf43926abbe000000000000": id.WithFingerprint(BodyFingerprint(sum)),
+		"9b5c0007cbf43926abbe000000000000": id.WithFingerprint(DerivedFingerprint(7, sum).Repeatable()),
+		"0d24812f7a28b6374a4e3c0000000000": id.Derive(1, 2),
+	} {
+		if key := stored.Record(0); hex.EncodeToString(key[:]) != want {
+			t.Errorf("record = %x, want %s", key[:], want)
+		}
+	}
+}
+
+func TestEachDeliveryHasItsOwnCountOfIdenticalParts(t *testing.T) {
+	table := NewIDs(1)
+	most := 0
+	for delivery, parts := range []int{1, 700, 300, 5000, 5000} {
+		f := DerivedFingerprint(uint32(delivery), 0)
+		for range parts {
+			if m := table.Match(numberedID(1), f, 0); m.Verdict == Repeat {
+				table.SetFingerprint(m.Key, f, 0)
+			} else {
+				table.Add(m.Key, f, 1)
+			}
+		}
+		most = max(most, parts)
+		if table.Len() != most {
+			t.Fatalf("after a delivery with %d parts, %d are taken, want %d", parts, table.Len(), most)
+		}
+	}
+}
+
 func TestIDsAgreeWithAMap(t *testing.T) {
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -42,12 +80,13 @@ func TestIDsAgreeWithAMap(t *testing.T) {
 			n := random.IntN(10_000)
 			want, isKnown := arrived[n]
 			isKnown = isKnown && want > now-window
-			got, found := table.Find(numberedID(n), now-window)
+			match := table.Match(numberedID(n), 0, now-window)
+			got, found := match.AtMs, match.Verdict == Repeat
 			if found != isKnown || (found && got != want) {
-				t.Fatalf("seed %d at %d: Find = %d, %v, want %d, %v", seed, now, got, found, want, isKnown)
+				t.Fatalf("seed %d at %d: Match = %d, %v, want %d, %v", seed, now, got, found, want, isKnown)
 			}
 			if !found {
-				table.Add(numberedID(n), now)
+				table.Add(numberedID(n), 0, now)
 				arrived[n] = now
 				if n%3 > 0 {
 					records[table.NewRecord()] = now
@@ -96,7 +135,7 @@ func TestIDsTakeBoundedMemoryAndGiveItBack(t *testing.T) {
 	before := liveHeap()
 	table := NewIDs(rand.Uint64())
 	for n := range 3 * count {
-		table.Add(numberedID(n), int64(n))
+		table.Add(numberedID(n), 0, int64(n))
 		if n%1000 == 0 {
 			table.Forget(int64(n - count))
 		}
@@ -118,14 +157,14 @@ func BenchmarkNewIDAmongTenMillion(b *testing.B) {
 	const count = 10_000_000
 	table := NewIDs(rand.Uint64())
 	for n := range count {
-		table.Add(numberedID(n), int64(n))
+		table.Add(numberedID(n), 0, int64(n))
 	}
 	for n := count; b.Loop(); n++ {
 		id := numberedID(n)
-		if _, found := table.Find(id, int64(n-count)); found {
+		if table.Has(id, int64(n-count)) {
 			b.Fatal("a new id is found")
 		}
-		table.Add(id, int64(n))
+		table.Add(id, 0, int64(n))
 		if n%30_000 == 0 {
 			table.Forget(int64(n - count))
 		}

@@ -179,7 +179,8 @@ func (b *browser) send(e *queue.Entry) {
 	} else {
 		c.topicInFlight++
 	}
-	c.conn.Deliver(c.info.ID, b.queues[0].Name, e.Message, e.RedeliveryCount())
+	from := b.queues[0].Name
+	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(e.Message, from), e.RedeliveryCount())
 }
 
 // freeWhenSent frees the messages that run has sent, once they have left the process.

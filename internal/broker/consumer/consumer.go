@@ -75,6 +75,8 @@ type Consumer struct {
 	finished          traffic.Meter // the messages that have left its window for good
 	dispatched, acked int64
 	discarded         int
+
+	subscriber string // cached by withDeliveryID
 }
 
 // cursor is the consumer's position in one queue.
@@ -412,7 +414,7 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 		}
 		t.Finish(m, s)
 	}
-	c.conn.Deliver(c.info.ID, from, m, redelivery)
+	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(m, from), redelivery)
 	if c.pull != nil && (c.credit == nil || c.window.Capacity() == 0) {
 		c.pull.finish()
 	}

@@ -66,6 +66,7 @@ type Manager struct {
 	journal       *journal.Journal
 	dests         *dest.Registry
 	network       Network
+	deliveryIDs   DeliveryIDs
 	rejectDurable bool
 
 	sets      map[*conn.Conn]*Set // those that have consumers

@@ -57,7 +57,7 @@ func keyOf(f *Failure) key {
 	case message.LinkStolen:
 		k.id = f.Client.ID
 	case message.Returned, message.Poisoned, message.Uncommitted, message.Expired,
-		message.PendingLimit, message.NotScheduled, message.WrongTime:
+		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused:
 		k.dest = f.Dest
 	}
 	return k

@@ -1,21 +1,27 @@
 package ingress
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/trace"
+	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
-	"hopwire/internal/store"
 )
 
 // With duplicateWindow, a client may repeat a send under a new message id. The broker recognises it
-// by an id that the application has put into a property.
+// by an id that the application has put into a property, and by its body. A different body with a
+// known id becomes a dead letter. dedup_id_delivery.go handles the ids that consumers have copied,
+// and dedup_id_transaction.go the ids that stand for a whole transaction.
 //
 // Only a client's send is checked and remembered. Forwards, moves, retries and jobs keep the
 // property, so each of them would be taken for a repeat of itself.
@@ -28,33 +34,78 @@ import (
 type identity struct {
 	// at is the destination whose window applies, or zero. For a composite it is the first member
 	// that has a window.
-	at    message.Destination
-	id    audit.ID
-	isSet bool // the message has an id
-	// isRepeat means that another send has brought the id while this one was pending. It stays a
-	// repeat however long it waits.
-	isRepeat bool
+	at          message.Destination
+	id          audit.ID
+	fingerprint audit.Fingerprint
+	isSet       bool // the message has an id
 	question
+}
+
+// idNote is what the broker has found out about a send's id. It stays true however long the send
+// waits. It is kept in the message's BrokerInTime until the message is stamped, because an XA branch
+// or a large transaction reads its messages back from the store. So the values must not change.
+type idNote int64
+
+const (
+	noNote   idNote = 0
+	exempt   idNote = -1 // the client sends the message again on purpose
+	sharesID idNote = -2 // an earlier send of its transaction has the same id
+	reusesID idNote = -3 // the id has arrived before, with another body
+	repeats  idNote = -4 // the same message has arrived before
+)
+
+func (s *Send) note() idNote     { return idNote(min(0, s.Message.BrokerInTime)) }
+func (s *Send) setNote(n idNote) { s.Message.BrokerInTime = int64(n) }
+
+// identifyNew is identify for a send that has just arrived.
+func (in *Ingress) identifyNew(s *Send) {
+	if !in.HasWindows() {
+		return
+	}
+	s.setNote(noNote)
+	if strings.HasPrefix(s.Conn.ClientID, network.ExportPrefix) {
+		s.setNote(exempt)
+	}
+	in.identify(s)
 }
 
 // identify sets the identity of a client's send.
 func (in *Ingress) identify(s *Send) {
-	if !in.ids.inUse || s.purpose == Management || s.Name.IsAdvisory() {
+	if !in.HasWindows() || s.purpose == Management || s.Name.IsAdvisory() {
 		return
 	}
 	at, p := in.windowOf(s.Name)
 	if p == nil {
 		return
 	}
-	s.identity.at = at
-	if s.Conn != nil && strings.HasPrefix(s.Conn.ClientID, network.ExportPrefix) {
-		s.Message.BrokerInTime = exportMark
+	m, x := s.Message, &s.identity
+	x.at = at
+	text := applicationID(m, p.DuplicateIDProperty)
+	if len(text) == 0 {
+		return
 	}
-	text := applicationID(s.Message, p.DuplicateIDProperty)
-	if len(text) > 0 && !isReplay(s.Message) {
-		s.identity.id = audit.NewID(s.Name, text)
-		s.identity.isSet = true
+	// A client that sends a dead letter back deletes its own copy, which may be the only one.
+	if _, isDeadLetter := m.Property(message.DeadLetterCause); isDeadLetter || s.note() == exempt {
+		s.setNote(exempt)
+		return
 	}
+	x.isSet = true
+	x.id = audit.NewID(s.Name, text)
+	body := in.bodyChecksum(m)
+	if from, isDerived := deliveryOf(m, text); isDerived {
+		x.id = x.id.Derive(from.source, body)
+		x.fingerprint = audit.DerivedFingerprint(from.number, headerChecksum(m))
+		// A consumer that passes on the whole body is not splitting it. It repeats such a send after a
+		// rollback, for which a JMS client redelivers the message itself, with the same delivery id.
+		if uint32(body) == from.body {
+			x.fingerprint = x.fingerprint.Repeatable()
+		}
+		return
+	}
+	if s.purpose == Later { // a retry with a delay is no repeat of an original without a delay
+		body++
+	}
+	x.fingerprint = audit.BodyFingerprint(body)
 }
 
 // windowOf returns the destination whose duplicateWindow applies to the sends to a name, and its
@@ -97,17 +148,6 @@ func applicationID(m *message.Message, property string) []byte {
 	}
 }
 
-// exportMark is the BrokerInTime of an export's message until it is stamped. A large transaction
-// reads its messages back from the store, without their connection.
-const exportMark = -1
-
-// isReplay reports whether a client sends a message again on purpose: one of an export, or a dead
-// letter that it has received. It then deletes its own copy, which may be the only one.
-func isReplay(m *message.Message) bool {
-	_, isDeadLetter := m.Property(message.DeadLetterCause)
-	return isDeadLetter || m.BrokerInTime == exportMark
-}
-
 // idsAt returns the destination that has the ids for a send, or nil if no window applies.
 func (in *Ingress) idsAt(s *Send) *dest.Destination {
 	switch at := s.identity.at; {
@@ -120,64 +160,187 @@ func (in *Ingress) idsAt(s *Send) *dest.Destination {
 	}
 }
 
-// firstSeen returns how long ago a send's id has arrived, if that is within the window.
-func (in *Ingress) firstSeen(s *Send) (ago time.Duration, found bool) {
-	if !s.identity.isSet {
-		return 0, false
+// match compares a send with the earlier messages of its destination.
+func (s *Send) match() audit.Match {
+	x := &s.identity
+	m := audit.Match{Verdict: audit.New, Key: x.id}
+	if !x.isSet {
+		return m
 	}
-	d := in.dests.Find(s.identity.at)
-	if d == nil {
-		return 0, false
+	f := x.fingerprint
+	if s.note() == sharesID && f.IsDerived() {
+		f = f.AsPart()
 	}
-	return in.findID(d, s.identity.id)
+	if d := s.in.dests.Find(x.at); d != nil {
+		m = s.in.matchID(d, x.id, f)
+	}
+	// A neighbour has the id, or the id has left the window while the send waited.
+	if s.note() == repeats {
+		m.Verdict = audit.Repeat
+	} else if s.note() == reusesID && m.Verdict == audit.New {
+		m.Verdict = audit.Reused
+	}
+	return m
 }
 
-// checkID finishes a send whose id has arrived before, and remembers any other id.
-func (in *Ingress) checkID(s *Send) outcome {
-	if in.dropIfRepeat(s) {
+// hasKnownID reports whether a send's id would keep it out of its destination.
+func (s *Send) hasKnownID() bool {
+	verdict := s.match().Verdict
+	return verdict == audit.Repeat || verdict == audit.Reused
+}
+
+// addsID reports whether a send may need space in the table of ids.
+func (s *Send) addsID() bool {
+	return s.identity.isSet && s.note() != repeats && s.note() != reusesID
+}
+
+// isDropped reports whether a verdict discards a send without a dead letter.
+func (s *Send) isDropped(verdict audit.Verdict) bool {
+	if verdict == audit.Reused {
+		d := s.in.idsAt(s)
+		return d == nil || d.Policy.DropsReusedIDs
+	}
+	return verdict == audit.Repeat
+}
+
+// awaitsAcks reports whether only the commit can decide about a send's id; see ExemptRetries.
+func (s *Send) awaitsAcks() bool {
+	return s.tx != nil && !s.identity.fingerprint.IsDerived() && s.tx.MayAcknowledge(s)
+}
+
+// checkIDEarly looks at a send's id before flow control, because the id might leave the window
+// while the send waits. A transaction's repeat is dropped at once, so that it needs no space.
+func (in *Ingress) checkIDEarly(s *Send) outcome {
+	switch m := s.match(); {
+	case s.tx != nil && s.isDropped(m.Verdict) && !s.awaitsAcks():
+		in.dropMatch(s, m)
 		return finished
-	}
-	d := in.idsAt(s)
-	if d == nil || d.Policy.DuplicateWindow <= 0 { // a reload may have ended the window
-		return proceed
-	}
-	table := in.rememberID(d, s.identity.id, in.idTime())
-	for _, other := range in.ids.pending[s.identity.id] {
-		other.identity.isRepeat = true
-	}
-	// The id of a message that a crash loses must be lost too, or its repeat would be dropped.
-	outlastsCrash := s.Message.Persistent || s.purpose == Later
-	if !outlastsCrash || !in.rt.Persistent || d.Name.IsTemp() {
-		return proceed
-	}
-	in.journal.Add(store.Op{Kind: store.PutDedup, Dest: d.ID, Peer: audit.IDSeries,
-		Dedup: store.DedupRecord{N: table.NewRecord(), Key: s.identity.id.Record(in.rt.Wall())}})
-	if !d.HasHeader() {
-		in.journal.Touch(&d.State)
-	}
-	if s.header.ResponseRequired && !s.answered { // a transaction's send is answered already
-		in.journal.WhenDurable(s.awaitWrite())
+	case m.Verdict == audit.Repeat:
+		s.setNote(repeats)
+	case m.Verdict == audit.Reused:
+		s.setNote(reusesID)
 	}
 	return proceed
 }
 
-// dropIfRepeat finishes a send whose id has arrived before, and reports whether it has.
-func (in *Ingress) dropIfRepeat(s *Send) bool {
-	switch ago, found := in.firstSeen(s); {
-	case found:
-		s.dropRepeat("its id arrived " + ago.String() + " ago (duplicateWindow)")
-	case s.identity.isRepeat:
-		s.dropRepeat("its id arrived while it waited (duplicateWindow)")
-	default:
-		return false
+// checkID finishes a send whose id has arrived before, and remembers any other id.
+func (in *Ingress) checkID(s *Send) outcome {
+	m := s.match()
+	if s.commitIDs.shares(s, m.Verdict) {
+		if m.Verdict != audit.Repeat {
+			in.addID(s, m.Key)
+		}
+		return proceed
 	}
-	return true
+	switch {
+	case s.isDropped(m.Verdict):
+		in.dropMatch(s, m)
+		return finished
+	case m.Verdict == audit.Reused:
+		in.deadLetterReused(s)
+		return finished
+	case m.Verdict == audit.Ambiguous:
+		s.markRedelivered()
+	}
+	in.addID(s, m.Key)
+	return proceed
+}
+
+// addID adds the entry of a new message to its destination's ids, and to the open write group.
+func (in *Ingress) addID(s *Send, key audit.ID) {
+	d := in.idsAt(s)
+	if d == nil || d.Policy.DuplicateWindow <= 0 { // a reload may have ended the window
+		return
+	}
+	f := s.identity.fingerprint
+	in.rememberID(d, key, f, in.idTime())
+	if f.IsDerived() {
+		s.noteDerived(key)
+	} else {
+		for _, other := range in.ids.pending[key] {
+			other.Message = other.Message.Clone() // the store may be writing it, for an XA prepare
+			other.setNote(reusesID)
+			if other.identity.fingerprint == f {
+				other.setNote(repeats)
+			}
+		}
+	}
+	// The id of a message that a crash loses must be lost too, or its repeat would be dropped.
+	outlastsCrash := s.Message.Persistent || s.purpose == Later
+	if !outlastsCrash || !in.storesIDs(d) {
+		return
+	}
+	in.storeID(d, key)
+	if f.IsDerived() && s.Conn != nil && !s.Conn.FailsOver() {
+		f = f.Repeatable() // a restart breaks the connection; see expectRepeats
+	}
+	in.storeID(d, key.WithFingerprint(f))
+	if s.header.ResponseRequired && !s.answered { // a transaction's send is answered already
+		in.journal.WhenDurable(s.awaitWrite())
+	}
+}
+
+// deadLetterReused finishes a send whose producer has used its id for another message.
+func (in *Ingress) deadLetterReused(s *Send) {
+	d := in.idsAt(s)
+	in.stamp(s)
+	l := dest.DeadLetter{From: d, Message: s.Message, Cause: "java.lang.Throwable: a different" +
+		" message has had the same " + d.Policy.DuplicateIDProperty + " within the duplicateWindow"}
+	if !s.answered { // a commit waits for its whole write group
+		l.Waiter = s
+	}
+	result := " is a dead letter"
+	if h := in.dests.DeadLetterHandler(l); h != nil {
+		h.Take(l)
+		in.storeProducerSequence(s)
+	} else {
+		result = " is dropped, because the deadLetterStrategy does not keep it"
+		d.CountDeparture(traffic.DroppedFor(message.IDReused), 1)
+		if in.rt.Trace.Follows(s.Message) {
+			in.rt.Trace.FinishSend(s.Message, s.traced(trace.Dropped, message.IDReused, ""))
+		}
+	}
+	in.warnOfReuse(d, s.Origin, failure.Failure{Text: "message " + s.Message.ID.String() + result})
+	if s.accept != nil {
+		s.accept()
+	}
+	// The sender may take the confirmation for that of the original.
+	in.journal.WhenDurableWith(s.storedAt(), s.awaitWrite())
+}
+
+// warnOfReuse counts and logs a failure with the reason IDReused.
+func (in *Ingress) warnOfReuse(d *dest.Destination, sender Origin, f failure.Failure) {
+	f.Reason = message.IDReused
+	f.Dest = d.Name
+	if sender.Conn != nil {
+		sender.Conn.Fail(f)
+	} else {
+		in.rt.Fail(f)
+	}
+	d.CountReason(f.Reason, 1)
+	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: f.Reason, Dest: d.Name, Count: 1,
+		Text: cmp.Or(f.Summary, f.Reason.Words()) + ": " + f.Text})
+}
+
+// dropMatch drops a send that matches an earlier message.
+func (in *Ingress) dropMatch(s *Send, m audit.Match) {
+	if m.AtMs == 0 {
+		s.dropRepeat("its id arrived while it waited (duplicateWindow)")
+		return
+	}
+	if f := s.identity.fingerprint; f.IsDerived() {
+		in.setFingerprint(in.idsAt(s), m.Key, f)
+		s.noteDerived(m.Key)
+	}
+	ago := time.Duration(in.idTime()-m.AtMs) * time.Millisecond
+	s.dropRepeat("its id arrived " + ago.String() + " ago (duplicateWindow)")
 }
 
 // dropRepeat counts a repeat. It, or its transaction, is confirmed once the original is durable.
 func (s *Send) dropRepeat(why string) {
 	s.countDuplicate(s.in.dests.Find(s.identity.at), why)
 	if s.tx != nil {
+		s.setNote(repeats)
 		s.Answer(nil)
 		s.tx.SendDropped(s, s.storedAt())
 		return
@@ -213,8 +376,9 @@ func (in *Ingress) setPending(s *Send, isPending bool) {
 	}
 }
 
-// awaitsIDs returns the destination whose ids must be read before a send goes on, or nil. Sends
-// without an id wait too, so that they overtake none. So do all while a search holds up those.
+// awaitsIDs returns the destination whose ids must be read before a send goes on, or nil. Every
+// send waits while the destination's records are being loaded or searched, even a send without an
+// id. Otherwise it could overtake an earlier send.
 func (in *Ingress) awaitsIDs(s *Send) *dest.Destination {
 	d := in.idsAt(s)
 	if d == nil || (in.DedupLoaded(d) && !in.stateOf(d).load.searching) {

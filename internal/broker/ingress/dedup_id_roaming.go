@@ -11,8 +11,9 @@ import (
 
 // With roamingClients, the original of a repeat may be on another broker. Nothing tells a repeat
 // from a new message, so each send with an id waits among its connection's resends
-// (dedup_roaming.go) while the neighbours are asked. It is dropped if one of them has the id, and
-// marked as redelivered if one that may have it cannot be asked.
+// (dedup_roaming.go) while the neighbours are asked. It is marked as redelivered if a neighbour
+// that may have the id cannot be asked. If a neighbour has the id, a second question with the
+// send's fingerprint finds out whether the send is a repeat.
 //
 // An original and its repeat can wait on two brokers at once. The broker with the lower id goes
 // first: it delays its answer until its own send is stored. The other answers at once, and asks
@@ -30,6 +31,7 @@ type question struct {
 	isOpen bool // the neighbours have yet to be asked, or to answer
 	// isOutdated means that a broker that goes first has got the same id since it was asked.
 	isOutdated bool
+	isKnown    bool // a neighbour has the id, so the next question is about the fingerprint
 }
 
 // asksAboutID reports whether a send's id may be on another broker. Those that this broker knows
@@ -46,8 +48,12 @@ func (sd *Sender) askAboutIDs(batch []*Send) {
 	questions := make([]network.IDQuestion, len(batch))
 	for i, s := range batch {
 		s.identity.isOutdated = false
+		var f audit.Fingerprint
+		if s.identity.isKnown {
+			f = s.identity.fingerprint
+		}
 		questions[i] = network.IDQuestion{SentTo: s.Name,
-			Send: network.SendWithID(s.identity.at, s.identity.id.High, s.identity.id.Low)}
+			Send: network.SendWithID(s.identity.at, s.identity.id.High, s.identity.id.Low, uint64(f))}
 	}
 	in.peering.AskAboutIDs(questions, func(answers network.IDAnswers) {
 		for i, s := range batch {
@@ -61,15 +67,28 @@ func (sd *Sender) askAboutIDs(batch []*Send) {
 
 // settleID applies answer number i to its send.
 func (in *Ingress) settleID(s *Send, answers network.IDAnswers, i int) {
-	if by := answers.StoredBy[i]; by != "" {
+	x := &s.identity
+	by := answers.StoredBy[i]
+	switch {
+	case by != "" && !x.isKnown:
+		x.isKnown = true
+		return // the question stays open
+	case by != "" && s.awaitsAcks():
+		x.isOpen = false
+		s.setNote(repeats)
+		return
+	case by != "":
 		in.endResendWait(s)
 		s.dropRepeat("broker " + in.peers.Label(by) + " has had its id (duplicateWindow)")
 		return
-	}
-	if s.identity.isOutdated {
+	case x.isOutdated:
 		return
+	case x.isKnown && x.fingerprint.IsDerived(): // as for audit.Ambiguous
+		s.markRedelivered()
+	case x.isKnown:
+		s.setNote(reusesID)
 	}
-	s.identity.isOpen = false
+	x.isOpen = false
 	window := in.idsAt(s).Policy.DuplicateWindow
 	leftInWindow := answers.LastDepartureMs > in.rt.Wall()-window.Milliseconds()
 	if answers.Unsure[i] || leftInWindow {
@@ -104,13 +123,12 @@ func (q *idAnswer) try() {
 	has := make([]bool, len(q.sends))
 	var ahead []*Send
 	for i, s := range q.sends {
-		high, low, _ := s.ApplicationID()
-		id := audit.ID{High: high, Low: low}
+		id, _ := askedID(s)
 		if d := in.dests.Find(s.Destination); d != nil && d.Policy.DuplicateWindow > 0 {
 			if !in.LoadDedup(d, q.try) {
 				return
 			}
-			_, has[i] = in.findID(d, id)
+			has[i] = in.hasID(d, id)
 		}
 		if !has[i] {
 			ahead = append(ahead, q.sendsAhead(id)...)
@@ -124,6 +142,9 @@ func (q *idAnswer) try() {
 		s.markRedelivered()
 	}
 	unsure := len(ahead) > 0
+	for i, s := range q.sends {
+		has[i] = has[i] && in.isRepeatOfOurs(s)
+	}
 	switch {
 	case !slices.Contains(has, true):
 		q.done(has, unsure)
@@ -134,13 +155,34 @@ func (q *idAnswer) try() {
 	}
 }
 
+func askedID(s network.ClientSend) (audit.ID, audit.Fingerprint) {
+	high, low, fingerprint := s.ApplicationID()
+	return audit.ID{High: high, Low: low}, audit.Fingerprint(fingerprint)
+}
+
+// isRepeatOfOurs answers a neighbour's question about an id that this broker has. A question without
+// a fingerprint is only about the id.
+func (in *Ingress) isRepeatOfOurs(s network.ClientSend) bool {
+	id, f := askedID(s)
+	if f == 0 {
+		return true
+	}
+	d := in.dests.Find(s.Destination)
+	m := in.matchID(d, id, f)
+	if m.Verdict == audit.Repeat && f.IsDerived() {
+		in.setFingerprint(d, m.Key, f)
+	}
+	return m.Verdict == audit.Repeat
+}
+
 // sendsAhead returns the pending sends with an id that go before the asker's. Any other will ask
 // again.
 func (q *idAnswer) sendsAhead(id audit.ID) (ahead []*Send) {
 	for _, s := range q.in.ids.pending[id] {
 		if s.wait != nil && s.wait.resend && q.asker < q.in.rt.ID {
 			// Even if it has had its answer: it may wait behind a send that waits for the asker.
-			s.identity.question = question{isOpen: true, isOutdated: true}
+			s.identity.isOpen = true
+			s.identity.isOutdated = true
 		} else {
 			ahead = append(ahead, s)
 		}

@@ -23,8 +23,9 @@ const idSweep = time.Second
 
 // allIDs is the broker-wide state of duplicateWindow.
 type allIDs struct {
-	inUse bool // some policy has a window
-	count int
+	properties []string // the duplicateIdProperty of each policy that has a window
+	count      int
+	excess     int // the sum of destIDs.excess
 	// epoch is the wall clock at monotonic time 0, in ms. Ids age by the monotonic clock, so a
 	// correction of the wall clock forgets none.
 	epoch    int64
@@ -39,6 +40,8 @@ type destIDs struct {
 	table        *audit.IDs // nil before the first id
 	listed       bool       // in allIDs.dests
 	droppedBelow uint64     // the store's records below it are deleted
+	// excess counts the ids that commits have added while the destination had no space for more.
+	excess int
 }
 
 // StartIDs is called when the destinations have been restored. It reads the ids of those that have
@@ -46,9 +49,9 @@ type destIDs struct {
 func (in *Ingress) StartIDs() {
 	in.ids.epoch = in.rt.Wall() - in.rt.Mono().Milliseconds()
 	in.ids.pending = map[audit.ID][]*Send{}
-	in.ids.inUse = in.dests.Policies().HasDuplicateWindow()
-	in.dests.Events.PoliciesChanged.Add(func(m *policy.Map) { in.ids.inUse = m.HasDuplicateWindow() })
-	if in.ids.inUse {
+	in.ids.properties = in.dests.Policies().IDProperties()
+	in.dests.Events.PoliciesChanged.Add(func(m *policy.Map) { in.ids.properties = m.IDProperties() })
+	if in.HasWindows() {
 		in.preloadIDs(slices.Clone(in.dests.All()))
 	}
 }
@@ -73,9 +76,16 @@ func (in *Ingress) windowStart(d *dest.Destination) int64 {
 	return in.idTime() - d.Policy.DuplicateWindow.Milliseconds()
 }
 
-func (in *Ingress) findID(d *dest.Destination, id audit.ID) (ago time.Duration, found bool) {
-	at, found := in.stateOf(d).ids.table.Find(id, in.windowStart(d))
-	return time.Duration(in.idTime()-at) * time.Millisecond, found
+func (in *Ingress) hasID(d *dest.Destination, id audit.ID) bool {
+	return in.stateOf(d).ids.table.Has(id, in.windowStart(d))
+}
+
+func (in *Ingress) matchID(d *dest.Destination, id audit.ID, f audit.Fingerprint) audit.Match {
+	return in.stateOf(d).ids.table.Match(id, f, in.windowStart(d))
+}
+
+func (in *Ingress) setFingerprint(d *dest.Destination, id audit.ID, f audit.Fingerprint) {
+	in.stateOf(d).ids.table.SetFingerprint(id, f, in.windowStart(d))
 }
 
 // idsOf returns a destination's state, with a table.
@@ -99,11 +109,27 @@ func (in *Ingress) idTable(d *dest.Destination) *audit.IDs {
 	return st.table
 }
 
-func (in *Ingress) rememberID(d *dest.Destination, id audit.ID, atMs int64) *audit.IDs {
-	table := in.idTable(d)
-	table.Add(id, atMs)
+func (in *Ingress) rememberID(d *dest.Destination, id audit.ID, f audit.Fingerprint, atMs int64) {
+	if in.idsFull(d) {
+		in.idsOf(d).excess++
+		in.ids.excess++
+	}
+	in.idTable(d).Add(id, f, atMs)
 	in.ids.count++
-	return table
+}
+
+func (in *Ingress) storesIDs(d *dest.Destination) bool { return in.rt.Persistent && !d.Name.IsTemp() }
+
+// storeID adds a record to the open write group, if the destination's ids are stored.
+func (in *Ingress) storeID(d *dest.Destination, id audit.ID) {
+	if !in.storesIDs(d) {
+		return
+	}
+	in.journal.Add(store.Op{Kind: store.PutDedup, Dest: d.ID, Peer: audit.IDSeries,
+		Dedup: store.DedupRecord{N: in.idTable(d).NewRecord(), Key: id.Record(in.rt.Wall())}})
+	if !d.HasHeader() {
+		in.journal.Touch(&d.State)
+	}
 }
 
 // restoreID adds a stored id, unless it has left the window. The time in the record is that of a
@@ -111,9 +137,10 @@ func (in *Ingress) rememberID(d *dest.Destination, id audit.ID, atMs int64) *aud
 func (in *Ingress) restoreID(d *dest.Destination, r store.DedupRecord) {
 	id, wall := audit.ParseIDRecord(r.Key)
 	at := in.idTime() - max(0, in.rt.Wall()-wall)
-	in.idTable(d).SkipRecords(r.N)
-	if at > in.windowStart(d) {
-		in.rememberID(d, id, at)
+	table := in.idTable(d)
+	table.SkipRecords(r.N)
+	if at > in.windowStart(d) && !table.RestoreFingerprint(id) {
+		in.rememberID(d, id, 0, at)
 	}
 }
 
@@ -143,9 +170,9 @@ func (in *Ingress) forgetOldIDs(d *dest.Destination) (remain bool) {
 		return true
 	}
 	st := &in.stateOf(d).ids
-	in.ids.count -= st.table.Len()
+	before := st.table.Len()
 	below := st.table.Forget(in.windowStart(d))
-	in.ids.count += st.table.Len()
+	in.uncountIDs(st, before-st.table.Len())
 	if below > st.droppedBelow {
 		st.droppedBelow = below
 		// A full disk may have held a record for longer than the window, and the store refuses a
@@ -160,10 +187,17 @@ func (in *Ingress) forgetOldIDs(d *dest.Destination) (remain bool) {
 	return st.listed
 }
 
+func (in *Ingress) uncountIDs(st *destIDs, forgotten int) {
+	in.ids.count -= forgotten
+	excess := min(st.excess, forgotten)
+	st.excess -= excess
+	in.ids.excess -= excess
+}
+
 // forgetAllIDs is for a destination that has been removed, with its records.
 func (in *Ingress) forgetAllIDs(d *dest.Destination) {
 	if st := in.state.Peek(d); st != nil && st.ids.table != nil {
-		in.ids.count -= st.ids.table.Len()
+		in.uncountIDs(&st.ids, st.ids.table.Len())
 		st.ids.table = nil
 		in.SpaceFreed()
 	}
@@ -171,7 +205,7 @@ func (in *Ingress) forgetAllIDs(d *dest.Destination) {
 
 // MaxIDs returns maxDuplicateIds, or 0 if no policy has a duplicateWindow.
 func (in *Ingress) MaxIDs() int {
-	if !in.ids.inUse {
+	if !in.HasWindows() {
 		return 0
 	}
 	return maxIDs(in.cfg.MaxIDs, in.rt.Shrink)
@@ -179,13 +213,26 @@ func (in *Ingress) MaxIDs() int {
 
 func maxIDs(configured int, shrink uint) int { return cmp.Or(configured, DefaultMaxIDs>>shrink) }
 
-// IDMemoryBytes returns the most memory that the ids need, given Config.MaxIDs. While they are
-// read, the store's records take almost as much again as the table.
+// IDMemoryBytes returns the most memory that the ids need, given Config.MaxIDs. The reserve of
+// idsFull adds a half, and while the ids are read, the store's records take as much as the table.
 func IDMemoryBytes(configured int, shrink uint) int64 {
-	return 2 * audit.BytesPerID * int64(maxIDs(configured, shrink))
+	return 3 * audit.BytesPerID * int64(maxIDs(configured, shrink))
 }
 
-func (in *Ingress) idsFull() bool { return in.ids.inUse && in.ids.count >= in.MaxIDs() }
+// idsFull reports whether a destination has no space for another id.
+//
+// One destination may use all of maxDuplicateIds, but must not block the other destinations. So a
+// reserve of half the limit lies beyond it, and a destination goes on while it has fewer ids than
+// are free in the reserve. That always leaves some of the reserve for the next destination. What a
+// commit adds beyond this rule counts only against its own destination.
+func (in *Ingress) idsFull(d *dest.Destination) bool {
+	limit := in.MaxIDs()
+	if limit == 0 || in.ids.count < limit {
+		return false
+	}
+	free := limit + limit/2 - max(limit, in.ids.count-in.ids.excess)
+	return in.IDCount(d) >= free
+}
 
 // IDUse returns how many ids the broker remembers, and the destination that has most, or nil.
 func (in *Ingress) IDUse() (count int, most *dest.Destination) {

@@ -93,7 +93,7 @@ func (in *Ingress) isKnownDuplicate(d *dest.Destination, s *Send) bool {
 	case s.Peer != nil:
 		return s.IsPeerDuplicate(d)
 	}
-	if _, isRepeat := in.firstSeen(s); isRepeat {
+	if s.isDropped(s.match().Verdict) {
 		return true
 	}
 	return in.isClientDuplicate(d, s, d.Producers != nil && d.Producers.Has(s.Message.ID))

@@ -11,8 +11,8 @@
 //  3. loadDedup: waits until the destination's duplicate-detection records are in memory.
 //  4. awaitSpace: flow control. Blocks or refuses the send if memory, the store, its disk or the
 //     temp store is full (flow.go, flow_blocked.go), or the destination (flow_quota.go).
-//  5. checkDuplicate: drops a resend from a client or a peer (dedup_*.go), and a message whose
-//     application's id is within the duplicateWindow (dedup_id.go).
+//  5. checkDuplicate: drops a resend from a client or a peer (dedup_*.go), and a message that an
+//     application repeats within the duplicateWindow (dedup_id.go).
 //  6. stamp: sets the broker sequence and the arrival time.
 //  7. deliver: puts a copy into each destination, or stores a scheduled message (scheduled.go).
 //

@@ -37,7 +37,7 @@ func classOf(d *dest.Destination, s *Send) class {
 	default:
 		k |= inMemoryTx
 	}
-	if s.identity.isSet {
+	if s.addsID() {
 		k |= identified
 	}
 	return k
@@ -49,8 +49,7 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 		network.IsLoan(s.Message) { // package sharing returns a loan for which it has no space
 		return proceed
 	}
-	// A repeat needs no space. If it waited for its commit, its id might leave the window.
-	if s.tx != nil && in.dropIfRepeat(s) {
+	if s.identity.isSet && in.checkIDEarly(s) == finished {
 		return finished
 	}
 	d := s.Dest()
@@ -149,7 +148,7 @@ func overdraw(s *Send, shortage message.Reason) outcome {
 // which is "" if there is space. For a virtual destination that may be one of its targets.
 func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, message.Reason) {
 	// These two come first, because they outlast the shortages that come and go with each write.
-	if k&identified != 0 && in.idsFull() {
+	if k&identified != 0 && in.idsFull(d) {
 		return d, message.DuplicateIDsFull
 	}
 	k &^= identified

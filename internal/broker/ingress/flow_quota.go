@@ -45,6 +45,9 @@ func (in *Ingress) fullDestination(d *dest.Destination, k class,
 // member which is furthest beyond its quota, so that sends to the other members alone go on.
 func (in *Ingress) waitsAt(s *Send) *dest.Destination {
 	at := s.Dest()
+	if withIDs := in.idsAt(s); withIDs != nil { // only that member can be short of space for ids
+		at = withIDs
+	}
 	if at.Name == s.Name || !in.dests.HasQuotas() {
 		return at
 	}

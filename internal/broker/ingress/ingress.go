@@ -23,10 +23,11 @@ type Config struct {
 	// sendFailIfNoSpaceAfterTimeout. With neither, sends block until there is space.
 	FailIfNoSpace  bool
 	FailAfter      time.Duration
-	PopulateUserID bool // populateJMSXUserID
-	CreateTemps    bool // allowTempAutoCreationOnSend
-	Advisories     bool // advisorySupport
-	MaxIDs         int  // maxDuplicateIds; 0 for DefaultMaxIDs
+	PopulateUserID bool                          // populateJMSXUserID
+	CreateTemps    bool                          // allowTempAutoCreationOnSend
+	Advisories     bool                          // advisorySupport
+	MaxIDs         int                           // maxDuplicateIds; 0 for DefaultMaxIDs
+	BytesBody      func(*message.Message) []byte // see broker.Options
 }
 
 // Origin says where a message comes from. Conn is nil if one of this broker's own bridges received
@@ -223,7 +224,7 @@ func (in *Ingress) inspect(s *Send) error {
 		return err
 	}
 	if s.producer != nil && s.Peer == nil {
-		in.identify(s)
+		in.identifyNew(s)
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type Sender struct {
 	latest            target // of its latest message or, before the first, of its latest producer
 	duplex            bool   // see MarkDuplex
 	resends           resends
+	derived           []idRef // see noteDerived
 }
 
 // target says what kind of space a message needs.
@@ -177,6 +178,7 @@ func (sd *Sender) CloseSession(id message.SessionID) {
 
 // ClientLeft records that the client has closed the connection in order and will resend nothing.
 func (sd *Sender) ClientLeft() {
+	sd.derived = nil
 	for _, p := range sd.producers {
 		p.closedByClient = true
 	}
@@ -185,6 +187,7 @@ func (sd *Sender) ClientLeft() {
 
 // CloseAll closes the producers of a connection that ends.
 func (sd *Sender) CloseAll() {
+	sd.expectRepeats()
 	for _, p := range sd.sorted() {
 		sd.remove(p)
 	}

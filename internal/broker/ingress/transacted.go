@@ -37,6 +37,8 @@ type Transaction interface {
 	// SendDropped reports a send that this or another broker has committed already. The commit must
 	// wait for the destinations that have the original here.
 	SendDropped(s *Send, original []store.DestID)
+	// MayAcknowledge reports whether the client of a send may also consume in the transaction.
+	MayAcknowledge(s *Send) bool
 	// EndsWith reports whether closing a connection rolls the transaction back.
 	EndsWith(c *conn.Conn) bool
 
@@ -57,7 +59,8 @@ type Transaction interface {
 
 // transacted is the part of a Send that only transactions use.
 type transacted struct {
-	tx Transaction // nil from the commit on
+	tx        Transaction     // nil from the commit on
+	commitIDs *TransactionIDs // nil before the commit
 	// FromParticipant is for package txn: the connection was part of the transaction when it sent
 	// this message.
 	FromParticipant bool
@@ -135,9 +138,10 @@ func (in *Ingress) Restored(m *message.Message, before store.DestID, mayResend, 
 // Commit runs the remaining steps of a transaction's send, in the commit's write group. If the
 // message is a duplicate, it returns the destinations that have the original, which may not be
 // durable yet.
-func (s *Send) Commit(to *dest.Staged) (original []store.DestID) {
+func (s *Send) Commit(to *dest.Staged, ids *TransactionIDs) (original []store.DestID) {
 	in := s.in
 	s.tx = nil
+	s.commitIDs = ids
 	if in.checkDuplicate(s) != proceed {
 		return s.storedAt()
 	}

@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// This file makes findings of failures. There is one rule: a failure is a warning while it repeats,
+// This file makes findings of failures. As a rule, a failure is a warning while it repeats,
 // and a notice for some time afterwards. A reason needs no entry here to be reported.
 
 // maxPerReason limits the findings about failures that have one reason.
@@ -43,6 +43,8 @@ func (j *judge) severityOfSeries(s *failure.Series) Severity {
 	switch {
 	case s.Reason.Releases() == "" && s.Client.Address == "":
 		return Fine // the broker has discarded what it was meant to, such as a duplicate
+	case s.Reason == message.IDReused:
+		return Warning // even once, because the sender believes that its message has been delivered
 	case s.GoesOn(j.now) && !j.mayBeRoutine(s):
 		return Warning
 	case s.HasRepeated() || !isTrivialOnce(s):

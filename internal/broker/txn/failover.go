@@ -113,8 +113,7 @@ func (s *Set) missingIDs(tx *Tx, latest int32) int32 {
 // them. cmd is its commit or prepare.
 func (s *Set) checkComplete(tx *Tx, cmd *message.TransactionInfo) {
 	isCounted := s.conn.Info.FailoverReconnect && tx.owner == s && tx.start.id > 0
-	hasAcks := tx.topicAcks || len(tx.consumers) > 0
-	if !isCounted || hasAcks || tx.failure != nil {
+	if !isCounted || tx.hasAcks() || tx.failure != nil {
 		return
 	}
 	if s.missingIDs(tx, cmd.CommandID) <= tx.start.harmless {

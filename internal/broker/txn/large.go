@@ -61,7 +61,10 @@ type spill struct {
 	damaged   bool       // a chunk is unreadable and stays, with the commit record, for a repair
 	missing   int64      // messages that could not be read
 	blockedAt *dest.Destination
+	ids       ingress.TransactionIDs // of the transaction, for the commits of its chunks
 }
+
+func (tx *Tx) isChunk() bool { return tx.branch != nil && !tx.id.XA }
 
 // Spills implements ingress.Transaction. Spilling includes all later messages, to keep their order.
 func (tx *Tx) Spills(s *ingress.Send, d *dest.Destination) bool {
@@ -281,6 +284,7 @@ func (sp *spill) deliver(chunk *Tx, sends []*ingress.Send) {
 			return !s.Message.Persistent
 		})
 	}
+	chunk.ids = sp.ids
 	chunk.write(sends, sp.deliverNext)
 }
 

@@ -37,6 +37,7 @@ type Tx struct {
 	consumers   []*consumer.Consumer
 	topicAcks   bool
 	originals   []store.DestID // the destinations that have the originals of its duplicates
+	ids         ingress.TransactionIDs
 
 	// For explanations; see noteSend.
 	hasSent             bool
@@ -160,7 +161,10 @@ func (tx *Tx) take(s *ingress.Send) {
 	if w := tx.work(); w != nil {
 		w.add(&w.Sends, s.Name)
 	}
-	if d := s.Charge(); tx.Spills(s, d) {
+	d := s.Charge()
+	spills := tx.Spills(s, d)
+	tx.ids.Add(s, spills)
+	if spills {
 		tx.addToSpill(s, d)
 	} else {
 		tx.sends = append(tx.sends, s)
@@ -192,6 +196,7 @@ func (tx *Tx) SendDropped(s *ingress.Send, original []store.DestID) {
 	for _, id := range original {
 		tx.originals = lists.AppendOnce(tx.originals, id)
 	}
+	tx.ids.Dropped(s)
 	tx.continueWithout(s, nil, false)
 }
 
@@ -214,14 +219,14 @@ func (tx *Tx) HasBlockedSends() bool {
 	return slices.ContainsFunc(tx.waiting, func(s *ingress.Send) bool { return s.Blocked() != "" })
 }
 
-// awaitSends reports whether a commit or prepare must wait for sends or chunks. If so, retry is
-// called later.
+// awaitSends reports whether a commit or prepare must wait for sends, chunks or other brokers. If
+// so, retry is called later.
 func (tx *Tx) awaitSends(retry func(error)) bool {
 	if tx.failure != nil {
 		return false
 	}
 	tx.writeChunk()
-	if len(tx.waiting) == 0 && !tx.spill.writing() {
+	if len(tx.waiting) == 0 && !tx.spill.writing() && !tx.awaitsNeighbours() {
 		return false
 	}
 	tx.pending = retry
@@ -265,13 +270,17 @@ func (tx *Tx) commit(done func(error)) {
 func (tx *Tx) write(sends []*ingress.Send, done func()) {
 	m := tx.m
 	defer m.journal.End(m.journal.Begin())
+	if !tx.isChunk() {
+		sends = tx.dropIfRepeated(sends)
+	}
 	tx.committing = true
 	tx.uncharge()
 	staged := m.dests.Stage(tx)
 	originals := tx.originals
 	for _, s := range sends {
-		originals = append(originals, s.Commit(staged)...)
+		originals = append(originals, s.Commit(staged, &tx.ids)...)
 	}
+	m.ingress.RememberTransaction(&tx.ids)
 	var acked []dest.Ref
 	for _, c := range tx.consumers {
 		c.Commit(tx, func(x dest.Ref) {
@@ -287,6 +296,7 @@ func (tx *Tx) write(sends []*ingress.Send, done func()) {
 		if by == nil && tx.owner != nil {
 			by = tx.owner.conn
 		}
+		tx.spill.ids = tx.ids
 		done = tx.spill.commit(by, done)
 	}
 	done = staged.AfterAnnouncing(done)

@@ -325,9 +325,16 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 		tx.rollback()
 		done(0, tx.rollbackOnlyError())
 		return
-	case len(tx.sends) == 0 && len(tx.consumers) == 0 && !tx.topicAcks:
+	}
+	tx.sends = tx.dropIfRepeated(tx.sends)
+	if len(tx.sends) == 0 && !tx.hasAcks() {
 		tx.unregister()
-		done(voteReadOnly, nil)
+		// The vote confirms the repeats that have been dropped, so their originals must be durable.
+		if len(tx.originals) > 0 {
+			m.journal.WhenDurableOf(tx.originals, func() { done(voteReadOnly, nil) })
+		} else {
+			done(voteReadOnly, nil)
+		}
 		return
 	}
 	x.preparedAt = m.rt.Wall()

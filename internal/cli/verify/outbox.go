@@ -13,7 +13,8 @@ import (
 
 const (
 	// idProperty is the default of a policy's duplicateIdProperty.
-	idProperty = "_AMQ_DUPL_ID"
+	idProperty     = "_AMQ_DUPL_ID"
+	repeatProperty = "repeat" // is set in the second probe of probeWindow
 	// After one message in repeatEvery, the relay repeats one of its last repeatDepth on purpose.
 	repeatEvery = 5
 	repeatDepth = 30
@@ -135,10 +136,14 @@ func (o *outbox) openConsumer(ctx context.Context, in *instance) (work, error) {
 // that arrives after them.
 func (o *outbox) probeWindow(ctx context.Context, p *client.Producer, broker string) error {
 	id := o.run.prefix + "-probe-" + broker
-	original, repeat, end := broker+" (original)", broker+" (repeat)", broker+" (end)"
+	original := broker + " (original)"
+	end := broker + " (end)"
+	// A repeat with another body would become a dead letter, so only a property tells the two apart.
+	repeat := withID(newMessage(probeMark+original, 0), id)
+	_ = repeat.SetProperty(repeatProperty, true) // a boolean is always valid
 	for _, m := range []*client.Message{
 		withID(newMessage(probeMark+original, 0), id),
-		withID(newMessage(probeMark+repeat, 0), id),
+		repeat,
 		newMessage(probeMark+end, 0),
 	} {
 		if err := p.Send(ctx, m); err != nil {
@@ -150,7 +155,7 @@ func (o *outbox) probeWindow(ctx context.Context, p *client.Producer, broker str
 			return ctx.Err()
 		}
 	}
-	if o.source.probeFrom(repeat) != nil {
+	if _, isRepeat := o.source.probeFrom(original).Property(repeatProperty); isRepeat {
 		return notOfferedError(fmt.Sprintf(`broker %s delivers a repeated send; in Hopwire, add`+
 			` <policyEntry queue="%s.*.%s" duplicateWindow="600000"/>`, broker, o.run.o.Prefix, Outbox))
 	}

@@ -173,7 +173,8 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("maxInflatedDataSize", Size, "100 mb", NoEffect,
 		"ActiveMQ's limit on the size of a decompressed body").since(600),
 	attr("maxDuplicateIds", Int, "0", Supported, "how many ids all destinations together remember "+
-		"for duplicateWindow, at 32 bytes each. At this number, sends with a new id wait. 0 means "+
+		"for duplicateWindow, at 40 bytes each. At this number, sends with a new id wait, except that "+
+		"destinations with few ids share a reserve of half as many again. 0 means "+
 		"16 million, and less with under 2 GiB of memory").own().within(0, 40_000_000),
 	attr("maxUncommittedCount", Int, "0", Supported, "a transaction with more sends than this is "+
 		"rolled back. 0 means no limit").from(0).since(600),

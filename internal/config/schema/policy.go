@@ -253,8 +253,10 @@ var policyAttributes = []Attribute{
 		"durable subscription before hopwire explain warns. It changes no delivery. With 0, the broker "+
 		"judges by what the consumers have done so far").own().from(0),
 	attr("duplicateWindow", Millis, "0", Supported, "a client's message is confirmed and dropped if "+
-		"its duplicateIdProperty has arrived at the destination within this time. 0 turns it off").own().
-		from(0),
+		"the same duplicateIdProperty and body have arrived at the destination within this time. 0 "+
+		"turns it off").own().from(0),
+	attr("sendReusedIdToDLQ", Bool, "true", Supported, "a message with a known id and a different "+
+		"body becomes a dead letter, and raises a warning. false drops it like a repeat").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+
 		"application's id for duplicateWindow, or JMSCorrelationID").own(),
 	attr("timeBeforeDispatchStarts", Millis, "0", Supported,

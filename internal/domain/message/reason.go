@@ -114,6 +114,7 @@ const (
 	PasswordChanged      Reason = "PASSWORD_CHANGED"
 	Returned             Reason = "RETURNED"
 	TempGone             Reason = "TEMP_GONE"
+	IDReused             Reason = "ID_REUSED"
 	WrongTime            Reason = "WRONG_TIME"
 )
 

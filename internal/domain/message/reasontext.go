@@ -161,7 +161,8 @@ var capacityReasons = []ReasonText{
 		"raise maxDuplicateIds and restart, or shorten the duplicateWindow, which lets older repeats" +
 			" through",
 		"No id is forgotten before the end of its [window](../messaging/duplicates.md). Sends with a" +
-			" new id block or fail as for MEMORY_FULL. Repeats and other messages are not affected."},
+			" new id block or fail as for MEMORY_FULL. Repeats, messages without an id, and destinations" +
+			" with few ids are not affected."},
 	{StoreUnavailable, "producers are blocked because the store is unavailable",
 		"start the database or the group's other members, or repair the connection to them",
 		"The broker reconnects by itself, and then goes on. Sends block or fail as for MEMORY_FULL." +
@@ -302,6 +303,11 @@ var discardReasons = []ReasonText{
 			" [`duplicateWindow`](../messaging/duplicates.md). Under `ignored` in `status --all` it" +
 			" counts subscriptions of the peer that another bridge already serves, as when two bridges" +
 			" lead to one peer."},
+	{IDReused, "a producer has used one id for different messages",
+		"make that client give each message an id of its own, and deliver the dead letters with" +
+			` hopwire retry. If only its repeats differ, set sendReusedIdToDLQ="false"`,
+		"The id is within its [`duplicateWindow`](../messaging/duplicates.md#one-id-for-two-messages)," +
+			" but the body is different. The send is confirmed, and the message becomes a dead letter."},
 	{PendingLimit, "messages for a slow topic consumer were evicted",
 		"raise the limit of the pendingMessageLimitStrategy, or use a durable subscription",
 		"The `messageEvictionStrategy` chooses the messages. They go to the dead letter queue if its" +

@@ -43,16 +43,21 @@ type ClientSend struct {
 // that does not know that answers that it has no such message.
 const idConnection = "hopwire:id"
 
-// SendWithID returns the ClientSend for the two halves of the hash of an application's id.
-func SendWithID(to message.Destination, high, low uint64) ClientSend {
+// SendWithID returns the ClientSend for the two halves of the hash of an application's id. Unless
+// fingerprint is 0, it asks whether a message with that fingerprint is a repeat. Release 0.6.0
+// ignores the fingerprint, because it takes any message with a known id for a repeat.
+func SendWithID(to message.Destination, high, low, fingerprint uint64) ClientSend {
 	p := message.ProducerID{Connection: idConnection, Session: int64(high), Value: int64(low)}
-	return ClientSend{Destination: to, ID: message.MessageID{Producer: p}}
+	return ClientSend{Destination: to, ID: message.MessageID{Producer: p, Sequence: int64(fingerprint)}}
 }
 
-// ApplicationID is the reverse of SendWithID. ok is false for any other ClientSend.
-func (s ClientSend) ApplicationID() (high, low uint64, ok bool) {
+// IsApplicationID reports whether s is a result of SendWithID.
+func (s ClientSend) IsApplicationID() bool { return s.ID.Producer.Connection == idConnection }
+
+// ApplicationID is the reverse of SendWithID.
+func (s ClientSend) ApplicationID() (high, low, fingerprint uint64) {
 	p := s.ID.Producer
-	return uint64(p.Session), uint64(p.Value), p.Connection == idConnection
+	return uint64(p.Session), uint64(p.Value), uint64(s.ID.Sequence)
 }
 
 // IDQuestion is the question whether a neighbour has an application's id.

@@ -60,6 +60,9 @@ type Entry struct {
 	DuplicateWindow time.Duration
 	// DuplicateIDProperty names the property with that id; default DefaultIDProperty.
 	DuplicateIDProperty string
+	// DropsReusedIDs is set by sendReusedIdToDLQ="false". A different message with a known id is then
+	// dropped like a repeat.
+	DropsReusedIDs bool
 	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
 	// message is then marked as redelivered after a restart.
 	ForgetsDeliveries bool

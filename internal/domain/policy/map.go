@@ -68,6 +68,16 @@ func (m *Map) HasDuplicateWindow() bool {
 	return slices.ContainsFunc(m.All(), func(e *Entry) bool { return e.DuplicateWindow > 0 })
 }
 
+// IDProperties returns the different DuplicateIDProperty of the entries with a DuplicateWindow.
+func (m *Map) IDProperties() (names []string) {
+	for _, e := range m.All() {
+		if e.DuplicateWindow > 0 && !slices.Contains(names, e.DuplicateIDProperty) {
+			names = append(names, e.DuplicateIDProperty)
+		}
+	}
+	return names
+}
+
 // moreSpecific reports whether a takes precedence over b, given that both match a name.
 func moreSpecific(a, b message.Destination) bool {
 	if a.IsPattern() != b.IsPattern() {

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
+	"hopwire/internal/front/amqp/mapping"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/internal/setup/registry"
@@ -74,6 +75,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		DiscoversPeers:      c.DiscoversPeers(),
 		PopulateUserID:      c.PopulateUserID,
 		MaxDuplicateIDs:     c.MaxDuplicateIDs,
+		BytesBody:           mapping.BytesBody,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
 		TransactionLimits:   txn.Limits{Open: c.MaxOpenTransactions, Local: c.MaxOpenLocal},

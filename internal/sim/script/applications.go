@@ -44,6 +44,25 @@ func (s *Script) reply(x *client, m *message.Message) {
 	s.numbers[id] = len(s.numbers)
 }
 
+// split sends three parts with the properties of a received message, of which two are identical.
+// It acknowledges the message when all parts are confirmed.
+func (s *Script) split(x *client, m *message.Message, to message.Destination) {
+	parts := []string{"twice", "twice", "once"}
+	left := len(parts)
+	for _, part := range parts {
+		spec := sim.MessageSpec{To: to, Properties: m.Properties, Body: primitive.AppendText(nil, part)}
+		id := x.c.Send(spec, func(err error) {
+			if err == nil {
+				left--
+			}
+			if left == 0 && x.last == m {
+				x.s.Ack(1)
+			}
+		})
+		s.numbers[id] = len(s.numbers)
+	}
+}
+
 var ackModes = map[string]sim.AckMode{"auto": sim.Auto, "client": sim.ClientAck,
 	"individual": sim.Individual, "manual": sim.Manual, "transacted": sim.Transacted}
 
@@ -98,8 +117,13 @@ func (s *Script) sub(l line) error {
 	if spec.Poll = l.time("poll", 0); spec.Poll > 0 && !spec.Credit {
 		spec.Prefetch = -1
 	}
+	splitsTo := l.option("splits", "")
 	spec.Handle = func(m *message.Message) {
 		count++
+		x.last = m
+		if splitsTo != "" {
+			s.split(x, m, destination(splitsTo))
+		}
 		if most == 0 || count <= most {
 			x.got = append(x.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
 		}
@@ -262,6 +286,13 @@ func (s *Script) messageOf(l line) (spec sim.MessageSpec, err error) {
 		spec.Expiration = s.w.Wall() + life.Milliseconds()
 	}
 	var props primitive.Map
+	if name := l.option("copy", ""); name != "" {
+		from := s.clients[name]
+		if from == nil || from.last == nil {
+			return spec, fmt.Errorf("application %q has received no message to copy", name)
+		}
+		props, _ = primitive.ParseMap(from.last.Properties) // it may have none
+	}
 	for _, a := range l.rest() {
 		props.Set(a.name, a.value)
 	}

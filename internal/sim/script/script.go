@@ -136,9 +136,10 @@ type Script struct {
 }
 
 type client struct {
-	c   *sim.Client
-	s   *sim.Consumer
-	got []received
+	c    *sim.Client
+	s    *sim.Consumer
+	got  []received
+	last *message.Message // the latest message of got
 	// refused counts the replies that the broker refused.
 	refused int
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"hopwire/test/interop/broker"
 	"hopwire/test/kit/need"
 )
 
@@ -52,5 +53,30 @@ func TestCamelRoutesWorkAcrossABridgeAndAKill(t *testing.T) {
 	orders.check(t, "done", camel.reported("done"))
 	if failed := camel.reported("failed"); len(failed) != len(orders)/10 {
 		t.Errorf("one order in ten fails once, but these have: %v", failed)
+	}
+}
+
+func TestADuplicateWindowDropsNothingThatAConsumerSplitsOrRetries(t *testing.T) {
+	classpath := compile(t, "java/CopiedIds.java", jarsIn(need.Frameworks(t)), jarsIn(need.JMS6(t)))
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true,
+		Attributes: `schedulerSupport="true"`,
+		Policy:     `<policyEntry queue="orders.&gt;" duplicateWindow="600000"/>`})
+	camel := run(t, classpath, "CopiedIds", failover(b))
+	var orders ledger
+	orders.add(10)
+	for word, bodies := range map[string][]string{
+		"line":    slices.Repeat([]string{"a", "b", "a"}, 10),
+		"retried": orders,
+		"delayed": orders,
+		"batched": {"first1", "first2", "first3", "all1", "all2", "all3"},
+	} {
+		want := ledger(slices.Concat(bodies, []string{"end"}))
+		want.check(t, word, camel.await(word, len(want)))
+	}
+	if refused := camel.reported("refused"); len(refused) > 0 {
+		t.Errorf("commits were refused: %q", refused)
+	}
+	if n := b.Queue("ActiveMQ.DLQ").Size; n > 0 {
+		t.Errorf("there are %d dead letters, want none", n)
 	}
 }

@@ -75,7 +75,7 @@ func (x *Exchange) neighbours() []message.BrokerID {
 }
 
 func (x *Exchange) answerAboutSends(ask network.Control, answer func(known []bool, seen bool)) {
-	if _, _, isID := ask.Sends[0].ApplicationID(); isID {
+	if ask.Sends[0].IsApplicationID() {
 		x.ingress.HasIDs(ask.Via[0], ask.Sends, answer)
 		return
 	}
