@@ -106,8 +106,9 @@ linters:
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
             "${config-path}/internal/broker/{nameindex,recovery,trace,traffic,usage,virtual}/**"]
           allow: [hopwire/internal/base/loop, hopwire/internal/broker/lists,
-            hopwire/internal/broker/nameindex, hopwire/internal/domain/message,
-            hopwire/internal/domain/policy, hopwire/internal/domain/selector]
+            hopwire/internal/broker/nameindex, hopwire/internal/broker/queue,
+            hopwire/internal/domain/message, hopwire/internal/domain/policy,
+            hopwire/internal/domain/selector]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
         # to all layers below it.
         broker-below-destinations:

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
@@ -18,7 +19,7 @@ func (t *Table[E]) Overlapping(topic message.Destination) iter.Seq[E] {
 // end without yield returning false.
 func (t *Table[E]) EachOverlapping(topic message.Destination, yield func(E) bool) bool {
 	if topic.IsPattern() {
-		return eachOverlapping(t.topics.Overlapping(topic), topic, yield)
+		return eachOverlapping(nameindex.Overlapping(&t.topics, topic), topic, yield)
 	}
 	for _, e := range t.byDestination[topic] {
 		if !yield(e) {
@@ -26,10 +27,10 @@ func (t *Table[E]) EachOverlapping(topic message.Destination, yield func(E) bool
 		}
 	}
 	if topic.IsComposite() {
-		return eachOverlapping(t.patterns.Overlapping(topic.Split()...), topic, yield)
+		return eachOverlapping(nameindex.Overlapping(&t.patterns, topic.Split()...), topic, yield)
 	}
 	// This is the path of a message. yield may look up a topic too, and so must not find the buffer.
-	candidates := t.patterns.Into(t.buffer, topic)
+	candidates := nameindex.Into(&t.patterns, t.buffer, topic)
 	t.buffer = nil
 	stopped := slices.ContainsFunc(candidates, func(e E) bool {
 		return policy.Matches(e.base().Dest, topic) && !yield(e)
@@ -66,10 +67,10 @@ func (t *Table[E]) markOverlaps(e E) {
 		return
 	}
 	if d.Dest.IsPattern() {
-		t.patterns.Add(d.Dest, e)
+		nameindex.Add(&t.patterns, d.Dest, e)
 	}
 	for _, name := range d.Dest.Split() {
-		t.topics.Add(name, e)
+		nameindex.Add(&t.topics, name, e)
 	}
 	for x := range t.Overlapping(d.Dest) {
 		if x != e {
@@ -85,9 +86,9 @@ func (t *Table[E]) unmarkOverlaps(e E) {
 	if !d.Dest.IsTopic() {
 		return
 	}
-	t.patterns.Remove(d.Dest, e)
+	nameindex.Remove(&t.patterns, d.Dest, e)
 	for _, name := range d.Dest.Split() {
-		t.topics.Remove(name, e)
+		nameindex.Remove(&t.topics, name, e)
 	}
 	if !d.Overlaps {
 		return

@@ -59,7 +59,7 @@ func (x *demand) add(to *nameindex.Index[*advertised], d message.Destination,
 	x.opened++
 	a.number = x.opened
 	for _, topic := range topicsOf(d) {
-		to.Add(topic, a)
+		nameindex.Add(to, topic, a)
 	}
 	return a
 }
@@ -72,14 +72,14 @@ func (x *demand) addConsumer(c *consumer.Consumer) {
 
 func (x *demand) removeConsumer(c *consumer.Consumer) {
 	for _, topic := range topicsOf(c.Info().Destination) {
-		x.consumers.Remove(topic, x.byConsumer[c])
+		nameindex.Remove(&x.consumers, topic, x.byConsumer[c])
 	}
 	delete(x.byConsumer, c)
 }
 
 // consumersOf returns the consumers whose advisories may be on one of the topics, by connection.
 func (x *demand) consumersOf(topics []message.Destination) []*advertised {
-	found := x.consumers.Overlapping(topics...)
+	found := nameindex.Overlapping(&x.consumers, topics...)
 	slices.SortStableFunc(found, func(a, b *advertised) int {
 		return cmp.Compare(a.consumer.Conn().Number, b.consumer.Conn().Number)
 	})
@@ -107,7 +107,7 @@ func (p *Publisher) SubscriptionClosed(s *network.Subscription) {
 	a := x.bySub[s.Info.ID]
 	delete(x.bySub, s.Info.ID)
 	for _, topic := range topicsOf(s.Info.Destination) {
-		x.subs.Remove(topic, a)
+		nameindex.Remove(&x.subs, topic, a)
 	}
 	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, true, nil)
 	if s.Info.SubscriptionName == "" {

@@ -77,7 +77,7 @@ func (h *hub) mayHear(v visibility) []*spoke {
 	if v.queue.IsZero() {
 		return nil
 	}
-	found := h.byQueue.Overlapping(v.queue)
+	found := nameindex.Overlapping(&h.byQueue, v.queue)
 	if v.own {
 		found = append(slices.DeleteFunc(found, func(s *spoke) bool { return s.guarded }), h.guarded...)
 	}
@@ -269,7 +269,7 @@ func (p *Publisher) onSync(l *channels.Link, number string) (valid bool) {
 func (p *Publisher) onGone(l *channels.Link, name string) (valid bool) {
 	s, d := p.hub.spokes[l.Peer], message.Destination{Kind: message.Queue, Name: name}
 	if q := p.dests.Find(d); s.queues[name] && (q == nil || len(q.Consumers)+len(q.Bridges) == 0) {
-		p.hub.byQueue.Remove(d, s)
+		nameindex.Remove(&p.hub.byQueue, d, s)
 		delete(s.queues, name)
 		s.bytes -= len(name) + queueOverhead
 	}
@@ -291,13 +291,13 @@ func (h *hub) add(s *spoke, d message.Destination) message.Destination {
 	} else {
 		s.queues[d.Name] = true
 	}
-	h.byQueue.Add(d, s)
+	nameindex.Add(&h.byQueue, d, s)
 	return d
 }
 
 func (h *hub) forgetQueues(s *spoke) {
 	for _, d := range s.reported() {
-		h.byQueue.Remove(d, s)
+		nameindex.Remove(&h.byQueue, d, s)
 	}
 	clear(s.queues)
 	s.patterns, s.bytes = nil, 0
@@ -354,7 +354,7 @@ func (p *Publisher) filterFor(s *spoke, emit emitter) emitter {
 // filter would drop.
 func (p *Publisher) emitRoutes(emit emitter, topics []message.Destination) {
 	covered := func(a *advertised) bool { return a.member != nil && a.member.isCovered() }
-	for _, a := range p.demand.subs.OverlappingExcept(covered, topics...) {
+	for _, a := range nameindex.OverlappingExcept(&p.demand.subs, covered, topics...) {
 		p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
 	}
 }

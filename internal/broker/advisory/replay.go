@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -168,7 +169,7 @@ func (p *Publisher) emitSubscriptions(emit emitter, topics []message.Destination
 	if oneHop && p.withholdsSubscriptions() {
 		return
 	}
-	for _, a := range p.demand.subs.Overlapping(topics...) {
+	for _, a := range nameindex.Overlapping(&p.demand.subs, topics...) {
 		if !oneHop || !a.withheld {
 			p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
 		}

@@ -92,12 +92,12 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 	if isReplyDemand(topic) {
 		topics = append(topics, tempQueueTopic)
 	}
-	found := s.bridges.Overlapping(topics...)
+	found := nameindex.Overlapping(&s.bridges, topics...)
 	if !to.notOneHop {
-		found = append(found, s.oneHop.Overlapping(topics...)...)
+		found = append(found, nameindex.Overlapping(&s.oneHop, topics...)...)
 	}
 	if to.visible == (visibility{}) {
-		found = append(found, s.spokes.Overlapping(topics...)...)
+		found = append(found, nameindex.Overlapping(&s.spokes, topics...)...)
 	}
 	for _, x := range to.among {
 		found = append(found, s.byPeer[x.id]...)
@@ -139,14 +139,14 @@ func (p *Publisher) AddBridge(b Bridge) {
 func (s *subscribers) file(l *listener) {
 	x, topics := s.filing(l)
 	for _, topic := range topics {
-		x.Add(topic, l)
+		nameindex.Add(x, topic, l)
 	}
 }
 
 func (s *subscribers) unfile(l *listener) {
 	x, topics := s.filing(l)
 	for _, topic := range topics {
-		x.Remove(topic, l)
+		nameindex.Remove(x, topic, l)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -96,7 +97,7 @@ func (p *Publisher) isPlain(info *message.ConsumerInfo, demand network.RemoteDem
 
 // summarizeExisting enters the routes that a broker has when it becomes a hub.
 func (p *Publisher) summarizeExisting() {
-	for _, a := range p.demand.subs.Overlapping(dest.AdvisoryTopic("Consumer.>")) {
+	for _, a := range nameindex.Overlapping(&p.demand.subs, dest.AdvisoryTopic("Consumer.>")) {
 		p.routeChanged(a.sub.Info, a.sub.RemoteDemand)
 	}
 	for _, s := range p.dests.NetworkDurables() {

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/traffic"
@@ -21,7 +22,7 @@ import (
 )
 
 // delivery is an unacknowledged message in a consumer's window. Its Ref is nil for a topic message.
-type delivery = inflight.Entry[*queue.Entry]
+type delivery = inflight.Entry
 
 // Consumer is a client's consumer or queue browser.
 //
@@ -41,7 +42,7 @@ type Consumer struct {
 	closed   bool
 	resumes  bool // its durable subscription is older than it
 
-	window     *inflight.Window[*queue.Entry]
+	window     *inflight.Window
 	furthest   settled // the latest delivery among those that have left the window for good
 	milestones milestones
 
@@ -150,7 +151,7 @@ func (c *Consumer) Stats() Stats {
 func (c *Consumer) start() {
 	m, info := c.m, c.info
 	p := m.dests.Policies().Find(c.members[0])
-	c.window = inflight.New[*queue.Entry](
+	c.window = inflight.New(
 		p.Window(c.members[0], int(info.PrefetchSize), info.SubscriptionName != "", info.Browser),
 		p.Prefetch.Extension)
 	c.topicPrefetch = c.window.Prefetch()
@@ -215,13 +216,13 @@ func (c *Consumer) fileWildcards() {
 		}
 	}
 	for _, name := range c.scope {
-		c.m.wildcards.Add(name, c)
+		nameindex.Add(&c.m.wildcards, name, c)
 	}
 }
 
 func (c *Consumer) unfileWildcards() {
 	for _, name := range c.scope {
-		c.m.wildcards.Remove(name, c)
+		nameindex.Remove(&c.m.wildcards, name, c)
 	}
 	c.scope = nil
 }

@@ -134,7 +134,7 @@ func (m *Manager) destinationCreated(d *dest.Destination) {
 		c.attach(d)
 	}
 	delete(m.waiting, d.Name)
-	for _, c := range m.wildcards.Overlapping(d.Name) {
+	for _, c := range nameindex.Overlapping(&m.wildcards, d.Name) {
 		if c.wildcardMatches(d.Name) {
 			c.attach(d)
 		}
@@ -167,5 +167,5 @@ func (m *Manager) HasPulls(d *dest.Destination) bool {
 
 // HasWildcardFor reports whether a consumer's wildcard may match a destination.
 func (m *Manager) HasWildcardFor(name message.Destination) bool {
-	return len(m.wildcards.Overlapping(name)) > 0
+	return len(nameindex.Overlapping(&m.wildcards, name)) > 0
 }

@@ -105,7 +105,7 @@ func (m *Manager) Watch(info WatchInfo, sel *selector.Selector, v Viewer) (*Watc
 		viewer: v}
 	all.open = append(all.open, w)
 	for _, member := range members {
-		all.index.Add(member, w)
+		nameindex.Add(&all.index, member, w)
 	}
 	w.logStart()
 	return w, nil
@@ -138,7 +138,7 @@ func (all *watchers) enqueued(e dest.Enqueued) {
 		return
 	}
 	var few [8]*Watcher
-	for _, w := range all.index.Into(few[:], e.Dest.Name) {
+	for _, w := range nameindex.Into(&all.index, few[:], e.Dest.Name) {
 		if w.selects(e.Target) && !e.Dest.IsPrivateFrom(w.Conn) && w.viewer.MaySee(e.Target) {
 			w.offer(e.Target)
 		}
@@ -223,7 +223,7 @@ func (w *Watcher) Done(n int) {
 // Close ends the watcher. It must be called once.
 func (w *Watcher) Close() {
 	for _, member := range w.members {
-		w.all.index.Remove(member, w)
+		nameindex.Remove(&w.all.index, member, w)
 	}
 	lists.Delete(&w.all.open, w)
 	w.all.bytes -= w.bytes

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -81,7 +82,7 @@ func (r *Registry) NetworkDurables() []*Durable { return r.durables.ofBridges }
 
 // NetworkDurablesOn returns those of NetworkDurables that overlap a topic or a wildcard.
 func (r *Registry) NetworkDurablesOn(topic message.Destination) []*Durable {
-	return r.durables.bridgesByName.OverlappingExcept(func(s *Durable) bool {
+	return nameindex.OverlappingExcept(&r.durables.bridgesByName, func(s *Durable) bool {
 		return s.Dest.Name != topic && !policy.Overlap(s.Dest.Name, topic)
 	}, topic.Split()...)
 }

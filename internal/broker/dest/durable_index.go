@@ -53,7 +53,7 @@ func (x *durables) add(s *Durable) {
 	if s.Key.IsProxy() {
 		x.ofBridges = append(x.ofBridges, s)
 		for _, name := range s.members {
-			x.bridgesByName.Add(name, s)
+			nameindex.Add(&x.bridgesByName, name, s)
 		}
 	}
 	for name := range s.topicNames() {
@@ -67,7 +67,7 @@ func (x *durables) remove(s *Durable) {
 	lists.Delete(&x.list, s)
 	if lists.Delete(&x.ofBridges, s) {
 		for _, name := range s.members {
-			x.bridgesByName.Remove(name, s)
+			nameindex.Remove(&x.bridgesByName, name, s)
 		}
 	}
 	for name := range s.topicNames() {
@@ -80,7 +80,7 @@ func (x *durables) remove(s *Durable) {
 		}
 	}
 	for _, pattern := range s.scope {
-		x.byPattern.Remove(pattern, s)
+		nameindex.Remove(&x.byPattern, pattern, s)
 	}
 	x.patternCount -= len(s.patterns)
 }
@@ -90,7 +90,7 @@ func (x *durables) join(topic *Destination) {
 	for _, s := range x.byTopic[topic.Name] {
 		s.join(topic)
 	}
-	for _, s := range x.byPattern.Overlapping(topic.Name) {
+	for _, s := range nameindex.Overlapping(&x.byPattern, topic.Name) {
 		if s.matchesOnlyByPattern(topic.Name) {
 			s.join(topic)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 )
 
@@ -25,7 +26,7 @@ func (s *Durable) updateScope() {
 	for _, part := range s.owner.Scope(s.patterns) {
 		if !slices.Contains(s.scope, part) {
 			s.scope = append(s.scope, part)
-			r.durables.byPattern.Add(part, s)
+			nameindex.Add(&r.durables.byPattern, part, s)
 		}
 	}
 	bound := len(s.bindings) > 0

@@ -274,7 +274,7 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 	}
 	r.byName[name] = d
 	if r.names != nil {
-		r.names.Add(name, d)
+		nameindex.Add(r.names, name, d)
 	}
 	r.joinVirtual(d)
 	d.joinQuotas()
@@ -344,10 +344,10 @@ func (r *Registry) Candidates(patterns ...message.Destination) []*Destination {
 	if r.names == nil {
 		r.names = &nameindex.Index[*Destination]{}
 		for _, d := range r.byName {
-			r.names.Add(d.Name, d)
+			nameindex.Add(r.names, d.Name, d)
 		}
 	}
-	return r.names.Overlapping(patterns...)
+	return nameindex.Overlapping(r.names, patterns...)
 }
 
 // CountReason counts a reason for the broker and, if it exists, for the named destination.

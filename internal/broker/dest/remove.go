@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 )
 
@@ -106,7 +107,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	d.leaveQuotas()
 	delete(r.byName, d.Name)
 	if r.names != nil {
-		r.names.Remove(d.Name, d)
+		nameindex.Remove(r.names, d.Name, d)
 	}
 	if d.Name.Kind == message.Topic {
 		r.topicCount--

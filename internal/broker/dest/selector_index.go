@@ -12,13 +12,21 @@ import (
 // their selectors up in an index.
 const minIndexed = 4
 
+// selectorIndex is a *selector.Index. The interface keeps Go from compiling that generic type again
+// in every package that can reach a Destination.
+type selectorIndex[T selector.Subscriber] interface {
+	Add(s *selector.Selector, subscriber T)
+	Remove(s *selector.Selector, subscriber T)
+	Candidates(m selector.Fields) []T
+}
+
 // selectorIndexes are a topic's subscribers by their selectors. Each index is built for the first
 // message that needs it, and then follows the subscribers.
 type selectorIndexes struct {
-	consumers *selector.Index[Consumer] // the non-durable ones
-	offering  int                       // messages that are being offered to those
-	bindings  *selector.Index[*Binding] // those that are not in PeerBindings
-	lookups   int64                     // messages that were looked up in bindings
+	consumers selectorIndex[Consumer] // the non-durable ones
+	offering  int                     // messages that are being offered to those
+	bindings  selectorIndex[*Binding] // those that are not in PeerBindings
+	lookups   int64                   // messages that were looked up in bindings
 }
 
 // indexConsumer updates the index for a non-durable consumer that has come or gone.

@@ -13,14 +13,14 @@ func BenchmarkWindow(b *testing.B) {
 	const prefetch = 1000
 	for _, each := range []int{1, 100} {
 		b.Run(fmt.Sprintf("range=%d", each), func(b *testing.B) {
-			w := New[int](prefetch, true)
+			w := New(prefetch, true)
 			messages := make([]*message.Message, 2*prefetch)
 			for i := range messages {
 				messages[i] = &message.Message{ID: message.MessageID{Sequence: int64(i)}}
 			}
 			next := 0
 			add := func() {
-				w.Add(next, messages[next%len(messages)], queueA, 0)
+				w.Add(nil, messages[next%len(messages)], queueA, 0)
 				next++
 			}
 			for range prefetch {
@@ -37,7 +37,7 @@ func BenchmarkWindow(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				w.Take(r, func(*Entry[int]) {})
+				w.Take(r, func(*Entry) {})
 				for range each {
 					add()
 				}

@@ -25,7 +25,7 @@ func indexKey(id message.MessageID) message.MessageID {
 
 // findOne returns the position of a message, or -1. Of several entries it prefers one that belongs
 // to no transaction.
-func (w *Window[R]) findOne(d message.Destination, id message.MessageID) int {
+func (w *Window) findOne(d message.Destination, id message.MessageID) int {
 	isOpenMatch := func(i int) bool { return w.entries[i].is(d, id) && w.entries[i].open() }
 	if len(w.entries)-w.start <= shortWindow {
 		for i := w.start; i < len(w.entries); i++ {
@@ -49,7 +49,7 @@ func (w *Window[R]) findOne(d message.Destination, id message.MessageID) int {
 }
 
 // extendIndex adds the entries that were dispatched since the last search.
-func (w *Window[R]) extendIndex() {
+func (w *Window) extendIndex() {
 	x := &w.byID
 	if x.newest == nil {
 		x.newest = make(map[message.MessageID]int32, w.count)

@@ -28,9 +28,9 @@ func TestAnAmbiguousFirstIDIsResolvedByTheCount(t *testing.T) {
 	for first := range 3 {
 		for last := 3; last < 6; last++ {
 			t.Run(fmt.Sprint(first, " to ", last), func(t *testing.T) {
-				w := New[int](10, true)
+				w := New(10, true)
 				for i := range 6 {
-					w.Add(i, &message.Message{ID: id(i / 3)}, queues[i%3], 0)
+					w.Add(refOf(i), &message.Message{ID: id(i / 3)}, queues[i%3], 0)
 				}
 				a := ack(message.StandardAck, 0, 1, last-first+1)
 				a.Destination, a.First, a.HasFirst = queues[last%3], id(0), true
@@ -48,8 +48,8 @@ func TestAnAmbiguousFirstIDIsResolvedByTheCount(t *testing.T) {
 
 func TestExemptEntriesDoNotCountAgainstThePrefetch(t *testing.T) {
 	w := filled(3, 2)
-	w.AddExempt(3, &message.Message{ID: id(3)}, queueA, 0)
-	w.AddExempt(4, &message.Message{ID: id(4)}, queueA, 0)
+	w.AddExempt(refOf(3), &message.Message{ID: id(3)}, queueA, 0)
+	w.AddExempt(refOf(4), &message.Message{ID: id(4)}, queueA, 0)
 	state := func(what string, room, apart int) {
 		t.Helper()
 		if w.Capacity() != room || w.Exempt() != apart {
@@ -67,23 +67,23 @@ func TestExemptEntriesDoNotCountAgainstThePrefetch(t *testing.T) {
 	if r, err = w.Find(ack(message.StandardAck, 0, 4, 4)); err != nil {
 		t.Fatal(err)
 	}
-	w.Hold(r, tx, func(*Entry[int]) {})
+	w.Hold(r, tx, func(*Entry) {})
 	state("all in a transaction", 3, 0)
-	w.Rollback(tx, func(*Entry[int]) {})
+	w.Rollback(tx, func(*Entry) {})
 	state("rolled back", 1, 2)
 	take(t, w, ack(message.StandardAck, 0, 3, 3))
 	state("three taken", 3, 1)
-	w.Take(Range{w.start, len(w.entries)}, func(*Entry[int]) {})
+	w.Take(Range{w.start, len(w.entries)}, func(*Entry) {})
 	state("empty", 3, 0)
 }
 
 func TestARangeEndsBeforeTheOtherCopyOfItsFirst(t *testing.T) {
 	x, y := message.Destination{Kind: message.Queue, Name: "x"},
 		message.Destination{Kind: message.Queue, Name: "y"}
-	w := New[int](10, true)
-	w.Add(0, &message.Message{ID: id(2)}, x, 0)
-	w.Add(1, &message.Message{ID: id(1)}, y, 0)
-	w.Add(2, &message.Message{ID: id(2)}, y, 0)
+	w := New(10, true)
+	w.Add(refOf(0), &message.Message{ID: id(2)}, x, 0)
+	w.Add(refOf(1), &message.Message{ID: id(1)}, y, 0)
+	w.Add(refOf(2), &message.Message{ID: id(2)}, y, 0)
 	a := ack(message.StandardAck, 2, 1, 2)
 	a.Destination = y
 	r, err := w.Find(a)

@@ -3,12 +3,13 @@ package inflight
 import (
 	"slices"
 
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 )
 
-// Entry is one message in flight. Ref is the caller's handle for it.
-type Entry[R any] struct {
-	Ref         R
+// Entry is one message in flight. Ref is its queue's entry, or nil if it has none.
+type Entry struct {
+	Ref         *queue.Entry
 	Message     *message.Message
 	Destination message.Destination // the concrete destination it came from
 	Number      uint64              // number of the delivery on its connection
@@ -20,13 +21,13 @@ type Entry[R any] struct {
 }
 
 // removed reports whether the entry is a gap that an acknowledgement has left.
-func (e *Entry[R]) removed() bool { return e.Message == nil }
+func (e *Entry) removed() bool { return e.Message == nil }
 
 // open reports whether the entry is in flight and belongs to no transaction.
-func (e *Entry[R]) open() bool { return !e.removed() && e.tx.IsZero() }
+func (e *Entry) open() bool { return !e.removed() && e.tx.IsZero() }
 
 // Transaction returns the transaction that acknowledged the entry, or the zero value.
-func (e *Entry[R]) Transaction() message.TransactionID { return e.tx }
+func (e *Entry) Transaction() message.TransactionID { return e.tx }
 
 // Window holds the in-flight messages of one subscription in dispatch order.
 //
@@ -36,11 +37,11 @@ func (e *Entry[R]) Transaction() message.TransactionID { return e.tx }
 //
 // An individual acknowledgement and a commit take constant time for each of their messages, in any
 // order: a removed entry leaves a gap, and the gaps are closed when they outnumber the entries.
-type Window[R any] struct {
-	entries []Entry[R] // in dispatch order, with gaps
-	start   int        // the position of the oldest entry
-	count   int        // entries that are not gaps
-	next    int        // the position after the entry that was last taken or held
+type Window struct {
+	entries []Entry // in dispatch order, with gaps
+	start   int     // the position of the oldest entry
+	count   int     // entries that are not gaps
+	next    int     // the position after the entry that was last taken or held
 	byID    idIndex
 	held    map[message.TransactionID][]int // the positions of each transaction's entries
 
@@ -55,31 +56,31 @@ type Window[R any] struct {
 // New returns a window with the given prefetch, where 0 means that the consumer pulls. extends is
 // ActiveMQ's usePrefetchExtension: messages that have reached the client do not count against the
 // prefetch.
-func New[R any](prefetch int, extends bool) *Window[R] {
-	return &Window[R]{prefetch: max(0, prefetch), extends: extends}
+func New(prefetch int, extends bool) *Window {
+	return &Window{prefetch: max(0, prefetch), extends: extends}
 }
 
 // Len returns the number of messages in flight.
-func (w *Window[R]) Len() int { return w.count }
+func (w *Window) Len() int { return w.count }
 
 // Prefetch returns the size of the window.
-func (w *Window[R]) Prefetch() int { return w.prefetch }
+func (w *Window) Prefetch() int { return w.prefetch }
 
 // SetPrefetch changes the size of the window.
-func (w *Window[R]) SetPrefetch(n int) { w.prefetch = max(0, n) }
+func (w *Window) SetPrefetch(n int) { w.prefetch = max(0, n) }
 
 // Pull allows one more message if the prefetch is 0.
-func (w *Window[R]) Pull() {
+func (w *Window) Pull() {
 	if w.prefetch == 0 {
 		w.pulled++
 	}
 }
 
 // SetPulls replaces the unanswered pulls with n, for a consumer with link credit.
-func (w *Window[R]) SetPulls(n int) { w.pulled = n }
+func (w *Window) SetPulls(n int) { w.pulled = n }
 
 // CancelPull withdraws a pull that timed out. It returns false if the pull was already answered.
-func (w *Window[R]) CancelPull() bool {
+func (w *Window) CancelPull() bool {
 	if w.pulled == 0 {
 		return false
 	}
@@ -88,7 +89,7 @@ func (w *Window[R]) CancelPull() bool {
 }
 
 // Capacity returns how many more messages may be dispatched.
-func (w *Window[R]) Capacity() int {
+func (w *Window) Capacity() int {
 	if w.prefetch == 0 {
 		return w.pulled
 	}
@@ -96,20 +97,20 @@ func (w *Window[R]) Capacity() int {
 }
 
 // Exempt returns the number of exempt entries that the client has not reported as delivered.
-func (w *Window[R]) Exempt() int { return w.exempt - w.exemptDelivered }
+func (w *Window) Exempt() int { return w.exempt - w.exemptDelivered }
 
 // AddExempt records a dispatch that does not count against the prefetch. The entry is still part of
 // the ranges that the client acknowledges.
-func (w *Window[R]) AddExempt(ref R, m *message.Message, d message.Destination, number uint64) {
+func (w *Window) AddExempt(ref *queue.Entry, m *message.Message, d message.Destination, number uint64) {
 	w.Add(ref, m, d, number)
 	w.entries[len(w.entries)-1].exempt = true
 	w.exempt++
 }
 
 // Add records a dispatch and reports whether capacity is left.
-func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number uint64) bool {
+func (w *Window) Add(ref *queue.Entry, m *message.Message, d message.Destination, number uint64) bool {
 	w.count++
-	w.entries = append(w.entries, Entry[R]{Ref: ref, Message: m, Destination: d,
+	w.entries = append(w.entries, Entry{Ref: ref, Message: m, Destination: d,
 		Number: number})
 	if w.prefetch == 0 && w.pulled > 0 {
 		w.pulled--
@@ -126,7 +127,7 @@ func (r Range) Len() int { return r.to - r.from }
 
 // Find returns the range that an acknowledgement covers. If the acknowledgement does not match the
 // window, the error has ActiveMQ's wording.
-func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
+func (w *Window) Find(a *message.MessageAck) (Range, error) {
 	if w.namesOldest(a) {
 		return Range{w.start, w.start + 1}, nil
 	}
@@ -159,7 +160,7 @@ func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 }
 
 // namesOldest recognises the most common acknowledgement: that of the oldest entry alone.
-func (w *Window[R]) namesOldest(a *message.MessageAck) bool {
+func (w *Window) namesOldest(a *message.MessageAck) bool {
 	if a.Count != 1 || w.Len() == 0 {
 		return false
 	}
@@ -177,7 +178,7 @@ func namesOne(a *message.MessageAck) bool {
 
 // checkCount rejects a range whose length differs from the acknowledgement's count. A JMS client
 // that continues while one of its XA branches is prepared also counts that branch's messages.
-func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
+func (w *Window) checkCount(a *message.MessageAck, r Range) (Range, error) {
 	if a.Type == message.StandardAck && int(a.Count) != w.countOpen(r) &&
 		(a.Transaction.IsZero() || int(a.Count) != w.countAll(r)) {
 		return Range{}, message.Errorf(message.Protocol,
@@ -190,7 +191,7 @@ func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
 // startByCount resolves an ambiguous first id, which occurs when one message was dispatched from
 // several destinations. It returns the start that makes the range as long as the acknowledgement's
 // count, or r.from if there is none.
-func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
+func (w *Window) startByCount(a *message.MessageAck, r Range) int {
 	for i := w.start; i < r.to; i++ {
 		if w.entries[i].is(message.Destination{}, a.First) &&
 			int(a.Count) == w.countOpen(Range{i, r.to}) {
@@ -201,7 +202,7 @@ func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 }
 
 // countOpen counts the entries of the range that belong to no transaction.
-func (w *Window[R]) countOpen(r Range) int {
+func (w *Window) countOpen(r Range) int {
 	n := 0
 	for i := r.from; i < r.to; i++ {
 		if w.entries[i].open() {
@@ -212,7 +213,7 @@ func (w *Window[R]) countOpen(r Range) int {
 }
 
 // countAll counts the entries of the range.
-func (w *Window[R]) countAll(r Range) int {
+func (w *Window) countAll(r Range) int {
 	n := 0
 	for i := r.from; i < r.to; i++ {
 		if !w.entries[i].removed() {
@@ -229,7 +230,7 @@ func unmatched(a *message.MessageAck, why string) error {
 
 // locate finds a message, preferably with the given destination. For a consumer of several
 // destinations, an acknowledgement names only the destination of its last message.
-func (w *Window[R]) locate(d message.Destination, id message.MessageID, from int) int {
+func (w *Window) locate(d message.Destination, id message.MessageID, from int) int {
 	if i := w.index(d, id, from); i >= 0 {
 		return i
 	}
@@ -237,7 +238,7 @@ func (w *Window[R]) locate(d message.Destination, id message.MessageID, from int
 }
 
 // index returns the index of a message at or after from, or -1. A zero destination matches any.
-func (w *Window[R]) index(d message.Destination, id message.MessageID, from int) int {
+func (w *Window) index(d message.Destination, id message.MessageID, from int) int {
 	for i := from; i < len(w.entries); i++ {
 		if w.entries[i].is(d, id) {
 			return i
@@ -247,7 +248,7 @@ func (w *Window[R]) index(d message.Destination, id message.MessageID, from int)
 }
 
 // is reports whether the entry is that of a message. A zero destination matches any.
-func (e *Entry[R]) is(d message.Destination, id message.MessageID) bool {
+func (e *Entry) is(d message.Destination, id message.MessageID) bool {
 	return !e.removed() && names(id, e.Message) && (d.IsZero() || e.Destination == d)
 }
 
@@ -260,7 +261,7 @@ func names(id message.MessageID, m *message.Message) bool {
 
 // MarkDelivered records that the last count entries up to the end of the range have reached the
 // client. With usePrefetchExtension they stop counting against the prefetch.
-func (w *Window[R]) MarkDelivered(r Range, count int) {
+func (w *Window) MarkDelivered(r Range, count int) {
 	if !w.extends || w.prefetch == 0 {
 		return
 	}
@@ -273,7 +274,7 @@ func (w *Window[R]) MarkDelivered(r Range, count int) {
 }
 
 // extend stops counting an entry against the prefetch.
-func (w *Window[R]) extend(e *Entry[R]) {
+func (w *Window) extend(e *Entry) {
 	switch {
 	case e.extended:
 		return
@@ -286,7 +287,7 @@ func (w *Window[R]) extend(e *Entry[R]) {
 }
 
 // contract undoes extend.
-func (w *Window[R]) contract(e *Entry[R]) {
+func (w *Window) contract(e *Entry) {
 	switch {
 	case !e.extended:
 		return
@@ -300,7 +301,7 @@ func (w *Window[R]) contract(e *Entry[R]) {
 
 // Take removes the entries of the range that belong to no transaction, and calls f for each. f must
 // not modify the window or keep the pointer.
-func (w *Window[R]) Take(r Range, f func(*Entry[R])) {
+func (w *Window) Take(r Range, f func(*Entry)) {
 	for i := r.from; i < r.to; i++ {
 		if w.entries[i].open() {
 			w.remove(i, f)
@@ -311,19 +312,19 @@ func (w *Window[R]) Take(r Range, f func(*Entry[R])) {
 }
 
 // remove calls f for an entry, and leaves a gap in its place.
-func (w *Window[R]) remove(i int, f func(*Entry[R])) {
+func (w *Window) remove(i int, f func(*Entry)) {
 	e := &w.entries[i]
 	w.contract(e)
 	if e.exempt {
 		w.exempt--
 	}
 	f(e)
-	w.entries[i] = Entry[R]{sameID: w.entries[i].sameID}
+	w.entries[i] = Entry{sameID: w.entries[i].sameID}
 	w.count--
 }
 
 // closeGaps moves start to the oldest entry, and compacts the entries if most of them are gaps.
-func (w *Window[R]) closeGaps() {
+func (w *Window) closeGaps() {
 	for w.start < len(w.entries) && w.entries[w.start].removed() {
 		w.start++
 	}
@@ -355,7 +356,7 @@ func (w *Window[R]) closeGaps() {
 // Hold assigns the open entries of the range to a transaction, and calls f for each. They stay in
 // the window until Commit or Rollback. With usePrefetchExtension they do not count against the
 // prefetch meanwhile.
-func (w *Window[R]) Hold(r Range, tx message.TransactionID, f func(*Entry[R])) {
+func (w *Window) Hold(r Range, tx message.TransactionID, f func(*Entry)) {
 	positions := w.held[tx]
 	for i := r.from; i < r.to; i++ {
 		e := &w.entries[i]
@@ -375,7 +376,7 @@ func (w *Window[R]) Hold(r Range, tx message.TransactionID, f func(*Entry[R])) {
 }
 
 // release forgets a transaction, and returns the positions of its entries in dispatch order.
-func (w *Window[R]) release(tx message.TransactionID) []int {
+func (w *Window) release(tx message.TransactionID) []int {
 	positions := w.held[tx]
 	delete(w.held, tx)
 	slices.Sort(positions)
@@ -383,7 +384,7 @@ func (w *Window[R]) release(tx message.TransactionID) []int {
 }
 
 // Commit removes the entries of a transaction, and calls f for each.
-func (w *Window[R]) Commit(tx message.TransactionID, f func(*Entry[R])) {
+func (w *Window) Commit(tx message.TransactionID, f func(*Entry)) {
 	for _, i := range w.release(tx) {
 		w.remove(i, f)
 	}
@@ -392,7 +393,7 @@ func (w *Window[R]) Commit(tx message.TransactionID, f func(*Entry[R])) {
 
 // Rollback makes the entries of a transaction unacknowledged again, and calls f for each. They stay
 // in the window, because the client redelivers them itself.
-func (w *Window[R]) Rollback(tx message.TransactionID, f func(*Entry[R])) {
+func (w *Window) Rollback(tx message.TransactionID, f func(*Entry)) {
 	for _, i := range w.release(tx) {
 		e := &w.entries[i]
 		e.tx = message.TransactionID{}
@@ -402,7 +403,7 @@ func (w *Window[R]) Rollback(tx message.TransactionID, f func(*Entry[R])) {
 }
 
 // Each calls f for every entry in the order of dispatch.
-func (w *Window[R]) Each(f func(*Entry[R])) {
+func (w *Window) Each(f func(*Entry)) {
 	for i := w.start; i < len(w.entries); i++ {
 		if e := &w.entries[i]; !e.removed() {
 			f(e)
@@ -411,7 +412,7 @@ func (w *Window[R]) Each(f func(*Entry[R])) {
 }
 
 // Any reports whether f holds for an entry.
-func (w *Window[R]) Any(f func(*Entry[R]) bool) bool {
+func (w *Window) Any(f func(*Entry) bool) bool {
 	for i := w.start; i < len(w.entries); i++ {
 		if e := &w.entries[i]; !e.removed() && f(e) {
 			return true

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
 	"hopwire/test/kit/wait"
 )
@@ -16,17 +17,19 @@ var queueA = message.Destination{Kind: message.Queue, Name: "a"}
 
 func id(n int) message.MessageID { return message.MessageID{Sequence: int64(n)} }
 
-func filled(prefetch, n int) *Window[int] {
-	w := New[int](prefetch, true)
+func filled(prefetch, n int) *Window {
+	w := New(prefetch, true)
 	for i := 1; i <= n; i++ {
-		w.Add(i, &message.Message{ID: id(i)}, queueA, 0)
+		w.Add(refOf(i), &message.Message{ID: id(i)}, queueA, 0)
 	}
 	return w
 }
 
-func refs(w *Window[int]) []int {
+func refOf(n int) *queue.Entry { return &queue.Entry{Seq: uint64(n)} }
+
+func refs(w *Window) []int {
 	var out []int
-	w.Each(func(e *Entry[int]) { out = append(out, e.Ref) })
+	w.Each(func(e *Entry) { out = append(out, int(e.Ref.Seq)) })
 	return out
 }
 
@@ -84,7 +87,7 @@ func TestAnAcknowledgementNamesWhatWasDispatched(t *testing.T) {
 				t.Fatal(err)
 			}
 			var took []int
-			w.Take(r, func(e *Entry[int]) { took = append(took, e.Ref) })
+			w.Take(r, func(e *Entry) { took = append(took, int(e.Ref.Seq)) })
 			if len(took) != len(c.take) || took[0] != c.take[0] {
 				t.Errorf("took %v, want %v", took, c.take)
 			}
@@ -109,19 +112,19 @@ func TestDeliveredMessagesExtendThePrefetch(t *testing.T) {
 		t.Errorf("room %d after two were delivered, want 2", w.Capacity())
 	}
 	r, _ = w.Find(ack(message.StandardAck, 0, 2, 2))
-	w.Take(r, func(*Entry[int]) {})
+	w.Take(r, func(*Entry) {})
 	if w.Capacity() != 2 {
 		t.Errorf("room %d after the two were consumed, want 2", w.Capacity())
 	}
 }
 
 func TestAPullLetsOneMessageThrough(t *testing.T) {
-	w := New[int](0, true)
+	w := New(0, true)
 	if w.Capacity() != 0 {
 		t.Fatal("room without a pull")
 	}
 	w.Pull()
-	if w.Capacity() != 1 || w.Add(1, &message.Message{}, queueA, 0) {
+	if w.Capacity() != 1 || w.Add(refOf(1), &message.Message{}, queueA, 0) {
 		t.Error("a pull is for one message")
 	}
 	if w.CancelPull() {
@@ -138,17 +141,17 @@ func TestARollbackLeavesTheMessagesWithTheClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Hold(r, tx, func(*Entry[int]) {})
+	w.Hold(r, tx, func(*Entry) {})
 	if w.Capacity() != 2 {
 		t.Errorf("room %d while two are acknowledged in a transaction, want 2", w.Capacity())
 	}
-	w.Rollback(tx, func(*Entry[int]) {})
+	w.Rollback(tx, func(*Entry) {})
 	if w.Len() != 3 || w.Capacity() != 0 {
 		t.Errorf("after the rollback: %d entries, room %d", w.Len(), w.Capacity())
 	}
-	w.Hold(r, tx, func(*Entry[int]) {})
+	w.Hold(r, tx, func(*Entry) {})
 	n := 0
-	w.Commit(tx, func(*Entry[int]) { n++ })
+	w.Commit(tx, func(*Entry) { n++ })
 	if n != 2 || w.Len() != 1 || w.Capacity() != 2 {
 		t.Errorf("after the commit: %d taken, %d entries, room %d", n, w.Len(), w.Capacity())
 	}
@@ -156,7 +159,7 @@ func TestARollbackLeavesTheMessagesWithTheClient(t *testing.T) {
 
 // model is a window with its expected content: the messages in order, and their transactions.
 type model struct {
-	w    *Window[int]
+	w    *Window
 	list []int
 	held map[int]message.TransactionID
 	next int
@@ -198,7 +201,7 @@ func (m *model) drop(gone func(i, n int) bool) {
 
 func (m *model) dispatch(*rapid.T) {
 	for range m.w.Capacity() {
-		m.w.Add(m.next, &message.Message{ID: id(m.next)}, queueA, 0)
+		m.w.Add(refOf(m.next), &message.Message{ID: id(m.next)}, queueA, 0)
 		m.list = append(m.list, m.next)
 		m.next++
 	}
@@ -230,19 +233,19 @@ func (m *model) hold(t *rapid.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.w.Hold(r, tx, func(*Entry[int]) {})
+	m.w.Hold(r, tx, func(*Entry) {})
 	m.held[n] = tx
 }
 
 func (m *model) commit(t *rapid.T) {
 	tx := someTx(t)
-	m.w.Commit(tx, func(*Entry[int]) {})
+	m.w.Commit(tx, func(*Entry) {})
 	m.drop(func(_, n int) bool { return m.held[n] == tx })
 }
 
 func (m *model) rollback(t *rapid.T) {
 	tx := someTx(t)
-	m.w.Rollback(tx, func(*Entry[int]) {})
+	m.w.Rollback(tx, func(*Entry) {})
 	maps.DeleteFunc(m.held, func(_ int, of message.TransactionID) bool { return of == tx })
 }
 
@@ -265,16 +268,16 @@ func (m *model) agree(t *rapid.T) {
 	if w.extension < 0 || w.extension > w.Len() || w.Len() != len(m.list) {
 		t.Fatalf("extension %d of %d entries", w.extension, w.Len())
 	}
-	w.Each(func(e *Entry[int]) {
-		if e.tx != m.held[e.Ref] {
-			t.Fatalf("entry %d is held by %v, want %v", e.Ref, e.tx, m.held[e.Ref])
+	w.Each(func(e *Entry) {
+		if e.tx != m.held[int(e.Ref.Seq)] {
+			t.Fatalf("entry %d is held by %v, want %v", int(e.Ref.Seq), e.tx, m.held[int(e.Ref.Seq)])
 		}
 	})
 }
 
 func TestTheWindowAgreesWithAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{w: New[int](rapid.IntRange(1, 3*shortWindow).Draw(t, "prefetch"), true),
+		m := &model{w: New(rapid.IntRange(1, 3*shortWindow).Draw(t, "prefetch"), true),
 			held: map[int]message.TransactionID{}, next: 1}
 		t.Repeat(map[string]func(*rapid.T){"dispatch": m.dispatch, "individual": m.individual,
 			"range": m.upTo, "hold": m.hold, "commit": m.commit, "rollback": m.rollback,
@@ -282,19 +285,19 @@ func TestTheWindowAgreesWithAList(t *testing.T) {
 	})
 }
 
-func take(t rapid.TB, w *Window[int], a *message.MessageAck) {
+func take(t rapid.TB, w *Window, a *message.MessageAck) {
 	r, err := w.Find(a)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Take(r, func(*Entry[int]) {})
+	w.Take(r, func(*Entry) {})
 }
 
 func TestARangeMayCrossDestinations(t *testing.T) {
 	b := message.Destination{Kind: message.Queue, Name: "b"}
-	add := func(w *Window[int], entries ...any) {
+	add := func(w *Window, entries ...any) {
 		for i := 0; i < len(entries); i += 2 {
-			w.Add(i/2, &message.Message{ID: id(entries[i].(int))},
+			w.Add(refOf(i/2), &message.Message{ID: id(entries[i].(int))},
 				entries[i+1].(message.Destination), 0)
 		}
 	}
@@ -311,7 +314,7 @@ func TestARangeMayCrossDestinations(t *testing.T) {
 		{"of one of two copies", []any{5, queueA, 5, b}, 5, 5, b, 1, Range{1, 2}},
 		{"of the other", []any{5, queueA, 5, b}, 5, 5, queueA, 1, Range{0, 1}},
 	} {
-		w := New[int](100, true)
+		w := New(100, true)
 		add(w, c.entries...)
 		r, err := w.Find(&message.MessageAck{Type: message.StandardAck, Destination: c.of,
 			First: id(c.first), Last: id(c.last), HasFirst: true, HasLast: true, Count: c.count})
@@ -331,7 +334,7 @@ func TestAnAckMayCoverEntriesOfAnotherTransaction(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Hold(r, first.Transaction, func(*Entry[int]) {})
+		w.Hold(r, first.Transaction, func(*Entry) {})
 		next := ack(message.StandardAck, 1, 4, count)
 		next.Transaction = message.TransactionID{Connection: "c", Value: 2}
 		if _, err := w.Find(next); (err == nil) != want {
@@ -344,21 +347,21 @@ func TestAnAckMayCoverEntriesOfAnotherTransaction(t *testing.T) {
 // by one in a transaction, in any order, in a transaction each, or the window is always full.
 func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 	const many = 50_000
-	for name, f := range map[string]func(w *Window[int], messages []*message.Message){
-		"held": func(w *Window[int], messages []*message.Message) {
+	for name, f := range map[string]func(w *Window, messages []*message.Message){
+		"held": func(w *Window, messages []*message.Message) {
 			for i, m := range messages {
-				w.Add(i, m, queueA, 0)
+				w.Add(refOf(i), m, queueA, 0)
 				a := inTx(ack(message.IndividualAck, 0, i, 1))
 				r, err := w.Find(a)
 				if err != nil {
 					t.Fatal(err)
 				}
-				w.Hold(r, a.Transaction, func(*Entry[int]) {})
+				w.Hold(r, a.Transaction, func(*Entry) {})
 			}
 		},
-		"scattered": func(w *Window[int], messages []*message.Message) {
+		"scattered": func(w *Window, messages []*message.Message) {
 			for i, m := range messages {
-				w.Add(i, m, queueA, 0)
+				w.Add(refOf(i), m, queueA, 0)
 			}
 			for i := range many {
 				a := inTx(ack(message.IndividualAck, 0, i*7919%many, 1))
@@ -367,23 +370,23 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 					t.Fatal(err)
 				}
 				if i%2 == 0 {
-					w.Take(r, func(*Entry[int]) {})
+					w.Take(r, func(*Entry) {})
 				} else {
-					w.Hold(r, a.Transaction, func(*Entry[int]) {})
-					w.Commit(a.Transaction, func(*Entry[int]) {})
+					w.Hold(r, a.Transaction, func(*Entry) {})
+					w.Commit(a.Transaction, func(*Entry) {})
 				}
 			}
 			if w.Len() != 0 {
 				t.Errorf("%d entries stay", w.Len())
 			}
 		},
-		"full": func(w *Window[int], messages []*message.Message) {
+		"full": func(w *Window, messages []*message.Message) {
 			for i := 0; i < many/2 || len(w.entries) < cap(w.entries); i++ {
-				w.Add(i, messages[i%many], queueA, 0)
+				w.Add(refOf(i), messages[i%many], queueA, 0)
 			}
 			for i := range many {
-				w.Take(Range{w.start, w.start + 1}, func(*Entry[int]) {})
-				w.Add(i, messages[i], queueA, 0)
+				w.Take(Range{w.start, w.start + 1}, func(*Entry) {})
+				w.Add(refOf(i), messages[i], queueA, 0)
 			}
 		},
 	} {
@@ -392,7 +395,7 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 			messages[i] = &message.Message{ID: id(i)}
 		}
 		at := wait.CPU()
-		f(New[int](many, true), messages)
+		f(New(many, true), messages)
 		if took := wait.CPU() - at; took > wait.CPULimit(2*time.Second) {
 			t.Errorf("%s: %v", name, took)
 		}
@@ -403,16 +406,16 @@ func TestAnIndividualAckFindsTheCopyOfItsDestinationInALargeWindow(t *testing.T)
 	const n = 4 * shortWindow
 	queues := []message.Destination{queueA, {Kind: message.Queue, Name: "b"},
 		{Kind: message.Queue, Name: "c"}}
-	w := New[int](3*n, true)
+	w := New(3*n, true)
 	for ref := range 3 * n {
-		w.Add(ref, &message.Message{ID: id(ref % n)}, queues[ref/n], 0)
+		w.Add(refOf(ref), &message.Message{ID: id(ref % n)}, queues[ref/n], 0)
 	}
 	for i := range 3 * n {
 		want, got := (i*37+5)%(3*n), -1
 		a := ack(message.IndividualAck, 0, want%n, 1)
 		a.Destination = queues[want/n]
 		r, err := w.Find(a)
-		w.Take(r, func(e *Entry[int]) { got = e.Ref })
+		w.Take(r, func(e *Entry) { got = int(e.Ref.Seq) })
 		if _, again := w.Find(a); err != nil || got != want || again == nil {
 			t.Fatalf("took %d, want %d: %v, then %v", got, want, err, again)
 		}

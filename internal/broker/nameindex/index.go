@@ -18,6 +18,9 @@ const maxDepth = 24
 
 // Index is a tree for each kind of destination, with one level for each element of a name. Names
 // must not be composites. The zero value is empty.
+//
+// Its operations are functions, because Go would compile methods again for each element type in
+// every package that can reach an Index.
 type Index[T lists.Numbered] struct {
 	roots [message.TempTopic + 1]node[T]
 }
@@ -49,32 +52,33 @@ func (p path) next() (element string, rest path) {
 }
 
 // Add files a value under a name. It does nothing if the value is there already.
-func (x *Index[T]) Add(name message.Destination, v T) {
+func Add[T lists.Numbered](x *Index[T], name message.Destination, v T) {
 	n, p := &x.roots[name.Kind], path{rest: name.Name}
 	for !p.ended && !p.open() {
 		var element string
 		element, p = p.next()
-		n = n.ensureChild(element)
+		n = ensureChild(n, element)
 	}
-	lists.Insert(n.list(p), v)
+	lists.Insert(list(n, p), v)
 }
 
 // Remove undoes Add.
-func (x *Index[T]) Remove(name message.Destination, v T) {
-	x.roots[name.Kind].remove(path{rest: name.Name}, v)
+func Remove[T lists.Numbered](x *Index[T], name message.Destination, v T) {
+	remove(&x.roots[name.Kind], path{rest: name.Name}, v)
 }
 
 // Overlapping returns the values whose names overlap any of the given ones, each once and in the
 // order of their numbers. It may return others too, so the caller must check each. A "*" costs as
 // much as there are different elements in its place.
-func (x *Index[T]) Overlapping(names ...message.Destination) []T {
-	return x.OverlappingExcept(nil, names...)
+func Overlapping[T lists.Numbered](x *Index[T], names ...message.Destination) []T {
+	return OverlappingExcept(x, nil, names...)
 }
 
 // OverlappingExcept is Overlapping without the values that skip, which may be nil, selects.
-func (x *Index[T]) OverlappingExcept(skip func(T) bool, names ...message.Destination) (found []T) {
+func OverlappingExcept[T lists.Numbered](x *Index[T], skip func(T) bool,
+	names ...message.Destination) (found []T) {
 	for _, name := range names {
-		found = x.roots[name.Kind].collect(found, path{rest: name.Name}, math.MaxInt)
+		found = collect(&x.roots[name.Kind], found, path{rest: name.Name}, math.MaxInt)
 	}
 	if skip != nil {
 		found = slices.DeleteFunc(found, skip)
@@ -84,14 +88,15 @@ func (x *Index[T]) OverlappingExcept(skip func(T) bool, names ...message.Destina
 
 // Into is Overlapping for one name. It allocates nothing if the result fits into buffer, so it
 // suits the path of a message.
-func (x *Index[T]) Into(buffer []T, name message.Destination) []T {
-	return sorted(x.roots[name.Kind].collect(buffer[:0], path{rest: name.Name}, math.MaxInt))
+func Into[T lists.Numbered](x *Index[T], buffer []T, name message.Destination) []T {
+	return sorted(collect(&x.roots[name.Kind], buffer[:0], path{rest: name.Name}, math.MaxInt))
 }
 
 // Few is Overlapping for one name. It gives up early, and reports false, if there are more values
 // than limit.
-func (x *Index[T]) Few(name message.Destination, limit int) (found []T, ok bool) {
-	found = x.roots[name.Kind].collect(nil, path{rest: name.Name}, limit)
+func Few[T lists.Numbered](x *Index[T], name message.Destination,
+	limit int) (found []T, ok bool) {
+	found = collect(&x.roots[name.Kind], nil, path{rest: name.Name}, limit)
 	if len(found) > limit {
 		return nil, false
 	}
@@ -106,22 +111,22 @@ func sorted[T lists.Numbered](found []T) []T {
 	return slices.CompactFunc(found, func(a, b T) bool { return a.Number() == b.Number() })
 }
 
-func (n *node[T]) list(p path) *[]T {
+func list[T lists.Numbered](n *node[T], p path) *[]T {
 	if p.ended {
 		return &n.here
 	}
 	return &n.below
 }
 
-func (n *node[T]) child(element string) *node[T] {
+func child[T lists.Numbered](n *node[T], element string) *node[T] {
 	if n.first != nil && n.first.element == element {
 		return n.first
 	}
 	return n.others[element]
 }
 
-func (n *node[T]) ensureChild(element string) *node[T] {
-	if c := n.child(element); c != nil {
+func ensureChild[T lists.Numbered](n *node[T], element string) *node[T] {
+	if c := child(n, element); c != nil {
 		return c
 	}
 	c := &node[T]{element: strings.Clone(element)} // the node may outlive a long name
@@ -136,19 +141,19 @@ func (n *node[T]) ensureChild(element string) *node[T] {
 	return c
 }
 
-func (n *node[T]) remove(p path, v T) {
+func remove[T lists.Numbered](n *node[T], p path, v T) {
 	if p.ended || p.open() {
-		lists.Delete(n.list(p), v)
+		lists.Delete(list(n, p), v)
 		return
 	}
 	element, rest := p.next()
-	c := n.child(element)
+	c := child(n, element)
 	if c == nil {
 		return
 	}
-	c.remove(rest, v)
+	remove(c, rest, v)
 	switch {
-	case !c.empty():
+	case !empty(c):
 	case c == n.first:
 		n.first = nil
 	default:
@@ -156,12 +161,12 @@ func (n *node[T]) remove(p path, v T) {
 	}
 }
 
-func (n *node[T]) empty() bool {
+func empty[T lists.Numbered](n *node[T]) bool {
 	return n.first == nil && len(n.here)+len(n.below)+len(n.others) == 0
 }
 
 // collect accepts a nil node. It stops once out is longer than limit.
-func (n *node[T]) collect(out []T, p path, limit int) []T {
+func collect[T lists.Numbered](n *node[T], out []T, p path, limit int) []T {
 	if n == nil {
 		return out
 	}
@@ -170,21 +175,22 @@ func (n *node[T]) collect(out []T, p path, limit int) []T {
 	case p.ended:
 		return append(out, n.here...)
 	case p.open():
-		return n.collectChildren(append(out, n.here...), path{rest: ">"}, limit)
+		return collectChildren(n, append(out, n.here...), path{rest: ">"}, limit)
 	case element == "*":
-		return n.collectChildren(out, rest, limit)
+		return collectChildren(n, out, rest, limit)
 	default:
-		return n.child("*").collect(n.child(element).collect(out, rest, limit), rest, limit)
+		out = collect(child(n, element), out, rest, limit)
+		return collect(child(n, "*"), out, rest, limit)
 	}
 }
 
-func (n *node[T]) collectChildren(out []T, p path, limit int) []T {
-	out = n.first.collect(out, p, limit)
+func collectChildren[T lists.Numbered](n *node[T], out []T, p path, limit int) []T {
+	out = collect(n.first, out, p, limit)
 	for _, c := range n.others {
 		if len(out) > limit {
 			break
 		}
-		out = c.collect(out, p, limit)
+		out = collect(c, out, p, limit)
 	}
 	return out
 }

@@ -37,11 +37,11 @@ func TestAnIndexFindsEveryOverlappingTopicAndEmptiesAgain(t *testing.T) {
 	topics := make([]message.Destination, 400)
 	for i := range topics {
 		topics[i] = randomTopic(r)
-		x.Add(topics[i], number(i))
+		Add(&x, topics[i], number(i))
 	}
 	for removed, name := range topics {
 		query := randomTopic(r)
-		found := x.Overlapping(query, query)
+		found := Overlapping(&x, query, query)
 		if !slices.IsSorted(found) || len(slices.Compact(slices.Clone(found))) != len(found) {
 			t.Fatalf("found %v", found)
 		}
@@ -53,9 +53,9 @@ func TestAnIndexFindsEveryOverlappingTopicAndEmptiesAgain(t *testing.T) {
 				t.Fatalf("%v for %v: found %v, removed %v", other, query, has, i < removed)
 			}
 		}
-		x.Remove(name, number(removed))
+		Remove(&x, name, number(removed))
 	}
-	if !x.roots[message.Topic].empty() {
+	if !empty(&x.roots[message.Topic]) {
 		t.Error("nodes are left")
 	}
 }
@@ -66,11 +66,11 @@ func TestAnIndexLeavesOutTheTopicsOfOtherShops(t *testing.T) {
 		return topic(fmt.Sprintf("shop.%d.%s", shop, rest))
 	}
 	for shop := range 1000 {
-		x.Add(name(shop, ">"), number(shop))
+		Add(&x, name(shop, ">"), number(shop))
 	}
-	x.Add(message.Destination{Kind: message.Queue, Name: ">"}, 1000)
+	Add(&x, message.Destination{Kind: message.Queue, Name: ">"}, 1000)
 	for _, rest := range []string{"orders", "*", ">"} {
-		if found := x.Overlapping(name(7, rest)); !slices.Equal(found, []number{7}) {
+		if found := Overlapping(&x, name(7, rest)); !slices.Equal(found, []number{7}) {
 			t.Errorf("%s: found %v", rest, found)
 		}
 	}

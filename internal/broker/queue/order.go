@@ -67,10 +67,20 @@ func sourceOf(e *Entry) source {
 	return source(crc32.ChecksumIEEE([]byte(e.Message.ID.Producer.Connection)))
 }
 
+// placeTree is a *btreemap.BTreeMap. The interface keeps Go from compiling that generic type again
+// in every package that can reach a Queue.
+type placeTree interface {
+	Len() int
+	Has(p Place) bool
+	Min() (Place, source, bool)
+	ReplaceOrInsert(p Place, from source) (Place, source, bool)
+	Delete(p Place) (Place, source, bool)
+}
+
 // deferred has the entries that a cursor has passed, but will take in the order of their places.
 type deferred struct {
-	places   *btreemap.BTreeMap[Place, source] // nil until it is needed
-	bySource map[source]int                    // counts them
+	places   placeTree      // nil until it is needed
+	bySource map[source]int // counts them
 	// wake is the trigger of the first entry's refusal. It is WakeNever until that has been offered.
 	wake message.Wake
 	// isStalled means that the first entry has been refused since the queue last gave one out.
@@ -145,7 +155,8 @@ func (q *Queue) RetryDeferred() { q.wake() }
 // Deferred iterates over the places of the cursor's deferred entries, in order.
 func (c *Cursor) Deferred() iter.Seq[Place] {
 	return func(yield func(Place) bool) {
-		if places := c.deferred.places; places != nil {
+		// A call through the interface would move the caller's loop to the heap.
+		if places, ok := c.deferred.places.(*btreemap.BTreeMap[Place, source]); ok {
 			places.AscendFunc(btreemap.Min[Place](), btreemap.Max[Place](),
 				func(p Place, _ source) bool { return yield(p) })
 		}

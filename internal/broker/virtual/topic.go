@@ -116,7 +116,7 @@ func (r *topicRule) add(queue message.Destination) {
 	r.changes++
 	if of == anyTopic {
 		r.wildByName[queue] = wildQueue{queue, r.changes}
-		r.wild.Add(queue, r.wildByName[queue])
+		nameindex.Add(&r.wild, queue, r.wildByName[queue])
 		return
 	}
 	r.queues[of] = append(r.queues[of], queue)
@@ -129,7 +129,7 @@ func (r *topicRule) remove(queue message.Destination) {
 	}
 	r.changes++
 	if of == anyTopic {
-		r.wild.Remove(queue, r.wildByName[queue])
+		nameindex.Remove(&r.wild, queue, r.wildByName[queue])
 		delete(r.wildByName, queue)
 		return
 	}
@@ -146,7 +146,7 @@ func (r *topicRule) queuesOf(topic string) []message.Destination {
 	all := slices.Clip(r.queues[topic])
 	if len(r.wildByName) > 0 {
 		pattern := r.queuePattern(topic)
-		for _, q := range r.wild.Overlapping(pattern) {
+		for _, q := range nameindex.Overlapping(&r.wild, pattern) {
 			if policy.Overlap(q.name, pattern) {
 				all = append(all, q.name)
 			}

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/drains"
 	"hopwire/internal/broker/network/groups"
 	"hopwire/internal/broker/network/indoubt"
@@ -27,7 +28,16 @@ type parts struct {
 	temps         *temps.Table
 	drains        *drains.Table
 	topics        *topicroutes.Router
-	groups        *groups.Table
+	groups        messageGroups
+}
+
+// messageGroups is a *groups.Table. The interface keeps Go from compiling that table's generic
+// trees again in every package that can reach a broker.
+type messageGroups interface {
+	dest.MessageGroups
+	SendClock(l *channels.Link)
+	RouteWithdrawn(d *dest.Destination, c *queue.Cursor, buckets network.Buckets)
+	AwaitOlderPeer(d *dest.Destination, peer message.BrokerID) (release func())
 }
 
 func (p *Peering) createParts(d Deps) {

@@ -48,7 +48,7 @@ func (x *index) add(n *subscription) {
 	x.timeouts[n.sub.Peer][n.sub.InDoubtTimeout]++
 	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
-			x.wildcards.Add(m, n)
+			nameindex.Add(&x.wildcards, m, n)
 		} else {
 			x.byName[m] = append(x.byName[m], n)
 		}
@@ -66,7 +66,7 @@ func (x *index) remove(n *subscription) {
 	}
 	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
-			x.wildcards.Remove(m, n)
+			nameindex.Remove(&x.wildcards, m, n)
 		} else if x.byName[m] = lists.Without(x.byName[m], n); len(x.byName[m]) == 0 {
 			delete(x.byName, m)
 		}
@@ -77,7 +77,7 @@ func (x *index) all() []*subscription { return slices.SortedFunc(maps.Values(x.b
 
 // candidates returns the subscriptions that name a destination or have a wildcard that may match.
 func (x *index) candidates(name message.Destination) []*subscription {
-	list := slices.Concat(x.byName[name], x.wildcards.Overlapping(name))
+	list := slices.Concat(x.byName[name], nameindex.Overlapping(&x.wildcards, name))
 	slices.SortFunc(list, byCreation)
 	return list
 }
@@ -101,7 +101,7 @@ func (p *Peering) createForWildcard(name message.Destination,
 	if dest.CheckName(name) != nil || name.IsPattern() || name.IsComposite() {
 		return nil
 	}
-	isWanted := p.consumers.HasWildcardFor(name) || len(p.subs.wildcards.Overlapping(name)) > 0
+	isWanted := p.consumers.HasWildcardFor(name) || len(nameindex.Overlapping(&p.subs.wildcards, name)) > 0
 	if !isWanted || !peer.MayAutoCreate(name) {
 		return nil
 	}

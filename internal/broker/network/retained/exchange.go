@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 	"hopwire/internal/store/record"
@@ -40,7 +41,7 @@ func (t *Table) share(e *entry, why cause) {
 		}
 	}
 	var wanting []*link
-	for _, w := range t.wants.Overlapping(e.name) {
+	for _, w := range nameindex.Overlapping(&t.wants, e.name) {
 		if lacks(w.link) && policy.Matches(w.filter, e.name) {
 			wanting = append(wanting, w.link)
 		}

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 )
 
@@ -60,7 +61,7 @@ func (t *Table) interest(filter message.Destination) *interest {
 		t.interests[filter.Name] = i
 		t.interestOrder = append(t.interestOrder, i)
 		if filter.IsPattern() {
-			t.interestIndex.Add(filter, i)
+			nameindex.Add(&t.interestIndex, filter, i)
 		}
 		if !t.storesAll() {
 			for _, l := range t.links {
@@ -83,7 +84,7 @@ func (t *Table) sweepInterests() bool {
 			return false
 		}
 		delete(t.interests, i.filter.Name)
-		t.interestIndex.Remove(i.filter, i)
+		nameindex.Remove(&t.interestIndex, i.filter, i)
 		if !t.storesAll() {
 			for _, l := range t.links {
 				l.withdraw(i)

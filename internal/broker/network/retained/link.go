@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
 )
@@ -249,7 +250,7 @@ func (l *link) addWant(filter message.Destination) (valid bool) {
 	if l.wants[filter.Name] == nil {
 		w := &want{filter: filter, number: l.t.nextNumber(), link: l}
 		l.wants[filter.Name] = w
-		l.t.wants.Add(filter, w)
+		nameindex.Add(&l.t.wants, filter, w)
 		l.wantBytes += size
 	}
 	// An answer goes ahead of the notices, which are always the last scan, since subscribers wait.
@@ -265,7 +266,7 @@ func (l *link) addWant(filter message.Destination) (valid bool) {
 
 func (l *link) dropWant(w *want) {
 	delete(l.wants, w.filter.Name)
-	l.t.wants.Remove(w.filter, w)
+	nameindex.Remove(&l.t.wants, w.filter, w)
 	l.wantBytes -= wantBytes + len(w.filter.Name)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
 )
@@ -138,7 +139,7 @@ func (t *Table) subscribersOf(d *dest.Destination) (all []*subscriber) {
 	if i := t.interests[d.Name.Name]; i != nil {
 		onQueues = slices.Clone(i.onQueues)
 	}
-	for _, i := range t.interestIndex.Overlapping(d.Name) {
+	for _, i := range nameindex.Overlapping(&t.interestIndex, d.Name) {
 		if policy.Matches(i.filter, d.Name) {
 			onQueues = append(onQueues, i.onQueues...)
 		}

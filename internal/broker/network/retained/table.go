@@ -194,7 +194,7 @@ func (t *Table) entry(topic message.Destination) *entry {
 		t.entries[topic.Name] = e
 		t.order = append(t.order, e)
 		if t.linked {
-			t.index.Add(topic, e)
+			nameindex.Add(&t.index, topic, e)
 		}
 		t.scheduleSweep()
 	}
@@ -210,7 +210,7 @@ const maxSorted = 4096
 
 // candidates returns the entries that a filter may match.
 func (t *Table) candidates(filter message.Destination) []*entry {
-	if few, ok := t.index.Few(filter, maxSorted); ok {
+	if few, ok := nameindex.Few(&t.index, filter, maxSorted); ok {
 		return few
 	}
 	return slices.Clip(t.order) // sweep replaces the list, and all else appends to it
@@ -224,7 +224,7 @@ func (t *Table) joinNetwork() {
 	t.linked = true
 	for _, e := range t.order {
 		if t.has(e) {
-			t.index.Add(e.name, e)
+			nameindex.Add(&t.index, e.name, e)
 		}
 	}
 }
@@ -361,7 +361,7 @@ func (t *Table) store(e *entry) {
 // forget removes an entry and its message, and leaves no tombstone.
 func (t *Table) forget(e *entry) {
 	delete(t.entries, e.name.Name)
-	t.index.Remove(e.name, e)
+	nameindex.Remove(&t.index, e.name, e)
 	had := e.message != nil
 	t.setMessage(e, nil)
 	t.store(e)
@@ -413,7 +413,7 @@ func (t *Table) sweep() {
 // interestedIn reports whether a spoke has asked its peer for a topic.
 func (t *Table) interestedIn(topic message.Destination) bool {
 	return t.interests[topic.Name] != nil ||
-		slices.ContainsFunc(t.interestIndex.Overlapping(topic), func(i *interest) bool {
+		slices.ContainsFunc(nameindex.Overlapping(&t.interestIndex, topic), func(i *interest) bool {
 			return policy.Matches(i.filter, topic)
 		})
 }

@@ -126,7 +126,7 @@ func (t *Table) joinGroup(sub *Subscription) {
 			r = &groupRead{topics: message.Destination{Kind: message.Topic, Name: name}, number: g.created}
 			g.reads[name] = r
 			for _, topic := range r.topics.Split() {
-				g.index.Add(topic, r)
+				nameindex.Add(&g.index, topic, r)
 			}
 		}
 		r.members++
@@ -146,7 +146,7 @@ func (t *Table) leaveGroup(sub *Subscription) {
 		r.members--
 		if r.members == 0 {
 			for _, topic := range r.topics.Split() {
-				g.index.Remove(topic, r)
+				nameindex.Remove(&g.index, topic, r)
 			}
 			delete(g.reads, name)
 			narrowed = true
@@ -174,7 +174,7 @@ func (t *Table) GroupReads(name string, topic message.Destination) (reads, exist
 	if g == nil {
 		return false, false
 	}
-	g.found = g.index.Into(g.found, topic)
+	g.found = nameindex.Into(&g.index, g.found, topic)
 	for _, r := range g.found {
 		if policy.Matches(r.topics, topic) {
 			return true, true

@@ -162,7 +162,7 @@ func (t *Table) subscriptionRemoved(s *dest.Durable) {
 		return
 	}
 	// A peer for which nothing is kept any more is not expected back with its members.
-	for _, g := range t.byTopic.Overlapping(s.Dest.Name.Split()...) {
+	for _, g := range nameindex.Overlapping(&t.byTopic, s.Dest.Name.Split()...) {
 		if !policy.Overlap(g.topic(), s.Dest.Name) {
 			continue
 		}
@@ -207,7 +207,7 @@ func (g *group) topic() message.Destination { return g.sub.Dest.Name }
 func (g *group) setSubscription(s *dest.Durable) {
 	if g.sub != nil {
 		for _, name := range g.topic().Split() {
-			g.t.byTopic.Remove(name, g)
+			nameindex.Remove(&g.t.byTopic, name, g)
 		}
 		g.t.byJMS[g.jms] = lists.Without(g.t.byJMS[g.jms], g)
 		if len(g.t.byJMS[g.jms]) == 0 {
@@ -217,7 +217,7 @@ func (g *group) setSubscription(s *dest.Durable) {
 	g.sub = s
 	if s != nil {
 		for _, name := range g.topic().Split() {
-			g.t.byTopic.Add(name, g)
+			nameindex.Add(&g.t.byTopic, name, g)
 		}
 		if g.jms != "" {
 			g.t.byJMS[g.jms] = append(g.t.byJMS[g.jms], g)
