@@ -1,6 +1,6 @@
 // Package persistence opens the store that a configuration selects. It defines the [Opener] that
 // every kind of store provides, and has those of the disk, replicated, database and memory
-// stores. Package registry maps adapters to openers.
+// stores.
 package persistence
 
 import (
@@ -10,6 +10,7 @@ import (
 
 	"hopwire/internal/base/memlimit"
 	"hopwire/internal/config"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/persistence/kahadb"
@@ -23,6 +24,23 @@ import (
 // Opener opens a broker's store. If another broker holds the store, it calls Params.OnWait and
 // blocks until it gets the store or ctx ends. ctx applies only to the opening.
 type Opener func(ctx context.Context, p Params) (store.Store, error)
+
+// stores maps a persistence adapter to its store.
+var stores = map[config.Adapter]Opener{
+	config.KahaDB:        Disk,
+	config.MemoryAdapter: Memory,
+	config.JDBC:          Database,
+	config.Replicated:    Replicated,
+}
+
+// OpenerOf returns the opener for a persistence adapter.
+func OpenerOf(a config.Adapter) (Opener, error) {
+	open, ok := stores[a]
+	if !ok {
+		return nil, message.Errorf(message.NotFound, "the persistence adapter %s is not supported", a)
+	}
+	return open, nil
+}
 
 // Params are the inputs of an Opener. The callbacks may be called on any goroutine.
 type Params struct {

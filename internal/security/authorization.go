@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/policy"
@@ -79,8 +78,6 @@ type Map struct {
 
 	index *index // may be nil
 }
-
-var _ broker.Authorizer = (*Map)(nil)
 
 // May implements broker.Authorizer.
 func (m *Map) May(p *message.Principal, right access.Right, d message.Destination) bool {

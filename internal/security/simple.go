@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"hopwire/internal/broker"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 )
@@ -47,8 +46,6 @@ type entry struct {
 	hash      [sha256.Size]byte
 	principal message.Principal
 }
-
-var _ broker.Authenticator = (*Simple)(nil)
 
 // NewSimple returns an authenticator. An empty or duplicate user name is an error.
 func NewSimple(o SimpleOptions) (*Simple, error) {

@@ -15,7 +15,6 @@ import (
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/setup/configcheck"
-	"hopwire/internal/setup/registry"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
@@ -140,7 +139,7 @@ func (s *Setup) withStore(ctx context.Context, use func(context.Context, store.S
 	if err := s.checkOwner(); err != nil {
 		return err
 	}
-	open, err := registry.Store(c.Persistence.Adapter())
+	open, err := persistence.OpenerOf(c.Persistence.Adapter())
 	if err != nil {
 		return err
 	}
@@ -172,7 +171,8 @@ func (s *Setup) checkOwner() error {
 func (s *Setup) offlineParams(fail func(error)) persistence.Params {
 	c := s.config.Broker()
 	return persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
-		LimitBytes: settings.StoreLimit(c), NoWait: true, Offline: true, Log: s.options.Log,
+		LimitBytes: settings.StoreLimit(c, disk.Capacity),
+		NoWait:     true, Offline: true, Log: s.options.Log,
 		OnWait: func(string) {}, OnFull: func(line string) { s.options.Log.Warn(line) }, OnFatal: fail}
 }
 

@@ -28,6 +28,7 @@ import (
 	"hopwire/internal/server/readiness"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk"
 )
 
 // Broker is a running broker. Its methods may be called from any goroutine.
@@ -212,7 +213,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		events.OnIncident = b.history.Note
 		events.OnLaterCause = b.history.NoteLaterCause
 	}
-	o := settings.Broker(b.config, id, b.configuredURL())
+	o := settings.Broker(b.config, disk.Capacity, id, b.configuredURL())
 	o.Observe = b.onCoreEvent
 	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return b.bridgeManager.EndOthers(from, links)

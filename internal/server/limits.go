@@ -120,7 +120,8 @@ func (s *Setup) Limits() Limits {
 		l.HeapBytes = settings.Heap(c.Usage.Memory, settings.NominalHeap())
 	}
 	if l.Stored {
-		l.StoreBytes, l.TempBytes = settings.StoreLimit(c), settings.TempLimit(c)
+		l.StoreBytes = settings.StoreLimit(c, disk.Capacity)
+		l.TempBytes = settings.TempLimit(c, disk.Capacity)
 		if s.Database() == "" {
 			l.StoreFree = ifBelow(disk.Free(c.Persistence.Directory), l.StoreBytes)
 		}

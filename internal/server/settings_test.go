@@ -264,8 +264,8 @@ func TestAUsageLimitOfZeroIsNoLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			b := s.config.Broker()
-			value := map[string]int64{"storeUsage": settings.StoreLimit(b),
-				"memoryUsage": settings.Broker(b, "", "").MemoryLimitBytes}[name]
+			value := map[string]int64{"storeUsage": settings.StoreLimit(b, disk.Capacity),
+				"memoryUsage": settings.Broker(b, disk.Capacity, "", "").MemoryLimitBytes}[name]
 			if value != 0 || name == "memoryUsage" && s.MemoryBytes() != 0 {
 				t.Errorf("%s on <%s> is a limit of %d bytes, and of %d of memory", attribute, name, value,
 					s.MemoryBytes())
@@ -297,7 +297,7 @@ func TestAStorePercentageIsOfTheDiskOrOfTotal(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := settings.StoreLimit(s.config.Broker()); got != c.want {
+		if got := settings.StoreLimit(s.config.Broker(), disk.Capacity); got != c.want {
 			t.Errorf("%s %s: %d bytes, not %d", c.broker, c.usage, got, c.want)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"hopwire/internal/persistence"
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/server/keystores"
-	"hopwire/internal/setup/registry"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk"
 )
 
 // ErrLeaseLost is wrapped by the error of Wait if another broker has taken over the store, or may
@@ -36,14 +36,15 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, ssl *keystores.Set, fa
 	if c.ID != "" {
 		fresh = message.BrokerID(c.ID)
 	}
-	open, err := registry.Store(c.Persistence.Adapter())
+	open, err := persistence.OpenerOf(c.Persistence.Adapter())
 	if err != nil {
 		return nil, "", slave.end(err)
 	}
 	keys, opened := ssl.ForMember(c)
 	defer opened()
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
-		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
+		LimitBytes:   settings.StoreLimit(c, disk.Capacity),
+		MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
 		Log: s.options.Log, OnFull: slave.full, OnSpace: slave.hasSpace, OnFatal: fatal, OnLease: renewed,
 		Version: Version, Keys: keys, OnGroup: slave.follow,

@@ -25,7 +25,8 @@ func (s *Setup) openTempStore(c *config.Broker, fatal func(error)) *tempStore {
 	log := s.options.Log
 	p := disk.NewTempStore(disk.Options{
 		Dir:        absolute(c.Persistence.TempStoreDir(c.Name)),
-		LimitBytes: settings.TempLimit(c), OnFatal: fatal, MaxOpenFiles: s.tableFiles(),
+		LimitBytes: settings.TempLimit(c, disk.Capacity),
+		OnFatal:    fatal, MaxOpenFiles: s.tableFiles(),
 		OnFull:    func(line string) { log.Error(line) },
 		OnSpace:   func() { log.Warn("the temp store has space again") },
 		OnWarning: func(line string) { log.Warn(line) },

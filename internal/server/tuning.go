@@ -6,11 +6,12 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/setup/settings"
+	"hopwire/internal/store/disk"
 )
 
 // Settings implements operate.Tuning.
 func (mg *management) Settings(ctx context.Context) (*operate.Settings, error) {
-	scheduler := settings.Scheduler(mg.b.config)
+	scheduler := settings.Scheduler(mg.b.config, disk.Capacity)
 	return readLoop(ctx, mg.b, func() *operate.Settings {
 		s := &operate.Settings{}
 		if scheduler != nil {

@@ -29,7 +29,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
 	}
 	b := c.File.Broker()
-	o := settings.Broker(b, id, url)
+	o := settings.Broker(b, settings.NoDisk, id, url)
 	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.HubLinks = c.HubLinks

@@ -26,7 +26,7 @@ func TestMemoryUsageFollowsJavasHeapOrIsReported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		limit := settings.Broker(file.Broker(), "id", "").MemoryLimitBytes
+		limit := settings.Broker(file.Broker(), settings.NoDisk, "id", "").MemoryLimitBytes
 		differs := slices.ContainsFunc(Broker(file.Broker()),
 			func(f Finding) bool { return f.Rule == JavaHeap })
 		if c.want > 0 && limit != c.want || differs != c.differs {

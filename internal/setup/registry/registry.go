@@ -1,9 +1,8 @@
-// Package registry lists the wire protocols and the stores of this build. Adding one takes a line
-// here, and support for its scheme or element in package config.
+// Package registry lists the wire protocols of this build. Adding one takes a line here, and
+// support for its scheme in package config.
 package registry
 
 import (
-	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/front"
 	"hopwire/internal/front/amqp"
@@ -12,7 +11,6 @@ import (
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
-	"hopwire/internal/persistence"
 )
 
 // protocols maps the URI scheme of a transport connector to its protocol.
@@ -65,14 +63,6 @@ var (
 		auto.Candidate{Protocol: amqp.Protocol, Key: "amqp", FirstBytes: "A"})
 )
 
-// stores maps a persistence adapter to its store.
-var stores = map[config.Adapter]persistence.Opener{
-	config.KahaDB:        persistence.Disk,
-	config.MemoryAdapter: persistence.Memory,
-	config.JDBC:          persistence.Database,
-	config.Replicated:    persistence.Replicated,
-}
-
 // Protocol returns the protocol for the scheme of a transport connector's URI.
 func Protocol(scheme string) (front.Protocol, error) {
 	p, ok := protocols[scheme]
@@ -84,12 +74,3 @@ func Protocol(scheme string) (front.Protocol, error) {
 
 // InProcess returns the protocol of connections from within the broker's process.
 func InProcess() front.Protocol { return openwire.Protocol }
-
-// Store returns the opener for a persistence adapter.
-func Store(a config.Adapter) (persistence.Opener, error) {
-	open, ok := stores[a]
-	if !ok {
-		return nil, message.Errorf(message.NotFound, "the persistence adapter %s is not supported", a)
-	}
-	return open, nil
-}

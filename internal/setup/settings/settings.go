@@ -19,7 +19,6 @@ import (
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/netio/wire"
 	"hopwire/internal/setup/registry"
-	"hopwire/internal/store/disk"
 )
 
 // A memory limit may be a percentage of the Java heap. That is the heap of ActiveMQ's Java options,
@@ -37,8 +36,16 @@ const (
 	databaseRereads = 300
 )
 
+// DiskCapacity returns the bytes of the disk that has a directory, or 0 if they are unknown. It is a
+// parameter so that the simulation does not link the disk store.
+type DiskCapacity func(dir string) int64
+
+// NoDisk is the DiskCapacity of a broker that has no real disk.
+func NoDisk(string) int64 { return 0 }
+
 // Broker returns the core's options for a configured broker.
-func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
+func Broker(c *config.Broker, capacity DiskCapacity, id message.BrokerID,
+	url string) broker.Options {
 	o := broker.Options{
 		Name:              c.Name,
 		ID:                id,
@@ -50,15 +57,15 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Connectors:        addressesByScheme(c.Transports),
 		TimeStamping:      c.TimeStamping,
 		MessagePlugins:    c.Plugins,
-		Scheduler:         Scheduler(c),
+		Scheduler:         Scheduler(c, capacity),
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
 		Shrink:            memlimit.Available().Shrink(),
 		AckLinger:         journal.DefaultLinger,
 		ResidentBytes:     residentBytes >> memlimit.Available().Shrink(),
-		StoreLimitBytes:   StoreLimit(c),
-		StoreFilters:      storeFilters(c),
-		TempLimitBytes:    TempLimit(c),
+		StoreLimitBytes:   StoreLimit(c, capacity),
+		StoreFilters:      storeFilters(c, capacity),
+		TempLimitBytes:    TempLimit(c, capacity),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
 		Reloads:           c.CheckPeriod > 0,
 		Predeclared:       c.Destinations,
@@ -117,31 +124,31 @@ func NominalHeap() int64 {
 }
 
 // StoreLimit returns storeUsage in bytes; 0 is no limit.
-func StoreLimit(c *config.Broker) int64 {
-	return diskLimit(c, c.Usage.Store, c.Persistence.Directory)
+func StoreLimit(c *config.Broker, capacity DiskCapacity) int64 {
+	return diskLimit(c, capacity, c.Usage.Store, c.Persistence.Directory)
 }
 
 // storeFilters returns the filters of an mKahaDB, with their limits in bytes.
-func storeFilters(c *config.Broker) (all []policy.StoreFilter) {
+func storeFilters(c *config.Broker, capacity DiskCapacity) (all []policy.StoreFilter) {
 	for _, f := range c.Persistence.Filters {
 		all = append(all, policy.StoreFilter{Destination: f.Destination, Source: f.Pos.String(),
-			LimitBytes:     diskLimit(c, f.Limit, c.Persistence.Directory),
+			LimitBytes:     diskLimit(c, capacity, f.Limit, c.Persistence.Directory),
 			PerDestination: f.PerDestination})
 	}
 	return all
 }
 
 // TempLimit returns tempUsage in bytes; 0 is no limit.
-func TempLimit(c *config.Broker) int64 {
-	return diskLimit(c, c.Usage.Temp, c.Persistence.TempDirectory)
+func TempLimit(c *config.Broker, capacity DiskCapacity) int64 {
+	return diskLimit(c, capacity, c.Usage.Temp, c.Persistence.TempDirectory)
 }
 
 // diskLimit returns a limit in bytes. A percentage without a total refers to the disk of dir.
-func diskLimit(c *config.Broker, l config.Limit, dir string) int64 {
+func diskLimit(c *config.Broker, capacity DiskCapacity, l config.Limit, dir string) int64 {
 	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
 		return limit(l, fallbackDiskBytes)
 	}
-	return limit(l, cmp.Or(disk.Capacity(dir), fallbackDiskBytes))
+	return limit(l, cmp.Or(capacity(dir), fallbackDiskBytes))
 }
 
 // JavaHeap returns the bytes of the heap that Java's options ask for, and how many of them count on
