@@ -14,13 +14,16 @@ unit     = $(call first,./internal/store/disk ./internal/cli ./client ./test/mes
 scripted = $(call below,$(addprefix test/,mainjob network released docs kit))
 system   = $(call first,./test/interop ./test/hostile,$(filter-out $(unit) $(scripted),$(tested)))
 
-# The core packages are those whose tests link no store library and start no broker. The quick ones
-# add the simulation. The other packages of unit and scripted are slow to link or to run.
-large    = "github.com/cockroachdb/pebble/v2" "github.com/jackc/pgx/v5" "hopwire/test/interop/broker"
+# The core packages are those whose tests link no store library and configure no whole broker. The
+# quick ones add the simulation. The other packages of unit and scripted are slow to link or to run.
+large    = "github.com/cockroachdb/pebble/v2" "github.com/jackc/pgx/v5" "hopwire/test/interop/broker" \
+	"hopwire/internal/setup/settings"
 linkers  = $(patsubst hopwire%.test,.%,$(shell go list -test \
 	-f '{{range .Deps}}{{if eq . $(large)}}{{$$.ImportPath}} {{end}}{{end}}' ./...))
 core     = $(call first,./internal/broker,$(filter-out $(linkers),$(unit) $(scripted)))
-quick    = $(core) ./internal/sim ./internal/sim/compare ./test/network
+# CI empties this list, because test-unraced plays the same seeds and more.
+HOPWIRE_SEEDED ?= ./internal/sim ./internal/sim/compare
+quick    = $(core) $(HOPWIRE_SEEDED) ./test/network
 slow     = $(filter-out $(core) ./test/network ./test/mainjob,$(unit) $(scripted))
 
 # The tests of these packages call the code from one goroutine, so the race detector could find
@@ -55,16 +58,20 @@ slowmarked = $(call marked,$(slowmark),$(filter-out $(slow),$(unit) $(scripted))
 # The profile that guides the compiler in releases. Benchmarks and the full soak use it too.
 pgo = cmd/hopwire/release.pgo
 
-.PHONY: help build dist site test test-core test-slow test-unraced test-system test-timed test-all \
+.PHONY: help build install dist site test test-core test-slow test-unraced test-system test-timed test-all \
 	race lint api console lint-console fmt vuln fuzz sim searches pairings mutants interop unittests soak \
 	soak-short ageing failover devices platforms deps
 
+ldflags = -ldflags "-w -X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)"
+
 build:
-	CGO_ENABLED=0 go build -trimpath -o bin/ \
-		-ldflags "-X hopwire/internal/cli.releaseCommit=$$(git rev-parse HEAD 2>/dev/null)" ./cmd/...
+	GOGC=400 go build -o bin/ $(ldflags) ./cmd/...
+
+install:
+	GOGC=400 go install $(ldflags) ./cmd/hopwire
 
 help:
-	@echo 'make build      the binary, into bin/'
+	@echo 'make build      the binary, into bin/; make install puts it into ~/go/bin'
 	@echo 'make test       the quick tests, which need only Go'
 	@echo 'make deps       installs what the other tests and the linters need; as root on Debian'
 	@echo 'make lint       the linters, and the check of the exported API'
@@ -82,19 +89,21 @@ dist:
 	rm -rf out/dist
 	HOPWIRE_PGO=$(pgo) scripts/dist.sh out/dist $(TARGETS)
 
-# The same flags as build, so that all these targets compile each package once. Lint runs go vet.
+# These targets share their flags, so that they compile each package once. Lint runs go vet. Only a
+# debugger reads DWARF, which takes an eighth of the compiler's time.
 busy = test test-core test-slow test-unraced test-system
-$(busy) test-timed soak-short ageing interop sim searches fuzz lint api: export CGO_ENABLED = 0
-$(busy) test-timed soak-short ageing race interop sim searches fuzz lint api: export GOFLAGS += -trimpath -vet=off
+shared = $(busy) build install test-timed soak-short ageing interop sim searches fuzz lint api
+$(shared): export CGO_ENABLED = 0
+$(shared) race: export GOFLAGS += -trimpath -vet=off -gcflags=all=-dwarf=false
 $(busy) race: export HOPWIRE_BUSY = 1
 test test-core: export HOPWIRE_QUICK = 1
 
 # Tests that may run the built binary have -count 1, because the cache does not track its sources.
 test:
 	@go run ./test/kit/need/missing
-	@$(gotest) -timeout 20m $(order) $(quick)
-	@$(gotest) -timeout 20m -count 1 ./test/mainjob
-	@echo "the slow tests and the system tests were left out; to run them too: make test-all"
+	@$(gotest) -timeout 20m $(order) $(quick) && $(gotest) -timeout 20m -count 1 ./test/mainjob || \
+		{ echo 'FAILED: see the lines with FAIL above.'; exit 1; }
+	@echo 'PASSED: all quick tests. make test-all also runs the slow tests and the system tests.'
 
 test-core:
 	@$(gotest) -timeout 20m $(order) $(core)
@@ -112,10 +121,9 @@ test-timed:
 
 test-all: test test-slow test-system test-timed
 
-# Only a debugger reads DWARF, which takes an eighth of the compiler's time. The tag spares
-# compiling Pebble's zstd in C, which no store selects.
+# The tag spares compiling Pebble's zstd in C, which no store selects.
 race:
-	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags pebblegozstd -gcflags=hopwire/...=-dwarf=false \
+	@GORACE=atexit_sleep_ms=0 $(gotest) -race -tags pebblegozstd \
 		$(assertions) -short -shuffle on -timeout 30m $(raced)
 
 # This is test-slow without the tests that race has run in full.

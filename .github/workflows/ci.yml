@@ -8,6 +8,10 @@ permissions:
   contents: read
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        sequence: [system, unit, lint, timed]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     # The scripts install Debian's packages. The tests mount file systems and enter namespaces.
@@ -19,4 +23,4 @@ jobs:
         with:
           fetch-depth: 0 # test/upgrade builds the releases from their commits
       - uses: ./.github/actions/setup
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.sequence }}

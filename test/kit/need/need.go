@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 )
 
@@ -119,8 +120,8 @@ func root() probe {
 	return probe{}
 }
 
-// Missing returns a line for each prerequisite that the machine lacks.
-func Missing() (lines []string) {
+// Missing returns the name of each prerequisite that the machine lacks.
+func Missing() (names []string) {
 	for _, x := range []struct {
 		name string
 		probe
@@ -135,10 +136,10 @@ func Missing() (lines []string) {
 		{"MariaDB", mariaDB()}, {"JMXAgents", jars("jmx-agents")}, {"MdBook", mdBook()},
 		{"JDBC", jars("jdbc")}, {"Helm", helm()}, {"Promtool", promtool()}, {"Root", root()}} {
 		if x.why != "" {
-			lines = append(lines, "need."+x.name+": "+x.why)
+			names = append(names, x.name)
 		}
 	}
-	return lines
+	return slices.Compact(names)
 }
 
 // Java requires java and javac in the PATH.

@@ -4,16 +4,14 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"hopwire/test/kit/need"
 )
 
 func main() {
-	lines := need.Missing()
-	for _, line := range lines {
-		fmt.Println(line)
-	}
-	if len(lines) > 0 {
-		fmt.Println("tests that need it are skipped; to install it run, on Debian as root: make deps")
+	if names := need.Missing(); len(names) > 0 {
+		fmt.Printf("Skipping the tests that need %s. On Debian, make deps as root installs the tools.\n",
+			strings.Join(names, ", "))
 	}
 }
