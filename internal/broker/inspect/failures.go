@@ -162,7 +162,8 @@ func (j *judge) repeatingAt(name message.Destination) []*failure.Series {
 	if j.repeating == nil {
 		j.repeating = map[message.Destination][]*failure.Series{}
 		for _, s := range slices.Concat(j.Runtime.Failures.Recent(j.now)...) {
-			if !s.SeveralDests && j.severityOfSeries(s) == Warning {
+			// A reused id does not explain why the destination's other messages wait.
+			if !s.SeveralDests && s.Reason != message.IDReused && j.severityOfSeries(s) == Warning {
 				j.repeating[s.Dest] = append(j.repeating[s.Dest], new(*s)) // a query outlasts an Add
 			}
 		}
