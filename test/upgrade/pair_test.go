@@ -53,7 +53,8 @@ func startPair(t *testing.T, r release, releaseDials bool) *pair {
 
 // newBroker returns a broker of a release, which does not run yet.
 func newBroker(t *testing.T, r release, name string, bridges ...broker.Connector) *broker.Broker {
-	o := broker.Options{Name: name, Persistent: true, Connectors: bridges, Attributes: r.attributes}
+	o := broker.Options{Name: name, Persistent: true, Connectors: bridges, Attributes: r.attributes,
+		Policy: r.policy}
 	if r.mqtt {
 		o.Protocols = []string{"mqtt"}
 	}

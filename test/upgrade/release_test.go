@@ -20,14 +20,16 @@ type release struct {
 	replication bool
 	roaming     bool // it has roamingClients
 	// answersSlaves means that its master answers the requests that a slave passes on.
-	answersSlaves bool
+	answersSlaves   bool
+	duplicateWindow bool
 
 	attributes string // of <broker>, for one test
+	policy     string // the policy entries, for one test
 }
 
 // releases has the last release first.
 var releases = []release{
-	{version: released.LastVersion, commit: released.LastCommit,
+	{version: released.LastVersion, commit: released.LastCommit, duplicateWindow: true,
 		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},
 	{version: "0.5.0", commit: "44652532006dd80956cc796fcc83e17b17fc91ec",
 		mqtt: true, devices: true, replication: true, roaming: true, answersSlaves: true},

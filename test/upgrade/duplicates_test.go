@@ -1,0 +1,52 @@
+package upgrade
+
+import (
+	"testing"
+
+	"hopwire/client"
+	"hopwire/test/interop/broker"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+)
+
+func TestBothVersionsRecogniseEachOthersApplicationIDs(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.duplicateWindow {
+			need.NotApplicable(t, "this release has no duplicateWindow")
+		}
+		r.attributes = `roamingClients="true"`
+		r.policy = `<policyEntry queue="orders" duplicateWindow="3600000"/>`
+		p := startPair(t, r, true)
+		sendWithIDs(t, p.released, "old")
+		sendWithIDs(t, p.current, "new")
+		repeatAll := func(when string) {
+			for _, b := range p.both() {
+				sendWithIDs(t, b, "old", "new")
+				if n, dead := b.Queue("orders").Size, b.Queue("ActiveMQ.DLQ").Size; n != 1 || dead > 0 {
+					t.Errorf("%s, %s has %d messages and %d dead letters, want 1 and 0", when, b.Name(), n, dead)
+				}
+			}
+		}
+		repeatAll("over the link")
+
+		p.upgrade()
+		p.current.Stop()
+		r.install(t, p.current)
+		p.current.Restart()
+		p.awaitLink()
+		repeatAll("after each version has opened the other's store")
+	})
+}
+
+func sendWithIDs(t *testing.T, b *broker.Broker, ids ...string) {
+	t.Helper()
+	ctx := deadline(t)
+	session, leave := connect(t, b.URL())
+	defer leave()
+	producer := must.Get(session.Producer(ctx, client.Queue("orders")))(t)
+	for _, id := range ids {
+		m := client.NewText("order " + id)
+		must.OK(t, m.SetProperty("_AMQ_DUPL_ID", id))
+		must.OK(t, producer.Send(ctx, m))
+	}
+}
