@@ -77,6 +77,8 @@ const (
 	Orphaned             Reason = "ORPHANED"
 	NotEncodable         Reason = "NOT_ENCODABLE"
 	LoginRefused         Reason = "LOGIN_REFUSED"
+	LoginUnavailable     Reason = "LOGIN_UNAVAILABLE"
+	LoginThrottled       Reason = "LOGIN_THROTTLED"
 	LinkStolen           Reason = "LINK_STOLEN"
 	AccessDenied         Reason = "DENIED"
 	Unsubscribed         Reason = "UNSUBSCRIBED"

@@ -225,6 +225,15 @@ var connectionReasons = []ReasonText{
 		"On a bridge, the peer refused the bridge's user name or password. On a broker, the" +
 			" credentials were wrong, the client id was in use, or a peer had no broker id or this" +
 			" broker's own."},
+	{LoginUnavailable, "a login could not be checked",
+		"repair the login service, directory, identity provider or file that the cause names",
+		"The broker holds the login and tries again. If the outage lasts, it closes the connection so" +
+			" that the client reconnects. The HTTP port answers with status 503."},
+	{LoginThrottled, "a login had to wait because too many from its address have failed",
+		"stop the clients that fail with LOGIN_REFUSED; if the address is a load balancer's, use the" +
+			" PROXY protocol (proxyProtocolFrom)",
+		"The login has not been checked, and is held as for `LOGIN_UNAVAILABLE`. The HTTP port" +
+			" answers with status 429."},
 	{AccessDenied, "a user lacks permission",
 		"grant the permission in this broker's authorizationMap",
 		"Every refusal is counted for the broker and for the destination. On a bridge, its user may" +

@@ -51,7 +51,7 @@ func (v FailureView) finding(x *inspect.Failing) Finding {
 func partOf(r message.Reason) string {
 	switch r {
 	case message.LoginRefused, message.AccessDenied, message.LinkStolen, message.PasswordChanged,
-		message.UserConnectionLimit:
+		message.UserConnectionLimit, message.LoginUnavailable, message.LoginThrottled:
 		return "login"
 	case message.FrameTooBig, message.FrameSlow, message.HandshakeFailed, message.AddressDenied,
 		message.ConnectionLimit, message.Disconnected:
