@@ -339,6 +339,9 @@ var uriOptions = []*Element{
 				"system's default. ActiveMQ's default is 65536").intFrom(0),
 			attr("connectionTimeout", Millis, "30000", Supported,
 				"the timeout for each of the OpenWire handshake and the login").intFrom(0),
+			attr("reconnectLoginTimeout", Millis, "300000", Supported, "how long the login of a "+
+				"reconnecting failover: client is held while it cannot be checked. With 0, it is held "+
+				"like other logins, for five sixths of connectionTimeout").intFrom(0),
 			attr("useQueueForAccept", Bool, "true", NoEffect, ""),
 			attr("minmumWireFormatVersion", Int, "0", Supported,
 				"refuses clients with an older OpenWire version").within(0, 12),

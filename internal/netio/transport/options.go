@@ -29,6 +29,8 @@ type Options struct {
 	InactivityMonitor  bool          // useInactivityMonitor, default true
 	SendKeepAlive      bool          // useKeepAlive, default true
 
+	// ReconnectLoginTimeout is how long the login of a reconnecting failover client may be held.
+	ReconnectLoginTimeout time.Duration
 	// Proxies (proxyProtocolFrom) are the addresses whose connections begin with a PROXY header.
 	Proxies []netip.Prefix
 
@@ -48,13 +50,16 @@ type Options struct {
 const (
 	DefaultConnectionTimeout = 30 * time.Second
 	DefaultStallTimeout      = 5 * time.Minute
+
+	defaultReconnectLoginTimeout = 5 * time.Minute
 )
 
 // DefaultOptions returns the options of a URI that sets none.
 func DefaultOptions() Options {
 	return Options{
 		ConnectionTimeout: DefaultConnectionTimeout, StallTimeout: DefaultStallTimeout,
-		SoLinger: -1, TCPNoDelay: true, InactivityMonitor: true, SendKeepAlive: true,
+		ReconnectLoginTimeout: defaultReconnectLoginTimeout,
+		SoLinger:              -1, TCPNoDelay: true, InactivityMonitor: true, SendKeepAlive: true,
 		WireFormat: map[string]string{}, Protocol: map[string]string{},
 		AMQPWireFormat: map[string]string{},
 	}
@@ -175,6 +180,8 @@ func (o *Options) set(name, value string) (known bool, allowed string) {
 	switch name {
 	case "maximumConnections":
 		return true, number(value, &o.MaximumConnections, 0, math.MaxInt32)
+	case "reconnectLoginTimeout":
+		return true, millis(value, &o.ReconnectLoginTimeout)
 	case "proxyProtocolFrom":
 		return true, parseProxies(value, &o.Proxies)
 	case "connectionTimeout":
