@@ -32,7 +32,7 @@ type Connection struct {
 	loginNumber uint64        // the position of its last ConnectionInfo among those of all connections
 	expiry      loop.Timer    // set while it is logged in by token
 	refused     bool          // a login has been refused, and that is logged
-	renewing    bool          // a new token is being checked
+	renewal     *renewal      // set while a new token is being checked
 	lastActive  time.Duration // monotonic
 	// lastDelivered is the field of the connection's RemoveInfo; it applies to all its consumers.
 	lastDelivered int64
