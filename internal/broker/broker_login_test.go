@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,15 +13,23 @@ import (
 )
 
 // onePassword authenticates every user whose password is "secret".
-type onePassword struct{ calls int }
+type onePassword struct {
+	calls int
+	down  bool              // it gives no verdict
+	as    message.Principal // has the further fields of each user
+}
 
 func (a *onePassword) Authenticate(l access.Login) (message.Principal, error) {
 	user, password := l.UserName, l.Password
 	a.calls++
+	if a.down {
+		return message.Principal{}, access.UncheckedLogin(&access.Outage{Err: errors.New("down")})
+	}
 	if password != "secret" {
 		return message.Principal{}, message.Errorf(message.Denied, "the password of %s is wrong", user)
 	}
-	return message.Principal{User: user, Groups: []string{"users"}}, nil
+	return message.Principal{User: user, Groups: []string{"users"}, Expires: a.as.Expires,
+		Outdated: a.as.Outdated}, nil
 }
 
 // loginBroker is a broker whose background work runs only when the test says so.
@@ -171,7 +180,7 @@ func TestConnectionIsSuspendedUntilItsLoginIsAnswered(t *testing.T) {
 	h := startLoginBroker(t)
 	g := h.beginLogin(credentials("c", "c", "secret"), Remote{})
 	g.pipelineSend("c")
-	h.advance(time.Minute)
+	h.advance(defaultLoginHold - 1)
 	g.job.work() // runs outside the loop, so it must not touch the connection
 	g.wantCalls("suspend")
 	if g.Opened() {
@@ -214,12 +223,12 @@ func TestWrongPasswordIsRefusedWithItsPipelinedCommands(t *testing.T) {
 	h.wantLogins(0, 1)
 }
 
-func TestLoginIsRefusedIfItsCheckDidNotRun(t *testing.T) {
+func TestLoginIsHeldIfItsCheckDidNotRun(t *testing.T) {
 	h := startLoginBroker(t)
 	g := h.beginLogin(credentials("c", "c", "secret"), Remote{})
 	g.job.done()
-	g.wantCalls("suspend", "resume")
-	h.wantLogins(0, 1)
+	g.wantCalls("suspend")
+	h.wantLogins(0, 0)
 }
 
 func TestLoginWithoutClientIDIsRefusedWithoutCheck(t *testing.T) {
@@ -375,12 +384,12 @@ func TestPendingLoginsAreLimited(t *testing.T) {
 		last.Gone()
 	}
 	over := h.beginLogin(credentials("over", "over", "secret"), Remote{})
+	over.wantCalls("suspend")
+	h.advance(defaultLoginHold)
 	if r := over.response(1); r == nil || r.Exception == nil || over.job != nil ||
 		!strings.Contains(r.Exception.Message, "is already checking 10000 logins") {
 		t.Fatalf("the login above the limit returned %+v", r)
 	}
-	over.wantCalls()
-	h.advance(refusedDelay)
 	if !over.gone || h.authenticator.calls != 0 {
 		t.Errorf("it is closed: %v; %d checks ran on the loop", over.gone, h.authenticator.calls)
 	}
@@ -394,7 +403,7 @@ func TestPendingLoginsAreLimited(t *testing.T) {
 		job.work()
 		job.done()
 	}
-	h.wantLogins(1, 1)
+	h.wantLogins(1, 0)
 }
 
 func TestAnotherUserTakesOverAConnectionOnlyIfThatIsAllowed(t *testing.T) {

@@ -39,33 +39,49 @@ func (c *Connection) IsRenewal(cmd message.Command) bool {
 	return isLogin && c.expiry != nil && info.ID == c.conn.ID
 }
 
+// renewal is a connection's wait for the verdict on a new token.
+type renewal struct {
+	latest   *message.ConnectionInfo // has the newest token
+	reported bool                    // an outage has been logged
+}
+
 // renew lets the connection live as long as a new token. Other commands go on during the check.
 // After a refusal, the old token still counts.
 func (c *Connection) renew(info *message.ConnectionInfo) {
-	l, cn := &c.b.logins, c.conn
-	if c.renewing || l.pending >= maxPendingLogins {
-		cn.Answer(info, message.Errorf(message.Unavailable, "the token was not checked: try again"))
+	if c.renewal == nil {
+		c.renewal = &renewal{latest: info}
+		c.checkRenewal()
 		return
 	}
-	login := c.loginOf(info)
-	var as message.Principal
-	err := message.Errorf(message.Unavailable, "the token was not checked") // fail closed
-	check := func() { as, err = l.authenticator.Authenticate(login) }
-	finish := func() {
-		c.renewing = false
-		l.pending--
-		if c.IsRenewal(info) {
-			c.finishRenewal(info, as, err)
+	if replaced := c.renewal.latest; replaced.ResponseRequired {
+		c.conn.SendError(&replaced.Header,
+			message.Errorf(message.Unavailable, "the token was not checked: a newer one has arrived"))
+	}
+	c.renewal.latest = info
+}
+
+// checkRenewal asks until there is a verdict or the old token has expired, because a bridge
+// presents each token only once.
+func (c *Connection) checkRenewal() {
+	r := c.renewal
+	info := r.latest
+	c.b.logins.runCheck(c.checkOf(info), func(v verdict) {
+		switch {
+		case !c.IsRenewal(r.latest):
+			c.renewal = nil
+		case info != r.latest:
+			c.checkRenewal()
+		case message.KindOf(v.err) == message.Unavailable:
+			if !r.reported {
+				r.reported = true
+				c.reportUnchecked(info, "the new token is held", v.err)
+			}
+			c.b.rt.After(maxLoginPause, c.checkRenewal)
+		default:
+			c.renewal = nil
+			c.finishRenewal(info, v.as, v.err)
 		}
-	}
-	c.renewing = true
-	l.pending++
-	if l.background != nil {
-		l.background(check, finish)
-		return
-	}
-	check()
-	finish()
+	})
 }
 
 func (c *Connection) finishRenewal(info *message.ConnectionInfo, as message.Principal, err error) {

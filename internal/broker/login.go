@@ -67,45 +67,6 @@ func (c *Connection) checkCredentials(cmd *message.CredentialCheck) {
 	})
 }
 
-// authenticate checks a login and passes the result to finish. While the Authenticator works in the
-// background, the front holds back the connection's further commands.
-func (c *Connection) authenticate(info *message.ConnectionInfo,
-	finish func(*message.ConnectionInfo, message.Principal, error)) {
-	l := &c.b.logins
-	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
-	login := c.loginOf(info)
-	other, hasOther := login, false
-	if out, ok := c.conn.Out.(conn.AmbiguousLogin); ok {
-		other.UserName, other.Password, hasOther = out.OtherLogin()
-	}
-	authenticate := func() {
-		principal, err = l.authenticator.Authenticate(login)
-		if hasOther && message.KindOf(err) == message.Denied {
-			if second, denied := l.authenticator.Authenticate(other); denied == nil {
-				principal, err, info.UserName = second, nil, other.UserName
-			}
-		}
-	}
-	switch _, canWait := c.conn.Out.(conn.LoginGate); {
-	case err != nil || l.authenticator == nil:
-	case l.background == nil || !canWait:
-		authenticate()
-	case l.pending >= maxPendingLogins:
-		err = message.Errorf(message.Unavailable, "broker %s is already checking %d logins: try again"+
-			" later, and check why its authentication is slow", c.b.rt.Name, l.pending)
-	default:
-		l.pending++
-		c.suspend()
-		err = message.Errorf(message.Unavailable, "the login was not checked") // fail closed
-		l.background(authenticate, func() {
-			l.pending--
-			c.after(info, func(err error) { finish(info, principal, err) })(err)
-		})
-		return
-	}
-	finish(info, principal, err)
-}
-
 func (c *Connection) loginOf(info *message.ConnectionInfo) access.Login {
 	from := c.conn.Remote
 	return access.Login{UserName: info.UserName, Password: info.Password, Host: from.Host(),
@@ -143,7 +104,7 @@ func (l *logins) checkPeer(as message.Principal) error {
 func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Principal, err error) {
 	b, cn := c.b, c.conn
 	if err == nil && as.IsOutdated() {
-		err = message.Errorf(message.Unavailable, "the user changed during the login: try again")
+		err = errUserChanged
 	}
 	if err == nil && cn.IsBridge {
 		err = b.logins.checkPeer(as)
@@ -153,6 +114,10 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 	}
 	if err != nil && message.ReasonOf(err) == message.UserConnectionLimit {
 		c.refuseAtLimit(info, as.User, err)
+		return
+	}
+	if message.KindOf(err) == message.Unavailable {
+		c.closeUnchecked(info, err)
 		return
 	}
 	if err != nil {

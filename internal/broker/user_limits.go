@@ -46,13 +46,11 @@ func (c *Connection) refuseAtLimit(info *message.ConnectionInfo, user string, er
 		Of: "user " + client.User, Text: cn.Remote.Place() + ": " + err.Error(), Client: client})
 	cn.Fail(failure.Failure{Reason: message.UserConnectionLimit, Client: *client, Text: err.Error()})
 
-	// A failover client passes an error on to its application, but tries again if its connection ends.
-	failsOver := info.FaultTolerant || info.FailoverReconnect
-	if !failsOver {
+	if !failsOver(info) {
 		cn.SendError(&info.Header, err)
 	}
 	why := "refused: " + err.Error()
-	if !failsOver || l.delayedRetries >= maxDelayedRetries {
+	if !failsOver(info) || l.delayedRetries >= maxDelayedRetries {
 		c.close(why)
 		return
 	}

@@ -24,7 +24,8 @@ type Authenticator interface {
 	// Authenticate returns the user's principal, or an error whose text goes to the client and whose
 	// Cause goes to the log. It may block, and may be called from several goroutines at once: a
 	// running broker calls it outside its loop. It must have its own timeout, because a stopping
-	// broker waits for it.
+	// broker waits for it. An error of the kind message.Unavailable is no verdict on the credentials,
+	// and the broker asks again.
 	Authenticate(l Login) (message.Principal, error)
 }
 
@@ -55,10 +56,27 @@ func InvalidLogin(userName string, cause error) error {
 		Text: "User name [" + ShownName(userName) + "] or password is invalid."}
 }
 
+// Outage is the error of a service, directory or file that cannot say whether credentials are
+// right.
+type Outage struct {
+	Err error
+	// MayHideGuess means that the right password might have succeeded. For example, a service may fail
+	// only for wrong passwords. Such attempts must be slowed like guesses.
+	MayHideGuess bool
+}
+
+func (o *Outage) Error() string { return o.Err.Error() }
+
+// UncheckedLogin returns an Authenticator's error for an outage. Its text reveals no cause.
+func UncheckedLogin(cause *Outage) error {
+	return &message.Error{Kind: message.Unavailable, Cause: cause,
+		Text: "the broker cannot check the login now: try again later"}
+}
+
 // Explain returns the text of an Authenticator's error with its cause. It is not for the client.
 func Explain(err error) string {
-	if cause := errors.Unwrap(err); cause != nil {
-		return err.Error() + " (" + cause.Error() + ")"
+	if e, ok := errors.AsType[*message.Error](err); ok && e.Cause != nil {
+		return err.Error() + " (" + e.Cause.Error() + ")"
 	}
 	return err.Error()
 }

@@ -174,7 +174,7 @@ func (c *connection) open(p *codec.Open) error {
 	c.user, c.password = "", ""
 	c.client.Open(p.ContainerID, user, password, func(err *message.Throwable) {
 		if err != nil {
-			c.closeWith(err)
+			c.refuseLogin(err)
 			return
 		}
 		c.phase = opened
@@ -281,7 +281,7 @@ func (c *connection) closeWith(err error) {
 	c.closing = true
 	switch c.phase {
 	case awaitsMechanism, awaitsResponse, awaitsOutcome:
-		c.send(0, &codec.SASLOutcome{Code: saslCode(err)})
+		c.send(0, &codec.SASLOutcome{Code: codec.SASLAuth})
 	case awaitsOpen, awaitsLogin:
 		c.sendOpen()
 		fallthrough

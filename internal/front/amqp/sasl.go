@@ -89,7 +89,7 @@ func (c *connection) authenticate() {
 	check := &message.CredentialCheck{UserName: c.user, Password: c.password}
 	c.client.Execute(check, func(err *message.Throwable) {
 		if err != nil {
-			c.closeWith(err)
+			c.refuseLogin(err)
 			return
 		}
 		c.phase = awaitsSecondHeader
@@ -97,10 +97,16 @@ func (c *connection) authenticate() {
 	})
 }
 
-// saslCode returns the outcome for an error in the SASL layer.
-func saslCode(err error) codec.SASLCode {
-	if message.Exception(err).Kind == message.Unavailable {
-		return codec.SASLTransient
+// refuseLogin closes the connection after a failed credential check or login. If the broker could
+// not check the credentials, it closes so that the client reconnects.
+func (c *connection) refuseLogin(err *message.Throwable) {
+	if err.Kind != message.Unavailable {
+		c.closeWith(err)
+		return
 	}
-	return codec.SASLAuth
+	// No frame gives the reason. Proton 0.37 for Python takes every failed SASL outcome as final, even
+	// sys-temp, and does not reconnect after a close frame, even with amqp:connection:forced.
+	c.closing = true
+	c.closed = true
+	c.client.Session.Close(err.Error())
 }

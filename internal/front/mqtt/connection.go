@@ -275,6 +275,11 @@ func (c *connection) sendRefusal(why *refusal) {
 	if c.state == nil {
 		r.kind = connAck
 	}
+	if r.code == unavailable && !c.client.Core.Opened() {
+		// The login has not been checked. MQTT.js takes every refusing CONNACK as final, but it
+		// reconnects if the connection just ends.
+		return
+	}
 	if _, known := returnCodes[r.code]; c.peer != nil &&
 		(c.peer.version == v5 || r.kind == connAck && known) {
 		c.send(r)

@@ -1,7 +1,6 @@
 package openwire
 
 import (
-	"strings"
 	"testing"
 
 	"hopwire/internal/broker"
@@ -98,12 +97,33 @@ func TestCommandsBehindARefusedLoginAreNotExecuted(t *testing.T) {
 func TestLoginTimeoutAlsoEndsAConnectionThatIsBeingAuthenticated(t *testing.T) {
 	need.Idle(t) // the second login must end within the timeout
 	h, slow, result := startSlowLogin(t, "?connectionTimeout=1000")
+	if x := openwireraw.Await[*openwire.ExceptionResponse](slow.Conn); x.CorrelationID != 1 {
+		t.Fatalf("got %+v, want the answer to the login", x)
+	}
 	if x := slow.next(); x != nil {
 		t.Fatalf("got %+v, want the end of the connection", x)
 	}
-	h.until("the broker knows", func() bool { return strings.Contains(h.log.String(), "no login") })
 	result <- nil
 	// The late result must not leave the client id in use.
 	h.dial(openwireraw.Hello()).open("slow")
 	h.wantQueueSize("Q", 0)
+}
+
+func TestAReconnectingClientIsHeldBeyondTheLoginTimeout(t *testing.T) {
+	need.Idle(t) // each login must arrive within the timeout
+	auth := &slowAuthenticator{make(chan struct{}, 1), make(chan error)}
+	h := newTestBroker(t, "?connectionTimeout=500", func(o *broker.Options) { o.Authenticator = auth })
+	t.Cleanup(func() { close(auth.result) })
+	c := h.dial(openwireraw.Hello())
+	openwireraw.Await[*openwire.BrokerInfo](c.Conn)
+	c.Send(&openwire.ConnectionInfo{BaseCommand: base(1, true), ClientID: "slow", UserName: "slow",
+		ConnectionID: &openwire.ConnectionId{Value: "slow"}, FailoverReconnect: true})
+	<-auth.started
+	silent := h.dial(openwireraw.Hello())
+	openwireraw.Await[*openwire.BrokerInfo](silent.Conn)
+	if x := silent.next(); x != nil {
+		t.Fatalf("got %+v, want the end of a later connection without a login", x)
+	}
+	auth.result <- nil
+	c.wantResponse(1)
 }
