@@ -1,9 +1,8 @@
 // Package httplogin asks an HTTP service whether a user may log in.
 //
-// It makes the request that RabbitMQ's rabbitmq_auth_backend_http makes to its user_path with
-// http_method=post. The tags of the answer are the user's groups. Nothing is cached, and whatever
-// is not an explicit "allow" refuses the login. No error quotes the body of a response, which may
-// repeat the password.
+// It makes the request that RabbitMQ's rabbitmq_auth_backend_http makes to its user_path. The tags
+// of the answer are the user's groups. Nothing is cached, and only an explicit "allow" admits a
+// user. No error quotes the body of a response, which may repeat the password.
 package httplogin
 
 import (
@@ -15,6 +14,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
@@ -22,10 +22,11 @@ import (
 	"time"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/broker/access"
 )
 
 // Options lists the options of the login module.
-const Options = "url httpTimeout caCertificate"
+const Options = "url httpMethod httpTimeout caCertificate"
 
 const (
 	maxRequests    = 64       // at once; further logins wait for their turn
@@ -41,17 +42,20 @@ const (
 
 var (
 	errDenied = errors.New("the login service has denied the login")
+	errDown   = errors.New("it answers with HTTP status 503")
 	errBehind = fmt.Errorf("no answer within %v, including the wait behind other logins",
 		maxLoginTime)
 )
 
 // Service is a login service. It is safe for concurrent use.
 type Service struct {
-	url       *url.URL
-	timeout   time.Duration // of one request
-	turns     chan struct{} // has an element for each running request
-	transport *http.Transport
-	outage    atomic.Pointer[outage] // nil if the latest request was answered
+	url        *url.URL
+	method     string
+	timeout    time.Duration // of one request
+	turns      chan struct{} // has an element for each running request
+	transport  *http.Transport
+	outage     atomic.Pointer[outage] // nil if the latest request was answered
+	hasAllowed atomic.Bool            // some login has succeeded
 }
 
 type outage struct {
@@ -74,7 +78,12 @@ func New(ctx context.Context, options map[string]string,
 		return nil, advice.New(fmt.Sprintf("httpTimeout is %.40q", options["httpTimeout"]),
 			fmt.Sprintf("write a number of milliseconds from 1 to %d", maxTimeoutMs))
 	}
-	s := &Service{url: u, timeout: time.Duration(ms) * time.Millisecond,
+	method := strings.ToUpper(cmp.Or(options["httpMethod"], http.MethodPost))
+	if method != http.MethodPost && method != http.MethodGet {
+		return nil, advice.New(fmt.Sprintf("httpMethod is %.40q", options["httpMethod"]),
+			"write post or get")
+	}
+	s := &Service{url: u, method: method, timeout: time.Duration(ms) * time.Millisecond,
 		turns: make(chan struct{}, maxRequests)}
 	dialer := &net.Dialer{Timeout: s.timeout} // a dial outlives the request that began it
 	// It has no proxy, so that a variable of the environment cannot lead the passwords elsewhere.
@@ -92,7 +101,8 @@ func New(ctx context.Context, options map[string]string,
 	return s, nil
 }
 
-// Login returns the groups of a user whom the service allows.
+// Login returns the groups of a user whom the service allows. The error is an *access.Outage if the
+// service has neither allowed nor denied the login.
 func (s *Service) Login(ctx context.Context, user, password string) (groups []string, err error) {
 	switch {
 	case password == "":
@@ -102,15 +112,33 @@ func (s *Service) Login(ctx context.Context, user, password string) (groups []st
 		return nil, fmt.Errorf("the name and the password have more than %d bytes", maxLoginBytes)
 	}
 	groups, err = s.askInTurn(ctx, url.Values{"username": {user}, "password": {password}})
-	if err == nil || errors.Is(err, errDenied) {
+	if err == nil {
 		s.outage.Store(nil)
-		return groups, err
+		s.hasAllowed.Store(true)
+		return groups, nil
+	}
+	if errors.Is(err, errDenied) {
+		s.outage.Store(nil)
+		return nil, s.withMethodHint(err)
 	}
 	// The URL's query may have a key.
 	err = fmt.Errorf("the login service %s://%s%.200s fails: %w", s.url.Scheme, s.url.Host,
 		s.url.EscapedPath(), err)
 	s.outage.Store(&outage{err, time.Now()})
-	return nil, err
+	// Any other failure may depend on the password, as when a wrong one raises an exception.
+	network, _ := errors.AsType[*net.OpError](err)
+	isDown := errors.Is(err, errDown) || (network != nil && network.Op == "dial")
+	return nil, &access.Outage{Err: err, MayHideGuess: !isDown}
+}
+
+// withMethodHint adds a likely cause to the errors of a service that has never allowed a login.
+// RabbitMQ uses GET by default, and its example service for Django denies every POST.
+func (s *Service) withMethodHint(err error) error {
+	if s.method == http.MethodGet || s.hasAllowed.Load() {
+		return err
+	}
+	return fmt.Errorf("%w; it has allowed no login yet: if it reads only a URL's query, set"+
+		" httpMethod=get", err)
 }
 
 // Outage returns why the latest request has failed, or nil.
@@ -122,8 +150,8 @@ func (s *Service) Outage() error {
 }
 
 // askInTurn starts the timeout with the request. After a failover, the wait for a turn can be
-// longer than the timeout although the service works. Those logins would fail together, count as
-// guessed passwords, and come back only after their clients' back-off.
+// longer than the timeout although the service works. Those logins would fail together, and lose
+// their turns.
 func (s *Service) askInTurn(ctx context.Context, form url.Values) (groups []string, err error) {
 	ctx, cancelLogin := context.WithTimeoutCause(ctx, maxLoginTime, errBehind)
 	defer cancelLogin()
@@ -144,7 +172,15 @@ func (s *Service) askInTurn(ctx context.Context, form url.Values) (groups []stri
 	return s.ask(ctx, form)
 }
 
-func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, err error) {
+func (s *Service) newRequest(ctx context.Context, form url.Values) (*http.Request, error) {
+	if s.method == http.MethodGet {
+		r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url.String(), nil)
+		if err != nil {
+			return nil, err
+		}
+		r.URL.RawQuery = strings.TrimPrefix(r.URL.RawQuery+"&"+form.Encode(), "&")
+		return r, nil
+	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url.String(),
 		strings.NewReader(form.Encode()))
 	if err != nil {
@@ -153,7 +189,21 @@ func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, er
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	// This is not sent. It lets net/http repeat the request if the service has closed the connection.
 	r.Header["Idempotency-Key"] = nil
+	return r, nil
+}
+
+func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, err error) {
+	var hasAnswered atomic.Bool
+	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { hasAnswered.Store(true) }}
+	r, err := s.newRequest(httptrace.WithClientTrace(ctx, trace), form)
+	if err != nil {
+		return nil, err
+	}
 	response, err := s.transport.RoundTrip(r) // unlike a client, it follows no redirect
+	if err != nil && hasAnswered.Load() && ctx.Err() == nil {
+		// net/http quotes a malformed line, which may repeat the request with its password.
+		return nil, errors.New("its answer is not HTTP")
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -168,8 +218,12 @@ func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, er
 	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
 		// Some services deny in this way, and a wrong password must not look like an outage.
 		return nil, fmt.Errorf("%w, with HTTP status %d", errDenied, status)
+	case http.StatusServiceUnavailable:
+		return nil, errDown
+	case http.StatusMethodNotAllowed, http.StatusNotImplemented:
+		return nil, fmt.Errorf("it answers a %s with HTTP status %d; check httpMethod", s.method, status)
 	default:
-		return nil, fmt.Errorf("it answers a POST with HTTP status %d, not 200", status)
+		return nil, fmt.Errorf("it answers a %s with HTTP status %d, not 200", s.method, status)
 	}
 }
 

@@ -80,11 +80,14 @@ func (a *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 		name, c = o.CertificateRealm, credentials{subject: subject}
 	}
 	r, err := a.realm(name)
-	if err != nil {
-		return message.Principal{}, access.InvalidLogin(l.UserName, err)
+	if err != nil { // the next login reads login.config again
+		return message.Principal{}, access.UncheckedLogin(&access.Outage{Err: err})
 	}
 	c.isToken = r.takesAsToken(c.password)
 	identities, err := r.login(a.ctx, c)
+	if outage, is := errors.AsType[*access.Outage](err); is {
+		return message.Principal{}, access.UncheckedLogin(outage)
+	}
 	if err != nil {
 		return message.Principal{}, access.InvalidLogin(l.UserName, err)
 	}
@@ -168,6 +171,7 @@ func (a *Authenticator) Check() (problems []*Problem) {
 			problems = append(problems, p)
 		}
 		problems = append(problems, r.checkOptions(a.options.File)...)
+		problems = append(problems, r.checkTimeouts(a.options.File)...)
 		problems = append(problems, r.checkTokens(a.options.File)...)
 		problems = append(problems, r.checkServices(a.options.File)...)
 		for _, f := range r.files {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/java/jasypt"
 	"hopwire/internal/java/properties"
 )
@@ -70,11 +71,11 @@ func addFile[T any](b builder, path string, parse func(map[string]string, warnFu
 	return f
 }
 
-// get returns the content for a login.
+// get returns the content for a login. The error is an *access.Outage.
 func (f *file[T]) get() (T, error) {
 	v := f.refresh()
 	if v.failure != nil {
-		return v.content, v.failure
+		return v.content, &access.Outage{Err: v.failure}
 	}
 	return v.content, nil
 }

@@ -3,6 +3,7 @@ package jaas
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"hopwire/internal/security/httplogin"
 	"hopwire/internal/security/oidc"
@@ -37,7 +38,8 @@ func (m httpModule) login(ctx context.Context, c credentials) (identity, error) 
 	return id, err
 }
 
-// checkServices finds the login services that lack TLS, or have failed at the latest login.
+// checkServices finds the login services that lack TLS, have a slip in their URL, or have failed at
+// the latest login.
 func (r realm) checkServices(file string) (problems []*Problem) {
 	for _, s := range r.steps {
 		m, is := s.module.(httpModule)
@@ -48,6 +50,10 @@ func (r realm) checkServices(file string) (problems []*Problem) {
 			problems = append(problems, &Problem{Suspect, file, s.Line,
 				"the login service is reached without TLS",
 				"the users' passwords cross the network in clear text", "use https"})
+		}
+		if url := s.Options["url"]; strings.HasSuffix(url, " ") && !strings.ContainsAny(url, "?#") {
+			problems = append(problems, &Problem{Suspect, file, s.Line, "the option url ends in a blank",
+				"the blank is part of the path, which the service probably does not know", "remove it"})
 		}
 		if err := m.service.Outage(); err != nil {
 			problems = append(problems, &Problem{Broken, file, s.Line, err.Error(), moduleFails,

@@ -37,7 +37,8 @@ func TestALoginServiceGetsRabbitMQsRequestOverVerifiedTLS(t *testing.T) {
 	f.expect("ann", "", "the password is empty")
 	f.expect("", "x", "no user name")
 	f.expect("ann", strings.Repeat("x", 20_000), "more than 16384 bytes")
-	trusting(strings.Replace(service.URL, "127.0.0.1", "localhost", 1)).expect("ann", "x", "x509")
+	trusting(strings.Replace(service.URL, "127.0.0.1", "localhost", 1)).expect("ann", "x",
+		unchecked+"x509")
 }
 
 func TestOnlyAllowLogsInAndAFailingServiceIsAProblemUntilItAnswers(t *testing.T) {
@@ -73,6 +74,9 @@ func TestOnlyAllowLogsInAndAFailingServiceIsAProblemUntilItAnswers(t *testing.T)
 	defer service.Close()
 	f := setUp(t, serviceAt(service.URL+"/?key=PLANTED"), nil)
 	for i, c := range cases {
+		if c.isOutage {
+			c.want = unchecked + c.want
+		}
 		f.expect(strconv.Itoa(i), "PLANTED", c.want)
 		problems := f.Check()
 		if (len(problems) > 0) != c.isOutage || strings.Contains(fmt.Sprint(problems), "PLANTED") {
@@ -81,7 +85,7 @@ func TestOnlyAllowLogsInAndAFailingServiceIsAProblemUntilItAnswers(t *testing.T)
 		}
 	}
 	impatient := strings.Replace(serviceAt(service.URL), "25000", "20", 1)
-	setUp(t, impatient, nil).expect("hangs", "x", "no answer within 20ms")
+	setUp(t, impatient, nil).expect("hangs", "x", unchecked+"no answer within 20ms")
 }
 
 func TestTheOptionsOfALoginServiceAreCheckedWithoutAskingIt(t *testing.T) {
@@ -93,6 +97,9 @@ func TestTheOptionsOfALoginServiceAreCheckedWithoutAskingIt(t *testing.T) {
 		`url="https://login.invalid/" httpTimeout="5s"`:   "from 1 to 25000",
 		`url="https://login.invalid/" http_method=get`:    "has no option",
 		`url="https://login.invalid/" caCertificate=none`: "caCertificate: ",
+		`url="https://login.invalid/" httpMethod=put`:     "write post or get",
+		`url="https://login.invalid/" httpTimeout=3`:      "only 3 ms",
+		`url="https://login.invalid/user "`:               "ends in a blank",
 	} {
 		problems := setUp(t, httpClass+" required "+options, nil).Check()
 		if len(problems) != 1 || !strings.Contains(problems[0].Error(), want) {
@@ -106,4 +113,27 @@ func TestTheFixForALoginModuleInJavaNamesTheLoginService(t *testing.T) {
 	if len(problems) != 1 || !strings.Contains(problems[0].Fix, httpClass) {
 		t.Errorf("problems = %v, want one whose fix names %s", problems, httpClass)
 	}
+}
+
+func TestAServiceThatReadsOnlyTheQueryWorksWithGetAndIsOtherwiseNamed(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.RawQuery == "key=k&password=a%26b&username=ann":
+			fmt.Fprint(w, "allow shop")
+		case r.URL.Query().Get("username") == "echo":
+			if socket, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				fmt.Fprintf(socket, "GET %s HTTP/1.1\r\n", r.URL)
+				socket.Close()
+			}
+		default:
+			fmt.Fprint(w, "deny")
+		}
+	}))
+	defer service.Close()
+	module := serviceAt(service.URL + "/?key=k")
+	setUp(t, module, nil).expect("ann", "a&b", "set httpMethod=get")
+	f := setUp(t, module+"httpMethod=get", nil)
+	f.expect("ann", "a&b", "ann [shop]")
+	f.expect("ann", "wrong", "has denied the login)")
+	f.expect("echo", "PLANTED", unchecked+"fails: its answer is not HTTP)")
 }

@@ -49,6 +49,9 @@ func (f fixture) write(all files) {
 	}
 }
 
+// unchecked precedes the reason of a login that must get no verdict.
+const unchecked = "unchecked: "
+
 // expect logs in. want is the user with the groups, or a part of the reason in the log.
 func (f fixture) expect(user, password, want string) message.Principal {
 	f.t.Helper()
@@ -58,12 +61,18 @@ func (f fixture) expect(user, password, want string) message.Principal {
 func (f fixture) expectOf(l access.Login, want string) message.Principal {
 	f.t.Helper()
 	p, err := f.Authenticate(l)
+	want, isOutage := strings.CutPrefix(want, unchecked)
 	switch got := fmt.Sprint(p.User, " ", p.Groups); {
 	case err == nil && got != want:
 		f.t.Errorf("%q: logged in as %s, want %s", l.UserName, got, want)
 	case err == nil:
 	case !strings.Contains(access.Explain(err), want):
 		f.t.Errorf("%q: %s, want %s", l.UserName, access.Explain(err), want)
+	case isOutage:
+		if message.KindOf(err) != message.Unavailable ||
+			err.Error() != "the broker cannot check the login now: try again later" {
+			f.t.Errorf("in an outage, the client learns %q", err)
+		}
 	case message.KindOf(err) != message.Denied || !strings.Contains(want, "SSL") &&
 		err.Error() != "User name ["+l.UserName+"] or password is invalid.":
 		f.t.Errorf("the client learns %q", err)
@@ -177,7 +186,7 @@ func TestABrokenRealmLetsNobodyInAndSaysWhy(t *testing.T) {
 		byPassword + "decrypt=true @properties.user=secret":         "cannot be decrypted",
 	} {
 		f := setUp(t, modules, files{"users": "u=p", "wide": "u\x00=\x00p\x00", "secret": "u=ENC(AAAA)"})
-		f.expect("u", "p", want)
+		f.expect("u", "p", unchecked+want)
 		if !strings.Contains(f.problems(), want) {
 			t.Errorf("Check returns %s, want %s", f.problems(), want)
 		}
@@ -189,9 +198,9 @@ func TestFilesThatWereMissingAreReadAtTheNextLogin(t *testing.T) {
 	if err := os.Remove(f.options.File); err != nil {
 		t.Fatal(err)
 	}
-	f.expect("u", "p", "login.config: cannot read the file")
+	f.expect("u", "p", unchecked+"login.config: cannot read the file")
 	f.write(files{"login.config": "other {" + byPassword + ";};"})
-	f.expect("u", "p", "users: cannot read the file")
+	f.expect("u", "p", unchecked+"users: cannot read the file")
 	f.write(files{"users": "u=p", "groups": ""})
 	f.expect("u", "p", "u []")
 	f.write(files{"users": "u=q"})
@@ -210,7 +219,7 @@ func TestReloadOutdatesOnlyLoginsThatLostSomething(t *testing.T) {
 		{files{"users": "u=p", "groups": "a=u\nb=u"}, "u [a b]", false},
 		{files{"groups": "b=u"}, "u [b]", true},
 		{files{"groups": "a=u", "users": "v=p"}, "no such user", true},
-		{files{"users": "\x00"}, "NUL", false},
+		{files{"users": "\x00"}, unchecked + "NUL", false},
 	} {
 		f.write(c.change)
 		f.expect("u", "p", c.login)

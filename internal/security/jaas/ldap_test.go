@@ -42,7 +42,7 @@ func TestTheDirectoryDecidesAboutPasswordsAndGroups(t *testing.T) {
 		{`connectionURL="` + s.URL + `/dc=test" userBase="ou=users" roleBase="ou=groups"`, all},
 		{`connectionURL="` + slapd.New(t, nil).URL + " " + s.URL + `"`, all},
 		{`authentication=none roleName=""`, "dora []"},
-		{`connectionPassword=wrong`, "bind as connectionUsername failed"},
+		{`connectionPassword=wrong`, unchecked + "bind as connectionUsername failed"},
 		{`roleBase="ou=none,dc=test"`, "search in roleBase failed"},
 		{`userBase="dc=test" userSearchSubtree=false`, "has no such user"},
 	} {
@@ -61,7 +61,7 @@ func TestADirectoryThatIsDownFailsOnlyItsOwnModule(t *testing.T) {
 	s := slapd.New(t, nil)
 	f := setUp(t, strings.ReplaceAll(ldapAt(s.URL)+";"+byPassword, "required", "sufficient"),
 		files{"users": "rescue=p", "groups": ""})
-	f.expect("dora", "secret", "cannot connect")
+	f.expect("dora", "secret", unchecked+"cannot connect")
 	f.expect("rescue", "p", "rescue []")
 	s.Start()
 	f.expect("dora", "secret", "dora [senders staff]")
@@ -73,7 +73,7 @@ func TestALoginDoesNotWaitForeverForAFrozenDirectory(t *testing.T) {
 	s.Pause()
 	f := setUp(t, ldapAt(s.URL), nil)
 	if !testing.Short() {
-		f.expect("dora", "secret", "no answer within 4s")
+		f.expect("dora", "secret", unchecked+"no answer within 4s")
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	a, results := New(ctx, f.options), make(chan error)

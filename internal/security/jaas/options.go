@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -32,6 +33,22 @@ var knownOptions = map[string]string{
 	httpClass:   httplogin.Options,
 	oidcClass:   oidc.ArtemisOptions,
 	oauth2Class: oidc.ActiveMQOptions,
+}
+
+// maxSlippedTimeout is the largest httpTimeout that is taken for a number of seconds.
+const maxSlippedTimeout = 10
+
+// checkTimeouts finds the values of httpTimeout that were meant as seconds.
+func (r realm) checkTimeouts(file string) (problems []*Problem) {
+	for _, s := range r.steps {
+		if ms, err := strconv.Atoi(s.Options["httpTimeout"]); err == nil && ms <= maxSlippedTimeout {
+			problems = append(problems, &Problem{Severity: Suspect, File: file, Line: s.Line,
+				Text:        fmt.Sprintf("httpTimeout is only %d ms", ms),
+				Consequence: "logins cannot be checked whenever an answer takes longer",
+				Fix:         fmt.Sprintf("for %d s, write httpTimeout=%d", ms, 1000*ms)})
+		}
+	}
+	return problems
 }
 
 // checkOptions finds values in another encoding than UTF-8, and the options that no module reads.

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/base/advice"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/security/loginconfig"
 )
 
@@ -40,7 +41,8 @@ type identity struct {
 
 // module is a login module.
 type module interface {
-	// login returns errIgnored if the module neither succeeds nor fails.
+	// login returns errIgnored if the module neither succeeds nor fails, and an *access.Outage if it
+	// cannot tell.
 	login(ctx context.Context, c credentials) (identity, error)
 }
 
@@ -135,16 +137,19 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 }
 
 // login runs the modules by their control flags, like javax.security.auth.login.LoginContext. It
-// returns at least one identity, or the reasons of all failures.
+// returns at least one identity, or the reasons of all failures. That error is an *access.Outage if
+// the modules that could not tell might have let the user in.
 func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
 	var identities []identity
 	var reasons []string
+	var doubt doubt
 	failed := false
 	for _, s := range r.steps {
 		id, err := s.module.login(ctx, c)
 		if errors.Is(err, errIgnored) {
 			continue
 		}
+		doubt.add(s, err)
 		if err == nil {
 			identities = append(identities, id)
 			if s.Flag == loginconfig.Sufficient && !failed {
@@ -153,7 +158,7 @@ func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
 			continue
 		}
 		reasons = append(reasons, s.Class[strings.LastIndexByte(s.Class, '.')+1:]+": "+err.Error())
-		failed = failed || s.Flag == loginconfig.Required || s.Flag == loginconfig.Requisite
+		failed = failed || s.mustSucceed()
 		if s.Flag == loginconfig.Requisite {
 			break
 		}
@@ -164,7 +169,42 @@ func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
 	case len(reasons) == 0:
 		return nil, errors.New("no login module applies to these credentials")
 	}
-	return nil, errors.New(strings.Join(reasons, "; "))
+	err := errors.New(strings.Join(reasons, "; "))
+	if doubt.hasOutage && !doubt.denied {
+		return nil, &access.Outage{Err: err, MayHideGuess: doubt.mayHideGuess}
+	}
+	return nil, err
+}
+
+// doubt follows a login through a realm as if every module that cannot tell had succeeded.
+type doubt struct {
+	hasOutage    bool
+	admitted     bool // a sufficient module would have ended the login
+	denied       bool // before that, a module that must succeed has denied the login
+	mayHideGuess bool // see access.Outage
+}
+
+// add takes the result of the next module.
+func (d *doubt) add(s step, err error) {
+	outage, isOutage := errors.AsType[*access.Outage](err)
+	if isOutage {
+		d.hasOutage = true
+		d.mayHideGuess = d.mayHideGuess || outage.MayHideGuess
+	}
+	if err == nil || isOutage {
+		d.admitted = d.admitted || s.Flag == loginconfig.Sufficient
+		return
+	}
+	if _, checksTokens := s.module.(tokenModule); !checksTokens {
+		d.mayHideGuess = true // this module would have accepted the right password
+	}
+	if s.mustSucceed() && !d.admitted {
+		d.denied = true
+	}
+}
+
+func (s step) mustSucceed() bool {
+	return s.Flag == loginconfig.Required || s.Flag == loginconfig.Requisite
 }
 
 // checkKind finds a module that can never succeed, because the plugin does not give it the kind of

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	goldap "github.com/go-ldap/ldap/v3"
+
+	"hopwire/internal/broker/access"
 )
 
 const (
@@ -27,6 +29,11 @@ const (
 	maxConnections = 16
 	maxGroups      = 10_000 // of one user
 	maxNameBytes   = 1024
+)
+
+var (
+	errNoSuchUser    = errors.New("the directory has no such user")
+	errTooManyGroups = fmt.Errorf("the user is in more than %d groups", maxGroups)
 )
 
 // Directory is the directory of one login module. It is safe for concurrent use.
@@ -51,6 +58,7 @@ func New(options map[string]string, tlsConfig TLSConfig) (*Directory, error) {
 }
 
 // Login checks a password and returns the user's groups. The error is meant for the broker's log.
+// It is an *access.Outage if the directory has given no verdict.
 func (d *Directory) Login(ctx context.Context, user, password string) ([]string, error) {
 	switch {
 	case password == "" || password[0] == 0:
@@ -65,19 +73,42 @@ func (d *Directory) Login(ctx context.Context, user, password string) ([]string,
 	case d.connections <- struct{}{}:
 		defer func() { <-d.connections }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("all %d connections to the directory stayed busy", maxConnections)
+		return nil, &access.Outage{
+			Err: fmt.Errorf("all %d connections to the directory stayed busy", maxConnections)}
 	}
 	c, err := d.connect(ctx)
 	if err != nil {
-		return nil, err
+		return nil, &access.Outage{Err: err}
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.socket.Close() })()
 	groups, err := c.login(user, password)
-	if err != nil && ctx.Err() != nil {
+	switch {
+	case err == nil || isVerdict(err):
+		return groups, err
+	case ctx.Err() != nil:
 		err = fmt.Errorf("directory %s did not answer within %v", c.server.address(), loginTimeout)
+	default:
+		err = fmt.Errorf("directory %s: %w", c.server.address(), err)
 	}
-	return groups, err
+	// A directory may delay or disconnect only the binds with a wrong password.
+	return nil, &access.Outage{Err: err, MayHideGuess: true}
+}
+
+// isVerdict reports whether an error of connection.login is an answer that the directory would give
+// again. The library reports a broken connection with ErrorNetwork, or without a code.
+func isVerdict(err error) bool {
+	e, hasCode := errors.AsType[*goldap.Error](err)
+	if !hasCode {
+		return errors.Is(err, errNoSuchUser) || errors.Is(err, errTooManyGroups) ||
+			errors.Is(err, goldap.ErrSizeLimitExceeded)
+	}
+	switch e.ResultCode {
+	case goldap.ErrorNetwork, goldap.ErrorUnexpectedResponse, goldap.LDAPResultBusy,
+		goldap.LDAPResultUnavailable, goldap.LDAPResultTimeLimitExceeded, goldap.LDAPResultOther:
+		return false
+	}
+	return true
 }
 
 // connection is a connection to one server, bound as the broker's account.
@@ -173,7 +204,7 @@ func (c *connection) login(user, password string) ([]string, error) {
 	if len(found) == 0 || found[0].DN == "" {
 		// This bind can only fail. It makes an unknown user take about as long as a wrong password.
 		_ = c.Bind(joinDN("cn=no-such-user", c.users.base, c.server.root), rand.Text())
-		return nil, errors.New("the directory has no such user")
+		return nil, errNoSuchUser
 	}
 	entry := found[0] // as in ActiveMQ, the first of several counts
 	if err := c.Bind(entry.DN, password); err != nil {
@@ -207,7 +238,7 @@ func (c *connection) findRoles(dn, user string) (names []string, err error) {
 			}
 			seen[e.DN] = true
 			if len(seen) > maxGroups {
-				return nil, fmt.Errorf("the user is in more than %d groups", maxGroups)
+				return nil, errTooManyGroups
 			}
 			names = append(names, e.GetEqualFoldAttributeValues(c.roleName)...)
 			if c.expand != nil {

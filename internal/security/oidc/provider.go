@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"hopwire/internal/broker/access"
 )
 
 const (
@@ -138,7 +140,7 @@ func (p *provider) verify(token *jose.JSONWebSignature) error {
 	case slices.ContainsFunc(keys, named):
 		return errors.New("the token's signature is wrong")
 	case failure != nil:
-		return fmt.Errorf("cannot fetch the provider's keys: %w", failure)
+		return &access.Outage{Err: fmt.Errorf("cannot fetch the provider's keys: %w", failure)}
 	}
 	return errors.New("the token is not signed with one of the provider's keys")
 }

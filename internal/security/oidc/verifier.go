@@ -107,7 +107,7 @@ func (c *claims) isMarkedAsID() bool {
 }
 
 // Verify checks an access token. leaf is the client's verified certificate, or nil. It may wait for
-// the provider.
+// the provider. The error is an *access.Outage if the token's key cannot be fetched.
 func (v *Verifier) Verify(token string, leaf *x509.Certificate) (User, error) {
 	c, err := v.open(token, v.audiences)
 	if err != nil {

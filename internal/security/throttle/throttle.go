@@ -5,28 +5,38 @@
 // source's queue. The wait comes before the check, because a guesser with many connections would
 // otherwise take the lack of a quick answer for a failure.
 //
-// Three rules let other clients behind the same address in:
+// Four rules let other clients behind the same address in:
 //
 //   - A user who has logged in from an address has a budget of their own there.
 //   - Logins with the same credentials share one check, so any number of clients with an outdated
 //     password take one place in the queue.
 //   - After a failure, the other logins of that user go to the end of the queue.
+//   - Credentials that have just failed are no new guess. They are checked again, because they may
+//     have become valid, but in a queue and on a budget of their own.
+//
+// An outage costs no budget. If it may hide a wrong password (see access.Outage), the login is
+// charged like a guess, and the charge is returned when the same credentials succeed.
+//
+// A login that finds no place in the queue gets no verdict, and the caller may ask again.
 //
 // Signed tokens are not slowed. They cannot be guessed, and clients with expired ones would keep
 // out the others at their address.
 package throttle
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"hopwire/internal/base/rungroup"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/domain/message"
 )
@@ -34,15 +44,22 @@ import (
 const (
 	burst    = 10               // failures of a source that are not slowed
 	interval = time.Second      // between its further failures
-	maxWait  = 20 * time.Second // in the queue; below the 30 s in which a connection must log in
+	maxWait  = 20 * time.Second // in the queue; below the 25 s for which a login is held
 
-	// Limits for a source that has used up its budget. Past them, a login is refused unchecked.
+	// repeatInterval is the interval of all repeated failures of a source together. It only limits the
+	// load on the directory.
+	repeatInterval = 50 * time.Millisecond
+	// failureMemory is how long credentials count as having just failed. It outlasts the usual
+	// back-off of a client.
+	failureMemory = 5 * time.Minute
+
+	// Limits for a source that has used up its budget. Past them, a login is not checked.
 	maxQueued        = 16   // different users
 	maxQueuedPerUser = 4    // different passwords of one user
 	maxSharing       = 1000 // logins of all such sources that wait for the check of another
 	maxWaiting       = 4000 // logins of all such sources
 
-	maxSources = 10_000 // idle sources, and pairs of source and user, that are remembered
+	maxSources = 10_000 // entries in each of the Authenticator's tables
 )
 
 // Authenticator wraps another one. It is safe for concurrent use.
@@ -53,15 +70,38 @@ type Authenticator struct {
 
 	mu      sync.Mutex
 	sources map[digest]*source
-	known   map[digest]bool // users, and the credentials of guests, that a source has used
-	waiting int             // logins that arrived at a source without budget
+	known   map[digest]bool     // users, and the credentials of guests, that a source has used
+	failed  map[digest]*failure // by credentials
+	waiting int                 // logins that arrived at a source without budget
 }
 
 // digest stands for a text that a client chose, so that its length costs no memory.
 type digest [16]byte
 
-type source struct {
+// budget allows burst failures at once, and then one in each interval.
+type budget struct {
+	interval time.Duration
 	refilled time.Time // when the budget will be complete again, apart from running checks
+}
+
+// delay returns how long it takes until the budget covers one more check beside the running ones.
+func (b *budget) delay(running int) time.Duration {
+	return max(0, time.Until(b.refilled)) - time.Duration(burst-1-running)*b.interval
+}
+
+func (b *budget) charge() {
+	b.refilled = time.Now().Add(max(0, time.Until(b.refilled)) + b.interval)
+}
+
+// failure is what is remembered of credentials that have failed.
+type failure struct {
+	budget         // for their repetitions
+	refund *source // was charged for them during an outage; nil after a denial
+}
+
+type source struct {
+	budget
+	outage   error // of the latest check, if that had no verdict
 	running  int
 	queue    []*attempt
 	attempts map[digest]*attempt // queued and running, by credentials
@@ -76,15 +116,15 @@ type attempt struct {
 	err       error
 }
 
-// New wraps an authenticator. Waiting logins are refused when ctx ends.
+// New wraps an authenticator. Waiting logins get no verdict when ctx ends.
 func New(ctx context.Context, next access.Authenticator) *Authenticator {
 	return &Authenticator{ctx: ctx, next: next, salt: rand.Text(), sources: map[digest]*source{},
-		known: map[digest]bool{}}
+		known: map[digest]bool{}, failed: map[digest]*failure{}}
 }
 
-var errBusy = message.Errorf(message.Unavailable,
+var errBusy = message.WithReason(message.LoginThrottled, message.Errorf(message.Unavailable,
 	"the login was not checked, because too many from this address have failed or are waiting:"+
-		" try again later")
+		" try again later"))
 
 // Authenticate implements access.Authenticator.
 func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) {
@@ -99,11 +139,26 @@ func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 	if t.known[user] {
 		key = user
 	}
-	s := t.source(key)
+	s := t.source(key, interval)
+	defer t.dropIfIdle(key, s)
+	// This comes before any use of the password. Otherwise a guesser without a place could try any
+	// number of passwords against those that wait or have failed.
+	isSlowed := s.delay(0) > 0
+	if isSlowed && !t.hasRoom(s, user) {
+		return message.Principal{}, s.busy()
+	}
+	var pause time.Duration
+	if f := t.recentFailure(credentials); f != nil {
+		repeats := t.hash(origin, "", "", "repeats") // no other key has four parts
+		s = t.source(repeats, repeatInterval)
+		defer t.dropIfIdle(repeats, s)
+		pause = f.delay(0)
+		isSlowed = pause > 0 || s.delay(0) > 0
+	}
 	a := s.attempts[credentials]
-	if s.delay(0) > 0 {
-		if !t.hasRoom(s, user, a != nil) {
-			return message.Principal{}, errBusy
+	if isSlowed {
+		if t.waiting >= maxWaiting || (a != nil && t.waiting >= maxSharing) {
+			return message.Principal{}, s.busy()
 		}
 		t.waiting++
 		defer func() { t.waiting-- }()
@@ -112,22 +167,41 @@ func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 		t.unlocked(func() { <-a.done })
 		return a.principal, a.err
 	}
-	a = &attempt{user: user, wake: make(chan struct{}, 1), done: make(chan struct{}), err: errBusy}
+	a = &attempt{user: user, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	s.attempts[credentials] = a
+	if pause > 0 {
+		t.unlocked(func() { _ = rungroup.Sleep(t.ctx, pause) }) // awaitTurn notices the end of ctx
+	}
 	if t.awaitTurn(s, a) {
 		s.running++
 		s.wakeNext()
 		t.unlocked(func() { a.principal, a.err = t.next.Authenticate(l) })
 		s.running--
 		t.record(s, a, credentials)
+	} else {
+		a.err = s.busy()
 	}
 	delete(s.attempts, credentials)
 	close(a.done)
 	s.wakeNext()
-	if len(s.attempts) == 0 && !s.refilled.After(time.Now()) {
+	return a.principal, a.err
+}
+
+// busy returns the error of a login that has had no turn. It names an outage that is the cause.
+func (s *source) busy() error { return cmp.Or(s.outage, errBusy) }
+
+func (t *Authenticator) dropIfIdle(key digest, s *source) {
+	if t.sources[key] == s && len(s.attempts) == 0 && !s.refilled.After(time.Now()) {
 		delete(t.sources, key)
 	}
-	return a.principal, a.err
+}
+
+// recentFailure returns nil unless the credentials have failed within failureMemory.
+func (t *Authenticator) recentFailure(credentials digest) *failure {
+	if f := t.failed[credentials]; f != nil && time.Since(f.refilled) < failureMemory {
+		return f
+	}
+	return nil
 }
 
 // originOf returns the source of a login: its address, where IPv6 counts by /64 because one host
@@ -170,7 +244,7 @@ func (t *Authenticator) unlocked(f func()) {
 
 // source finds or adds a source. If the table is full it forgets a random idle one: a guesser who
 // fills the table has that many budgets anyway.
-func (t *Authenticator) source(key digest) *source {
+func (t *Authenticator) source(key digest, interval time.Duration) *source {
 	if s := t.sources[key]; s != nil {
 		return s
 	}
@@ -182,14 +256,11 @@ func (t *Authenticator) source(key digest) *source {
 			delete(t.sources, k)
 		}
 	}
-	t.sources[key] = &source{attempts: map[digest]*attempt{}}
+	t.sources[key] = &source{budget: budget{interval: interval}, attempts: map[digest]*attempt{}}
 	return t.sources[key]
 }
 
-func (t *Authenticator) hasRoom(s *source, user digest, shares bool) bool {
-	if shares {
-		return t.waiting < maxSharing
-	}
+func (t *Authenticator) hasRoom(s *source, user digest) bool {
 	ofUser := 0
 	for _, a := range s.queue {
 		if a.user == user {
@@ -197,7 +268,8 @@ func (t *Authenticator) hasRoom(s *source, user digest, shares bool) bool {
 		}
 	}
 	// One user's guesses from before the budget ran out must not fill the queue for other users.
-	return t.waiting < maxWaiting && ofUser < maxQueuedPerUser && s.queuedUsers() < maxQueued
+	hasPlace := ofUser > 0 || s.queuedUsers() < maxQueued
+	return hasPlace && ofUser < maxQueuedPerUser && t.waiting < maxWaiting
 }
 
 func (s *source) queuedUsers() int {
@@ -232,11 +304,6 @@ func (t *Authenticator) awaitTurn(s *source, a *attempt) bool {
 	}
 }
 
-// delay returns how long it takes until the budget covers one more check beside the running ones.
-func (s *source) delay(running int) time.Duration {
-	return max(0, time.Until(s.refilled)) - time.Duration(burst-1-running)*interval
-}
-
 func (s *source) wakeNext() {
 	if len(s.queue) > 0 {
 		select {
@@ -249,19 +316,30 @@ func (s *source) wakeNext() {
 // record charges a failure to its source, or remembers the user of a success. A guest's first login
 // with some credentials counts as a failure, because it has found out that they are no user's.
 func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
-	switch {
+	s.outage = nil
+	if a.err == nil {
+		t.forgetFailure(credentials, a.principal)
+	}
+	switch outage, isOutage := errors.AsType[*access.Outage](a.err); {
+	case isOutage:
+		s.outage = a.err
+		if !outage.MayHideGuess {
+			return
+		}
+		t.rememberFailure(credentials, s)
 	case a.err != nil:
+		t.rememberFailure(credentials, nil)
 	case !a.principal.Expires.IsZero(): // a token proves nothing about the user name
 		return
 	case !a.principal.Guest:
-		t.remember(a.user)
+		remember(t.known, a.user, true)
 		return
 	case t.known[credentials]:
 		return
 	default:
-		t.remember(credentials)
+		remember(t.known, credentials, true)
 	}
-	s.refilled = time.Now().Add(max(0, time.Until(s.refilled)) + interval)
+	s.charge()
 	var others, same []*attempt
 	for _, x := range s.queue {
 		if x.user == a.user {
@@ -273,13 +351,37 @@ func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
 	s.queue = slices.Concat(others, same)
 }
 
-// remember adds a key to the known ones. If there are too many, a random one is forgotten.
-func (t *Authenticator) remember(key digest) {
-	for k := range t.known {
-		if len(t.known) < maxSources || t.known[key] {
+// rememberFailure counts a failure of some credentials. refund is the source that pays for it if it
+// is an outage, and otherwise nil.
+func (t *Authenticator) rememberFailure(credentials digest, refund *source) {
+	f := t.recentFailure(credentials)
+	if f == nil {
+		f = &failure{budget: budget{interval: interval}, refund: refund}
+		remember(t.failed, credentials, f)
+	}
+	if refund == nil {
+		f.refund = nil
+	}
+	f.charge()
+}
+
+// forgetFailure returns what an outage has cost credentials that have now proved right.
+func (t *Authenticator) forgetFailure(credentials digest, as message.Principal) {
+	if f := t.recentFailure(credentials); f != nil && f.refund != nil && !as.Guest {
+		f.refund.refilled = f.refund.refilled.Add(-f.refund.interval)
+		f.refund.wakeNext()
+	}
+	delete(t.failed, credentials)
+}
+
+// remember adds an entry to a table. If there are too many, a random one is forgotten.
+func remember[V any](table map[digest]V, key digest, value V) {
+	delete(table, key)
+	for k := range table {
+		if len(table) < maxSources {
 			break
 		}
-		delete(t.known, k)
+		delete(table, k)
 	}
-	t.known[key] = true
+	table[key] = value
 }

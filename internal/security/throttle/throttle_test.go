@@ -97,7 +97,8 @@ func TestARightPasswordWaitsLikeAWrongOneAndDoesNotRefillTheBudget(t *testing.T)
 	synctest.Test(t, func(t *testing.T) {
 		a := New(t.Context(), new(directory))
 		for i := range burst { // from one IPv6 network
-			if took, _ := login(a, fmt.Sprintf("tcp://[2001:db8::%d]", i+1), "u", "x"); took > interval/10 {
+			host := fmt.Sprintf("tcp://[2001:db8::%d]", i+1)
+			if took, _ := login(a, host, "u", fmt.Sprint(i)); took > interval/10 {
 				t.Errorf("failure %d took %v", i, took)
 			}
 		}
@@ -132,8 +133,8 @@ func TestMemoryIsBounded(t *testing.T) {
 			_, _ = login(a, fmt.Sprint("host", i), "u", "x")
 			_, _ = login(a, fmt.Sprint("host", i), "u", "right")
 		}
-		if len(a.sources) > maxSources || len(a.known) > maxSources {
-			t.Errorf("%d sources and %d users", len(a.sources), len(a.known))
+		if len(a.sources) > maxSources || len(a.known) > maxSources || len(a.failed) > maxSources {
+			t.Errorf("%d sources, %d users and %d failures", len(a.sources), len(a.known), len(a.failed))
 		}
 	})
 }
@@ -142,8 +143,8 @@ func TestAStopEndsTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		a := New(ctx, new(directory))
-		for range burst {
-			_, _ = login(a, shared, "u", "x")
+		for i := range burst {
+			_, _ = login(a, shared, "u", fmt.Sprint(i))
 		}
 		time.AfterFunc(time.Millisecond, cancel)
 		if took, err := login(a, shared, "u", "right"); !errors.Is(err, errBusy) || took > interval/10 {
