@@ -59,6 +59,10 @@ func (a *loginAttempt) onUp(l Link, hello Hello) {
 	a.login(hello, func(as *message.Principal, err error) {
 		switch {
 		case a.ended:
+		case message.KindOf(err) == message.Unavailable:
+			a.connector.counters.Add(message.LoginUnavailable)
+			a.fail(message.Unavailable, "its own broker cannot check its login for the link to "+
+				hello.Remote+": "+err.Error())
 		case err != nil:
 			a.connector.counters.Add(message.LoginRefused)
 			a.fail(message.Denied, "its own broker refused its login for the link to "+hello.Remote+

@@ -28,7 +28,7 @@ func TestFollowingTheFixOfEachReasonCodeMakesMessagesFlow(t *testing.T) {
 	t.Parallel()
 	cases := map[message.Reason][]fixCase{}
 	for _, table := range [][]fixCase{consumerFixes, capacityFixes, forwardingFixes, bridgeFixes,
-		discardFixes, brokerFixes, damageFixes, failureFixes, fixesElsewhere} {
+		loginFixes, discardFixes, brokerFixes, damageFixes, failureFixes, fixesElsewhere} {
 		for _, c := range table {
 			cases[c.reason] = append(cases[c.reason], c)
 		}

@@ -72,8 +72,8 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		NotLive:   func() string { return h.notLive(b) },
 		NoClients: func() string { return h.noClients(b, waiting) },
 		NotJoined: func() string { return h.notJoined(b, waiting) }}
-	h.options.OnRefusedLogin = func(address, user, why string) {
-		h.countRefusal(b, failure.Failure{Reason: message.LoginRefused, Text: why,
+	h.options.OnRefusedLogin = func(reason message.Reason, address, user, why string) {
+		h.countRefusal(b, failure.Failure{Reason: reason, Text: why,
 			Client: event.Client{Protocol: "HTTP", User: user, Address: address}})
 	}
 	for _, p := range plan.Ports {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -109,7 +108,7 @@ func (b *Broker) localUser(n *networkConnector) bridge.LocalLogin {
 			}
 		}, func() {
 			if err != nil {
-				err = errors.New(access.Explain(err))
+				err = message.Errorf(message.KindOf(err), "%s", access.Explain(err))
 			}
 			done(&p, err)
 		})

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"hopwire/client"
@@ -15,14 +17,17 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/test/kit/certs"
 	"hopwire/test/kit/must"
+	"hopwire/test/kit/wait"
 )
 
 func TestALoginServiceGivesGroupsDelaysOnlyLoginsAndFailsWithAFinding(t *testing.T) {
 	asked := make(chan struct{})
+	markAsked := sync.OnceFunc(func() { close(asked) })
+	var repaired atomic.Bool
 	release := make(chan struct{})
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.PostFormValue("username") == "slow" {
-			close(asked)
+		if r.PostFormValue("username") == "slow" && !repaired.Load() {
+			markAsked()
 			select {
 			case <-release:
 			case <-r.Context().Done():
@@ -46,8 +51,14 @@ func TestALoginServiceGivesGroupsDelaysOnlyLoginsAndFailsWithAFinding(t *testing
 	}
 	slow := rungroup.New(ctx)
 	slow.Go("login", func(context.Context) error {
-		_, err := logIn("slow")
-		return err
+		conn, err := logIn("slow")
+		if err != nil {
+			return err
+		}
+		if !repaired.Load() {
+			t.Error("the user is logged in, although the service has failed")
+		}
+		return conn.Close(ctx)
 	})
 	<-asked
 
@@ -61,13 +72,12 @@ func TestALoginServiceGivesGroupsDelaysOnlyLoginsAndFailsWithAFinding(t *testing
 	}
 
 	close(release)
-	if slow.Wait() == nil {
-		t.Error("the user is logged in, although the service has failed")
-	}
-	findings := must.Get(b.Attention(ctx, operate.AttentionQuery{Local: true}))(t).Findings
-	if !slices.ContainsFunc(findings, func(f operate.Finding) bool {
-		return f.Severity == manage.Critical && strings.Contains(f.Text, "status 502")
-	}) {
-		t.Errorf("findings = %+v, want a critical one about the service", findings)
-	}
+	wait.For(t, wait.Timeout, "a critical finding about the service", func() (string, bool) {
+		findings := must.Get(b.Attention(ctx, operate.AttentionQuery{Local: true}))(t).Findings
+		return fmt.Sprint(findings), slices.ContainsFunc(findings, func(f operate.Finding) bool {
+			return f.Severity == manage.Critical && strings.Contains(f.Text, "status 502")
+		})
+	})
+	repaired.Store(true)
+	must.OK(t, slow.Wait())
 }

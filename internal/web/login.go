@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -41,6 +42,7 @@ type Login struct {
 type refusal struct {
 	status int
 	detail string
+	cause  error // why the login has not been checked, or nil; it is not for the client
 }
 
 // write answers with the refusal. One that asks for a login names Basic, unless the caller has set
@@ -48,6 +50,9 @@ type refusal struct {
 func (x *refusal) write(w http.ResponseWriter) {
 	if x.status == http.StatusUnauthorized && w.Header().Get("WWW-Authenticate") == "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="ActiveMQRealm", charset="UTF-8"`)
+	}
+	if x.cause != nil {
+		w.Header().Set("Retry-After", "2")
 	}
 	api.WriteProblem(w, x.status, x.detail)
 }
@@ -72,7 +77,16 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, x *refusal) {
 }
 
 func forbidden(format string, args ...any) *refusal {
-	return &refusal{http.StatusForbidden, fmt.Sprintf(format, args...)}
+	return &refusal{status: http.StatusForbidden, detail: fmt.Sprintf(format, args...)}
+}
+
+// unchecked answers a login without a verdict. After a 401, a browser would drop its password.
+func unchecked(err error) *refusal {
+	x := &refusal{status: http.StatusServiceUnavailable, detail: err.Error(), cause: err}
+	if message.ReasonOf(err) == message.LoginThrottled {
+		x.status = http.StatusTooManyRequests
+	}
+	return x
 }
 
 // checkSource refuses a request for the address or the page that it comes from.
@@ -143,7 +157,12 @@ func (s *Server) reportRefusedLogin(r *http.Request, x *refusal) {
 		return
 	}
 	user, _, _ := r.BasicAuth()
-	s.options.OnRefusedLogin(r.RemoteAddr, fmt.Sprintf("%.200s", access.ShownName(user)), x.detail)
+	reason, why := message.LoginRefused, x.detail
+	if x.cause != nil {
+		reason = cmp.Or(message.ReasonOf(x.cause), message.LoginUnavailable)
+		why = access.Explain(x.cause)
+	}
+	s.options.OnRefusedLogin(reason, r.RemoteAddr, fmt.Sprintf("%.200s", access.ShownName(user)), why)
 }
 
 // logins checks the credentials of requests.
@@ -194,7 +213,7 @@ func (l *logins) credentialsOf(r *http.Request) credentials {
 // check returns the session of a request. local says whether it comes from this machine.
 func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	unauthorized := func(detail string) (api.Session, *refusal) {
-		return api.Session{}, &refusal{http.StatusUnauthorized, detail}
+		return api.Session{}, &refusal{status: http.StatusUnauthorized, detail: detail}
 	}
 	login, given := l.credentialsOf(r)()
 	if !given {
@@ -209,7 +228,7 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	p, err := l.throttled.Authenticate(login)
 	switch {
 	case message.KindOf(err) == message.Unavailable:
-		return api.Session{}, &refusal{http.StatusTooManyRequests, err.Error()}
+		return api.Session{}, unchecked(err)
 	case err != nil && l.cache.IsToken(login):
 		return unauthorized("the token is not valid; the broker's log has the reason")
 	case err != nil, p.Guest && strict:
@@ -353,7 +372,8 @@ func (c *loginCache) Authenticate(l access.Login) (message.Principal, error) {
 	}
 	p, err := c.next.Authenticate(l)
 	if err != nil {
-		c.logFailure(l.Host, access.Explain(err), c.IsToken(l))
+		isOutage := message.KindOf(err) == message.Unavailable
+		c.logFailure(l.Host, access.Explain(err), isOutage || c.IsToken(l))
 		return p, err
 	}
 	c.mu.Lock()

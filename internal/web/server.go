@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/rungroup"
+	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/web/api"
@@ -49,8 +50,9 @@ type Options struct {
 	// NotReady returns why the broker does not serve clients, and NotLive why it should be restarted,
 	// or "". Anybody can read the texts.
 	NotReady, NotLive func() string
-	// OnRefusedLogin gets each request whose credentials are refused. It may be nil.
-	OnRefusedLogin func(address, user, why string)
+	// OnRefusedLogin gets each request whose credentials are refused or cannot be checked. It may
+	// be nil.
+	OnRefusedLogin func(reason message.Reason, address, user, why string)
 	// NotJoined is NotReady, except that it returns "" for a slave that could take over.
 	NotJoined func() string
 	// NoClients is NotReady, except that it returns "" for a slave that relays clients.

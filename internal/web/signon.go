@@ -200,6 +200,11 @@ func (s *signOn) finish(w http.ResponseWriter, r *http.Request) {
 			user, err = s.authenticate(r, grant)
 		}
 	}
+	if message.KindOf(err) == message.Unavailable {
+		s.fail(w, r, http.StatusServiceUnavailable, "The broker cannot check the provider's token now.",
+			errors.New(access.Explain(err)))
+		return
+	}
 	if err != nil {
 		s.fail(w, r, http.StatusForbidden, "The broker has refused the provider's token.",
 			errors.New(access.Explain(err)))

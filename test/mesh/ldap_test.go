@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/client"
 	"hopwire/test/kit/mqttraw"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -69,14 +68,10 @@ func TestNobodyGetsInAndNothingIsLostUntilTheRightsAreKnown(t *testing.T) {
 
 	directory.Stop()
 	take := dial(t, b.url).consume("queue://q")
-	a.start().logs("its own broker refused its login")
-	_, err := client.Dial(bound(t), a.as("staff"))
-	if !strings.Contains(fmt.Sprint(err), "has not read its rights from LDAP yet") {
-		t.Errorf("a login without rights: %v", err)
-	}
+	a.start().logs("its own broker cannot check its login")
 	c = mqttraw.Dial(t, mqtt)
 	c.Send(c.Connect(device))
-	c.Expect(mqttraw.Packet(mqttraw.ConnAck, "\x00\x03")) // the server is unavailable
+	a.logs("the login is held: the broker has not read its rights from LDAP yet")
 
 	directory.Start()
 	take(1)
@@ -84,7 +79,8 @@ func TestNobodyGetsInAndNothingIsLostUntilTheRightsAreKnown(t *testing.T) {
 		lines := a.status().LoginErrors
 		return fmt.Sprint(lines), len(lines) == 0
 	})
-	_, body := mqttraw.Open(t, mqtt, device, true).Next()
+	c.Expect(mqttraw.Packet(mqttraw.ConnAck, "\x01\x00")) // the session is present
+	_, body := c.Next()
 	if !strings.HasSuffix(body, "kept") {
 		t.Errorf("the session has %q", body)
 	}

@@ -151,6 +151,21 @@ func TestAUserWhoLeavesAGroupIsDisconnected(t *testing.T) {
 	must.OK(t, amy.trySend())
 }
 
+// heldLogin begins a login, and waits until the broker holds it. admitted waits for its success.
+func heldLogin(t *testing.T, n *node, user string) (admitted func()) {
+	ctx := bound(t)
+	result := make(chan error, 1)
+	go func() {
+		conn, err := client.Dial(ctx, n.as(user))
+		if err == nil {
+			err = conn.Close(ctx)
+		}
+		result <- err
+	}()
+	n.logs("the login is held")
+	return func() { must.OK(t, <-result) }
+}
+
 func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 	directory := slapd.New(t, nil)
 	b, a := plan(t, "b").start(), plan(t, "a")
@@ -158,16 +173,32 @@ func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 	a.put("login.config", `activemq-domain { @LDAPLoginModule required connectionURL="`+
 		directory.URL+`" `+slapd.Options+`; };`)
 	a.link(static(b), `userName="dora" password="secret"`).start()
-	a.logs("its own broker refused its login")
-	invalidLogin(t, a.as("dora"))
+	a.logs("its own broker cannot check its login")
+	admitted := heldLogin(t, a, "dora")
 	a.logs("cannot connect")
 	directory.Start()
+	admitted()
 	crosses(t, a.as("dora"), b.url)
 	directory.Pause()
 	b.stop()
 	b.start()
 	until(t, "CONNECTING", func() string { return a.Bridges()[0].State })
 	a.stop()
+}
+
+func TestABridgeReturnsAfterItsPeerCouldNotCheckItsLogin(t *testing.T) {
+	directory := slapd.New(t, nil)
+	a, b := plan(t, "a"), plan(t, "b").with("connectionTimeout=3000")
+	b.elements = `<plugins><jaasAuthenticationPlugin/></plugins>`
+	b.put("login.config", `activemq-domain { @LDAPLoginModule required connectionURL="`+
+		directory.URL+`" `+slapd.Options+`; };`)
+	a.link(static(b.start()), `userName="dora" password="secret"`).start()
+	a.logs("cannot check the login now")
+	if bridge := a.Bridges()[0]; bridge.LoginRefused {
+		t.Errorf("the bridge blames its password: %s", bridge.Error)
+	}
+	directory.Start()
+	crosses(t, a.url, b.as("dora"))
 }
 
 func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
@@ -182,10 +213,10 @@ func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
 	a.elements = `<plugins><jaasAuthenticationPlugin/></plugins>`
 	a.put("jaas.conf", `activemq-domain { @LDAPLoginModule required connectionURL="${directory}" `+
 		slapd.Options+`; };`)
-	invalidLogin(t, a.start().as("dora"))
+	admitted := heldLogin(t, a.start(), "dora")
 	a.logs("unknown issuer")
 	must.OK(t, os.WriteFile(trust, certs.JKS(nil, ca), 0o600))
-	dial(t, a.as("dora"))
+	admitted()
 }
 
 func TestABridgeLogsInToBothBrokersByCertificate(t *testing.T) {

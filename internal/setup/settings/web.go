@@ -29,10 +29,11 @@ func (f UsersFile) Read() (*jetty.Realm, error) {
 // Authenticate implements access.Authenticator.
 func (f UsersFile) Authenticate(l access.Login) (message.Principal, error) {
 	realm, err := f.Read()
-	if err == nil {
-		if roles, ok := realm.Check(l.UserName, l.Password); ok {
-			return message.Principal{User: l.UserName, Groups: roles}, nil
-		}
+	if err != nil {
+		return message.Principal{}, access.UncheckedLogin(&access.Outage{Err: err})
 	}
-	return message.Principal{}, access.InvalidLogin(l.UserName, err)
+	if roles, ok := realm.Check(l.UserName, l.Password); ok {
+		return message.Principal{User: l.UserName, Groups: roles}, nil
+	}
+	return message.Principal{}, access.InvalidLogin(l.UserName, nil)
 }
