@@ -9,6 +9,8 @@ import (
 const shopUser = `<plugins><simpleAuthenticationPlugin anonymousAccessAllowed="true"><users>
 	<authenticationUser username="shop" password="p"/></users></simpleAuthenticationPlugin></plugins>`
 
+const jaas = `<plugins><jaasAuthenticationPlugin/></plugins>`
+
 func userLimitsXML(entries ...string) string {
 	return "<userLimits><userLimit " + strings.Join(entries, "/><userLimit ") + "/></userLimits>"
 }
@@ -51,6 +53,8 @@ func TestAMistakeInTheLimitsOfUsersIsReportedOnce(t *testing.T) {
 		{attributes: `maxConnectionsPerUser="0"`, inside: shopUser, notice: "is 0, and no user has"},
 		{inside: userLimitsXML(one), notice: "no plugin checks their names"},
 		{inside: shopUser + userLimitsXML(`username="shoe" maxConnections="1"`), notice: "does not list"},
+		{inside: jaas + userLimitsXML(`username="dev*" maxConnections="1"`), notice: "no wildcard"},
+		{inside: jaas + userLimitsXML(`username="devices,app" maxConnections="1"`), notice: "no list"},
 	} {
 		config, err := parse(t, c.attributes, c.inside, Options{})
 		switch text := fmt.Sprint(err); {
@@ -63,5 +67,15 @@ func TestAMistakeInTheLimitsOfUsersIsReportedOnce(t *testing.T) {
 		case !hasNotice(config, c.notice):
 			t.Errorf("%s%s: notices = %v, want %q", c.attributes, c.inside, config.Notices, c.notice)
 		}
+	}
+}
+
+func TestAUserLimitMayNameTheSubjectOfACertificate(t *testing.T) {
+	c, err := parse(t, "", jaas+userLimitsXML(`username="CN=*.a, O=b" maxConnections="1"`), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hasNotice(c, "userLimit") {
+		t.Errorf("notices = %v, want none about the limit", c.Notices)
 	}
 }
