@@ -25,6 +25,7 @@ type initCommand struct {
 	Hosts      nameList `placeholder:"HOST,..." help:"@initHosts"`
 	SecondSite nameList `placeholder:"HOST,..." help:"@initSecondSite"`
 	Alias      nameList `placeholder:"NAME,..." help:"@initAlias"`
+	Balancer   nameList `placeholder:"IP,..." help:"@initBalancer"`
 	Add        nameList `xor:"task" placeholder:"HOST,..." help:"Add hosts to the cluster."`
 	Remove     nameList `xor:"task" placeholder:"HOST,..." help:"Remove hosts from the cluster."`
 	Renew      bool     `xor:"task" help:"Renew the certificates of the cluster in DIR."`
@@ -64,6 +65,9 @@ func (c *initCommand) Run(ctx context.Context, s *command.Streams) error {
 		return command.UsageError("--second-site adds hosts by itself; make one change at a time")
 	case len(c.Alias) > 0 && !hasHosts && !c.Renew:
 		return command.UsageError("--alias needs --hosts or --renew")
+	case len(c.Balancer) > 0 && !hasHosts:
+		return command.UsageError("--balancer needs --hosts; in an existing cluster, add" +
+			" proxyProtocolFrom to the transport connectors in shared/activemq.xml")
 	case c.Mesh && !hasHosts:
 		return command.UsageError("--mesh needs the machines' names, as in --hosts mq1,mq2,mq3")
 	case len(c.Hosts) > 1 && !c.Mesh && !c.Replicated:

@@ -19,7 +19,7 @@ func (c *initCommand) createCluster(out io.Writer) error {
 		kind = cluster.Replicated
 	}
 	now := time.Now()
-	created, _, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, now)
+	created, _, err := cluster.Create(c.Dir, kind, c.Hosts, c.SecondSite, c.Alias, c.Balancer, now)
 	if err != nil {
 		return err
 	}
@@ -38,6 +38,10 @@ func (c *initCommand) createCluster(out io.Writer) error {
 	if created.Entrance != "" {
 		terminal.Fprintf(out, "Point %s at a load balancer in front of all hosts. A DNS record for each"+
 			" host works too, but Java clients try only the first.\n", created.Entrance)
+	}
+	if len(c.Balancer) > 0 {
+		terminal.Fprintln(out, "Make the load balancer send the PROXY protocol to all ports except 8161;"+
+			" in HAProxy, with send-proxy-v2.")
 	}
 	terminal.Fprintln(out, "Then try the brokers:")
 	terminal.Fprintf(out, "  . %s && hopwire verify\n",

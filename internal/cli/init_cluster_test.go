@@ -53,6 +53,7 @@ func TestEveryKindOfClusterIsReadyForProduction(t *testing.T) {
 		{"--mesh", "--hosts", "mq1,mq2"},
 		{"--mesh", "--hosts", "2001:db8::1,192.0.2.1,a,b,c,d,e,f,g,h,i,j,k,l,m"},
 		{"--hosts", "mq1", "--alias", "mq.example.com"},
+		{"--mesh", "--hosts", "mq1,mq2", "--balancer", "192.0.2.10,10.1.0.0/24,2001:db8::1"},
 	} {
 		expectReady(t, newCluster(t, flags...))
 	}
@@ -123,6 +124,9 @@ func TestARefusedInitChangesNothing(t *testing.T) {
 		"--renew --add c":                       `--add.*--renew`,
 		"--renew --hosts c":                     `for a new cluster`,
 		"--alias c":                             `needs --hosts or --renew`,
+		"--renew --balancer 192.0.2.10":         `--balancer needs --hosts`,
+		"--hosts x --balancer lb":               `not the address of a balancer`,
+		"--hosts x --balancer 0.0.0.0/0":        `not the address of a balancer`,
 		"--mesh":                                `needs the machines' names`,
 		"--hosts x,y":                           `--replicated.*--mesh`,
 		"--replicated --hosts x,y":              `three or five, not 2`,

@@ -25,16 +25,8 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 	if !entered {
 		return
 	}
-	o := &operator{reader{t: t, dir: production.dir, page: read(t, "docs/storage/one-address.md")},
-		production.kind}
-	o.section("Give the group a name")
+	o := nameGroup(production)
 	production.section("2. Start the brokers")
-	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
-		if name := match[step.SubexpIndex("file")]; name != "" {
-			text := match[step.SubexpIndex("text")]
-			must.OK(t, os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o644))
-		}
-	}
 	defer o.shell("cat *.pid | xargs -r kill")
 
 	// These programs connect once, so they must get through at their first attempt.
@@ -49,9 +41,7 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 	o.section("With DNS")
 	o.killEach(connectOnce)
 
-	o.shell("echo 192.0.2.100 mq.example.com >> /etc/hosts")
-	o.awaitMembers()
-	o.section("With HAProxy")
+	o.startHAProxy()
 	java := o.connectJava()
 	o.killEach(func() {
 		connectOnce()
@@ -66,12 +56,41 @@ func TestAGroupHasOneAddressWithDNSAndWithHAProxy(t *testing.T) {
 	}
 }
 
+// nameGroup writes the files of docs/storage/one-address.md, and returns an operator on that page.
+func nameGroup(production *operator) *operator {
+	t := production.t
+	o := &operator{reader{t: t, dir: production.dir, page: read(t, "docs/storage/one-address.md")},
+		production.kind}
+	o.section("Give the group a name")
+	for _, match := range step.FindAllStringSubmatch(o.page, -1) {
+		if name := match[step.SubexpIndex("file")]; name != "" {
+			text := match[step.SubexpIndex("text")]
+			must.OK(t, os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o644))
+		}
+	}
+	return o
+}
+
+// startHAProxy makes the test's machine the balancer. From then on, it reaches the hosts from the
+// page's 192.0.2.10, and its own clients have the address 192.0.2.100.
+func (o *operator) startHAProxy() {
+	o.shell(`echo 192.0.2.100 mq.example.com >> /etc/hosts
+		ip address add 192.0.2.10/32 dev switch
+		ip route add 192.0.2.0/29 dev switch src 192.0.2.10`)
+	o.awaitMembers()
+	o.section("With HAProxy")
+}
+
+func (o *operator) kill(host string) {
+	o.shell(fmt.Sprintf(`ssh %s 'pid=$(cat /run/hopwire.pid); sudo kill -KILL $pid
+		while [ -d /proc/$pid ]; do sleep 0.01; done'`, host))
+}
+
 // killEach kills one member after another, and calls use at once each time.
 func (o *operator) killEach(use func()) {
 	for _, host := range hostNames[:3] {
 		o.awaitMembers()
-		o.shell(fmt.Sprintf(`ssh %s 'pid=$(cat /run/hopwire.pid); sudo kill -KILL $pid
-			while [ -d /proc/$pid ]; do sleep 0.01; done'`, host))
+		o.kill(host)
 		use()
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // Create writes a new cluster into dir. If one of its files exists, nothing is written and the
 // error matches os.ErrExist.
-func Create(dir string, kind Kind, hosts, secondSite, aliases []string, now time.Time,
+func Create(dir string, kind Kind, hosts, secondSite, aliases, balancers []string, now time.Time,
 ) (*Cluster, Result, error) {
 	absolute, err := filepath.Abs(dir)
 	if err != nil {
@@ -26,6 +26,9 @@ func Create(dir string, kind Kind, hosts, secondSite, aliases []string, now time
 		return nil, Result{}, err
 	}
 	if err := c.addAliases(aliases); err != nil {
+		return nil, Result{}, err
+	}
+	if err := c.addBalancers(balancers); err != nil {
 		return nil, Result{}, err
 	}
 	if n := len(c.Hosts); kind == Replicated && (n == 1 || n%2 == 0) {

@@ -55,8 +55,9 @@ const (
 const ConsoleUser = "admin"
 
 const (
-	maxHosts   = config.MaxMembers
-	maxAliases = 100
+	maxHosts     = config.MaxMembers
+	maxAliases   = 100
+	maxBalancers = 100
 )
 
 // InputError is a mistake in the names that the user has given.
@@ -86,6 +87,9 @@ type Cluster struct {
 	Entrance string
 
 	name string // the brokerName of a replicated group
+	// balancers are the addresses that send the PROXY protocol. Only Create knows them: afterwards
+	// they are in activemq.xml, which the operator edits.
+	balancers []string
 }
 
 // Open reads the description that Create has left in dir.
@@ -230,6 +234,27 @@ func (c *Cluster) addAliases(names []string) error {
 		}
 		if len(c.Aliases) > maxAliases {
 			return inputErrorf("a certificate can have at most %d aliases", maxAliases)
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) addBalancers(addresses []string) error {
+	if len(addresses) > maxBalancers {
+		return inputErrorf("there can be at most %d balancers; write a range, such as 10.1.0.0/24",
+			maxBalancers)
+	}
+	for _, text := range addresses {
+		ip, _ := netip.ParseAddr(text) // the zero values are not valid
+		prefix, _ := netip.ParsePrefix(text)
+		switch {
+		case ip.IsValid() && ip.Zone() == "" && !ip.IsUnspecified():
+			c.balancers = append(c.balancers, ip.Unmap().String())
+		case prefix.Bits() > 0: // with /0, every client could choose its address
+			c.balancers = append(c.balancers, prefix.String())
+		default:
+			return inputErrorf("%.80q is not the address of a balancer; write the IP address or range from"+
+				" which it connects, such as 10.0.0.5 or 10.1.0.0/24", text)
 		}
 	}
 	return nil

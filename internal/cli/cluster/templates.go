@@ -44,13 +44,21 @@ func fill(name string, pairs ...string) string {
 // brokerXML returns the activemq.xml of every host.
 func (c *Cluster) brokerXML() string {
 	part := func(name string) string { return fill("host/" + name + ".xml") }
+	proxy, andProxy := "", ""
+	if len(c.balancers) > 0 {
+		option := "proxyProtocolFrom=" + strings.Join(c.balancers, ",")
+		proxy = "?" + option
+		andProxy = "&amp;" + option
+	}
 	if c.Kind == Replicated {
 		const members = "        <value>file:${activemq.conf}/" + membersFile + "</value>\n"
 		return fill("host/activemq.xml", "@MEMBERS_FILE@\n", members, "@ATTRIBUTES@", "",
-			"@KIND@\n", part("replicated"), "@BRIDGE_CONNECTOR@\n", "")
+			"@KIND@\n", part("replicated"), "@BRIDGE_CONNECTOR@\n", "",
+			"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 	}
 	return fill("host/activemq.xml", "@MEMBERS_FILE@\n", "", "@ATTRIBUTES@", ` roamingClients="true"`,
-		"@KIND@\n", part("mesh"), "@BRIDGE_CONNECTOR@\n", part("mesh-connector"))
+		"@KIND@\n", part("mesh"), "@BRIDGE_CONNECTOR@\n", part("mesh-connector"),
+		"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 }
 
 // hostProperties returns the values in which a host differs from the others.

@@ -35,6 +35,8 @@ var flagHelp = map[string]string{
 		" Without --hosts, they are added to the group in DIR.",
 	"initAlias": "Further names for every certificate, such as that of a load balancer." +
 		" The applications of a new replicated group get the first.",
+	"initBalancer": "The addresses or ranges from which load balancers connect. The clients' ports" +
+		" then require the PROXY protocol from there.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
 

@@ -14,7 +14,7 @@ import (
 
 func TestABrokerRestartsOnlyForWhatItCannotReload(t *testing.T) {
 	c, _, err := cluster.Create(t.TempDir(), cluster.Replicated, []string{"a", "b", "c"}, nil, nil,
-		time.Now())
+		nil, time.Now())
 	must.OK(t, err)
 	installed := must.Get(c.Files("a"))(t)
 	installed["login.config"] = []byte("old")
