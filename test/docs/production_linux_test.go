@@ -164,9 +164,10 @@ func (o *operator) file(name string) string {
 	return strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(o.dir, "prod", name)))(o.t)))
 }
 
-func (o *operator) connectJava() *jms.Conn {
+func (o *operator) connectJava(options ...string) *jms.Conn {
 	url := regexp.MustCompile("failover:[^`]+").FindString(o.file("applications/README.md"))
 	url += "&randomize=false" // in a mesh, the first host is one that the page kills
+	url += strings.Join(options, "")
 	return must.Get(jms.Start(o.t, jms.V6).Dial(jms.ConnectOptions{URL: url, User: "app",
 		Password:   o.file("applications/password"),
 		TrustStore: filepath.Join(o.dir, "prod/applications/truststore.p12")}))(o.t)
