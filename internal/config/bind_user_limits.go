@@ -54,8 +54,8 @@ func (b *builder) warnUnknownUser(limit *bean, user string, auth *SimpleAuth) {
 	key := policy.UserKey(user)
 	isSubject := strings.Contains(user, "=") // of a certificate, as in CN=*.shop, O=Example
 	if auth == nil && !isSubject && strings.ContainsAny(user, "*,") {
-		b.Risk(limit.at("username"), "<userLimit> is for user %q, but username takes no wildcard and no"+
-			" list", user).So("it limits only a user with exactly that name").
+		b.Caution(limit.at("username"), "<userLimit> is for user %q, but username takes no wildcard and"+
+			" no list", user).So("it limits only a user with exactly that name").
 			Fix("write a <userLimit> for each user, or set maxConnectionsPerUser on <broker>")
 	}
 	if auth == nil || (auth.Anonymous && key == policy.UserKey(auth.AnonymousUser)) {

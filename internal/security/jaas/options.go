@@ -42,7 +42,7 @@ const maxSlippedTimeout = 10
 func (r realm) checkTimeouts(file string) (problems []*Problem) {
 	for _, s := range r.steps {
 		if ms, err := strconv.Atoi(s.Options["httpTimeout"]); err == nil && ms <= maxSlippedTimeout {
-			problems = append(problems, &Problem{Severity: Suspect, File: file, Line: s.Line,
+			problems = append(problems, &Problem{Severity: Caution, File: file, Line: s.Line,
 				Text:        fmt.Sprintf("httpTimeout is only %d ms", ms),
 				Consequence: "logins cannot be checked whenever an answer takes longer",
 				Fix:         fmt.Sprintf("for %d s, write httpTimeout=%d", ms, 1000*ms)})
