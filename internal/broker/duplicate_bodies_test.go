@@ -136,12 +136,7 @@ func TestALargeTransactionWithOneIDOutlastsACrashInItsCommit(t *testing.T) {
 
 func TestARouterPassesOnAProducersRepeatToTheWindow(t *testing.T) {
 	inbox, q := queueNamed("inbox"), queueNamed("Q")
-	h := startBroker(t, nil, func(o *Options) {
-		e := policy.NewEntry()
-		e.Destination = q
-		e.DuplicateWindow = testWindow
-		o.Policies = &policy.Map{Default: policy.NewEntry(), Entries: []*policy.Entry{e}}
-	})
+	h := startBroker(t, nil, withWindowAt(q))
 	g := h.connect("c", "c", "", nil)
 	var got []*message.Message
 	g.onDeliver = func(m *message.Message) { got = append(got, m) }
@@ -161,4 +156,34 @@ func TestARouterPassesOnAProducersRepeatToTheWindow(t *testing.T) {
 		t.Fatalf("the router has sent %d parts, want 4", n-10)
 	}
 	h.wantListed(q, 11, 12)
+}
+
+func withWindowAt(q message.Destination) func(*Options) {
+	return func(o *Options) {
+		e := policy.NewEntry()
+		e.Destination = q
+		e.DuplicateWindow = testWindow
+		o.Policies = &policy.Map{Default: policy.NewEntry(), Entries: []*policy.Entry{e}}
+	}
+}
+
+func TestTransactionsMayRetryWithOnlyTheIDFromAQueueWithoutAWindow(t *testing.T) {
+	q, parked := queueNamed("Q"), queueNamed("errors")
+	h := startBroker(t, nil, withWindowAt(q))
+	g := h.connect("c", "c", "", nil)
+	consumers := map[message.Destination]message.ConsumerID{q: g.consume("c", q),
+		parked: g.consume("c", parked)}
+	m := withBody(g, q, 1, "x", "job")
+	g.mustDo(m)
+	for _, to := range []message.Destination{parked, q} {
+		next := withBody(g, to, m.ID.Sequence+1, "x", "job")
+		tx := g.begin("c", next.ID.Sequence)
+		g.sendIn(tx, next)
+		g.ack(consumers[m.Destination], m.Destination, m.ID, message.StandardAck, tx)
+		g.mustDo(commitOf(tx))
+		m = next
+	}
+	if got := strings.TrimSuffix(deliveredSequences(g), "*"); got != "1 2 3" {
+		t.Errorf("delivered %q, want 1 2 3", got)
+	}
 }

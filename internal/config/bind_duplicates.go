@@ -24,6 +24,7 @@ func (b *builder) duplicateWindow(n *bean, e *policy.Entry) {
 	property := cmp.Or(n.text(attribute), policy.DefaultIDProperty)
 	e.DuplicateIDProperty = property
 	e.DropsReusedIDs = !n.bool("sendReusedIdToDLQ")
+	e.ChecksCopiedIDs = !n.bool("deliverCopiedIds")
 	isHeader := slices.ContainsFunc(headerNames, func(name string) bool {
 		return strings.EqualFold(name, property)
 	})

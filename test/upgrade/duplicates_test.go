@@ -35,6 +35,25 @@ func TestBothVersionsRecogniseEachOthersApplicationIDs(t *testing.T) {
 		p.current.Restart()
 		p.awaitLink()
 		repeatAll("after each version has opened the other's store")
+
+		// The release may have stored the id for this very forward, so the forward is marked.
+		session, leave := connect(t, p.released.URL())
+		defer leave()
+		ctx, orders := deadline(t), client.Queue("orders")
+		consumer := must.Get(session.Consumer(ctx, orders))(t)
+		producer := must.Get(session.Producer(ctx, orders))(t)
+		for seen := 0; seen < 2; {
+			m := must.Get(consumer.Receive(ctx))(t)
+			if text, _ := m.Text(); text != "order old" {
+				continue
+			}
+			seen++
+			if seen == 1 {
+				must.OK(t, producer.Send(ctx, m))
+			} else if !m.Redelivered() {
+				t.Error("a forward of an id that the release has stored is not marked as redelivered")
+			}
+		}
 	})
 }
 

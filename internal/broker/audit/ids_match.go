@@ -34,27 +34,25 @@ func (id ID) Derive(a, b uint64) ID {
 // A producer's message has a checksum of its body in the low 32 bits.
 //
 // A derived message is one that a consumer sends with the properties of a message that it has
-// received. Its ID covers the received message and its own body. Its fingerprint has the number of
-// the delivery, and a checksum of its headers in the low 32 bits.
+// received. Its ID covers the received message, its own body and its headers. Its fingerprint has
+// the number of the delivery in the low 32 bits.
 type Fingerprint uint64
 
 const (
-	deliveryBits Fingerprint = (1<<18 - 1) << 32
+	bodyBit    Fingerprint = 1 << 32
+	derivedBit Fingerprint = 1 << 33
 	// repeatableBit, in an entry, makes an exact copy from the same delivery a repeat. Without the bit,
 	// such a copy is Ambiguous.
-	repeatableBit Fingerprint = 1 << 50
-	derivedBit    Fingerprint = 1 << 51
-	storedBits                = 1<<52 - 1
-	partBit       Fingerprint = 1 << 52 // see AsPart; it is never in an entry
+	repeatableBit Fingerprint = 1 << 34
+	partBit       Fingerprint = 1 << 35 // see AsPart; it is never in an entry
+	storedBits                = 1<<35 - 1
 )
 
 // BodyFingerprint returns the fingerprint of a producer's message, given its body's Checksum.
-func BodyFingerprint(body uint64) Fingerprint { return 1<<32 | Fingerprint(uint32(body)) }
+func BodyFingerprint(body uint64) Fingerprint { return bodyBit | Fingerprint(uint32(body)) }
 
 // DerivedFingerprint returns the fingerprint of a derived message.
-func DerivedFingerprint(delivery uint32, headers uint64) Fingerprint {
-	return derivedBit | (Fingerprint(delivery)<<32)&deliveryBits | Fingerprint(uint32(headers))
-}
+func DerivedFingerprint(delivery uint32) Fingerprint { return derivedBit | Fingerprint(delivery) }
 
 // IsDerived reports whether f is the fingerprint of a derived message.
 func (f Fingerprint) IsDerived() bool { return f&derivedBit != 0 }
@@ -67,7 +65,7 @@ func (f Fingerprint) Repeatable() Fingerprint { return f | repeatableBit }
 func (f Fingerprint) AsPart() Fingerprint { return f | partBit }
 
 // WithFingerprint returns what is stored in the record after the id's own record: the id, with
-// 52 bits replaced by a fingerprint. To 0.6.0 that record is an id which no message has.
+// 35 bits replaced by a fingerprint. To 0.6.0 that record is an id which no message has.
 func (id ID) WithFingerprint(f Fingerprint) ID {
 	return ID{High: id.High&^storedBits | uint64(f), Low: id.Low}
 }
@@ -95,7 +93,7 @@ const (
 	New    Verdict = iota // the message has not arrived before
 	Repeat                // the same message has arrived before
 	Reused                // a producer's id has arrived before, with another body
-	// Ambiguous is a derived message that equals the previous message from the same delivery. It may
+	// Ambiguous is a derived message that equals an earlier message from the same delivery. It may
 	// be a splitter's second identical part, or a repeat.
 	Ambiguous
 )
@@ -127,7 +125,7 @@ func (t *IDs) Match(id ID, f Fingerprint, afterMs int64) Match {
 	return m
 }
 
-// matchDerived numbers the messages with the same body that a consumer derives from one delivery.
+// matchDerived numbers the identical messages that a consumer derives from one delivery.
 // Message number n is a repeat if an earlier delivery has produced number n too. The caller then
 // uses SetFingerprint, so that the entry counts for the present delivery.
 func (t *IDs) matchDerived(id ID, f Fingerprint, afterMs int64) Match {
@@ -139,7 +137,7 @@ func (t *IDs) matchDerived(id ID, f Fingerprint, afterMs int64) Match {
 	}
 	isUnused := func(n int) bool {
 		e := t.find(key(n), afterMs)
-		return e == nil || (e.fingerprint^f)&(derivedBit|deliveryBits) != 0
+		return e == nil || uint32(e.fingerprint) != uint32(f)
 	}
 	// A file may have thousands of identical lines, so the first unused number is found by bisection.
 	limit := 0
@@ -151,7 +149,7 @@ func (t *IDs) matchDerived(id ID, f Fingerprint, afterMs int64) Match {
 		return Match{Verdict: Repeat, Key: key(n), AtMs: e.time()}
 	}
 	switch previous := t.find(key(n-1), afterMs); {
-	case f&partBit != 0, previous.fingerprint.Repeatable() != f.Repeatable():
+	case f&partBit != 0:
 		return Match{Verdict: New, Key: key(n)}
 	case previous.fingerprint&repeatableBit != 0:
 		return Match{Verdict: Repeat, Key: key(n - 1), AtMs: previous.time()}
@@ -172,4 +170,10 @@ func (t *IDs) ExpectRepeat(id ID, afterMs int64) {
 	if e := t.find(id, afterMs); e != nil {
 		e.fingerprint = e.fingerprint.Repeatable()
 	}
+}
+
+// LacksFingerprint reports whether the table has an id that 0.6.0 has stored after some time.
+func (t *IDs) LacksFingerprint(id ID, afterMs int64) bool {
+	e := t.find(id, afterMs)
+	return e != nil && e.fingerprint == 0
 }

@@ -36,8 +36,8 @@ func TestChecksumsAndFingerprintsAreStable(t *testing.T) {
 	}
 	id := NewID(orders, []byte("order-4711"))
 	for want, stored := range map[string]ID{
-		"9b500001cbf43926abbe000000000000": id.WithFingerprint(BodyFingerprint(sum)),
-		"9b5c0007cbf43926abbe000000000000": id.WithFingerprint(DerivedFingerprint(7, sum).Repeatable()),
+		"9b552ba1cbf43926abbe000000000000": id.WithFingerprint(BodyFingerprint(sum)),
+		"9b552ba600000007abbe000000000000": id.WithFingerprint(DerivedFingerprint(7).Repeatable()),
 		"0d24812f7a28b6374a4e3c0000000000": id.Derive(1, 2),
 	} {
 		if key := stored.Record(0); hex.EncodeToString(key[:]) != want {
@@ -50,7 +50,7 @@ func TestEachDeliveryHasItsOwnCountOfIdenticalParts(t *testing.T) {
 	table := NewIDs(1)
 	most := 0
 	for delivery, parts := range []int{1, 700, 300, 5000, 5000} {
-		f := DerivedFingerprint(uint32(delivery), 0)
+		f := DerivedFingerprint(uint32(delivery))
 		for range parts {
 			if m := table.Match(numberedID(1), f, 0); m.Verdict == Repeat {
 				table.SetFingerprint(m.Key, f, 0)

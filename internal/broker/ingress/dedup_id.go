@@ -1,18 +1,13 @@
 package ingress
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/lists"
-	"hopwire/internal/broker/trace"
-	"hopwire/internal/broker/traffic"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/domain/policy"
@@ -37,7 +32,8 @@ type identity struct {
 	at          message.Destination
 	id          audit.ID
 	fingerprint audit.Fingerprint
-	isSet       bool // the message has an id
+	isSet       bool     // the message has an id
+	copied      audit.ID // for a derived message, the id that a producer's message would have
 	question
 }
 
@@ -92,9 +88,10 @@ func (in *Ingress) identify(s *Send) {
 	x.isSet = true
 	x.id = audit.NewID(s.Name, text)
 	body := in.bodyChecksum(m)
-	if from, isDerived := deliveryOf(m, text); isDerived {
-		x.id = x.id.Derive(from.source, body)
-		x.fingerprint = audit.DerivedFingerprint(from.number, headerChecksum(m))
+	if from, isDerived := deliveryOf(m, text); isDerived && !p.ChecksCopiedIDs {
+		x.copied = x.id
+		x.id = x.id.Derive(from.source, body+headerChecksum(m))
+		x.fingerprint = audit.DerivedFingerprint(from.number)
 		// A consumer that passes on the whole body is not splitting it. It repeats such a send after a
 		// rollback, for which a JMS client redelivers the message itself, with the same delivery id.
 		if uint32(body) == from.body {
@@ -191,7 +188,7 @@ func (s *Send) hasKnownID() bool {
 
 // addsID reports whether a send may need space in the table of ids.
 func (s *Send) addsID() bool {
-	return s.identity.isSet && s.note() != repeats && s.note() != reusesID
+	return s.identity.isSet && s.note() != repeats
 }
 
 // isDropped reports whether a verdict discards a send without a dead letter.
@@ -237,13 +234,23 @@ func (in *Ingress) checkID(s *Send) outcome {
 		in.dropMatch(s, m)
 		return finished
 	case m.Verdict == audit.Reused:
-		in.deadLetterReused(s)
+		in.deadLetterReused(s, m.Key)
 		return finished
-	case m.Verdict == audit.Ambiguous:
+	case m.Verdict == audit.Ambiguous, s.mayPrecedeUpgrade():
 		s.markRedelivered()
 	}
 	in.addID(s, m.Key)
 	return proceed
+}
+
+// mayPrecedeUpgrade reports whether a derived message may repeat a send that 0.6.0 has taken. That
+// release stored only the copied id, so the message may also be a retry or another part.
+func (s *Send) mayPrecedeUpgrade() bool {
+	if !s.identity.fingerprint.IsDerived() {
+		return false
+	}
+	d := s.in.idsAt(s)
+	return d != nil && s.in.stateOf(d).ids.table.LacksFingerprint(s.identity.copied, s.in.windowStart(d))
 }
 
 // addID adds the entry of a new message to its destination's ids, and to the open write group.
@@ -278,48 +285,6 @@ func (in *Ingress) addID(s *Send, key audit.ID) {
 	if s.header.ResponseRequired && !s.answered { // a transaction's send is answered already
 		in.journal.WhenDurable(s.awaitWrite())
 	}
-}
-
-// deadLetterReused finishes a send whose producer has used its id for another message.
-func (in *Ingress) deadLetterReused(s *Send) {
-	d := in.idsAt(s)
-	in.stamp(s)
-	l := dest.DeadLetter{From: d, Message: s.Message, Cause: "java.lang.Throwable: a different" +
-		" message has had the same " + d.Policy.DuplicateIDProperty + " within the duplicateWindow"}
-	if !s.answered { // a commit waits for its whole write group
-		l.Waiter = s
-	}
-	result := " is a dead letter"
-	if h := in.dests.DeadLetterHandler(l); h != nil {
-		h.Take(l)
-		in.storeProducerSequence(s)
-	} else {
-		result = " is dropped, because the deadLetterStrategy does not keep it"
-		d.CountDeparture(traffic.DroppedFor(message.IDReused), 1)
-		if in.rt.Trace.Follows(s.Message) {
-			in.rt.Trace.FinishSend(s.Message, s.traced(trace.Dropped, message.IDReused, ""))
-		}
-	}
-	in.warnOfReuse(d, s.Origin, failure.Failure{Text: "message " + s.Message.ID.String() + result})
-	if s.accept != nil {
-		s.accept()
-	}
-	// The sender may take the confirmation for that of the original.
-	in.journal.WhenDurableWith(s.storedAt(), s.awaitWrite())
-}
-
-// warnOfReuse counts and logs a failure with the reason IDReused.
-func (in *Ingress) warnOfReuse(d *dest.Destination, sender Origin, f failure.Failure) {
-	f.Reason = message.IDReused
-	f.Dest = d.Name
-	if sender.Conn != nil {
-		sender.Conn.Fail(f)
-	} else {
-		in.rt.Fail(f)
-	}
-	d.CountReason(f.Reason, 1)
-	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: f.Reason, Dest: d.Name, Count: 1,
-		Text: cmp.Or(f.Summary, f.Reason.Words()) + ": " + f.Text})
 }
 
 // dropMatch drops a send that matches an earlier message.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/domain/message"
@@ -13,7 +14,7 @@ import (
 // Frameworks copy the properties of a received message to whatever the consumer sends, and the
 // application's id with them. So each delivery of a message with an id gets one more property,
 // message.DeliveryID, which they copy too. A send that has both properties is a derived message:
-// it repeats nothing but an earlier send with the same body that was derived from the same message.
+// it repeats nothing but an earlier send of the same body and headers from the same message.
 
 // deliveryID is the decoded value of message.DeliveryID. The property has these fields in
 // hexadecimal, followed by 32 bits of the checksum of each application's id in the message.
@@ -75,7 +76,15 @@ func (in *Ingress) isUnchecked(m *message.Message, at message.Destination) bool 
 	if hasWindow(at) || (!m.OriginalDestination.IsZero() && hasWindow(m.OriginalDestination)) {
 		return false
 	}
-	return m.ShortString(message.DeliveryID) == nil && m.ShortString("scheduledJobId") == nil
+	// The messages of a periodic job are alike, but no repeats. The redeliveryPlugin uses jobs too.
+	_, isRedelivery := m.Property("redeliveryDelay")
+	if m.ShortString("scheduledJobId") != nil && !isRedelivery {
+		return false
+	}
+	return !slices.ContainsFunc(in.ids.properties, func(property string) bool {
+		_, isDerived := deliveryOf(m, applicationID(m, property))
+		return isDerived
+	})
 }
 
 // deliveryOf returns the delivery from which a client has copied an application's id. found is
@@ -119,10 +128,36 @@ func headerChecksum(m *message.Message) uint64 {
 	}
 	var entry []byte
 	for _, p := range properties {
+		if differsInRepeats(p.Key) {
+			continue
+		}
 		entry, _ = primitive.AppendValue(append(entry[:0], p.Key...), p.Value) // it has been parsed
 		sum += audit.Checksum(entry)
 	}
 	return sum
+}
+
+// differsInRepeats reports whether brokers, frameworks or tracing libraries set a property anew for
+// each delivery or each send.
+func differsInRepeats(property string) bool {
+	switch property {
+	case message.DeliveryID, "scheduledJobId", "redeliveryDelay", "original-destination",
+		"timestamp", "breadcrumbId", "traceparent", "tracestate", "baggage", "b3":
+		return true
+	}
+	// JMS allows no hyphen in a name, so each library has its own spelling of X-B3-TraceId and the like.
+	lower := strings.ToLower(property)
+	for _, word := range [...]string{"traceid", "spanid", "traceparent", "datadog"} {
+		if strings.Contains(lower, word) {
+			return true
+		}
+	}
+	for _, prefix := range [...]string{"JMSX", "JMS_AMQP_FirstAcquirer", "JMS_AMQP_HEADER", "ActiveMQ."} {
+		if strings.HasPrefix(property, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // maxUnconfirmed is how many of a connection's latest derived messages count as possibly

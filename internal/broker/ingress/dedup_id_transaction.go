@@ -99,8 +99,8 @@ type summary struct {
 func (x *summary) add(s *Send) {
 	if !s.identity.isSet {
 		x.withoutID++
-		to := audit.NewID(s.Name, []byte(s.Message.CorrelationID))
-		x.checksum += to.Derive(0, s.in.bodyChecksum(s.Message)).High
+		to := audit.NewID(s.Name, nil)
+		x.checksum += to.Derive(headerChecksum(s.Message), s.in.bodyChecksum(s.Message)).High
 		x.hasNewID = x.hasNewID || s.note() == exempt
 		return
 	}
@@ -149,25 +149,39 @@ func (in *Ingress) ExemptRetries(sends []*Send, acked iter.Seq[dest.Ref]) {
 			continue
 		}
 		if consumed == nil {
-			consumed = in.checkedIDs(acked)
+			consumed = in.consumedIDs(acked)
 		}
 		_, p := in.windowOf(s.Name)
-		if p != nil && consumed[string(applicationID(s.Message, p.DuplicateIDProperty))] {
-			in.setPending(s, false)
-			s.identity.isSet = false
-			s.setNote(exempt)
+		if p == nil {
+			continue
+		}
+		mayBeRepeat, found := consumed[string(applicationID(s.Message, p.DuplicateIDProperty))]
+		if !found {
+			continue
+		}
+		in.setPending(s, false)
+		s.identity.isSet = false
+		s.setNote(exempt)
+		if mayBeRepeat {
+			s.markRedelivered()
 		}
 	}
 }
 
-// checkedIDs returns the ids of some messages, except of those that may be repeats themselves.
-func (in *Ingress) checkedIDs(messages iter.Seq[dest.Ref]) map[string]bool {
+// consumedIDs returns the ids for ExemptRetries. The value says whether the consumed message may
+// itself be a producer's repeat.
+func (in *Ingress) consumedIDs(acked iter.Seq[dest.Ref]) map[string]bool {
 	ids := map[string]bool{}
-	for x := range messages {
-		if m := x.Entry.Message; !in.isUnchecked(m, x.Dest.Source(m)) {
-			for _, property := range in.ids.properties {
-				ids[string(applicationID(m, property))] = true
-			}
+	for x := range acked {
+		m := x.Entry.Message
+		mayBeRepeat := in.isUnchecked(m, x.Dest.Source(m))
+		// A consumer's transaction may have put the message into an error queue without a window. A
+		// message that was sent outside a transaction is the producer's, and is checked now.
+		if mayBeRepeat && m.Extras().OriginalTransaction.IsZero() {
+			continue
+		}
+		for _, property := range in.ids.properties {
+			ids[string(applicationID(m, property))] = mayBeRepeat
 		}
 	}
 	return ids

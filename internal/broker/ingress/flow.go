@@ -62,6 +62,9 @@ func (in *Ingress) awaitSpace(s *Send) outcome {
 	if d.Name != s.Name {
 		d = in.waitsAt(s)
 	}
+	if dlq := in.fullDeadLetterQueue(s); dlq != nil {
+		d = dlq
+	}
 	k := classOf(d, s)
 	if s.Peer != nil && in.copiesAwaitPeers(d) {
 		in.block(&in.stateOf(d).blocked, s, k, message.AwaitingPeers)

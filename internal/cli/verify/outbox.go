@@ -157,7 +157,8 @@ func (o *outbox) probeWindow(ctx context.Context, p *client.Producer, broker str
 	}
 	if _, isRepeat := o.source.probeFrom(original).Property(repeatProperty); isRepeat {
 		return notOfferedError(fmt.Sprintf(`broker %s delivers a repeated send; in Hopwire, add`+
-			` <policyEntry queue="%s.*.%s" duplicateWindow="600000"/>`, broker, o.run.o.Prefix, Outbox))
+			` <policyEntry queue="%s.*.%s" duplicateWindow="600000"/>, with the limits of your other`+
+			" entries", broker, o.run.o.Prefix, Outbox))
 	}
 	return nil
 }

@@ -255,6 +255,9 @@ var policyAttributes = []Attribute{
 	attr("duplicateWindow", Millis, "0", Supported, "a client's message is confirmed and dropped if "+
 		"the same duplicateIdProperty and body have arrived at the destination within this time. 0 "+
 		"turns it off").own().from(0),
+	attr("deliverCopiedIds", Bool, "true", Supported, "the messages that a consumer splits, "+
+		"forwards or retries are delivered although they have a known id. With false, their ids "+
+		"count like a producer's").own(),
 	attr("sendReusedIdToDLQ", Bool, "true", Supported, "a message with a known id and a different "+
 		"body becomes a dead letter, and raises a warning. false drops it like a repeat").own(),
 	attr("duplicateIdProperty", Text, "_AMQ_DUPL_ID", Supported, "the property with the "+

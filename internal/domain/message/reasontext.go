@@ -314,7 +314,7 @@ var discardReasons = []ReasonText{
 			" lead to one peer."},
 	{IDReused, "a producer has used one id for different messages",
 		"make that client give each message an id of its own, and deliver the dead letters with" +
-			` hopwire retry. If only its repeats differ, set sendReusedIdToDLQ="false"`,
+			` hopwire retry or move. If only its repeats differ, set sendReusedIdToDLQ="false"`,
 		"The id is within its [`duplicateWindow`](../messaging/duplicates.md#one-id-for-two-messages)," +
 			" but the body is different. The send is confirmed, and the message becomes a dead letter."},
 	{PendingLimit, "messages for a slow topic consumer were evicted",

@@ -63,6 +63,9 @@ type Entry struct {
 	// DropsReusedIDs is set by sendReusedIdToDLQ="false". A different message with a known id is then
 	// dropped like a repeat.
 	DropsReusedIDs bool
+	// ChecksCopiedIDs is set by deliverCopiedIds="false". An id that a consumer has copied from a
+	// received message then counts like a producer's id.
+	ChecksCopiedIDs bool
 	// ForgetsDeliveries is set by an explicit persistJMSRedelivered="false". As in ActiveMQ, no
 	// message is then marked as redelivered after a restart.
 	ForgetsDeliveries bool
