@@ -174,7 +174,7 @@ func (c *connection) acknowledge(f *frame) error {
 	if err == nil && u == nil {
 		err = c.checkUnmatched(f, id, tx)
 	}
-	switch done := c.receipt(f); {
+	switch {
 	case err != nil:
 		return err
 	case u != nil && tx != nil && u.of.unacked > maxUnacked:
@@ -188,12 +188,13 @@ func (c *connection) acknowledge(f *frame) error {
 		tx.refused = append(tx.refused, u)
 		fallthrough
 	case u == nil || u.list == nil:
-		if done != nil {
+		if done := c.receipt(f); done != nil {
 			done(nil)
 		}
 	case nack:
-		c.settle(u, message.PoisonAck, nil, done)
+		c.settle(u, message.PoisonAck, nil, c.ackReceipt(f, u))
 	default:
+		done := c.ackReceipt(f, u)
 		if u.of.mode == cumulative {
 			c.settleBefore(u, u.list, tx)
 			c.settleBefore(u, &u.of.open, tx)

@@ -35,9 +35,10 @@ func (r *reply) QueuedBytes() int {
 type delivery struct {
 	message.Header
 	converter.Delivery
-	version version
-	to      *subscription
-	ack     ackKey // zero if it is not to be acknowledged
+	version  version
+	afterGap bool // see appendGap
+	to       *subscription
+	ack      ackKey // zero if it is not to be acknowledged
 	// The client's own names of its temporary destinations, or "".
 	destination, replyTo string
 }
@@ -53,6 +54,9 @@ type encoder struct {
 func (e *encoder) append(dst []byte, frame message.Command) ([]byte, error) {
 	switch f := frame.(type) {
 	case *delivery:
+		if f.afterGap {
+			dst = e.appendGap(dst)
+		}
 		return e.appendMessage(dst, f), nil
 	case *reply:
 		w := headerWriter{append(append(dst, f.command...), '\n'), f.version}

@@ -4,6 +4,7 @@
 //	frame.go, send.go                  the reader: frames, and the message of a SEND
 //	connection.go, subscription.go     the state on the loop
 //	ack.go, transaction.go             acknowledgements and transactions, also on the loop
+//	polling.go                         what stomp-php's polling workers need
 //	encode.go, transform.go            the encoder
 //	advisory.go, xstream.go            the bodies of advisories and maps, in XML or JSON
 //

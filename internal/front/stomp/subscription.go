@@ -40,6 +40,8 @@ type subscription struct {
 	ackPrefix      string // the header ack up to the serial; set before the first delivery
 	onlyCounted    bool   // the broker counts its acknowledgements, and does not match them
 	prefixesIDs    bool   // see messageID
+	polled         bool   // see mayPoll
+	followsReceipt bool   // its next MESSAGE needs a gap; see appendGap
 	closed         bool
 
 	unacked int         // deliveries, including those in transactions
@@ -57,6 +59,8 @@ func (c *connection) subscribe(f *frame) error {
 	}
 	s.info.ID = c.client.NewConsumerID()
 	s.prefixesIDs = c.likeActiveMQ
+	s.polled = c.mayPoll(f)
+	s.followsReceipt = s.polled
 	s.onlyCounted = s.info.Browser || s.info.SubscriptionName == "" &&
 		!slices.ContainsFunc(s.info.Destination.Split(), message.Destination.IsQueue)
 	c.consumers[s.info.ID.Value] = s
@@ -84,7 +88,7 @@ func (c *connection) subscribe(f *frame) error {
 	return nil
 }
 
-// holdDeliveriesUntil keeps messages from overtaking a receipt that waits for other brokers. A
+// holdDeliveriesUntil keeps messages from overtaking a receipt that has to wait. A
 // prefetch of 0 would do that too, but a topic's limit of pending messages may depend on it.
 func (c *connection) holdDeliveriesUntil(done func(*message.Throwable)) func(*message.Throwable) {
 	c.holds++
@@ -244,7 +248,8 @@ func (c *connection) forgetSubscription(s *subscription) {
 // Deliver implements converter.Protocol.
 func (c *connection) Deliver(d converter.Delivery) {
 	s, m := c.consumers[d.Consumer.Value], d.Message
-	out := &delivery{Delivery: d, version: c.version, to: s}
+	out := &delivery{Delivery: d, version: c.version, to: s, afterGap: s.followsReceipt}
+	s.followsReceipt = false
 	if len(c.tempNames) > 0 {
 		out.destination, out.replyTo = c.tempNames[m.Destination], c.tempNames[m.ReplyTo]
 	}
