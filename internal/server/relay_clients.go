@@ -30,7 +30,8 @@ func (b *Broker) newClientRelay(x *slave) *clientRelay {
 			Addresses: t.Addresses, Essential: configcheck.Essential(t),
 			Keys: func() (tlsconfig.Source, error) { return b.keys.Get(b.config.FilesFor(t)) }})
 	}
-	c := &clientRelay{slave: clientrelay.NewSlave(o), master: clientrelay.NewMaster(b.log), keys: keys}
+	c := &clientRelay{slave: clientrelay.NewSlave(o), keys: keys}
+	c.master = clientrelay.NewMaster(c.slave)
 	if newer := b.reloader.lastValid.Load(); newer != nil { // read while this member was the master
 		c.changeAddressLists(newer.config.Broker())
 	}

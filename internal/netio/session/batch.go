@@ -128,7 +128,7 @@ func (b *Batch) execute() bool {
 	}
 	lockstep := b.lockstep
 	b.release()
-	if s.held {
+	if s.isPaused() {
 		s.heldBatches++
 	} else {
 		s.free <- struct{}{}

@@ -41,6 +41,12 @@
 // ahead, and a [FrameGate] can keep a large frame in its socket.
 // A [Fence] holds back all output of a broker that may have been replaced.
 //
+// # A client that connects again
+//
+// [Session.Inflow] and [Session.AskRelay] show whether input is still on its way to the handler, so
+// that the broker does not replace a connection before its last commands. They cost the reader
+// nothing. [Session.Drain] reads those commands even if the session is held.
+//
 // # Before login
 //
 // A guarded session must log in within its timeout, may have [PreLoginLimit] bytes of queued

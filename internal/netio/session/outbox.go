@@ -279,7 +279,7 @@ func (s *Session) Finish() {
 		s.cfg.Hub.addClosing(1)
 	}
 	s.mu.Unlock()
-	time.AfterFunc(closeTimeout, s.closeConn)
+	time.AfterFunc(closeTimeout, s.closeOverdue)
 }
 
 // Close ends the session: the queued output is still sent, within 5 s, but nothing more is
@@ -323,6 +323,7 @@ func (o output) Ended(err error) {
 	switch s := o.s; {
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
 		errors.Is(err, syscall.ETIMEDOUT):
+		s.wasReset.Store(true)
 		s.peerLost(err)
 	case !errors.Is(err, errFlushed):
 		s.fail(err) // a peer that only fails to read could send for ever

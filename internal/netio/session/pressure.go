@@ -119,5 +119,5 @@ func (h *Hub) pollGates() {
 func (s *Session) admitsLargeFrame() bool {
 	gate, hasGate := s.cfg.Handler.(FrameGate)
 	// A session that ends must read on to see its peer close.
-	return !hasGate || s.closed || s.finished || gate.AdmitsLargeFrame()
+	return !hasGate || s.closed || s.finished || s.isDraining() || gate.AdmitsLargeFrame()
 }

@@ -180,10 +180,15 @@ func (s *Session) Hold(on bool) {
 	}
 	s.held = on
 	s.conn.Hold(on)
-	if on {
+	if s.isPaused() {
 		s.withholdBatches()
-		return
+	} else {
+		s.returnBatches()
 	}
+}
+
+// returnBatches gives the withheld tokens back to the reader.
+func (s *Session) returnBatches() {
 	for ; s.heldBatches > 0; s.heldBatches-- {
 		s.free <- struct{}{}
 	}

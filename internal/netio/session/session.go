@@ -126,6 +126,7 @@ type Session struct {
 	writtenDue atomic.Bool     // a call of onWritten has been posted
 	loginTimer *time.Timer     // set before Up; nil unless guarded
 	trusted    atomic.Bool
+	wasReset   atomic.Bool   // a write has shown that the peer is gone
 	free       chan struct{} // one token for each batch that the reader may fill
 	handled    chan struct{} // the loop has handled a lockstep batch
 	connClosed chan struct{} // wakes a reader that waits for a batch or for memory
@@ -136,7 +137,8 @@ type Session struct {
 	whenSent      []func() // one for each markItem that has not been reached
 	outputEnded   bool
 	held          bool
-	heldBatches   int // tokens withheld from the reader during Hold
+	heldBatches   int    // tokens withheld from the reader during Hold
+	drainUntil    uint64 // the value of BytesRead at which Drain ends; 0 before Drain
 	suspended     bool
 	stalled       []*Batch // not completely handled because of Suspend
 	lateDown      func()   // reports an end that has come during Suspend

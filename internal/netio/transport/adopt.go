@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/tlsconfig"
 )
 
@@ -20,6 +21,9 @@ type Origin struct {
 	// Certificates is the client's chain, leaf first. The client has proved to the member that it has
 	// the leaf's key.
 	Certificates []*x509.Certificate
+	// Inflow asks the member about the client's input, and waits a few seconds at most for the answer.
+	// It is nil if the member is too old to be asked.
+	Inflow func(context.Context) message.Inflow
 }
 
 // ErrNotAdmitted is the error of Adopt for a client that the listener has refused. The listener has

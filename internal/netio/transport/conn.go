@@ -16,7 +16,7 @@ import (
 type Conn struct {
 	net.Conn
 	opt    Options
-	reads  atomic.Uint64
+	reads  atomic.Uint64 // in bytes
 	writes atomic.Uint64
 	held   atomic.Int32 // calls of Hold(true) not yet undone
 
@@ -89,7 +89,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	}
 	n, err := c.raw.read(c.Conn, p)
 	if n > 0 {
-		c.reads.Add(1)
+		c.reads.Add(uint64(n))
 	}
 	return n, err
 }

@@ -40,6 +40,7 @@ func awaitTurn() {
 type splice struct {
 	client, broker *Conn
 	unwatch        func() bool
+	onClose        func()
 	closing        sync.Once
 	closed         chan struct{}
 
@@ -50,12 +51,13 @@ type splice struct {
 
 // Splice passes bytes between a client and a broker, on two goroutines of g, and closes both
 // connections when they have finished or ctx ends. ctx must end when g stops. A side that does not
-// read holds up the other, as it would on one connection.
-func Splice(ctx context.Context, g *rungroup.Group, client, broker *Conn) {
+// read holds up the other, as it would on one connection. onClose is called once, at the end.
+func Splice(ctx context.Context, g *rungroup.Group, client, broker *Conn, onClose func()) {
 	o := broker.opt
 	o.StallTimeout = noStallTimeout // flow control may hold a producer for any time
 	broker.setOptions(o)
-	s := &splice{client: client, broker: broker, running: 2, closed: make(chan struct{})}
+	s := &splice{client: client, broker: broker, running: 2, closed: make(chan struct{}),
+		onClose: onClose}
 	s.unwatch = context.AfterFunc(ctx, s.close)
 	// A broker that holds a client watches its TCP acknowledgements, but here it would see ours.
 	client.Hold(true)
@@ -138,5 +140,6 @@ func (s *splice) close() {
 		s.client.Close()
 		s.broker.Close()
 		close(s.closed)
+		s.onClose()
 	})
 }

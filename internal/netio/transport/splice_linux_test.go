@@ -26,7 +26,7 @@ func spliced(t *testing.T, stall time.Duration) (client, broker *net.TCPConn, g 
 		must.OK(t, Wrap(c, o).SetDeadline(time.Now().Add(wait.Timeout)))
 	}
 	g = rungroup.New(t.Context())
-	Splice(g.Context(), g, Wrap(accepted, o), Wrap(dialed, o))
+	Splice(g.Context(), g, Wrap(accepted, o), Wrap(dialed, o), func() {})
 	return client, broker, g
 }
 

@@ -57,11 +57,12 @@ func (s *Slave) place(key string, client *transport.Conn) (taken bool) {
 			return false
 		}
 		ctx, cancel := context.WithDeadline(r.ctx, deadline)
-		master, err := s.offer(ctx, r, introductionOf(key, client))
+		in := introductionOf(key, client)
+		master, err := s.offer(ctx, r, in)
 		cancel()
 		switch {
 		case master != nil:
-			transport.Splice(r.ctx, s.group, client, master)
+			transport.Splice(r.ctx, s.group, client, master, s.spliced.add(in.key(), client))
 			return true
 		case err == nil:
 			return false

@@ -56,15 +56,15 @@ func newPair(t *testing.T, uri string) *pair {
 	log := slog.New(slog.NewTextHandler(&p.log, nil))
 	connector := transport.ListenInProcess(transport.NewInProcess("a"), log)
 	p.fronts = map[string]Front{"tcp": echo{connector}}
-	p.master = NewMaster(log)
-	p.master.Follow(viewOf("a", 0))
-	p.master.Open(p.fronts)
 	p.slave = NewSlave(Options{Connectors: []Connector{{Key: "tcp", URI: uri}}, Log: log,
 		ElectionTimeout: electionTimeout,
 		Dial: func(context.Context, string, bool) (*transport.Conn, error) {
 			return p.link("b"), nil
 		}})
 	t.Cleanup(p.slave.Close)
+	p.master = NewMaster(p.slave) // so the master's questions reach this slave
+	p.master.Follow(viewOf("a", 0))
+	p.master.Open(p.fronts)
 	p.slave.apply(viewOf("a", 0), time.Now())
 	return p
 }

@@ -18,6 +18,12 @@
 // The slave reads nothing from the client before the verdict. Until then it can still offer the
 // client to the next master, which may be its own broker.
 //
+// # Questions
+//
+// Before the master replaces a silent client, it asks the slave whether the client's socket has
+// unread input or has been closed. It opens the same kind of connection in the other direction, and
+// sends an introduction that is marked as a question. The verdict is the answer.
+//
 // # The ports
 //
 // A slave's ports are open only while it can serve clients, because a refused connection is the

@@ -28,6 +28,10 @@ type introduction struct {
 	Certificates [][]byte       `json:"certificates,omitempty"` // in DER, leaf first
 	// Failure says why the client's TLS handshake has failed. The master only records that.
 	Failure string `json:"failure,omitempty"`
+	// Answers says that the slave answers questions, which release 0.6.0 does not.
+	Answers bool `json:"answers,omitempty"`
+	// Question is set by a master that asks the slave about the input of this client.
+	Question bool `json:"question,omitempty"`
 }
 
 // verdict is the master's answer to an introduction. A slave takes an unknown one for refused.
@@ -38,10 +42,16 @@ const (
 	refused             // the master's log has the reason
 	tryAgain            // the master is starting or stopping, or has not heard the slave lately
 	noConnector         // the master has no open connector with that key
+
+	// A slave's answers to a question:
+
+	noInput
+	inputPending // the client's socket has unread bytes
+	inputEnded   // the client has closed its socket
 )
 
 func introductionOf(connector string, client *transport.Conn) *introduction {
-	in := &introduction{Connector: connector, TLS: client.Encrypted()}
+	in := &introduction{Connector: connector, TLS: client.Encrypted(), Answers: true}
 	in.Address, _ = netip.ParseAddrPort(client.RemoteAddr().String()) // it is a TCP address
 	for _, c := range client.PeerCertificates() {
 		in.Certificates = append(in.Certificates, c.Raw)

@@ -3,11 +3,11 @@ package clientrelay
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"hopwire/internal/domain/message"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/netio/transport"
 	"hopwire/internal/store/replicated/member"
@@ -29,6 +29,7 @@ type Front interface {
 
 // Master takes the clients that slaves relay. It is safe for concurrent use.
 type Master struct {
+	own      *Slave // of the same member
 	warnings warnings
 	opened   chan struct{} // closed by Open
 
@@ -41,11 +42,14 @@ type Master struct {
 type heardSlave struct {
 	ctx  context.Context //nolint:containedctx // its end closes the member's clients
 	lose context.CancelFunc
+
+	address   string
+	questions chan struct{} // has an element for each open question
 }
 
-// NewMaster returns a Master that admits no client before Open.
-func NewMaster(log *slog.Logger) *Master {
-	return &Master{warnings: warnings{log: log}, opened: make(chan struct{}),
+// NewMaster returns a Master that admits no client before Open. own is the same member's Slave.
+func NewMaster(own *Slave) *Master {
+	return &Master{own: own, warnings: warnings{log: own.opts.Log}, opened: make(chan struct{}),
 		slaves: map[string]*heardSlave{}}
 }
 
@@ -83,7 +87,7 @@ func (m *Master) Follow(view *member.Status) {
 	}
 	for _, address := range heard {
 		if m.slaves[address] == nil {
-			s := &heardSlave{}
+			s := &heardSlave{address: address, questions: make(chan struct{}, maxQuestions)}
 			s.ctx, s.lose = context.WithCancel(context.Background())
 			m.slaves[address] = s
 		}
@@ -103,6 +107,8 @@ func (m *Master) Serve(ctx context.Context, slave string, c *transport.Conn) {
 	var to Front
 	answer := refused
 	switch {
+	case err == nil && in.Question: // the roles are reversed: this member is the slave
+		answer = m.own.spliced.answer(in.key())
 	case err == nil:
 		to, answer = m.admit(ctx, slave, c, in)
 	case errors.Is(err, errInvalid):
@@ -141,6 +147,10 @@ func (m *Master) admit(ctx context.Context, slave string, c *transport.Conn, in 
 		return nil, refused
 	}
 	origin, err := in.origin(slave)
+	if in.Answers {
+		key := in.key()
+		origin.Inflow = func(ctx context.Context) message.Inflow { return m.ask(ctx, from, key) }
+	}
 	if err == nil {
 		err = to.Adopt(from.ctx, c, origin)
 	}

@@ -47,6 +47,7 @@ type Slave struct {
 	view     atomic.Pointer[member.Status]
 	viewed   chan struct{} // signals a new view
 	route    atomic.Pointer[route]
+	spliced  splicedClients
 
 	mu         sync.Mutex
 	ports      []*port
