@@ -62,6 +62,7 @@ type Broker struct {
 	clientIDs    *clientids.Table
 
 	connections  map[*conn.Conn]*Connection // those in conns
+	order        loginOrder
 	logins       logins
 	interceptors []plugin.CommandInterceptor
 	separator    policy.PathSeparator
@@ -79,6 +80,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			Roaming: o.RoamingClients, Shrink: o.Shrink, Observe: o.Observe, Started: env.Mono(),
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
+		order:       loginOrder{latest: map[loginKey]*Connection{}},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,
 			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups,
 			anyTakeover: o.TakeoverByAnyUser, isOutdated: o.IsOutdated},

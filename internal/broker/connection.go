@@ -30,6 +30,7 @@ type Connection struct {
 
 	barred      error         // why it may not log in
 	loginNumber uint64        // the position of its last ConnectionInfo among those of all connections
+	opening     *openLogin    // set while a login is under way
 	expiry      loop.Timer    // set while it is logged in by token
 	refused     bool          // a login has been refused, and that is logged
 	renewal     *renewal      // set while a new token is being checked
@@ -173,6 +174,7 @@ func (c *Connection) Handle(cmd message.Command) {
 	case *message.Oversized:
 		c.sender.RefuseOversized(cmd)
 	case *message.ConnectionInfo:
+		c.beginLogin(cmd)
 		c.login(cmd)
 	case *message.CredentialCheck:
 		c.checkCredentials(cmd)
@@ -343,6 +345,8 @@ func (c *Connection) clientLeft() {
 // release gives back everything that the connection holds. It may log in again.
 func (c *Connection) release() {
 	b, cn := c.b, c.conn
+	c.endLogin()
+	defer cn.NotifyEnd() // the waiting logins follow whatever the release schedules, such as a will
 	if !cn.Opened {
 		return
 	}

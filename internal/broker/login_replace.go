@@ -9,25 +9,6 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// awaitClientID continues a login after the authentication. If its client id is in use on this
-// broker, the other connection may have closed already, and gets a moment to show it.
-func (c *Connection) awaitClientID(info *message.ConnectionInfo, as message.Principal, err error) {
-	cn := c.conn
-	if err != nil || cn.IsBridge || cn.Remote.Protocol == conn.MQTT {
-		c.finishLogin(info, as, err)
-		return
-	}
-	_, canWait := cn.Out.(conn.LoginGate)
-	_, inUse := c.findReplaced(info, as)
-	if !canWait || message.KindOf(inUse) != message.InvalidClientID {
-		c.claimClientID(info, as)
-		return
-	}
-	c.suspend()
-	ended := c.after(info, func(error) { c.claimClientID(info, as) })
-	c.b.clientIDs.AwaitEnd(c.b.conns.ByClientID(info.ClientID), func() { ended(nil) })
-}
-
 // claimClientID continues a login by asking the other brokers whether its client id is free.
 func (c *Connection) claimClientID(info *message.ConnectionInfo, as message.Principal) {
 	finish := func(err error) { c.finishLogin(info, as, err) }
@@ -79,6 +60,7 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Place())
 	b.conns.Add(cn)
 	b.connections[cn] = c
+	c.endLogin()
 	c.watchExpiry()
 	return nil
 }

@@ -72,6 +72,7 @@ func (c *Conn) AdmitsLargeFrame() bool { return c.Core == nil || c.Core.AdmitsLa
 // The broker finds these abilities of a session by type assertion.
 var (
 	_ conn.LoginGate = (*session.Session)(nil)
+	_ conn.Inlet     = (*session.Session)(nil)
 	_ conn.Pauser    = (*session.Session)(nil)
 	_ conn.Buffered  = (*session.Session)(nil)
 )

@@ -72,6 +72,12 @@ func (c *DeviceConnection) Open() bool { return !c.end.closed && !c.end.gone() }
 // Break closes the socket without a DISCONNECT.
 func (c *DeviceConnection) Break() { c.end.close() }
 
+// Stall delays the connection's packets for d, including those that are in transit.
+func (c *DeviceConnection) Stall(d time.Duration) {
+	s := c.end.socket
+	s.stall = s.cable.w.now + d
+}
+
 // deviceRequest is a packet that is repeated on each connection until it is answered.
 type deviceRequest struct {
 	id    uint16 // 0 for a PUBLISH of QoS 0

@@ -51,6 +51,7 @@ type mqttSocket struct {
 	end       *end
 	front     *mqtt.Simulated
 	heard     time.Duration // when the last packet arrived
+	read      uint64        // bytes
 	written   uint64
 	onWritten func()
 	cut       bool
@@ -62,7 +63,9 @@ func (p *process) acceptDevice(e *end, id message.ConnectionID, virtual bool) {
 	e.env, e.down = p.env, s.down
 	e.recv = func(c message.Command) {
 		s.heard = p.env.Mono()
-		s.front.Receive(c.(*mqttPacket).bytes)
+		packet := c.(*mqttPacket).bytes
+		s.read += uint64(len(packet))
+		s.front.Receive(packet)
 	}
 	p.ends = append(p.ends, e)
 	p.env.post(func() { s.front = mqtt.Simulate(p.core, p.env, s, id, virtual) })
@@ -76,7 +79,15 @@ func (s *mqttSocket) down(err error) {
 	}
 }
 
-// Logins are checked on the loop, and a device's output is unlimited, so these do nothing.
+// Inflow shows nothing of the packets that are still on the cable.
+func (s *mqttSocket) Inflow() message.Inflow {
+	return message.Inflow{Bytes: s.read, Ended: s.ended}
+}
+
+func (*mqttSocket) AskRelay(func(message.Inflow)) bool { return false }
+
+// A device waits for its CONNACK, and its output is unlimited, so these do nothing.
+func (*mqttSocket) Drain()                   {}
 func (*mqttSocket) Suspend()                 {}
 func (*mqttSocket) Resume()                  {}
 func (*mqttSocket) Trust()                   {}

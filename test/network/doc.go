@@ -192,8 +192,9 @@
 //	    earlier connection falls silent, and its broker is not told. The will is "offline". window is
 //	    the Receive Maximum, work delays each acknowledgement, and virtual selects
 //	    mqtt-virtual-topic-subscriptions. Commands wait for the CONNACK.
-//	disconnect D [abruptly] [old]
+//	disconnect D [abruptly] [old] [late=DURATION]
 //	    abruptly closes the socket without a DISCONNECT; old does that to the silent connections.
+//	    late delays the connection's last packets, so that the next connection can overtake them.
 //	filter D a/# [qos=1] [remove]
 //	    Subscribes or unsubscribes.
 //	publish D a/b [text=online] [n=30] [every=10ms] [qos=1] [retain] [empty]

@@ -163,6 +163,7 @@ type Conn struct {
 
 	rt            *core.Runtime
 	sessions      map[int64]bool // by SessionID.Value
+	endWaits      []*endWait     // in the order of the calls of AwaitEnd
 	lastLateReply int64          // the total of Sends at that time
 	failedUntil   time.Duration  // the end of the aftermath of its last failure
 }

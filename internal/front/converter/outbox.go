@@ -12,6 +12,7 @@ import (
 // Session is what a Client uses of a session.Session. The simulation has one of its own.
 type Session interface {
 	conn.LoginGate
+	conn.Inlet
 	conn.Pauser
 	conn.Buffered
 	Room() bool

@@ -54,7 +54,11 @@ func (s *Script) withDevices(names []string, f func(name string, d *sim.Device))
 
 func (s *Script) disconnect(l line) error {
 	old, abruptly := l.has("old"), l.has("abruptly")
+	late := l.time("late", 0)
 	return s.withDevices([]string{l.word(0)}, func(_ string, d *sim.Device) {
+		if c := d.Current(); c != nil && late > 0 {
+			c.Stall(late)
+		}
 		for _, c := range d.Connections {
 			if old && c != d.Current() {
 				c.Break()

@@ -15,7 +15,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/core"
@@ -28,9 +27,6 @@ const (
 	keyPrefix = "id:"
 	// generatedPrefix begins the client ids that libraries and this broker generate.
 	generatedPrefix = "ID:"
-	// endWait is how long a login waits for the end of the connection that has its client id. A client
-	// that closes without waiting for an answer can be back before its close has been read.
-	endWait = 500 * time.Millisecond
 )
 
 // holder is a connection that has a client id, or wants it.
@@ -48,14 +44,13 @@ type Table struct {
 	network *roaming.Network
 	open    map[string]*holder // by Claim.ClientID
 	pending map[string]*holder // logins that wait for an echo
-	ending  map[*conn.Conn][]*func()
 }
 
 // New creates the table, and makes it the receiver of a network's claims. It passes those that are
 // not for a client id to others.
 func New(rt *core.Runtime, conns *conn.Table, w *roaming.Network, others roaming.Sessions) *Table {
 	t := &Table{Sessions: others, rt: rt, network: w, open: map[string]*holder{},
-		pending: map[string]*holder{}, ending: map[*conn.Conn][]*func(){}}
+		pending: map[string]*holder{}}
 	w.SetSessions(t)
 	conns.Opened.Add(t.opened)
 	conns.Closed.Add(t.closed)
@@ -158,10 +153,6 @@ func (t *Table) opened(c *conn.Conn) {
 }
 
 func (t *Table) closed(c *conn.Conn) {
-	for _, ended := range t.ending[c] {
-		t.rt.Soon(*ended)
-	}
-	delete(t.ending, c)
 	if len(t.open) == 0 {
 		return
 	}
@@ -169,24 +160,6 @@ func (t *Table) closed(c *conn.Conn) {
 		delete(t.open, h.ClientID)
 		t.network.Release(h.ClientID)
 	}
-}
-
-// AwaitEnd calls f in a later event: when a connection has closed, or has stayed open for endWait.
-func (t *Table) AwaitEnd(c *conn.Conn, f func()) {
-	waiter := &f
-	t.ending[c] = append(t.ending[c], waiter)
-	t.rt.After(endWait, func() {
-		// All waiters of a connection wait equally long, so this one is the first.
-		waiters := t.ending[c]
-		if len(waiters) == 0 || waiters[0] != waiter {
-			return
-		}
-		t.ending[c] = waiters[1:]
-		if len(waiters) == 1 {
-			delete(t.ending, c)
-		}
-		f()
-	})
 }
 
 // ClientIDs implements roaming.Sessions.
@@ -221,18 +194,33 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	case h == nil:
 	case c.State != roaming.Connecting:
 		t.keepOne(h, c, from)
-	case replaces(c, &h.Claim):
-		t.close(h, c)
 	default:
-		t.AwaitEnd(h.conn, func() {
-			if current := t.open[c.ClientID]; current != nil {
-				t.network.Answer(from, current.Claim)
-			}
-			answered()
-		})
+		t.judgeAfterInput(h, c, from, answered)
 		return
 	}
 	answered()
+}
+
+// judgeAfterInput decides between an open connection and a login on another broker. The client may
+// have closed that connection already, so its remaining input is executed first.
+func (t *Table) judgeAfterInput(h *holder, c *roaming.Claim, from roaming.Route, answered func()) {
+	patience := conn.BeforeRefusing()
+	if replaces(c, &h.Claim) {
+		patience = conn.BeforeReplacing(roaming.EchoTimeout / 2)
+	}
+	judge := func() {
+		switch current := t.open[c.ClientID]; {
+		case current == nil:
+		case current == h && replaces(c, &h.Claim):
+			t.close(h, c)
+		default:
+			t.network.Answer(from, current.Claim)
+		}
+		answered()
+	}
+	if !h.conn.AwaitEnd(patience, judge) {
+		judge()
+	}
 }
 
 // replaces reports whether one broker would close an open connection for a later login.

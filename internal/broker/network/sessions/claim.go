@@ -259,6 +259,26 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 	}
 	t.directory.noteClaim(c, from)
 	t.offerKept(c, from)
+	judge := func() { t.judgeClaim(c, from, answered) }
+	if !t.awaitLastPackets(c, judge) {
+		judge()
+	}
+}
+
+// awaitLastPackets lets an MQTT connection execute its remaining input before a claim replaces it,
+// because the client may have closed it already. If it returns true, it calls done later.
+func (t *Table) awaitLastPackets(c *roaming.Claim, done func()) (waits bool) {
+	s := t.byClientID[c.ClientID]
+	if !t.isMQTT() || s == nil || s.conn == nil || c.State != roaming.Connecting {
+		return false
+	}
+	isReplaced := s.roams() && s.header.Login == c.Login && s.header.yieldsTo(c)
+	// The rest of the claimant's wait is for a probe and for the offer.
+	return isReplaced && s.conn.AwaitEnd(conn.BeforeReplacing(roaming.EchoTimeout/4), done)
+}
+
+// judgeClaim decides what another broker's claim means for the session on this broker.
+func (t *Table) judgeClaim(c *roaming.Claim, from roaming.Route, answered func()) {
 	s := t.sessionFor(c.ClientID, c.Login, from)
 	if s != nil && t.rt.Evacuating() && t.takesNoPart() {
 		return // the link is about to end, which tells the claimant that a session may be here
