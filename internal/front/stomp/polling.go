@@ -22,7 +22,7 @@ const (
 )
 
 // mayPoll reports whether a SUBSCRIBE looks like one from stomp-php, which does not name itself.
-// The releases before 4.0 speak only STOMP 1.0, and not all of them can skip several newlines.
+// A client of STOMP 1.0 knows no heart-beats, and so may not expect newlines between frames.
 func (c *connection) mayPoll(f *frame) bool {
 	id := f.get("receipt")
 	isMD5 := len(id) == md5Digits && strings.Trim(id, "0123456789abcdef") == ""

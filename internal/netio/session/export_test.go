@@ -48,3 +48,10 @@ func TestTheEstimatesCoverTheSizeOfItems(t *testing.T) {
 		t.Errorf("a response takes %d bytes and is counted as %d", size, commandBytes)
 	}
 }
+
+func (s *Session) Finished() bool { return s.finished }
+
+func (s *Session) CloseOverdue() { s.closeOverdue() }
+
+// AwaitsBatch reports whether the reader has used up its batches.
+func (s *Session) AwaitsBatch() bool { return len(s.free) == 0 && !s.conn.Listening() }
