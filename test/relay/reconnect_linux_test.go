@@ -24,7 +24,8 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// generatedGroup runs the files of hopwire init --hosts, on loopback addresses of its own.
+// generatedGroup runs the files of hopwire init --hosts, on loopback addresses of its own. It adds
+// link stealing to STOMP, and MQTT without TLS, whose clients can reconnect much sooner.
 type generatedGroup struct {
 	hosts        []string
 	applications string // the folder with the clients' password and certificate authority
@@ -43,6 +44,8 @@ func startGeneratedGroup(t *testing.T) *generatedGroup {
 		file := filepath.Join(dir, host, "conf/activemq.xml")
 		xml := strings.NewReplacer("<replicatedStore ", "<replicatedStore "+steady+" ",
 			`name="stomp"`, `name="stomp" allowLinkStealing="true"`,
+			"</transportConnectors>",
+			`<transportConnector name="plain" uri="mqtt://`+host+`:18830"/></transportConnectors>`,
 		).Replace(string(must.Get(os.ReadFile(file))(t)))
 		must.OK(t, os.WriteFile(file, []byte(xml), 0o600))
 		cmd := broker.Command(t, "start", file)
@@ -53,7 +56,7 @@ func startGeneratedGroup(t *testing.T) *generatedGroup {
 	}
 	for _, host := range g.hosts {
 		wait.For(t, wait.Timeout, "the last port of "+host, func() (string, bool) {
-			c, err := net.Dial("tcp", host+":5671")
+			c, err := net.Dial("tcp", host+":18830")
 			if err == nil {
 				c.Close()
 			}
@@ -89,9 +92,11 @@ func TestShortLivedAndPollingClientsLoseNothingOnAnyMember(t *testing.T) {
 	python := need.Python(t, "paho.mqtt")
 	g := startGeneratedGroup(t)
 	t.Run("Paho connects for each message", func(t *testing.T) {
-		args := append([]string{"testdata/publish_single.py", g.applications, "54"}, g.hosts...)
-		if out, err := exec.CommandContext(t.Context(), python, args...).CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
+		for port, count := range map[string]string{"8883": "18", "18830": "144"} {
+			args := append([]string{"testdata/publish_single.py", g.applications, port, count}, g.hosts...)
+			if out, err := exec.CommandContext(t.Context(), python, args...).CombinedOutput(); err != nil {
+				t.Errorf("port %s: %v\n%s", port, err, out)
+			}
 		}
 	})
 	for i, host := range g.hosts {

@@ -1,6 +1,6 @@
 """Connects for each message with Paho, and checks that all arrive in order and without a will.
 
-Arguments: the folder "applications" of hopwire init, the number of messages, and the hosts.
+Arguments: the folder "applications" of hopwire init, the port, the number of messages, the hosts.
 """
 import itertools
 import pathlib
@@ -9,10 +9,12 @@ import sys
 
 from paho.mqtt import client, publish
 
-PORT = 8883
+TLS_PORT = 8883
 TIMEOUT = 120
 
-folder, count, hosts = pathlib.Path(sys.argv[1]), int(sys.argv[2]), sys.argv[3:]
+folder = pathlib.Path(sys.argv[1])
+port, count = map(int, sys.argv[2:4])
+hosts = sys.argv[4:]
 auth = {"username": "app", "password": (folder / "password").read_text().strip()}
 tls = {"ca_certs": str(folder / "ca.pem")}
 
@@ -23,7 +25,7 @@ watcher.tls_set(**tls)
 watcher.on_connect = lambda *_: watcher.subscribe("meter/#")
 watcher.on_subscribe = lambda *_: heard.put("subscribed")
 watcher.on_message = lambda _, __, m: heard.put(m.payload.decode())
-watcher.connect(hosts[0], PORT)
+watcher.connect(hosts[0], TLS_PORT)
 watcher.loop_start()
 heard.get(timeout=TIMEOUT)
 
@@ -31,8 +33,9 @@ heard.get(timeout=TIMEOUT)
 route = itertools.cycle(itertools.chain(*itertools.product(hosts, repeat=2)))
 sent = [str(i) for i in range(count)]
 for payload, host in zip(sent, route):
-    publish.single("meter/1", payload, hostname=host, port=PORT, client_id="meter", auth=auth,
-                   tls=dict(tls), will={"topic": "meter/will", "payload": "will"})
+    publish.single("meter/1", payload, hostname=host, port=port, client_id="meter", auth=auth,
+                   tls=dict(tls) if port == TLS_PORT else None,
+                   will={"topic": "meter/will", "payload": "will"})
 
 got = list(iter(lambda: heard.get(timeout=TIMEOUT), sent[-1]))
 if got != sent[:-1]:
