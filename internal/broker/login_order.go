@@ -15,8 +15,9 @@ import (
 
 const (
 	// earlierLoginTime is how long a login waits for a closed connection whose own login is still
-	// being checked. The client may have closed that connection because the check hangs.
-	earlierLoginTime = 2 * time.Second
+	// being checked. The client may have closed that connection because the check hangs. The time
+	// allows a held login one more try.
+	earlierLoginTime = maxLoginPause + time.Second
 	// guessTime is how long a login waits for a closed connection that may be another client's.
 	guessTime = 500 * time.Millisecond
 	// recentLogins is how many of the newest connections are searched for such a connection.
@@ -26,8 +27,8 @@ const (
 	maxLimitWaits = 16
 )
 
-// loginKey identifies a client that has not been authenticated. It includes the host, so that a
-// stranger cannot delay a client by giving its names.
+// loginKey identifies a client that has not been authenticated. It includes the host, so that
+// another client cannot delay a client by giving its names.
 type loginKey struct{ clientID, user, host string }
 
 // loginOrder is the broker's record of the logins that are under way.
@@ -76,7 +77,7 @@ func (c *Connection) awaitClientID(info *message.ConnectionInfo, as message.Prin
 	if o := c.opening; o != nil && o.earlier != nil && !o.earlier.refused {
 		earlier = o.earlier.conn
 	}
-	c.awaitEnd(info, earlier, conn.Patience{Closed: earlierLoginTime}, func() {
+	c.awaitEnd(info, earlier, conn.WaitLimits{Closed: earlierLoginTime}, func() {
 		c.awaitPredecessor(info, as)
 	})
 }
@@ -90,7 +91,7 @@ func (c *Connection) awaitPredecessor(info *message.ConnectionInfo, as message.P
 			c.awaitNewHolder(info, as, replaced[0])
 		})
 	case refusal == nil:
-		c.awaitEnd(info, c.guessPredecessor(as.User), conn.Patience{Closed: guessTime}, next)
+		c.awaitEnd(info, c.guessPredecessor(as.User), conn.WaitLimits{Closed: guessTime}, next)
 	case message.ReasonOf(refusal) == message.UserConnectionLimit:
 		c.awaitPlace(info, as.User, next)
 	case message.KindOf(refusal) == message.InvalidClientID:
@@ -147,7 +148,7 @@ func (c *Connection) awaitPlace(info *message.ConnectionInfo, user string, next 
 			break
 		}
 	}
-	p := conn.Patience{Silent: conn.TransitTime, Sending: conn.TransitTime, Closed: guessTime}
+	p := conn.WaitLimits{Silent: conn.TransitTime, Sending: conn.TransitTime, Closed: guessTime}
 	resume := c.after(info, func(error) { next() })
 	done := func() {
 		order.limitWaits--
@@ -162,7 +163,7 @@ func (c *Connection) awaitPlace(info *message.ConnectionInfo, user string, next 
 }
 
 // awaitEnd continues a login with next, at once or after a wait for the end of old. old may be nil.
-func (c *Connection) awaitEnd(info *message.ConnectionInfo, old *conn.Conn, p conn.Patience,
+func (c *Connection) awaitEnd(info *message.ConnectionInfo, old *conn.Conn, p conn.WaitLimits,
 	next func()) {
 	resume := c.after(info, func(error) { next() })
 	if old != nil && old.AwaitEnd(p, func() { resume(nil) }) {

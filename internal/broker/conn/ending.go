@@ -38,8 +38,8 @@ const (
 	refusalTime = 500 * time.Millisecond
 )
 
-// Patience says how long AwaitEnd waits, depending on what the connection's input shows.
-type Patience struct {
+// WaitLimits say how long AwaitEnd waits, depending on what the connection's input shows.
+type WaitLimits struct {
 	Silent  time.Duration // the limit since the last sign of input
 	Sending time.Duration // the limit in all, unless the client has closed the connection
 	Closed  time.Duration // the limit in all, if the client has closed the connection
@@ -49,21 +49,21 @@ type Patience struct {
 	replaces  bool          // the connection will be closed after the wait
 }
 
-// BeforeReplacing is the Patience of a login that will close the connection.
-func BeforeReplacing(sending time.Duration) Patience {
-	return Patience{Silent: TransitTime, Sending: sending, Closed: closedTime, asksRelay: true,
+// BeforeReplacing returns the WaitLimits of a login that will close the connection.
+func BeforeReplacing(sending time.Duration) WaitLimits {
+	return WaitLimits{Silent: TransitTime, Sending: sending, Closed: closedTime, asksRelay: true,
 		replaces: true}
 }
 
-// BeforeRefusing is the Patience of a login that will be refused if the connection stays open.
-func BeforeRefusing() Patience {
-	return Patience{Silent: refusalTime, Sending: refusalTime, Closed: closedTime, asksRelay: true,
+// BeforeRefusing returns the WaitLimits of a login that will be refused if the connection stays open.
+func BeforeRefusing() WaitLimits {
+	return WaitLimits{Silent: refusalTime, Sending: refusalTime, Closed: closedTime, asksRelay: true,
 		blind: refusalTime}
 }
 
 // endWait is one call of AwaitEnd.
 type endWait struct {
-	Patience
+	WaitLimits
 	conn  *Conn
 	inlet Inlet
 	done  func() // nil once the wait is over
@@ -83,9 +83,9 @@ func (c *Conn) IsClosedByClient() bool {
 
 // AwaitEnd waits until the connection has closed or logged out, or until p runs out. If it returns
 // true, it calls done in a later event.
-func (c *Conn) AwaitEnd(p Patience, done func()) (waits bool) {
+func (c *Conn) AwaitEnd(p WaitLimits, done func()) (waits bool) {
 	inlet, hasInlet := c.Out.(Inlet)
-	w := &endWait{Patience: p, conn: c, inlet: inlet, done: done}
+	w := &endWait{WaitLimits: p, conn: c, inlet: inlet, done: done}
 	switch {
 	case c.Closed:
 		return false

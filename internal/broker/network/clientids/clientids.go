@@ -204,9 +204,9 @@ func (t *Table) Claimed(c *roaming.Claim, from roaming.Route, answered func()) {
 // judgeAfterInput decides between an open connection and a login on another broker. The client may
 // have closed that connection already, so its remaining input is executed first.
 func (t *Table) judgeAfterInput(h *holder, c *roaming.Claim, from roaming.Route, answered func()) {
-	patience := conn.BeforeRefusing()
+	limits := conn.BeforeRefusing()
 	if replaces(c, &h.Claim) {
-		patience = conn.BeforeReplacing(roaming.EchoTimeout / 2)
+		limits = conn.BeforeReplacing(roaming.EchoTimeout / 2)
 	}
 	judge := func() {
 		switch current := t.open[c.ClientID]; {
@@ -218,7 +218,7 @@ func (t *Table) judgeAfterInput(h *holder, c *roaming.Claim, from roaming.Route,
 		}
 		answered()
 	}
-	if !h.conn.AwaitEnd(patience, judge) {
+	if !h.conn.AwaitEnd(limits, judge) {
 		judge()
 	}
 }
