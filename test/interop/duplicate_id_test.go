@@ -201,7 +201,8 @@ func TestAConsumerMaySendAMessageBackInEveryProtocol(t *testing.T) {
 		Protocols: protocols})
 	for _, protocol := range protocols {
 		port := fmt.Sprint(b.PortOf(protocol))
-		out, err := exec.CommandContext(t.Context(), python, "-c", sendBack, protocol, port).CombinedOutput()
+		cmd := exec.CommandContext(t.Context(), python, "-c", sendBack, protocol, port)
+		out, err := cmd.CombinedOutput()
 		if want := "job kept, end, job kept, end, job kept, end"; err != nil || string(out) != want {
 			t.Errorf("%s: got %q, %v, want %q", protocol, out, err, want)
 		}

@@ -41,8 +41,8 @@ type Fingerprint uint64
 const (
 	bodyBit    Fingerprint = 1 << 32
 	derivedBit Fingerprint = 1 << 33
-	// repeatableBit, in an entry, makes an exact copy from the same delivery a repeat. Without the bit,
-	// such a copy is Ambiguous.
+	// repeatableBit, in an entry, makes an exact copy from the same delivery a repeat. Without the
+	// bit, such a copy is Ambiguous.
 	repeatableBit Fingerprint = 1 << 34
 	partBit       Fingerprint = 1 << 35 // see AsPart; it is never in an entry
 	storedBits                = 1<<35 - 1

@@ -55,7 +55,7 @@ func BeforeReplacing(sending time.Duration) WaitLimits {
 		replaces: true}
 }
 
-// BeforeRefusing returns the WaitLimits of a login that will be refused if the connection stays open.
+// BeforeRefusing returns the WaitLimits of a login that is refused if the connection stays open.
 func BeforeRefusing() WaitLimits {
 	return WaitLimits{Silent: refusalTime, Sending: refusalTime, Closed: closedTime, asksRelay: true,
 		blind: refusalTime}

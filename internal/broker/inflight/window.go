@@ -101,14 +101,16 @@ func (w *Window) Exempt() int { return w.exempt - w.exemptDelivered }
 
 // AddExempt records a dispatch that does not count against the prefetch. The entry is still part of
 // the ranges that the client acknowledges.
-func (w *Window) AddExempt(ref *queue.Entry, m *message.Message, d message.Destination, number uint64) {
+func (w *Window) AddExempt(ref *queue.Entry, m *message.Message, d message.Destination,
+	number uint64) {
 	w.Add(ref, m, d, number)
 	w.entries[len(w.entries)-1].exempt = true
 	w.exempt++
 }
 
 // Add records a dispatch and reports whether capacity is left.
-func (w *Window) Add(ref *queue.Entry, m *message.Message, d message.Destination, number uint64) bool {
+func (w *Window) Add(ref *queue.Entry, m *message.Message, d message.Destination,
+	number uint64) bool {
 	w.count++
 	w.entries = append(w.entries, Entry{Ref: ref, Message: m, Destination: d,
 		Number: number})

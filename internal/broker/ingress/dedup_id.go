@@ -38,8 +38,9 @@ type identity struct {
 }
 
 // idNote is what the broker has found out about a send's id. It stays true however long the send
-// waits. It is kept in the message's BrokerInTime until the message is stamped, because an XA branch
-// or a large transaction reads its messages back from the store. So the values must not change.
+// waits. It is kept in the message's BrokerInTime until the message is stamped, because an XA
+// branch or a large transaction reads its messages back from the store. So the values must not
+// change.
 type idNote int64
 
 const (
@@ -250,7 +251,8 @@ func (s *Send) mayPrecedeUpgrade() bool {
 		return false
 	}
 	d := s.in.idsAt(s)
-	return d != nil && s.in.stateOf(d).ids.table.LacksFingerprint(s.identity.copied, s.in.windowStart(d))
+	return d != nil &&
+		s.in.stateOf(d).ids.table.LacksFingerprint(s.identity.copied, s.in.windowStart(d))
 }
 
 // addID adds the entry of a new message to its destination's ids, and to the open write group.

@@ -145,14 +145,16 @@ func differsInRepeats(property string) bool {
 		"timestamp", "breadcrumbId", "traceparent", "tracestate", "baggage", "b3":
 		return true
 	}
-	// JMS allows no hyphen in a name, so each library has its own spelling of X-B3-TraceId and the like.
+	// JMS allows no hyphen in a name, so each library has its own spelling of names such as
+	// X-B3-TraceId.
 	lower := strings.ToLower(property)
 	for _, word := range [...]string{"traceid", "spanid", "traceparent", "datadog"} {
 		if strings.Contains(lower, word) {
 			return true
 		}
 	}
-	for _, prefix := range [...]string{"JMSX", "JMS_AMQP_FirstAcquirer", "JMS_AMQP_HEADER", "ActiveMQ."} {
+	for _, prefix := range [...]string{"JMSX", "JMS_AMQP_FirstAcquirer", "JMS_AMQP_HEADER",
+		"ActiveMQ."} {
 		if strings.HasPrefix(property, prefix) {
 			return true
 		}

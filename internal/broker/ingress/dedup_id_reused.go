@@ -22,7 +22,8 @@ func (in *Ingress) fullDeadLetterQueue(s *Send) *dest.Destination {
 		return nil
 	}
 	d := in.idsAt(s)
-	if dlq := in.dests.Find(d.Policy.DeadLetter.Target(d.Name, "")); dlq != nil && dlq.FullQuota() != nil {
+	dlq := in.dests.Find(d.Policy.DeadLetter.Target(d.Name, ""))
+	if dlq != nil && dlq.FullQuota() != nil {
 		return dlq
 	}
 	return nil

@@ -160,8 +160,8 @@ func askedID(s network.ClientSend) (audit.ID, audit.Fingerprint) {
 	return audit.ID{High: high, Low: low}, audit.Fingerprint(fingerprint)
 }
 
-// isRepeatOfOurs answers a neighbour's question about an id that this broker has. A question without
-// a fingerprint is only about the id.
+// isRepeatOfOurs answers a neighbour's question about an id that this broker has. A question
+// without a fingerprint is only about the id.
 func (in *Ingress) isRepeatOfOurs(s network.ClientSend) bool {
 	id, f := askedID(s)
 	if f == 0 {

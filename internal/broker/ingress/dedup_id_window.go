@@ -118,7 +118,9 @@ func (in *Ingress) rememberID(d *dest.Destination, id audit.ID, f audit.Fingerpr
 	in.ids.count++
 }
 
-func (in *Ingress) storesIDs(d *dest.Destination) bool { return in.rt.Persistent && !d.Name.IsTemp() }
+func (in *Ingress) storesIDs(d *dest.Destination) bool {
+	return in.rt.Persistent && !d.Name.IsTemp()
+}
 
 // storeID adds a record to the open write group, if the destination's ids are stored.
 func (in *Ingress) storeID(d *dest.Destination, id audit.ID) {

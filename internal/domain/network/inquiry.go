@@ -48,7 +48,8 @@ const idConnection = "hopwire:id"
 // ignores the fingerprint, because it takes any message with a known id for a repeat.
 func SendWithID(to message.Destination, high, low, fingerprint uint64) ClientSend {
 	p := message.ProducerID{Connection: idConnection, Session: int64(high), Value: int64(low)}
-	return ClientSend{Destination: to, ID: message.MessageID{Producer: p, Sequence: int64(fingerprint)}}
+	return ClientSend{Destination: to,
+		ID: message.MessageID{Producer: p, Sequence: int64(fingerprint)}}
 }
 
 // IsApplicationID reports whether s is a result of SendWithID.

@@ -36,8 +36,8 @@ const (
 	databaseRereads = 300
 )
 
-// DiskCapacity returns the bytes of the disk that has a directory, or 0 if they are unknown. It is a
-// parameter so that the simulation does not link the disk store.
+// DiskCapacity returns the bytes of the disk that has a directory, or 0 if they are unknown. It is
+// a parameter so that the simulation does not link the disk store.
 type DiskCapacity func(dir string) int64
 
 // NoDisk is the DiskCapacity of a broker that has no real disk.

@@ -101,7 +101,8 @@ func (p *Peering) createForWildcard(name message.Destination,
 	if dest.CheckName(name) != nil || name.IsPattern() || name.IsComposite() {
 		return nil
 	}
-	isWanted := p.consumers.HasWildcardFor(name) || len(nameindex.Overlapping(&p.subs.wildcards, name)) > 0
+	isWanted := p.consumers.HasWildcardFor(name) ||
+		len(nameindex.Overlapping(&p.subs.wildcards, name)) > 0
 	if !isWanted || !peer.MayAutoCreate(name) {
 		return nil
 	}

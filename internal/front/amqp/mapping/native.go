@@ -42,8 +42,8 @@ func BytesBody(m *message.Message) []byte {
 }
 
 // encodeNative returns the original AMQP encoding of a message that was stored in that form. It
-// replaces only the header of a redelivery, and the delivery id. The sections are validated, because
-// any client can set propNative.
+// replaces only the header of a redelivery, and the delivery id. The sections are validated,
+// because any client can set propNative.
 func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 	if !isNative(m) {
 		return p, false
