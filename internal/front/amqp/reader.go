@@ -86,6 +86,9 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 	return err
 }
 
+// HasMore implements session.Lookahead.
+func (r *reader) HasMore() bool { return r.input.HasMore("") }
+
 // read passes the next frames to add. After an invalid frame it discards all further input, while
 // the connection reports the error.
 //

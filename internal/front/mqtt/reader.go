@@ -57,6 +57,9 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 	return r.input.ReadFrames(r.parse)
 }
 
+// HasMore implements session.Lookahead.
+func (r *reader) HasMore() bool { return r.input.HasMore("") }
+
 // packet is a session.Parser. It emits an invalid packet as a refusal frame instead of returning an
 // error, so that the reason can be sent to the client.
 func (r *reader) packet(buf []byte) (used, size int, err error) {

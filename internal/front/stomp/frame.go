@@ -93,6 +93,9 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 	return err
 }
 
+// HasMore implements session.Lookahead.
+func (r *reader) HasMore() bool { return r.input.HasMore("\r\n") }
+
 // read passes the next frames to add. A frame with a fatal error is the last; what follows is
 // discarded while the ERROR is on its way.
 func (r *reader) read(add func(*frame)) error {

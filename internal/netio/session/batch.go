@@ -86,7 +86,10 @@ func (b *Batch) handle() {
 
 // Suspend stops passing commands to the handler, from the next command on, while a command waits.
 // A guarded session reads nothing more meanwhile, and any other at most readAhead batches.
-func (s *Session) Suspend() { s.suspended = true }
+func (s *Session) Suspend() {
+	s.suspended = true
+	s.watchLogin(minAbandonPoll)
+}
 
 // Resume passes on the commands that have arrived since Suspend, in order.
 func (s *Session) Resume() {
@@ -135,7 +138,7 @@ func (b *Batch) execute() bool {
 	}
 	if lockstep {
 		select {
-		case s.handled <- struct{}{}:
+		case s.orders <- readOn:
 		default: // the connection is closed, and the reader no longer waits
 		}
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"io"
 
 	"hopwire/internal/base/stepwise"
@@ -89,6 +90,20 @@ func (in *Input) Peek(n int) ([]byte, error) {
 		}
 	}
 	return in.unread(), nil
+}
+
+// HasMore is Lookahead.HasMore. It discards the bytes in filler, which may stand between frames.
+func (in *Input) HasMore(filler string) bool {
+	for {
+		rest, err := in.Peek(1)
+		if err != nil {
+			return false
+		}
+		if len(bytes.TrimLeft(rest, filler)) > 0 {
+			return true
+		}
+		in.start = in.end
+	}
 }
 
 // unread has no spare capacity, because the rest of the buffer may be from another connection.

@@ -160,10 +160,7 @@ func (s *Session) post(b *Batch) bool {
 		return false
 	}
 	if lockstep {
-		select {
-		case <-s.handled:
-		case <-s.connClosed:
-		}
+		s.awaitHandled()
 	}
 	if pause {
 		s.conn.Pause(tricklePause)

@@ -126,10 +126,10 @@ type Session struct {
 	writtenDue atomic.Bool     // a call of onWritten has been posted
 	loginTimer *time.Timer     // set before Up; nil unless guarded
 	trusted    atomic.Bool
-	wasReset   atomic.Bool   // a write has shown that the peer is gone
-	free       chan struct{} // one token for each batch that the reader may fill
-	handled    chan struct{} // the loop has handled a lockstep batch
-	connClosed chan struct{} // wakes a reader that waits for a batch or for memory
+	wasReset   atomic.Bool      // a write has shown that the peer is gone
+	free       chan struct{}    // one token for each batch that the reader may fill
+	orders     chan readerOrder // for a reader that waits for a lockstep batch
+	connClosed chan struct{}    // wakes a reader that waits for a batch or for memory
 	closeOnce  sync.Once
 	downOnce   sync.Once
 
@@ -140,6 +140,7 @@ type Session struct {
 	heldBatches   int    // tokens withheld from the reader during Hold
 	drainUntil    uint64 // the value of BytesRead at which Drain ends; 0 before Drain
 	suspended     bool
+	watchesLogin  bool     // the timer of watchLogin is running
 	stalled       []*Batch // not completely handled because of Suspend
 	lateDown      func()   // reports an end that has come during Suspend
 	cutDeliveries bool
@@ -153,7 +154,7 @@ func New(cfg Config) *Session {
 	}
 	s := &Session{
 		cfg: cfg, conn: cfg.Conn, free: make(chan struct{}, readAhead),
-		handled: make(chan struct{}, 1), connClosed: make(chan struct{}), budget: MessageBudget,
+		orders: make(chan readerOrder, 2), connClosed: make(chan struct{}), budget: MessageBudget,
 	}
 	s.stream = Stream{s: s, frames: frameReserver{budget: &cfg.Hub.frames, conn: s.conn,
 		connClosed: s.connClosed, fail: s.fail, gate: s}}

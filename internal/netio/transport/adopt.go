@@ -52,6 +52,7 @@ func (l *Listener) Adopt(ctx context.Context, c *Conn, from Origin) error {
 	}
 	// As in SetAddresses, the reader fails and ends the session.
 	unwatch := context.AfterFunc(ctx, func() { _ = socket.Conn.Close() })
+	socket.listener = l
 	socket.release = func() {
 		unwatch()
 		freePlace()

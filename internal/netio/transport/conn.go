@@ -20,8 +20,9 @@ type Conn struct {
 	writes atomic.Uint64
 	held   atomic.Int32 // calls of Hold(true) not yet undone
 
-	closing sync.Once
-	release func() // frees its place in the listener; may be nil
+	closing  sync.Once
+	release  func()    // frees its place in the listener; may be nil
+	listener *Listener // in which it has that place; may be nil
 
 	raw rawIO
 	tls *secured // if the connection is encrypted

@@ -61,3 +61,13 @@ func (l *Listener) Use() Use {
 	}
 	return u
 }
+
+// Places returns how many connections the connection's listener has, and its maximumConnections.
+// most is 0 if there is no limit.
+func (c *Conn) Places() (used, most int) {
+	l := c.socket().listener
+	if l == nil {
+		return 0, 0
+	}
+	return int(l.open.Load()), l.opt.MaximumConnections
+}

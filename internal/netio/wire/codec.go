@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -151,6 +152,24 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 		return nil
 	}
 	return r.keepList(big)
+}
+
+// HasMore implements session.Lookahead.
+func (r *reader) HasMore() bool {
+	isCommand := func(frame []byte) bool {
+		return len(frame) == 0 || frame[0] != byte(openwire.TypeKeepAliveInfo)
+	}
+	for !slices.ContainsFunc(r.undecoded, isCommand) {
+		frames, err := r.frames.ReadBatch()
+		if err != nil {
+			r.undecoded = nil
+			// Such a frame stays unread, and the login raises the limit.
+			_, isLarge := errors.AsType[*openwire.FrameTooBigError](err)
+			return isLarge
+		}
+		r.undecoded = frames
+	}
+	return true
 }
 
 // noticeLogin raises the frame limit once the peer has logged in, and reports whether it has.
