@@ -17,7 +17,13 @@ type Login struct {
 	// IDToken means that Password is an ID token which the broker itself has fetched for the console's
 	// single sign-on. It must never be set for what a client has sent.
 	IDToken bool
+	// Denials is shared by the checks of one held login, which never overlap. It may be nil.
+	Denials Denials
 }
+
+// Denials has the errors of the login modules that have denied a login, by their position in the
+// realm. Those modules are not asked again, because a directory locks an account after a few tries.
+type Denials map[int]error
 
 // Authenticator checks a user's credentials.
 type Authenticator interface {

@@ -28,21 +28,22 @@ import (
 // Options lists the options of the login module.
 const Options = "url httpMethod httpTimeout caCertificate"
 
+// MaxTimeoutMs is the largest httpTimeout. A connection must log in within 30 s.
+const MaxTimeoutMs = 25_000
+
 const (
 	maxRequests    = 64       // at once; further logins wait for their turn
 	maxLoginBytes  = 16 << 10 // of a name and its password
 	maxAnswerBytes = 64 << 10 // of a response's header, and of its body
-	maxTimeoutMs   = 25_000   // a connection must log in within 30 s
 	idleTimeout    = time.Minute
 	// maxLoginTime limits the wait for a turn together with the request.
-	maxLoginTime = maxTimeoutMs * time.Millisecond
+	maxLoginTime = MaxTimeoutMs * time.Millisecond
 	// outageMemory is how long a failure is reported if no later login shows whether it has ended.
 	outageMemory = 5 * time.Minute
 )
 
 var (
 	errDenied = errors.New("the login service has denied the login")
-	errDown   = errors.New("it answers with HTTP status 503")
 	errBehind = fmt.Errorf("no answer within %v, including the wait behind other logins",
 		maxLoginTime)
 )
@@ -74,9 +75,9 @@ func New(ctx context.Context, options map[string]string,
 			`write url="https://HOST/PATH", without a password`)
 	}
 	ms, err := strconv.Atoi(cmp.Or(options["httpTimeout"], "5000"))
-	if err != nil || ms < 1 || ms > maxTimeoutMs {
+	if err != nil || ms < 1 || ms > MaxTimeoutMs {
 		return nil, advice.New(fmt.Sprintf("httpTimeout is %.40q", options["httpTimeout"]),
-			fmt.Sprintf("write a number of milliseconds from 1 to %d", maxTimeoutMs))
+			fmt.Sprintf("write a number of milliseconds from 1 to %d", MaxTimeoutMs))
 	}
 	method := strings.ToUpper(cmp.Or(options["httpMethod"], http.MethodPost))
 	if method != http.MethodPost && method != http.MethodGet {
@@ -124,10 +125,14 @@ func (s *Service) Login(ctx context.Context, user, password string) (groups []st
 	// The URL's query may have a key.
 	err = fmt.Errorf("the login service %s://%s%.200s fails: %w", s.url.Scheme, s.url.Host,
 		s.url.EscapedPath(), err)
-	s.outage.Store(&outage{err, time.Now()})
-	// Any other failure may depend on the password, as when a wrong one raises an exception.
+	// Only the text is kept, because askInTurn passes this error on to other logins.
+	s.outage.Store(&outage{errors.New(err.Error()), time.Now()})
+	if status, ok := errors.AsType[*statusError](err); ok && status.isFinal() {
+		return nil, err
+	}
+	// Once the service has the password, any failure may depend on it, even status 503.
 	network, _ := errors.AsType[*net.OpError](err)
-	isDown := errors.Is(err, errDown) || (network != nil && network.Op == "dial")
+	isDown := network != nil && network.Op == "dial"
 	return nil, &access.Outage{Err: err, MayHideGuess: !isDown}
 }
 
@@ -218,13 +223,30 @@ func (s *Service) ask(ctx context.Context, form url.Values) (groups []string, er
 	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
 		// Some services deny in this way, and a wrong password must not look like an outage.
 		return nil, fmt.Errorf("%w, with HTTP status %d", errDenied, status)
-	case http.StatusServiceUnavailable:
-		return nil, errDown
-	case http.StatusMethodNotAllowed, http.StatusNotImplemented:
-		return nil, fmt.Errorf("it answers a %s with HTTP status %d; check httpMethod", s.method, status)
 	default:
-		return nil, fmt.Errorf("it answers a %s with HTTP status %d, not 200", s.method, status)
+		return nil, &statusError{method: s.method, status: status}
 	}
+}
+
+// statusError is an answer with a status that the protocol does not have.
+type statusError struct {
+	method string
+	status int
+}
+
+func (e *statusError) Error() string {
+	text := fmt.Sprintf("it answers a %s with HTTP status %d", e.method, e.status)
+	if e.status == http.StatusMethodNotAllowed || e.status == http.StatusNotImplemented {
+		return text + "; check httpMethod"
+	}
+	return text + ", not 200"
+}
+
+// isFinal reports whether the same request would get the same answer. A status such as 404 may mean
+// an unknown user or a wrong url, so the login is refused and the service is reported as failing.
+func (e *statusError) isFinal() bool {
+	mayPass := e.status == http.StatusRequestTimeout || e.status == http.StatusTooManyRequests
+	return e.status/100 == 4 && !mayPass
 }
 
 // parseAnswer reads "allow", "allow TAG TAG", "deny" or "deny REASON".

@@ -84,7 +84,7 @@ func (a *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 		return message.Principal{}, access.UncheckedLogin(&access.Outage{Err: err})
 	}
 	c.isToken = r.takesAsToken(c.password)
-	identities, err := r.login(a.ctx, c)
+	identities, err := r.login(a.ctx, c, l.Denials)
 	if outage, is := errors.AsType[*access.Outage](err); is {
 		return message.Principal{}, access.UncheckedLogin(outage)
 	}

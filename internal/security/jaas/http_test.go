@@ -99,6 +99,7 @@ func TestTheOptionsOfALoginServiceAreCheckedWithoutAskingIt(t *testing.T) {
 		`url="https://login.invalid/" caCertificate=none`: "caCertificate: ",
 		`url="https://login.invalid/" httpMethod=put`:     "write post or get",
 		`url="https://login.invalid/" httpTimeout=3`:      "only 3 ms",
+		`url="https://login.invalid/" httpTimeout=30`:     "httpTimeout=25000",
 		`url="https://login.invalid/user "`:               "ends in a blank",
 	} {
 		problems := setUp(t, httpClass+" required "+options, nil).Check()

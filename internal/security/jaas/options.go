@@ -36,16 +36,20 @@ var knownOptions = map[string]string{
 }
 
 // maxSlippedTimeout is the largest httpTimeout that is taken for a number of seconds.
-const maxSlippedTimeout = 10
+const maxSlippedTimeout = 60
 
 // checkTimeouts finds the values of httpTimeout that were meant as seconds.
 func (r realm) checkTimeouts(file string) (problems []*Problem) {
 	for _, s := range r.steps {
 		if ms, err := strconv.Atoi(s.Options["httpTimeout"]); err == nil && ms <= maxSlippedTimeout {
+			meant := 1000 * ms
+			if s.Class == httpClass {
+				meant = min(meant, httplogin.MaxTimeoutMs)
+			}
 			problems = append(problems, &Problem{Severity: Caution, File: file, Line: s.Line,
 				Text:        fmt.Sprintf("httpTimeout is only %d ms", ms),
 				Consequence: "logins cannot be checked whenever an answer takes longer",
-				Fix:         fmt.Sprintf("for %d s, write httpTimeout=%d", ms, 1000*ms)})
+				Fix:         fmt.Sprintf("for %d s, write httpTimeout=%d", meant/1000, meant)})
 		}
 	}
 	return problems

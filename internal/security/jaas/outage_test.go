@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,18 +16,24 @@ import (
 func TestALoginIsUncheckedIfAnUnavailableModuleCouldHaveAdmittedIt(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch answer := r.URL.Path[1:]; answer {
-		case "down":
-			w.WriteHeader(http.StatusServiceUnavailable)
-		case "crash":
-			w.WriteHeader(http.StatusInternalServerError)
+		case "404", "408", "422", "429", "500", "503":
+			status, _ := strconv.Atoi(answer)
+			w.WriteHeader(status)
 		default:
 			fmt.Fprint(w, answer)
 		}
 	}))
 	defer service.Close()
+	stopped := httptest.NewServer(nil)
+	stopped.Close()
 	for chain, want := range map[string]string{
 		"required:down":                                "outage",
-		"required:crash":                               "outage or guess",
+		"required:404":                                 "denied",
+		"required:422":                                 "denied",
+		"required:408":                                 "outage or guess",
+		"required:429":                                 "outage or guess",
+		"required:503":                                 "outage or guess",
+		"required:500":                                 "outage or guess",
 		"required:down required:allow":                 "outage",
 		"required:down required:deny":                  "denied",
 		"required:deny sufficient:down":                "denied",
@@ -42,6 +49,9 @@ func TestALoginIsUncheckedIfAnUnavailableModuleCouldHaveAdmittedIt(t *testing.T)
 		for module := range strings.FieldsSeq(chain) {
 			flag, answer, _ := strings.Cut(module, ":")
 			text := serviceAt(service.URL + "/" + answer)
+			if answer == "down" {
+				text = serviceAt(stopped.URL)
+			}
 			modules = append(modules, strings.Replace(text, "required", flag, 1))
 		}
 		f := setUp(t, strings.Join(modules, ";"), nil)
@@ -54,6 +64,9 @@ func TestALoginIsUncheckedIfAnUnavailableModuleCouldHaveAdmittedIt(t *testing.T)
 			got = "outage"
 		case err != nil:
 			got = "denied"
+		}
+		if chain == "required:404" && len(f.Check()) == 0 {
+			t.Error("status 404 is not reported, although the url may be wrong")
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", chain, got, want)

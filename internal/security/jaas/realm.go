@@ -139,13 +139,14 @@ func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
 // login runs the modules by their control flags, like javax.security.auth.login.LoginContext. It
 // returns at least one identity, or the reasons of all failures. That error is an *access.Outage if
 // the modules that could not tell might have let the user in.
-func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
+func (r realm) login(ctx context.Context, c credentials,
+	denials access.Denials) ([]identity, error) {
 	var identities []identity
 	var reasons []string
 	var doubt doubt
 	failed := false
-	for _, s := range r.steps {
-		id, err := s.module.login(ctx, c)
+	for i, s := range r.steps {
+		id, err := r.ask(ctx, i, c, denials)
 		if errors.Is(err, errIgnored) {
 			continue
 		}
@@ -174,6 +175,19 @@ func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
 		return nil, &access.Outage{Err: err, MayHideGuess: doubt.mayHideGuess}
 	}
 	return nil, err
+}
+
+// ask returns the result of the module at position i, or its earlier denial. denials may be nil.
+func (r realm) ask(ctx context.Context, i int, c credentials,
+	denials access.Denials) (identity, error) {
+	if err := denials[i]; err != nil {
+		return identity{}, err
+	}
+	id, err := r.steps[i].module.login(ctx, c)
+	if _, isOutage := errors.AsType[*access.Outage](err); err != nil && !isOutage && denials != nil {
+		denials[i] = err
+	}
+	return id, err
 }
 
 // doubt follows a login through a realm as if every module that cannot tell had succeeded.
