@@ -33,6 +33,7 @@ type Connection struct {
 	opening     *openLogin    // set while a login is under way
 	expiry      loop.Timer    // set while it is logged in by token
 	refused     bool          // a login has been refused, and that is logged
+	abandoned   bool          // see WasAbandoned
 	renewal     *renewal      // set while a new token is being checked
 	lastActive  time.Duration // monotonic
 	// lastDelivered is the field of the connection's RemoveInfo; it applies to all its consumers.

@@ -27,6 +27,7 @@ type logins struct {
 	anyTakeover   bool                         // Options.TakeoverByAnyUser
 	isOutdated    func(message.Principal) bool // Options.IsOutdated
 	pending       int
+	held          map[holdPool]int
 	arrived       uint64 // logins since the start
 	// delayedRetries counts the failover clients that refuseAtLimit keeps waiting.
 	delayedRetries int

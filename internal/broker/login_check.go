@@ -82,6 +82,8 @@ func (c *Connection) checkOf(info *message.ConnectionInfo) func() verdict {
 	if out, ok := c.conn.Out.(conn.AmbiguousLogin); ok {
 		other.UserName, other.Password, hasOther = out.OtherLogin()
 	}
+	login.Denials = access.Denials{}
+	other.Denials = access.Denials{}
 	return func() verdict {
 		first := ask(login)
 		if first.err == nil || !hasOther || message.ReasonOf(first.err) == message.LoginThrottled {
@@ -124,6 +126,7 @@ type heldLogin struct {
 	retry    loop.Timer    // starts the next check
 	pause    time.Duration // before the next check
 	obstacle error         // why the latest check had no verdict
+	pool     *holdPool     // in which the login is counted; may be nil
 }
 
 func (h *heldLogin) try() {
@@ -143,7 +146,7 @@ func (h *heldLogin) checked(v verdict) {
 	if v.err == nil && v.as.IsOutdated() {
 		v.err = errUserChanged
 	}
-	if message.KindOf(v.err) != message.Unavailable || h.isPointless() {
+	if message.KindOf(v.err) != message.Unavailable || h.isPointless() || !h.keepPlace(v.err) {
 		h.end(v)
 		return
 	}
@@ -151,6 +154,9 @@ func (h *heldLogin) checked(v verdict) {
 		h.c.reportUnchecked(h.info, "the login is held", v.err)
 	}
 	h.obstacle = v.err
+	if o := h.c.opening; o != nil {
+		o.wasHeld = true
+	}
 	// The logins after a failover arrive together. Random pauses keep them from returning together.
 	rt := h.c.b.rt
 	h.retry = rt.After(h.pause-time.Duration(rt.Rand()%uint64(h.pause/2)), h.try)
@@ -162,6 +168,7 @@ func (h *heldLogin) giveUp() { h.end(verdict{err: cmp.Or(h.obstacle, errNotCheck
 func (h *heldLogin) end(v verdict) {
 	loop.Stop(&h.deadline)
 	loop.Stop(&h.retry)
+	h.leavePool()
 	h.c.after(h.info, func(error) { h.apply(v) })(nil)
 }
 
@@ -192,7 +199,11 @@ func (c *Connection) reportUnchecked(info *message.ConnectionInfo, outcome strin
 	reason := cmp.Or(message.ReasonOf(err), message.LoginUnavailable)
 	client := cn.Identity(info.ClientID, info.UserName)
 	text := outcome + ": " + access.Explain(err)
-	c.b.rt.Report(event.Event{Kind: event.ConnectionRefused, Reason: reason, Client: client,
+	kind := event.LoginHeld
+	if c.refused {
+		kind = event.ConnectionRefused
+	}
+	c.b.rt.Report(event.Event{Kind: kind, Reason: reason, Client: client,
 		Of: cn.Remote.Host() + ": " + outcome, Text: cn.Remote.Place() + ": " + text})
 	cn.Fail(failure.Failure{Reason: reason, Client: *client, Text: text})
 }

@@ -41,6 +41,9 @@ type loginOrder struct {
 type openLogin struct {
 	key     loginKey
 	earlier *Connection // the same client's previous login, if that was still under way
+	later   *Connection // the login whose earlier this one is
+	began   time.Duration
+	wasHeld bool // a check has had no verdict
 }
 
 // beginLogin records the arrival of a ConnectionInfo.
@@ -50,16 +53,41 @@ func (c *Connection) beginLogin(info *message.ConnectionInfo) {
 	}
 	c.endLogin() // a refused client may try again
 	key := loginKey{clientID: info.ClientID, user: info.UserName, host: c.conn.Remote.Host()}
-	c.opening = &openLogin{key: key, earlier: c.b.order.latest[key]}
+	earlier := c.b.order.latest[key]
+	if earlier != nil {
+		earlier.opening.later = c
+	}
+	c.opening = &openLogin{key: key, earlier: earlier, began: c.b.rt.Mono()}
 	c.b.order.latest[key] = c
 }
 
 // endLogin undoes beginLogin.
 func (c *Connection) endLogin() {
-	if c.opening != nil && c.b.order.latest[c.opening.key] == c {
-		delete(c.b.order.latest, c.opening.key)
+	o := c.opening
+	if o == nil {
+		return
 	}
 	c.opening = nil
+	latest := c.b.order.latest
+	wasLatest := latest[o.key] == c
+	if wasLatest {
+		delete(latest, o.key)
+	}
+	if c.conn.Opened || !o.earlier.isLoggingInAs(o.key) {
+		return
+	}
+	// This login has come to nothing, so the client's next login must wait for the one before it.
+	o.earlier.opening.later = o.later
+	if wasLatest {
+		latest[o.key] = o.earlier
+	} else if o.later.isLoggingInAs(o.key) {
+		o.later.opening.earlier = o.earlier
+	}
+}
+
+// isLoggingInAs reports whether a client's login is under way on c, which may be nil.
+func (c *Connection) isLoggingInAs(key loginKey) bool {
+	return c != nil && c.opening != nil && c.opening.key == key
 }
 
 // awaitClientID continues a login after the authentication.
@@ -72,12 +100,22 @@ func (c *Connection) awaitClientID(info *message.ConnectionInfo, as message.Prin
 		c.claimClientID(info, as)
 		return
 	}
-	// A client that does not wait for the answer to its login has commands behind that login.
+	c.unlessAbandoned(info, func() { c.awaitEarlierLogin(info, as) })
+}
+
+// awaitEarlierLogin waits for the client's previous login. A client that does not wait for the
+// answer to its login has commands behind that login.
+func (c *Connection) awaitEarlierLogin(info *message.ConnectionInfo, as message.Principal) {
 	var earlier *conn.Conn
 	if o := c.opening; o != nil && o.earlier != nil && !o.earlier.refused {
 		earlier = o.earlier.conn
 	}
 	c.awaitEnd(info, earlier, conn.WaitLimits{Closed: earlierLoginTime}, func() {
+		if o := c.opening; o != nil && earlier != nil && o.earlier.conn != earlier {
+			c.awaitEarlierLogin(info, as) // endLogin has put the login before it in its place
+			return
+		}
+		c.yieldIfAbandoned(info, as.User)
 		c.awaitPredecessor(info, as)
 	})
 }

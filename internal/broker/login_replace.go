@@ -11,6 +11,7 @@ import (
 
 // claimClientID continues a login by asking the other brokers whether its client id is free.
 func (c *Connection) claimClientID(info *message.ConnectionInfo, as message.Principal) {
+	c.yieldIfAbandoned(info, as.User)
 	finish := func(err error) { c.finishLogin(info, as, err) }
 	// A claim may close the client's connection on another broker, so a refusal here comes first.
 	_, refusal := c.findPlace(info, as)

@@ -65,6 +65,9 @@ func (c *Connection) after(cmd message.Command, execute func(error)) func(error)
 
 // openConsumer executes a ConsumerInfo. Its durable subscription may be on another broker.
 func (c *Connection) openConsumer(info *message.ConsumerInfo) {
+	if c.conn.YieldsClientID {
+		info.SubscriptionName = "" // nobody could resume a durable subscription of this client id
+	}
 	name := info.SubscriptionName
 	if name != "" && c.b.subscribers.Follows(c.conn, name) {
 		attaches, err := c.consumers.CheckSubscriber(info)

@@ -71,10 +71,11 @@ func (c *Conn) AdmitsLargeFrame() bool { return c.Core == nil || c.Core.AdmitsLa
 
 // The broker finds these abilities of a session by type assertion.
 var (
-	_ conn.LoginGate = (*session.Session)(nil)
-	_ conn.Inlet     = (*session.Session)(nil)
-	_ conn.Pauser    = (*session.Session)(nil)
-	_ conn.Buffered  = (*session.Session)(nil)
+	_ conn.LoginGate   = (*session.Session)(nil)
+	_ conn.LoginHolder = (*session.Session)(nil)
+	_ conn.Inlet       = (*session.Session)(nil)
+	_ conn.Pauser      = (*session.Session)(nil)
+	_ conn.Buffered    = (*session.Session)(nil)
 )
 
 // Unsent implements session.Handler. A delivery that exceeds the peer's limits would be redelivered

@@ -137,6 +137,9 @@ type Conn struct {
 	Info      *message.ConnectionInfo // without the password
 	Principal message.Principal
 	Rights    *access.Rights
+	// YieldsClientID means that the client closed the connection during its login, and may have a
+	// newer connection. ClientID is then the connection's id, and not the one that the client gave.
+	YieldsClientID bool
 
 	IsBridge  bool         // the connection is a peer broker's bridge
 	Peer      network.Peer // valid if IsBridge

@@ -43,6 +43,7 @@ const (
 	Logged             // by the loggingBrokerPlugin
 	WatchStarted       // by a Client, or By an operator
 	PeerRetired        // nothing waits for it any more
+	LoginHeld          // it cannot be checked now, and is tried again
 )
 
 // Event is one occurrence that deserves a log line.

@@ -24,6 +24,8 @@ type connection struct {
 	closing  bool              // no more packets are executed; state must not be used
 	leaving  bool              // DISCONNECT has arrived
 	claiming *claiming         // set while the other brokers are asked for the session
+	// leftSession means that the client has asked to resume a session, which this connection yields.
+	leftSession bool
 
 	subscriptions map[string]*subscription // subscriptions that have a consumer, by filter
 	consumers     map[int64]*subscription  // the same subscriptions, by ConsumerID.Value
@@ -80,7 +82,10 @@ func (c *connection) execute(frame message.Command) {
 		c.number(f)
 		c.client.Execute(f, nil)
 	case *publishPacket:
-		c.publish(f)
+		// The client repeats QoS 2 in its session, which could not recognise the duplicate.
+		if f.qos < 2 || !c.leftSession {
+			c.publish(f)
+		}
 	case *ackPacket:
 		switch f.kind {
 		case pingReq:
@@ -91,7 +96,9 @@ func (c *connection) execute(frame message.Command) {
 			c.acknowledged(f)
 		}
 	case *subscribePacket:
-		c.changeSubscriptions(f)
+		if !c.client.Core.YieldsClientID() {
+			c.changeSubscriptions(f)
+		}
 	case *disconnectPacket:
 		c.disconnect(f)
 	}
@@ -127,6 +134,13 @@ func (c *connection) connect(p *connectPacket) {
 }
 
 func (c *connection) claimSession(p *connectPacket) {
+	if c.client.Core.WasAbandoned() {
+		p.session.Will = nil // the client has never been online through this connection
+	}
+	if c.client.Core.YieldsClientID() { // the client's session is left to its newer connection
+		c.leftSession = !p.session.CleanStart
+		p.session.Expiry = 0
+	}
 	if !c.closing && c.client.Core.ClaimMQTTSession(p.session, c.endClaim) {
 		c.claiming = &claiming{connect: p}
 	} else {
@@ -324,7 +338,7 @@ func (c *connection) Down(error) {
 }
 
 func (c *connection) disconnect(p *disconnectPacket) {
-	if p.hasExpiry {
+	if p.hasExpiry && !c.client.Core.YieldsClientID() {
 		if c.state.Expiry() == 0 && p.expiry != 0 {
 			c.Frame(refuse(protocolError, "invalid DISCONNECT: it has a session expiry interval, but"+
 				" the CONNECT had none"))

@@ -19,6 +19,7 @@ var brokerEvents = map[event.Kind]struct {
 	event.ConnectionOpened:    {slog.LevelDebug, "connection opened"},
 	event.ConnectionClosed:    {slog.LevelDebug, "connection closed"},
 	event.ConnectionRefused:   {slog.LevelWarn, "connection refused"},
+	event.LoginHeld:           {slog.LevelWarn, "login held"},
 	event.ConnectionEnded:     {slog.LevelInfo, "client disconnected by the broker"},
 	event.ConnectionDropped:   {slog.LevelWarn, "client disconnected by the broker"},
 	event.DestinationAdded:    {slog.LevelDebug, "destination added"},

@@ -60,7 +60,7 @@ func New(rt *core.Runtime, conns *conn.Table, w *roaming.Network, others roaming
 // isClaimed reports whether other brokers may ask for a connection's client id. Only the client
 // itself asks for a generated id, when it fails over and its old connection still seems open.
 func (t *Table) isClaimed(c *conn.Conn, info *message.ConnectionInfo) bool {
-	isClient := !c.IsBridge && c.Remote.Protocol != conn.MQTT
+	isClient := !c.IsBridge && c.Remote.Protocol != conn.MQTT && !c.YieldsClientID
 	failsOver := info.FaultTolerant || info.FailoverReconnect
 	return t.network.Scope() == roaming.Clients && isClient && (failsOver || !isGenerated(info))
 }

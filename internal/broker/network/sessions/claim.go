@@ -99,6 +99,9 @@ func (t *Table) newClaim(c *conn.Conn, r Request) *claim {
 	return x
 }
 
+// Roams reports whether a connect may take a session away from another broker.
+func (t *Table) Roams() bool { return t.network.Joined() }
+
 // Claim asks the other brokers to give up the session of a connection that has logged in. If it
 // returns true, Open should wait for ready, which is called in a later event unless the connection
 // closes first.
