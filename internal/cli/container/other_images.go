@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -25,6 +26,13 @@ var (
 		"for the clients' login, set ACTIVEMQ_CONNECTION_USER and ACTIVEMQ_CONNECTION_PASSWORD"}
 	webLogin = replacement{"ACTIVEMQ_WEB_PASSWORD",
 		"for the console's login, set ACTIVEMQ_WEB_USER and ACTIVEMQ_WEB_PASSWORD"}
+	// moduleLogin stands in for clientLogin, whose variables stop a broker that has login modules.
+	moduleLogin = replacement{advice: "for the clients' login, add the user to your login modules"}
+)
+
+var (
+	xmlComment = regexp.MustCompile(`(?s)<!--.*?-->`)
+	jaasPlugin = regexp.MustCompile(`[jJ]aas\w*AuthenticationPlugin`)
 )
 
 // otherVariables are from the images of Alfresco, Islandora and symptoma.
@@ -89,6 +97,7 @@ func (e *Environment) ignoredVariables(file string) (warnings []string) {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
 		text, _ = os.ReadFile(file) // the broker has just read it
 	}
+	hasModules := jaasPlugin.Match(xmlComment.ReplaceAll(text, nil))
 	for _, group := range otherVariables {
 		var names, advice []string
 		for _, name := range group.names {
@@ -97,6 +106,9 @@ func (e *Environment) ignoredVariables(file string) (warnings []string) {
 			}
 		}
 		for _, r := range group.replacements {
+			if r == clientLogin && hasModules {
+				r = moduleLogin
+			}
 			if e.variable(r.variable) == "" {
 				advice = append(advice, r.advice)
 			}
