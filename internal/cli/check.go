@@ -25,7 +25,7 @@ type checkCommand struct {
 	Host map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
 
 	Production bool `help:"Also go through the checklist for production."`
-	Strict     bool `help:"With --production, fail for every risk, even one that a release passed."`
+	Strict     bool `help:"${strictHelp}"`
 
 	configFlags
 	OneHop bool `help:"@startOneHop"`
@@ -133,3 +133,7 @@ func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 	}
 	return files, nil
 }
+
+// strictHelp is the help of --strict, which is too long for a field's tag.
+const strictHelp = "With --production, fail for every risk, including risks that earlier releases" +
+	" did not report."

@@ -122,7 +122,7 @@ const description = "Hopwire is a message broker that replaces ActiveMQ Classic 
 
 // vars are the values of ${name} in struct tags.
 var vars = kong.Vars{"version": about(), "brokerURL": messaging.LocalURL,
-	"memberActions": members.Actions}
+	"memberActions": members.Actions, "strictHelp": strictHelp}
 
 // newParser builds kong's model of the command line.
 func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
