@@ -51,7 +51,8 @@ func TestHeldLoginsLeavePlacesOfTheirConnectorFree(t *testing.T) {
 				g.pipeline(info)
 				g.job = h.jobs[0]
 				h.jobs = nil
-				if g.finishCheck(); !g.gone {
+				g.finishCheck()
+				if !g.gone {
 					held++
 				}
 			}
