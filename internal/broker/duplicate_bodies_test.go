@@ -30,7 +30,7 @@ func (g *testClient) sendIn(tx message.TransactionID, messages ...*message.Messa
 
 func (h *testBroker) warnsOfReuse() bool {
 	return slices.ContainsFunc(h.attention().Failing, func(f inspect.Failing) bool {
-		return f.Reason == message.IDReused && f.Severity == inspect.Warning
+		return f.Reason == "ID_REUSED" && f.Severity == inspect.Warning
 	})
 }
 

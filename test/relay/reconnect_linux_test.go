@@ -74,7 +74,7 @@ func (g *generatedGroup) dial(t *testing.T, host, clientID string) (_ *rawClient
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(read("ca.pem"))
 	c := must.Get(tls.Dial("tcp", host+":61614", &tls.Config{RootCAs: trusted}))(t)
-	t.Cleanup(func() { c.Close() })
+	t.Cleanup(func() { _ = c.Close() })
 	must.OK(t, c.SetDeadline(time.Now().Add(wait.Timeout)))
 	return &rawClient{c, t, bufio.NewReader(c)}, fmt.Sprintf(
 		"CONNECT\naccept-version:1.2\nlogin:app\npasscode:%s\nclient-id:%s\n\n", read("password"),

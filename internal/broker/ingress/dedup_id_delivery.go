@@ -8,7 +8,6 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/domain/message"
-	"hopwire/openwire/primitive"
 )
 
 // Frameworks copy the properties of a received message to whatever the consumer sends, and the
@@ -122,17 +121,10 @@ func (in *Ingress) bodyChecksum(m *message.Message) uint64 {
 func headerChecksum(m *message.Message) uint64 {
 	sum := audit.Checksum([]byte(m.CorrelationID+"\n"+m.Type+"\n"+m.GroupID+"\n"+m.ReplyTo.Name)) +
 		uint64(m.GroupSequence)
-	properties, err := primitive.ParseMap(m.Properties)
-	if err != nil {
-		return sum + audit.Checksum(m.Properties)
-	}
-	var entry []byte
-	for _, p := range properties {
-		if differsInRepeats(p.Key) {
-			continue
+	for name, encoded := range m.EncodedProperties {
+		if !differsInRepeats(name) {
+			sum += audit.Checksum(encoded)
 		}
-		entry, _ = primitive.AppendValue(append(entry[:0], p.Key...), p.Value) // it has been parsed
-		sum += audit.Checksum(entry)
 	}
 	return sum
 }

@@ -43,6 +43,23 @@ func (m *Message) ShortString(name string) []byte {
 	return primitive.LookupShortString(m.Properties, name)
 }
 
+// EncodedProperties yields the name of each property, and an encoding of its name and value that is
+// valid until the next property. Properties that do not parse are yielded together, without a name.
+func (m *Message) EncodedProperties(yield func(name string, encoded []byte) bool) {
+	properties, err := primitive.ParseMap(m.Properties)
+	if err != nil {
+		yield("", m.Properties)
+		return
+	}
+	var encoded []byte
+	for _, p := range properties {
+		encoded, _ = primitive.AppendValue(append(encoded[:0], p.Key...), p.Value) // it has been parsed
+		if !yield(p.Key, encoded) {
+			return
+		}
+	}
+}
+
 // DeadLetterCause is the property in which ActiveMQ records why a message was dead-lettered.
 const DeadLetterCause = "dlqDeliveryFailureCause"
 

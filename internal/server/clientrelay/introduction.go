@@ -43,7 +43,7 @@ const (
 	tryAgain            // the master is starting or stopping, or has not heard the slave lately
 	noConnector         // the master has no open connector with that key
 
-	// A slave's answers to a question:
+	// A slave's answers to a question.
 
 	noInput
 	inputPending // the client's socket has unread bytes
