@@ -157,7 +157,7 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 // HasMore implements session.Lookahead.
 func (r *reader) HasMore() bool {
 	isCommand := func(frame []byte) bool {
-		return len(frame) == 0 || frame[0] != byte(openwire.TypeKeepAliveInfo)
+		return len(frame) == 0 || frame[0] != openwire.TypeKeepAliveInfo
 	}
 	for !slices.ContainsFunc(r.undecoded, isCommand) {
 		frames, err := r.frames.ReadBatch()
