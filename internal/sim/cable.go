@@ -140,12 +140,12 @@ func (p *packet) run() {
 var errEnded = errors.New("the connection ended")
 
 func (w *World) cable(a, b string) *cable {
-	for _, c := range w.cables {
-		if c.a == a && c.b == b || c.a == b && c.b == a {
-			return c
-		}
+	ends := [2]string{min(a, b), max(a, b)}
+	if c := w.cablesByEnds[ends]; c != nil {
+		return c
 	}
-	c := &cable{w: w, a: a, b: b, rnd: w.randFor(min(a, b) + "-" + max(a, b))}
+	c := &cable{w: w, a: a, b: b, rnd: w.randFor(ends[0] + "-" + ends[1])}
+	w.cablesByEnds[ends] = c
 	w.cables = append(w.cables, c)
 	return c
 }

@@ -104,6 +104,12 @@ func TestGuaranteesHoldWhileAMeshIsMaintained(t *testing.T) {
 	search(t, s)
 }
 
+func TestGuaranteesHoldInLargeMeshes(t *testing.T) {
+	s := generate.Search{Large: new(must.Get(shipped.Read("mesh"))(t))}
+	s.First, s.Seeds = share(t, 50)
+	search(t, s)
+}
+
 func TestASlowLinkExcusesNothing(t *testing.T) {
 	s := generate.Search{Busy: true}
 	s.First, s.Seeds = share(t, 10)
@@ -123,7 +129,7 @@ func search(t *testing.T, s generate.Search) {
 	if r.Mistake != nil {
 		t.Error(r.Mistake)
 	}
-	if r.Played >= 1000 && r.Spilled == 0 && !s.Busy {
+	if r.Played >= 1000 && r.Spilled == 0 && !s.Busy && s.Large == nil {
 		t.Error("nothing was ever spilled")
 	}
 }

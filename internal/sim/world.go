@@ -46,8 +46,9 @@ type World struct {
 	near, far eventHeap
 	sameTime  int // events run since the clock last advanced
 
-	nodes  []*Node
-	cables []*cable
+	nodes        []*Node
+	cables       []*cable
+	cablesByEnds map[[2]string]*cable
 	// txManager is nil unless transactions are XA branches.
 	txManager *txManager
 	tap       func(from, to string, cmd any)
@@ -63,6 +64,7 @@ func New(seed uint64, o Options) *World {
 	o.Latency = cmp.Or(o.Latency, time.Millisecond)
 	o.EventsPerIteration = cmp.Or(o.EventsPerIteration, 1000)
 	w := &World{opt: o, seed: seed, rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
+	w.cablesByEnds = map[[2]string]*cable{}
 	w.ledger = newLedger(w)
 	return w
 }

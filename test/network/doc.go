@@ -153,7 +153,7 @@
 //	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
 //	    With begin, the transaction stays open until a later send commits it.
 //	    groups=30 sends to that many groups in turn. newProducer first replaces the producer.
-//	    An anonymous producer has no client id of its own, as most have.
+//	    An anonymous application has no client id of its own. sub and converse take that option too.
 //	    type is the JMSType, and any unknown option becomes a property.
 //	    copy=C begins with the properties of the last message that C has received.
 //	pool a,b,c q.orders [n=30] [groups=4] [fresh=3] [commit=2] [each=3s] [within=5s] …

@@ -29,15 +29,15 @@ func (g *generator) faults() {
 		}
 		over := at + g.within(g.millis(100, 4000, 4000))
 		if kind := pick(g.dice, kinds...); kind < Crashes {
-			g.linkFault(kind, at, over)
+			g.linkFault(kind, pick(g.dice, g.pairs...), at, over)
 		} else {
 			g.brokerFault(kind, name, at, over)
 		}
 	}
 }
 
-func (g *generator) linkFault(kind Feature, at, over time.Duration) {
-	pair, side := pick(g.dice, g.pairs...), g.IntN(2)
+func (g *generator) linkFault(kind Feature, pair [2]string, at, over time.Duration) {
+	side := g.IntN(2)
 	a, b := pair[side], pair[1-side]
 	switch kind {
 	case Lingers:

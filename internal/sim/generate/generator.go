@@ -60,6 +60,7 @@ func (p Plan) Script() Script {
 	g.applications()
 	g.relays()
 	g.lastingFaults()
+	g.lostLinks()
 	g.faults()
 	g.relapses()
 	g.memberFaults()

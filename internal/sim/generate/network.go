@@ -39,6 +39,10 @@ func (g *generator) network() {
 // links generates the connectors, and records what settle may require of them. Routes end at
 // ActiveMQ and at connectors that have a TTL.
 func (g *generator) links() {
+	if g.Large {
+		g.largeLinks()
+		return
+	}
 	ttl, partly := g.ttl(), g.has(Mixed) && g.some(30)
 	draw := func() string {
 		return when(!g.has(Routed) || partly && g.some(50), "ttl=%d", ttl) + g.linkOptions()

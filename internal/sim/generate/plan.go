@@ -129,6 +129,8 @@ type Plan struct {
 	Lasting bool
 	// Mesh, if not nil, lets clients roam and adds maintenance. Draw never sets it; see withMesh.
 	Mesh *Mesh
+	// Large means a mesh of six or twelve brokers. Draw never sets it; see withLargeMesh.
+	Large bool
 	// File, if not nil, has the policy of all brokers.
 	File *shipped.Settings
 	// Relapses makes brokers crash again as they start. Without it, they do so only by chance.

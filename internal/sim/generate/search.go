@@ -10,6 +10,7 @@ import (
 
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/script"
+	"hopwire/internal/sim/shipped"
 )
 
 // Search is a range of seeds to play.
@@ -25,6 +26,9 @@ type Search struct {
 	Workers      bool      // runs without faults, which check for waste
 	Busy         bool      // runs with slow links and roamingClients, in which no broker fails
 	Options      script.Options
+
+	// Large, if not nil, has the settings for meshes of six and twelve brokers.
+	Large *shipped.Settings
 }
 
 // Report is the result of a search. It does not depend on the number of processors.
@@ -67,6 +71,9 @@ func (s Search) Script(seed uint64) Script {
 	}
 	if s.Lasting {
 		p.withLastingFaults()
+	}
+	if s.Large != nil {
+		p.withLargeMesh(s.Large)
 	}
 	// A mesh's runs have no message groups, so a given network gets the ordinary runs too.
 	if s.Mesh != nil && (s.Given == nil || seed%2 == 0) {

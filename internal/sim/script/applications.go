@@ -218,6 +218,7 @@ func (s *Script) release(l line) error {
 
 func logIn(c *sim.Client, l line) {
 	c.User, c.Password = l.option("user", ""), l.option("password", "")
+	c.Anonymous = l.has("anonymous")
 }
 
 func (s *Script) send(l line) error {
@@ -262,7 +263,6 @@ func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 		s.sender[name] = c
 	}
 	logIn(c, l)
-	c.Anonymous = l.has("anonymous")
 	switch failover := l.has("failover"); {
 	case c.Node() == n:
 	case failover:
