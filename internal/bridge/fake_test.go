@@ -151,6 +151,8 @@ func (h *fakeLocal) Serve(id message.ConsumerID) { h.Ready(id) }
 
 func (h *fakeLocal) OldestWaiting(message.ConsumerID) (int64, bool) { return 0, false }
 
+func (h *fakeLocal) ReviewDirect(message.BrokerID) bool { return false }
+
 func (h *fakeLocal) Trusts(*network.Channel) bool { return false }
 
 func (h *fakeLocal) Ready(id message.ConsumerID) {

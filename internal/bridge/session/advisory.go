@@ -97,6 +97,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 		s.onUnsubscribe(network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName})
 	case *message.BrokerSubscriptionInfo:
 		s.durables.onReplayComplete(m.Destination)
+		s.reviewDirect()
 	case *message.DestinationInfo:
 		s.onDestinationInfo(c, m)
 	default:

@@ -48,7 +48,10 @@ func (s *Session) openInSlices(now, later []*demandSub) {
 	if len(later) > 0 && s.phase == Running {
 		next := nextSlice(&later)
 		s.group.env.Soon(func() { s.openInSlices(next, later) })
+		return
 	}
+	s.hasOpenedAll = true
+	s.reviewDirect()
 }
 
 // closeSubscriptions closes the subscriptions of a session that has ended. Until its turn has come,

@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"strings"
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
@@ -23,6 +24,7 @@ func (s *Session) openChannel() {
 		ConsumerTTL: o.ConsumerTTL, MessageTTL: o.MessageTTL, FollowDevices: o.FollowsDevices(),
 		InDoubtTimeout: o.InDoubtTimeout}
 	s.channel.Carrier = carrier{s}
+	s.watchInput()
 	if !s.accepted && terms.HasLists() {
 		s.channel.Carries = func(d message.Destination) bool {
 			return !d.IsPattern() && !d.IsTemp() && !d.IsAdvisory() && terms.Permits(d)
@@ -47,6 +49,28 @@ func (s *Session) hasDemand() bool {
 	g := s.group
 	routesAreOpen := len(g.heldBack) == 0 && g.routeUpdates.soon == nil
 	return s.phase == Running && !awaitsMark && routesAreOpen
+}
+
+// isUnrestricted reports whether the connector serves exactly the peer's consumers, all of them.
+func (s *Session) isUnrestricted() bool {
+	o := s.opts
+	// The peer that declares a duplex connector sends the filter that it has derived.
+	filter := strings.TrimPrefix(o.DestinationFilter, network.ConsumerAdvisory)
+	return s.table.Routed && !s.channel.Terms.HasLists() && len(s.table.Rules.Static) == 0 &&
+		(filter == "" || filter == ">") && o.BridgeTempDestinations &&
+		len(o.DurableDestinations) == 0 && !o.DynamicOnly
+}
+
+// reviewDirect updates network.Channel.ServesAll.
+func (s *Session) reviewDirect() {
+	if s.channel == nil || s.phase != Running || !s.isUnrestricted() {
+		return
+	}
+	s.channel.ServesAll = s.hasOpenedAll && len(s.durables.replayed) > 0 && s.degraded == "" &&
+		s.quietTicks < unlistTicks
+	isListed := s.group.local.ReviewDirect(s.peer.ID)
+	// If the peer has frozen, the other brokers take it off their lists at about the same time.
+	s.hasHiddenDetour = isListed || (s.hasHiddenDetour && s.quietTicks > 0)
 }
 
 func (s *Session) closeChannel() {

@@ -337,12 +337,22 @@ func (d *demandSub) keepUntilEmpty() bool {
 	if p.Size == 0 {
 		return false
 	}
+	mayGoFurther = mayGoFurther || s.mayHideRoutes(d.Dest)
 	if !mayGoFurther && !s.table.IsOverlapped(d) && !s.durables.hasSibling(p) {
 		return false
 	}
 	d.addPlaceholder(d.path)
 	s.open(d)
 	return true
+}
+
+// mayHideRoutes reports whether the peer may have durable routes for a topic that it does not
+// advertise, because this broker has a direct link to their subscribers too.
+func (s *Session) mayHideRoutes(topic message.Destination) bool {
+	isForOther := func(_ *network.DurableKey, t *network.DurableMetadata) bool {
+		return t.Routed && !t.Closed && t.Direct() && t.Peer != s.peer.ID
+	}
+	return s.hasHiddenDetour && len(s.group.durablesFor(topic, isForOther)) > 0
 }
 
 // hasSibling reports whether another connector has a network durable to the same peer with an

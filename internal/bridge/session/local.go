@@ -67,6 +67,9 @@ type Local interface {
 	ChannelCommand(c *network.Channel, text string) (valid bool)
 	// Trusts reports whether a channel is open and its peer is trusted as a broker. c may be nil.
 	Trusts(c *network.Channel) bool
+	// ReviewDirect tells the neighbours if network.Channel.ServesAll has changed for a peer. It
+	// reports whether another neighbour has a direct link to that peer.
+	ReviewDirect(peer message.BrokerID) (isListedByOthers bool)
 	// OnInquiry handles a question or an answer that is for the core; see network.Inquiry.
 	OnInquiry(from *network.Channel, c network.Control)
 	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each

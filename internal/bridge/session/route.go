@@ -121,7 +121,9 @@ func (d *demandSub) withdraw() {
 	}
 	d.route = nil
 	r.candidates = slices.DeleteFunc(r.candidates, func(x *demandSub) bool { return x == d })
-	if len(r.candidates) == 0 && r.hold == nil && !d.Far() {
+	// Detours arrive from several neighbours, and the hold-down lets the best one be the first.
+	expectsDetours := d.session.phase == Ended && d.session.hasHiddenDetour
+	if len(r.candidates) == 0 && r.hold == nil && !d.Far() && !expectsDetours {
 		delete(r.group.routes, r.key) // the route to a neighbour needs no hold-down
 		return
 	}

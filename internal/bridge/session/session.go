@@ -70,13 +70,20 @@ type Session struct {
 	indexed        bool       // it is in the indexes of the group
 	deadline       loop.Timer // limits the duration of the phase
 	ticker         loop.Timer // nil until the session is set up
-	quietTicks     int        // without a sign of life; see watchSilence
+	hasOpenedAll   bool       // the subscriptions that waited for the phase Running are open
 	stopping       bool
 	onStopped      []func()
 	peerShutDown   bool           // the peer sent ShutdownInfo
 	loginConfirmed bool           // the peer has acted on our login
 	closedLocally  *demandSub     // the subscription that the local broker is closing
 	redundant      message.Reason // why the session ended as redundant, if it did
+
+	// Silence.
+	heard      func() bool // like Hello.Heard; may be nil
+	quietTicks int         // without a sign of life
+	// hasHiddenDetour means that another neighbour has routes through the peer, and advertises them
+	// only when this link fails.
+	hasHiddenDetour bool
 
 	// Ids.
 	localConn    message.ConnectionID // owns the subscriptions on the local broker
@@ -204,6 +211,7 @@ func (s *Session) Receive(c message.Command) {
 	if s.phase == Ended {
 		return
 	}
+	s.endSilence()
 	switch c := c.(type) {
 	case *message.BrokerInfo:
 		if s.phase == AwaitingInfo {

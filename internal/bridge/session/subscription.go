@@ -198,6 +198,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	// Both halves of a duplex bridge have the same TTL.
 	sub.OneHop = d.Dest.IsAdvisory() && !sub.Static && sub.Hopwire && !s.table.Routed &&
 		s.opts.ConsumerTTL == 1
+	sub.Unrestricted = s.isUnrestricted() && (sub.Routed || d.transit())
 	if d.usesTargets() {
 		sub.Addresser = d
 	}

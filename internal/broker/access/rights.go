@@ -41,6 +41,8 @@ type Rights struct {
 
 	generation int  // of the Control when the cache was last valid
 	forgotRead bool // a granted right to read may be missing from the cache
+
+	everything *bool // the result of HasEverything, or nil
 }
 
 // Principal returns the user, or nil if everything is allowed.
@@ -83,10 +85,32 @@ func (r *Rights) Has(right Right, d message.Destination) bool {
 	return k.granted&bit != 0
 }
 
+// HasEverything reports whether the user has all rights to all destinations.
+func (r *Rights) HasEverything() bool {
+	if r == nil {
+		return true
+	}
+	if r.generation != r.control.generation {
+		r.Refresh()
+	}
+	if r.everything == nil {
+		names := slices.Concat(
+			policy.Probes(message.Destination{Kind: message.Queue, Name: ">"}),
+			policy.Probes(message.Destination{Kind: message.Topic, Name: ">"}),
+			[]message.Destination{{Kind: message.TempQueue}, {Kind: message.TempTopic}})
+		isDenied := func(d message.Destination) bool {
+			return !r.ask(Read, d) || !r.ask(Write, d) || !r.ask(Admin, d)
+		}
+		r.everything = new(r.control.authenticated && !slices.ContainsFunc(names, isDenied))
+	}
+	return *r.everything
+}
+
 // Refresh discards the decisions of a replaced authorizer. It reports whether a right to read that
 // was granted may have been lost.
 func (r *Rights) Refresh() (lostRead bool) {
 	const read = 1 << Read
+	r.everything = nil
 	r.generation, r.lastSend = r.control.generation, message.Destination{}
 	for d, k := range r.cache {
 		if k.granted&read != 0 && r.ask(Read, d) {

@@ -18,6 +18,7 @@ type advertised struct {
 	number   uint64                // in opening order
 	member   *member               // it may have left its summary; nil if it has never been in one
 	withheld bool                  // peers with a consumerTTL of 1 get no advisory of it
+	nextHop  message.BrokerID      // set for a route that may be hidden; see mesh.go
 }
 
 // Number implements lists.Numbered.
@@ -98,7 +99,20 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	x.bySub[s.Info.ID] = a
 	p.dests.NoteAdvertised(s.Info.Destination)
 	p.routeChanged(s.Info, s.RemoteDemand)
-	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, false, s.Properties())
+	if s.Unrestricted && (s.Durable == nil || s.Durable.Routed) {
+		p.mesh.addRoute(a)
+	}
+	to := p.audienceOf(a)
+	p.publishConsumer(to, s.Info, false, s.Properties())
+	p.durableChanged(s.Info, to.hidden)
+}
+
+// audienceOf returns who gets the advisories of a subscription. a is nil for a consumer.
+func (p *Publisher) audienceOf(a *advertised) audience {
+	if a == nil {
+		return audience{}
+	}
+	return audience{notOneHop: a.withheld, hidden: p.mesh.hidden[a.nextHop]}
 }
 
 // SubscriptionClosed advertises the end of a bridge's subscription.
@@ -109,7 +123,8 @@ func (p *Publisher) SubscriptionClosed(s *network.Subscription) {
 	for _, topic := range topicsOf(s.Info.Destination) {
 		nameindex.Remove(&x.subs, topic, a)
 	}
-	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, true, nil)
+	p.mesh.removeRoute(a)
+	p.publishConsumer(p.audienceOf(a), s.Info, true, nil)
 	if s.Info.SubscriptionName == "" {
 		p.routeEnded(keyOf(s.Info))
 	}
@@ -121,8 +136,10 @@ func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.Rem
 	if info.Destination.IsAdvisory() || !p.active() {
 		return
 	}
-	a := p.demand.bySub[info.ID]
-	p.publishTo(audience{hopwireOnly: true, notOneHop: a != nil && a.withheld,
-		visible: p.visibilityOf(info)}, consumerTopic(info.Destination), info,
+	to := p.audienceOf(p.demand.bySub[info.ID])
+	to.hopwireOnly = true
+	to.visible = p.visibilityOf(info)
+	p.publishTo(to, consumerTopic(info.Destination), info,
 		append(p.consumerProperties(info), demand.Properties()...))
+	p.durableChanged(info, to.hidden)
 }

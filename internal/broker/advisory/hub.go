@@ -197,7 +197,7 @@ func (p *Publisher) startFilter(s *spoke) {
 			}
 		}
 		for _, x := range p.hub.active {
-			p.replaceMembers(x, p.emitterTo(s))
+			p.replaceMembers(x, p.emitterTo(s.id))
 		}
 	}
 	for _, l := range s.links {
@@ -208,7 +208,7 @@ func (p *Publisher) startFilter(s *spoke) {
 // endFilter advertises everything, and then withdraws the summaries, so that there is no gap.
 func (p *Publisher) endFilter(s *spoke) {
 	p.resetFilter(s)
-	emit := p.emitterTo(s)
+	emit := p.emitterTo(s.id)
 	p.emitConsumers(emit, []message.Destination{dest.AdvisoryTopic("Consumer.>")}, false)
 	p.emitOffline(emit, nil)
 	for _, x := range p.hub.active {
@@ -241,7 +241,7 @@ func (p *Publisher) onQueues(l *channels.Link, body string) (valid bool) {
 		}
 	}
 	if len(topics) > 0 {
-		emit := p.filterFor(s, p.emitterTo(s))
+		emit := p.filterFor(s, p.emitterTo(s.id))
 		p.emitClients(emit, topics)
 		p.emitRoutes(emit, topics)
 		p.emitSummaries(emit, topics)
@@ -366,9 +366,9 @@ func (p *Publisher) emitRoutes(emit emitter, topics []message.Destination) {
 }
 
 // emitterTo publishes to the bridges of one peer.
-func (p *Publisher) emitterTo(s *spoke) emitter {
-	consumers, bridges := p.subs.hopwireOf(s.id), slices.Clone(p.subs.byPeer[s.id])
-	return func(name string, data message.Command, props ...message.Property) {
+func (p *Publisher) emitterTo(peer message.BrokerID) emitter {
+	consumers, bridges := p.subs.hopwireOf(peer), slices.Clone(p.subs.byPeer[peer])
+	return p.withoutHidden(peer, func(name string, data message.Command, props ...message.Property) {
 		topic := dest.AdvisoryTopic(name)
 		for _, c := range consumers {
 			if consumerReceives(c, topic) {
@@ -380,7 +380,7 @@ func (p *Publisher) emitterTo(s *spoke) emitter {
 				p.toBridge(b, p.newMessage(topic, data, props))
 			}
 		}
-	}
+	})
 }
 
 // unfilteredTopic files, in the index of demand, the consumers of queues that all spokes hear of.

@@ -15,11 +15,15 @@ func (p *Publisher) listenToLifecycle() {
 	p.conns.Opened.Add(func(c *conn.Conn) { p.Publish("Connection", c.Info) })
 	p.conns.Closed.Add(func(c *conn.Conn) { p.Publish("Connection", removeInfo(c.ID)) })
 
-	added := func(d *dest.Destination) { p.destinationChanged(d, message.AddDestination) }
-	p.dests.Events.Created.Add(added)
-	p.dests.Events.OwnerChanged.Add(added)
+	p.dests.Events.Created.Add(func(d *dest.Destination) {
+		p.destinationChanged(p.mesh.tempCreated(d), d, message.AddDestination)
+	})
+	p.dests.Events.OwnerChanged.Add(func(d *dest.Destination) {
+		delete(p.mesh.temps, d)
+		p.destinationChanged(audience{}, d, message.AddDestination)
+	})
 	p.dests.Events.Removed.Add(func(d *dest.Destination) {
-		p.destinationChanged(d, message.RemoveDestination)
+		p.destinationChanged(p.mesh.tempRemoved(d), d, message.RemoveDestination)
 	})
 	p.dests.Events.Unsubscribed.Add(p.unsubscribed)
 
@@ -56,10 +60,10 @@ func removeInfo[ID message.ConnectionID | message.ConsumerID | message.ProducerI
 	return &message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset}
 }
 
-func (p *Publisher) destinationChanged(d *dest.Destination, op message.DestinationOp) {
+func (p *Publisher) destinationChanged(to audience, d *dest.Destination, op message.DestinationOp) {
 	p.dests.NoteAdvertised(d.Name)
 	if p.active() {
-		p.emitDestination(p.Publish, d, op)
+		p.emitDestination(p.emitterFor(to), d, op)
 	}
 }
 
@@ -117,10 +121,7 @@ func (p *Publisher) publishConsumer(to audience, info *message.ConsumerInfo, clo
 	props []message.Property) {
 	if p.active() {
 		to.visible = p.visibilityOf(info)
-		p.emitConsumer(func(name string, data message.Command, props ...message.Property) {
-			p.publishTo(to, name, data, props)
-			p.forwardToComposite(name, data, props)
-		}, info, closed, props)
+		p.emitConsumer(p.emitterFor(to), info, closed, props)
 	}
 }
 
@@ -175,11 +176,11 @@ func (p *Publisher) unsubscribed(s *dest.Durable) {
 		p.Publish(name, data, p.consumerCount(info.Destination)...)
 	}
 	k := memberKey{durable: s.Key}
+	to := audience{visible: visibility{none: p.hub.coversKey(k)}, hidden: p.mesh.durableRemoved(s)}
 	if p.active() {
 		name, props := consumerTopic(s.Dest.Name), p.consumerCount(s.Dest.Name)
 		data := &message.RemoveSubscriptionInfo{ClientID: s.Key.ClientID, SubscriptionName: s.Key.Name}
-		p.publishTo(audience{visible: visibility{none: p.hub.coversKey(k)}}, name, data, props)
-		p.forwardToComposite(name, data, props)
+		p.emitterFor(to)(name, data, props...)
 	}
 	p.routeEnded(k)
 }

@@ -7,7 +7,8 @@
 // because bridges depend on advisories: they carry demand.
 //
 // A new subscriber first gets advisories for everything that exists, in one event on the loop. A
-// hub leaves out some for its spokes (hub.go).
+// hub leaves out some for its spokes (hub.go), and no broker repeats what two directly linked peers
+// tell each other (mesh.go).
 package advisory
 
 import (
@@ -62,6 +63,7 @@ type Publisher struct {
 	channels  *channels.Table
 	role      spokeRole
 	hub       hub
+	mesh      mesh
 	subs      subscribers
 	demand    demand
 	mirrored  message.DestinationInfo // set during Mirror
@@ -71,7 +73,7 @@ type Publisher struct {
 func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
 		consumers: d.Consumers, ingress: d.Ingress, channels: d.Channels,
-		subs: newSubscribers(), demand: newDemand(),
+		subs: newSubscribers(), demand: newDemand(), mesh: newMesh(),
 		role: spokeRole{waiting: map[string]pendingSync{}},
 		hub: hub{spokes: map[message.BrokerID]*spoke{}, summaries: summaries{
 			byKey: map[summaryKey]*summary{}, members: map[memberKey]*member{},
@@ -85,6 +87,7 @@ func (p *Publisher) Listen() {
 	p.listenToMessages()
 	p.listenAsSpoke()
 	p.listenAsHub()
+	p.listenToMesh()
 }
 
 // active reports whether anybody could receive an advisory. It is cheap enough to call before the
@@ -104,6 +107,14 @@ func (p *Publisher) Publish(name string, data message.Command, props ...message.
 	}
 }
 
+// emitterFor is Publish for an audience.
+func (p *Publisher) emitterFor(to audience) emitter {
+	return func(name string, data message.Command, props ...message.Property) {
+		p.publishTo(to, name, data, props)
+		p.forwardToComposite(name, data, props)
+	}
+}
+
 // audience narrows the subscribers that get an advisory. The zero value is all of them.
 type audience struct {
 	hopwireOnly bool // only Hopwire peers
@@ -111,16 +122,20 @@ type audience struct {
 	spokesOnly  bool // only the filtered spokes
 	visible     visibility
 
+	hidden map[message.BrokerID]*hiding // the peers that hear the news directly
+
 	// Set by publishTo if spokesOnly or visible need them.
 	spokes map[message.BrokerID]*spoke
 	among  []*spoke // those that may have visible.queue
 }
 
-func (a *audience) isAll() bool { return !a.hopwireOnly && !a.notOneHop && a.spokes == nil }
+func (a *audience) isAll() bool {
+	return !a.hopwireOnly && !a.notOneHop && a.spokes == nil && a.hidden == nil
+}
 
 func (a *audience) excludesPeer(id message.BrokerID) bool {
 	s := a.spokes[id]
-	return a.spokesOnly && (s == nil || !s.filtered) || a.visible.hides(s)
+	return (a.spokesOnly && (s == nil || !s.filtered)) || a.visible.hides(s) || a.hidden[id] != nil
 }
 
 func (a *audience) excludes(c *consumer.Consumer) bool {

@@ -43,6 +43,9 @@ type Channel struct {
 	AfterRoundTrip func(f func())
 	Out            Output
 	Closed         bool
+	// ServesAll means that the bridge has received all of the peer's demand and forwards for it, that
+	// its connector leaves nothing out, and that the peer has been heard lately.
+	ServesAll bool
 	// PeerIsHub means that the peer has said that it has more than HubLinks peers.
 	PeerIsHub bool
 }
@@ -61,6 +64,13 @@ type Output interface {
 	Send(c message.Command)
 	// Room is false while much data waits for the peer to read it.
 	Room() bool
+}
+
+// InputWatcher is an Output that sees the bytes of a command which is still arriving.
+type InputWatcher interface {
+	// WatchInput returns nil, or a function that reports whether a byte has arrived since its last
+	// call.
+	WatchInput() (heard func() bool)
 }
 
 // SurveyReceiver is called on the loop with each survey command that arrives on a channel.

@@ -49,6 +49,9 @@ type Subscription struct {
 	// Run is the peer's run id, or a value that no broker uses if another run of the peer may hold
 	// unsettled messages. 0 means unknown.
 	Run int64
+	// Unrestricted means that the subscription is a route, and that its connector neither adds to the
+	// peer's demand nor leaves any out. Any other such connector to the peer has the same route.
+	Unrestricted bool
 }
 
 // ConsumersBroker returns the broker to whose consumers the subscription leads.

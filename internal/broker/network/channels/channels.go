@@ -6,11 +6,12 @@
 // Commands go in both directions, also on a one-way bridge. They arrive in order, and are lost only
 // when their link closes. Each part applies the link's terms and rights itself.
 //
-// The package also answers three questions for all parts, so that none needs a rule of its own:
+// The package also answers these questions for all parts, so that none needs a rule of its own:
 //
-//	wait.go   How long do I wait for a peer's answer? See [Link.Await].
-//	clock.go  Which of two events came later? See [Clock].
-//	start.go  Have the peers returned since this broker started? See [Table.AwaitPeers].
+//	wait.go    How long do I wait for a peer's answer? See [Link.Await].
+//	clock.go   Which of two events came later? See [Clock].
+//	start.go   Have the peers returned since this broker started? See [Table.AwaitPeers].
+//	direct.go  Do two neighbours hear each other without me? See [Table.AreDirect].
 package channels
 
 import (
@@ -36,6 +37,7 @@ type Link struct {
 	Trusted bool
 
 	table *Table
+	lists directLists
 	liveness
 }
 
@@ -54,8 +56,13 @@ type Table struct {
 	Neighbours
 	Opened, Closed core.Listeners[*Link]
 	Clock          *Clock
+	// ListChanged is notified of a neighbour for which the result of Lists may have changed, and
+	// Unlisted of a neighbour that this broker has taken off its own list.
+	ListChanged, Unlisted core.Listeners[message.BrokerID]
 
 	start          start
+	direct         directLinks
+	byPeer         map[message.BrokerID][]*Link
 	peerGroups     bool
 	connectorUsers []string
 	all            []*Link
@@ -83,10 +90,14 @@ func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Con
 		peerGroups:     c.PeerGroups,
 		connectorUsers: c.ConnectorUsers,
 		byChannel:      map[*network.Channel]*Link{},
+		byPeer:         map[message.BrokerID][]*Link{},
 		handlers:       map[string]Handler{},
+		direct: directLinks{senders: map[message.BrokerID]bool{},
+			own: map[message.BrokerID]bool{}},
 	}
 	directory.SetClock(t.Clock.Millis)
 	t.spreadNews()
+	t.Handle(directCommand, t.onList)
 	return t
 }
 
@@ -106,6 +117,9 @@ func (t *Table) Handle(kind string, h Handler) {
 // All returns the open links, oldest first. Later changes do not affect the result.
 func (t *Table) All() []*Link { return slices.Clip(t.all) }
 
+// To returns those of All that lead to one peer.
+func (t *Table) To(peer message.BrokerID) []*Link { return slices.Clip(t.byPeer[peer]) }
+
 // Find returns the open link of a channel, or nil.
 func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
 
@@ -113,14 +127,17 @@ func (t *Table) Find(c *network.Channel) *Link { return t.byChannel[c] }
 func (t *Table) Open(c *network.Channel, rights *access.Rights) {
 	t.countChannel(c, 1)
 	l := &Link{Channel: c, Rights: rights, Trusted: t.trusts(c, rights), table: t}
-	if out, ok := c.Out.(inputWatcher); ok {
+	if out, ok := c.Out.(network.InputWatcher); ok {
 		l.heardBytes = out.WatchInput()
 	}
 	t.directory.ChannelOpened(c.Peer, c.PeerName, l.Trusted)
 	t.all = append(t.all, l)
 	t.byChannel[c] = l
+	t.byPeer[c.Peer] = append(t.byPeer[c.Peer], l)
+	t.reviewSender(c.Peer)
 	t.checkStart()
 	t.Opened.Notify(l)
+	t.offerList(l)
 	t.Clock.countLink(1)
 }
 
@@ -148,7 +165,14 @@ func (t *Table) Close(c *network.Channel) {
 	i := slices.Index(t.all, l)
 	t.all = slices.Concat(t.all[:i], t.all[i+1:])
 	delete(t.byChannel, c)
+	t.byPeer[c.Peer] = slices.DeleteFunc(slices.Clone(t.byPeer[c.Peer]), func(x *Link) bool {
+		return x == l
+	})
+	if len(t.byPeer[c.Peer]) == 0 {
+		delete(t.byPeer, c.Peer)
+	}
 	t.countChannel(c, -1)
+	t.reviewSender(c.Peer)
 	t.directory.ChannelClosed(c.Peer)
 	t.Clock.countLink(-1)
 	t.Closed.Notify(l)

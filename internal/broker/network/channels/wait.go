@@ -25,13 +25,6 @@ const (
 	checkPeriod = 125 * time.Millisecond
 )
 
-// inputWatcher is a network.Output that sees the bytes of a command which is still arriving.
-type inputWatcher interface {
-	// WatchInput returns nil, or a function that reports whether a byte has arrived since its last
-	// call.
-	WatchInput() (heard func() bool)
-}
-
 // liveness is the part of a Link that decides how long its questions wait.
 type liveness struct {
 	heardBytes  func() bool // nil if only whole commands can be seen
@@ -135,7 +128,10 @@ func (l *Link) QuietFor() time.Duration { return time.Duration(l.quietChecks) * 
 // NoteCommand records that the peer's core has sent a command. Table.Receive calls it.
 func (l *Link) NoteCommand() {
 	l.commands++
-	l.isStuck = false
+	if l.isSilent || l.isStuck {
+		l.isStuck = false
+		l.table.ReviewDirect(l.Peer)
+	}
 }
 
 // hasHeard reports whether anything has arrived since its last call.
@@ -171,6 +167,7 @@ func (l *Link) check() {
 		if !isOverdue && !l.isSilent && !l.isStuck {
 			return
 		}
+		l.table.ReviewDirect(l.Peer)
 		oldest.abandon()
 	}
 }

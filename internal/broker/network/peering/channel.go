@@ -79,3 +79,9 @@ func (p *Peering) Trusts(c *network.Channel) bool {
 	l := p.channels.Find(c)
 	return l != nil && l.Trusted
 }
+
+// ReviewDirect implements bridge.Local.
+func (p *Peering) ReviewDirect(peer message.BrokerID) (isListedByOthers bool) {
+	p.channels.ReviewDirect(peer)
+	return p.channels.IsListedByOthers(peer)
+}
