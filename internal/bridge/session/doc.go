@@ -77,7 +77,8 @@
 // of the slowest link, in which the routes that depended on it end too. There are no sequence
 // numbers: a link delivers in order, its advisories end with it, and an origin that crashes could
 // not number its own end. If a link stalls for longer, a stale route may be taken, which costs a
-// detour but no message.
+// detour but no message. A mesh does not depend on the hold-down: its brokers advertise no route to
+// a peer that is directly linked with the next hop (package advisory, mesh.go).
 //
 // A message names its target brokers in its cluster field (network.Targets), except on the last
 // hop, so a single hop looks the same on the wire as without routing.

@@ -10,10 +10,9 @@ import (
 	"hopwire/internal/domain/message"
 )
 
-// holdDown is how long after a route ends no worse route may replace it. When a consumer leaves,
-// each neighbour still offers a path to it for about one round trip. Taking and advertising those
-// paths would explore the whole mesh and send messages down every path. Slow links lengthen the
-// hold-down.
+// holdDown is how long after a route ends no worse route may replace it. When a consumer leaves, a
+// neighbour in a ring or a grid still offers a path to it for about one round trip. Taking and
+// advertising those paths would send messages down each of them. Slow links lengthen the hold-down.
 func (g *Group) holdDown() time.Duration {
 	const least, most = 250 * time.Millisecond, 10 * time.Second
 	hold := least
