@@ -157,6 +157,9 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 		if c.Priority != ready[0].Priority {
 			break
 		}
+		if leadsBack(c, e) {
+			continue // Those consumers have had their share on a broker before this one.
+		}
 		share := max(*o.shareOf(c), o.lastShare)
 		winsTie := !c.Network // which saves a hop
 		if !o.isOutsider(c) && (!hasAny || share < bestShare || (share == bestShare && winsTie)) {
@@ -169,6 +172,17 @@ func (o *order) Prefer(ready []*queue.Cursor, e *queue.Entry) int {
 		return best
 	}
 	return -1
+}
+
+// leadsBack reports whether a subscriber is a bridge with a TTL that would return an entry to a
+// broker on its path.
+func leadsBack(c *queue.Cursor, e *queue.Entry) bool {
+	if !c.Network || subscriptionOf(c).Routed {
+		return false
+	}
+	return slices.ContainsFunc(subscriptionOf(c).Info.BrokerPath, func(id message.BrokerID) bool {
+		return message.Visited(e.Message.BrokerPath, id)
+	})
 }
 
 // shareOf returns how many groups each consumer behind a subscriber has got. The local ones count
