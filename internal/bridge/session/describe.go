@@ -75,6 +75,11 @@ func (s *Session) describeChanges() {
 	}
 }
 
+var _ network.Describer = (*demandSub)(nil)
+
+// IsDescriptionDue implements network.Describer.
+func (d *demandSub) IsDescriptionDue() bool { return d.describePending }
+
 // afterDemand is network.Channel.AfterDemand. A hold-down may keep a new route back. The route may
 // then schedule an update of the durable routes, and that a description.
 func (s *Session) afterDemand(origin message.BrokerID, f func()) {

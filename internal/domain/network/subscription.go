@@ -83,6 +83,19 @@ type Namer interface {
 	Named() bool
 }
 
+// Describer is an optional interface of a Sink that updates its subscription's RemoteDemand.
+type Describer interface {
+	// IsDescriptionDue reports whether the Filter already follows a change of the remote consumers
+	// that the RemoteDemand does not show yet.
+	IsDescriptionDue() bool
+}
+
+// Skipper is an optional interface of the Sink of a network durable subscription.
+type Skipper interface {
+	// Skips reports whether the selectors on the peer are known, and none matches a message.
+	Skips(m *message.Message) bool
+}
+
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.
 type ConsumerSet interface {
 	// All reports whether every remote consumer matches. If so, the next new consumer causes a rescan.

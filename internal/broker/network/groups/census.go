@@ -183,7 +183,7 @@ func (o *order) begin() {
 	c.groups = slices.Sorted(slices.Values(o.wanted[:n]))
 	c.hasNews = o.hasNews
 	q := &question{Groups: c.groups, IsOneGroup: o.isOneGroup, HasChanged: o.hasNews,
-		IsNarrow: o.hasOwners && o.hasMetAll(), Stalls: o.stalls()}
+		IsNarrow: o.hasOwners && o.hasMetAll(), Stalls: o.stalls(), Selectors: o.ownSelectors()}
 	c.question = q
 	for _, k := range c.groups {
 		delete(o.isWanted, k)
@@ -259,7 +259,10 @@ func (o *order) apply(c *census, reports []report) {
 		c.hasConsumers[r.Broker] = r.HasConsumers
 	}
 	for _, r := range reports {
+		isRouteOutdated := o.isRouteOutdated(r.Broker, r.Selectors)
 		for _, s := range r.Sightings {
+			s.isRouteOutdated = isRouteOutdated
+			s.IsUnselected = s.IsUnselected || !r.Grants // Release 0.6.0 does not say.
 			s.Broker = r.Broker
 			s.heardAt = now
 			s.IsCrossing = s.IsCrossing && !isAnyFull

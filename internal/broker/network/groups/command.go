@@ -46,6 +46,8 @@ type question struct {
 	IsNarrow bool `json:"narrow,omitempty"`
 	// Stalls are the messages at which idle subscribers wait for another broker's unread blocks.
 	Stalls []groupStamp `json:"stalls,omitzero"`
+	// Selectors are those of the asker's consumers; see selectors.go.
+	Selectors []selectorHash `json:"selectors,omitempty"`
 
 	// Sends are the groups for which a sender waits, sorted. Their send rights end, and so does that
 	// for the whole queue. With RecallsAll, all rights end.

@@ -57,6 +57,7 @@
 //	index.go        its messages, by group and stamp; search.go finds the oldest that matters
 //	blocks.go       the rest of a deep backlog, which is not in the index
 //	subscribers.go  its consumers and routes; lease.go has those that are away
+//	selectors.go    routes whose selectors are outdated
 //	owner.go        who has a group, and who gets the next
 //	census.go       when to ask, and what to keep; report.go answers, and flood.go carries both
 //	excess.go       lets an awaited message into a full queue

@@ -20,6 +20,8 @@ type report struct {
 	Broker       message.BrokerID `json:"broker"`
 	Sightings    []sighting       `json:"sightings,omitempty"`
 	HasConsumers bool             `json:"consumers,omitempty"`
+	// Selectors are those of its consumers, if one holds a group; see selectors.go.
+	Selectors []selectorHash `json:"selectors,omitempty"`
 	// HasLeftovers means that it has forwarded messages from before the last change; see isCalm.
 	HasLeftovers bool `json:"leftovers,omitempty"`
 	// IsBusy means that it cannot say yet.
@@ -53,6 +55,8 @@ type sighting struct {
 	Via message.BrokerID `json:"via,omitempty"`
 	// HasUnwanted means that messages are left out because no consumer selects them.
 	HasUnwanted bool `json:"unwanted,omitempty"`
+	// IsUnselected means that the oldest cannot go to any consumer of the asker.
+	IsUnselected bool `json:"unselected,omitempty"`
 	// IsPaused means that an operator keeps those messages from moving.
 	IsPaused bool `json:"paused,omitempty"`
 	// Stopped, with IsPaused, is the stopped broker for which they wait, or "".
@@ -62,7 +66,8 @@ type sighting struct {
 	// IsUnread means that Oldest has the stamp of a block, which may have no message of the group.
 	IsUnread bool `json:"unread,omitempty"`
 
-	heardAt time.Duration
+	heardAt         time.Duration
+	isRouteOutdated bool // see order.isRouteOutdated
 }
 
 func (s *sighting) oldest(band int) stamp {
@@ -185,6 +190,13 @@ func (o *order) hearStalls(q *question) {
 	}
 }
 
+// asker is the broker for which a report is made.
+type asker struct {
+	broker message.BrokerID
+	// mayWantAll means that this broker cannot tell yet which messages the asker's consumers select.
+	mayWantAll bool
+}
+
 // report answers a question, which may be this broker's own.
 func (o *order) report(v *visit) report {
 	q := v.question
@@ -199,12 +211,17 @@ func (o *order) report(v *visit) report {
 	if q.Asker != o.self() {
 		r.Unannounced = o.unannounced(q.Groups)
 	}
+	by := asker{broker: q.Asker}
+	by.mayWantAll = q.Asker != o.self() && o.isRouteOutdated(q.Asker, q.Selectors)
 	for _, k := range q.Groups {
 		s := v.departed[k]
 		s.Group = k
-		o.sightForwards(&s, q.Asked)
+		o.sightForwards(&s, by, q.Asked)
 		if q.Asker != o.self() {
-			o.sightOthers(&s)
+			o.sightOthers(&s, by)
+		}
+		if s.Holds && r.Selectors == nil {
+			r.Selectors = o.ownSelectors()
 		}
 		if cursors := o.routeTo(s.Next).cursors; len(cursors) > 0 {
 			if peer := subscriptionOf(cursors[0]).Peer; peer != s.Next {
@@ -222,22 +239,23 @@ func (o *order) report(v *visit) report {
 }
 
 // sightForwards adds the messages that this broker's bridges have under way.
-func (o *order) sightForwards(s *sighting, asked []message.BrokerID) {
+func (o *order) sightForwards(s *sighting, by asker, asked []message.BrokerID) {
 	q := o.dest.Queue
 	for band := range q.Bands() {
 		for p := range after(o.forwards, startOf(s.Group, band)) {
 			if e := q.HeldEntry(p.Seq); e != nil && o.isUnderWay(e, asked) {
-				o.sight(s, p, e)
+				o.sight(s, by, p, e)
 				break
 			}
 		}
 	}
 }
 
-func (o *order) sight(s *sighting, p queue.Place, e *queue.Entry) {
+func (o *order) sight(s *sighting, by asker, p queue.Place, e *queue.Entry) {
 	if p.Stamp < s.first() {
 		s.Next = o.nextOf(p.Group, e)
 		s.IsCrossing = o.isCrossing(e, s.Next)
+		s.IsUnselected = !by.mayWantAll && s.Next != by.broker && !o.mayGoTo(by.broker, e)
 	}
 	s.add(p)
 }
@@ -281,7 +299,7 @@ func (o *order) isUnderWay(e *queue.Entry, asked []message.BrokerID) bool {
 }
 
 // sightOthers adds the other messages that a consumer on another broker may have to wait for.
-func (o *order) sightOthers(s *sighting) {
+func (o *order) sightOthers(s *sighting, by asker) {
 	holder, takesAll := o.holderOf(s.Group)
 	s.Holds = holder != nil
 	if takesAll {
@@ -290,11 +308,12 @@ func (o *order) sightOthers(s *sighting) {
 	q := o.dest.Queue
 	for band := range q.Bands() {
 		// With owners, a delivered message's consumer holds the group, or the group is closed.
-		x := search{start: startOf(s.Group, band), except: holder, withDelivered: !o.hasOwners}
+		x := search{start: startOf(s.Group, band), except: holder, withDelivered: !o.hasOwners,
+			withUnselected: by.mayWantAll}
 		p, found, passedAny := o.firstWanted(x)
 		s.HasUnwanted = s.HasUnwanted || passedAny
 		if found {
-			o.sight(s, p, q.InMemory(p.Seq))
+			o.sight(s, by, p, q.InMemory(p.Seq))
 			s.Stopped = cmp.Or(s.Stopped, o.stoppedBefore(s.Group, p.Stamp))
 			s.IsPaused = q.Suspended() || s.Stopped != ""
 		}
@@ -304,6 +323,7 @@ func (o *order) sightOthers(s *sighting) {
 		}
 		if b.Oldest < s.first() {
 			s.Next = o.ownerOf(o.groups[s.Group], nil)
+			s.IsUnselected = false
 		}
 		s.add(queue.Place{Stamp: b.Oldest, Seq: b.From})
 		s.IsUnread = true

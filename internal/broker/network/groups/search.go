@@ -14,9 +14,10 @@ const minSkip = 16
 
 // search describes the entries to look for, in one group and band.
 type search struct {
-	start         queue.Place
-	except        *queue.Cursor // if not nil, a consumer whose messages do not count
-	withDelivered bool
+	start          queue.Place
+	except         *queue.Cursor // if not nil, a consumer whose messages do not count
+	withDelivered  bool
+	withUnselected bool // also the messages that no known consumer selects
 }
 
 // firstWanted returns the first entry of a search, and whether it has passed an unwanted one.
@@ -89,7 +90,7 @@ func (o *order) isWantedIn(x search, p queue.Place, e *queue.Entry) bool {
 		return false
 	case x.except != nil && o.mayTake(x.except, e):
 		return false
-	case len(q.Cursors()) == 0, e != nil && o.anyInsiderMayTake(e):
+	case x.withUnselected, len(q.Cursors()) == 0, e != nil && o.anyInsiderMayTake(e):
 		return true
 	}
 	return slices.ContainsFunc(q.Cursors(), func(c *queue.Cursor) bool {

@@ -124,7 +124,7 @@ func (o *order) noteBroker(id message.BrokerID) *route {
 func (o *order) awaitsRouteTo(id message.BrokerID) bool {
 	r := o.routeTo(id)
 	if len(r.cursors) > 0 {
-		return slices.ContainsFunc(r.cursors, o.isClosing)
+		return slices.ContainsFunc(r.cursors, o.isChanging)
 	}
 	return o.endedAt-max(r.missingSince, o.t.linkChangedAt) < relinkTime
 }

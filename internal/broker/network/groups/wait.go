@@ -111,7 +111,8 @@ func (o *order) waitForOthers(g *group, e *queue.Entry, isFree, opens bool) wait
 	p := o.PlaceOf(e)
 	for i := range g.sightings {
 		s := &g.sightings[i]
-		if s.Holds && o.awaitsRouteTo(s.Broker) && (o.isOneGroup || o.consumerOf(g) == nil) {
+		awaitsHolder := s.Holds && (s.isRouteOutdated || o.awaitsRouteTo(s.Broker))
+		if awaitsHolder && (o.isOneGroup || o.consumerOf(g) == nil) {
 			return wait{forRoute, s.Broker}
 		}
 		// Only one broker has the oldest message of any priority, so only one opens the group.
@@ -231,6 +232,10 @@ func (o *order) isSteady(g *group) bool {
 
 // mayMeet reports whether the messages of a sighting may end up with the same consumer as an entry.
 func (o *order) mayMeet(s *sighting, e *queue.Entry) bool {
+	if o.hasOwners && !s.IsUnselected && o.hasSelectors(s.Next) {
+		// The two brokers may know different selectors of Next, so the messages may yet come here.
+		return true
+	}
 	return s.Next == "" || s.Next == o.self() || o.awaitsRouteTo(s.Next) || o.mayGoTo(s.Next, e)
 }
 

@@ -239,6 +239,9 @@ func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
 		if ledToOwners && !c.Ungrouped {
 			p.groups.RouteWithdrawn(c.dest, c.Cursor, old.Groups)
 		}
+		if demand.Selectors != old.Selectors {
+			groups.RouteChanged(c.dest, c.Cursor)
+		}
 		pooled := (demand.Prefetch > 0) != (old.Prefetch > 0)
 		if demand.Routed && !old.Routed || pooled {
 			c.Rescan()
