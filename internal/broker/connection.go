@@ -152,6 +152,10 @@ func (c *Connection) Handle(cmd message.Command) {
 		c.hold(cmd)
 		return
 	}
+	if c.sender.HasRecalls() && endsConnection(cmd) {
+		c.endAfterRecalls(cmd)
+		return
+	}
 	rt := c.b.rt
 	c.lastActive = rt.Tick
 	c.transactions.CountCommand(cmd)
@@ -352,7 +356,6 @@ func (c *Connection) release() {
 		return
 	}
 	loop.Stop(&c.expiry)
-	c.sender.SkipRecalls()
 	c.transactions.Close()
 	c.consumers.CloseAll(c.lastDelivered)
 	c.lastDelivered = message.LastDeliveredUnknown

@@ -76,6 +76,14 @@ func (c *Connection) Gone() {
 	if c.conn.Opened {
 		c.sender.Disconnected(false)
 	}
+	if c.sender.HasRecalls() && c.transactions.Any() {
+		// A commit may be waiting for the send right of a message group. A client that asks for no
+		// confirmation may close its socket directly after the commit, and expects no rollback.
+		c.conn.IsGone = true
+		c.conn.Out.Cut()
+		c.sender.AfterRecalls(c.Gone)
+		return
+	}
 	c.conn.Closed, c.conn.Lost = true, true
 	c.conn.Out.Cut()
 	c.inbound.Lost()

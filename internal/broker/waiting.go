@@ -51,6 +51,26 @@ func (c *Connection) resume() {
 	}
 }
 
+func endsConnection(cmd message.Command) bool {
+	switch cmd := cmd.(type) {
+	case *message.ShutdownInfo:
+		return true
+	case *message.RemoveInfo:
+		_, isConnection := cmd.Object.(message.ConnectionID)
+		return isConnection
+	}
+	return false
+}
+
+// endAfterRecalls holds back a command that ends the connection, while earlier commands wait for
+// the send right of a message group. The end would roll back a waiting commit, and the client's
+// next connection could overtake a waiting send.
+func (c *Connection) endAfterRecalls(cmd message.Command) {
+	c.suspend()
+	c.waiting.held = append([]message.Command{cmd}, c.waiting.held...)
+	c.sender.AfterRecalls(c.resume)
+}
+
 // after returns the end of a wait. It calls execute unless the command has become pointless.
 // During a stop there is no response, so that a failover client tries the next broker.
 func (c *Connection) after(cmd message.Command, execute func(error)) func(error) {

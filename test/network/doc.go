@@ -167,8 +167,9 @@
 //	    commit, a batch is a transaction. outboxed prints how many rows are missing or doubled.
 //	sub a q.orders as S prefetch=1 ack=manual splits=q.parts
 //	    Sends three parts with each message's properties, and acknowledges when they are confirmed.
-//	lose P1 [after=2ms] [noticed=5s]
+//	lose P1 [after=2ms] [noticed=5s] [orderly]
 //	    Breaks a producer's connection. Its next send with failover repeats the unconfirmed messages.
+//	    With orderly, the producer closes the connection, without waiting for its confirmations.
 //	ask a q.requests as CA [n=3] [volatile]
 //	    Sends requests. got then lists the replies, which are named like other messages.
 //	request a,b,c q.requests as CA [n=3] [every=100ms] · move CA [noticed=5s]

@@ -20,7 +20,7 @@ type recalls struct {
 	commits int       // how many of them are for commits
 	// isHolding means that the first waiting send waits for one of them.
 	isHolding bool
-	isSkipped bool // see SkipRecalls
+	followers []func() // see AfterRecalls
 }
 
 // Await implements dest.Awaiter.
@@ -41,7 +41,6 @@ func (r *Recall) Await() (proceed func()) {
 }
 
 func (r *Recall) end() {
-	r.left = 0
 	sd := r.sender
 	if sd != nil {
 		if open := &sd.recalls.open; (*open)[0] == r {
@@ -60,13 +59,19 @@ func (r *Recall) end() {
 		sd.recalls.isHolding = false
 		sd.askAboutResends()
 	}
+	if sd != nil && !sd.HasRecalls() {
+		for _, f := range sd.recalls.followers {
+			sd.in.rt.Soon(f)
+		}
+		sd.recalls.followers = nil
+	}
 }
 
 // awaitsRecall reports whether a client's send must wait. The first call begins the recall. A send
 // in a transaction needs none, because it gets its stamp at the commit.
 func (s *Send) awaitsRecall() bool {
 	sd := s.sender
-	if !s.recall.hasBegun && s.tx == nil && s.purpose == Now && !sd.recalls.isSkipped {
+	if !s.recall.hasBegun && s.tx == nil && s.purpose == Now {
 		s.recall = Recall{hasBegun: true, sender: sd}
 		s.in.dests.RecallSendRights(s.Message, &s.recall)
 	}
@@ -80,9 +85,9 @@ func (in *Ingress) AwaitsRecall(r *Recall, sends []*Send, retry func()) bool {
 		return false
 	}
 	r.commit = retry
-	if sd := sends[0].sender; !r.hasBegun && (sd == nil || !sd.recalls.isSkipped) {
+	if !r.hasBegun {
 		r.hasBegun = true
-		r.sender = sd
+		r.sender = sends[0].sender
 		for _, s := range sends {
 			if s.purpose == Now {
 				in.dests.RecallSendRights(s.Message, r)
@@ -92,18 +97,8 @@ func (in *Ingress) AwaitsRecall(r *Recall, sends []*Send, retry func()) bool {
 	return r.left > 0
 }
 
-// SkipRecalls lets the sends and commits of a closing connection go on. A client may close directly
-// after a commit, which would be rolled back if it still waited. These messages get their stamps
-// without the clock of the right's holder, and may overtake messages that the holder has confirmed.
-func (sd *Sender) SkipRecalls() {
-	r := &sd.recalls
-	if len(r.open) == 0 {
-		return
-	}
-	r.isSkipped = true
-	for len(r.open) > 0 {
-		r.open[0].end()
-		sd.resumeUnasked()
-	}
-	r.isSkipped = false
-}
+// HasRecalls reports whether a send or a commit of the connection waits for a recall.
+func (sd *Sender) HasRecalls() bool { return len(sd.recalls.open) > 0 }
+
+// AfterRecalls calls f in a later event, once HasRecalls has become false. It must be true now.
+func (sd *Sender) AfterRecalls(f func()) { sd.recalls.followers = append(sd.recalls.followers, f) }

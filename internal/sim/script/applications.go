@@ -318,6 +318,10 @@ func (s *Script) lose(l line) error {
 	if c == nil {
 		return fmt.Errorf("no producer %q", l.word(0))
 	}
+	if l.has("orderly") {
+		s.w.After(l.time("after", 0), c.Close)
+		return nil
+	}
 	noticed := l.time("noticed", 0)
 	s.w.After(l.time("after", 0), func() { c.Crash(noticed) })
 	return nil
