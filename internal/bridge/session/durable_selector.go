@@ -66,6 +66,22 @@ func (d *demandSub) isSelected(m *message.Message) bool {
 	return false
 }
 
+var _ network.Skipper = (*demandSub)(nil)
+
+// Skips implements network.Skipper.
+func (d *demandSub) Skips(m *message.Message) bool {
+	if !d.mayFilter() || len(d.Members) == 0 || d.Selectors.Matches(m) {
+		return false
+	}
+	for x := range d.session.table.Overlapping(m.Destination) {
+		// A route to a further broker does not count, because the message would name it as a target.
+		if !x.Far() && policy.Matches(x.Dest, m.Destination) && x.Selectors.Matches(m) {
+			return false
+		}
+	}
+	return !d.mayCarryForOthers()
+}
+
 // holdBack keeps a delivery unsettled and unsent, and reports whether there is room for more.
 func (d *demandSub) holdBack(ref message.EntryRef, m *message.Message) (more bool) {
 	k := &d.skipping

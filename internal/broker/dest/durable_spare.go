@@ -50,6 +50,16 @@ func (s *Durable) expiresAsSpare(e *queue.Entry) bool {
 	return s.spares.after != 0 && e.Message.BrokerInTime > s.spares.after && !goesFurther
 }
 
+// isUnselected reports whether the bridge of a network durable subscription would drop an entry.
+// The subscription stores every message, because selectors apply only when it is about to cross.
+func (s *Durable) isUnselected(e *queue.Entry) bool {
+	if s.Bridge == nil || len(network.StoredTargets(e.Message)) > 0 {
+		return false
+	}
+	sink, maySkip := s.Bridge.Subscription().Sink.(network.Skipper)
+	return maySkip && sink.Skips(e.Message)
+}
+
 // wantsOnlySpares reports whether a peer's message has come to a topic only for subscribers that
 // have left this broker.
 func (d *Destination) wantsOnlySpares(m *message.Message) bool {

@@ -62,11 +62,18 @@ func (d *Destination) deadLetterEntry(e *queue.Entry, l DeadLetter) {
 	d.RemoveEntry(e)
 }
 
-// Expire dead-letters and removes an expired entry. A spare copy is only removed.
+// Expire dead-letters and removes an expired entry. A spare copy is only removed, and so is a
+// copy for a peer on which no subscriber selects it.
 func (d *Destination) Expire(e *queue.Entry) {
 	defer d.r.journal.End(d.r.journal.Begin())
 	if d.Durable != nil && d.Durable.expiresAsSpare(e) {
 		d.CountReason(message.DuplicateMessage, 1)
+		d.RemoveEntry(e)
+		return
+	}
+	if d.Durable != nil && d.Durable.isUnselected(e) {
+		d.Trace(trace.Dropped, message.SelectorNoMatch, e.Message)
+		d.CountReason(message.SelectorNoMatch, 1)
 		d.RemoveEntry(e)
 		return
 	}
