@@ -44,10 +44,8 @@ func (p Plan) Script() Script {
 	p.reconcile()
 	g := &generator{Plan: p, dice: dice{rand.New(rand.NewPCG(p.Seed, 78))},
 		configurations: map[string]string{}}
-	// A slow link fills by bytes. Three messages in each long round trip is no real link's limit.
-	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d%s%s", p.Seed, g.millis(0, 1, 20),
-		g.millis(0, 5, 50), pick(g.dice, 1, 3, 50, 1000),
-		when(!p.SlowLinks, "flying=%d", pick(g.dice, 0, 0, 3, 40)),
+	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d flying=%d%s", p.Seed, g.millis(0, 1, 20),
+		g.millis(0, 5, 50), pick(g.dice, 1, 3, 50, 1000), pick(g.dice, 0, 0, 3, 40),
 		when(p.has(Transactions) && p.has(XA), "xa")+when(p.Given != nil, "trusted"))
 	if p.Given != nil {
 		p.Given.addTo(g)

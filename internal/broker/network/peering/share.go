@@ -154,7 +154,7 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	st, m := n.p.state.Get(d), e.Message
 	st.update(n.p, d)
 	routedOn := n.sub.Routed && len(network.Targets(m)) > 0
-	consumersChanged := e.Arrived < st.changedAt
+	consumersChanged := e.Arrived < st.changedAt && !n.repeatsDetour(d, m)
 	if routedOn || consumersChanged || e.Held() { // a claimed entry has had its reason
 		return true
 	}
@@ -183,6 +183,20 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	}
 	refused := len(d.Consumers) > 0 && !isWanted
 	return !refused || now >= e.Arrived+refusedPause
+}
+
+// repeatsDetour reports whether a message would return to the peer once more, although another
+// bridge has a shorter path to the same consumers. In a loop of links with a TTL, one consumer
+// changes the subscriptions of many paths, and each change would send the message to and fro.
+func (n *subscription) repeatsDetour(d *dest.Destination, m *message.Message) bool {
+	if n.sub.Routed || message.Visits(m.BrokerPath, n.sub.Peer) <= 1 {
+		return false
+	}
+	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
+		other := b.Subscription()
+		isShorter := len(other.Info.BrokerPath) < len(n.sub.Info.BrokerPath)
+		return isShorter && other.ConsumersBroker() == n.sub.ConsumersBroker()
+	})
 }
 
 // consumerAwaitsGroup reports whether a local consumer has deferred a message to keep the order of
