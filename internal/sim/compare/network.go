@@ -172,6 +172,11 @@ func (g *game) takeDown(s step) (played bool) {
 		c := g.network.connections[a.name]
 		g.network.until(relinkTimeout, func() bool { return c.lost })
 		g.breakConnection(a, false)
+		for _, c := range g.consumers {
+			if c.application == a && c.source.durable != "" {
+				c.source.movedInAFault = true // see markedRepeat
+			}
+		}
 		g.reconnect(a, g.place(s.option("on")), s)
 	}
 	if !g.network.until(relinkTimeout, func() bool { return !node.Up() }) {
