@@ -134,7 +134,7 @@ var capacityFixes = []fixCase{
 			" sub a Q as C stays; run 1m", "reconfigure a schedulerSupport=true; run 1m", 1}},
 	{message.Committing, "wait for the write to finish", played{"",
 		pair + "sub b Q as C; run 5s; disk a slow=5s; send a Q; run 1s", "run 30s", 1}},
-	{message.AwaitingPeers, "wait up to 5 s", played{"topic://T",
+	{message.AwaitingPeers, "wait 5 s, or longer on a slow link", played{"topic://T",
 		"broker a roamingClients=true; broker b roamingClients=true; link b=a; run 5s; crash b;" +
 			" restart a; sub a topic://T as C; send a topic://T; run 4s", "run 5s", 1}},
 	{message.ReceiptsUnread, "the broker retries every second", played{"",

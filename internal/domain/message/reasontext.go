@@ -193,7 +193,7 @@ var capacityReasons = []ReasonText{
 			" moment after the start, or as long as the disk returns errors. The sends count as" +
 			" blocked by flow control. The counter includes failed reads."},
 	{AwaitingPeers, "the broker has just started, and does not have its peers' subscriptions yet",
-		"wait up to 5 s; if a peer is gone for good, run hopwire retire",
+		"wait 5 s, or longer on a slow link; if a peer is gone for good, run hopwire retire",
 		"With `roamingClients`, this holds back sends and due jobs for topics and virtual topics, and" +
 			" the later sends of the same connection."},
 	{NoAnswer, "a linked broker has not answered a question",
