@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -9,7 +10,7 @@ import (
 )
 
 func (t *Table) nameOf(broker message.BrokerID) string {
-	return t.Channels.Directory().Name(broker)
+	return cmp.Or(t.Channels.Directory().Name(broker), string(broker)) // It may be no neighbour.
 }
 
 // Explain implements queue.Order.
