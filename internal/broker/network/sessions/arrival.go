@@ -408,6 +408,9 @@ func (s *Session) endArrival() {
 func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp = s.header.Stamp
 	p.To = s.successors()
+	if s.jms != nil {
+		p.Forgotten = s.jms.forgotten
+	}
 	if s.jms != nil && s.jms.gap != nil {
 		p.Gap = s.gapForPull()
 		s.jms.gap.addFollower(from)

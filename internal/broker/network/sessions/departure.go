@@ -255,7 +255,7 @@ func (s *Session) onPull(p *pull, from roaming.Route) {
 	d.expectsPull = true
 	s.freeze()
 	if s.jms != nil {
-		s.followGap(p.Gap)
+		s.followGap(p)
 	}
 	for _, sub := range s.Subscriptions() {
 		to, wanted := p.To[sub.Filter]

@@ -131,6 +131,8 @@ type pull struct {
 	Ended map[string]roaming.Stamp `json:"ended,omitempty"`
 	// Gap, in Subscribers, says which messages to mark as redelivered.
 	Gap *pullGap `json:"doubt,omitempty"`
+	// Forgotten is as in offer. It matters to a session whose Gap ends with this pull.
+	Forgotten int64 `json:"forgotten,omitempty"`
 }
 
 // pullGap is a historyGap between brokers, whose clocks may differ.

@@ -352,17 +352,21 @@ func (s *Session) gapForPull() *pullGap {
 	return &pullGap{Age: s.t.rt.Mono() - d.lost, All: d.all, Stayed: d.left - d.lost, Fed: d.wasFed}
 }
 
-// followGap gives a session that has left the gap of its successor, which may be nil.
-func (s *Session) followGap(d *pullGap) {
+// followGap gives a session that has left the gap of its successor, or ends that gap.
+func (s *Session) followGap(p *pull) {
 	// From now on, a message that comes back may be one that this session has handed over.
 	s.jms.hasLostHistory = s.jms.hasLostHistory && s.isEmpty()
-	switch {
+	switch d := p.Gap; {
 	case d != nil && (s.jms.gap == nil || s.jms.gap.stamp != s.header.Follows):
 		followed := d.at(s.t.rt.Mono())
 		followed.stamp = s.header.Follows
 		s.beginGap(followed)
 	case d == nil && s.jms.gap != nil && s.jms.gap.stamp == s.header.Follows:
 		s.clearGap()
+		// The history that has ended the gap may lack what its broker delivered before a restart. The
+		// successor relies on this session to mark such messages before it hands them over.
+		s.jms.forgotten = max(s.jms.forgotten, p.Forgotten)
+		s.applyOffers()
 	}
 }
 
