@@ -242,7 +242,7 @@ func (b *Broker) connectParts() {
 	hooks := b.Hooks()
 	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks.TopicRouter(),
 		Transactions: b.transactions, Groups: b.mqtt, Retainer: b.retained, Sharing: b.sharing,
-		MessageGroups: hooks.MessageGroups()})
+		MessageGroups: hooks.MessageGroups(), Moves: b.mqtt})
 	b.Borrow = b.sharing.Borrow
 	b.consumers.SetNetwork(b.network)
 	b.network.SetAdvisories(b.advisories)

@@ -185,6 +185,15 @@ func (s *memberSet) leadingOptions() (best ConsumerOptions) {
 	return best
 }
 
+// SelectsExcept reports whether any member selects a message, except some durable subscribers.
+func (d *Demand) SelectsExcept(m *message.Message, except func(network.DurableKey) bool) bool {
+	matches := func(text string) bool { return d.Selectors.MatchesOne(text, m) }
+	return d.Selectors.Matches(m) && slices.ContainsFunc(d.Members, func(x Member) bool {
+		return slices.ContainsFunc(x.selectors, matches) &&
+			!except(network.DurableKey{ClientID: x.ClientID, Name: x.SubscriptionName})
+	})
+}
+
 // maxDescribed is how many consumers DescribeSelectors names.
 const maxDescribed = 3
 

@@ -122,6 +122,9 @@ func (s *Set) Matches(m *message.Message) bool {
 	return slices.ContainsFunc(s.list, func(c *entry) bool { return c.matches(m) })
 }
 
+// MatchesOne reports whether one selector of the set, given by its text, matches the message.
+func (s *Set) MatchesOne(text string, m *message.Message) bool { return s.by[text].matches(m) }
+
 // Lookup returns the alternatives of all selectors, or nil if one selector has none.
 func (s *Set) Lookup() message.Lookup {
 	if s.hasLookup {

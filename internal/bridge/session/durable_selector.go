@@ -69,13 +69,13 @@ func (d *demandSub) isSelected(m *message.Message) bool {
 var _ network.Skipper = (*demandSub)(nil)
 
 // Skips implements network.Skipper.
-func (d *demandSub) Skips(m *message.Message) bool {
-	if !d.mayFilter() || len(d.Members) == 0 || d.Selectors.Matches(m) {
+func (d *demandSub) Skips(m *message.Message, hasLeft func(network.DurableKey) bool) bool {
+	if !d.mayFilter() || len(d.Members) == 0 || d.SelectsExcept(m, hasLeft) {
 		return false
 	}
 	for x := range d.session.table.Overlapping(m.Destination) {
 		// A route to a further broker does not count, because the message would name it as a target.
-		if !x.Far() && policy.Matches(x.Dest, m.Destination) && x.Selectors.Matches(m) {
+		if !x.Far() && policy.Matches(x.Dest, m.Destination) && x.SelectsExcept(m, hasLeft) {
 			return false
 		}
 	}

@@ -50,14 +50,33 @@ func (s *Durable) expiresAsSpare(e *queue.Entry) bool {
 	return s.spares.after != 0 && e.Message.BrokerInTime > s.spares.after && !goesFurther
 }
 
-// isUnselected reports whether the bridge of a network durable subscription would drop an entry.
-// The subscription stores every message, because selectors apply only when it is about to cross.
-func (s *Durable) isUnselected(e *queue.Entry) bool {
-	if s.Bridge == nil || len(network.StoredTargets(e.Message)) > 0 {
+// isUnselected reports whether a network durable subscription has a message for nobody: the
+// subscribers on its peer do not select the message, or had moved away when the message arrived.
+func (s *Durable) isUnselected(m *message.Message, arrived int64) bool {
+	if s.Bridge == nil || len(network.StoredTargets(m)) > 0 {
 		return false
 	}
 	sink, maySkip := s.Bridge.Subscription().Sink.(network.Skipper)
-	return maySkip && sink.Skips(e.Message)
+	return maySkip && sink.Skips(m, func(subscriber network.DurableKey) bool {
+		return s.Dest.r.hooks.Moves.HadLeft(subscriber, s.Metadata.Peer, arrived)
+	})
+}
+
+// IsForNobody reports whether a topic is sure to have no subscriber for a client's new message.
+func (d *Destination) IsForNobody(m *message.Message) bool {
+	rt := d.r.rt
+	selects := func(c Consumer) bool { return c.Decide(m, 0).Outcome == message.Deliver }
+	mayForward := func(b Bridge) bool {
+		return b.Decide(d, m, 0, rt.Mono(), rt.Mono()).Reason != message.SelectorNoMatch
+	}
+	mayKeep := func(h *Binding) bool {
+		if t := &h.Sub.Metadata; t.Peer != "" {
+			return len(t.Ways) > 0 || !h.Sub.isUnselected(m, rt.Wall())
+		}
+		return h.Sub.Refuses(m) == ""
+	}
+	return d.Queue == nil && !d.passesOn(m) && !slices.ContainsFunc(d.Consumers, selects) &&
+		!slices.ContainsFunc(d.Bridges, mayForward) && !slices.ContainsFunc(d.Bindings, mayKeep)
 }
 
 // wantsOnlySpares reports whether a peer's message has come to a topic only for subscribers that

@@ -71,7 +71,7 @@ func (d *Destination) Expire(e *queue.Entry) {
 		d.RemoveEntry(e)
 		return
 	}
-	if d.Durable != nil && d.Durable.isUnselected(e) {
+	if d.Durable != nil && d.Durable.isUnselected(e.Message, e.Message.BrokerInTime) {
 		d.Trace(trace.Dropped, message.SelectorNoMatch, e.Message)
 		d.CountReason(message.SelectorNoMatch, 1)
 		d.RemoveEntry(e)

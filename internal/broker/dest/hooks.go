@@ -21,6 +21,7 @@ type Hooks struct {
 	Transactions  Transactions
 	Groups        Groups
 	MessageGroups MessageGroups
+	Moves         Moves
 	Sharing       Sharing
 	Retainer      Retainer
 }
@@ -61,6 +62,13 @@ type Groups interface {
 	// GroupReads reports whether any session that has a shared subscription may read a topic, and
 	// whether there is such a session at all.
 	GroupReads(name string, topic message.Destination) (reads, exists bool)
+}
+
+// Moves is implemented by package sessions.
+type Moves interface {
+	// HadLeft reports whether a durable subscriber had moved away from a peer before a time, in ms
+	// since the epoch. The subscription that it has left there collects only spare copies.
+	HadLeft(subscriber network.DurableKey, peer message.BrokerID, wall int64) bool
 }
 
 // FlowControl is implemented by package ingress.

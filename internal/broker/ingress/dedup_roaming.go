@@ -232,9 +232,29 @@ func (in *Ingress) endResendWait(s *Send) {
 }
 
 func (in *Ingress) resumeResend(s *Send) {
+	isDropped := s.hasExpiredForNobody()
 	in.endResendWait(s)
+	if isDropped {
+		s.Dest().ReportDrop(message.Expired, s.Message)
+		s.Answer(nil)
+		if s.tx != nil {
+			s.tx.SendDropped(s, nil)
+		}
+		return
+	}
 	s.step++
 	in.retryStep(s)
+}
+
+// hasExpiredForNobody reports whether a message has expired while it waited for other brokers, and
+// its topic has no subscriber for it. Without the wait, it would not have become a dead letter.
+func (s *Send) hasExpiredForNobody() bool {
+	rt, m := s.in.rt, s.Message
+	if !m.Expired(rt.Wall()) || s.purpose != Now || s.accept != nil || s.Name.IsComposite() {
+		return false
+	}
+	arrived := rt.Wall() - (rt.Mono() - s.wait.since).Milliseconds()
+	return !m.Expired(arrived) && s.Dest().IsForNobody(m)
 }
 
 func (in *Ingress) dropResends(drops func(*Send) bool) {

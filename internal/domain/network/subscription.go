@@ -92,8 +92,9 @@ type Describer interface {
 
 // Skipper is an optional interface of the Sink of a network durable subscription.
 type Skipper interface {
-	// Skips reports whether the selectors on the peer are known, and none matches a message.
-	Skips(m *message.Message) bool
+	// Skips reports whether the selectors on the peer are known, and none matches a message. The
+	// durable subscribers for which hasLeft is true do not count.
+	Skips(m *message.Message, hasLeft func(DurableKey) bool) bool
 }
 
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.

@@ -105,7 +105,10 @@ type listing struct {
 	Forgotten bool `json:"forgotten,omitempty"`
 
 	peer message.BrokerID
-	copy *dest.Durable // the part that gets the kept messages until Taken is set, or nil
+	// leftAt is when this broker heard of Left, in ms since the epoch, or 0 if that was in an earlier
+	// run or with the first news of the subscription.
+	leftAt int64
+	copy   *dest.Durable // the part that gets the kept messages until Taken is set, or nil
 }
 
 type listingKey struct {
@@ -476,6 +479,9 @@ func (d *directory) onHolds(peer message.BrokerID, n *note) {
 	d.peer(peer).listings[l] = true
 	if isOlder {
 		l.After = 0
+	}
+	if n.Holds.Left && !l.Left {
+		l.leftAt = d.t.rt.Wall()
 	}
 	if l.holds != *n.Holds || l.Forgotten || isOlder {
 		l.holds = *n.Holds

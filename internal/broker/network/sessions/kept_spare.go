@@ -209,6 +209,22 @@ func (d *directory) subscriberOf(l *listing) network.DurableKey {
 	return parseSessionID(l.ClientID)
 }
 
+// HadLeft implements dest.Moves. It is called on the table of MQTT sessions.
+func (t *Table) HadLeft(subscriber network.DurableKey, peer message.BrokerID, wall int64) bool {
+	d := &t.directory
+	id := subscriber.ClientID
+	if mayFollow(subscriber) {
+		d = d.sibling
+		id = sessionID(subscriber)
+	}
+	for _, l := range d.byClientID[id] {
+		if l.peer == peer && l.Left && l.leftAt < wall && d.subscriberOf(l) == subscriber {
+			return true
+		}
+	}
+	return false
+}
+
 func (d *directory) needOf(l *listing) need {
 	switch {
 	case l.Group != "" && !l.Fed: // its messages are the group's, and no session takes them
