@@ -432,6 +432,9 @@ func (p *process) down(done func()) {
 func (p *process) observe(e event.Event) {
 	w := p.node.w
 	w.ledger.observe(e)
+	if e.Kind == event.ConnectionOpened {
+		w.ledger.noteLogin(p.node, e)
+	}
 	if e.Kind == event.DoubtResolved {
 		p.node.doubted = w.now
 	}

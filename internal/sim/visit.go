@@ -2,8 +2,10 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"hopwire/internal/broker/event"
 	"hopwire/internal/domain/network"
 )
 
@@ -15,7 +17,8 @@ type Visit struct {
 	Node     *Node
 	Began    time.Duration
 	Previous *Visit // nil for the first visit
-	// CutOff has the brokers that Node could not reach when the subscriber came, or claimTime later.
+	// CutOff has the brokers that Node could not reach when the subscriber came, claimTime later, or
+	// when Node accepted its login.
 	CutOff []*Node
 	// HadFullDisk means that the space on its disk was limited then.
 	HadFullDisk bool
@@ -29,7 +32,8 @@ type Visit struct {
 	// client id on another broker. Each is an attempt to move the subscription.
 	Contests []time.Duration
 
-	opened time.Duration // when the latest consumer was opened
+	opened      time.Duration // when the latest consumer was opened
+	awaitsLogin bool
 }
 
 // visit returns the visit to which a new consumer of a durable subscription belongs.
@@ -56,10 +60,21 @@ func (l *Ledger) visit(key network.DurableKey, n *Node) *Visit {
 	}
 	n.lastVisit = l.w.now
 	v := &Visit{Node: n, Began: l.w.now, CutOff: l.w.cutOffFrom(n), HadFullDisk: n.limited,
-		Previous: l.visits[key], opened: l.w.now}
+		Previous: l.visits[key], opened: l.w.now, awaitsLogin: true}
 	l.visits[key] = v
 	l.w.After(claimTime, func() { v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...) })
 	return v
+}
+
+// noteLogin is called when a broker has accepted a client. A login may wait for peers for longer
+// than claimTime, and the broker executes the subscribe that follows only now.
+func (l *Ledger) noteLogin(n *Node, opened event.Event) {
+	for key, v := range l.visits {
+		if v.Node == n && v.awaitsLogin && strings.HasSuffix(opened.Text, " as "+key.ClientID) {
+			v.awaitsLogin = false
+			v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...)
+		}
+	}
 }
 
 // missesPeer reports whether a broker cannot talk to a peer, or has only just been linked to it.
