@@ -279,9 +279,15 @@ func (g *game) catchUp(c *consumer) {
 			deadline = w.Now() + g.network.slowed(deliveryTimeout)
 		}
 		r := g.network.receivers[c.name]
+		before := len(from.network)
 		g.network.until(pollPause, func() bool { return len(r.prefetched) > 0 || len(missing()) == 0 })
 		if len(missing()) == 0 {
 			return
+		}
+		// Backlogs of many groups on two brokers advance by one block in each round trip. A block has
+		// thousands of messages, but only a few in the simulation. So a listener's progress counts too.
+		if hasGroups && g.network.delay > 0 && len(from.network) > before {
+			deadline = w.Now() + g.network.slowed(deliveryTimeout)
 		}
 		if w.Now() > deadline {
 			g.reportMissing(from, missing())

@@ -36,7 +36,8 @@ var (
 		"The messages that were on a lost disk alone are lost. If the connectors have TTLs, so is a" +
 			" durable subscription whose subscriber was last there, until that subscribes again."}
 	restore = KnownDifference{"restore",
-		"A restored backup brings back its messages and subscriptions, also those that have gone since."}
+		"A restored backup brings back its messages and subscriptions, also those that have gone" +
+			" since. A message that has left the broker and come back since the backup can be lost."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
 	local   = KnownDifference{"local state",
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +

@@ -29,6 +29,23 @@ func (d disk) hasAnywhere(m *sent) bool {
 	})
 }
 
+// withoutReplayed returns a backup without the messages that have since left their broker and come
+// back to it. The peer drops the restored copy as a duplicate; see restore.
+func (d disk) withoutReplayed(later disk) (kept disk) {
+	for _, b := range d {
+		b.Messages = slices.DeleteFunc(slices.Clone(b.Messages), func(old *message.Message) bool {
+			isReplay := func(m *message.Message) bool {
+				return m.ID == old.ID && len(m.BrokerPath) > len(old.BrokerPath)
+			}
+			return slices.ContainsFunc(later, func(x sim.Backlog) bool {
+				return x.Destination == b.Destination && slices.ContainsFunc(x.Messages, isReplay)
+			})
+		})
+		kept = append(kept, b)
+	}
+	return kept
+}
+
 // isFedBy reports whether the messages of a backlog may be on their way to the source.
 func (s *source) isFedBy(b sim.Backlog) bool {
 	switch {
@@ -66,7 +83,7 @@ func (g *game) mayBeLost(from *source, m *sent) bool {
 // loseDisk records that the disk of the broker that is down is gone. restored takes its place, and
 // may be nil.
 func (g *game) loseDisk(restored disk) {
-	l := loss{lost: g.absentDisk, survived: slices.Clone(restored)}
+	l := loss{lost: g.absentDisk, survived: restored.withoutReplayed(g.absentDisk)}
 	for _, name := range g.brokers {
 		if name != g.absent {
 			l.survived = append(l.survived, g.network.w.Node(name).Backlogs()...)
