@@ -33,6 +33,7 @@ type historyGap struct {
 	marksHandovers bool
 	// sentBefore marks a peer's messages that have an earlier timestamp. EndGap does not end that.
 	sentBefore int64
+	leadMs     int64 // see MarkArrivalsBefore
 }
 
 // MarkPending marks the messages that the subscription has now as redelivered.
@@ -64,8 +65,12 @@ func (s *Durable) SpareLocal() {
 func (s *Durable) MarkHandovers() { s.gap.marksHandovers = true }
 
 // MarkArrivalsBefore marks the messages that peers forward from now on, if they were sent before a
-// time in ms since the epoch. Messages that are handed over have their own marks.
-func (s *Durable) MarkArrivalsBefore(wall int64) { s.gap.sentBefore = wall }
+// time in ms since the epoch. Messages that are handed over have their own marks. leadMs is how
+// far the clock of that time may be ahead of this broker's clock.
+func (s *Durable) MarkArrivalsBefore(wall, leadMs int64) {
+	s.gap.sentBefore = wall
+	s.gap.leadMs = leadMs
+}
 
 // EndGap stops the marking of messages that arrive. The earlier ones are still marked, because a
 // history does not have the messages that were delivered and not acknowledged.
@@ -113,6 +118,12 @@ func (s *Durable) isDepositInGap(k *Deposit) bool {
 	m, left := k.Message, s.gap.left
 	if len(m.BrokerPath) == 0 {
 		return false
+	}
+	if m.Timestamp == 0 && k.age() > 0 {
+		published := s.Dest.r.rt.Wall() - k.age().Milliseconds()
+		if published+s.gap.leadMs < s.gap.sentBefore {
+			return true
+		}
 	}
 	// A broker that restarts takes its messages for younger than they are, so the producer's clock
 	// counts too.

@@ -43,6 +43,9 @@ func (w *Network) WallTimeOf(s Stamp) int64 {
 	return int64(s>>brokerBits) - w.channels.Clock.LeadMs()
 }
 
+// ClockLeadMs returns how far the network's clock is ahead of this broker's wall clock.
+func (w *Network) ClockLeadMs() int64 { return w.channels.Clock.LeadMs() }
+
 // Valid reports whether a peer's stamp leaves room for later ones.
 func (s Stamp) Valid() bool { return s >= 0 && s < maxStamp }
 

@@ -336,7 +336,7 @@ func (s *Session) applyOffers(offers ...*offer) {
 	}
 	marksNothing := slices.ContainsFunc(offers, func(o *offer) bool { return !o.Marks })
 	for _, d := range s.allDurables() {
-		d.MarkArrivalsBefore(s.jms.forgotten)
+		d.MarkArrivalsBefore(s.jms.forgotten, s.t.network.ClockLeadMs())
 		if marksNothing && s.jms.gap != nil {
 			d.MarkHandovers()
 		}
@@ -370,6 +370,9 @@ func (s *Session) followGap(p *pull) {
 	}
 }
 
+// producerLead allows for a producer whose clock is ahead of all brokers' clocks.
+const producerLead = 10 * time.Second
+
 // endGap is called when a late offer has brought a history.
 func (s *Session) endGap(o *offer) {
 	d := s.jms.gap
@@ -382,6 +385,12 @@ func (s *Session) endGap(o *offer) {
 		if !hasOffered || o.Taken { // a session that is taken lacks its successor's history
 			return
 		}
+	}
+	if o.Stamp == d.stamp {
+		// That broker may have restarted long after the subscriber had left it. The subscriber cannot have
+		// had the messages in between.
+		left := s.header.GapBefore + s.t.network.ClockLeadMs()
+		o.Forgotten = min(o.Forgotten, left+producerLead.Milliseconds())
 	}
 	s.clearGap()
 	delete(d.followers, o.from.Broker()) // its offer is answered anyway
