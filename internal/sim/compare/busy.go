@@ -36,8 +36,7 @@ func longDelay(s step) (sum time.Duration) {
 // load lets the backlog of a queue that the program does not use begin to cross a link.
 func (g *game) load(s step) (played bool) {
 	from, to, _ := strings.Cut(s.word(1), "-")
-	isLinked := slices.Contains(g.links, from+"-"+to) || slices.Contains(g.links, to+"-"+from)
-	if !isLinked || g.absent != "" {
+	if !g.areLinked(from, to) || g.absent != "" {
 		return false
 	}
 	g.finishLoad()
@@ -56,6 +55,10 @@ func (g *game) load(s step) (played bool) {
 		time.Duration(count*body)*time.Second/loadRate
 	g.pause(quickNewsTime / 10) // until the messages are stored and on the link
 	return true
+}
+
+func (g *game) areLinked(a, b string) bool {
+	return slices.Contains(g.links, a+"-"+b) || slices.Contains(g.links, b+"-"+a)
 }
 
 // loadRate is the bandwidth of a loaded link, in bytes a second.

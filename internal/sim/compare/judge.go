@@ -39,6 +39,8 @@ type sent struct {
 	isRejected   bool          // a consumer of the network has made it a dead letter
 	isRolledBack bool
 
+	meetsDistantSelector bool // see game.meetsDistantSelector
+
 	closesGroup bool // JMSXGroupSeq=-1
 	isExclusive bool // when it was sent, all brokers knew that its queue is exclusive
 	hadLinks    bool // all links have been up ever since it was sent

@@ -38,6 +38,10 @@ var (
 	restore = KnownDifference{"restore",
 		"A restored backup brings back its messages and subscriptions, also those that have gone" +
 			" since. A message that has left the broker and come back since the backup can be lost."}
+	distantSelector = KnownDifference{"distant selector",
+		"A broker knows the selectors of durable subscribers only on its neighbours. If a message" +
+			" expires because of a slow link, it becomes a dead letter even if the subscribers further away" +
+			" do not select it."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
 	local   = KnownDifference{"local state",
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +
@@ -51,4 +55,4 @@ var (
 // KnownDifferences lists them all. The generated programs do not meet those from browser on, which
 // come from the tests with real clients behind a load balancer.
 var KnownDifferences = []KnownDifference{producerOrder, earlyMessage, tempNews, outage, rerouting,
-	markedRepeat, lostDisk, restore, browser, local, delay, xa}
+	markedRepeat, lostDisk, restore, distantSelector, browser, local, delay, xa}

@@ -95,7 +95,8 @@ func (g *game) checkDeadLetters() {
 	single, network := g.deadLetters(g.single), g.deadLetters(g.network)
 	for _, m := range g.messages {
 		isDead := slices.Contains(network, m)
-		mayHaveExpired := m.expires > 0 && (slices.Contains(single, m) || g.mayHaveWaited(m))
+		mayHaveExpired := m.expires > 0 &&
+			(slices.Contains(single, m) || g.mayHaveWaited(m) || m.meetsDistantSelector)
 		switch {
 		case isDead && !m.isRejected && !mayHaveExpired:
 			g.differs("dead letter", "%s is a dead letter; one broker: %s; the network: %s", m,
@@ -118,6 +119,17 @@ func (g *game) mayHaveWaited(m *sent) bool {
 		mayBeUnacknowledged := slices.Contains(from.exposed, m)
 		// A queue's message that is in doubt stays on both brokers.
 		return (isDue && !isTaken) || mayBeUnacknowledged || (m.wasInDoubt && from.destination.IsQueue())
+	})
+}
+
+// meetsDistantSelector reports whether a message is sent while links are slow, and is refused by a
+// durable subscription beyond its broker's neighbours; see distantSelector.
+func (g *game) meetsDistantSelector(m *sent, broker string) bool {
+	isSlow := g.network.delay > 0 || g.network.w.Now() < g.network.busyUntil
+	return isSlow && slices.ContainsFunc(g.sources, func(from *source) bool {
+		isNear := from.home == broker || g.areLinked(from.home, broker)
+		refuses := from.durable != "" && !from.hasEnded && from.color != "" && from.color != m.color
+		return refuses && !isNear && policy.Matches(from.destination, m.to)
 	})
 }
 

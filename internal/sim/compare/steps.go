@@ -392,6 +392,7 @@ func (g *game) publish(a *application, to message.Destination, s step, i int) *s
 	timeToLive := duration(s.option("expires"))
 	if timeToLive > 0 {
 		m.expires = now + timeToLive
+		m.meetsDistantSelector = g.meetsDistantSelector(m, a.broker)
 	}
 	var properties []message.Property
 	if m.color != "" {
