@@ -40,8 +40,8 @@ var (
 			" since. A message that has left the broker and come back since the backup can be lost."}
 	distantSelector = KnownDifference{"distant selector",
 		"A broker knows the selectors of durable subscribers only on its neighbours. If a message" +
-			" expires because of a slow link, it becomes a dead letter even if the subscribers further away" +
-			" do not select it."}
+			" expires because of a slow link, it becomes a dead letter even if the subscribers further" +
+			" away do not select it."}
 	browser = KnownDifference{"browser", "A browser sees only its own broker's part of a queue."}
 	local   = KnownDifference{"local state",
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +

@@ -387,8 +387,8 @@ func (s *Session) endGap(o *offer) {
 		}
 	}
 	if o.Stamp == d.stamp {
-		// That broker may have restarted long after the subscriber had left it. The subscriber cannot have
-		// had the messages in between.
+		// That broker may have restarted long after the subscriber had left it. The subscriber cannot
+		// have had the messages in between.
 		left := s.header.GapBefore + s.t.network.ClockLeadMs()
 		o.Forgotten = min(o.Forgotten, left+producerLead.Milliseconds())
 	}
