@@ -168,6 +168,9 @@ func (p *Publisher) consumerCount(name message.Destination) []message.Property {
 }
 
 func (p *Publisher) unsubscribed(s *dest.Durable) {
+	if s.Remote { // it has never been advertised
+		return
+	}
 	for name, info := range p.virtualConsumers(s.ConsumerInfo()) {
 		data := consumerData(info, true)
 		if info.SubscriptionName != "" {

@@ -12,6 +12,7 @@
 //	clock.go   Which of two events came later? See [Clock].
 //	start.go   Have the peers returned since this broker started? See [Table.AwaitPeers].
 //	direct.go  Do two neighbours hear each other without me? See [Table.AreDirect].
+//	flood.go   To whom do I pass on a command for all brokers? See [Table.LeftOut].
 package channels
 
 import (
@@ -36,8 +37,10 @@ type Link struct {
 	// client. Any user who can log in may claim to be a peer, unless the broker has peerGroups.
 	Trusted bool
 
-	table *Table
-	lists directLists
+	table   *Table
+	lists   directLists
+	leftOut []message.BrokerID // the result of LeftOut, or nil if it has to be computed
+	kept    keptFloods
 	liveness
 }
 
@@ -62,6 +65,7 @@ type Table struct {
 
 	start          start
 	direct         directLinks
+	floods         floods
 	byPeer         map[message.BrokerID][]*Link
 	peerGroups     bool
 	connectorUsers []string
@@ -98,6 +102,7 @@ func New(rt *core.Runtime, j *journal.Journal, directory *peers.Directory, c Con
 	directory.SetClock(t.Clock.Millis)
 	t.spreadNews()
 	t.Handle(directCommand, t.onList)
+	t.handleFloods()
 	return t
 }
 

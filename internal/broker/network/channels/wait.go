@@ -23,6 +23,8 @@ const (
 	maxUntrustedWait = 5 * time.Second
 	// checkPeriod is how often a link with open questions is checked.
 	checkPeriod = 125 * time.Millisecond
+	// suspectChecks is the number of quiet checks after which the peer is asked for a keep-alive.
+	suspectChecks = 2
 )
 
 // liveness is the part of a Link that decides how long its questions wait.
@@ -37,16 +39,20 @@ type liveness struct {
 	// isStuck means that bytes but no commands have arrived for MaxWait. The peer's transport may be
 	// sending keep-alives for a core that hangs, so only a command ends this silence.
 	isStuck bool
+
+	warned  []*Link // those that have been told of the present quiet; see suspect
+	testing *Wait   // see test; may be nil
 }
 
 // Wait is the wait for one answer. It is a loop.Timer.
 type Wait struct {
-	link     *Link
-	subject  string
-	giveUp   func()        // nil when the wait has ended
-	place    *list.Element // in liveness.waits, or nil
-	began    time.Duration // monotonic
-	commands uint64        // liveness.commands at that time
+	link      *Link
+	subject   string
+	giveUp    func()        // nil when the wait has ended
+	place     *list.Element // in liveness.waits, or nil
+	began     time.Duration // monotonic
+	commands  uint64        // liveness.commands at that time
+	hasDetour bool          // see WithDetour
 }
 
 // Await begins the wait for the answer to a question that is sent over the link. The caller stops
@@ -62,7 +68,7 @@ func (l *Link) Await(subject string, giveUp func()) *Wait {
 	w.place = l.waits.PushBack(w)
 	if !l.isChecking {
 		l.isChecking = true
-		l.quietChecks = 0
+		l.endQuiet()
 		l.hasHeard() // earlier bytes say nothing about the present
 		rt.After(checkPeriod, l.check)
 	}
@@ -117,13 +123,10 @@ func (w *Wait) describe() string {
 func (l *Link) IsSilent() bool {
 	if l.isSilent && l.hasHeard() {
 		l.isSilent = false
-		l.quietChecks = 0
+		l.endQuiet()
 	}
 	return l.isSilent || l.isStuck
 }
-
-// QuietFor returns for how long questions have been waiting on the link without any byte arriving.
-func (l *Link) QuietFor() time.Duration { return time.Duration(l.quietChecks) * checkPeriod }
 
 // NoteCommand records that the peer's core has sent a command. Table.Receive calls it.
 func (l *Link) NoteCommand() {
@@ -142,6 +145,16 @@ func (l *Link) hasHeard() bool {
 	return hasBytes || hasCommands
 }
 
+// endQuiet lets the count of quiet checks begin again.
+func (l *Link) endQuiet() {
+	l.quietChecks = 0
+	l.warned = nil
+	if l.testing != nil {
+		l.testing.Stop()
+		l.testing = nil
+	}
+}
+
 // check runs every checkPeriod while questions wait.
 func (l *Link) check() {
 	l.isChecking = l.waits.Len() > 0
@@ -152,10 +165,13 @@ func (l *Link) check() {
 	rt.After(checkPeriod, l.check)
 	l.quietChecks++
 	if l.hasHeard() {
-		l.quietChecks = 0
+		l.endQuiet()
+	}
+	if l.quietChecks >= suspectChecks {
+		l.suspect()
 	}
 	switch l.quietChecks {
-	case 2: // the peer may have nothing to say, for example while it waits for a third broker
+	case suspectChecks: // the peer may have nothing to say while it waits for a third broker
 		l.Out.Send(&message.KeepAliveInfo{Header: message.Header{ResponseRequired: true}})
 	case int(MaxSilence / checkPeriod):
 		l.isSilent = true

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/network/channels"
@@ -29,9 +28,12 @@ type command struct {
 	Question *question `json:"question,omitempty"`
 	Answer   *answer   `json:"answer,omitempty"`
 	// KnowsParts is in the first command of a release that follows parties.go and rights.go.
-	KnowsParts bool             `json:"parts,omitempty"`
-	IsRelinked bool             `json:"relinked,omitempty"` // see Table.noteRelink
-	Suspect    message.BrokerID `json:"suspect,omitempty"`  // see Table.suspect
+	KnowsParts bool `json:"parts,omitempty"`
+	IsRelinked bool `json:"relinked,omitempty"` // see Table.noteRelink
+	// Markers are the IDs of several markers; see markers.go.
+	Markers []uint64 `json:"markers,omitempty"`
+	// HasSameAsked means that the question has the same Asked as the last one on the link.
+	HasSameAsked bool `json:"same,omitempty"`
 }
 
 type question struct {
@@ -42,6 +44,9 @@ type question struct {
 	HasChanged bool               `json:"changed,omitempty"` // see order.noteChange
 	AsksAll    bool               `json:"all,omitempty"`     // see order.knowsItsPeers
 	Asked      []message.BrokerID `json:"asked"`             // the brokers that have the question
+	// Number counts the asker's censuses. Those of this queue that are below Oldest have ended.
+	Number uint64 `json:"number,omitempty"`
+	Oldest uint64 `json:"oldest,omitempty"`
 	// IsNarrow means that it goes only toward brokers with a part in the queue; see parties.go.
 	IsNarrow bool `json:"narrow,omitempty"`
 	// Stalls are the messages at which idle subscribers wait for another broker's unread blocks.
@@ -84,12 +89,11 @@ type neighbour struct {
 	isOverdue bool
 	awaitedBy []*visit
 
-	knowsParts  bool
-	hasAsked    bool // since it was last told of a changed link
-	wasAsked    bool // it has been sent the question of a census
-	isWatched   bool // see Table.watchQuiet
-	isSuspected bool
-	probe       loop.Timer // the wait for any answer, or nil
+	knowsParts bool
+	hasAsked   bool // since it was last told of a changed link
+	wasAsked   bool // it has been sent the question of a census
+	// askedIn and askedOut are the last question.Asked that it has sent and has been sent.
+	askedIn, askedOut []message.BrokerID
 }
 
 func queueNamed(name string) message.Destination {
@@ -173,8 +177,6 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	}
 	n.knowsParts = n.knowsParts || x.KnowsParts
 	switch {
-	case x.Suspect != "":
-		t.probe(x.Suspect)
 	case x.IsRelinked:
 		// A broker sends this news only to those that have asked it. A peer without a permission for
 		// any queue with groups is never asked, and must not end the send rights of those queues.
@@ -182,14 +184,15 @@ func (t *Table) onCommand(l *channels.Link, body string) (valid bool) {
 			t.noteRelink(n)
 		}
 	case x.Answer != nil:
-		n.noteAnswer()
 		if i := slices.IndexFunc(n.awaitedBy, func(v *visit) bool { return v.id == x.ID }); i >= 0 {
 			t.collect(n.awaitedBy[i], n, x.Answer)
 		}
 	case x.Question != nil:
 		return t.onQuestion(n, &x)
-	case x.ID != 0 && n.shares(x.Queue) && t.Dests.Exists(queueNamed(x.Queue)):
-		t.visit(x.ID, x.Queue)
+	case x.ID != 0:
+		t.onMarkers(n, x.Queue, []uint64{x.ID})
+	case x.Markers != nil:
+		t.onMarkers(n, x.Queue, x.Markers)
 	}
 	return true
 }

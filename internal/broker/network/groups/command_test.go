@@ -12,7 +12,7 @@ import (
 )
 
 func TestKeysForPartsAndRightsKeepTheirBytes(t *testing.T) {
-	golden.JSON[command](t, `{"clock":1, "parts":true, "relinked":true, "suspect":"c"}`)
+	golden.JSON[command](t, `{"clock":1, "parts":true, "relinked":true, "markers":[7], "same":true}`)
 	golden.JSON[command](t, `{"clock":1, "id":2, "queue":"Q", "question":{"asker":"a", "groups":[3],
 		"asked":["a"], "narrow":true, "stalls":[], "sends":[3], "recall":true, "claims":[0, 3],
 		"kept":[{"group":3, "stamp":4}]}}`)

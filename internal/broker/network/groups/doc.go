@@ -60,6 +60,7 @@
 //	selectors.go    routes whose selectors are outdated
 //	owner.go        who has a group, and who gets the next
 //	census.go       when to ask, and what to keep; report.go answers, and flood.go carries both
+//	markers.go      keeps a message that moves during a census from being missed
 //	excess.go       lets an awaited message into a full queue
 //	stop.go         the groups that stay on a stopped broker
 package groups

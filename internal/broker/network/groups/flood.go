@@ -18,7 +18,7 @@ import (
 // have. A full mesh thus needs one round trip. Its other neighbours get a marker, as in the
 // snapshots of Chandy and Lamport: from its first question or marker on, a broker also reports the
 // messages that it has forwarded. So one that moves during a census is in the sender's report or
-// the receiver's.
+// the receiver's. markers.go decides when a marker is sent.
 
 const (
 	// signPeriod is how often a broker tells those who wait for it that it is at work. Release 0.6.0
@@ -39,6 +39,10 @@ type flood struct {
 	// ways says when each way was last added; see addWay.
 	ways       map[uint64]time.Duration
 	relinkedAt stamp // see noteRelink
+
+	begun     uint64                  // see question.Number
+	owed      map[string][]owedMarker // by queue
+	owedTimer loop.Timer
 }
 
 // visit is a census on one broker, from its first command until that broker answers.
@@ -59,13 +63,13 @@ type visit struct {
 
 func newFlood() flood {
 	return flood{byLink: map[*channels.Link]*neighbour{}, visits: map[string][]*visit{},
-		ended: map[uint64]bool{}, ways: map[uint64]time.Duration{}}
+		ended: map[uint64]bool{}, ways: map[uint64]time.Duration{},
+		owed: map[string][]owedMarker{}}
 }
 
 // giveUp ends all waits for a neighbour.
 func (t *Table) giveUp(n *neighbour) {
 	n.isOverdue = true
-	loop.Stop(&n.probe)
 	for len(n.awaitedBy) > 0 {
 		t.collect(n.awaitedBy[0], n, &answer{IsIncomplete: true})
 	}
@@ -103,6 +107,14 @@ func (t *Table) forget(v *visit) {
 func (t *Table) beginFlood(name string, q *question, done func(*answer)) {
 	q.Asker = t.Runtime.ID
 	q.Asked = []message.BrokerID{t.Runtime.ID}
+	t.begun++
+	q.Number = t.begun
+	q.Oldest = t.begun
+	for _, v := range t.visits[name] {
+		if v.question != nil && v.question.Asker == q.Asker {
+			q.Oldest = min(q.Oldest, v.question.Number)
+		}
+	}
 	v := t.newVisit(max(1, t.Runtime.Rand()), name)
 	v.begin(q, done)
 	t.passOn(v, nil)
@@ -120,6 +132,10 @@ func (t *Table) onQuestion(from *neighbour, x *command) (valid bool) {
 	if max(len(q.Groups), len(q.Held), len(q.Sends), len(q.Claims)-1) > maxAsked {
 		return false
 	}
+	if x.HasSameAsked {
+		q.Asked = from.askedIn
+	}
+	from.askedIn = q.Asked
 	reply := func(a *answer) { t.send(from, command{ID: x.ID, Answer: a}) }
 	var v *visit
 	if from.shares(x.Queue) && q.Asker != t.Runtime.ID {
@@ -163,6 +179,7 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 	o := t.find(v.queue)
 	next.AsksAll = next.AsksAll || o == nil || !o.knowsItsPeers()
 	isHub := len(t.neighbours) > t.Channels.HubLinks()
+	var marked []*neighbour
 	for _, n := range t.neighbours {
 		isAsked := slices.Contains(v.question.Asked, n.Peer)
 		switch {
@@ -172,17 +189,16 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 			// A stop goes to every spoke, because each may get a consumer during the wait.
 		case next.IsNarrow && !isAsked && t.isOptional(n, v):
 		case isAsked, t.hasBetterLink(n, v.queue):
-			t.send(n, command{ID: v.id, Queue: v.queue})
+			marked = append(marked, n)
 		default:
 			t.await(n, v)
 			if !t.Advisories.IsSpoke(n.Peer) { // else nobody else could ask it
 				next.Asked = append(next.Asked, n.Peer)
 			}
-			t.Advisories.WhenAdvertised(n.Peer, func() {
-				t.send(n, command{ID: v.id, Queue: v.queue, Question: &next})
-			})
+			t.Advisories.WhenAdvertised(n.Peer, func() { t.sendQuestion(n, v, next) })
 		}
 	}
+	t.oweMarkers(v, marked)
 	if len(v.awaited) == 0 {
 		t.finish(v)
 		return
@@ -192,15 +208,22 @@ func (t *Table) passOn(v *visit, from *neighbour) {
 	}
 }
 
+// sendQuestion leaves out a list of brokers that has not changed. In a large mesh, that list would
+// be most of each question.
+func (t *Table) sendQuestion(n *neighbour, v *visit, q question) {
+	x := command{ID: v.id, Queue: v.queue, Question: &q}
+	x.HasSameAsked = n.knowsParts && slices.Equal(q.Asked, n.askedOut)
+	n.askedOut = q.Asked
+	if x.HasSameAsked {
+		q.Asked = nil
+	}
+	t.send(n, x)
+}
+
 func (t *Table) await(n *neighbour, v *visit) {
 	n.wasAsked = true
 	n.awaitedBy = append(n.awaitedBy, v)
-	v.awaited[n] = t.awaitAnswer(n)
-	t.watchQuiet(n)
-}
-
-func (t *Table) awaitAnswer(n *neighbour) *channels.Wait {
-	return n.Await("the order of message groups", func() { t.giveUp(n) })
+	v.awaited[n] = n.Await("the order of message groups", func() { t.giveUp(n) }).WithDetour()
 }
 
 // sendSigns sends a command every signPeriod, until a visit ends.

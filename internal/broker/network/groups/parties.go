@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/base/loop"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/domain/message"
 )
@@ -21,14 +20,8 @@ import (
 // A census to all brokers waits for each link until package channels gives up. A broker behind
 // a stalled link may be taking its first part too, and both brokers would take the same send right.
 
-const (
-	// partTime is how long a broker keeps its part in a queue after its last message.
-	partTime = 30 * time.Second
-	// suspectAfter is how long a link is quiet before Table.suspect is called.
-	suspectAfter = 250 * time.Millisecond
-	// quietCheck is how often a link is checked for suspectAfter.
-	quietCheck = 50 * time.Millisecond
-)
+// partTime is how long a broker keeps its part in a queue after its last message.
+const partTime = 30 * time.Second
 
 // parties is the part of an order that knows which other brokers have a part in the queue.
 type parties struct {
@@ -179,51 +172,4 @@ func (t *Table) noteRelink(from *neighbour) {
 			t.send(n, command{IsRelinked: true})
 		}
 	}
-}
-
-// watchQuiet calls suspect if a neighbour owes an answer, and its link brings no byte.
-func (t *Table) watchQuiet(n *neighbour) {
-	if n.isWatched || len(n.awaitedBy) == 0 {
-		return
-	}
-	n.isWatched = true
-	t.Runtime.After(quietCheck, func() {
-		n.isWatched = false
-		if n.QuietFor() >= suspectAfter && !n.isSuspected && len(n.awaitedBy) > 0 {
-			t.suspect(n)
-		}
-		t.watchQuiet(n)
-	})
-}
-
-// suspect makes the other neighbours test their own links to a quiet neighbour. If its link turns
-// out to be silent, the next census goes through them, and would otherwise wait as long again.
-func (t *Table) suspect(n *neighbour) {
-	n.isSuspected = true
-	if t.Advisories.IsSpoke(n.Peer) {
-		return
-	}
-	for _, other := range t.neighbours {
-		if other.knowsParts && other.Peer != n.Peer && !t.Advisories.IsSpoke(other.Peer) {
-			t.send(other, command{Suspect: n.Peer})
-		}
-	}
-	t.probe(n.Peer) // there may be a second link
-}
-
-// probe finds out whether the links to a peer are silent.
-func (t *Table) probe(peer message.BrokerID) {
-	for _, n := range t.neighbours {
-		if n.Peer == peer && n.takesPart && !n.isOverdue && n.probe == nil {
-			n.probe = t.awaitAnswer(n)
-			// Each release answers at once if it is named as the asker itself.
-			t.send(n, command{ID: max(1, t.Runtime.Rand()), Question: &question{Asker: peer}})
-		}
-	}
-}
-
-// noteAnswer is called for each answer of a neighbour.
-func (n *neighbour) noteAnswer() {
-	loop.Stop(&n.probe)
-	n.isSuspected = false
 }

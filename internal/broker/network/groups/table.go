@@ -104,6 +104,9 @@ func (t *Table) notice(d *dest.Destination, m *message.Message) *order {
 
 // Stamp implements dest.MessageGroups.
 func (t *Table) Stamp(d *dest.Destination, m *message.Message, isForward bool) {
+	if path := m.BrokerPath; isForward && len(path) > 0 {
+		t.sendMarkers(d.Name.Name, path[len(path)-1])
+	}
 	if isForward && t.clock.observe(m.Arrival, false) {
 		t.stampsAll = true
 	} else {

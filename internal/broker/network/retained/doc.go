@@ -54,7 +54,8 @@
 //  1. While a broker has an entry, its version never goes down, and a message that is published
 //     there gets a higher one.
 //  2. A hub that gets a new version passes it to the hubs, and to the spokes that want it or store
-//     an older one, unless they are on its path or their link may not carry it.
+//     an older one, unless they are on its path or their link may not carry it. A hub that is
+//     directly linked with the sender gets a change only if that link fails (channels.Table.Relay).
 //  3. A spoke hears of a change that was published on its hub only once that is durable.
 //  4. A tombstone is kept while a peer may hold an older version.
 //  5. An evicted copy is never sent as a tombstone.

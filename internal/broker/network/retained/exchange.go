@@ -31,15 +31,43 @@ const demandDelay = 5 * time.Second
 const minSkewMs = 1000
 
 // share passes a changed entry on to the peers that want it, or that store an older version.
-func (t *Table) share(e *entry, why cause) {
+func (t *Table) share(e *entry, why cause) { t.shareExcept(e, why, nil) }
+
+// relay is share for an entry that has come over a link.
+func (l *link) relay(e *entry, why cause) {
+	t := l.t
+	if why != changed { // the other peers have not asked for it, and may not have been sent it
+		t.share(e, missed)
+		return
+	}
+	// A broker sends each change to all hubs, and a direct peer is a hub.
+	t.shareExcept(e, changed, t.Channels.Relay(l.Link, func(to *channels.Link) {
+		if hub := t.byChannel[to]; hub != nil && hub.peerIsHub {
+			hub.queue(e, missed)
+		}
+	}))
+}
+
+// hasUnsent reports whether changes wait for the window of a link.
+func (t *Table) hasUnsent(c *channels.Link) bool {
+	l := t.byChannel[c]
+	return l != nil && (len(l.changes) > 0 || len(l.out) > 0)
+}
+
+func (t *Table) shareExcept(e *entry, why cause, leftOut []message.BrokerID) {
 	if len(t.links) == 0 || e.cached {
 		return
 	}
 	lacks := func(l *link) bool { return !message.Visited(e.path, l.Peer) }
+	isFlooded := false
 	for _, l := range t.hubLinks {
-		if lacks(l) {
+		if lacks(l) && !slices.Contains(leftOut, l.Peer) {
 			l.queue(e, why)
+			isFlooded = why == changed
 		}
+	}
+	if isFlooded {
+		t.Runtime.Soon(t.Channels.NoteFlood) // after the links have sent what their windows allow
 	}
 	var wanting []*link
 	for _, w := range nameindex.Overlapping(&t.wants, e.name) {
@@ -252,7 +280,7 @@ func (l *link) receiveEntry(kind frameKind, payload []byte) (valid bool) {
 	case a.notice:
 		l.request(a.topic)
 	default:
-		l.hold(t.learn(&a))
+		l.hold(t.learn(l, &a))
 	}
 	return true
 }
@@ -341,7 +369,7 @@ func (l *link) adopt(a *arrival) {
 }
 
 // learn replaces an entry with a peer's.
-func (t *Table) learn(a *arrival) *entry {
+func (t *Table) learn(from *link, a *arrival) *entry {
 	e := t.entry(a.topic)
 	had := !e.isTombstone()
 	isNew := e.version != a.version
@@ -362,7 +390,7 @@ func (t *Table) learn(a *arrival) *entry {
 	}
 	t.store(e)
 	if isNew || retained != nil {
-		t.share(e, min(a.why, missed)) // the other peers have not asked for it
+		from.relay(e, a.why)
 	}
 	topicChanges := had || retained != nil
 	if d != nil && topicChanges {

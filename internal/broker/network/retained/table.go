@@ -119,6 +119,7 @@ func New(d Deps) *Table {
 	d.Channels.Closed.Add(t.linkClosed)
 	d.Channels.Clock.ShareDue.Add(t.sendTime)
 	d.Channels.Handle(commandKind, t.receive)
+	d.Channels.SetUnsent(t.hasUnsent)
 	return t
 }
 

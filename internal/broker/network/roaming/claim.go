@@ -126,6 +126,7 @@ type echo struct {
 	waits      []peerWait
 	incomplete bool
 	done       func(incomplete bool)
+	detour     *detour // nil unless the command is repeated around a link that fails
 }
 
 // peerWait is the wait on one link. A peer confirms over its newest link, so the waits on all its
@@ -144,7 +145,7 @@ func (w *Network) Flood(c Claim, done func(incomplete bool)) (sent bool) {
 	}
 	x := w.newClaim(&c)
 	x.Echo = done != nil
-	return w.await(x, w.pass(x, w.audience(c.ClientID, nil)), done)
+	return w.passClaim(x, nil, done)
 }
 
 func (w *Network) newClaim(c *Claim) *command {
@@ -172,17 +173,18 @@ func (w *Network) audience(clientID string, from *neighbour) (to []*neighbour) {
 }
 
 // await collects the confirmations of the links that have been sent a claim or a notice, if it asks
-// for them.
-func (w *Network) await(x *command, sentTo []*neighbour, done func(incomplete bool)) (sent bool) {
+// for them. d may be nil.
+func (w *Network) await(x *command, sentTo []*neighbour, d *detour,
+	done func(incomplete bool)) (sent bool) {
 	if !x.Echo || len(sentTo) == 0 {
 		return len(sentTo) > 0
 	}
-	e := &echo{done: done}
+	e := &echo{done: done, detour: d}
 	w.echoes[x.ID] = e
 	for _, n := range sentTo {
 		e.waiting = append(e.waiting, n.Peer)
 		e.watch(n, x, func() {
-			w.echoed(x.ID, n.Peer, true)
+			w.giveUp(x.ID, n.Peer)
 			w.doubtWayBack(n, x.ID)
 		})
 		for _, other := range w.byPeer[n.Peer] {
@@ -195,7 +197,11 @@ func (w *Network) await(x *command, sentTo []*neighbour, done func(incomplete bo
 }
 
 func (e *echo) watch(n *neighbour, x *command, giveUp func()) {
-	e.waits = append(e.waits, peerWait{peer: n.Peer, wait: n.AwaitForOthers(x.subject(), giveUp)})
+	wait := n.AwaitForOthers(x.subject(), giveUp)
+	if e.detour.leadsTo(n.Peer) {
+		wait.WithDetour()
+	}
+	e.waits = append(e.waits, peerWait{peer: n.Peer, wait: wait})
 }
 
 // doubtWayBack is called when one of a peer's links is silent. The peer may be using that link to
@@ -209,7 +215,7 @@ func (w *Network) doubtWayBack(silent *neighbour, id uint64) {
 	}
 	w.rt.After(AnswerTime, func() {
 		for isAwaited() && silent.IsSilent() {
-			w.echoed(id, silent.Peer, true)
+			w.giveUp(id, silent.Peer)
 		}
 	})
 }
@@ -267,13 +273,19 @@ func (w *Network) onFlood(from *neighbour, x *command) {
 	before, seen := w.seen.get(x.ID)
 	// Under a TTL, the first copy may have come by a longer path. An id has only one echo at a time.
 	goesFurther := before < left && x.Hops < maxHops && w.echoes[x.ID] == nil
-	var sentTo []*neighbour
+	isPassedOn := false
 	if !seen || goesFurther {
 		w.seen.put(x.ID, left)
-		sentTo = w.pass(x, w.audience(c.ClientID, from))
+		isPassedOn = w.passClaim(x, from, confirm)
 	}
-	if !w.await(x, sentTo, confirm) {
+	if !isPassedOn {
 		confirm(false)
+	}
+	if x.Repeats != 0 && !seen {
+		// The first copy may still arrive, when its link recovers. It must then count as seen.
+		if _, seen = w.seen.get(x.Repeats); !seen {
+			w.seen.put(x.Repeats, left)
+		}
 	}
 	if seen { // the sessions have answered the first copy
 		confirm(false)

@@ -47,6 +47,13 @@ type command struct {
 	Hops int                `json:"hops,omitempty"` // the lowest reach of the links so far
 	// Reads has, for each link so far whose user may not read all topics, those that it may.
 	Reads [][]string `json:"reads,omitempty"`
+
+	// IsCovered means that the sender's direct peers get a flood without the receiver's help; see
+	// channels.Table.Covers. Releases before 0.7.0 neither read it nor pass it on.
+	IsCovered bool `json:"covered,omitempty"`
+	// Repeats is set if a flood goes around a link that has failed (flood.go). For a claim, it is the
+	// first ID. For a notice, it is random.
+	Repeats uint64 `json:"repeats,omitempty"`
 }
 
 // Route is the way back to the broker that sent a claim or a note.
@@ -78,23 +85,24 @@ func topicNamed(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-func (n *neighbour) send(x *command) {
+func (x *command) encode() string {
 	encoded, _ := json.Marshal(x) // a note is the result of json.Marshal, and the rest cannot fail
-	n.SendInParts(string(n.scope), string(encoded))
+	return string(encoded)
 }
 
-// pass sends a claim or a note over those of some links that it may cross, and returns those links.
-func (w *Network) pass(x *command, to []*neighbour) (sentTo []*neighbour) {
-	for _, n := range to {
-		if n.mayCross(x) {
-			n.send(x)
-			sentTo = append(sentTo, n)
-		}
+func (n *neighbour) send(x *command) { n.SendInParts(string(n.scope), x.encode()) }
+
+// pass sends a claim or a note over a link, if it may cross that link.
+func (n *neighbour) pass(x *command) {
+	if n.mayCross(x) {
+		n.send(x)
 	}
-	return sentTo
 }
 
 func (n *neighbour) mayCross(x *command) bool {
+	if x.Resync != 0 { // it has no path
+		return true
+	}
 	return len(x.Path) < min(x.Hops, n.reach) && !slices.Contains(x.Path, n.Peer)
 }
 
@@ -141,7 +149,7 @@ func (w *Network) Answer(to Route, c Claim) {
 func (w *Network) sendAlong(x *command, path []message.BrokerID) {
 	if n := w.linkTo(path[0]); n != nil {
 		x.To = path[1:]
-		w.pass(x, []*neighbour{n})
+		n.pass(x)
 	}
 }
 
@@ -174,7 +182,7 @@ func (w *Network) execute(from *neighbour, x *command) (valid bool) {
 	case x.Release != "":
 		w.onRelease(from, x.Release)
 	case x.Resync != 0:
-		w.onResync(from, &command{Resync: x.Resync})
+		w.onResync(from, &command{Resync: x.Resync, IsCovered: x.IsCovered})
 	case x.Echoed != 0:
 		w.echoed(x.Echoed, from.Peer, x.Incomplete)
 	case x.Claim != nil && x.Claim.valid(), x.Claim == nil && x.Note != nil, x.Notice != nil:

@@ -11,6 +11,9 @@
 // its path, along which the answers return. The claim of a CONNECT is echoed: each broker confirms
 // it once its neighbours have, so the origin knows when all answers have arrived.
 //
+// A flood leaves out the brokers that are directly linked with its sender, and goes around a link
+// that fails meanwhile (flood.go).
+//
 // Flooding would cost a hub one command for each connect and spoke. So a broker is listed with a
 // neighbour that is its only one, or a hub (neighbours.go). It then sends all its claims there, and
 // gets only those for client ids that it has claimed itself. Listed brokers carry nothing from one

@@ -177,7 +177,7 @@ func (w *Network) sendBatches(n *neighbour, unsent []command) {
 		x.ID = w.newID()
 		w.setClock(x.Notice)
 		*unanswered++
-		w.await(&x, []*neighbour{n}, func(incomplete bool) {
+		w.await(&x, []*neighbour{n}, nil, func(incomplete bool) {
 			if !incomplete {
 				w.missed.settle(x.Notice.missedKey(), n.Peer)
 			}

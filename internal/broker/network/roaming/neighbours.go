@@ -181,7 +181,7 @@ func (w *Network) closed(l *channels.Link) {
 		w.chooseRoles()
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.echoes)) {
-		w.echoed(id, l.Peer, true) // its confirmation may be lost, so the echo is incomplete
+		w.giveUp(id, l.Peer) // its confirmation may be lost, so the echo is incomplete
 	}
 	w.sessions.LinksChanged(l.Peer)
 }
@@ -307,13 +307,15 @@ func (w *Network) resyncSoon(flood bool) {
 	w.resync = w.rt.After(resyncDelay, func() {
 		request := &command{Resync: w.newID()}
 		w.seen.put(request.Resync, 0)
+		var to []*neighbour
 		for _, n := range w.links {
 			childWithSessions := n.isChild() && len(n.ids) > 0
 			bothRelay := n.theirs != listed && n.ours != listed
 			if childWithSessions || (w.resyncFlood && bothRelay) {
-				n.send(request)
+				to = append(to, n)
 			}
 		}
+		w.spread(request, to, nil)
 		w.resync = nil
 		w.resyncFlood = false
 		w.announce(w.sessions.ClientIDs(), nil)
@@ -325,11 +327,10 @@ func (w *Network) onResync(from *neighbour, request *command) {
 		return
 	}
 	w.seen.put(request.Resync, 0)
-	for _, n := range w.flooded {
-		if n != from && n.ours != listed {
-			n.send(request)
-		}
-	}
+	to := slices.DeleteFunc(slices.Clone(w.flooded), func(n *neighbour) bool {
+		return n == from || n.ours == listed
+	})
+	w.spread(request, to, w.leftOut(from, request, to))
 	w.resyncSoon(false)
 }
 
@@ -345,7 +346,7 @@ func (w *Network) announce(clientIDs []string, only *neighbour) {
 		case only == nil:
 			w.Flood(c, nil)
 		default:
-			w.pass(w.newClaim(&c), []*neighbour{only})
+			only.pass(w.newClaim(&c))
 		}
 	}
 	linkClosed := only != nil && only.Closed

@@ -130,7 +130,7 @@ func (w *Network) WhenKnown(done func(incomplete bool)) {
 	w.rt.Soon(func() {
 		waiting := w.notices.waiting
 		w.notices.waiting = nil
-		w.passNotice(w.newNotice(), func(incomplete bool) {
+		w.passNotice(w.newNotice(), nil, func(incomplete bool) {
 			for _, done := range waiting {
 				done(incomplete)
 			}
@@ -156,7 +156,7 @@ func (w *Network) Spread(request []byte, as *message.Principal, madeAt int64,
 	confirm, unanswered := collect(done)
 	*unanswered++
 	w.keepForAbsent(x, confirm)
-	w.passNotice(x, confirm)
+	w.passNotice(x, nil, confirm)
 }
 
 // Probe makes a round trip along a route, behind the messages on its links. It calls done with
@@ -180,7 +180,7 @@ func (w *Network) probeAlong(x command, path []message.BrokerID, done func(incom
 	default:
 		x.ID = w.newID()
 		x.To = path[1:]
-		w.await(&x, []*neighbour{n}, done)
+		w.await(&x, []*neighbour{n}, nil, done)
 		n.send(&x)
 	}
 }
@@ -189,19 +189,40 @@ func (w *Network) newNotice() *command {
 	return &command{Notice: &notice{Key: w.newID()}, Echo: true, Hops: maxHops}
 }
 
-// passNotice sends a notice over each link that it may cross, and calls done when all have
-// confirmed it.
-func (w *Network) passNotice(x *command, done func(incomplete bool)) {
+// passNotice sends a notice over each link that it may cross, except to the peers that are left
+// out. It calls done when all have confirmed the notice.
+func (w *Network) passNotice(x *command, leftOut []message.BrokerID, done func(incomplete bool)) {
+	x, to := w.address(x, w.noticeAudience(x), leftOut)
+	d := newDetour(x, to)
+	w.sendNotices(x, to, d, func(incomplete bool) {
+		if !d.isNeeded() {
+			done(incomplete)
+			return
+		}
+		// The other neighbours now advertise the routes that the lost peers have had from this broker.
+		// The repeat follows those advisories.
+		again, to := w.address(x, w.noticeAudience(x), d.lost)
+		again.IsCovered = false
+		again.Repeats = w.newID()
+		w.sendNotices(again, to, nil, func(bool) { done(true) })
+	})
+}
+
+func (w *Network) noticeAudience(x *command) []*neighbour {
+	return slices.DeleteFunc(slices.Clone(w.links), func(n *neighbour) bool {
+		// Without a request, a notice goes only the way of the advisories.
+		return n.Level < network.RoamingLevel || (x.Notice.text() == nil && !n.Receives)
+	})
+}
+
+func (w *Network) sendNotices(x *command, to []*neighbour, d *detour, done func(incomplete bool)) {
 	confirm, unanswered := collect(done)
-	for _, n := range w.links {
-		switch {
-		case n.Level < network.RoamingLevel || !n.mayCross(x):
-		case x.Notice.text() != nil:
-			*unanswered++
-			w.sendNotice(n, *x, confirm)
-		case n.Receives: // else no advisories go that way
-			*unanswered++
-			w.followAdvisories(n, x, confirm)
+	for _, n := range to {
+		*unanswered++
+		if x.Notice.text() != nil {
+			w.sendNotice(n, *x, d, confirm)
+		} else {
+			w.followAdvisories(n, x, d, confirm)
 		}
 	}
 	confirm(false)
@@ -222,15 +243,16 @@ func collect(done func(incomplete bool)) (confirm func(incomplete bool), calls *
 
 // followAdvisories is sendNotice, but spares a spoke a notice that follows no new advisory. A hub
 // would otherwise send one to every spoke for each subscription on any of them.
-func (w *Network) followAdvisories(n *neighbour, x *command, done func(incomplete bool)) {
+func (w *Network) followAdvisories(n *neighbour, x *command, d *detour,
+	done func(incomplete bool)) {
 	count, isSpoke := w.notices.advisories.SentToSpoke(n.Peer)
 	switch last := n.lastNotice; {
 	case !isSpoke:
-		w.sendNotice(n, *x, done)
+		w.sendNotice(n, *x, d, done)
 	case last == nil || last.advisories != count:
 		next := &spokeNotice{advisories: count, waiting: []func(bool){done}}
 		n.lastNotice = next
-		w.sendNotice(n, *x, func(incomplete bool) {
+		w.sendNotice(n, *x, d, func(incomplete bool) {
 			next.confirmed = true // a spoke that is silent delays no further subscription for them
 			for _, done := range next.waiting {
 				done(incomplete)
@@ -244,9 +266,9 @@ func (w *Network) followAdvisories(n *neighbour, x *command, done func(incomplet
 	}
 }
 
-func (w *Network) sendNotice(n *neighbour, x command, done func(incomplete bool)) {
+func (w *Network) sendNotice(n *neighbour, x command, d *detour, done func(incomplete bool)) {
 	x.ID = w.newID()
-	w.await(&x, []*neighbour{n}, done)
+	w.await(&x, []*neighbour{n}, d, done)
 	w.notices.advisories.WhenAdvertised(n.Peer, func() { n.send(&x) })
 }
 
@@ -284,7 +306,8 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	}
 	if isBest {
 		*unanswered++
-		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, confirm) })
+		leftOut := w.leftOut(from, x, nil)
+		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, leftOut, confirm) })
 	}
 	return true
 }
@@ -301,7 +324,8 @@ func (n *notice) request() Request {
 // that no earlier copy did. Routes take the shortest path, which need not be the fastest. So a copy
 // counts if none has come by a shorter path, and none by an equal one over the same link.
 func (w *Network) rankNotice(from *neighbour, x *command) (isFirst, isBest bool) {
-	key, length := x.Notice.Key, len(x.Path)
+	key := x.Notice.Key ^ x.Repeats // a repeat follows later advisories, so it is ranked anew
+	length := len(x.Path)
 	keyOnLink := key ^ hashOf(string(from.Peer)) ^ uint64(slices.Index(w.byPeer[from.Peer], from))
 	shortest, seen := w.seen.get(key)
 	shortestOnLink, seenOnLink := w.seen.get(keyOnLink)
@@ -310,6 +334,11 @@ func (w *Network) rankNotice(from *neighbour, x *command) (isFirst, isBest bool)
 	}
 	w.seen.put(key, length)
 	w.seen.put(keyOnLink, length)
+	if x.Repeats != 0 {
+		if _, seen = w.seen.get(x.Notice.Key); !seen {
+			w.seen.put(x.Notice.Key, length)
+		}
+	}
 	return !seen, true
 }
 

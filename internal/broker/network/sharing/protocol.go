@@ -54,6 +54,7 @@ type link struct {
 	offered int // the number of groups for which it has an offer
 	// hasSpoken means that the peer has sent a command of this package, and so has accepted the link.
 	hasSpoken bool
+	direct    []message.BrokerID // the other neighbours with which the peer is directly linked
 
 	batches []*batch // not sent yet
 	settle  string   // the number of the peer's kindSettle that waits for the store
@@ -79,6 +80,7 @@ func (l *link) understands(group string) bool {
 func (t *Table) listenToLinks() {
 	t.Channels.Opened.Add(t.linkOpened)
 	t.Channels.Closed.Add(t.linkClosed)
+	t.Channels.ListChanged.Add(t.reviewOffers)
 	handle := func(kind string, h func(*link, string) bool) {
 		t.Channels.Handle(kind, func(from *channels.Link, body string) bool {
 			l := t.links[from]
@@ -286,7 +288,7 @@ func (g *group) sendOffer(l *link, o *outlook, always bool) {
 	if !l.understands(g.name) {
 		return
 	}
-	last, text := g.offered[l], g.offerFor(l, o)
+	last, text := g.offered[l], g.offerFor(l, o, always)
 	changed := text != last
 	if text == "" {
 		delete(g.offered, l)
@@ -300,13 +302,13 @@ func (g *group) sendOffer(l *link, o *outlook, always bool) {
 }
 
 // offerFor returns the text of the offer on a link, or "" if that has no route.
-func (g *group) offerFor(l *link, o *outlook) string {
+func (g *group) offerFor(l *link, o *outlook, isAsked bool) string {
 	if !g.isVisibleOn(l) {
 		return ""
 	}
 	c := offerCommand{Group: g.name, Topic: g.topic().Name, Selector: g.sub.Dest.Record.Selector}
 	size := len(encode(c)) + len(`,"routes":[]`)
-	for _, r := range o.routesFor(l.Peer, g.t.spokes[l.Peer]) {
+	for _, r := range g.withoutDetours(l, o.routesFor(l.Peer, g.t.spokes[l.Peer]), isAsked) {
 		text := encode(r)
 		size += len(text) + 1
 		if size > maxOfferBytes {
@@ -318,6 +320,44 @@ func (g *group) offerFor(l *link, o *outlook) string {
 		return ""
 	}
 	return string(encode(c))
+}
+
+// withoutDetours leaves out the routes whose next broker offers them to a link's peer directly.
+func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
+	isDetour := func(r route) bool {
+		return len(r.Path) > 1 && slices.Contains(l.direct, r.Path[len(r.Path)-2])
+	}
+	needed := slices.DeleteFunc(slices.Clone(routes), isDetour)
+	mayHaveOffer := isAsked || g.offered[l] != ""
+	if len(needed) > 0 || !mayHaveOffer {
+		return needed
+	}
+	// An empty offer could arrive before the direct one, and the peer would then delete the group's
+	// messages (invariant 5). Routes without windows prevent that, and seldom change.
+	for i := range routes {
+		routes[i].dropWindow()
+	}
+	return routes
+}
+
+// reviewOffers is called when a neighbour's direct links may have changed. The offers go out at
+// once, so that they precede a notice which that neighbour repeats around a lost link.
+func (t *Table) reviewOffers(message.BrokerID) {
+	for _, l := range t.askAll {
+		before := l.direct
+		l.direct = t.Channels.LeftOut(l.Link)
+		hasLost := slices.ContainsFunc(before, func(peer message.BrokerID) bool {
+			return !slices.Contains(l.direct, peer)
+		})
+		if !hasLost || t.Runtime.Stopping() {
+			continue
+		}
+		for _, g := range t.groups {
+			if len(g.routes) > 0 {
+				g.sendOffer(l, new(g.outlook()), false)
+			}
+		}
+	}
 }
 
 type encodable interface {

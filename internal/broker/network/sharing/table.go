@@ -305,7 +305,9 @@ func (g *group) release() {
 	g.dropOffers(func(*offer) bool { return true })
 	g.chooseRoutes()
 	g.updateLenders()
-	g.setRemote(false)
+	if g.sub.Remote && g.t.Runtime.Persistent { // the flag stays, so that the end is not advertised
+		g.t.Journal.DeleteRecord(g.key())
+	}
 	g.setSubscription(nil)
 	g.members = members{}
 	if g.needsAsking() {

@@ -63,6 +63,14 @@ type virtualUpdate struct {
 	virtualQueue
 	// Selectors are the cached ones. "" matches every message.
 	Selectors []string `json:"selectors,omitempty"`
+	// IsCovered is the result of channels.Table.Covers.
+	IsCovered bool `json:"covered,omitempty"`
+}
+
+// source says how a state has come to this broker. It is zero for the broker's own changes.
+type source struct {
+	*channels.Link
+	isCovered bool
 }
 
 // replaces reports whether q is later than another state. Of two at one time, the queue exists.
@@ -255,7 +263,7 @@ func (v *Table) recordUseLater(name message.Destination) {
 		delete(v.usedUnder, name.Name)
 		if q := v.byName[name.Name]; q.Time == at && v.dests.Exists(name) && !v.rt.Stopping() {
 			q.Time++ // of two states with one time, the queue exists
-			v.set(q, nil)
+			v.set(q, source{})
 		}
 	})
 }
@@ -266,27 +274,44 @@ func (v *Table) selectorsCached(name message.Destination) {
 	q := v.byName[name.Name]
 	q.Name = name.Name
 	q.SelectorTime = max(v.channels.Clock.Millis(), q.SelectorTime+1)
-	v.set(q, nil)
+	v.set(q, source{})
 }
 
 // change sets a state that begins on this broker.
 func (v *Table) change(q virtualQueue) {
 	q.SelectorTime = v.byName[q.Name].SelectorTime
 	q.Time = max(v.channels.Clock.Millis(), q.Time+1, v.byName[q.Name].Time+1)
-	v.set(q, nil)
+	v.set(q, source{})
 }
 
-// set stores a state, and sends it over all links but the one that it came by.
-func (v *Table) set(q virtualQueue, from *channels.Link) {
+// set stores a state, and sends it to the neighbours that may lack it.
+func (v *Table) set(q virtualQueue, from source) {
 	v.byName[q.Name] = q
 	if v.rt.Persistent {
 		value, _ := json.Marshal(virtualRecord{virtualRecordVersion, q}) // it cannot fail
 		v.journal.PutRecord(virtualPrefix+q.Name, value, nil)
 	}
+	var leftOut []message.BrokerID
+	if from.isCovered {
+		leftOut = v.channels.Relay(from.Link, func(to *channels.Link) {
+			if v.byName[q.Name] == q { // a later state has its own flood
+				v.send(to, q)
+			}
+		})
+	}
+	isTold := func(l *channels.Link) bool { return mayTell(l, q.destination()) }
+	isCovered := v.channels.Covers(func(peer message.BrokerID) bool {
+		return slices.ContainsFunc(v.channels.To(peer), isTold)
+	})
+	isSent := false
 	for _, l := range v.channels.All() {
-		if l != from {
-			v.send(l, q)
+		if l != from.Link && !slices.Contains(leftOut, l.Peer) {
+			v.sendUpdate(l, virtualUpdate{virtualQueue: q, IsCovered: isCovered})
+			isSent = true
 		}
+	}
+	if isSent && isCovered {
+		v.channels.NoteFlood()
 	}
 }
 
@@ -306,10 +331,14 @@ func (v *Table) sendAll(l *channels.Link) {
 
 // send sends the state of a queue, if the peer may forward to that.
 func (v *Table) send(l *channels.Link, q virtualQueue) {
-	if !mayTell(l, q.destination()) {
+	v.sendUpdate(l, virtualUpdate{virtualQueue: q})
+}
+
+func (v *Table) sendUpdate(l *channels.Link, u virtualUpdate) {
+	if !mayTell(l, u.destination()) {
 		return
 	}
-	u := virtualUpdate{q, v.dests.CachedSelectors(q.Name)}
+	u.Selectors = v.dests.CachedSelectors(u.Name)
 	body, _ := json.Marshal(u) // it cannot fail for these types
 	if len(body) > maxSentSelectors && len(u.Selectors) > 0 {
 		u.Selectors = []string{""} // the peer keeps too many messages, and loses none
@@ -354,16 +383,16 @@ func (v *Table) onCommand(l *channels.Link, body string) (valid bool) {
 	case !l.Forwards, !v.covers(name), !carriesWhole(l, name):
 	case q.Deleted:
 		if v.isNews(q) {
-			v.onDeleted(l, q)
+			v.onDeleted(source{l, u.IsCovered}, q)
 		}
 	case l.Rights.Has(access.Read, name):
-		v.onExisting(l, u)
+		v.onExisting(source{l, u.IsCovered}, u)
 	}
 	return true
 }
 
 // onExisting applies what is new in a peer's state of a queue that exists there.
-func (v *Table) onExisting(from *channels.Link, u virtualUpdate) {
+func (v *Table) onExisting(from source, u virtualUpdate) {
 	name := u.destination()
 	own := v.byName[u.Name]
 	next := own
@@ -393,14 +422,14 @@ func (v *Table) isNews(q virtualQueue) bool {
 	return q.replaces(own)
 }
 
-func (v *Table) onDeleted(from *channels.Link, q virtualQueue) {
+func (v *Table) onDeleted(from source, q virtualQueue) {
 	if from.Rights.Check(access.Delete, q.destination()) == nil {
 		v.removeAfterBridges(from, q, bridgeSteps)
 	}
 }
 
 // removeAfterBridges applies a deletion once the queue has no bridge, or after some steps.
-func (v *Table) removeAfterBridges(from *channels.Link, q virtualQueue, steps int) {
+func (v *Table) removeAfterBridges(from source, q virtualQueue, steps int) {
 	d := v.dests.Find(q.destination())
 	hasBridge := d != nil && len(d.Bridges) > 0
 	if hasBridge && steps > 0 {
@@ -413,7 +442,7 @@ func (v *Table) removeAfterBridges(from *channels.Link, q virtualQueue, steps in
 }
 
 // remove deletes a queue for a peer, or tells the peers that it is still needed.
-func (v *Table) remove(from *channels.Link, q virtualQueue) {
+func (v *Table) remove(from source, q virtualQueue) {
 	d := v.dests.Find(q.destination())
 	if d == nil {
 		if _, known := v.byName[q.Name]; known || len(v.byName) < maxDeleted {

@@ -1,0 +1,102 @@
+package groups
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+)
+
+// A marker only has to reach a neighbour before the confirmation of that neighbour's next message.
+// So a broker sends its markers when such a message arrives, and none over the other links. In a
+// full mesh, a marker for each pair of brokers would be most of a census's cost.
+
+// maxOwed limits the censuses of one queue whose markers wait. Further markers are sent at once.
+const maxOwed = 256
+
+// owedMarker is a census that may still be running, and the neighbours that lack its marker.
+type owedMarker struct {
+	id     uint64
+	asker  message.BrokerID
+	number uint64 // see question.Number
+	since  time.Duration
+	to     []*neighbour
+}
+
+// oweMarkers makes sure that some neighbours get the marker of a census in time.
+func (t *Table) oweMarkers(v *visit, to []*neighbour) {
+	q := v.question
+	owed := slices.DeleteFunc(t.owed[v.queue], func(m owedMarker) bool {
+		return m.asker == q.Asker && m.number < q.Oldest
+	})
+	// Release 0.6.0 does not say when its censuses have ended, and reads one marker at a time.
+	mayWait := q.Number != 0 && len(owed) < maxOwed && len(t.owed) < maxVisits
+	m := owedMarker{id: v.id, asker: q.Asker, number: q.Number, since: t.Runtime.Mono()}
+	for _, n := range to {
+		if mayWait && n.knowsParts {
+			m.to = append(m.to, n)
+		} else {
+			t.send(n, command{ID: v.id, Queue: v.queue})
+		}
+	}
+	if len(m.to) > 0 {
+		owed = append(owed, m)
+	}
+	t.setOwed(v.queue, owed)
+}
+
+func (t *Table) setOwed(queue string, owed []owedMarker) {
+	if len(owed) == 0 {
+		delete(t.owed, queue)
+		return
+	}
+	t.owed[queue] = owed
+	if t.owedTimer == nil {
+		t.owedTimer = t.Runtime.After(channels.MaxWait, t.dropOldMarkers)
+	}
+}
+
+// dropOldMarkers forgets the censuses on which their askers have given up, if they had not ended.
+func (t *Table) dropOldMarkers() {
+	t.owedTimer = nil
+	for queue, owed := range t.owed { // the order has no effect
+		t.setOwed(queue, slices.DeleteFunc(owed, func(m owedMarker) bool {
+			return t.Runtime.Mono()-m.since >= channels.MaxWait
+		}))
+	}
+}
+
+// sendMarkers is called before a peer's message is added to a queue.
+func (t *Table) sendMarkers(queue string, peer message.BrokerID) {
+	owed := t.owed[queue]
+	if len(owed) == 0 {
+		return
+	}
+	for _, l := range t.Channels.To(peer) {
+		n := t.byLink[l]
+		var ids []uint64
+		for i := range owed {
+			if at := slices.Index(owed[i].to, n); at >= 0 {
+				owed[i].to = slices.Delete(owed[i].to, at, at+1)
+				ids = append(ids, owed[i].id)
+			}
+		}
+		if len(ids) > 0 {
+			t.send(n, command{Queue: queue, Markers: ids})
+		}
+	}
+}
+
+// onMarkers begins to record the departures for the censuses whose questions are still to come.
+func (t *Table) onMarkers(from *neighbour, queue string, ids []uint64) {
+	if !from.shares(queue) || !t.Dests.Exists(queueNamed(queue)) {
+		return
+	}
+	for _, id := range ids[:min(len(ids), maxOwed)] {
+		wasAsked := slices.ContainsFunc(t.owed[queue], func(m owedMarker) bool { return m.id == id })
+		if !wasAsked {
+			t.visit(id, queue)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package roaming
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/network/channels"
+	"hopwire/internal/domain/message"
+)
+
+// This file applies the rule of package channels to claims, notices and requests to resync: a flood
+// leaves out the direct peers of its sender.
+//
+// A broker that gives up on such a peer's confirmation repeats the command once, to its other
+// neighbours, and that repeat leaves nobody out. The echo waits for it, but is incomplete all the
+// same, because the peer's answer to the first copy may have been lost.
+
+// detour decides whether an echoed flood must be repeated. A nil detour never repeats it.
+type detour struct {
+	// peers are the receivers on which the other brokers may rely to have or to pass on the command.
+	peers []message.BrokerID
+	lost  []message.BrokerID // those of peers that have not confirmed it
+}
+
+func newDetour(x *command, to []*neighbour) *detour {
+	if !x.Echo || x.Repeats != 0 {
+		return nil
+	}
+	var peers []message.BrokerID
+	for _, n := range to {
+		if n.MayNeedDetour() {
+			peers = append(peers, n.Peer)
+		}
+	}
+	if peers == nil {
+		return nil
+	}
+	return &detour{peers: peers}
+}
+
+func (d *detour) leadsTo(peer message.BrokerID) bool {
+	return d != nil && slices.Contains(d.peers, peer)
+}
+
+func (d *detour) isNeeded() bool { return d != nil && len(d.lost) > 0 }
+
+// giveUp ends an echo's wait for one confirmation of a peer.
+func (w *Network) giveUp(id uint64, peer message.BrokerID) {
+	if e := w.echoes[id]; e != nil && e.detour.leadsTo(peer) && slices.Contains(e.waiting, peer) {
+		e.detour.lost = append(e.detour.lost, peer)
+	}
+	w.echoed(id, peer, true)
+}
+
+// leftOut returns the peers that need no copy of a flood which has just arrived. If the flood has
+// no echo, those in its audience may get it later. from is nil for this broker's own flood.
+func (w *Network) leftOut(from *neighbour, x *command, audience []*neighbour) []message.BrokerID {
+	switch {
+	case from == nil || !x.IsCovered:
+		return nil
+	case x.Echo:
+		return w.channels.LeftOut(from.Link)
+	}
+	return w.channels.Relay(from.Link, func(to *channels.Link) {
+		if n := w.byLink[to]; slices.Contains(audience, n) {
+			late := *x
+			late.IsCovered = false
+			n.pass(&late)
+		}
+	})
+}
+
+// address returns this broker's copy of a flood, and those links of an audience that get it.
+func (w *Network) address(x *command, audience []*neighbour,
+	leftOut []message.BrokerID) (own *command, to []*neighbour) {
+	for _, n := range audience {
+		if !slices.Contains(leftOut, n.Peer) && n.mayCross(x) {
+			to = append(to, n)
+		}
+	}
+	own = new(*x)
+	mayCover := len(to) > 0 && x.Repeats == 0
+	own.IsCovered = mayCover && w.channels.Covers(func(peer message.BrokerID) bool {
+		return slices.Contains(leftOut, peer) || slices.Contains(x.Path, peer) ||
+			slices.ContainsFunc(to, func(n *neighbour) bool { return n.Peer == peer })
+	})
+	return own, to
+}
+
+// spread sends a flood that need not follow the advisories, and returns the links that it has used.
+func (w *Network) spread(x *command, audience []*neighbour,
+	leftOut []message.BrokerID) []*neighbour {
+	x, to := w.address(x, audience, leftOut)
+	w.sendToAll(x, to)
+	if x.IsCovered && !x.Echo {
+		w.channels.NoteFlood()
+	}
+	return to
+}
+
+func (w *Network) sendToAll(x *command, to []*neighbour) {
+	if len(to) == 0 {
+		return
+	}
+	text := x.encode()
+	for _, n := range to {
+		n.SendInParts(string(w.scope), text)
+	}
+}
+
+// passClaim floods a claim, which has come over from unless that is nil. If it returns true and the
+// claim is echoed, it calls done in a later event.
+func (w *Network) passClaim(x *command, from *neighbour, done func(incomplete bool)) (sent bool) {
+	audience := w.audience(x.Claim.ClientID, from)
+	to := w.spread(x, audience, w.leftOut(from, x, audience))
+	d := newDetour(x, to)
+	return w.await(x, to, d, func(incomplete bool) {
+		if !d.isNeeded() {
+			done(incomplete)
+			return
+		}
+		again, to := w.address(x, w.audience(x.Claim.ClientID, from), d.lost)
+		again.IsCovered = false
+		again.Repeats = x.ID
+		again.ID = w.newID()
+		w.sendToAll(again, to)
+		if !w.await(again, to, nil, func(bool) { done(true) }) {
+			done(true)
+		}
+	})
+}

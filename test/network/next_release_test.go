@@ -1,0 +1,6 @@
+package network
+
+// These commands are new since the last release. They move to released with the next one.
+func init() {
+	released = append(released, `hopwire/4 direct […]`)
+}
