@@ -44,33 +44,33 @@ var everydaySteps = []everydayStep{
 		step:   "send b0 topic://VirtualTopic.V"},
 	{name: "publication", maxFrames: budget{4, 22, 46},
 		onEach: "sub @ topic://T as T@", step: "send b0 topic://T"},
-	{name: "grouped send", maxFrames: budget{0, 22, 89},
+	{name: "grouped send", maxFrames: budget{0, 2, 4},
 		onEach: "sub @ G as G@", step: "send b0 G group=g"},
-	{name: "send to a new group", maxFrames: budget{20, 420, 1704},
+	{name: "send to a new group", maxFrames: budget{14, 80, 174},
 		onEach: "sub @ N as N@", step: "send b0 N group=g$"},
-	{name: "grouped sends on two brokers", maxFrames: budget{21, 420, 1750},
+	{name: "grouped sends on two brokers", maxFrames: budget{15, 70, 144},
 		onEach: "sub @ H as H@",
 		step:   "send b0 H group=g; send b1 H group=g as P1"},
 	{name: "send with an id", maxFrames: budget{6, 24, 2},
 		onEach: "sub @ IDS as I@", step: "send b0 IDS _AMQ_DUPL_ID=id$"},
-	{name: "login with a client id", maxFrames: budget{8, 242, 1058},
+	{name: "login with a client id", maxFrames: budget{4, 22, 46},
 		step: "send b0 Q n=0 as L$; lose L$"},
-	{name: "consumer", maxFrames: budget{12, 264, 1104},
+	{name: "consumer", maxFrames: budget{4, 22, 46},
 		step: "sub b0 C anonymous as C; close C"},
-	{name: "request", maxFrames: budget{34, 664, 2764},
-		once: "sub b1 ASK as R reply", step: "converse b0 ASK anonymous as A$"},
-	{name: "MQTT visit", maxFrames: budget{28, 748, 3220},
+	{name: "request", maxFrames: budget{16, 70, 142},
+		once: "sub b1 ASK as R reply", step: "converse b0 ASK anonymous as A$ confirmed"},
+	{name: "MQTT visit", maxFrames: budget{12, 66, 138},
 		step: "connect b0 as D$ clean; filter D$ d/$; disconnect D$"},
-	{name: "MQTT session", maxFrames: budget{28, 649, 2829},
+	{name: "MQTT session", maxFrames: budget{16, 88, 184},
 		step: "connect b0 as E$; filter E$ e/$ qos=1; disconnect E$"},
-	{name: "retained publication", maxFrames: budget{4, 121, 529},
+	{name: "retained publication", maxFrames: budget{4, 21, 43},
 		once: "connect b0 as K", step: "publish K k/$ retain"},
-	{name: "shared subscription", maxFrames: budget{56, 1772, 9730},
+	{name: "shared subscription", maxFrames: budget{24, 132, 276},
 		step: "connect b0 as F$ clean; filter F$ $share/g/f/$ qos=1; disconnect F$"},
-	{name: "durable subscription", maxFrames: budget{58, 1507, 6463},
-		step: "sub b0 topic://S as S$ durable=s; close S$; unsubscribe b0 as S$ durable=s"},
-	{name: "new queue of a virtual topic", maxFrames: budget{24, 627, 2727},
-		step: "sub b0 Consumer.$.VirtualTopic.W anonymous as W; close W"},
+	{name: "durable subscription", maxFrames: budget{30, 165, 345},
+		step: "sub b0 topic://S as S$ durable=s tries; close S$; unsubscribe b0 as S$ durable=s"},
+	{name: "new queue of a virtual topic", maxFrames: budget{16, 88, 220},
+		step: "sub b0 Consumer.$.VirtualTopic.W anonymous as W tries; close W"},
 }
 
 // With -v, the test prints the frames of each step by kind.
@@ -133,8 +133,7 @@ func (e everydayStep) countFrames(t *testing.T, s *script.Script) (frames float6
 
 	byKind := map[string]int{}
 	w.Tap(func(from, to string, cmd any) {
-		_, isPeriodic := cmd.(*message.KeepAliveInfo)
-		if isPeriodic || w.Node(from) == nil || w.Node(to) == nil {
+		if isPeriodic(cmd) || w.Node(from) == nil || w.Node(to) == nil {
 			return
 		}
 		frames++
@@ -155,6 +154,18 @@ func (e everydayStep) countFrames(t *testing.T, s *script.Script) (frames float6
 	}
 	t.Log(report)
 	return frames / repetitions
+}
+
+// isPeriodic reports whether idle brokers send a frame too: a keep-alive, or the network's time.
+func isPeriodic(cmd any) bool {
+	switch c := cmd.(type) {
+	case *message.KeepAliveInfo:
+		return true
+	case *message.ControlCommand:
+		kind, body, _ := network.ParseLevel4(c.Command)
+		return kind == "retained" && strings.HasSuffix(body, " 0 ")
+	}
+	return false
 }
 
 var (

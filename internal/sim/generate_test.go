@@ -110,6 +110,12 @@ func TestGuaranteesHoldInLargeMeshes(t *testing.T) {
 	search(t, s)
 }
 
+func TestOneLostLinkOfAMeshExcusesNoSubscription(t *testing.T) {
+	s := generate.Search{Detours: true}
+	s.First, s.Seeds = share(t, 25)
+	search(t, s)
+}
+
 func TestASlowLinkExcusesNothing(t *testing.T) {
 	s := generate.Search{Busy: true}
 	s.First, s.Seeds = share(t, 10)
@@ -129,7 +135,7 @@ func search(t *testing.T, s generate.Search) {
 	if r.Mistake != nil {
 		t.Error(r.Mistake)
 	}
-	if r.Played >= 1000 && r.Spilled == 0 && !s.Busy && s.Large == nil {
+	if r.Played >= 1000 && r.Spilled == 0 && !s.Busy && !s.Detours && s.Large == nil {
 		t.Error("nothing was ever spilled")
 	}
 }

@@ -175,9 +175,10 @@
 //	request a,b,c q.requests as CA [n=3] [every=100ms] · move CA [noticed=5s]
 //	    Sends requests while it is connected, and fails over to the next broker with its temporary
 //	    queue. move breaks its connection. settle requires that replies still reach that queue.
-//	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries]
+//	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries] [confirmed]
 //	    Sends requests one at a time, each with a new temporary queue or topic that it deletes
-//	    afterwards. With tries, the command is skipped while the broker is down.
+//	    afterwards. With tries, the command is skipped while the broker is down. With confirmed, each
+//	    consumer asks for a confirmation, as a JMS client does.
 //	watch a topic://ActiveMQ.Advisory.Queue as W [show=(property,…)]
 //	    Prints each message when it arrives.
 //	tail a q.orders as T [selector=(…)] [user=NAME] [stalled]
@@ -261,6 +262,8 @@
 //	    _AMQ_DUPL_ID arrives once. A durable subscriber or a consumer of a virtual topic's queue, if
 //	    opened with tries, must miss nothing that is published after its confirmation. In a run with
 //	    a cut or a deletion, that holds for the publications on its own broker.
+//	guarantees roaming steady detour
+//	    The same for a full mesh in which one link fails. Subscriptions must still miss nothing.
 //	guarantees thrifty=2
 //	    Also checks for waste, in a run without faults. Messages may cross 1.2 times that many links
 //	    on average, a free consumer may wait 2 s beside a backlog, and groups keep their order.

@@ -65,6 +65,8 @@ type Extras struct {
 	// Steady says that nothing fails but the links that the script cuts. It requires what brokers with
 	// roamingClients promise about new subscriptions, message groups and duplicate ids.
 	Steady bool
+	// Detour, with Steady, says that one link of a full mesh may fail, which excuses no subscription.
+	Detour bool
 	// Thrifty, if not 0, is the number of links that a message may need to cross. It starts the checks
 	// of waste, which assume that nothing fails.
 	Thrifty int
@@ -125,7 +127,7 @@ func Watch(w *sim.World, extras Extras) *Monitor {
 		m.checkers = append(m.checkers, m.mesh)
 	}
 	if extras.Steady {
-		m.checkers = append(m.checkers, steadyChecker{x, w.Now()})
+		m.checkers = append(m.checkers, steadyChecker{x, w.Now(), extras.Detour})
 	}
 	if extras.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},

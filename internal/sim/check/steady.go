@@ -15,7 +15,8 @@ import (
 // that a subscription receives what is published on its own broker.
 type steadyChecker struct {
 	baseChecker
-	began time.Duration
+	began     time.Duration
+	hasDetour bool // see Extras.Detour
 }
 
 // AreLinked reports whether all links have been up for a while. Extras.Steady assumes that.
@@ -27,7 +28,7 @@ func AreLinked(w *sim.World) bool {
 }
 
 func (c steadyChecker) poll() {
-	if c.w.HadCut() {
+	if c.w.HadCut() || c.hasDetour {
 		return
 	}
 	for _, p := range linkedPairs(c.w) {
@@ -75,7 +76,7 @@ func (c steadyChecker) end() {
 			continue
 		}
 		// A broker that has deleted the queue feeds it again only when it hears of the new consumer.
-		isKnownToAll := !c.w.HadCut() && deleted == 0
+		isKnownToAll := (c.hasDetour || !c.w.HadCut()) && deleted == 0
 		for _, h := range ledger.Order {
 			isDue := h.Dest == topic && h.Sent > o.Confirmed && (isKnownToAll || h.At == o.Node)
 			if isDue && mustArrive(h) && !reached(h, to) {

@@ -71,6 +71,14 @@ func (p Plan) Script() Script {
 		!p.Lasting && p.Consumers == 1 && g.tree()
 	g.add("guarantees%s%s%s", when(ordered, "ordered"), when(p.Mesh != nil, "roaming"),
 		when(len(g.kept) > 0, "kept=(%s)", strings.Join(g.kept, ",")))
+	g.addSteps()
+	gathers := g.ending != "" || p.Lasting || g.some(30)
+	g.add("settle%s", when(gathers, "at=%s%s", g.anyBroker(), g.ending))
+	return g.lines
+}
+
+// addSteps appends the scheduled commands to the script.
+func (g *generator) addSteps() {
 	slices.SortStableFunc(g.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	now := time.Duration(0)
 	for _, s := range g.steps {
@@ -79,9 +87,6 @@ func (p Plan) Script() Script {
 		}
 		g.lines, now = append(g.lines, s.command), s.at
 	}
-	gathers := g.ending != "" || p.Lasting || g.some(30)
-	g.add("settle%s", when(gathers, "at=%s%s", g.anyBroker(), g.ending))
-	return g.lines
 }
 
 // add appends a command to the script.

@@ -1,6 +1,7 @@
 package generate
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -79,4 +80,35 @@ func (g *generator) lostLinks() {
 		g.linkFault(pick(g.dice, Cuts, Cuts, Mutes, Clogs), pick(g.dice, pairs...), at,
 			at+g.within(g.millis(100, 4000, 15_000)))
 	}
+}
+
+// detourScript returns the script of a seed in which a subscription begins while the link to its
+// publisher's broker fails. The other links are slow, so a confirmation must wait for the detour.
+func detourScript(seed uint64) Script {
+	g := &generator{Plan: Plan{Seed: seed}, dice: dice{rand.New(rand.NewPCG(seed, 83))}}
+	g.add("world seed=%d jitter=%v diskJitter=%v turn=%d", seed, g.millis(0, 1, 20),
+		g.millis(0, 5), pick(g.dice, 3, 1000))
+	g.Features = pick(g.dice, 0, Duplex, Duplex)
+	g.Shape = "mesh"
+	g.Brokers = pick(g.dice, 3, 3, 4, 6)
+	g.Noticed = g.millis(0, 5, 500, 10_000)
+	for i := range g.Brokers {
+		g.brokers = append(g.brokers, string(rune('a'+i)))
+		g.add("broker %s roamingClients=true", g.brokers[i])
+	}
+	g.shape()
+	for _, p := range g.pairs {
+		g.link(p[0], p[1], "")
+		g.add("delay %s-%s by=%v", p[0], p[1], g.millis(5, 50, 200))
+	}
+	g.add("run 30s")
+	g.add("guarantees roaming steady detour")
+	g.at(time.Second, "sub a %s as S tries",
+		pick(g.dice, busyQueue+" anonymous", busyTopic+" durable=s"))
+	g.at(time.Second, "send b %s anonymous n=60 every=%v", busyTopic, g.millis(40, 100))
+	g.linkFault(pick(g.dice, Cuts, Cuts, Mutes, Clogs), [2]string{"a", "b"},
+		time.Second+g.within(g.millis(5, 200, 1000)), 20*time.Second)
+	g.addSteps()
+	g.add("settle")
+	return g.lines
 }

@@ -25,6 +25,7 @@ type Search struct {
 	Mesh         *Mesh     // see Plan
 	Workers      bool      // runs without faults, which check for waste
 	Busy         bool      // runs with slow links and roamingClients, in which no broker fails
+	Detours      bool      // runs in which a full mesh loses one link during a subscribe
 	Options      script.Options
 
 	// Large, if not nil, has the settings for meshes of six and twelve brokers.
@@ -54,6 +55,9 @@ type Finding struct {
 func (s Search) Script(seed uint64) Script {
 	if s.Workers {
 		return workersScript(seed)
+	}
+	if s.Detours {
+		return detourScript(seed)
 	}
 	if s.Busy {
 		return busyScript(seed)

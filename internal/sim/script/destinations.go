@@ -128,6 +128,10 @@ func (s *Script) converse(l line) error {
 	if l.has("topic") {
 		kind = message.TempTopic
 	}
+	var refused func(error)
+	if l.has("confirmed") {
+		refused = func(err error) { s.printf("%s is refused: %v", l.as(), err) }
+	}
 	var next func()
 	next = func() {
 		if left--; left < 0 {
@@ -142,10 +146,11 @@ func (s *Script) converse(l line) error {
 				next()
 			}
 		}
-		replies = c.Consume(sim.ConsumerSpec{From: temp, Handle: func(m *message.Message) {
+		handle := func(m *message.Message) {
 			x.got = append(x.got, received{id: m.ID, at: s.w.Now(), path: len(m.BrokerPath)})
 			s.w.After(0, end)
-		}})
+		}
+		replies = c.Consume(sim.ConsumerSpec{From: temp, Handle: handle, Refused: refused})
 		x.s = replies
 		s.sendNext(c, sim.MessageSpec{To: to, ReplyTo: temp}, 1, 0)
 		s.w.After(timeout, end)

@@ -31,7 +31,8 @@ func (s *Script) guarantees(l line) error {
 		return errors.New("the guarantees are already being checked")
 	}
 	extras := check.Extras{Ordered: l.has("ordered"), Roaming: l.has("roaming"),
-		Steady: l.has("steady"), Thrifty: l.amount("thrifty", 0, maxMessages)}
+		Steady: l.has("steady"), Detour: l.has("detour"),
+		Thrifty: l.amount("thrifty", 0, maxMessages)}
 	if extras.Steady && !check.AreLinked(s.w) {
 		return errors.New("steady needs links that have been up for 10 s")
 	}
