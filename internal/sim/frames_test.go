@@ -163,7 +163,8 @@ func isPeriodic(cmd any) bool {
 		return true
 	case *message.ControlCommand:
 		kind, body, _ := network.ParseLevel4(c.Command)
-		return kind == "retained" && strings.HasSuffix(body, " 0 ")
+		isEmptyChunk := kind == "retained" && strings.HasSuffix(body, " 0 ")
+		return isEmptyChunk || strings.HasPrefix(c.Command, strings.TrimSuffix(network.TimeRequest, "?"))
 	}
 	return false
 }

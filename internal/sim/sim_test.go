@@ -49,3 +49,6 @@ func Few() bool { return testing.Short() || need.Quick() }
 
 // within returns a random duration up to d.
 func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }
+
+// WireBytes lets the tests of package sim_test weigh frames.
+var WireBytes = wireBytes

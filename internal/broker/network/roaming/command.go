@@ -51,6 +51,8 @@ type command struct {
 	// IsCovered means that the sender's direct peers get a flood without the receiver's help; see
 	// channels.Table.Covers. Releases before 0.7.0 neither read it nor pass it on.
 	IsCovered bool `json:"covered,omitempty"`
+	// More are further flooded claims, with the For of the first; see batch.go.
+	More []Claim `json:"more,omitempty"`
 	// Repeats is set if a flood goes around a link that has failed (flood.go). For a claim, it is the
 	// first ID. For a notice, it is random.
 	Repeats uint64 `json:"repeats,omitempty"`
@@ -90,7 +92,12 @@ func (x *command) encode() string {
 	return string(encoded)
 }
 
-func (n *neighbour) send(x *command) { n.SendInParts(string(n.scope), x.encode()) }
+func (n *neighbour) send(x *command) { n.sendText(x.encode()) }
+
+func (n *neighbour) sendText(text string) {
+	n.sendUnsent()
+	n.SendInParts(string(n.scope), text)
+}
 
 // pass sends a claim or a note over a link, if it may cross that link.
 func (n *neighbour) pass(x *command) {
@@ -211,7 +218,7 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 	case x.Notice != nil:
 		return w.onNotice(from, x)
 	case x.Claim != nil && x.ID != 0:
-		w.onFlood(from, x)
+		return w.onClaims(from, x)
 	case len(x.To) > 0: // it is for a broker further on
 		w.sendAlong(x, x.To)
 	case x.Claim != nil: // an Answer, which is not confirmed

@@ -91,19 +91,26 @@ func (w *Network) spread(x *command, audience []*neighbour,
 	leftOut []message.BrokerID) []*neighbour {
 	x, to := w.address(x, audience, leftOut)
 	w.sendToAll(x, to)
-	if x.IsCovered && !x.Echo {
+	switch {
+	case !x.IsCovered, x.Echo:
+	case w.batch.isOpen:
+		w.batch.floods++
+	default:
 		w.channels.NoteFlood()
 	}
 	return to
 }
 
 func (w *Network) sendToAll(x *command, to []*neighbour) {
-	if len(to) == 0 {
-		return
-	}
-	text := x.encode()
+	var text string
 	for _, n := range to {
-		n.SendInParts(string(w.scope), text)
+		if w.addToBatch(n, x) {
+			continue
+		}
+		if text == "" {
+			text = x.encode()
+		}
+		n.sendText(text)
 	}
 }
 

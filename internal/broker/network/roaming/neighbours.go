@@ -57,7 +57,8 @@ type neighbour struct {
 	theirs, ours role
 	ids          map[uint64]bool // the hashes of its client ids, if it is listed
 	parts        channels.Parts  // of a command that is arriving
-	lastNotice   *spokeNotice    // nil unless it is a spoke that has been sent one
+	unsent       unsentClaims
+	lastNotice   *spokeNotice // nil unless it is a spoke that has been sent one
 	// awaitsRole is set until a neighbour's first role has come, in the scopes that always send one.
 	awaitsRole bool
 }
@@ -95,6 +96,7 @@ type Network struct {
 	latest generations[connect]
 	echoes map[uint64]*echo
 
+	batch   batch
 	notices notices
 	missed  missedRequests
 	start   start
@@ -340,15 +342,25 @@ func (w *Network) Announce(clientIDs []string) { w.announce(clientIDs, nil) }
 // announce claims sessions again, over one link or, if that is nil, over all.
 func (w *Network) announce(clientIDs []string, only *neighbour) {
 	n := min(len(clientIDs), announceSlice)
-	for _, id := range clientIDs[:n] {
-		switch c, held := w.sessions.ClaimOf(id); {
-		case !held:
-		case only == nil:
-			w.Flood(c, nil)
-		default:
-			only.pass(w.newClaim(&c))
+	w.inBatch(func() {
+		var last *command
+		for _, id := range clientIDs[:n] {
+			c, held := w.sessions.ClaimOf(id)
+			if !held || !w.joined {
+				continue
+			}
+			x := w.newClaim(&c)
+			if last != nil {
+				x.ID = last.ID + idStep
+			}
+			last = x
+			if only == nil {
+				w.passClaim(x, nil, nil)
+			} else {
+				only.pass(x)
+			}
 		}
-	}
+	})
 	linkClosed := only != nil && only.Closed
 	if n < len(clientIDs) && !linkClosed {
 		w.rt.After(announcePause, func() { w.announce(clientIDs[n:], only) })
