@@ -198,8 +198,8 @@ func TestADenseMeshDoesNotTryAllItsPaths(t *testing.T) {
 		c.Consume(sim.ConsumerSpec{From: queue})
 		m.Run(stays)
 		m.closeAll([]*sim.Client{c})
-		if want := 2 * n * (n - 1); advisories != want {
-			t.Errorf("a consumer that stayed %v took %d advisories, want %d: two on each bridge",
+		if want := 2 * (n - 1); advisories != want {
+			t.Errorf("a consumer that stayed %v took %d advisories, want %d: two for each other broker",
 				stays, advisories, want)
 		}
 	}
