@@ -27,6 +27,7 @@ type Config struct {
 	Options *options.Options
 	Self    message.BrokerID // the local broker
 	Routed  bool             // the link uses routing
+	Roaming bool             // the local broker has roamingClients
 	// ParseSelector parses a JMS selector. If it is nil, every selector matches every message.
 	ParseSelector func(text string) (selectorset.Selector, error)
 	// Seniority returns ConsumerOptions.Since for a consumer, given the value that it advertised.
@@ -107,7 +108,10 @@ func (t *Table[E]) HasSubscriber(k network.DurableKey) bool {
 func (t *Table[E]) OptionsOf(e E) ConsumerOptions {
 	d := e.base()
 	o := d.leadingOptions()
-	if t.Options.DecreaseNetworkConsumerPriority {
+	// With roamingClients, all brokers must choose the same exclusive consumer. Each would choose its
+	// own if the distance counted.
+	keepsPriority := t.Roaming && o.Since != 0
+	if t.Options.DecreaseNetworkConsumerPriority && !keepsPriority {
 		o.Priority = t.Options.Priority(len(d.ShortestPath()) + 1)
 	}
 	return o

@@ -151,7 +151,7 @@ func New(g *Group, c Config) *Session {
 	s.resolution.session = s
 	s.reclaim.session = s
 	c.Link.OnRoom(s.onRoom)
-	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID,
+	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID, Roaming: g.roaming,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
 		ParseSelector: g.parseSelector, Seniority: g.local.Seniority, OnDestination: s.onDestination,
 	}, func() *demandSub { return &demandSub{session: s} })
