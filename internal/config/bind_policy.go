@@ -199,6 +199,7 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	}
 	e.IgnoresGroupOrder = !n.bool("networkGroupOrder")
 	e.NetworkGroupStopWait = n.millis("networkGroupStopWait")
+	e.PreferLocalConsumers = n.bool("preferLocalConsumers")
 	e.Headers = headerRules(n.one("messageInterceptorStrategy"))
 }
 

@@ -20,6 +20,7 @@ type backlog struct {
 	late      []string // the same; they join after a quarter of the ideal time
 	messages  int
 	send      string // options of send
+	senders   string // the brokers that each get that many messages, as in "aab"; default "a"
 
 	oneWay     bool   // each link is a pair of one-way connectors
 	policy     string // options of every broker
@@ -60,12 +61,20 @@ func (b backlog) finish(t *testing.T, network bool, lateAfter time.Duration) tim
 	if b.unselected > 0 {
 		add("send a Q n=%d", b.unselected)
 	}
-	add("run 3s\nsend a Q n=%d %s\nrun %v", b.messages, b.send, lateAfter)
+	add("run 3s")
+	senders := cmp.Or(b.senders, "a")
+	for i, broker := range senders {
+		if !network {
+			broker = 'a'
+		}
+		add("send %c Q as P%d n=%d %s", broker, i, b.messages, b.send)
+	}
+	add("run %v", lateAfter)
 	subscribe("L", b.late)
 	add("run 5m\nunique\nfinished")
 	out, err := script.New(script.Options{}).Play(text.String())
 	all := fmt.Sprintf("%d sent, all together got %d, %[2]d different\n%[2]d finished in ",
-		b.unselected+b.messages, b.messages)
+		b.unselected+len(senders)*b.messages, len(senders)*b.messages)
 	took, ok := strings.CutPrefix(strings.TrimSpace(out), all)
 	d, bad := time.ParseDuration(took)
 	if err = cmp.Or(err, bad); err != nil || !ok {

@@ -26,6 +26,9 @@ type speed struct {
 	since     time.Duration // of the last change or acknowledgement
 	busy      time.Duration
 	finished  int64 // during busy
+
+	idleUntil time.Duration // the end of its last idle period
+	recent    recentCount
 }
 
 // start records that the consumer has received a message. It has been idle only until offered: a
@@ -35,7 +38,10 @@ func (s *speed) start(now, offered time.Duration) {
 		return
 	}
 	s.working = true
-	s.measuring = s.measuring && offered-s.since < idleGap
+	if offered-s.since >= idleGap {
+		s.measuring = false
+		s.idleUntil = now
+	}
 	s.since = now
 }
 
@@ -44,6 +50,7 @@ func (s *speed) advance(now time.Duration, n int, idle bool) {
 	if !s.working {
 		return
 	}
+	s.recent.add(now, n)
 	if s.measuring {
 		s.busy, s.finished = s.busy+now-s.since, s.finished+int64(n)
 		for s.busy > speedMemory && s.finished > speedSamples && s.finished%2 == 0 {

@@ -67,6 +67,7 @@ type Cursor struct {
 	got       int    // entries taken in the current turn
 	ready     bool   // it is in queue.ready
 	inPass    bool   // it takes part in the current dispatch pass
+	postponed bool   // see Postpone
 	block     message.Decision
 	gateTimer loop.Timer
 
@@ -109,6 +110,7 @@ func (c *Cursor) Ready() {
 		return
 	}
 	c.block = message.Decision{}
+	c.postponed = false
 	c.deferred.wake = message.WakeNever // its refusal may be out of date
 	loop.Stop(&c.gateTimer)
 	c.queue.insertReady(c)

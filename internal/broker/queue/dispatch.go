@@ -38,6 +38,9 @@ const manyCursors = 64
 
 func (q *Queue) offerAll(budget *Budget) {
 	now := q.env.Mono()
+	if q.anyPostponed {
+		q.resumePostponed()
+	}
 	q.collectDueRetries(now)
 	q.deliverClaims(now)
 	if q.awaited != nil {
@@ -449,6 +452,10 @@ func (q *Queue) waitForPage(key uint64) bool {
 // offerToReady offers the current entry of the pass to the cursors that have not seen it, in
 // round-robin order, until one takes it.
 func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
+	if q.chooser != nil && q.offerToChosen(e, now) {
+		budget.countEvaluations(1 + len(q.ready))
+		return
+	}
 	preferred, ready := q.preferFewestGroups(e), len(q.ready)
 	b := q.pass.band
 	owned := e.Message.GroupID != "" || q.owner != nil || q.order != nil

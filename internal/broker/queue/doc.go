@@ -41,6 +41,8 @@
 // restarts the pass. A Budget limits the work per loop iteration, but one entry is always offered
 // to all subscriptions before the clock is checked.
 //
+// The cursors take turns, unless the queue has a Chooser. See chooser.go.
+//
 // # Indexes
 //
 // A new cursor would have to see the whole backlog. If its selector compares a field with a value,

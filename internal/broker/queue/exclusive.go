@@ -41,6 +41,9 @@ func (q *Queue) ExclusiveOwner() *Cursor { return q.owner }
 // owns the queue, or before dispatch has started. A remote owner is handled per entry, by
 // decideExclusive.
 func (q *Queue) gate(c *Cursor, now time.Duration) message.Decision {
+	if c.postponed {
+		return c.block
+	}
 	v := q.unpacedGate(c, now)
 	if v.Outcome == message.Deliver && c.pacer != nil {
 		return c.pacer.Admit()

@@ -83,7 +83,8 @@ type Queue struct {
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue
 	groups       groups
-	order        Order // nil for most
+	order        Order   // nil for most
+	chooser      Chooser // nil for most
 	start        delayedStart
 	ready        []*Cursor // cursors with capacity, by descending priority and then by turn
 	turns        uint64
@@ -106,6 +107,7 @@ type Queue struct {
 	// suspended closes the gate of every cursor; see Suspend.
 	suspended    bool
 	awaitsRoutes bool // see AwaitRoutes
+	anyPostponed bool // see Cursor.Postpone
 }
 
 // New returns an empty queue whose sequences start at first.

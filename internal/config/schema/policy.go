@@ -252,6 +252,9 @@ var policyAttributes = []Attribute{
 	attr("networkGroupStopWait", Millis, "0", Supported, "how long a message group waits for its "+
 		"earlier messages on a broker that was stopped cleanly. It needs a networkGroupLease. With 0, "+
 		"the group waits no longer than after a crash").own().from(0),
+	attr("preferLocalConsumers", Bool, "false", Supported, "a queue's messages stay on their broker "+
+		"while its consumers keep up, and the surplus goes to the least busy consumers of the "+
+		"network. With false, consumers and bridges take turns").own(),
 	attr("maxDeliveryAttempts", Int, "0", Supported, "a message becomes a dead letter when its "+
 		"consumer has lost the connection or was aborted in this many deliveries, at least two. 0 or "+
 		"-1 means no limit").own().within(-1, 1000),

@@ -26,6 +26,7 @@ const (
 	offerFormat = " offer %d %d %d %q"
 	// Further endings, which a broker that does not know them ignores.
 	messageQuery = " has %q"
+	loadFormat   = " load %d"
 	trialEnding  = " trial"
 	hasEnding    = " has"
 )
@@ -56,6 +57,10 @@ type CapacityReport struct {
 	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
 	Offer   Offer
+	// Load is how many messages the consumers hold or have waiting for them. It is valid with HasLoad,
+	// which is false beside an Offer, for a summary route, and from or through Hopwire 0.6.0.
+	Load    int
+	HasLoad bool
 	// Trial means that the consumers may all live for one message, so Room applies even if they have
 	// no competitor.
 	Trial bool
@@ -105,6 +110,8 @@ func (r CapacityReport) Encode() string {
 	text := fmt.Sprintf(reportFormat, r.ID, r.Room, r.PerHour)
 	if o := r.Offer; o.Way != WayUnknown {
 		text += fmt.Sprintf(offerFormat, o.Way, o.Idle, o.Room, o.Selectors)
+	} else if r.HasLoad {
+		text += fmt.Sprintf(loadFormat, r.Load)
 	}
 	if r.Trial {
 		text += trialEnding
@@ -131,6 +138,11 @@ func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
 	o := &r.Offer
 	n, err := fmt.Sscanf(text, reportFormat+offerFormat, &r.ID, &r.Room, &r.PerHour, &o.Way, &o.Idle,
 		&o.Room, &o.Selectors)
+	if n == 3 { // it has no offer
+		found, _ := fmt.Sscanf(text, reportFormat+loadFormat, &r.ID, &r.Room, &r.PerHour, &r.Load)
+		r.HasLoad = found == 4
+		r.Load = max(0, clampRoom(r.Load))
+	}
 	r.Room, r.PerHour = clampRoom(r.Room), min(r.PerHour, MaxPerHour)
 	o.Idle, o.Room = clampRoom(o.Idle), clampRoom(o.Room)
 	return r, (err == nil || n == 3) && r.PerHour >= 0 && o.Way <= WayBack

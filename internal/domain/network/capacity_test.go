@@ -13,6 +13,16 @@ func TestCapacityCommandsSurviveEncoding(t *testing.T) {
 	}
 }
 
+// Hopwire 0.6.0 cuts the endings off, and ignores what follows the third number.
+func TestTheLoadOfAReportComesBeforeItsEndings(t *testing.T) {
+	const text = "hopwire/3 capacity 7 -3 9000 load 12 trial has"
+	want := CapacityReport{ID: 7, Room: -3, PerHour: 9000, Load: 12, HasLoad: true, Trial: true,
+		Has: true}
+	if got, ok := ParseCapacityReport(text); !ok || got != want || want.Encode() != text {
+		t.Errorf("got %+v, %v and %q", got, ok, want.Encode())
+	}
+}
+
 func TestOffersSurviveEncoding(t *testing.T) {
 	q := CapacityQuery{ID: 7, Broker: "b", Queue: "q offer", Offer: true}
 	for _, q.Offer = range []bool{true, false} {

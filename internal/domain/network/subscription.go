@@ -19,6 +19,8 @@ type Subscription struct {
 	Addresser Addresser
 	// Weighted gives the subscription one round-robin share of a queue per consumer behind it.
 	Weighted bool
+	// Decreased means that the connector has decreaseNetworkConsumerPriority.
+	Decreased bool
 	// Hopwire means that the peer is a Hopwire broker, which can be queried after a crash. For that,
 	// the broker keeps a durable high-water mark above every sequence that it delivers here.
 	Hopwire bool

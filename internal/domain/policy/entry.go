@@ -79,6 +79,9 @@ type Entry struct {
 	// NetworkGroupStopWait is how long a message group waits for its earlier messages on a broker that
 	// has stopped cleanly. With 0, it waits no longer than after a crash.
 	NetworkGroupStopWait time.Duration
+	// PreferLocalConsumers keeps a queue's messages on their broker while its consumers keep up, and
+	// sends the surplus to the least busy consumers of the network.
+	PreferLocalConsumers bool
 
 	DispatchPolicy DispatchPolicy
 	Recovery       Recovery

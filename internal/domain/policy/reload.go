@@ -51,6 +51,8 @@ var delayed = []Setting{
 		func(e *Entry) *bool { return &e.Prefetch.Extension }),
 	setting("useConsumerPriority", NewConsumers,
 		func(e *Entry) *bool { return &e.Dispatch.UseConsumerPriority }),
+	setting("preferLocalConsumers", NewConsumers,
+		func(e *Entry) *bool { return &e.PreferLocalConsumers }),
 	setting("maxBrowsePageSize", NewConsumers, func(e *Entry) *int { return &e.MaxBrowsePageSize }),
 	setting("alwaysRetroactive", NewConsumers, func(e *Entry) *bool { return &e.AlwaysRetroactive }),
 	setting("allowTempDestinationStealing", NewConsumers,

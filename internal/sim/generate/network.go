@@ -149,6 +149,7 @@ func (g *generator) brokerOptions() string {
 			pick(g.dice, 15_000, 30_000, 100_000)) +
 		when(g.has(LowMemory) && g.Seed%3 == 1, "policy.storeLimit=20000") +
 		when(g.has(Resend) && g.Seed%3 == 0, "policy.maxProducersToAudit=1") +
+		when(g.Seed%7 < 2, "policy.preferLocalConsumers=true") +
 		when(g.has(Sweeps), "gc=%v%s", g.millis(1000, 2000, 10_000),
 			when(g.some(50), "gcNetworks policy.gcWithOnlyWildcardConsumers=true"))
 }

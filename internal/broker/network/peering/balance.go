@@ -82,6 +82,8 @@ type creditPool struct {
 	idle    int32       // consumers that were idle at the last sweep, and have got nothing since
 	charged int32       // counts all messages, and may wrap around
 
+	load remoteLoad // see prefer_local.go
+
 	lastGrouped *message.MessageID // the last message of a group, or nil; see older_groups.go
 }
 
@@ -309,6 +311,7 @@ func (st *destState) update(p *Peering, d *dest.Destination) {
 // expected, which may be nil, competes for its successor.
 func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer) {
 	st.exclusive = false
+	st.summarized = false
 	var all brokers
 	bySelectors := map[network.Selectors]brokers{}
 	balanced := true
@@ -334,6 +337,7 @@ func (st *destState) findRivals(d *dest.Destination, expected *consumer.Consumer
 	}
 	for _, s := range st.pools {
 		balanced = balanced && !s.hasDetours()
+		st.summarized = st.summarized || network.IsBeyond(s.broker)
 		if s.way != network.WayBack { // the path or the rights may have changed
 			s.way = network.WayUnknown
 		}

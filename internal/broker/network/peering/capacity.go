@@ -162,6 +162,7 @@ func (p *Peering) answer(from message.BrokerID, d *dest.Destination, q network.C
 			// The messages that wait here will use that room first (invariant 4).
 			o := &r.Offer
 			r.Room -= waiting
+			r.Load += waiting
 			o.Room -= waiting
 			o.Idle -= waiting
 			o.Way = min(o.Way, wayThrough(d))
@@ -193,10 +194,13 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 	// The spare message of a busy consumer goes into the prefetch of any other, and would be asked
 	// for again with each report.
 	r.Room -= min(spare, excess)
+	r.Load = heldBy(d)
+	r.HasLoad = true
 	if pending := p.pendingPerBroker(d); starved {
 		r.Room += pending
 	} else {
 		r.Room -= pending
+		r.Load += pending
 	}
 	return r
 }

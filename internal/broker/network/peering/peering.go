@@ -119,6 +119,8 @@ type destState struct {
 	changedAt  time.Duration // the time of that call
 	exclusive  bool          // it found an exclusive consumer
 	balanced   bool          // it found that all bridges can be limited
+	summarized bool          // it found a summary route
+	hasChooser bool          // see prefer_local.go
 	churns     bool          // the remote consumers come and go, so new pools begin on trial
 	sweep      *sweep        // the last one
 

@@ -198,7 +198,7 @@ func (n *subscription) attach(d *dest.Destination) {
 	}
 	p.recordExit(d, s)
 	p.temps.CheckOwner(d, s)
-	c := cursor{d, d.Queue.Attach(n, queue.Traits{Priority: d.Priority(s.Info), Network: true,
+	c := cursor{d, d.Queue.Attach(n, queue.Traits{Priority: n.priorityIn(d), Network: true,
 		ForwardAhead: s.ForwardAhead, UsesMark: s.Hopwire, Link: s.Info.ID.Connection,
 		Exclusive: d.ExclusiveTrait(s.Info, s.Since)})}
 	c.Gate = n.queueGate(d)
@@ -213,7 +213,10 @@ func (n *subscription) applyDemand(c cursor) {
 	if n.sub.Routed && len(n.sub.Info.BrokerPath) > 1 {
 		c.Origin = n.origin()
 	}
-	if n.sub.Weighted {
+	if prefersLocal(c.dest) {
+		n.p.addChooser(c.dest)
+	}
+	if n.sub.Weighted || prefersLocal(c.dest) {
 		c.SetWeight(1 + n.sub.Others)
 	}
 	n.updatePool(c)

@@ -1,0 +1,426 @@
+package peering
+
+import (
+	"math"
+	"time"
+
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file chooses who gets a message of a queue with preferLocalConsumers. The credit of
+// balance.go still limits each bridge, but with large prefetches it is never used up.
+//
+// A local consumer that keeps up gets the message, and no other broker is asked. Otherwise the
+// message goes to the broker with the lowest level, which is the number of unfinished messages for
+// each of its consumers. That can be this broker, so equally busy brokers forward little.
+//
+// A message cannot be taken back from a prefetch. A backlog is therefore handed out in rounds. A
+// round begins with a capacity query to each broker, and fills the brokers up to a ceiling just
+// above the lowest level. Consumers that work their messages off keep the ceiling low, and so a
+// slow consumer gets few. If nobody finishes anything, the ceiling rises with each round until the
+// prefetches are full, as on one broker. So a consumer that acknowledges in batches, or works on
+// many messages at once, gets what it needs.
+
+const (
+	// roundTime is the least time for which the reports of a round are used.
+	roundTime = 20 * time.Millisecond
+	// maxReportWait is how long a round waits for reports. It then goes by what this broker has sent.
+	maxReportWait = time.Second
+	// The ceiling is one message and this part of the lowest level above that level.
+	ceilingStep = 1.0 / 8
+	// localBonus is the part of the local level that does not count, because a hop has a cost.
+	localBonus = 1.0 / 16
+	// slowRise is the time between two steps of the ceiling while the backlog is better kept for
+	// others: for fast consumers, or for a less busy broker whose link is full.
+	slowRise = 250 * time.Millisecond
+)
+
+// chooser implements queue.Chooser for one queue.
+type chooser struct {
+	p     *Peering
+	dest  *dest.Destination
+	state *destState
+
+	round    round
+	raisedAt time.Duration // see slowRise
+	wakeAt   time.Duration // of the last timer
+	choice   choice        // reused for each entry
+}
+
+// round is the state of the present round.
+type round struct {
+	began    time.Duration
+	awaited  int           // reports
+	reported time.Duration // when the last report came, or when the wait for it ends
+	ceiling  float64       // 0 until the reports are in
+	// rivals counts the brokers above the ceiling. They may be sending their surplus to the same
+	// consumers, so a message that is forwarded in this round counts once more for each of them.
+	rivals int
+	placed int // messages
+}
+
+// remoteLoad is what a creditPool knows about the unfinished messages of its consumers.
+type remoteLoad struct {
+	reported int32
+	charged  int32 // creditPool.charged, as far as the report accounts for it
+	// stock is the load up to which the consumers keep up, to judge by what they have finished between
+	// the last two reports.
+	stock  int32
+	asking bool
+	at     time.Duration // of the report
+}
+
+// choice describes the subscribers that want an entry.
+type choice struct {
+	takers []*queue.Cursor // those that can take it now
+	best   *queue.Cursor   // the taker with the lowest level
+	level  float64         // of best
+	// stocked is the bridge with the lowest level among those whose consumers keep up, or nil.
+	stocked *queue.Cursor
+	// hasFast means that some consumers, here or elsewhere, hold only what they will soon finish.
+	hasFast bool
+
+	brokers      brokers       // of all that want it, even if they cannot take it now
+	blockedLevel float64       // the lowest of the bridges that cannot take it now
+	startsUntil  time.Duration // see consumer.Consumer.StartsUntil
+}
+
+func prefersLocal(d *dest.Destination) bool {
+	return d.Policy.PreferLocalConsumers && d.IsPlainQueue()
+}
+
+// priorityIn returns the subscription's priority in a queue. preferLocalConsumers takes the place
+// of decreaseNetworkConsumerPriority, under which local consumers would fill their prefetch first.
+// A longer path over links with a TTL stays lower, because it may be a detour.
+func (n *subscription) priorityIn(d *dest.Destination) int {
+	isShortest := n.sub.Routed || len(n.sub.Info.BrokerPath) == 1
+	if n.sub.Decreased && isShortest && prefersLocal(d) {
+		return 0
+	}
+	return d.Priority(n.sub.Info)
+}
+
+// addChooser gives a queue its chooser, unless it has one.
+func (p *Peering) addChooser(d *dest.Destination) {
+	if st := p.state.Get(d); !st.hasChooser {
+		st.hasChooser = true
+		d.Queue.SetChooser(&chooser{p: p, dest: d, state: st})
+	}
+}
+
+// Choose implements queue.Chooser.
+func (h *chooser) Choose(ready []*queue.Cursor, e *queue.Entry, now time.Duration) *queue.Cursor {
+	if len(h.dest.Bridges) == 0 || !prefersLocal(h.dest) || h.p.rt.Stopping() {
+		return nil
+	}
+	local, keepsUp := chooseLocal(ready, e, now)
+	if keepsUp {
+		return local
+	}
+	if c := h.routeToTarget(e, now); c != nil { // its first broker has compared the levels already
+		return c
+	}
+	h.state.update(h.p, h.dest)
+	if !h.state.balanced || h.state.summarized { // some level is unknown, so all take turns
+		return nil
+	}
+	k := h.compare(ready, local, e, now)
+	// If only one broker's consumers want the entry, there is nothing to wait for. That is usual for a
+	// forwarded message, which leaves its target only by the rules of share.go.
+	if k.best == nil || !k.brokers.others {
+		return k.best
+	}
+	c, retryAt := h.placeSurplus(k, now)
+	if c == nil {
+		h.postpone(k.takers, retryAt, now)
+		return nil
+	}
+	h.round.placed++
+	return c
+}
+
+// chooseLocal returns the next local consumer that keeps up, or else the one with the least load.
+// It returns nil if none can take the entry, or if a bridge with a higher priority can.
+func chooseLocal(ready []*queue.Cursor, e *queue.Entry,
+	now time.Duration) (best *queue.Cursor, keepsUp bool) {
+	least := math.MaxInt
+	for _, c := range ready {
+		if best != nil && c.Priority < best.Priority {
+			break
+		}
+		x, isLocal := c.Sub.(*consumer.Consumer)
+		if !isLocal || !c.IsAt(e) || !c.Wants(e, now) {
+			continue
+		}
+		if best == nil && isOutranked(c, ready, e, now) {
+			break
+		}
+		if x.KeepsUp(now) {
+			return c, true
+		}
+		if x.Load() < least {
+			best = c
+			least = x.Load()
+		}
+	}
+	return best, false
+}
+
+// isOutranked reports whether a subscriber with a higher priority than c can take an entry.
+func isOutranked(c *queue.Cursor, ready []*queue.Cursor, e *queue.Entry, now time.Duration) bool {
+	for i := 0; ready[i].Priority > c.Priority; i++ {
+		if ready[i].IsAt(e) && ready[i].Wants(e, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// routeToTarget returns a bridge that can pass an entry on to its target broker now, or nil.
+func (h *chooser) routeToTarget(e *queue.Entry, now time.Duration) *queue.Cursor {
+	to := network.Targets(e.Message)
+	if len(to) == 0 || h.state.pools[to[0]] == nil {
+		return nil
+	}
+	for _, x := range h.state.pools[to[0]].subs {
+		if x.cursor.IsAt(e) && x.cursor.Wants(e, now) {
+			return x.cursor
+		}
+	}
+	return nil
+}
+
+// compare examines the subscribers that want an entry. local is the result of chooseLocal.
+func (h *chooser) compare(ready []*queue.Cursor, local *queue.Cursor, e *queue.Entry,
+	now time.Duration) *choice {
+	k := &h.choice
+	*k = choice{takers: k.takers[:0], level: math.Inf(1), blockedLevel: math.Inf(1)}
+	if local != nil {
+		k.best = local
+		k.level = float64(heldBy(h.dest)) / float64(len(h.dest.Consumers))
+		k.level -= math.Floor(localBonus * k.level)
+	}
+	stockedLevel := math.Inf(1)
+	for _, c := range ready {
+		if !c.IsAt(e) || !c.Wants(e, now) {
+			continue
+		}
+		k.takers = append(k.takers, c)
+		s, isBridge := c.Pacer().(*creditPool)
+		if !isBridge || c.Priority < k.takers[0].Priority {
+			continue
+		}
+		k.brokers = k.brokers.with(s.broker)
+		level := h.levelOf(s)
+		if level < k.level {
+			k.best = c
+			k.level = level
+		}
+		if level < stockedLevel && s.unfinished() < s.load.stock {
+			k.stocked = c
+			k.hasFast = true
+			stockedLevel = level
+		}
+	}
+	if k.best != nil {
+		h.compareOthers(k, e, now)
+	}
+	return k
+}
+
+// compareOthers adds the local consumers, and the bridges that cannot take the entry now.
+func (h *chooser) compareOthers(k *choice, e *queue.Entry, now time.Duration) {
+	for _, c := range h.dest.Queue.Cursors() {
+		if c.Priority != k.best.Priority || (c.Network && c.IsAt(e)) || !c.Wants(e, now) {
+			continue
+		}
+		if x, isLocal := c.Sub.(*consumer.Consumer); isLocal {
+			k.brokers = k.brokers.with(thisBroker)
+			k.startsUntil = max(k.startsUntil, x.StartsUntil())
+			k.hasFast = k.hasFast || x.IsFast(now)
+		}
+		// Nobody waits for consumers whose prefetch is full. Those on trial may soon have more credit.
+		if s, isBridge := c.Pacer().(*creditPool); isBridge && (s.credit > 0 || s.trial) {
+			k.brokers = k.brokers.with(s.broker)
+			k.blockedLevel = min(k.blockedLevel, h.levelOf(s))
+		}
+	}
+}
+
+// placeSurplus returns who gets an entry that no local consumer keeps up with, or nil and the time
+// at which to try again.
+func (h *chooser) placeSurplus(k *choice, now time.Duration) (*queue.Cursor, time.Duration) {
+	if now < k.startsUntil { // a fast consumer finishes a small burst sooner than it could cross
+		return nil, k.startsUntil
+	}
+	if k.level < 1 && k.best.Network { // a consumer was idle, which is not worth another query
+		return k.best, 0
+	}
+	if now >= h.roundEnd() {
+		h.beginRound(now)
+	}
+	r := &h.round
+	if now < r.reported {
+		return nil, r.reported
+	}
+	if r.ceiling == 0 {
+		h.setCeiling(k, now)
+	}
+	if k.level < r.ceiling {
+		return k.best, 0
+	}
+	return k.stocked, h.roundEnd()
+}
+
+// roundEnd returns when the next round may begin. A round lasts longer if it has placed fewer
+// messages than it took queries, so that many pools together ask no more often than one.
+func (h *chooser) roundEnd() time.Duration {
+	unpaid := len(h.state.pools) - h.round.placed
+	return h.round.reported + max(roundTime, minQueryPause*time.Duration(unpaid))
+}
+
+// beginRound asks each broker for its load. One that has not answered the last query is not asked
+// again, so a silent link does not delay each round.
+func (h *chooser) beginRound(now time.Duration) {
+	r := &h.round
+	longestTrip := r.reported - r.began
+	*r = round{began: now, reported: now}
+	for _, c := range h.dest.Queue.Cursors() { // not over the pools, whose order is random
+		s, isBridge := c.Pacer().(*creditPool)
+		if !isBridge || s.load.asking {
+			continue
+		}
+		r.awaited++
+		r.reported = now + maxReportWait
+		s.askLoad(longestTrip, func() { h.countReport(now) })
+	}
+}
+
+// countReport is called for each report of the round that began at the given time.
+func (h *chooser) countReport(began time.Duration) {
+	r := &h.round
+	if r.began != began || h.dest.Gone {
+		return
+	}
+	r.awaited--
+	if r.awaited == 0 {
+		r.reported = min(r.reported, h.p.rt.Mono())
+		h.dest.Queue.ChooseAgain()
+	}
+}
+
+// setCeiling completes a round, for the first entry after its reports.
+func (h *chooser) setCeiling(k *choice, now time.Duration) {
+	lowest := k.level
+	switch {
+	case now >= h.raisedAt+slowRise:
+		h.raisedAt = now
+	case k.hasFast: // a slow consumer must not get as many messages as a fast one has in stock
+		lowest = 0
+	default:
+		lowest = min(lowest, k.blockedLevel)
+	}
+	r := &h.round
+	r.ceiling = ceilingOver(lowest)
+	for _, s := range h.state.pools {
+		if float64(s.load.reported-s.load.stock) > (ceilingOver(k.level)+1)*float64(s.consumers) {
+			r.rivals++
+		}
+	}
+}
+
+func ceilingOver(level float64) float64 { return 1 + (1+ceilingStep)*level }
+
+// postpone keeps the entry pending, until the given time at the latest.
+func (h *chooser) postpone(takers []*queue.Cursor, until, now time.Duration) {
+	for _, c := range takers {
+		if x, isLocal := c.Sub.(*consumer.Consumer); isLocal {
+			c.Postpone(x.CapacityReason())
+		} else {
+			c.Postpone(message.RemoteBusy)
+		}
+	}
+	if h.wakeAt > now && h.wakeAt <= until {
+		return
+	}
+	h.wakeAt = until
+	h.p.rt.After(until-now, func() {
+		if !h.dest.Gone {
+			h.dest.Queue.ChooseAgain()
+		}
+	})
+}
+
+// levelOf estimates the number of unfinished messages for each consumer of a pool.
+func (h *chooser) levelOf(s *creditPool) float64 {
+	fromRivals := float64(h.round.rivals) * float64(s.charged-s.load.charged)
+	return (float64(s.unfinished()) + fromRivals) / float64(s.consumers)
+}
+
+// unfinished returns the reported load, and the messages that have been forwarded since.
+func (s *creditPool) unfinished() int32 { return s.load.reported + (s.charged - s.load.charged) }
+
+// askLoad renews the pool's remoteLoad, and then calls done. That is never during the dispatch.
+// longestTrip is how long the last round waited for its reports.
+func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
+	s.load.asking = true
+	ask := func() {
+		if len(s.subs) == 0 || s.dest.Gone {
+			done()
+			return
+		}
+		asked := s.p.rt.Mono()
+		charged := s.charged - int32(s.claims()) // the query overtakes the claims
+		s.ask(network.CapacityQuery{}, func(r network.CapacityReport, answered bool) {
+			s.load.asking = false
+			s.load.stock = 0
+			if answered {
+				now := s.p.rt.Mono()
+				s.load.update(int32(s.loadIn(r)), charged, creditTime(max(longestTrip, now-asked)), now)
+			}
+			done()
+		})
+	}
+	// A claimed message could arrive just before the report is made, and would then count twice.
+	s.p.rt.Soon(func() { s.p.waitFor(func() bool { return s.claims() == 0 }, settleSteps, ask) })
+}
+
+// loadIn returns the load in a report. Hopwire 0.6.0 does not state it, so it is derived from the
+// room. The room of consumers on trial only says whether they want a message.
+func (s *creditPool) loadIn(r network.CapacityReport) int {
+	switch {
+	case r.HasLoad:
+		return r.Load
+	case r.Trial:
+		return max(0, int(s.consumers)-r.Room)
+	}
+	return max(0, s.prefetch+spareCredit*int(s.consumers)-r.Room)
+}
+
+// update applies a report. lasts is the time that the stock must cover.
+func (l *remoteLoad) update(load, charged int32, lasts, now time.Duration) {
+	finished := float64(max(0, l.reported+(charged-l.charged)-load))
+	if elapsed := now - l.at; elapsed > lasts {
+		finished *= float64(lasts) / float64(elapsed)
+	}
+	// A query follows the last round's messages closely, so the load can include all of them. Twice
+	// the finished messages would only hold the rate, and never raise it.
+	stock := 3 * finished
+	if load == 0 { // the consumers ran out of messages, and could have finished more
+		stock *= 2
+	}
+	*l = remoteLoad{reported: load, charged: charged, stock: int32(min(stock, network.MaxRoom)),
+		at: now}
+}
+
+// heldBy returns the load of all local consumers of a queue.
+func heldBy(d *dest.Destination) (n int) {
+	for _, c := range d.Consumers {
+		n += c.(*consumer.Consumer).Load()
+	}
+	return n
+}
