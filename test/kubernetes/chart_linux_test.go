@@ -182,6 +182,19 @@ func TestTheClientsOfAMeshRoamUnlessThatIsTurnedOff(t *testing.T) {
 	}
 }
 
+func TestAMeshPrefersLocalConsumersOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"mode=mesh":                      `<policyEntry queue=">">`,
+		"mesh.preferLocalConsumers=true": `<policyEntry queue=">" preferLocalConsumers="true">`,
+	} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if !strings.Contains(file, want) {
+			t.Errorf("%s: %s is not in\n%s", set, want, file)
+		}
+	}
+}
+
 // The pods trust each other as the user of their own connector.
 func TestRightsOfOnesOwnShutOutNoOtherBroker(t *testing.T) {
 	t.Parallel()

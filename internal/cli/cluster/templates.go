@@ -54,12 +54,22 @@ func (c *Cluster) brokerXML() string {
 		const members = "        <value>file:${activemq.conf}/" + membersFile + "</value>\n"
 		return fill("host/activemq.xml", "@MEMBERS_FILE@\n", members, "@ATTRIBUTES@", "",
 			"@KIND@\n", part("replicated"), "@BRIDGE_CONNECTOR@\n", "",
+			meshPolicy, `<policyEntry queue=">" storeLimit="2 gb">`,
 			"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 	}
 	return fill("host/activemq.xml", "@MEMBERS_FILE@\n", "", "@ATTRIBUTES@", ` roamingClients="true"`,
 		"@KIND@\n", part("mesh"), "@BRIDGE_CONNECTOR@\n", part("mesh-connector"),
 		"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 }
+
+// meshPolicy is the part of the template's policy that a replicated group does without. It has no
+// placeholder, because the random tests read the policy from the template (package sim/shipped).
+const meshPolicy = `<!--
+            In a mesh, a message stays on its host while the consumers there keep up. A message
+            group waits up to ten minutes for its earlier messages on a host that was stopped.
+          -->
+          <policyEntry queue=">" storeLimit="2 gb"
+                       preferLocalConsumers="true" networkGroupStopWait="600000">`
 
 // hostProperties returns the values in which a host differs from the others.
 func (c *Cluster) hostProperties(host string) file {

@@ -95,6 +95,9 @@ mesh:
   roamingClients: true
   # The backlog of a durable subscriber follows it to another pod. false turns roamingClients off too.
   followDurable: true
+  # A queue's messages stay on their pod while its consumers keep up, so that more pods carry more
+  # load. With false, the pods take turns. It needs an image after 0.6.0.
+  preferLocalConsumers: false
   # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
   # limit. They are then delivered elsewhere, and twice if that pod had stored them.
   inDoubtTimeout: 86400000

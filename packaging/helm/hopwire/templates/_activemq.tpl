@@ -45,7 +45,7 @@
         <policyEntries>
           {{- if $mesh }}
           <!-- Messages follow a consumer that reconnects to another pod. -->
-          <policyEntry queue=">">
+          <policyEntry queue=">"{{ if .Values.mesh.preferLocalConsumers }}{{ ` preferLocalConsumers="true"` }}{{ end }}>
             <networkBridgeFilterFactory>
               <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
             </networkBridgeFilterFactory>

@@ -33,7 +33,12 @@
             cannot use up the storeUsage below, which would stop all producers.
           -->
           <policyEntry topic=">" storeLimit="2 gb"/>
-          <policyEntry queue=">" storeLimit="2 gb">
+          <!--
+            In a mesh, a message stays on its host while the consumers there keep up. A message
+            group waits up to ten minutes for its earlier messages on a host that was stopped.
+          -->
+          <policyEntry queue=">" storeLimit="2 gb"
+                       preferLocalConsumers="true" networkGroupStopWait="600000">
             <!-- Messages follow a consumer that moves to another broker, even to ActiveMQ. -->
             <networkBridgeFilterFactory>
               <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true" selectorAware="true"/>
