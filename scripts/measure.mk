@@ -2,7 +2,7 @@
 
 .PHONY: profile bench bench-manual bench-backlog bench-scaling bench-management bench-spans \
 	bench-patterns bench-peers bench-tail bench-stored bench-chart bench-micro scale shops fleet \
-	clients sizing bench-relay bench-duplicates bench-ids bench-floor bench-artemis-perf deps-bench
+	clients sizing bench-mesh bench-relay bench-duplicates bench-ids bench-floor bench-artemis-perf deps-bench
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -51,6 +51,12 @@ bench-manual:
 # Compares a client of a slave with one of the master. 10,000 idle clients need 23,000 open files.
 bench-relay:
 	@$(call measure,Relay)
+
+# Measures how many machines' load a mesh carries, and draws out/bench-mesh.svg. ROWS selects sizes
+# and loads, as in 12,mix. PEERS=none leaves ActiveMQ out. DOCS=1 renews the sizing page.
+bench-mesh: export HOPWIRE_BASE = $(abspath $(BASE))
+bench-mesh:
+	@$(call measure,Mesh,-rows '$(ROWS)' -peers '$(PEERS)' $(if $(DOCS),-docs '$(CURDIR)/docs'))
 
 # Draws the tables that bench-peers and bench-tail have left in out/.
 bench-chart:

@@ -76,7 +76,7 @@ func tailPanels(table string) (all []panel) {
 }
 
 // chart draws the panels in two columns, in colours that suit light and dark backgrounds.
-func chart(panels []panel) string {
+func chart(title string, panels []panel) string {
 	const width, line, names, longest = 440, 20, 130, 220 // pixels
 	var body strings.Builder
 	top, bottom := 0, 0
@@ -93,7 +93,7 @@ func chart(panels []panel) string {
 		for _, b := range p.bars {
 			y += line
 			length, colour := max(1, int(longest*b.value/most)), "#8c959f"
-			if b.name == "Hopwire" {
+			if b.name == "Hopwire" || strings.HasSuffix(b.name, "× Hopwire") {
 				colour = "#2f81f7"
 			}
 			fmt.Fprintf(&body, `<text x="%d" y="%d">%s</text>`, x, y, html.EscapeString(b.name))
@@ -105,8 +105,8 @@ func chart(panels []panel) string {
 	}
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" `+
 		`viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="12" fill="#777f89">`+"\n"+
-		"<title>CPU per message and p99.9 of latency; shorter is better</title>\n%s</svg>\n",
-		2*width, bottom, &body)
+		"<title>%s</title>\n%s</svg>\n",
+		2*width, bottom, title, &body)
 }
 
 func TestDrawChart(t *testing.T) {
@@ -118,7 +118,8 @@ func TestDrawChart(t *testing.T) {
 		}
 		return string(table)
 	}
-	svg := chart(append(cpuPanels(read("bench-peers")), tailPanels(read("bench-tail"))...))
+	svg := chart("CPU per message and p99.9 of latency; shorter is better",
+		append(cpuPanels(read("bench-peers")), tailPanels(read("bench-tail"))...))
 	err := os.WriteFile(filepath.Join(*chartFlag, "bench-chart.svg"), []byte(svg), 0o644)
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,8 @@
 //
 // The rows of stored backlogs start a new broker for each measurement.
 //
+// The capacity of a mesh is derived from the CPU time of its brokers, with and without their links.
+//
 // The tail latency is measured on one broker after the other, each alone on the machine.
 //
 // Compare the CPU time per message received, because rates also depend on the machine's other load.

@@ -53,6 +53,17 @@ func Devices(ctx context.Context, addr string, n int, measure func()) error {
 	return nil
 }
 
+// Visit connects the MQTT device with a number, subscribes it as Devices does, and disconnects it.
+func Visit(ctx context.Context, addr string, number int) error {
+	c, err := dialDevice(ctx, addr, number)
+	if err != nil {
+		return err
+	}
+	defer c.socket.Close()
+	return each([]*mqtt{c}, (*mqtt).greet, (*mqtt).subscribe, (*mqtt).confirmation,
+		(*mqtt).disconnect)
+}
+
 func dialDevice(ctx context.Context, addr string, i int) (*mqtt, error) {
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(2+i/devicesPerAddress))}
 	socket, err := (&net.Dialer{LocalAddr: from}).DialContext(ctx, "tcp", addr)

@@ -117,7 +117,7 @@ func Fill(ctx context.Context, o Options, count int) (took time.Duration, err er
 	err = withRun(ctx, o, func(ctx context.Context, r *run) error {
 		var all []*producer
 		for _, l := range r.lanes {
-			p, err := newProducer(ctx, l)
+			p, err := newProducer(ctx, l, 0)
 			if err != nil {
 				return err
 			}

@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"slices"
 )
 
 // The first bytes of MQTT's packets.
 const (
-	mqttConnect   = 0x10
-	mqttConnAck   = 0x20
-	mqttPublish   = 0x30 // at QoS 0
-	mqttPublish1  = 0x32
-	mqttPubAck    = 0x40
-	mqttSubscribe = 0x82
-	mqttSubAck    = 0x90
+	mqttConnect    = 0x10
+	mqttConnAck    = 0x20
+	mqttPublish    = 0x30 // at QoS 0
+	mqttPublish1   = 0x32
+	mqttPubAck     = 0x40
+	mqttSubscribe  = 0x82
+	mqttSubAck     = 0x90
+	mqttDisconnect = 0xe0
 )
 
 // mqtt is a client of MQTT 3.1.1. A queue is a shared subscription. A Persistent load has QoS 1 and
@@ -87,6 +89,13 @@ func (c *mqtt) connect() error {
 }
 
 func (c *mqtt) connected() error { return c.granted(mqttConnAck, 1, 0) }
+
+// disconnect waits until the broker has closed the connection.
+func (c *mqtt) disconnect() error {
+	c.write(mqttDisconnect, nil, nil)
+	_, err := io.Copy(io.Discard, c.in)
+	return err
+}
 
 func (c *mqtt) announce() error { return nil }
 

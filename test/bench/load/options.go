@@ -40,6 +40,9 @@ type Options struct {
 	SendBuffer   int     // of each socket, in bytes; 0 leaves it to the system
 	Replicas     int     // of a JetStream stream; above 1, STOMP asks RabbitMQ for a quorum queue
 
+	// Mesh replaces both addresses in Run: producer i and consumer i connect to Mesh[i].
+	Mesh []string
+
 	// OpenWire only:
 	Queues    int // destinations that each client cycles through; default 1
 	Keys      int // message n has the property k = n mod Keys; 0 for no property
@@ -100,6 +103,14 @@ func (o Options) initialDeliveries() int {
 		return 1
 	}
 	return max(1, o.InFlight/5)
+}
+
+// addr returns the broker of a producer or a consumer with a number.
+func (o Options) addr(usual string, number int) string {
+	if len(o.Mesh) == 0 {
+		return usual
+	}
+	return o.Mesh[number%len(o.Mesh)]
 }
 
 func (o Options) topic() bool { return strings.HasPrefix(o.Dest, "topic://") }

@@ -9,7 +9,7 @@ func Pass(ctx context.Context, o Options, count int, probe func()) error {
 		if err := r.subscribe(ctx); err != nil {
 			return err
 		}
-		p, err := newProducer(ctx, r.lanes[0])
+		p, err := newProducer(ctx, r.lanes[0], 0)
 		for i := 0; i < 2 && err == nil; i++ {
 			if err = p.pass(ctx, count); err == nil {
 				probe()

@@ -76,8 +76,8 @@ func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
 	return c, protocol, protocol.greet()
 }
 
-func newProducer(ctx context.Context, l *lane) (*producer, error) {
-	c, protocol, err := dial(ctx, l.o.ProducerAddr, l.o)
+func newProducer(ctx context.Context, l *lane, number int) (*producer, error) {
+	c, protocol, err := dial(ctx, l.o.addr(l.o.ProducerAddr, number), l.o)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func newProducer(ctx context.Context, l *lane) (*producer, error) {
 }
 
 func newConsumer(ctx context.Context, l *lane, number int) (*consumer, error) {
-	c, protocol, err := dial(ctx, l.o.ConsumerAddr, l.o)
+	c, protocol, err := dial(ctx, l.o.addr(l.o.ConsumerAddr, number), l.o)
 	if err != nil {
 		return nil, err
 	}
@@ -128,8 +128,8 @@ func (r *run) consume(c *consumer) {
 func (r *run) produce(ctx context.Context) error {
 	var all []*producer
 	for _, l := range r.lanes {
-		for range l.o.Producers {
-			p, err := newProducer(ctx, l)
+		for i := range l.o.Producers {
+			p, err := newProducer(ctx, l, i)
 			if err != nil {
 				return err
 			}
