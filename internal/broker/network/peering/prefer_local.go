@@ -66,6 +66,7 @@ type round struct {
 // remoteLoad is what a creditPool knows about the unfinished messages of its consumers.
 type remoteLoad struct {
 	reported int32
+	own      int32 // the part of reported that this broker may have sent
 	charged  int32 // creditPool.charged, as far as the report accounts for it
 	// stock is the load up to which the consumers keep up, to judge by what they have finished between
 	// the last two reports.
@@ -380,7 +381,8 @@ func (s *creditPool) askLoad(longestTrip time.Duration, done func()) {
 			s.load.stock = 0
 			if answered {
 				now := s.p.rt.Mono()
-				s.load.update(int32(s.loadIn(r)), charged, creditTime(max(longestTrip, now-asked)), now)
+				lasts := creditTime(max(longestTrip, now-asked))
+				s.load.update(int32(s.loadIn(r)), charged, r.PerHour, lasts, now)
 			}
 			done()
 		})
@@ -402,11 +404,15 @@ func (s *creditPool) loadIn(r network.CapacityReport) int {
 }
 
 // update applies a report. lasts is the time that the stock must cover.
-func (l *remoteLoad) update(load, charged int32, lasts, now time.Duration) {
-	finished := float64(max(0, l.reported+(charged-l.charged)-load))
+func (l *remoteLoad) update(load, charged int32, perHour int64, lasts, now time.Duration) {
+	sent := charged - l.charged
+	finished := float64(max(0, l.reported+sent-load))
 	if elapsed := now - l.at; elapsed > lasts {
 		finished *= float64(lasts) / float64(elapsed)
 	}
+	// A load also falls when its broker hands its own backlog to others. So the consumers' speed must
+	// confirm a fall that this broker's messages cannot explain.
+	finished = min(finished, max(float64(perHour)*lasts.Hours(), float64(l.own+sent)))
 	// A query follows the last round's messages closely, so the load can include all of them. Twice
 	// the finished messages would only hold the rate, and never raise it.
 	stock := 3 * finished
@@ -414,7 +420,7 @@ func (l *remoteLoad) update(load, charged int32, lasts, now time.Duration) {
 		stock *= 2
 	}
 	*l = remoteLoad{reported: load, charged: charged, stock: int32(min(stock, network.MaxRoom)),
-		at: now}
+		own: min(l.own+sent, load), at: now}
 }
 
 // heldBy returns the load of all local consumers of a queue.
