@@ -33,10 +33,11 @@ var mixSteps = []mixStep{
 	{"consumer opens and closes", 6, (*mixUser).openConsumer},
 	{"request", 2, (*mixUser).request},
 	{"login", 1, (*mixUser).logIn},
-	{"MQTT connect", 1, (*mixUser).connectDevice},
+	{mqttStep, 1, (*mixUser).connectDevice},
 }
 
 const (
+	mqttStep       = "MQTT connect"
 	usersPerBroker = 4
 	groupsPerUser  = 5
 )
@@ -109,6 +110,9 @@ func (l *lab) playMix(m *mesh, kinds ...mixStep) figures {
 	const stride = 37 // shuffles the steps, since it divides no sum of shares
 	var all []mixStep
 	for _, s := range kinds {
+		if s.name == mqttStep && m.brokers[0].Kind().Real() { // Debian's package lacks the MQTT codec
+			continue
+		}
 		all = append(all, slices.Repeat([]mixStep{s}, s.share)...)
 	}
 	l.settle(l.pids...)
