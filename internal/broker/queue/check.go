@@ -126,6 +126,12 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 	if v.Reason == message.GroupOwned && *q.groups.refused(e) > e.key {
 		v = q.decideUngrouped(c, e, now) // it was refused before the group had an owner
 	}
+	if v.Wake == message.WakeAt && !q.hasTimedRetry(c, p) && q.order != nil {
+		// A rate limit that has begun since then hides that the entry is for another broker.
+		if inOrder := q.decideOrder(c, e); inOrder.Wake == message.WakeConsumers {
+			v = inOrder
+		}
+	}
 	switch {
 	case v.Outcome == message.Deliver && !q.hasTimedRetry(c, p):
 		return fmt.Errorf("%s: entry %d could be delivered (network %v) but was skipped",
