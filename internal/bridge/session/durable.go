@@ -352,7 +352,7 @@ func (s *Session) mayHideRoutes(topic message.Destination) bool {
 	isForOther := func(_ *network.DurableKey, t *network.DurableMetadata) bool {
 		return t.Routed && !t.Closed && t.Direct() && t.Peer != s.peer.ID
 	}
-	return s.hasHiddenDetour && len(s.group.durablesFor(topic, isForOther)) > 0
+	return s.group.roaming && s.hasHiddenDetour && len(s.group.durablesFor(topic, isForOther)) > 0
 }
 
 // hasSibling reports whether another connector has a network durable to the same peer with an

@@ -99,7 +99,7 @@ func (p *Publisher) SubscriptionOpened(s *network.Subscription) {
 	x.bySub[s.Info.ID] = a
 	p.dests.NoteAdvertised(s.Info.Destination)
 	p.routeChanged(s.Info, s.RemoteDemand)
-	if s.Unrestricted && (s.Durable == nil || s.Durable.Routed) {
+	if p.mayHide(s) {
 		p.mesh.addRoute(a)
 	}
 	to := p.audienceOf(a)

@@ -16,7 +16,7 @@ func (p *Publisher) listenToLifecycle() {
 	p.conns.Closed.Add(func(c *conn.Conn) { p.Publish("Connection", removeInfo(c.ID)) })
 
 	p.dests.Events.Created.Add(func(d *dest.Destination) {
-		p.destinationChanged(p.mesh.tempCreated(d), d, message.AddDestination)
+		p.destinationChanged(p.tempCreated(d), d, message.AddDestination)
 	})
 	p.dests.Events.OwnerChanged.Add(func(d *dest.Destination) {
 		delete(p.mesh.temps, d)

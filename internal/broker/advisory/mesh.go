@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A broker that advertised each route to all its peers would make a full mesh do work in the square
@@ -57,6 +58,22 @@ func (p *Publisher) listenToMesh() {
 		p.channels.Opened.Add(func(*channels.Link) { p.forgetAbsentHops() })
 		p.channels.Handle(sumsCommand, p.onDurableSums)
 	}
+}
+
+// mayHide reports whether a subscription may be hidden from directly linked peers. While a direct
+// link stalls unnoticed, a peer does not hear of a new hidden route. With roamingClients, the new
+// subscriber waits until all brokers know it. Otherwise it would miss publications, so only those
+// routes are hidden whose messages wait in their queue.
+func (p *Publisher) mayHide(s *network.Subscription) bool {
+	if !s.Unrestricted || (s.Durable != nil && !s.Durable.Routed) {
+		return false
+	}
+	if p.rt.Roaming {
+		return true
+	}
+	// A standby takes an exclusive consumer's messages until the detour is open.
+	name := s.Info.Destination
+	return isFiltered(name) && !s.Info.Exclusive && len(p.dests.Virtual().Sources(name)) == 0
 }
 
 func (m *mesh) addRoute(a *advertised) {
@@ -209,8 +226,9 @@ func (p *Publisher) withoutHidden(peer message.BrokerID, emit emitter) emitter {
 
 // tempCreated returns who must hear of a new destination. A peer that hears the owner of a
 // temporary destination directly has no use for another broker's stand-in.
-func (m *mesh) tempCreated(d *dest.Destination) audience {
-	if len(d.Temp.Path) != 1 || d.Temp.Owner != nil {
+func (p *Publisher) tempCreated(d *dest.Destination) audience {
+	m := &p.mesh
+	if !p.rt.Roaming || len(d.Temp.Path) != 1 || d.Temp.Owner != nil {
 		return audience{}
 	}
 	m.temps[d] = d.Temp.Peer

@@ -48,8 +48,8 @@
 // The receiving side of a link offers its routes to the side that forwards (protocol.go). They are
 // a path vector with one route for each broker that has members, narrowed on each link by its
 // lists, TTLs and rights (route.go). A route has a window only while its links are up and members
-// are connected. Otherwise it just says that the group exists, and which messages to keep. A peer
-// is not offered the routes of a neighbour with which it is directly linked.
+// are connected. Otherwise it just says that the group exists, and which messages to keep. With
+// roamingClients, a peer is not offered the routes of a neighbour with which it is directly linked.
 //
 // A spoke, which is a broker with one peer, gets the routes summed up. Of MQTT's groups it hears
 // only of those that it has. Its messages for other groups follow the network durable

@@ -343,6 +343,9 @@ func (g *group) withoutDetours(l *link, routes []route, isAsked bool) []route {
 // reviewOffers is called when a neighbour's direct links may have changed. The offers go out at
 // once, so that they precede a notice which that neighbour repeats around a lost link.
 func (t *Table) reviewOffers(message.BrokerID) {
+	if !t.Runtime.Roaming { // a new member does not wait for a stalled link, so it needs the detours
+		return
+	}
 	for _, l := range t.askAll {
 		before := l.direct
 		l.direct = t.Channels.LeftOut(l.Link)
