@@ -85,7 +85,7 @@ func (l *lab) startMix(m *mesh) *mixApp {
 	}
 	for _, b := range m.brokers {
 		b.WaitQueue("work", wait.Timeout, "a bridge to each peer",
-			func(s broker.Stats) bool { return !m.linked || int(s.Consumers) >= n })
+			func(s broker.Stats) bool { return !m.linked || s.Consumers >= n })
 	}
 	return a
 }
