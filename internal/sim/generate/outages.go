@@ -42,7 +42,8 @@ func (g *generator) outages() {
 			return at + pick(g.dice, edge, length-edge, length+edge/4, g.within(length))
 		}
 		for i := range 1 + g.IntN(3) {
-			g.visitDuring(fmt.Sprint("L", episode, "-", i), moment)
+			// The name is a client id. With a dash, it could be that of a producer: L0 connects as L0-1.
+			g.visitDuring(fmt.Sprint("L", episode, "v", i), moment)
 		}
 		for range 3 + g.IntN(6) {
 			g.at(moment(), "send %s %s n=%d color=%s", g.anyBroker(),
