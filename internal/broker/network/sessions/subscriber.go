@@ -44,8 +44,8 @@ type subscriber struct {
 	// owner is for the durable subscription of a session that is adopted without its client.
 	owner *access.Owner
 	// restored is when this broker read the session from its store, in ms since the epoch, or 0. A
-	// settled session keeps its history only in memory. forgotten is the latest such time of the
-	// session's earlier brokers.
+	// settled session keeps its history only in memory. For a session that had left by then, it is
+	// about when the session left. forgotten is the latest such time of the session's earlier brokers.
 	restored, forgotten int64
 	hasLostHistory      bool // it was settled when it was read, and has handed nothing over since
 	// announced is the session's stamp when the subscription began, left or returned, or 0.

@@ -295,6 +295,14 @@ func (s *Session) beginGap(d *historyGap) {
 // restoreSubscriber is called after a restart. The late arrivals of a gap are still marked.
 func (s *Session) restoreSubscriber() {
 	s.jms.restored = s.t.rt.Wall()
+	if h := &s.header; h.left() && h.LeftAt != 0 {
+		// The session has delivered nothing since it left, so it has forgotten no later message.
+		lastSent := h.LeftAt
+		if !h.Taken { // no successor has the history, so the timestamps alone decide
+			lastSent += producerLead.Milliseconds()
+		}
+		s.jms.restored = min(s.jms.restored, lastSent)
+	}
 	s.jms.announced = s.header.Stamp
 	s.jms.hasLostHistory = !s.header.Unsettled && !s.header.left()
 	s.jms.forgotten = s.header.GapBefore
