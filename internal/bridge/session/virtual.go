@@ -54,6 +54,9 @@ func (s *Session) filterFedQueues(m *message.Message) {
 			left = append(left, next)
 		}
 	}
+	if s.hello.HopwireLevel < network.AgeLevel {
+		network.ClearFedQueues(m) // such a peer may show the time of network.SetSentAt to its clients
+	}
 	network.SetFedQueues(m, left)
 }
 

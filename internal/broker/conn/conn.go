@@ -202,7 +202,7 @@ func (c *Conn) Deliver(to message.ConsumerID, d message.Destination, m *message.
 	c.Deliveries.Add(c.rt.Mono(), 1)
 	if m.Extra != nil && network.HasFedQueues(m) { // do not reveal the names of other users' queues
 		m = m.Clone()
-		network.SetFedQueues(m, nil)
+		network.ClearFedQueues(m)
 	}
 	c.Out.Deliver(to, d, m, redelivery)
 }

@@ -154,6 +154,6 @@ func (s *Strategy) deadCopy(l dest.DeadLetter) (*message.Message, error) {
 	dead.Transaction = message.TransactionID{}
 	dead.OriginalDestination, dead.Destination = l.From.Source(m), queueFor(l)
 	network.SetTargets(dead, nil)
-	network.SetFedQueues(dead, nil) // the rules of the dead letter queue make copies of their own
+	network.ClearFedQueues(dead) // the rules of the dead letter queue make copies of their own
 	return dead, nil
 }

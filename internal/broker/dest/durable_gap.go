@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
 )
 
 // A subscriber may have had some of a subscription's messages on a broker that cannot be asked.
@@ -109,7 +110,8 @@ func (s *Durable) MarkIfInGap(e *queue.Entry) {
 // wasSentBefore reports whether a peer's message is older than a time, by its producer's clock. If
 // that clock is behind, some messages are marked needlessly.
 func wasSentBefore(m *message.Message, wall int64) bool {
-	return len(m.BrokerPath) > 0 && m.Timestamp != 0 && m.Timestamp < wall
+	sent := network.SentAt(m)
+	return len(m.BrokerPath) > 0 && sent != 0 && sent < wall
 }
 
 // isDepositInGap reports whether a peer's message may have been published in time for the
@@ -119,7 +121,7 @@ func (s *Durable) isDepositInGap(k *Deposit) bool {
 	if len(m.BrokerPath) == 0 {
 		return false
 	}
-	if m.Timestamp == 0 && k.age() > 0 {
+	if network.SentAt(m) == 0 && k.age() > 0 {
 		published := s.Dest.r.rt.Wall() - k.age().Milliseconds()
 		if published+s.gap.leadMs < s.gap.sentBefore {
 			return true

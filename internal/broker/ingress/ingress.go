@@ -249,7 +249,7 @@ func (s *Send) hasMetRules() bool {
 func (in *Ingress) sanitizeFed(s *Send) {
 	m := s.Message
 	if s.Peer == nil || !s.Peer.Hopwire || !in.cfg.Advisories {
-		network.SetFedQueues(m, nil)
+		network.ClearFedQueues(m)
 	} else if r := s.rights(); r != nil {
 		network.SetFedQueues(m, slices.DeleteFunc(network.FedQueues(m), func(f network.FedQueue) bool {
 			if f.IsGroup() { // a shared subscription has no rights of its own

@@ -187,7 +187,7 @@ func cluster(m *message.Message) (targets, fed []message.BrokerID) {
 	}
 }
 
-// HasFedQueues reports whether a message lists fed queues.
+// HasFedQueues reports whether a message lists fed queues, or has a time from SetSentAt.
 func HasFedQueues(m *message.Message) bool {
 	_, fed := cluster(m)
 	return fed != nil
@@ -223,8 +223,11 @@ func SetFedQueues(m *message.Message, all []FedQueue) {
 		return
 	}
 	r, size := m.Extras(), 0
-	targets, _ := cluster(m)
+	targets, fed := cluster(m)
 	r.Cluster = slices.Clip(targets)
+	if len(fed) > 0 && strings.HasPrefix(string(fed[0]), sentPrefix) {
+		r.Cluster = append(r.Cluster, fed[0])
+	}
 	for _, f := range all {
 		if f.Reach == Nowhere {
 			continue
@@ -246,5 +249,43 @@ func SetFedQueues(m *message.Message, all []FedQueue) {
 		}
 		r.Cluster = append(r.Cluster, message.BrokerID(text))
 	}
+	m.SetExtra(r)
+}
+
+// ClearFedQueues removes the fed queues of a message, and the time from SetSentAt. The message must
+// not be shared.
+func ClearFedQueues(m *message.Message) {
+	if targets, fed := cluster(m); fed != nil {
+		r := m.Extras()
+		r.Cluster = targets
+		m.SetExtra(r)
+	}
+}
+
+// sentPrefix begins the time that SetSentAt puts before the fed queues. Releases up to 0.6.0 take
+// the entry for an invalid fed queue, which they skip and hide from their clients.
+const sentPrefix = fedPrefix + "sent="
+
+// SentAt returns a message's timestamp, or else the time from SetSentAt, or else 0.
+func SentAt(m *message.Message) int64 {
+	if m.Timestamp != 0 {
+		return m.Timestamp
+	}
+	_, fed := cluster(m)
+	if len(fed) == 0 {
+		return 0
+	}
+	wall, _ := strconv.ParseInt(strings.TrimPrefix(string(fed[0]), sentPrefix), 10, 64)
+	return wall // 0 if the entry is a fed queue
+}
+
+// SetSentAt gives a message without a timestamp a time that only brokers see, in ms since the
+// epoch. A timestamp would change what selectors match, and let the timeStampingBrokerPlugin change
+// the expiration. The message must not be shared.
+func SetSentAt(m *message.Message, wall int64) {
+	entry := message.BrokerID(sentPrefix + strconv.FormatInt(wall, 10))
+	targets, fed := cluster(m)
+	r := m.Extras()
+	r.Cluster = slices.Concat(targets, []message.BrokerID{entry}, fed)
 	m.SetExtra(r)
 }

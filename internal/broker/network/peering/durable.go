@@ -182,11 +182,11 @@ func (n *subscription) takeDurable(e *queue.Entry) {
 	}
 	topic := p.dests.Get(e.Message.Destination)
 	m := topicroutes.WithTargets(e.Message, topicroutes.StoredTargets(n.durable, e))
-	if m.Timestamp == 0 && p.rt.Roaming && p.dests.IsOfEarlierRun(e) && n.sub.Successor == 0 {
+	if p.rt.Roaming && p.dests.IsOfEarlierRun(e) && n.sub.Successor == 0 && network.SentAt(m) == 0 {
 		// The restart has taken the message's age, and the record of who has received it. A subscriber's
 		// next broker needs a time to decide whether to set the redelivered flag.
 		m = m.Clone()
-		m.Timestamp = m.BrokerInTime
+		network.SetSentAt(m, m.BrokerInTime)
 	}
 	if n.sub.Successor != 0 {
 		n.durable.HandsOver(e)

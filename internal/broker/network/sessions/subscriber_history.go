@@ -98,7 +98,8 @@ func (c consumerHistory) Repeats(e *queue.Entry) bool {
 // mayHaveForgotten reports whether a message has come back that was on this broker before a restart
 // took the session's history.
 func (s *Session) mayHaveForgotten(m *message.Message) bool {
-	isOlder := m.Timestamp != 0 && m.Timestamp < s.jms.restored && m.BrokerInTime >= s.jms.restored
+	sent := network.SentAt(m)
+	isOlder := sent != 0 && sent < s.jms.restored && m.BrokerInTime >= s.jms.restored
 	return s.jms.hasLostHistory && isOlder && message.Visited(m.BrokerPath, s.t.rt.ID)
 }
 
