@@ -63,10 +63,12 @@ type Route struct {
 	Path []message.BrokerID // from a neighbour to that broker
 	// Flooded means that the claim was for all brokers, and not an answer to this one.
 	Flooded bool
-	reads   [][]string
+	// Link is the link on which a note has arrived. Notes on parallel links can overtake each other.
+	Link  *channels.Link
+	reads [][]string
 }
 
-func (x *command) route() Route { return Route{x.Path, x.ID != 0, x.Reads} }
+func (x *command) route() Route { return Route{Path: x.Path, Flooded: x.ID != 0, reads: x.Reads} }
 
 // Broker returns the broker at the end of the route.
 func (r Route) Broker() message.BrokerID { return r.Path[len(r.Path)-1] }
@@ -225,7 +227,9 @@ func (w *Network) arrive(from *neighbour, x *command) (valid bool) {
 		w.remember(x.Claim)
 		w.sessions.Claimed(x.Claim, x.route(), func() {})
 	default:
-		return w.sessions.Noted(x.Note, x.route())
+		route := x.route()
+		route.Link = from.Link
+		return w.sessions.Noted(x.Note, route)
 	}
 	return true
 }

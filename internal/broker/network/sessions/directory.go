@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/network/channels"
 	"hopwire/internal/broker/network/roaming"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
@@ -34,7 +35,8 @@ type directory struct {
 	byClientID map[string]map[listingKey]*listing
 	count      int
 	lists      []unsentList
-	pausing    bool // a slice has been sent within listPause
+	listsBegun uint64 // the latest listMark.Number
+	pausing    bool   // a slice has been sent within listPause
 	// active is set once this broker or a neighbour has had a persistent session. Until then the
 	// directory costs a network nothing.
 	active bool
@@ -86,6 +88,9 @@ type peerEntry struct {
 	isListing bool              // its list has begun, and not ended
 	heard     bool              // it has listed its sessions since this broker started
 	listings  map[*listing]bool // false for those that the current list has not repeated yet
+
+	listNumber uint64         // listMark.Number of the current list
+	listLink   *channels.Link // the link of the current list, until that list ends
 }
 
 // listing is the record of one subscription on a neighbour.
@@ -155,6 +160,8 @@ type listMark struct {
 	Run    uint64        `json:"run,omitempty"`
 	Stored roaming.Stamp `json:"stored,omitempty"`
 	Synced roaming.Stamp `json:"synced,omitempty"`
+	// Number orders the lists of one Run. It comes with Run, from 0.7.0 on.
+	Number uint64 `json:"number,omitempty"`
 }
 
 // announce tells the neighbours of a subscription that is new, has left, has returned or has gone.
@@ -377,7 +384,7 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 		return false
 	case d.t.rt.Stopping(): // the neighbour lists its sessions again after the start
 	case n.List != nil:
-		d.onMark(from.Broker(), n.List)
+		d.onMark(from.Broker(), from.Link, n.List)
 	case n.Synced != 0:
 		d.onSynced(from.Broker(), n.Synced)
 	case !n.Holds.valid(), !d.t.isMQTT() && n.Holds.Device.Filter != "":
@@ -392,6 +399,7 @@ func (d *directory) noted(n *note, from roaming.Route) (valid bool) {
 func (n *note) stripListing() {
 	if n.List != nil {
 		n.List.Run = 0
+		n.List.Number = 0
 	}
 	if h := n.Holds; h != nil {
 		*h = holds{Topic: h.Topic, Group: h.Group, Stamp: h.Stamp, Left: h.Left, Gone: h.Gone}
@@ -411,14 +419,35 @@ func (h *holds) listed() roaming.Stamp {
 	return cmp.Or(h.Announced, h.Stamp)
 }
 
-func (d *directory) onMark(peer message.BrokerID, m *listMark) {
+// isOfOtherList reports whether a mark belongs to a list that the current list has replaced. A
+// neighbour begins a new list on each new link, while the old list may still be on a parallel link.
+func (p *peerEntry) isOfOtherList(m *listMark, link *channels.Link) bool {
+	if m.Begins {
+		// After an absence no list is current, and only a first mark ends the absence.
+		return p.Lost == 0 && m.Run == p.Run && m.Number < p.listNumber
+	}
+	return m.Ends && link != p.listLink
+}
+
+func (d *directory) onMark(peer message.BrokerID, link *channels.Link, m *listMark) {
 	if !d.active {
 		d.activate()
 	}
 	p := d.peer(peer)
+	// The other list's end would remove subscriptions that exist, and so give up their kept messages.
+	if p.isOfOtherList(m, link) {
+		if m.Begins { // the current list has already shown what the neighbour has forgotten
+			p.endHold()
+		}
+		return
+	}
 	if m.Begins {
+		p.listNumber = m.Number
+		p.listLink = link
 		d.resetTaken(peer)
 		d.adoptForgotten(peer, m)
+	} else if m.Ends {
+		p.listLink = nil
 	}
 	p.isListing = m.Begins || (p.isListing && !m.Ends)
 	if !m.Ends {

@@ -29,6 +29,8 @@ func (d *directory) firstMark() *listMark {
 		d.run = d.t.rt.Rand() | 1
 	}
 	m.Run = d.run
+	d.listsBegun++
+	m.Number = d.listsBegun
 	if d.t.isMQTT() {
 		m.Stored = d.stored
 		m.Synced = d.synced
