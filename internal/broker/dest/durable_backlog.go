@@ -65,7 +65,9 @@ func (k *Kept) copyOf(r *Registry, e *queue.Entry) *message.Message {
 	// A message that only passes the peer has a separate copy for the peer's own subscribers.
 	hasOtherCopy := slices.Contains(network.StoredTargets(m), network.TransitOnly)
 	mayHaveGone := k.HasCopies || hasOtherCopy || r.IsOfEarlierRun(e)
-	if wasSent || (mayHaveGone && m.BrokerInTime < k.Lost) {
+	// An older copy on another broker may have had the message long before this broker got it.
+	mayHaveOvertaken := k.HasCopies && wasSentBefore(m, k.Lost)
+	if wasSent || mayHaveOvertaken || (mayHaveGone && m.BrokerInTime < k.Lost) {
 		return redelivered(m)
 	}
 	return m
