@@ -158,7 +158,7 @@ func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
 }
 
 // Put adds a message to this one subscription as if it had just been published. w may be nil.
-func (h *Binding) Put(m *message.Message, w journal.Waiter) {
+func (h *Binding) Put(m *message.Message, w journal.Waiter) *queue.Entry {
 	d, r := h.Sub.Dest, h.Topic.r
 	var log *journal.LogPut
 	m, seq := r.resequence(m)
@@ -166,5 +166,7 @@ func (h *Binding) Put(m *message.Message, w journal.Waiter) {
 		log = h.Topic.putLogged(seq, m)
 		h.log.RetainNew(seq, m.Size())
 	}
-	h.Sub.added(d.Queue.AddAt(seq, m, r.rt.Mono()), log, w)
+	e := d.Queue.AddAt(seq, m, r.rt.Mono())
+	h.Sub.added(e, log, w)
+	return e
 }

@@ -187,18 +187,37 @@ func (*localHandover) DecideEntry(*queue.Entry, time.Duration) message.Decision 
 // Take implements queue.Subscriber.
 func (h *localHandover) Take(e *queue.Entry) bool {
 	j, m := h.p.journal, e.Message
-	defer j.End(j.Begin())
+	group := j.Begin()
+	var moved *queue.Entry
 	to := h.to.BindingOf(h.p.dests.Get(m.Destination))
 	if to != nil && !h.to.Dest.Gone && h.p.admits(h.to, m) {
 		waiter, _ := e.Arrival.(journal.Waiter)
 		h.from.MarkIfInGap(e)
-		to.Put(withRedelivery(m, e.RedeliveryCount()), waiter)
+		moved = to.Put(withRedelivery(m, e.RedeliveryCount()), waiter)
 	}
 	h.from.Dest.Consume(e)
 	if h.from.Size() == 0 {
 		h.emptied()
 	}
-	return h.Moved(m)
+	more := h.Moved(m)
+	j.End(group)
+	if moved != nil && moved.Stored && !moved.DeliverWhenDurable {
+		h.deliverAfterWrite(moved)
+	}
+	return more
+}
+
+// deliverAfterWrite keeps an entry from the subscriber until its move is durable. An earlier crash
+// restores the old entry, which has no record of a delivery. The call must be outside of the move's
+// write group, so that the wait also ends if the disk has no space for that group.
+func (h *localHandover) deliverAfterWrite(moved *queue.Entry) {
+	moved.DeliverWhenDurable = true
+	h.p.journal.WhenDurable(func() {
+		if !moved.Durable { // the disk is full, and only consuming frees space
+			moved.DeliverWhenDurable = false
+			h.to.Dest.Queue.ResumeDispatch()
+		}
+	})
 }
 
 func withRedelivery(m *message.Message, count int32) *message.Message {
