@@ -43,7 +43,7 @@ linters:
           files: ["!$test", "${config-path}/internal/domain/selector/xpath/**",
             "${config-path}/internal/{archtest,java/properties}/**",
             "${config-path}/internal/base/{advice,memlimit,platform,plural,rungroup}/**",
-            "${config-path}/internal/base/{stepwise,terminal}/**"]
+            "${config-path}/internal/base/{progress,stepwise,terminal}/**"]
         primitive:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/primitive/**"]

@@ -29,9 +29,9 @@ slow     = $(filter-out $(core) ./test/network ./test/mainjob,$(unit) $(scripted
 # The tests of these packages call the code from one goroutine, so the race detector could find
 # nothing there. It sees that code in the tests of the server and in test/mesh.
 sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config domain java sim \
-	base/advice base/plural base/terminal front/amqp/mapping manage/export manage/search netio/address \
-	persistence/jdbc security/loginconfig setup/settings setup/topology \
-	store/disk/integrity store/latency store/record)) ./internal/persistence/kahadb
+	base/advice base/plural base/progress base/terminal front/amqp/mapping manage/export manage/search \
+	netio/address persistence/jdbc security/loginconfig setup/settings setup/topology \
+	store/disk/integrity store/record)) ./internal/persistence/kahadb
 raced      = $(filter-out $(sequential),$(unit))
 
 slowmark = need.Slow[(]

@@ -12,7 +12,7 @@ import (
 // core is the part of the broker that reaches the outside only through its event loop. This is what
 // makes it deterministic in the simulation.
 var core = []string{"internal/broker/...", "internal/bridge/...", "internal/domain/network/...",
-	"internal/store/replicated/member", "internal/store/replicated/raftlog"}
+	"internal/base/progress", "internal/store/replicated/member", "internal/store/replicated/raftlog"}
 
 // mayStartGoroutines lists the packages that may contain a go statement.
 var mayStartGoroutines = []string{"internal/base/rungroup", "internal/base/loop", "test/..."}

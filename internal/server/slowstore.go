@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"hopwire/internal/base/progress"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
-	"hopwire/internal/store/latency"
 )
 
 // timedStore is a store of any kind, with a meter on its writes.
@@ -15,7 +15,7 @@ type timedStore struct {
 	opened time.Time
 
 	mu    sync.Mutex
-	meter latency.Meter
+	meter progress.Meter
 }
 
 func newTimedStore(s store.Store) *timedStore {
@@ -32,11 +32,11 @@ func (s *timedStore) ApplyDirectly(batches []*store.Batch, abandon func(error)) 
 		bytes += b.Bytes
 	}
 	s.mu.Lock()
-	s.meter.Begin(time.Since(s.opened), bytes)
+	write := s.meter.Begin(time.Since(s.opened), bytes)
 	s.mu.Unlock()
 	err := store.ApplyDirectly(s.Store, batches, abandon)
 	s.mu.Lock()
-	s.meter.End(time.Since(s.opened))
+	s.meter.End(time.Since(s.opened), write, nil)
 	s.mu.Unlock()
 	return err
 }

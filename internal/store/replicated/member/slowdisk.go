@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/base/progress"
 	"hopwire/internal/store"
-	"hopwire/internal/store/latency"
 	"hopwire/internal/store/replicated/raftlog"
 )
 
@@ -34,7 +34,7 @@ const (
 
 // diskWatch is what a member knows of slow disks.
 type diskWatch struct {
-	meter latency.Meter // of its log; for the operator, and for choosing a successor
+	meter progress.Meter // of its log; for the operator, and for choosing a successor
 
 	periodEnd     time.Duration
 	spent, waited time.Duration // by the writes of this period; and of that, for its own disk
@@ -125,14 +125,14 @@ func (d *diskWatch) noteHandOver(n int, now time.Duration) {
 type timedLog struct {
 	raftlog.Store
 	env   loop.Env
-	meter *latency.Meter
+	meter *progress.Meter
 }
 
 // Commit implements raftlog.Store.
 func (l timedLog) Commit(b *store.Batch, done func(error)) {
-	l.meter.Begin(l.env.Mono(), b.Bytes)
+	write := l.meter.Begin(l.env.Mono(), b.Bytes)
 	l.Store.Commit(b, func(err error) {
-		l.meter.End(l.env.Mono())
+		l.meter.End(l.env.Mono(), write, nil)
 		done(err)
 	})
 }

@@ -1,4 +1,4 @@
-package latency
+package progress
 
 import (
 	"slices"
@@ -31,9 +31,9 @@ func TestAStoreIsSlowIfMostOfItsRecentWritesAre(t *testing.T) {
 		var m Meter
 		var now time.Duration
 		for _, d := range c.writes {
-			m.Begin(now, c.bytes)
+			w := m.Begin(now, c.bytes)
 			now += d
-			m.End(now)
+			m.End(now, w, nil)
 		}
 		if got := m.Slow(now + c.idle); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
@@ -43,14 +43,14 @@ func TestAStoreIsSlowIfMostOfItsRecentWritesAre(t *testing.T) {
 
 func TestAWriteThatHangsIsSlowBeforeItEnds(t *testing.T) {
 	var m Meter
-	m.Begin(0, 0)
+	first := m.Begin(0, 0)
 	m.Begin(time.Second, 0)
-	early, late := m.Slow(hangingWrite-1), m.Slow(hangingWrite)
-	if early != 0 || late != hangingWrite {
+	early, late := m.Slow(DefaultLimit-1), m.Slow(DefaultLimit)
+	if early != 0 || late != DefaultLimit {
 		t.Errorf("%v just before the limit, and %v at it", early, late)
 	}
-	m.End(hangingWrite)
-	if got := m.Slow(hangingWrite); got != 0 {
+	m.End(DefaultLimit, first, nil)
+	if got := m.Slow(DefaultLimit); got != 0 {
 		t.Errorf("%v for the second write", got)
 	}
 }
