@@ -81,7 +81,9 @@ var connCount atomic.Int64
 // before an @, the characters / , ( ) ? and @ must be percent-encoded, as in %2F.
 //
 // With failover, an address that does not answer within a second is dialled on beside the next.
-// maxReconnectAttempts is used up when every address has failed that often.
+// maxReconnectAttempts is used up when every address has failed that often. connectionTimeout also
+// limits the handshake, so that the client leaves a frozen broker whose machine still accepts
+// connections. A lower soTimeout replaces connectionTimeout, and never closes an idle connection.
 //
 // The error wraps ErrUnavailable if no broker could be reached, a *BrokerError if one refused the
 // connection, and the context's error if ctx ended first.

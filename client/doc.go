@@ -1,6 +1,7 @@
 // Package client is an OpenWire client: it works with Hopwire and with ActiveMQ 5 and 6.
 //
-//	conn, err := client.Dial(ctx, "failover:(tcp://a:61616,tcp://b:61616)")
+//	const url = "failover:(tcp://a:61616,tcp://b:61616)?nested.connectionTimeout=2000"
+//	conn, err := client.Dial(ctx, url)
 //	session, err := conn.Session(ctx, client.AutoAck)
 //	producer, err := session.Producer(ctx, client.Queue("ORDERS"))
 //	err = producer.Send(ctx, client.NewText("hello"))

@@ -135,3 +135,35 @@ func TestABrokerThatOffersAShortTimeoutGetsTwoAndAHalfOfIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAFrozenBrokerIsLeftAndAnIdleConnectionIsKept(t *testing.T) {
+	for options, want := range map[string]time.Duration{
+		"nested.connectionTimeout=2000&nested.soTimeout=5000": 2 * time.Second,
+		"nested.connectionTimeout=0&nested.soTimeout=5000":    5 * time.Second,
+		"nested.soTimeout=5000":                               5 * time.Second,
+		"nested.soTimeout=0":                                  30 * time.Second,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dial := func(_ context.Context, addr string) (net.Conn, error) {
+				if addr == "frozen:1" {
+					near, _ := net.Pipe()
+					return near, nil
+				}
+				return pipeBroker(t, 0, 0), nil
+			}
+			began := time.Now()
+			conn, err := Dial(t.Context(), "failover:(ssl://frozen:1,tcp://idle:1)?randomize=false&"+options,
+				WithDialer(dial), WithStateHandler(func(s State, err error) {
+					t.Errorf("%s: the idle connection is in state %v: %v", options, s, err)
+				}))
+			must.OK(t, err)
+			if took := time.Since(began); took != want {
+				t.Errorf("%s: connected after %v, want %v", options, took, want)
+			}
+			time.Sleep(time.Hour)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_ = conn.Close(ctx) // the broker does not answer
+		})
+	}
+}

@@ -156,6 +156,8 @@ func (t *target) parseTCP(uri, inherited string) error {
 	options["wireFormat.version"] = setInt(&e.version)
 	options["wireFormat.host"] = setString(&h.Host)
 	options["connectionTimeout"] = setMillis(&e.connectTimeout)
+	var soTimeout time.Duration
+	options["soTimeout"] = setMillis(&soTimeout)
 	options["keepAlive"] = setBool(&e.keepAlive)
 	options["useInactivityMonitor"] = setBool(&e.monitor)
 	if e.encrypted = tlsconfig.Encrypted(u.Scheme); e.encrypted {
@@ -165,6 +167,10 @@ func (t *target) parseTCP(uri, inherited string) error {
 		if err := apply(query, options); err != nil {
 			return err
 		}
+	}
+	// ActiveMQ's client gives up a handshake after soTimeout, but keeps an idle connection.
+	if soTimeout > 0 && (e.connectTimeout <= 0 || soTimeout < e.connectTimeout) {
+		e.connectTimeout = soTimeout
 	}
 	if e.version < 1 || e.version > openwire.MaxVersion {
 		return fmt.Errorf("wireFormat.version=%d; use 1 to %d", e.version, openwire.MaxVersion)

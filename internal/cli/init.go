@@ -125,7 +125,7 @@ func (c *initCommand) writeLocal(out io.Writer) error {
 	for _, path := range paths {
 		terminal.Fprintln(out, "  hopwire start", shellQuote(path))
 	}
-	terminal.Fprintln(out, "Clients connect to", scaffold.GroupURL)
+	terminal.Fprintln(out, "Clients connect to", scaffold.GroupURL())
 	terminal.Fprintln(out, "This group is a trial on one machine. For real machines, add --hosts.")
 	return nil
 }

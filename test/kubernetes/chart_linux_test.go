@@ -234,6 +234,22 @@ func TestTheOfferedInactivityDurationCanBeRaised(t *testing.T) {
 	}
 }
 
+func TestTheURLInTheNotesFitsTheKeepAlives(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"mode=mesh":       "75000",
+		"mode=replicated": "5000",
+		"mode=replicated,offeredInactivityDuration=null": "5000",
+		pairSet + ",offeredInactivityDuration=10000":     "25000",
+	} {
+		text, err := helm(t, "install", "mq", chart, "--dry-run=client", "--set", set)
+		_, notes, _ := strings.Cut(string(text), "NOTES:")
+		if !strings.Contains(notes, ")?nested.connectionTimeout=2000&nested.soTimeout="+want+"\n") {
+			t.Errorf("%s: %v, want a soTimeout of %s in\n%s", set, err, want, notes)
+		}
+	}
+}
+
 func TestScalingRestartsNoPod(t *testing.T) {
 	t.Parallel()
 	two := render(t, "replicas=2")["StatefulSet/"+name].Spec.Template

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/java/properties"
@@ -294,11 +296,26 @@ func (c *Cluster) ClientHosts() []string {
 	return c.Hosts
 }
 
-// ClientURL returns the URL for OpenWire clients. Without its option, ActiveMQ's client would wait
-// 30 s for an address that does not answer.
+// ClientURL returns the URL for OpenWire clients.
 func (c *Cluster) ClientURL() string {
-	return "failover:(" + sslAddresses(c.ClientHosts(), openWirePort) +
-		")?nested.connectionTimeout=2000"
+	return scaffold.ClientURL(sslAddresses(c.ClientHosts(), openWirePort), c.inactivityMs())
+}
+
+// inactivityMs returns the inactivity limit that clients negotiate with the hosts. The operator may
+// have raised or removed the limit that Create has written.
+func (c *Cluster) inactivityMs() int64 {
+	shared, err := c.read(SharedFolder + "/" + BrokerFile)
+	if err != nil { // the file is not written yet
+		return scaffold.OfferedInactivityMs
+	}
+	const clientsOwnMs = 30_000
+	var longest int64
+	option := regexp.MustCompile(`wireFormat\.offeredInactivityDuration=(\d{1,10})`)
+	for _, match := range option.FindAllSubmatch(shared.data, -1) {
+		ms, _ := strconv.ParseInt(string(match[1]), 10, 64) // ten digits always fit
+		longest = max(longest, ms)
+	}
+	return min(cmp.Or(longest, clientsOwnMs), clientsOwnMs)
 }
 
 // ConsoleURL returns the address of a host's console and API.

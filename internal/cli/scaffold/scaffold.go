@@ -44,9 +44,22 @@ const (
 	groupMembers = "tcp://127.0.0.1:61619,tcp://127.0.0.1:61620,tcp://127.0.0.1:61621"
 )
 
-// GroupURL is the URL for the clients of that group. Without its option, ActiveMQ's client would
-// wait 30 s for an address that does not answer.
-const GroupURL = "failover:(" + groupClients + ")?nested.connectionTimeout=2000"
+// OfferedInactivityMs is the wireFormat.offeredInactivityDuration in the files of several brokers.
+const OfferedInactivityMs = 2000
+
+// GroupURL returns the URL for the clients of the group that WriteGroup configures.
+func GroupURL() string { return ClientURL(groupClients, OfferedInactivityMs) }
+
+// ClientURL returns the failover: URL for a list of brokers with this inactivity limit.
+//
+// Without connectionTimeout, ActiveMQ's client waits 30 s for an address that does not answer.
+// Without soTimeout, it waits for ever in the TLS handshake with a frozen broker. That client
+// counts a read that has timed out as activity, so a soTimeout below the inactivity limit would
+// keep it from ever noticing a silent broker.
+func ClientURL(addresses string, inactivityMs int64) string {
+	return fmt.Sprintf("failover:(%s)?nested.connectionTimeout=2000&nested.soTimeout=%d", addresses,
+		inactivityMs*5/2)
+}
 
 // WriteGroup is Write for three members of a replicated store, with a new securityToken.
 func WriteGroup(dir string) (paths []string, err error) {

@@ -101,7 +101,8 @@
 
     <!--
       Remove the protocols that you do not use. With offeredInactivityDuration, OpenWire clients
-      leave a host that has gone silent after about 5 s.
+      leave a host that has gone silent after about 5 s. If you raise it, keep the soTimeout in the
+      clients' URL at 2.5 times its value.
     -->
     <transportConnectors>
       <transportConnector name="openwire"
