@@ -19,4 +19,8 @@
 // A machine that goes silent needs lost packets, which a proxy cannot give. For that, the group of
 // hopwire init runs in network namespaces, which are joined by a switch. So do the tests of two
 // sites, of a recovery, and of members that are not ready to take over.
+//
+// The files named sick_* apply faults that are less than a crash, such as a disk that hangs, to the
+// hosts of a replicated group and of a mesh. A plain run has a few of these rows, and a soak run
+// has all. With -v, each row prints how long the clients have waited, and what explain has said.
 package failover

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,7 +19,7 @@ import (
 	"hopwire/test/kit/wait"
 )
 
-// isolated runs the test again in a network namespace of its own. It reports true in that run.
+// isolated runs the test again with a network and mounts of its own. It reports true in that run.
 func isolated(t *testing.T) bool {
 	const variable = "HOPWIRE_ISOLATED"
 	if os.Getenv(variable) != "" {
@@ -27,8 +28,9 @@ func isolated(t *testing.T) bool {
 	need.Root(t)
 	need.ActiveMQ(t) // a skip in the second run would pass unseen
 	need.JMS6(t)
-	cmd := exec.CommandContext(t.Context(), "unshare", "--net", os.Args[0], "-test.v",
-		"-test.run=^"+t.Name()+"$")
+	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
+	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", os.Args[0], "-test.v",
+		"-test.parallel=3", "-test.run=^"+t.Name()+"$/"+subtests)
 	cmd.Env = append(os.Environ(), variable+"=1")
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -151,7 +153,7 @@ func (l *lan) firstIsMaster() {
 func (l *lan) bridgeFrom(kind broker.Kind) *broker.Broker {
 	uri := "masterslave:(" + strings.Join(l.connectors, ",") + ")"
 	if kind.Real() {
-		const each = "?connectionTimeout=1000"
+		const each = "?connectionTimeout=1000&soTimeout=5000"
 		uri = "masterslave:(" + strings.Join(l.connectors, each+",") + each +
 			")?initialReconnectDelay=100"
 	}

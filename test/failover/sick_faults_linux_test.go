@@ -1,0 +1,120 @@
+package failover
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hopwire/test/kit/child"
+	"hopwire/test/kit/must"
+	"hopwire/test/kit/need"
+	"hopwire/test/kit/wait"
+)
+
+// sickness is a fault of one host that lasts until it is healed.
+type sickness struct {
+	name string
+	// begin applies the fault. The caller starts the broker again after heal, if it has exited.
+	begin func(c *cluster, victim *host) (heal func())
+	// every repeats begin at this interval, unless it is 0.
+	every time.Duration
+	// needsBacklog means that the fault shows only when the victim reads old messages.
+	needsBacklog bool
+	// isOfLink means that the fault lies between the victim and the cluster's partner.
+	isOfLink bool
+	// says is a text that the finding must contain, besides the name of the host.
+	says string
+}
+
+var (
+	killed       = sickness{name: "kill", begin: kill}
+	frozen       = sickness{name: "freeze", begin: freeze}
+	failingReads = sickness{name: "failing-reads", begin: failReads, needsBacklog: true}
+	hangingSyncs = sickness{name: "hanging-syncs", begin: hangSyncs}
+	largePackets = sickness{name: "large-packets", begin: dropLargePackets}
+	fullDisk     = sickness{name: "full-disk", begin: fillDisk}
+	cutLink      = sickness{name: "cut-link", begin: cutFromPartner, isOfLink: true}
+	crashing     = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crash"}
+)
+
+func kill(_ *cluster, victim *host) func() {
+	victim.process.Kill()
+	return func() {}
+}
+
+func crash(_ *cluster, victim *host) func() {
+	victim.process.Kill()
+	victim.start()
+	return func() {}
+}
+
+// freeze stops the process. Its kernel still accepts connections.
+func freeze(c *cluster, victim *host) func() {
+	must.OK(c.t, victim.process.Signal(syscall.SIGSTOP))
+	return func() { must.OK(c.t, victim.process.Signal(syscall.SIGCONT)) }
+}
+
+func failReads(_ *cluster, victim *host) func() { return victim.inject("pread64", "error=EIO") }
+
+func hangSyncs(_ *cluster, victim *host) func() {
+	return victim.inject("fsync,fdatasync", "delay_enter=1000s")
+}
+
+// inject lets strace change some system calls of the broker.
+func (h *host) inject(calls, effect string) (heal func()) {
+	t := h.w.t
+	_, err := exec.LookPath("strace")
+	need.Feature(t, err == nil, "strace")
+	var log wait.Output
+	cmd := exec.Command("strace", "-f", "-o", os.DevNull, "-p", strconv.Itoa(h.process.PID()),
+		"-e", "trace="+calls, "-e", "inject="+calls+":"+effect)
+	cmd.Stderr = &log
+	tracer := child.Start(t, cmd)
+	t.Cleanup(tracer.Kill)
+	wait.For(t, wait.Timeout, "strace attached", func() (string, bool) {
+		return log.String(), strings.Contains(log.String(), "attached")
+	})
+	return func() { tracer.Stop(t) }
+}
+
+// dropLargePackets is an MTU black hole between the victim and the other hosts: a switch drops what
+// exceeds the MTU of a port, and tells nobody.
+func dropLargePackets(c *cluster, victim *host) func() {
+	c.own.run("ip link set %s mtu 1400", victim.port())
+	return func() { c.own.run("ip link set %s mtu 1500", victim.port()) }
+}
+
+// fillDisk shrinks the file system to what is in use, and fills the rest with another file.
+func fillDisk(c *cluster, victim *host) func() {
+	const spare = 8 << 20 // for what the broker writes meanwhile
+	dir, filler := victim.path("data"), victim.path("data/filler")
+	var fs unix.Statfs_t
+	must.OK(c.t, unix.Statfs(dir, &fs))
+	size := int64(fs.Blocks-fs.Bfree)*int64(fs.Bsize) + spare
+	must.OK(c.t, unix.Mount("", dir, "", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
+	if err := os.WriteFile(filler, make([]byte, 2*spare), 0o600); !errors.Is(err, unix.ENOSPC) {
+		c.t.Fatalf("filling the disk: %v, want ENOSPC", err)
+	}
+	return func() {
+		must.OK(c.t, os.Remove(filler))
+		must.OK(c.t, unix.Mount("", dir, "", unix.MS_REMOUNT, "size="+diskSize))
+	}
+}
+
+// cutFromPartner drops all packets between two hosts. Both still reach the third.
+func cutFromPartner(c *cluster, victim *host) func() {
+	isolate := func(state string) {
+		for _, h := range []*host{victim, c.partner} {
+			c.own.run("ip link set %s type bridge_slave isolated %s", h.port(), state)
+		}
+	}
+	isolate("on")
+	return func() { isolate("off") }
+}
