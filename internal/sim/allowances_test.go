@@ -36,6 +36,14 @@ func confirmsNoProbe(_, to string, cmd any) {
 	}
 }
 
+// marksRepeats makes the client S get its messages again on b, with the redelivered flag.
+func marksRepeats(from, to string, cmd any) {
+	ignoresNotes("consumed")(from, to, cmd)
+	if d, ok := cmd.(*message.MessageDispatch); ok && from == "b" && to == "client S" {
+		d.RedeliveryCounter = 1
+	}
+}
+
 // ignoresNotes returns a fault that renames one kind of note between brokers.
 func ignoresNotes(kind string) func(from, to string, cmd any) {
 	return func(_, _ string, cmd any) {
@@ -101,6 +109,19 @@ var nearMisses = map[string]struct {
 		run 20s
 		sub b topic://T as F durable=s
 		run 1s`},
+	"a move ahead of a backlog excuses no repeat without a restart": {marksRepeats, check.Twice, `
+		broker a roamingClients=true
+		broker b roamingClients=true
+		link a=b prefetch=1
+		sub a topic://T as S durable=s
+		sub b topic://T as W durable=s
+		run 20s
+		delay a-b by=1.2s
+		guarantees roaming
+		send a topic://T n=9
+		run 5s
+		sub b topic://T as S durable=s
+		settle`},
 	"a setting off the route excuses no copy": {ignoresNotes("pull"), check.Stuck, `
 		broker a roamingClients=true
 		broker b roamingClients=true

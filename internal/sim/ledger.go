@@ -53,7 +53,19 @@ type History struct {
 	forwards []string   // the forwards by brokers with AckLag
 	attempts []*forward // one for each time that a bridge has sent it or a copy
 	stints   []*stint   // one for each dispatch of it or a copy
+	arrivals []arrival  // one for each time that it or a copy has crossed a link
 	requests int        // those of the ledger when it was sent
+}
+
+type arrival struct {
+	at   *Node
+	time time.Duration
+}
+
+// CrossedToSince reports whether the message, or a copy, has reached a broker from another broker
+// at or after a time.
+func (h *History) CrossedToSince(n *Node, t time.Duration) bool {
+	return slices.ContainsFunc(h.arrivals, func(a arrival) bool { return a.at == n && a.time >= t })
 }
 
 // Delivery is one receipt of a message by an application.
@@ -138,6 +150,7 @@ func (l *Ledger) crossed(from, to *Node, m *message.Message) {
 		history.Visited = append(history.Visited, to)
 		history.Expires = history.Expires || to.expires()
 	}
+	history.arrivals = append(history.arrivals, arrival{to, l.w.now})
 	history.InTransit += time.Duration(l.w.Wall()+from.skew.Milliseconds()-m.BrokerOutTime) *
 		time.Millisecond
 	for _, f := range l.onCross {

@@ -257,6 +257,8 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 	}
 	moves, _ := m.movesOf(d)
 	switch {
+	case d.Redelivery > 0 && overtookBacklogOfRestart(earlier, d):
+		return MovedInAFault
 	case !m.hadFaultAt(moves, d.History.Origin.Sent):
 		return ""
 	case earlier.Application != d.Application:
@@ -267,6 +269,14 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 		return MovedInAFault
 	}
 	return ""
+}
+
+// overtookBacklogOfRestart reports whether a subscriber has moved while a message that it had
+// before its old broker restarted was still on its way to the new broker. The restart has erased
+// the record of the acknowledgement, so that fault lasts until the backlog has crossed.
+func overtookBacklogOfRestart(earlier, d *sim.Delivery) bool {
+	return earlier.Node != d.Node && earlier.Node.EndedSince(earlier.Dispatched) &&
+		d.History.Origin.CrossedToSince(d.Node, d.Visit.Began)
 }
 
 // isUnheardOf reports whether no broker within a subscriber's reach can know of the visit in which
