@@ -250,6 +250,8 @@ func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID,
 	done(out, h.restarted)
 }
 
+func (h *fakeLocal) TempBeyondTTL(network.Peer, message.Destination) {}
+
 func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error {
 	h.note("temp %v op %d path %v", info.Destination, info.Op, info.BrokerPath)
 	return nil

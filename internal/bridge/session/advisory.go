@@ -187,6 +187,9 @@ func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Messa
 		return
 	case ttl > -1 && len(c.BrokerPath) > 0 && len(c.BrokerPath) >= int(ttl):
 		s.counters.ignore(message.TTLConsumer)
+		if isTemp {
+			s.group.local.TempBeyondTTL(s.peerIdentity(), c.Destination)
+		}
 		return
 	case !removesTemp && message.Visited(c.BrokerPath, s.self.ID),
 		!isTemp && message.Visited(m.BrokerPath, s.self.ID):

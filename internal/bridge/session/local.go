@@ -81,6 +81,9 @@ type Local interface {
 	Seniority(c *message.ConsumerInfo, d message.Destination, given int64) int64
 	// Temp creates or removes a remote temp destination.
 	Temp(from network.Peer, info *message.DestinationInfo) error
+	// TempBeyondTTL says that the peer has advertised a temp destination whose owner is further away
+	// than the consumerTTL allows.
+	TempBeyondTTL(from network.Peer, name message.Destination)
 	// Mirror creates or removes a queue or topic because the peer has. A destination stays while it
 	// has other subscribers than that peer. If the peer removed it as inactive, it also stays while it
 	// has messages.

@@ -141,6 +141,11 @@ func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
 	return p.temps.OnAdvisory(from, info)
 }
 
+// TempBeyondTTL implements bridge.Local.
+func (p *Peering) TempBeyondTTL(from network.Peer, name message.Destination) {
+	p.temps.OnDistantOwner(from.ID, name)
+}
+
 // RemoteTemp implements ingress.Peering.
 func (h Hooks) RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination {
 	return h.p.temps.StandIn(name, peer)

@@ -195,6 +195,17 @@ func (t *Table) OnAdvisory(from network.Peer, info *message.DestinationInfo) err
 	return nil
 }
 
+// OnDistantOwner is called when a peer advertises a path to the owner that exceeds the consumerTTL.
+// The peer's earlier, shorter path is then out of date. The stand-in must not rely on the peer for
+// its removal, because the peer's new path may lead back through this broker.
+func (t *Table) OnDistantOwner(peer message.BrokerID, name message.Destination) {
+	d, tp := t.dests.Find(name), t.byPeer[peer]
+	if d != nil && tp != nil && d.Temp.Peer == peer && d.Temp.Owner == nil {
+		d.Temp.Unconfirmed = true
+		t.scheduleSweep(peer, tp)
+	}
+}
+
 // followConsumer keeps a temporary destination that a peer, or its local owner, has given up, if
 // a route still leads to a consumer of the owner. It reports whether there is such a route. The
 // owner may have failed over to a broker whose advisories do not come this far.
