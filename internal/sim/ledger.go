@@ -268,6 +268,9 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 		Durable: s.spec.Durable, Visit: s.visit, Dispatched: l.underway[d],
 		Exclusive: s.spec.Exclusive}
 	delete(l.underway, d)
+	if s.visit != nil {
+		s.visit.noteDelivery()
+	}
 	if _, isDead := m.Property(message.DeadLetterCause); isDead {
 		x.DeadIn = m.OriginalDestination
 	}

@@ -20,7 +20,8 @@ type Visit struct {
 	// CutOff has the brokers that Node could not reach when the subscriber came, claimTime later, or
 	// when Node accepted its login.
 	CutOff []*Node
-	// HadFullDisk means that the space on its disk was limited then.
+	// HadFullDisk means that the space on Node's disk was limited when the subscriber came, or at the
+	// first delivery.
 	HadFullDisk bool
 	// If the broker has restarted during the visit, Interrupted is when the last consumer before the
 	// restart was opened, and Resumed is when the first one after the restart was.
@@ -32,8 +33,9 @@ type Visit struct {
 	// client id on another broker. Each is an attempt to move the subscription.
 	Contests []time.Duration
 
-	opened      time.Duration // when the latest consumer was opened
-	awaitsLogin bool
+	opened       time.Duration // when the latest consumer was opened
+	awaitsLogin  bool
+	hasDelivered bool
 }
 
 // visit returns the visit to which a new consumer of a durable subscription belongs.
@@ -64,6 +66,15 @@ func (l *Ledger) visit(key network.DurableKey, n *Node) *Visit {
 	l.visits[key] = v
 	l.w.After(claimTime, func() { v.CutOff = append(v.CutOff, l.w.cutOffFrom(n)...) })
 	return v
+}
+
+// noteDelivery is called for each delivery of the visit. A subscribe may wait for peers, and the
+// broker stores the visit only afterwards, just before the first delivery.
+func (v *Visit) noteDelivery() {
+	if !v.hasDelivered {
+		v.hasDelivered = true
+		v.HadFullDisk = v.HadFullDisk || v.Node.limited
+	}
 }
 
 // noteLogin is called when a broker has accepted a client. A login may wait for peers for longer
@@ -124,9 +135,13 @@ func (w *World) cutOffFrom(n *Node) []*Node {
 	})
 }
 
-// canTalk reports whether two brokers have a connection that works in both directions.
+// canTalk reports whether two brokers have a connection that works in both directions. A
+// new connection carries nothing but the bridge's handshake for two round trips.
 func (w *World) canTalk(a, b *Node) bool {
 	c := w.cable(a.Name(), b.Name())
-	return a.Up() && b.Up() && c.refuses() == nil && slices.ContainsFunc(c.sockets,
-		func(s *socket) bool { return !s.ends[0].gone() && !s.ends[1].gone() && s.stall <= w.now })
+	handshake := 4 * (w.opt.Latency + c.delay)
+	works := func(s *socket) bool {
+		return !s.ends[0].gone() && !s.ends[1].gone() && max(s.stall, s.opened+handshake) <= w.now
+	}
+	return a.Up() && b.Up() && c.refuses() == nil && slices.ContainsFunc(c.sockets, works)
 }
