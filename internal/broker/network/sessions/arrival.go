@@ -409,7 +409,7 @@ func (s *Session) pull(from roaming.Route, p *pull) {
 	p.Stamp = s.header.Stamp
 	p.To = s.successors()
 	if s.jms != nil {
-		p.Forgotten = s.jms.forgotten
+		p.Forgotten = s.forgottenForPull()
 	}
 	if s.jms != nil && s.jms.gap != nil {
 		p.Gap = s.gapForPull()

@@ -352,6 +352,15 @@ func (s *Session) applyOffers(offers ...*offer) {
 	}
 }
 
+// forgottenForPull returns the value of pull.Forgotten. It includes this broker's own restart,
+// because the older copy may keep a message until the subscriber is back there.
+func (s *Session) forgottenForPull() int64 {
+	if s.jms.hasLostHistory {
+		return max(s.jms.forgotten, s.jms.restored)
+	}
+	return s.jms.forgotten
+}
+
 // gapForPull returns the value of pull.Gap.
 func (s *Session) gapForPull() *pullGap {
 	d := s.jms.gap
