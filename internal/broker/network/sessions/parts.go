@@ -179,6 +179,9 @@ func (s *Session) correctName() {
 	h.Sources = []source{t.liveSource()}
 	s.save()
 	s.freeze()
+	// The new durable subscription must mark the same late arrivals as the one that it replaces.
+	s.applyGap()
+	s.applyOffers()
 	if s.arrival == nil {
 		s.arrive()
 	} else {
