@@ -180,6 +180,8 @@ func (h *fakeLocal) Seniority(_ *message.ConsumerInfo, _ message.Destination, gi
 	return given
 }
 
+func (*fakeLocal) HasFreeRival(message.ConsumerID, message.EntryRef) bool { return false }
+
 func (h *fakeLocal) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }
 
 func (h *fakeLocal) name(id message.ConsumerID) string {

@@ -43,6 +43,7 @@
 //
 // Brokers never wait for each other's memory indefinitely. A forwarded message that is blocked by
 // flow control on a peer whose consumers have left is reclaimed with the same query (reclaim.go).
+// So is a blocked message for which another consumer has room (congestion.go).
 //
 // A message to a virtual destination lists the queues and topics that it has already fed
 // (network.FedQueue). Each link keeps the entries whose copies can follow, and the peer does not

@@ -68,6 +68,7 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	s.pending[id] = pending{sub: d, ref: x.Ref, msg: x.Message}
 	d.inFlight++
 	s.suspended.sent(m.Destination)
+	s.congestion.onSent(m)
 	return (d.inFlight < d.window || d.severalQueues()) && hasRoom
 }
 
@@ -156,7 +157,7 @@ func (s *Session) onResponse(r *message.Response) {
 		}
 		return
 	}
-	if r.Exception != nil && slices.Contains(s.reclaim.asked, r.Correlation) {
+	if r.Exception != nil && !isTakenBack(r.Exception) && s.reclaim.asksAbout(r.Correlation) {
 		// A reclaim query covers this message, and its answer will return it. If a parallel link resent
 		// the message before that, the query could find it blocked on the peer and discard it, and the
 		// resend would never get a response.
@@ -175,6 +176,7 @@ func (s *Session) onResponse(r *message.Response) {
 		d.accepted = true
 		s.counters.forwarded++ // a refused message is counted when it is sent again
 		s.settle(d, p.ref, network.Acked)
+		s.congestion.onConfirmed(p)
 		if d.window < int(s.opts.PrefetchSize) {
 			d.window++
 		}
@@ -201,6 +203,10 @@ func (p pending) destination() message.Destination {
 // its queue and its destination is suspended. Only a reply to a temporary destination that no
 // longer exists is dead-lettered.
 func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
+	if isTakenBack(x) {
+		s.reclaim.onReturned(p)
+		return
+	}
 	dest := p.destination()
 	if dest.IsTemp() && isMissingDestination(x) {
 		s.settle(p.sub, p.ref, network.Poisoned)
@@ -236,6 +242,11 @@ func reasonOf(x *message.Throwable) message.Reason {
 	}
 	return message.RemoteDenied
 }
+
+// isTakenBack reports whether an exception says that a query has made the peer discard a message.
+// It comes before the query's answer, which may have to wait for the peer's disk. Hopwire 0.6.0
+// sends only the answer.
+func isTakenBack(x *message.Throwable) bool { return x.Class == message.TakenBack.Class() }
 
 func isMissingDestination(x *message.Throwable) bool {
 	return strings.Contains(x.Class, "InvalidDestination") ||

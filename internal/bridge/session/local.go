@@ -37,6 +37,9 @@ type Local interface {
 	// Settle ends deliveries of a subscription and ignores unknown references. If the window has
 	// capacity, the broker then checks the gate again.
 	Settle(id message.ConsumerID, refs []message.EntryRef, how network.Settlement)
+	// HasFreeRival reports whether a subscriber that does not depend on the same peer has room for an
+	// unsettled delivery of a queue, and would get it if it were returned.
+	HasFreeRival(id message.ConsumerID, ref message.EntryRef) bool
 	// Receive accepts a message forwarded by a peer. done is called when the message is safe (on disk,
 	// if it is persistent), was dropped as a duplicate, or has failed. Only then may the peer get its
 	// response.

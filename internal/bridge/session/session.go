@@ -121,6 +121,7 @@ type Session struct {
 	clock        peerClock
 	resolution   resolution
 	reclaim      reclaim
+	congestion   congestion
 
 	skipQueries   map[uint64]*demandSub // unanswered, by id
 	lastSkipQuery uint64
@@ -150,6 +151,7 @@ func New(g *Group, c Config) *Session {
 		skipQueries: map[uint64]*demandSub{}, requests: map[int32]request{}}
 	s.resolution.session = s
 	s.reclaim.session = s
+	s.congestion.session = s
 	c.Link.OnRoom(s.onRoom)
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID, Roaming: g.roaming,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
@@ -489,6 +491,7 @@ func (s *Session) onTick() {
 	}
 	s.advisories.ackIfIdle(s)
 	s.ping.send(s)
+	s.congestion.onTick()
 	s.endBurst()
 	s.forgetCaughtUp()
 	s.durables.removeEmpty()

@@ -7,6 +7,7 @@ package admin
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -183,6 +184,16 @@ func (a *Admin) CloseConnection(id, by string) error {
 		Text: "closed the connection of client " + c.ClientID + " at " + c.Remote.Address})
 	c.Close("closed by an operator")
 	return nil
+}
+
+// CloseClients closes the connections of all clients outside the broker's process, for a reason
+// code. The bridges of peers stay connected.
+func (a *Admin) CloseClients(reason message.Reason, why string) {
+	for _, c := range slices.Clone(a.conns.All()) {
+		if !c.IsBridge && !c.Remote.InProcess {
+			c.CloseFor(reason, why)
+		}
+	}
 }
 
 // Adopted logs that package bridge has given an orphaned network durable subscription to a bridge.

@@ -273,11 +273,28 @@ func (in *Ingress) dropAskedForwards(peer message.BrokerID, keys []network.InDou
 			k.PathHash = pathHash(s.Message.BrokerPath, s.Peer)
 			if byAnyPath || asked[k] {
 				q.remove(s)
-				s.Abandon()
+				s.confirmTakenBack()
 				q.dest.CountReason(message.TakenBack, 1)
 				in.rt.Emit(event.Event{Kind: event.ForwardReclaimed, Reason: message.TakenBack,
 					Dest: q.dest.Name, Text: s.Message.ID.String(), Count: 1})
 			}
 		}
+	}
+}
+
+// confirmTakenBack tells a peer at once that its query has dropped the send. The answer to the query
+// may wait for other messages' records, for as long as the disk is full. This is no refusal, so it
+// is not counted as one.
+func (s *Send) confirmTakenBack() {
+	x := &message.Throwable{Class: message.TakenBack.Class(), Kind: message.Limit,
+		Message: "the message was blocked by flow control, and its sender has taken it back"}
+	c := s.Conn
+	if c == nil {
+		s.Answer(x)
+		return
+	}
+	s.Abandon()
+	if !c.Closed && s.header.ResponseRequired {
+		c.SendError(&s.header, x)
 	}
 }

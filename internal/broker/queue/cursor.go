@@ -117,6 +117,11 @@ func (c *Cursor) Ready() {
 	c.queue.wake()
 }
 
+// HasRoom reports whether the subscription could take an entry now.
+func (c *Cursor) HasRoom(now time.Duration) bool {
+	return c.ready && c.queue.gate(c, now).Outcome == message.Deliver
+}
+
 // IsIdle reports whether the subscription has capacity, and has refused every pending entry.
 func (c *Cursor) IsIdle() bool { return c.ready && !c.queue.MayDeliverLater(c) }
 

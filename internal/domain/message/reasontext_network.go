@@ -80,8 +80,9 @@ var forwardingReasons = []ReasonText{
 		"The link closed while the messages were being forwarded, so the peer may have stored them." +
 			" `inDoubtTimeout` is 5 minutes by default. See [guarantees](../about/guarantees.md)."},
 	{TakenBack, "the peer took back a blocked message", "",
-		"A forwarded message was blocked by flow control here until its link closed or the consumers" +
-			" here left. The peer still has the message and delivers it to another consumer."},
+		"A forwarded message was blocked by flow control here until its link closed, the consumers" +
+			" here left, or another consumer had room for it. The peer still has the message and" +
+			" delivers it to another consumer."},
 	{FrameTooBig, "a message exceeds maxFrameSize",
 		"raise wireFormat.maxFrameSize on the broker that receives the message",
 		"On a bridge, the peer's limit applies and only that message waits. A client's send that" +

@@ -77,6 +77,27 @@ type Closer interface {
 	Closed(reason string)
 }
 
+// Congestible is an optional interface of a Sink that knows whether its peer keeps up.
+type Congestible interface {
+	// Congestion returns how the peer treats the persistent or the other messages of a queue.
+	Congestion(queue message.Destination, persistent bool) Congestion
+}
+
+// Congestion says how a peer treats some messages. The zero value means that it accepts them.
+type Congestion uint8
+
+// The kinds of congestion.
+const (
+	Uncongested Congestion = iota
+	// Overdue means that a message has been unconfirmed for seconds. The link or the peer may only be
+	// slow.
+	Overdue
+	// Blocked means that the peer had no space for messages, which have been taken back.
+	Blocked
+	// DueForProbe is Blocked, but the next message may cross to test whether the peer has space again.
+	DueForProbe
+)
+
 // Namer is an optional interface of a Sink that knows its consumers' destinations.
 type Namer interface {
 	// Named reports whether a consumer subscribed to exactly the subscription's destination. Otherwise

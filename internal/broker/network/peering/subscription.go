@@ -29,6 +29,8 @@ type subscription struct {
 	durable *dest.Durable // that it forwards, or nil
 	cursors []cursor
 
+	congestible network.Congestible // its Sink, or nil
+
 	// One window covers all its destinations.
 	window        int
 	inFlight      int                // forwarded, or reserved to be forwarded
@@ -73,6 +75,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s),
 		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
+	n.congestible, _ = s.Sink.(network.Congestible)
 	if s.SeveralQueues {
 		n.byQueue = map[message.Destination]int{}
 	}

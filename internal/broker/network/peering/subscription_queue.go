@@ -119,7 +119,12 @@ func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.De
 	} else {
 		d = p.dests.Find(m.Destination)
 	}
-	return n.decideQueued(d, e, now)
+	v := n.decideQueued(d, e, now)
+	if v.Outcome == message.Deliver && n.yields(d, e, now) {
+		v = message.RefusedUntilConsumersChange(message.RemoteWindowFull)
+		v.At = now + rivalCheck
+	}
+	return v
 }
 
 // decideQueued is the dispatch decision for an entry of a queue.
