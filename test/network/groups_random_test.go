@@ -36,6 +36,8 @@ func churnSeedRange(t *testing.T) (from, to uint64) {
 type churn struct {
 	random      *rand.Rand
 	isExclusive bool // all consumers are, so the whole queue is one group
+	// hasUngrouped means that some messages have no group, and so no order.
+	hasUngrouped bool
 
 	settings string   // of all brokers
 	links    []string // as in a-b
@@ -291,6 +293,9 @@ func (c *churn) check() error {
 			return fmt.Errorf("m%d has not arrived", n)
 		}
 		group := h.Group
+		if group == "" && c.hasUngrouped {
+			continue
+		}
 		if c.isExclusive {
 			group = ""
 		}
