@@ -135,16 +135,25 @@ func hasRoomForForwards(d *dest.Destination, q *dest.Quota) bool {
 }
 
 // passesBacklog reports whether an idle bridge would take a message, but none of those that fill
-// the queue. Such forwards pass one at a time, so that stranded messages do not block the way for
-// good.
+// the queue. Those may be stranded, or in flight to a peer that is full of messages for this broker.
+// Such forwards pass one at a time, so that the backlog does not block the way for good.
 func (in *Ingress) passesBacklog(d *dest.Destination, q *dest.Quota, m *message.Message) bool {
-	if d.Queue.HeldCount() > 0 || d.Queue.Pending() == 0 {
+	var busy []dest.Bridge
+	awaitsNoConsumer := d.Queue.Len() > 0
+	d.Queue.EachHeld(func(e *queue.Entry) {
+		b, byBridge := e.Owner.(dest.Bridge)
+		awaitsNoConsumer = awaitsNoConsumer && byBridge
+		if byBridge && !slices.Contains(busy, b) {
+			busy = append(busy, b)
+		}
+	})
+	if !awaitsNoConsumer {
 		return false
 	}
 	now := in.rt.Mono()
 	isWanted := slices.ContainsFunc(d.Queue.Cursors(), func(c *queue.Cursor) bool {
 		b, isBridge := c.Sub.(dest.Bridge)
-		return isBridge && c.IsIdle() &&
+		return isBridge && c.IsIdle() && !slices.Contains(busy, b) &&
 			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver
 	})
 	return isWanted && hasRoomForForwards(d, q)
