@@ -204,7 +204,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/manage/**"]
           allow: [hopwire/client, hopwire/internal/base/advice, hopwire/internal/base/loop,
-            hopwire/internal/base/platform,
+            hopwire/internal/base/platform, hopwire/internal/base/progress,
             hopwire/internal/base/plural, hopwire/internal/base/rungroup, hopwire/internal/bridge,
             hopwire/internal/base/terminal, hopwire/internal/broker, hopwire/internal/domain/message,
             hopwire/internal/domain/network, hopwire/internal/front/amqp/codec,

@@ -194,6 +194,14 @@ groups:
           summary: "Member {{ $labels.member }} is {{ $value }} writes behind {{ $labels.instance }}"
           description: "Its disk or its network is slower than the master's."
 
+      - alert: HopwireMemberLinkFaulty
+        expr: hopwire_group_faulty_links > 0 and on (instance) hopwire_slave == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group of {{ $labels.instance }} has a faulty link between members"
+          description: "It is cut, drops packets or keeps breaking. hopwire members names its ends."
+
       - alert: HopwireNoSpareVoter
         expr: hopwire_group_spare_voters == 0 and on (instance) hopwire_slave == 0
         for: 15m

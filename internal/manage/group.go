@@ -15,6 +15,7 @@ type Group struct {
 	Problem string       `json:"problem,omitempty"`
 	Advice  *Advice      `json:"advice,omitempty"`
 	Members List[Member] `json:"members"`
+	Links   []MemberLink `json:"links,omitempty"` // only those with a fault
 
 	Switching bool `json:"switching,omitempty"` // the votes are moving to the other site
 	// OtherMaster is the master of another group that shares a member's address with this one.
@@ -36,6 +37,10 @@ type Member struct {
 	Error     string `json:"error,omitempty"`    // why no connection to it can be made
 	// SlowWriteMs is how long a write to its disk takes, if that is slow.
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"`
+	// Stuck is "writing" or "reading" if that work of its disk has stalled or keeps failing.
+	// StuckError is the last error of work that keeps failing.
+	Stuck      string `json:"stuck,omitempty"`
+	StuckError string `json:"stuckError,omitempty"`
 	// BehindMs is the time since it was last known to have all confirmed writes, if that is known.
 	BehindMs *int64 `json:"behindMs,omitempty"`
 	// Superseded means that it has the store of the group from which this one was recovered.
@@ -49,7 +54,27 @@ type Member struct {
 	CertificateExpiresInMs *int64 `json:"certificateExpiresInMs,omitempty"`
 	// Differs names the settings that are not the master's, between commas: "users,rights".
 	Differs string `json:"differs,omitempty"`
+	// UnreachedPeers names the peers of bridges that another member reaches and this one does not,
+	// between spaces. Each name is the peer's addresses, between commas.
+	UnreachedPeers string `json:"unreachedPeers,omitempty"`
 }
+
+// MemberLink is a link between two members that has a fault.
+type MemberLink struct {
+	Member      string `json:"member"`
+	Other       string `json:"other"`
+	Fault       string `json:"fault"`
+	LossPercent int    `json:"lossPercent,omitempty"` // for LinkLossy
+	Breaks      int    `json:"breaks,omitempty"`      // for LinkFlapping
+}
+
+// The values of MemberLink.Fault.
+const (
+	LinkNoLargePackets = "no-large-packets"
+	LinkCut            = "cut"
+	LinkLossy          = "lossy"
+	LinkFlapping       = "flapping"
+)
 
 // HasExpired reports whether the member's certificate has.
 func (m *Member) HasExpired() bool {
@@ -59,7 +84,7 @@ func (m *Member) HasExpired() bool {
 // IsReady reports whether the member has its copy, and would serve as the master does.
 func (m *Member) IsReady() bool {
 	hasFlaw := m.InvalidFile || m.ClosedPort || m.HasExpired() || m.Differs != ""
-	return m.Condition == MemberOK && !hasFlaw
+	return m.Condition == MemberOK && !hasFlaw && m.Stuck == "" && m.UnreachedPeers == ""
 }
 
 // The values of Member.Role.

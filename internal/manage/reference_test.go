@@ -90,13 +90,14 @@ var statusKeys = map[string]map[string]string{
 		"role":    "This member's role, as in [Member](#member); empty if it is not in the group.",
 		"master":  "The master's address. Absent if this member knows of none.",
 		"term":    "A number that rises with each election.",
-		"spareVoters": "How many more voters can fail before the majority is lost; negative if it is" +
-			" lost.",
+		"spareVoters": "How many more voters can fail, whichever they are, before the majority is" +
+			" lost; negative if it is lost.",
 		"full": "Whether no majority has free disk space.",
 		"problem": "Why nothing is confirmed, or why this member takes no part: 'no-majority'," +
 			" 'forming', 'rebuilding', 'damaged', 'excluded' or 'superseded'.",
 		"advice":  "'problem' in words.",
 		"members": "All members, including this one.",
+		"links":   "The links between members that have a fault.",
 
 		"switching":   "The votes are moving to the other site.",
 		"otherMaster": "The master of another group that shares a member's address with this one.",
@@ -123,6 +124,19 @@ var statusKeys = map[string]map[string]string{
 			" 'policies'.",
 
 		"certificateExpiresInMs": "Time until its certificate expires; negative afterwards.",
+
+		"stuck":      "'writing' or 'reading', if that work of its disk has stalled or keeps failing.",
+		"stuckError": "The last error of the work that keeps failing.",
+		"unreachedPeers": "The peers of bridges that another member reaches and this one does not," +
+			" between spaces. The addresses of one peer are between commas.",
+	},
+	"MemberLink": {
+		"member": "The address of the member at one end.",
+		"other":  "The address of the member at the other end.",
+		"fault": "'cut' (one does not hear the other), 'no-large-packets', 'lossy' or 'flapping' (it" +
+			" keeps breaking).",
+		"lossPercent": "The share of the packets that a lossy link loses.",
+		"breaks":      "How often a flapping link has broken.",
 	},
 	"Advice": {"text": "The fault.", "fix": "What to do about it; may be empty."},
 	"Limit": {

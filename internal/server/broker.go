@@ -87,11 +87,12 @@ type Broker struct {
 	asSlave   *slave                    // it keeps the way to the other members
 	forSlaves atomic.Pointer[forSlaves] // nil until the master of a group has started
 
-	transferring atomic.Bool // an operator's transfer has been accepted, or is being checked
-	stopWanted   atomic.Bool // requestStop was called
-	stopBegun    atomic.Bool // set when the stop begins; nothing is started afterwards
-	done         chan struct{}
-	err          error // set before done is closed
+	transferring   atomic.Bool // an operator's transfer has been accepted, or is being checked
+	bridgesStarted atomic.Bool // StartBridges has had its effect
+	stopWanted     atomic.Bool // requestStop was called
+	stopBegun      atomic.Bool // set when the stop begins; nothing is started afterwards
+	done           chan struct{}
+	err            error // set before done is closed
 }
 
 // Start starts the broker with its bridges.
@@ -342,6 +343,7 @@ func (b *Broker) StartBridges() {
 		for _, n := range b.networks {
 			b.autoStart(n)
 		}
+		b.bridgesStarted.Store(true)
 		if b.followsFile() {
 			b.group.Go("file", b.watchFile)
 		}

@@ -30,7 +30,7 @@ func groupOf(s *member.Status) *manage.Group {
 	}
 	g := &manage.Group{Address: s.Address, Master: s.Master, Term: int64(s.Term), Full: s.NoRoom,
 		Problem: string(s.Problem.Kind), Switching: s.Switching, OtherMaster: s.OtherMaster,
-		BestCopy: s.BestCopy}
+		BestCopy: s.BestCopy, SpareVoters: s.SpareVoters()}
 	if s.NoRecovery != nil {
 		g.NoRecovery = s.NoRecovery.Error()
 	}
@@ -40,22 +40,17 @@ func groupOf(s *member.Status) *manage.Group {
 	if s.Problem.Kind == member.NoMajority {
 		g.Advice.Text = fmt.Sprintf("nothing is confirmed (%s): %s", message.NoMajority, s.Problem.Text)
 	}
-	voters, working := 0, 0
 	for i := range s.Members {
 		m := &s.Members[i]
 		g.Members = append(g.Members, memberOf(m))
 		if m.Address == s.Address && s.Problem.Kind != member.Excluded {
 			g.Role = string(m.Role)
 		}
-		if m.Role == member.RoleLearner || m.IsNew {
-			continue
-		}
-		voters++ // also one that is joining, because it takes the place of a lost voter
-		if m.Role != member.RoleJoining && m.Condition == member.OK {
-			working++
-		}
 	}
-	g.SpareVoters = working - (voters/2 + 1)
+	for _, l := range s.Links {
+		g.Links = append(g.Links, manage.MemberLink{Member: l.Ends[0], Other: l.Ends[1],
+			Fault: string(l.Fault), LossPercent: l.LossPercent, Breaks: l.Breaks})
+	}
 	return g
 }
 
@@ -63,7 +58,8 @@ func memberOf(m *member.Info) manage.Member {
 	out := manage.Member{Address: m.Address, Role: string(m.Role), Condition: string(m.Condition),
 		Lag: int64(m.Lag), SilentMs: m.Silent.Milliseconds(), Version: m.Version, Error: m.Fault,
 		SlowWriteMs: m.SlowWrite.Milliseconds(), Superseded: m.IsSuperseded,
-		Differs: strings.Join(m.Differs, ",")}
+		Differs: strings.Join(m.Differs, ","), Stuck: string(m.Stuck), StuckError: m.StuckError,
+		UnreachedPeers: strings.Join(m.LostRoutes, " ")}
 	if m.IsBehindKnown {
 		out.BehindMs = new(m.Behind.Milliseconds())
 	}
@@ -84,6 +80,7 @@ func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
 	}
 	return readiness.Watch(readiness.Sources{Token: b.config.Persistence.Replication.Token,
 		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(), HasClosedPort: b.relay.hasClosedPort,
+		Routes: func(ctx context.Context) []readiness.Route { return b.routesToTest(ctx, s) },
 		Config: func() (*config.Broker, bool) {
 			if b.followsFile() {
 				return cmp.Or(s.reloaded.Load(), s).config.Broker(), !b.reloader.isInvalid.Load()

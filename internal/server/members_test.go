@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 
+	"hopwire/internal/base/progress"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/store/replicated/member"
@@ -74,5 +76,58 @@ func TestAMasterStartsAgainUnlessItWasAskedToStopOrHasFailed(t *testing.T) {
 		if got := b.memberOutcome(c.err, c.asked, c.transferred); !errors.Is(got, c.want) {
 			t.Errorf("%+v: %v", c, got)
 		}
+	}
+}
+
+func TestTheFindingsNameTheSickMachineOrTheLink(t *testing.T) {
+	const last = "if one more voter fails"
+	link := func(a, b string, fault member.LinkFault) member.Link {
+		return member.Link{Ends: [2]string{a, b}, Fault: fault, LossPercent: 20, Breaks: 4}
+	}
+	for name, c := range map[string]struct {
+		links []member.Link
+		third member.Info
+		want  []string
+	}{
+		"two slaves are cut": {links: []member.Link{link("b", "c", member.Cut)},
+			want: []string{"b has a faulty link to c: they cannot reach each other", last}},
+		"an MTU black hole": {
+			links: []member.Link{link("a", "c", member.NoLargePackets),
+				link("b", "c", member.NoLargePackets)},
+			want: []string{"c has faulty links to a and b: large packets are dropped", last}},
+		"one machine loses packets": {
+			links: []member.Link{link("a", "b", member.Lossy), link("b", "c", member.Lossy)},
+			want:  []string{"b has faulty links to a and c: 20 % of the packets are lost"}},
+		"all links flap": {
+			links: []member.Link{link("a", "b", member.Flapping), link("a", "c", member.Flapping),
+				link("b", "c", member.Flapping)},
+			want: []string{"a has a faulty link to b: contact was lost 4 times",
+				"a has a faulty link to c", "b has a faulty link to c"}},
+		"reads fail": {third: member.Info{Stuck: progress.Reading, StuckError: "EIO"},
+			want: []string{"c cannot read its disk: EIO"}},
+		"writes stall": {third: member.Info{Stuck: progress.Writing},
+			want: []string{"c has a disk that does not respond", last}},
+		"no route": {third: member.Info{LostRoutes: []string{"west:1"}},
+			want: []string{"c cannot reach the bridge's peer at west:1, so a failover"}},
+	} {
+		c.third.Address = "c"
+		c.third.Role = member.RoleSlave
+		c.third.Condition = member.OK
+		group := groupOf(&member.Status{Address: "b", Master: "a", Links: c.links, Members: []member.Info{
+			{Address: "a", Role: member.RoleMaster, Condition: member.OK},
+			{Address: "b", Role: member.RoleSlave, Condition: member.OK}, c.third}})
+		h := operate.HealthOf(&manage.Status{Waits: "x", WaitKind: manage.WaitsForMaster, Group: group})
+		if !h.Healthy || !slices.EqualFunc(h.Warnings, c.want, strings.Contains) {
+			t.Errorf("%s: %q, want %q", name, h.Warnings, c.want)
+		}
+	}
+}
+
+func TestAMasterThatCannotReadIsNotHealthy(t *testing.T) {
+	group := groupOf(&member.Status{Address: "a", Master: "a", Members: []member.Info{
+		{Address: "a", Role: member.RoleMaster, Condition: member.OK, Stuck: progress.Reading}}})
+	h := operate.HealthOf(&manage.Status{Group: group})
+	if h.Healthy || !strings.Contains(h.Problems[0].Text, "cannot read its disk") {
+		t.Errorf("%+v", h)
 	}
 }

@@ -88,6 +88,7 @@ func (x *slave) wait(kind, line string) {
 // store logs what changes.
 func (x *slave) follow(view *member.Status) {
 	x.clients.follow(view)
+	x.readiness.Follow(view)
 	x.mu.Lock()
 	old, over := x.view, x.over
 	x.view = view

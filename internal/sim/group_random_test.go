@@ -268,7 +268,8 @@ func (s *story) chooseFaults() {
 		clocks = s.suspend
 	}
 	s.faults = []func(*group.Machine) func(){clocks, s.crash, s.powerLoss, s.stop, s.freeze, s.split,
-		s.cutLinks, s.disturb, s.outlast, s.slowDisk, s.stallDisk, s.fillDisk, s.handOver, s.expire}
+		s.cutLinks, s.disturb, s.outlast, s.slowDisk, s.stallDisk, s.fillDisk, s.handOver, s.expire,
+		s.dropLargePackets, s.failReads, s.loseRoute}
 	shuffle(s.cluster, s.faults)
 	s.faults = s.faults[:2+s.rnd.IntN(len(s.faults)-1)]
 }
@@ -361,6 +362,27 @@ func (s *story) fillDisk(m *group.Machine) func() {
 func (s *story) expire(m *group.Machine) func() {
 	m.Readiness.Expired = true
 	return oneOf(s.cluster, func() {}, func() { m.Readiness.Expired = false })
+}
+
+// The next three faults last for the rest of the round, because the members take seconds to notice.
+
+// dropLargePackets affects most of a machine's links, in each direction by chance.
+func (s *story) dropLargePackets(m *group.Machine) func() {
+	for _, other := range s.Machines() {
+		m.Link(other).DropsLarge = s.rnd.IntN(4) > 0
+		other.Link(m).DropsLarge = s.rnd.IntN(4) > 0
+	}
+	return func() {}
+}
+
+func (s *story) failReads(m *group.Machine) func() {
+	*oneOf(s.cluster, &m.ReadsFail, &m.ReadsStall) = true
+	return func() {}
+}
+
+func (s *story) loseRoute(m *group.Machine) func() {
+	s.cutRoute(m, "west")
+	return func() {}
 }
 
 func (s *story) handOver(m *group.Machine) func() {

@@ -564,6 +564,7 @@ export interface Group {
   advice?: Advice;
   bestCopy?: string;
   full?: boolean;
+  links?: MemberLink[];
   master?: string;
   members: Member[];
   noRecovery?: string;
@@ -741,13 +742,24 @@ export interface Member {
   role: string;
   silentMs?: number;
   slowWriteMs?: number;
+  stuck?: string;
+  stuckError?: string;
   superseded?: boolean;
+  unreachedPeers?: string;
   version?: string;
 }
 
 export interface MemberChange {
   action: string;
   address: string;
+}
+
+export interface MemberLink {
+  breaks?: number;
+  fault: string;
+  lossPercent?: number;
+  member: string;
+  other: string;
 }
 
 export interface Message {

@@ -10,17 +10,18 @@ type Kind string
 
 // The kinds of work.
 const (
-	Writing     Kind = "writing"     // to the machine's disk or database
-	Reading     Kind = "reading"     // from the machine's disk or database
-	Replicating Kind = "replicating" // moving data to and from another member of a replicated group
-	Relaying    Kind = "relaying"    // passing clients on to the master
-	Forwarding  Kind = "forwarding"  // reaching the peer of a bridge
+	Writing      Kind = "writing"      // to the machine's disk or database
+	Reading      Kind = "reading"      // from the machine's disk or database
+	Replicating  Kind = "replicating"  // getting large packets from another member of a group
+	Transmitting Kind = "transmitting" // sending packets to another machine without losing them
+	Relaying     Kind = "relaying"     // passing clients on to the master
+	Forwarding   Kind = "forwarding"   // reaching the peer of a bridge
 )
 
 // Key names the work that one meter watches.
 type Key struct {
 	Kind Kind
-	Peer string // the other machine, or "" if the work needs none
+	Peer string // the other machine or the part of the disk, or "" if the kind says enough
 }
 
 // Fault is work that is not sound.

@@ -1,12 +1,15 @@
 package operate
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"hopwire/internal/base/advice"
 	"hopwire/internal/base/plural"
+	"hopwire/internal/base/progress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -34,8 +37,12 @@ func groupFindings(g *manage.Group) (all []Finding) {
 		add(f)
 	}
 	if g.SpareVoters == 0 {
+		fix := "bring the missing members back, or add one; hopwire members lists them"
+		if len(g.Links) > 0 {
+			fix = "repair the links and the members that hopwire members names"
+		}
 		add(Finding{Text: "if one more voter fails, the group has no majority and confirms nothing",
-			Fix: "bring the missing members back, or add one; hopwire members lists them"})
+			Fix: fix})
 	}
 	return all
 }
@@ -65,8 +72,11 @@ func MemberFindings(g *manage.Group) (all []Finding) {
 		if m.Role != manage.RoleMaster && m.Condition != manage.MemberOtherData {
 			all = append(all, takeoverFindings(m)...) // the master has its own findings
 		}
+		if m.UnreachedPeers != "" {
+			all = append(all, routeFinding(m))
+		}
 	}
-	return all
+	return append(all, linkFindings(g.Links)...)
 }
 
 // CopyTrouble says what is wrong with a member's copy of the store, as a clause, or returns "".
@@ -93,6 +103,12 @@ func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 	case m.Condition == manage.MemberOtherData:
 		return "has a store that is not this group's, and may be the only copy of some messages",
 			"if it is to join this group, stop it, move its directory aside, and start it again"
+	case m.Stuck == string(progress.Writing):
+		return "has a disk that does not respond", "check that disk, and what else uses it"
+	case m.Stuck == string(progress.Reading):
+		return "cannot read its disk: " + cmp.Or(m.StuckError, "a read does not end"),
+			"check that disk; if the other members are sound, start this one on an empty directory," +
+				" and it gets a new copy"
 	case m.SlowWriteMs > 0:
 		return "has a slow disk: " + writeTime(m.SlowWriteMs),
 			"find out what else uses that disk, or give the member a faster one"
@@ -144,4 +160,80 @@ func takeoverFindings(m *manage.Member) (all []Finding) {
 				" not reload them")
 	}
 	return all
+}
+
+func routeFinding(m *manage.Member) Finding {
+	text := m.Address + " cannot reach the bridge's peer at " +
+		strings.ReplaceAll(m.UnreachedPeers, " ", " and at ")
+	if m.Role == manage.RoleMaster {
+		text += ", although a slave can"
+	} else {
+		text += ", so a failover to it would stop that bridge"
+	}
+	return Finding{Text: text, Reason: string(message.MemberNotReady),
+		Fix: "let that member's machine connect to the peer; check the firewalls, routes and DNS"}
+}
+
+// linkFindings has one finding for all links that share a member and have the same fault, because
+// that member's machine is the likely cause. Each other link has its own.
+func linkFindings(links []manage.MemberLink) (all []Finding) {
+	for rest := slices.Clone(links); len(rest) > 0; {
+		first := rest[0]
+		sameFault := slices.DeleteFunc(slices.Clone(links),
+			func(l manage.MemberLink) bool { return l.Fault != first.Fault })
+		if shared := sharedMember(sameFault); shared != "" {
+			all = append(all, linkFinding(shared, sameFault))
+			rest = slices.DeleteFunc(rest, func(l manage.MemberLink) bool { return l.Fault == first.Fault })
+			continue
+		}
+		all = append(all, linkFinding(first.Member, rest[:1]))
+		rest = rest[1:]
+	}
+	return all
+}
+
+// sharedMember returns the member that is an end of all the links, or "".
+func sharedMember(links []manage.MemberLink) string {
+	for _, address := range []string{links[0].Member, links[0].Other} {
+		isApart := func(l manage.MemberLink) bool { return l.Member != address && l.Other != address }
+		if !slices.ContainsFunc(links, isApart) {
+			return address
+		}
+	}
+	return ""
+}
+
+// linkFinding describes links that have the same fault, and one end at an address.
+func linkFinding(address string, links []manage.MemberLink) Finding {
+	var others []string
+	lossPercent, breaks := 0, 0
+	for _, l := range links {
+		other := l.Other
+		if other == address {
+			other = l.Member
+		}
+		others = append(others, other)
+		lossPercent = max(lossPercent, l.LossPercent)
+		breaks = max(breaks, l.Breaks)
+	}
+	subject, place := address+" has a faulty link to "+others[0], "between these two machines"
+	if len(others) > 1 {
+		subject = address + " has faulty links to " + strings.Join(others, " and ")
+		place = "of the machine of " + address
+	}
+	f := Finding{Text: subject, Fix: "check the network " + place}
+	switch links[0].Fault {
+	case manage.LinkNoLargePackets:
+		f.Text += ": large packets are dropped"
+		f.Fix = "check the MTU of the network " + place + ", and whether a firewall drops ICMP"
+	case manage.LinkCut:
+		f.Text += ": they cannot reach each other"
+		f.Fix += ", including the firewalls"
+	case manage.LinkLossy:
+		f.Text += fmt.Sprintf(": %d %% of the packets are lost", lossPercent)
+	case manage.LinkFlapping:
+		f.Text += fmt.Sprintf(": contact was lost %d times in the last minutes", breaks)
+		f.Fix += ", and whether a machine pauses"
+	}
+	return f
 }

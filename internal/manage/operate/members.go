@@ -3,6 +3,7 @@ package operate
 import (
 	"context"
 
+	"hopwire/internal/base/progress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 )
@@ -78,6 +79,13 @@ func SlaveRefusal(p *manage.Presence) string {
 func groupProblems(s *manage.Status) (list []Problem) {
 	if line := GroupProblem(s.Group); line != "" {
 		list = append(list, Problem{"store", line})
+	}
+	for i := range s.Group.Members {
+		if m := &s.Group.Members[i]; m.Address == s.Group.Address && m.Role == manage.RoleMaster &&
+			m.Stuck == string(progress.Reading) {
+			list = append(list, Problem{"store", "the master cannot read its disk, so stored messages may" +
+				" not be delivered; check that disk, or run hopwire members transfer"})
+		}
 	}
 	if s.Group.Full && !s.StoreFull {
 		list = append(list, Problem{"store", "no majority of the members has free disk space; " +

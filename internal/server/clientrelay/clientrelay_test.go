@@ -129,6 +129,10 @@ func TestASlaveThatIsCutOffFromItsMasterClosesItsPorts(t *testing.T) {
 	oneWay.MasterHears = false
 	p.slave.apply(oneWay, time.Now())
 	p.expectRefusal(notHeard)
+	blackHole := viewOf("a", 0)
+	blackHole.MasterLinkStalls = true
+	p.slave.apply(blackHole, time.Now())
+	p.expectRefusal(linkStalls)
 }
 
 func TestAClientWaitsForAMasterOnlyForTheConnectionTimeout(t *testing.T) {

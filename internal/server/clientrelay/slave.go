@@ -26,6 +26,7 @@ const (
 	noMaster      = "waiting for a master"
 	masterRefuses = "the master takes no relayed clients"
 	notHeard      = "the master does not hear this member"
+	linkStalls    = "large packets do not pass between this member and the master"
 	portClosed    = "a transport connector cannot be opened"
 )
 
@@ -135,6 +136,8 @@ func (s *Slave) apply(view *member.Status, now time.Time) {
 		s.refuse(masterRefuses)
 	case !view.MasterHears:
 		s.refuse(notHeard)
+	case view.MasterLinkStalls:
+		s.refuse(linkStalls)
 	default:
 		if view.Master != current {
 			slaves := max(1, len(view.Members)-1)

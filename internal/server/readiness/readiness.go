@@ -1,5 +1,6 @@
 // Package readiness finds out what a member of a replicated store would serve with, if it took over
-// now. The member reports that to the others.
+// now, and which peers of its bridges it would reach. The member reports that to the
+// others.
 //
 // Users, rights and policies are reported as digests. Each is an HMAC with the members'
 // securityToken, so a password cannot be tested against it without that token, whose holder may do
@@ -17,6 +18,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,14 +51,18 @@ type Sources struct {
 	CertificateEnd func() time.Time
 	// HasClosedPort returns the value of member.Readiness.ClosedPort. It may be nil.
 	HasClosedPort func() bool
-	Web           *config.Web // nil without an HTTP port
+	// Routes returns the routes to the peers of bridges that are to be tested. It may be nil.
+	Routes func(context.Context) []Route
+	Web    *config.Web // nil without an HTTP port
 }
 
 // Watcher keeps the readiness of one member up to date.
 type Watcher struct {
-	sources Sources
-	group   *rungroup.Group
-	current atomic.Pointer[member.Readiness]
+	sources    Sources
+	group      *rungroup.Group
+	current    atomic.Pointer[member.Readiness]
+	publishing sync.Mutex // held while current is replaced
+	view       atomic.Pointer[member.Status]
 
 	digested      *config.Broker // of which ofConfig is
 	ofConfig      map[string]string
@@ -66,12 +72,51 @@ type Watcher struct {
 // Watch reads the sources now, and then in the background until Close.
 func Watch(s Sources) *Watcher {
 	w := &Watcher{sources: s, group: rungroup.New(context.Background())}
+	w.current.Store(&member.Readiness{})
 	w.update(w.group.Context())
 	w.group.Go("readiness of a member", func(ctx context.Context) error {
 		rungroup.Every(ctx, period, func() { w.update(ctx) })
 		return nil
 	})
+	if s.Routes != nil {
+		w.group.Go("routes of a member", w.watchRoutes)
+	}
 	return w
+}
+
+// Follow takes the member's view of its group. It never blocks.
+func (w *Watcher) Follow(view *member.Status) { w.view.Store(view) }
+
+// watchRoutes has a goroutine of its own, because it waits for the network.
+func (w *Watcher) watchRoutes(ctx context.Context) error {
+	tested := routes{connect: connect}
+	rungroup.Every(ctx, period, func() {
+		unreached, reached := tested.update(ctx, time.Now(), w.sources.Routes(ctx), w.mastersUnreached())
+		if ctx.Err() != nil {
+			return // the attempts were cancelled
+		}
+		w.publishing.Lock()
+		defer w.publishing.Unlock()
+		r := *w.Current()
+		r.Unreached = unreached
+		r.Reached = reached
+		w.current.Store(&r)
+	})
+	return nil
+}
+
+// mastersUnreached returns the Unreached of the master, if that is another member.
+func (w *Watcher) mastersUnreached() []string {
+	view := w.view.Load()
+	if view == nil || view.Master == view.Address {
+		return nil
+	}
+	for i := range view.Members {
+		if x := &view.Members[i]; x.Address == view.Master && x.Readiness != nil {
+			return x.Readiness.Unreached
+		}
+	}
+	return nil
 }
 
 // Current returns the last result. Any goroutine may call it.
@@ -110,6 +155,10 @@ func (w *Watcher) update(ctx context.Context) {
 		r.CertificateEnd = end.UnixMilli()
 		r.Expired = time.Now().After(end)
 	}
+	w.publishing.Lock()
+	defer w.publishing.Unlock()
+	r.Unreached = w.Current().Unreached
+	r.Reached = w.Current().Reached
 	w.current.Store(r)
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"hopwire/internal/persistence/backup"
 	"hopwire/internal/store"
@@ -157,6 +158,9 @@ func (g *Group) Unsettled() error {
 	return nil
 }
 
+// isNotFlapping selects the faults that must end soon. Breaks are remembered for minutes.
+func isNotFlapping(l member.Link) bool { return l.Fault != member.Flapping }
+
 // behind returns what a member lacks to be at rest, or nil.
 func (m *Machine) behind(master *Master, seat member.Seat) error {
 	switch p, want := m.process, master.p.written.Index; {
@@ -164,6 +168,10 @@ func (m *Machine) behind(master *Master, seat member.Seat) error {
 		return errors.New("it does not run")
 	case p.status.Problem.Kind != "":
 		return errors.New(p.status.Problem.Text)
+	case slices.ContainsFunc(p.status.Members, func(x member.Info) bool { return x.Stuck != "" }):
+		return errors.New("it takes a disk for stuck")
+	case slices.ContainsFunc(p.status.Links, isNotFlapping):
+		return fmt.Errorf("it takes links for faulty: %v", p.status.Links)
 	case p.status.Master != master.p.m.Address:
 		return errors.New("it does not know the master")
 	case seat.Votes != (seat.Voter != 0) || seat.Votes == (seat.Learner != 0):

@@ -47,7 +47,7 @@ func (t *transfer) watch() {
 	switch {
 	case t.over:
 	case t.to == nil || t.to.dead || t.from.dead || t.from.m.Link(t.to.m).Cut ||
-		t.to.m.Link(t.from.m).Cut:
+		t.to.m.Link(t.from.m).Cut || t.from.m.Link(t.to.m).DropsLarge:
 		t.end(errBroken)
 	default:
 		t.from.m.g.clock.After(copyTime/4, t.watch)

@@ -141,7 +141,11 @@ func (g *Group) Repair(machines ...*Machine) {
 			*m.Link(other) = Link{}
 		}
 		m.Slow, m.LogStalls, m.StoreStalls = 0, false, false
+		m.ReadsFail = false
+		m.ReadsStall = false
 		m.SetCapacity(0, 0)
+		m.Readiness.Unreached = nil
+		m.Readiness.Reached = nil
 		m.Readiness.Expired = false
 		m.Resume()
 		m.Start()
@@ -151,11 +155,15 @@ func (g *Group) Repair(machines ...*Machine) {
 // Link is the network in one direction between two machines. The zero value is a healthy one.
 type Link struct {
 	Cut         bool          // all packets are lost, also those in transit
+	DropsLarge  bool          // packets above mtu are lost, and so is a copy of the store
 	LossPercent int           // of the packets
 	LatePercent int           // of the packets; they take up to two seconds longer, and are overtaken
 	Delay       time.Duration // added to all packets
 	BulkDelay   time.Duration // added to the packets with log entries
 }
+
+// mtu is the size of the largest packet that passes a link with DropsLarge.
+const mtu = 1400
 
 // Link returns the link from m to another machine. Its fields may be changed.
 func (m *Machine) Link(to *Machine) *Link {
@@ -195,11 +203,23 @@ func (g *Group) within(d time.Duration) time.Duration {
 	return time.Duration(g.rnd.Int64N(int64(d) + 1))
 }
 
-// connection is one of the two that a member has to another.
+// lane is what a connection between two members carries.
+type lane int
+
+const (
+	smallLane lane = iota
+	bulkLane
+	probeLane
+)
+
+// connection is one of those that a member has to another.
 type connection struct {
 	to   *Machine
-	bulk bool
+	lane lane
 }
+
+// packetCount has the results of member.Host.Packets.
+type packetCount struct{ sent, lost int }
 
 // inOrder extends a delay so that a packet follows the earlier ones of its connection, as with TCP.
 // Raft is safe in any order, but resends its entries many times over while most are overtaken.
@@ -211,20 +231,51 @@ func (p *process) inOrder(c connection, delay time.Duration) time.Duration {
 
 // Send implements member.Host.
 func (p *process) Send(to string, packet []byte, bulk bool) {
+	if bulk {
+		p.send(to, packet, bulkLane)
+	} else {
+		p.send(to, packet, smallLane)
+	}
+}
+
+// SendProbe implements member.Host.
+func (p *process) SendProbe(to string, packet []byte) { p.send(to, packet, probeLane) }
+
+// Packets implements member.Host.
+func (p *process) Packets(to string) (sent, lost int) {
+	count := p.packets[to]
+	delete(p.packets, to)
+	return count.sent, count.lost
+}
+
+func (p *process) send(to string, packet []byte, way lane) {
 	g := p.m.g
 	target := g.Machine(to)
 	if target == nil {
 		return
 	}
 	l, delay := p.m.Link(target), g.latency()
-	if l.Cut || g.rnd.IntN(100) < l.LossPercent {
+	if l.Cut || (l.DropsLarge && len(packet) > mtu) {
 		return
 	}
-	delay = p.inOrder(connection{target, bulk}, delay+l.Delay)
+	isLost := g.rnd.IntN(100) < l.LossPercent
+	if way == smallLane {
+		count := p.packets[to]
+		count.sent++
+		if isLost {
+			count.lost++
+		}
+		p.packets[to] = count
+	}
+	// Raft must cope with any loss. But a probe is only late, because TCP sends it again.
+	if isLost && way != probeLane {
+		return
+	}
+	delay = p.inOrder(connection{target, way}, delay+l.Delay)
 	if g.rnd.IntN(100) < l.LatePercent {
 		delay += g.within(2 * time.Second)
 	}
-	if bulk {
+	if way == bulkLane {
 		delay += l.BulkDelay
 	}
 	g.clock.After(delay, func() {

@@ -17,6 +17,8 @@ type Machine struct {
 	// Slow is added to each write. A disk that stalls finishes none.
 	Slow                   time.Duration
 	LogStalls, StoreStalls bool
+	// ReadsFail is noticed in each role, because of the scrub. Only a master notices ReadsStall.
+	ReadsFail, ReadsStall bool
 	// ElectionTimeout, if it is not 0, replaces that of the group from the next start on.
 	ElectionTimeout time.Duration
 	Readiness       member.Readiness

@@ -21,6 +21,7 @@ type process struct {
 	lease  member.Lease
 
 	arrivals map[connection]time.Duration // of the last packet that it has sent on each
+	packets  map[string]packetCount       // by recipient
 
 	worker  serial       // runs Write and Install, with their syncs
 	writes  serial       // to the store, including the master's wait for its commit
@@ -43,7 +44,8 @@ func (m *Machine) open() {
 	if !m.on || m.process != nil {
 		return
 	}
-	p := &process{env: env{m: m, began: m.uptime()}, arrivals: map[connection]time.Duration{}}
+	p := &process{env: env{m: m, began: m.uptime()}, arrivals: map[connection]time.Duration{},
+		packets: map[string]packetCount{}}
 	o := member.Options{Address: m.Address, Voters: m.Voters, Learners: m.Learners, Weight: m.Weight,
 		Tuning: m.g.opt.Tuning}
 	o.Tuning.ElectionTimeout = cmp.Or(m.ElectionTimeout, o.Tuning.ElectionTimeout)
@@ -200,6 +202,17 @@ func (p *process) apply(payloads [][]byte, s member.State) {
 
 // Space implements member.Host.
 func (p *process) Space() store.Space { return p.m.Space() }
+
+var errUnreadable = errors.New("input/output error")
+
+// Reads implements member.Host.
+func (p *process) Reads() member.Reads {
+	reads := member.Reads{IsRunning: p.m.ReadsStall && p.master != nil}
+	if p.m.ReadsFail {
+		reads.Err = errUnreadable
+	}
+	return reads
+}
 
 // Readiness implements member.Host.
 func (p *process) Readiness() *member.Readiness { return new(p.m.Readiness) }

@@ -92,6 +92,9 @@ func (s *Store) withRemedy(err error) error {
 		return err
 	case s.opts.Volatile:
 		return fmt.Errorf("%w; check the disk, then restart the broker", err)
+	case s.opts.Replica:
+		return fmt.Errorf("%w; check the disk; if the other members are sound, start this one on an"+
+			" empty directory", err)
 	}
 	return fmt.Errorf("%w; check the disk, then run hopwire repair FILE while the broker is stopped",
 		err)

@@ -171,26 +171,6 @@ func (n *node) Install(done func()) {
 	}, false, done)
 }
 
-// A member reads its store this long after its start, and then once in each period.
-const (
-	scrubDelay  = 3 * time.Second
-	scrubPeriod = 24 * time.Hour
-)
-
-// scrub finds damage before the other copies are lost too.
-func (n *node) scrub(ctx context.Context) error {
-	for wait := scrubDelay; n.data.Load() != nil; wait = scrubPeriod {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(wait):
-		}
-		// Any error but damage means that the store was closed.
-		_ = n.export(ctx, &paced{ctx: ctx, to: io.Discard, rate: scrubRate})
-	}
-	return nil
-}
-
 // paced is a writer with a limited rate.
 type paced struct {
 	ctx  context.Context //nolint:containedctx // io.Writer takes none

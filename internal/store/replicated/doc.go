@@ -30,4 +30,7 @@
 // The core deletes a message that it cannot decode, and replicating that would destroy the good
 // copies. So no read returns damage: the master gives up instead. A slave never reads messages, so
 // each member reads its whole store after its start, and then once a day.
+//
+// A read that fails is not damage, because the disk may only be away for a time, on all members at
+// once. The member keeps its store and its vote, and reports that it cannot read.
 package replicated

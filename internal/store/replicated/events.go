@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"time"
@@ -48,6 +49,7 @@ func logChanges(log *slog.Logger, old, s *member.Status) {
 		log.Warn("another group with members of this one has a master too, so clients may reach either",
 			"master", s.OtherMaster)
 	}
+	logFaults(log, old, s)
 	for _, x := range s.Members {
 		i := slices.IndexFunc(old.Members, func(o member.Info) bool { return o.Address == x.Address })
 		if x.Address == s.Address ||
@@ -59,5 +61,30 @@ func logChanges(log *slog.Logger, old, s *member.Status) {
 			level = log.Info
 		}
 		level("a member has changed", "member", x.Address, "role", x.Role, "condition", x.Condition)
+	}
+}
+
+// logFaults logs the links and the disks whose faults have begun or ended.
+func logFaults(log *slog.Logger, old, s *member.Status) {
+	for _, l := range s.Links {
+		isKnown := func(o member.Link) bool { return o.Ends == l.Ends && o.Fault == l.Fault }
+		if !slices.ContainsFunc(old.Links, isKnown) {
+			log.Warn("a link between members has a fault", "member", l.Ends[0], "other", l.Ends[1],
+				"fault", l.Fault)
+		}
+	}
+	for _, l := range old.Links {
+		if !slices.ContainsFunc(s.Links, func(now member.Link) bool { return now.Ends == l.Ends }) {
+			log.Info("a link between members shows its fault no more", "member", l.Ends[0],
+				"other", l.Ends[1])
+		}
+	}
+	for i := range s.Members {
+		x := &s.Members[i]
+		isKnown := func(o member.Info) bool { return o.Address == x.Address && o.Stuck == x.Stuck }
+		if x.Stuck != "" && !slices.ContainsFunc(old.Members, isKnown) {
+			log.Warn("the disk of a member makes no progress", "member", x.Address, "work", x.Stuck,
+				"error", cmp.Or(x.StuckError, "it does not respond"))
+		}
 	}
 }

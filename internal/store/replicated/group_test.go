@@ -223,6 +223,10 @@ func (p *port) Dial(_ context.Context, to string) (replicated.Stream, error) {
 	return near, nil
 }
 
+func (p *port) SendProbe(to string, packet []byte) { p.Send(to, packet, true) }
+
+func (*port) Packets(string) (sent, lost int) { return 0, 0 }
+
 func (*port) Fault(string) string { return "" }
 
 func (p *port) Close() error {

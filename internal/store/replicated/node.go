@@ -33,6 +33,8 @@ type node struct {
 	writeMu sync.Mutex   // held during a write to data, including the master's wait for its commit
 	written member.State // that data has
 
+	reads readWatch
+
 	receiving sync.Mutex // held while incoming/ is in use
 	warned    atomic.Pointer[string]
 	lease     atomic.Pointer[member.Lease]
@@ -208,6 +210,12 @@ func (n *node) Receive(from string, packet []byte) {
 
 // Send implements member.Host.
 func (n *node) Send(to string, packet []byte, bulk bool) { n.network.Send(to, packet, bulk) }
+
+// SendProbe implements member.Host.
+func (n *node) SendProbe(to string, packet []byte) { n.network.SendProbe(to, packet) }
+
+// Packets implements member.Host.
+func (n *node) Packets(to string) (sent, lost int) { return n.network.Packets(to) }
 
 // onWorker runs a write after the earlier ones, and then done on the loop. The sync is outside of
 // the lock, so that it does not delay the master's confirmations.

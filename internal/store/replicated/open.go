@@ -44,6 +44,10 @@ type Options struct {
 type Network interface {
 	// Send implements member.Host.
 	Send(to string, packet []byte, bulk bool)
+	// SendProbe implements member.Host.
+	SendProbe(to string, packet []byte)
+	// Packets implements member.Host.
+	Packets(to string) (sent, lost int)
 	// Dial opens a stream to the Receiver of another member.
 	Dial(ctx context.Context, to string) (Stream, error)
 	// Fault says why the last attempt to connect to a member failed, or returns "".

@@ -82,6 +82,7 @@ func read[T any](s *Store, result T, err error, damage func(T) error) (none T, _
 		err = damage(result)
 	}
 	if err != nil {
+		s.n.reads.noteError(err)
 		return none, s.check(err)
 	}
 	return result, nil
@@ -120,7 +121,9 @@ func (s *Store) Records() ([]store.Record, error) {
 
 // Page implements store.Store.
 func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
+	s.n.reads.begin()
 	page, err := s.n.data.Load().Page(r)
+	s.n.reads.end()
 	return read(s, page, err, func(list []store.Stored) error {
 		return firstDamage(list, func(st *store.Stored) error { return st.Damage })
 	})

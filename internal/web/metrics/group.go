@@ -41,6 +41,9 @@ func writeGroup(t *text, g *manage.Group) {
 	t.single("hopwire_group_term", gauge, "Rises with each election.", float64(g.Term))
 	t.single("hopwire_group_spare_voters", gauge,
 		"Voters that can still fail before the majority is lost.", float64(g.SpareVoters))
+	t.single("hopwire_group_faulty_links", gauge,
+		"Links between members that are cut, drop large packets, lose packets or keep breaking.",
+		float64(len(g.Links)))
 	t.family("hopwire_group_role", gauge, "1 for the role of this member.")
 	for _, role := range []string{manage.RoleMaster, manage.RoleSlave, manage.RoleLearner,
 		manage.RoleJoining} {

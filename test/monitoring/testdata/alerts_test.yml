@@ -100,7 +100,17 @@ tests:
       - {series: 'hopwire_member_lag_writes{instance="b", member="b"}', values: 6000x20}
       - {series: 'hopwire_group_spare_voters{instance="a"}', values: 0x20}
       - {series: 'hopwire_group_spare_voters{instance="b"}', values: 0x20}
+      - {series: 'hopwire_group_faulty_links{instance="a"}', values: 1x20}
+      - {series: 'hopwire_group_faulty_links{instance="b"}', values: 1x20}
     alert_rule_test:
+      - {alertname: HopwireMemberLinkFaulty, eval_time: 4m}
+      - alertname: HopwireMemberLinkFaulty
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The group of a has a faulty link between members
+              description: It is cut, drops packets or keeps breaking. hopwire members names its ends.
       - {alertname: HopwireMemberDown, eval_time: 4m}
       - alertname: HopwireMemberDown
         eval_time: 5m

@@ -13,6 +13,13 @@
 // longer for it. The master can apply only what its own log has synced, so a master whose disk is
 // much slower than the others' hands over; see slowdisk.go.
 //
+// # Sick machines
+//
+// A machine can answer heartbeats and still get no work done. So each member records whether its
+// writes, its reads, its links and its routes to the peers of bridges advance (work.go), and
+// reports that to the others. The reports decide who is preferred as master and when a master gives
+// way (handicap.go), and name the faulty links (links.go).
+//
 // # One master
 //
 // Only raft's leader can commit, but a leader may not know that it has been replaced. So it holds a

@@ -65,8 +65,8 @@ func (m *Member) campaign() {
 	switch voters := m.group().confState().Voters; {
 	case len(voters) == 1 && voters[0] == m.id && len(m.group().Outgoing) == 0:
 		from = 0
-	case m.betterCandidate():
-		from += 4 * m.opts.Tuning.Tick
+	case now >= from:
+		from += m.courtesy()
 	}
 	if _, busy := m.log.Progress(); now < from || busy || m.awaitsOtherSite() {
 		return
@@ -75,15 +75,22 @@ func (m *Member) campaign() {
 	_ = m.raft.Campaign() // raft ignores it for a learner
 }
 
-// betterCandidate reports whether another voter is preferred as master.
-func (m *Member) betterCandidate() bool {
-	own := m.ownReport()
+// courtesy returns the head start of the voters that are preferred as master, or 0 if there is
+// none. They may lack entries, so this member must not wait for them for good.
+func (m *Member) courtesy() (d time.Duration) {
+	o := m.outlook()
+	own := o.handicapOf(m.opts.Address)
 	for _, s := range m.group().Seats {
-		if p := m.liveVoter(s); p != nil && p.preferredTo(&own) {
-			return true
+		if m.liveVoter(s) == nil || !o.isPreferred(s.Address, m.opts.Address) {
+			continue
+		}
+		d = max(d, 4*m.opts.Tuning.Tick)
+		// This member would only hand over again, so it leaves time for a second round of votes.
+		if own >= losesPackets && o.handicapOf(s.Address) < own {
+			d = max(d, 2*m.opts.Tuning.Promise)
 		}
 	}
-	return false
+	return d
 }
 
 // noteRole acts on a change of raft's role.

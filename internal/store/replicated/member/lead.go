@@ -3,7 +3,6 @@ package member
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -26,16 +25,14 @@ type leadership struct {
 	changed    uint64
 	lastCommit uint64 // the commit index at the previous tick
 
-	logWrites            uint64 // finished at the previous tick
-	logStall, storeStall int    // ticks without progress
-	fullTicks            int    // ticks for which its disk has been full, and a majority's not
+	outdoneFor time.Duration // for which another member would have done better
+	fullFor    time.Duration // for which its disk has been full, and a majority's not
 }
 
 // A leader gives up after so many election timeouts.
 const (
-	stallTimeouts = 10 // for which its disk, or the majority that it hears, has not finished a write
-	copyTimeouts  = 3  // for which a write has waited for a voter that needs a copy
-	fullTimeouts  = 5  // for which its disk has been full; compacting the log may free it
+	copyTimeouts = 3 // for which a write has waited for a voter that needs a copy
+	fullTimeouts = 5 // for which its disk has been full; compacting the log may free it
 )
 
 // lead is a leader's tick.
@@ -48,9 +45,9 @@ func (m *Member) lead() {
 	m.requestLease()
 	m.reconcile()
 	m.leadership.lastCommit = m.raft.BasicStatus().GetCommit()
-	m.checkDisk()
+	m.checkSpace()
 	m.checkCopies()
-	m.checkMajority()
+	m.checkProgress()
 	m.considerHandOver()
 	m.yield()
 }
@@ -107,27 +104,15 @@ func (m *Member) becomeMaster() {
 	}
 }
 
-// checkDisk makes a leader give up if its disk holds up a group that could work without it.
-func (m *Member) checkDisk() {
+// checkSpace makes a leader give up if its full disk holds up a group that could work without it.
+func (m *Member) checkSpace() {
 	l := m.leadership
-	count := func(ticks *int, holds bool, timeouts float64) (tooLong bool) {
-		*ticks++
-		if !holds {
-			*ticks = 0
-		}
-		return time.Duration(*ticks)*m.opts.Tuning.Tick >= m.times(timeouts)
+	if !m.host.Space().Full || !m.othersHaveRoom() {
+		l.fullFor = 0
+		return
 	}
-	written, busy := m.log.Progress()
-	logStalls := count(&l.logStall, busy && written == l.logWrites, stallTimeouts)
-	// A sync of the store also waits for a proposal.
-	storeStalls := count(&l.storeStall, m.writes.syncing && m.proposal == nil, stallTimeouts)
-	full := count(&l.fullTicks, m.host.Space().Full && m.othersHaveRoom(), fullTimeouts)
-	l.logWrites = written
-	switch {
-	case m.successor() == 0:
-	case logStalls || storeStalls:
-		m.depose(errors.New("its disk does not respond, so another member takes over"))
-	case full:
+	l.fullFor += m.opts.Tuning.Tick
+	if l.fullFor >= m.times(fullTimeouts) && m.successor() != 0 {
 		m.depose(errors.New("its disk is full, so another member takes over"))
 	}
 }
@@ -143,36 +128,6 @@ func (m *Member) checkCopies() {
 		if m.snapshots.sending[s.Voter] {
 			m.depose(errors.New("there is no majority until " + s.Address + " has a copy of the store"))
 		}
-	}
-}
-
-// checkMajority makes a master give up if its write has no majority, and would have one under
-// another master. A voter whose disk has stalled still answers heartbeats. So the master would keep
-// its lease, and keep the others from electing a member that reaches more of them.
-func (m *Member) checkMajority() {
-	if m.proposal == nil || m.env.Mono()-m.proposal.progressed < m.times(stallTimeouts) {
-		return
-	}
-	commit, progress := m.raft.BasicStatus().GetCommit(), m.progress()
-	hasSynced := func(r *report) bool { return progress[r.ID].Match > commit }
-	synced, all := m.countVoters(m.group(), hasSynced)
-	beyond := 0 // the voters that only the others reach
-	for _, s := range m.group().Seats {
-		p := m.live(s.Address)
-		isReached := p != nil && !slices.Contains(p.Unheard, m.opts.Address)
-		if s.Voter == 0 || s.Voter == m.id || isReached || progress[s.Voter].Match > commit {
-			continue
-		}
-		hearsIt := func(r *report) bool {
-			sendsUnheard := r.Readiness != nil
-			return r.ID != m.id && hasSynced(r) && sendsUnheard && !slices.Contains(r.Unheard, s.Address)
-		}
-		if witnesses, _ := m.countVoters(m.group(), hearsIt); witnesses > 0 {
-			beyond++
-		}
-	}
-	if beyond > 0 && 2*(synced+beyond) > all {
-		m.depose(errors.New("its write has no majority, and another member reaches more voters"))
 	}
 }
 
@@ -210,7 +165,7 @@ func (m *Member) successorExcept(address string) uint64 {
 	for _, s := range m.group().Seats {
 		p := m.liveVoter(s)
 		switch {
-		case p == nil || s.Address == address || m.progress()[p.ID].State != tracker.StateReplicate:
+		case p == nil || s.Address == address || !m.isReplicating(p):
 		case s.Address == m.preferred:
 			return p.ID
 		case best.Voter == 0 || m.isBetterSuccessor(s, best):
@@ -222,16 +177,19 @@ func (m *Member) successorExcept(address string) uint64 {
 
 // isBetterSuccessor compares two seats with live voters.
 func (m *Member) isBetterSuccessor(s, other Seat) bool {
-	p, q := m.peers[s.Address], m.peers[other.Address]
+	p, q, o := m.peers[s.Address], m.peers[other.Address], m.outlook()
+	isStuck := func(s Seat) bool { return o.handicapOf(s.Address) >= cannotRead }
 	switch {
 	case p.isExpired() != q.isExpired():
 		return q.isExpired()
 	case s.Votes != other.Votes:
 		return s.Votes
+	case isStuck(s) != isStuck(other):
+		return isStuck(other)
 	case m.keepsUp(p) != m.keepsUp(q):
 		return m.keepsUp(p)
 	}
-	return p.preferredTo(&q.report)
+	return o.isPreferred(s.Address, other.Address)
 }
 
 // progress returns how far each member's log is known to match the leader's.
@@ -239,6 +197,11 @@ func (m *Member) progress() map[uint64]tracker.Progress {
 	all := map[uint64]tracker.Progress{}
 	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { all[id] = p })
 	return all
+}
+
+// isReplicating reports whether a member takes the leader's entries as they come.
+func (m *Member) isReplicating(p *peer) bool {
+	return m.progress()[p.ID].State == tracker.StateReplicate
 }
 
 // keepsUp reports whether a member has all that was committed a tick ago. A distant one never has

@@ -31,12 +31,19 @@ type Member struct {
 	writes     writes
 	snapshots  snapshots
 	disk       diskWatch
+	work       work
 	catchUp    catchUp
 	difference difference
 	handOver   HandOver // set for good
 	started    time.Duration
 	// currentAt has, for this member and the others, a time at which it had all confirmed writes.
 	currentAt map[string]time.Duration
+	// cutSince has the links that are cut, with the time by the clock of work.
+	cutSince map[[2]string]time.Duration
+
+	// faultHandOvers are those by a master that could still write; see checkProgress.
+	faultHandOvers    handOverSeries
+	handsOverForFault bool
 
 	master   bool      // Host.Master has been called
 	stoodBy  bool      // a Status has had StandsBy
@@ -60,6 +67,7 @@ func New(env loop.Env, host Host, o Options) (*Member, error) {
 	m.holdVote(o.Tuning.StartWait)
 	m.started = env.Mono()
 	m.currentAt = map[string]time.Duration{}
+	m.cutSince = map[[2]string]time.Duration{}
 	for address, behind := range o.Behind {
 		m.currentAt[address] = m.started - behind
 	}
@@ -168,6 +176,7 @@ func (m *Member) group() *Group { return m.reader.State.Group }
 
 func (m *Member) tick() {
 	m.env.After(m.opts.Tuning.Tick, m.tick)
+	m.watchWork()
 	m.withRaft(func() {
 		m.noteRole()
 		switch {

@@ -64,6 +64,11 @@ type Host interface {
 	// Send sends a packet to the Receive of another member, or loses it. Bulk packets are large, and
 	// should not delay the others. The member does not use the packet's memory again.
 	Send(to string, packet []byte, bulk bool)
+	// SendProbe is Send for a large packet that tests the network. It must not wait behind others.
+	SendProbe(to string, packet []byte)
+	// Packets returns how many of the network's packets have gone to a member since the previous call,
+	// and how many were lost. lost is negative if packets that were taken for lost have arrived.
+	Packets(to string) (sent, lost int)
 	// Write applies committed payloads to the store, atomically with a state. Without payloads, a
 	// state that is older than the stored one is not written. With sync, the store is durable
 	// afterwards. Writes and Install run in order.
@@ -75,6 +80,8 @@ type Host interface {
 	Install(done func())
 	// Space is that of the store.
 	Space() store.Space
+	// Reads describes the reads of the store.
+	Reads() Reads
 	// Readiness never returns nil.
 	Readiness() *Readiness
 	// FoundSuccessor is a Write with a sync, for a store that may lack the last confirmed writes.

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ const (
 	raftPacket   = 2 // the group's id in 8 bytes, big-endian, and raft's message in protobuf
 	// recoverPacket has the id of a group in the same way, and asks to found its successor.
 	recoverPacket = 3
+	probePacket   = 4 // probeBytes without a meaning
 
 	raftHeader = 9
 )
@@ -61,15 +63,24 @@ type report struct {
 	Survey       *survey       `json:"survey,omitempty"`
 	Predecessors []Predecessor `json:"predecessors,omitempty"` // of its group
 	Successor    string        `json:"successor,omitempty"`    // Succession.By, if it is superseded
+
+	// Hopwire 0.6.0 sends none of the following fields.
+	workReport
+	Probes bool `json:"probes,omitempty"` // it sends and takes probes
+	// FaultHandOver is to Member.faultHandOvers what SlowHandOver is to those for a slow disk.
+	FaultHandOver int `json:"faultHandOver,omitempty"`
 }
 
-// preferredTo reports whether a member would be a better master than another.
+// preferredTo reports whether a member would be a better master than another with its handicap.
 func (r *report) preferredTo(other *report) bool {
 	if r.isExpired() != other.isExpired() {
 		return other.isExpired()
 	}
 	if r.Full != other.Full {
 		return other.Full
+	}
+	if lost, otherLost := len(r.lostRoutes()), len(other.lostRoutes()); lost != otherLost {
+		return lost < otherLost
 	}
 	if r.isOutdated() != other.isOutdated() {
 		return other.isOutdated()
@@ -87,13 +98,19 @@ func (r *report) foreign(g *Group) bool {
 
 // peer is another member, or a broker that takes itself for one.
 type peer struct {
-	report // its last
+	report        // its last
+	text   []byte // of that report
 	heard  time.Duration
 	raftID uint64 // the sender of its last raft message
+	link   linkWork
 }
 
 // maxPeers limits the addresses that a member keeps track of.
 const maxPeers = 4 * MaxMembers
+
+// currentTicks is for how many ticks even a member that keeps up seems to be behind, because it
+// learns of the master's index by a report. It reports that as 0, so its reports repeat.
+const currentTicks = 2
 
 func (m *Member) ownReport() report {
 	r := report{ID: m.id, Index: m.reader.State.Index, Weight: m.opts.Weight, Version: m.opts.Version,
@@ -101,16 +118,25 @@ func (m *Member) ownReport() report {
 		Master: m.master && m.leased(), Leaving: m.deposed != nil}
 	r.TakesRelayed = m.opts.TakesRelayed
 	r.Starting = m.starting()
+	r.Unheard = m.unheard()
+	r.workReport = m.work.summary
+	r.Probes = true
 	r.SlowWriteMs = m.disk.meter.Slow(m.env.Mono()).Milliseconds()
 	r.Readiness = m.host.Readiness()
 	r.Differs = m.difference.lasting(m.env.Mono())
 	r.Survey = m.ownSurvey()
 	r.Successor = m.successorAddress()
 	if behind, known := m.behind(m.opts.Address); known {
+		if behind < currentTicks*m.opts.Tuning.Tick {
+			behind = 0
+		}
 		r.BehindMs = new(behind.Milliseconds())
 	}
 	if m.handOver.Cause == SlowDisk {
-		r.SlowHandOver = m.disk.handOvers
+		r.SlowHandOver = m.disk.handOvers.count
+	}
+	if m.handsOverForFault {
+		r.FaultHandOver = m.faultHandOvers.count
 	}
 	if g := m.group(); g != nil {
 		r.Group = g.ID
@@ -141,12 +167,15 @@ func (m *Member) sendReports() {
 		return m.live(address) == nil && m.group().seat(address) == nil
 	})
 	r := m.ownReport()
-	r.Unheard = m.unheard()
 	r.SeesRoom = m.group() != nil && m.majorityHasRoom()
+	var packet []byte // the members share it, because the host does not modify it
 	for _, address := range m.addresses() {
-		r.Seated = m.group().seat(address) != nil
-		text, _ := json.Marshal(&r) // it has only numbers and strings
-		m.host.Send(address, append([]byte{reportPacket}, text...), false)
+		if seated := m.group().seat(address) != nil; packet == nil || seated != r.Seated {
+			r.Seated = seated
+			text, _ := json.Marshal(&r) // it has only numbers and strings
+			packet = append([]byte{reportPacket}, text...)
+		}
+		m.host.Send(address, packet, false)
 	}
 }
 
@@ -200,9 +229,13 @@ func (m *Member) othersHaveRoom() bool {
 }
 
 // Receive takes a packet from the member at an address. The host has authenticated that member.
+// The member may keep the packet.
 func (m *Member) Receive(from string, packet []byte) {
 	if len(packet) == 0 || from == m.opts.Address {
 		return
+	}
+	if len(packet) >= probeBytes && m.group().seat(from) != nil {
+		m.largePackets(from).Advance(m.work.awake)
 	}
 	switch packet[0] {
 	case reportPacket:
@@ -219,7 +252,12 @@ func (m *Member) Receive(from string, packet []byte) {
 func (m *Member) receiveReport(from string, text []byte) {
 	var r report
 	p := m.peers[from]
-	if json.Unmarshal(text, &r) != nil || r.ID > maxNumber || p == nil && len(m.peers) >= maxPeers {
+	switch {
+	case p == nil && len(m.peers) >= maxPeers:
+		return
+	case p != nil && bytes.Equal(text, p.text): // an idle member repeats its report
+		r = p.report
+	case json.Unmarshal(text, &r) != nil || r.ID > maxNumber:
 		return
 	}
 	if p == nil {
@@ -227,15 +265,16 @@ func (m *Member) receiveReport(from string, text []byte) {
 		m.peers[from] = p
 	}
 	p.report, p.heard = r, m.env.Mono()
+	p.text = text
+	m.noteHeard(p)
 	if r.Master && !r.foreign(m.group()) {
 		m.noteMaster(r.Index)
 		m.difference.update(m.host.Readiness(), r.Readiness, p.heard)
 	}
 	m.noteBehind(from, &r)
 	m.noteSuccessor(from, &r)
-	if r.SlowHandOver > 0 {
-		m.disk.noteHandOver(r.SlowHandOver, p.heard)
-	}
+	m.disk.handOvers.note(r.SlowHandOver, p.heard, maxSlowHandOvers)
+	m.faultHandOvers.note(r.FaultHandOver, p.heard, maxFaultHandOvers)
 	if m.opts.Damage != nil && m.deposed == nil && r.Leads && r.Seated {
 		m.deposed = m.opts.Damage
 		m.host.Rebuild()
@@ -317,6 +356,7 @@ func (m *Member) receiveRaft(msg *pb.Message) {
 		m.distrustLog(errRolledBack)
 		return
 	case kind == pb.MsgApp && len(msg.GetEntries()) > 0 && exhausted(m.host.Space()):
+		m.writeMeter(logPart).Fail(m.work.awake, errExhausted)
 		return
 	case kind == pb.MsgAppResp && !msg.GetReject() && msg.GetIndex() > m.log.Last():
 		return

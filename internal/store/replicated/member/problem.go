@@ -62,7 +62,7 @@ func (m *Member) problem(s *Status, leader string) Problem {
 	case !g.Formed:
 		return problem(Forming, formingFix(s), "the group is being formed, and waits for %s", missing(s))
 	case m.proposal != nil && m.env.Mono()-m.proposal.progressed > m.times(2):
-		return problem(NoMajority, "check the disks of the members",
+		return problem(NoMajority, "check the disks of the members, and the network between them",
 			"a majority of the members has not synced a write for over %s", m.times(2))
 	case s.Master != "":
 		return Problem{}

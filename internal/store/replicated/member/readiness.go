@@ -20,6 +20,10 @@ type Readiness struct {
 	// Digests are those of the settings on which all members should agree, by their names. Only names
 	// that both members have are compared.
 	Digests map[string]string `json:"digests,omitempty"`
+	// Unreached names the peers of bridges to which its last attempt to connect has failed. Reached
+	// names those in the master's Unreached to which its last several attempts have succeeded.
+	Unreached []string `json:"unreached,omitempty"`
+	Reached   []string `json:"reached,omitempty"`
 }
 
 // DifferenceGrace is how long settings may differ from the master's without being reported. A
@@ -126,6 +130,9 @@ const (
 	SlowDisk           HandOverCause = "its disk is slow"
 	ExpiredCertificate HandOverCause = "its certificate has expired"
 	SiteSwitch         HandOverCause = "the voters move to the other site"
+	UnreadableDisk     HandOverCause = "it cannot read its disk"
+	PacketLoss         HandOverCause = "its links to the other members lose packets"
+	NoRoute            HandOverCause = "it cannot reach the peer of a bridge"
 )
 
 // considerHandOver decides whether a master hands over for another cause than its disk.

@@ -23,13 +23,6 @@ const (
 	// minStreakWait is the least sum of the waits in those periods. On a nearly idle master each write
 	// is a period of its own, and a few short waits cost less than a hand-over.
 	minStreakWait = 3 * time.Second
-
-	// A master's own work, such as reading a backlog, can make any disk the slowest. So the next
-	// hand-over waits for firstPause, and each further one four times as long, up to 8.5 hours.
-	firstPause   = 30 * time.Second
-	maxHandOvers = 6
-	// handOverMemory is the time without such a hand-over after which the earlier ones are forgotten.
-	handOverMemory = 24 * time.Hour
 )
 
 // diskWatch is what a member knows of slow disks.
@@ -41,8 +34,7 @@ type diskWatch struct {
 	slowPeriods   int
 	streakWait    time.Duration // the sum of waited over the slowPeriods
 
-	handOvers    int // because of a slow disk, by any master, as far as this member has heard
-	lastHandOver time.Duration
+	handOvers handOverSeries // because of a slow disk
 }
 
 // diskWait is the time for which a proposal has waited for the master's own disk alone.
@@ -97,28 +89,16 @@ func (m *Member) judgeDisk(p *proposal) {
 	d.spent = 0
 	d.waited = 0
 	slow := d.slowPeriods >= slowPeriods && d.streakWait >= minStreakWait
-	if !slow || d.paused(now) {
-		return
+	if slow && !d.handOvers.isPaused(now) && m.hasSoundSuccessor() && m.decideHandOver(SlowDisk) {
+		d.handOvers.add(now, maxSlowHandOvers)
 	}
-	decided := m.decideHandOver(SlowDisk)
-	if !decided {
-		return
-	}
-	if now-d.lastHandOver > handOverMemory {
-		d.handOvers = 0
-	}
-	d.noteHandOver(d.handOvers+1, now)
 }
 
-// paused reports whether the last hand-over is too recent for another.
-func (d *diskWatch) paused(now time.Duration) bool {
-	return d.handOvers > 0 && now-d.lastHandOver < firstPause<<(2*(d.handOvers-1))
-}
-
-// noteHandOver records that a master is handing over because of its disk, as the nth in a series.
-func (d *diskWatch) noteHandOver(n int, now time.Duration) {
-	d.handOvers = min(n, maxHandOvers)
-	d.lastHandOver = now
+// hasSoundSuccessor reports whether the successor has no fault that is worse than a slow disk.
+func (m *Member) hasSoundSuccessor() bool {
+	s, o := m.servingSuccessor(), m.outlook()
+	return s != nil && o.handicapOf(s.Address) <= doubtful &&
+		len(o.reportOf(s.Address).lostRoutes()) <= len(o.own.lostRoutes())
 }
 
 // timedLog is the storage of a log, with a meter on its writes.

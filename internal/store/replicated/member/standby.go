@@ -92,6 +92,9 @@ func (m *Member) standsBy(s *Status) bool {
 		if p == nil {
 			return false
 		}
+		if m.dropsLargePackets(s, other.Address) {
+			return false
+		}
 		// A member that has restarted does not stand by without this link, which already keeps the
 		// master from being stopped. So one restart does not make two members look unfit. But two
 		// members that have both restarted must not excuse each other.
@@ -101,4 +104,11 @@ func (m *Member) standsBy(s *Status) bool {
 		}
 	}
 	return true
+}
+
+// dropsLargePackets reports whether the link with another voter does, although that voter is the
+// master or has a working link with the master.
+func (m *Member) dropsLargePackets(s *Status, voter string) bool {
+	return s.linkBetween(m.opts.Address, voter).Fault == NoLargePackets &&
+		!s.linkBetween(s.Master, voter).IsDown()
 }

@@ -3,6 +3,8 @@ package member
 import (
 	"slices"
 	"time"
+
+	"hopwire/internal/base/progress"
 )
 
 // Status is one member's view of its group. It is not modified after Host.Status.
@@ -11,6 +13,7 @@ type Status struct {
 	Master  string // its address, or "" if this member knows of none
 	Term    uint64
 	Members []Info
+	Links   []Link // only those with a fault
 	// Problem says why the group confirms nothing, or why this member takes no part in it. It is zero
 	// on a working master and its slaves.
 	Problem Problem
@@ -23,6 +26,9 @@ type Status struct {
 	// MasterTakesRelayed is the master's Options.TakesRelayed. MasterHears means that the master has
 	// heard this member lately.
 	MasterTakesRelayed, MasterHears bool
+	// MasterLinkStalls means that large packets do not pass between this member and the master, or
+	// did not a short time ago.
+	MasterLinkStalls bool
 	// NoRoom means that a majority runs, but no majority has free disk space.
 	NoRoom bool
 	// HandOver is set once the master should give up its role. The host then stops its broker
@@ -74,6 +80,14 @@ type Info struct {
 	Differs []string
 	// IsSuperseded means that it has the store of a group from which this one was recovered.
 	IsSuperseded bool
+
+	// Stuck is progress.Writing or progress.Reading if that work of its disk has stalled or keeps
+	// failing, and otherwise "". StuckError is the last error of work that keeps failing.
+	Stuck      progress.Kind
+	StuckError string
+	// LostRoutes names the peers of bridges that it has not reached for some time, although the
+	// master does. For the master, it names those that a slave reaches.
+	LostRoutes []string
 }
 
 // Role is the part that a member has in its group.
@@ -101,10 +115,11 @@ const (
 )
 
 func (m *Member) status() *Status {
-	own := m.ownReport()
+	o := m.outlook()
+	own := &o.own
 	s := &Status{Address: m.opts.Address, HandOver: m.handOver, Group: own.Group,
 		Switching: m.group().isSwitching()}
-	reports := map[string]*report{m.opts.Address: &own}
+	reports := map[string]*report{m.opts.Address: own}
 	var leader string
 	for _, address := range m.addresses() {
 		p := m.peers[address]
@@ -127,14 +142,16 @@ func (m *Member) status() *Status {
 		s.Master = leader
 		s.MasterTakesRelayed = reports[leader].TakesRelayed
 		s.MasterHears = !slices.Contains(reports[leader].Unheard, m.opts.Address)
+		s.MasterLinkStalls = !o.movesLargePackets(leader)
 	}
 	if m.raft != nil {
 		s.Term = m.raft.BasicStatus().GetTerm()
 	}
 	if s.Master == "" {
-		s.BestCopy, s.NoRecovery = m.bestCopy(&own)
+		s.BestCopy, s.NoRecovery = m.bestCopy(own)
 	}
 	s.Members = m.describe(reports, s.Master)
+	s.Links = o.faultyLinks()
 	s.Problem = m.problem(s, leader)
 	s.StandsBy = m.standsBy(s)
 	m.stoodBy = m.stoodBy || s.StandsBy
@@ -173,6 +190,8 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 				info.SlowWrite = time.Duration(r.SlowWriteMs) * time.Millisecond
 				info.Readiness = r.Readiness
 				info.Differs = r.Differs
+				info.Stuck, info.StuckError = r.stuckDisk()
+				info.LostRoutes = m.routesLostAlone(r, reports[master])
 				info.IsSuperseded = g != nil && predecessor(g.Predecessors, r.Group) != nil
 			}
 		}
@@ -215,4 +234,21 @@ func (m *Member) conditionOf(address string, r *report) Condition {
 		return Copying
 	}
 	return OK
+}
+
+// routesLostAlone returns Info.LostRoutes. A peer that nobody reaches is probably down.
+func (m *Member) routesLostAlone(r, master *report) []string {
+	if m.group() == nil || master == nil || master.Readiness == nil {
+		return nil
+	}
+	return slices.DeleteFunc(r.lostRoutes(), func(peer string) bool {
+		if r != master {
+			return slices.Contains(master.Readiness.Unreached, peer)
+		}
+		reachesIt := func(other *report) bool {
+			return other.Readiness != nil && slices.Contains(other.Readiness.Reached, peer)
+		}
+		witnesses, _ := m.countVoters(m.group(), reachesIt)
+		return witnesses == 0
+	})
 }

@@ -1,11 +1,14 @@
 // Package peer connects the members of a replicated store. [Listen] opens a member's port, and
 // returns its replicated.Network.
 //
-// A member dials each member to which it sends, twice: bulk packets have their own connection, so
-// that they do not delay heartbeats. Packets flow only from the side that dialed. Each has its
-// length before it, in 4 bytes, big-endian. The dialer keeps an idle connection alive with empty
-// packets and the listener with single bytes, so either side notices a black hole. A stream is a
-// further connection, without framing.
+// A member dials each member to which it sends, three times. Bulk packets have their own
+// connection, so that they do not delay heartbeats. Probes have their own too, so that a probe
+// neither waits behind a backlog nor blocks other packets when the network drops it.
+//
+// Packets flow only from the side that dialed. Each has its length before it, in 4 bytes,
+// big-endian. The dialer keeps an idle connection alive with empty packets and the listener with
+// single bytes, so either side notices a black hole. A stream is a further connection, without
+// framing.
 //
 // # The handshake
 //

@@ -32,6 +32,7 @@ const (
 	commandKind // 0.4.0 and earlier refuse it
 	clientKind  // 0.5.0 and earlier refuse it, and the next
 	sealedClientKind
+	probeKind // 0.6.0 and earlier refuse it
 )
 
 func (k kind) carriesClient() bool { return k == clientKind || k == sealedClientKind }
@@ -203,7 +204,7 @@ func (h *handshake) accept(address string) (said hello, err error) {
 		if verdict = h.admitCommands(); verdict != accepted {
 			err = errBusy // the dialer reports the verdict
 		}
-	case said.kind.carriesClient() && h.takesClients:
+	case said.kind.carriesClient() && h.takesClients, said.kind == probeKind:
 	case said.kind < smallKind || said.kind > streamKind:
 		verdict, err = wrongKind, errVersion
 	}

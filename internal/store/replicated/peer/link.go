@@ -22,30 +22,47 @@ const (
 	// The limits of the queues. Raft has up to 16 MiB of entries on their way to one member.
 	smallQueueBytes = 1 << 20
 	bulkQueueBytes  = 32 << 20
+	// probeLinger is for how long after the last probe its lane is dialed. A member that runs an older
+	// version is sent no probes, and would log each attempt.
+	probeLinger = 5 * time.Second
 	// headerBytes is the size of a packet's length.
 	headerBytes = 4
 )
 
 // link is the sending side towards one member.
 type link struct {
-	small, bulk lane
-	stop        context.CancelFunc
-	used        bool // guarded by the network's lock
+	small, bulk, probe lane
+	stop               context.CancelFunc
+	used               bool // guarded by the network's lock
 }
 
-// lane is one of the two connections of a link.
+// lane is one of the connections of a link.
 type lane struct {
 	outbox atomic.Pointer[outbox] // nil while there is no connection
 	fault  atomic.Pointer[string] // of the last attempt; nil if that has succeeded
 	// invited means that the member has connected to this one since the last attempt.
 	invited atomic.Bool
+	// lastProbe is nil until a probe is sent on the lane.
+	lastProbe atomic.Pointer[time.Time]
 }
 
-// startLink connects both lanes, so that the first write of a new master finds its connection.
+func (l *lane) send(packet []byte) {
+	if out := l.outbox.Load(); out != nil && len(packet) <= maxPacketBytes {
+		out.send(packet)
+	}
+}
+
+func (l *lane) hasRecentProbe() bool {
+	last := l.lastProbe.Load()
+	return last != nil && time.Since(*last) < probeLinger
+}
+
+// startLink connects the lanes, so that the first write of a new master finds its connection.
 func (n *network) startLink(to string) *link {
 	ctx, cancel := context.WithCancel(n.group.Context())
 	l := &link{stop: cancel}
-	for k, way := range map[kind]*lane{smallKind: &l.small, bulkKind: &l.bulk} {
+	lanes := map[kind]*lane{smallKind: &l.small, bulkKind: &l.bulk, probeKind: &l.probe}
+	for k, way := range lanes {
 		n.group.Go("connection to a member", func(context.Context) error {
 			n.keepConnected(ctx, to, k, way)
 			return nil
@@ -62,6 +79,7 @@ func (n *network) noteAlive(address string) {
 	if l := n.links[address]; l != nil {
 		l.small.invited.Store(true)
 		l.bulk.invited.Store(true)
+		l.probe.invited.Store(true)
 	}
 }
 
@@ -69,6 +87,9 @@ func (n *network) keepConnected(ctx context.Context, to string, k kind, way *lan
 	redial := redialer{member: to}
 	for next := time.Now(); rungroup.Sleep(ctx, time.Until(next)) == nil; {
 		next = time.Now().Add(redialPause)
+		if k == probeKind && !way.hasRecentProbe() {
+			continue
+		}
 		if way.invited.Swap(false) {
 			redial.lookupAt = time.Time{}
 		}
@@ -106,9 +127,10 @@ type outbox struct {
 	conn   *transport.Conn
 	writer *transport.Writer
 
-	mu      sync.Mutex
-	packets [][]byte
-	room    int // in bytes
+	mu         sync.Mutex
+	packets    [][]byte
+	room       int    // in bytes
+	sent, lost uint32 // the connection's segments at the last call of newSegments
 }
 
 func newOutbox(c *transport.Conn, k kind, group *rungroup.Group) *outbox {
@@ -132,6 +154,21 @@ func (o *outbox) send(packet []byte) {
 	if fits {
 		o.writer.Flush()
 	}
+}
+
+// newSegments returns by how much the connection's Segments have changed since the previous call.
+func (o *outbox) newSegments() (sent, lost int) {
+	allSent, allLost := o.conn.Segments()
+	if allSent == 0 {
+		return 0, 0
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	sent = int(allSent - o.sent)
+	lost = int(int32(allLost - o.lost))
+	o.sent = allSent
+	o.lost = allLost
+	return sent, lost
 }
 
 // Fill implements transport.Source.

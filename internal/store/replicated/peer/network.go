@@ -126,21 +126,40 @@ func Listen(o Options, r replicated.Receiver) (Network, error) {
 // Send implements replicated.Network. It never blocks, and loses the packet if there is no
 // connection or its queue is full. The first call for an address starts to connect to it.
 func (n *network) Send(to string, packet []byte, bulk bool) {
+	if l := n.useLink(to); bulk {
+		l.bulk.send(packet)
+	} else {
+		l.small.send(packet)
+	}
+}
+
+// SendProbe implements replicated.Network.
+func (n *network) SendProbe(to string, packet []byte) {
+	way := &n.useLink(to).probe
+	way.lastProbe.Store(new(time.Now()))
+	way.send(packet)
+}
+
+// Packets implements replicated.Network. It counts the lane of the heartbeats, whose rate does not
+// depend on the load.
+func (n *network) Packets(to string) (sent, lost int) {
+	if out := n.useLink(to).small.outbox.Load(); out != nil {
+		return out.newSegments()
+	}
+	return 0, 0
+}
+
+// useLink returns the link to a member, which it starts if necessary.
+func (n *network) useLink(to string) *link {
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	l := n.links[to]
 	if l == nil {
 		l = n.startLink(to)
 		n.links[to] = l
 	}
 	l.used = true
-	n.mu.Unlock()
-	way := &l.small
-	if bulk {
-		way = &l.bulk
-	}
-	if out := way.outbox.Load(); out != nil && len(packet) <= maxPacketBytes {
-		out.send(packet)
-	}
+	return l
 }
 
 // dropUnused ends the links that have had no Send since the previous call, such as one to a member

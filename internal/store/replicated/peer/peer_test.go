@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -372,4 +373,21 @@ func TestAMemberThatGetsNoPacketsIsNotDialedForEver(t *testing.T) {
 	wait.For(t, wait.Timeout, "disconnected",
 		func() (string, bool) { return "", b.listener.Open() == 0 })
 	a.deliver(b, "after", false)
+}
+
+func TestProbesHaveAConnectionOfTheirOwnThatOnlyAProbeOpens(t *testing.T) {
+	eachScheme(t, func(t *testing.T, a, b *node) {
+		a.deliver(b, "small", false)
+		a.deliver(b, "bulk", true)
+		if a.useLink(b.address()).probe.outbox.Load() != nil {
+			t.Error("a member that may not know probes was dialed for them")
+		}
+		wait.For(t, wait.Timeout, "a probe received", func() (string, bool) {
+			a.SendProbe(b.address(), []byte("probe"))
+			return "", b.received("probe") > 0
+		})
+		if sent, _ := a.Packets(b.address()); sent == 0 && runtime.GOOS == "linux" {
+			t.Error("no packet was counted")
+		}
+	})
 }
