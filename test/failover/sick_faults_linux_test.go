@@ -39,6 +39,7 @@ var (
 	failingReads = sickness{name: "failing-reads", begin: failReads, needsBacklog: true}
 	hangingSyncs = sickness{name: "hanging-syncs", begin: hangSyncs}
 	largePackets = sickness{name: "large-packets", begin: dropLargePackets}
+	packetLoss   = sickness{name: "packet-loss", begin: losePackets, says: "packets are lost"}
 	fullDisk     = sickness{name: "full-disk", begin: fillDisk}
 	cutLink      = sickness{name: "cut-link", begin: cutFromPartner, isOfLink: true}
 	crashing     = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crash"}
@@ -89,6 +90,14 @@ func (h *host) inject(calls, effect string) (heal func()) {
 func dropLargePackets(c *cluster, victim *host) func() {
 	c.own.run("ip link set %s mtu 1400", victim.port())
 	return func() { c.own.run("ip link set %s mtu 1500", victim.port()) }
+}
+
+// losePackets drops a quarter of the packets from the victim to the other hosts. It selects them by
+// their IP identification, because not every kernel has netem.
+func losePackets(c *cluster, victim *host) func() {
+	c.own.run("tc qdisc add dev %s ingress; tc filter add dev %[1]s ingress protocol ip u32"+
+		" match u16 1 3 at 4 action mirred egress redirect dev lo", victim.port())
+	return func() { c.own.run("tc qdisc delete dev %s ingress", victim.port()) }
 }
 
 // fillDisk shrinks the file system to what is in use, and fills the rest with another file.
