@@ -129,9 +129,21 @@ func TestASlaveThatIsCutOffFromItsMasterClosesItsPorts(t *testing.T) {
 	oneWay.MasterHears = false
 	p.slave.apply(oneWay, time.Now())
 	p.expectRefusal(notHeard)
-	blackHole := viewOf("a", 0)
+}
+
+func TestASlaveWhoseLinkStallsHoldsClientsForAnElectionAndThenRefusesThem(t *testing.T) {
+	p := newPair(t, anyPort)
+	blackHole, now := viewOf("a", 0), time.Now()
 	blackHole.MasterLinkStalls = true
-	p.slave.apply(blackHole, time.Now())
+	p.slave.apply(viewOf("a", 0), now)
+	relayed := p.dial()
+	p.expectEcho(relayed)
+	p.slave.apply(blackHole, now.Add(stallLimit-1))
+	p.expectEnd(relayed)
+	waiting := p.dial()
+	p.slave.apply(viewOf("a", 0), now)
+	p.expectEcho(waiting)
+	p.slave.apply(blackHole, now.Add(stallLimit))
 	p.expectRefusal(linkStalls)
 }
 

@@ -16,6 +16,10 @@ import (
 const (
 	// minElectionLimit is the least value of Slave.electionLimit.
 	minElectionLimit = 10 * time.Second
+	// stallLimit is how long the ports stay open after the link to the master has stalled. If the
+	// fault is the master's, it gives way within that time. Clients that all slaves had refused
+	// meanwhile would be in a long back-off when the next master starts.
+	stallLimit = 5 * time.Second
 	// maxDials is how many connections all slaves together may be opening to the master. It is half of
 	// the handshakes that the member port allows, so that those of the replication find a place.
 	maxDials = 32
@@ -54,7 +58,9 @@ type Slave struct {
 	ports      []*port
 	refusal    string    // why the ports are closed, or ""
 	lastMaster time.Time // when the view last had one
-	tookOver   bool
+	// lastSoundLink is when the view last had no MasterLinkStalls.
+	lastSoundLink time.Time
+	tookOver      bool
 }
 
 // route says where clients go. One that has no master and no fronts makes them wait.
@@ -121,6 +127,9 @@ func (s *Slave) apply(view *member.Status, now time.Time) {
 	if view.Master != "" {
 		s.lastMaster = now
 	}
+	if !view.MasterLinkStalls {
+		s.lastSoundLink = now
+	}
 	current := s.route.Load().master
 	switch problem := view.Problem.Kind; {
 	case view.Master == view.Address:
@@ -136,6 +145,8 @@ func (s *Slave) apply(view *member.Status, now time.Time) {
 		s.refuse(masterRefuses)
 	case !view.MasterHears:
 		s.refuse(notHeard)
+	case view.MasterLinkStalls && now.Sub(s.lastSoundLink) < stallLimit:
+		s.holdClients()
 	case view.MasterLinkStalls:
 		s.refuse(linkStalls)
 	default:
