@@ -21,7 +21,7 @@ func (r *Runtime) failWith(e *event.Event) {
 	default:
 		return
 	}
-	if e.Reason == "" {
+	if e.Reason == "" || e.Reason == message.SelectorNoMatch { // its composite destination counts it
 		return
 	}
 	f := failure.Failure{Reason: e.Reason, Dest: e.Dest, Text: e.Text}

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
@@ -185,6 +186,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	}
 	if s != nil && !s.Matches(info) {
 		s.report(message.Unsubscribed, "was recreated because its selector or destination changed")
+		s.countRecreation(info.Selector)
 		s.delete()
 		if s.Dest.Name != info.Destination { // a bridge may get no advisory of the new one
 			r.Events.Unsubscribed.Notify(s)
@@ -360,6 +362,23 @@ func (s *Durable) report(reason message.Reason, why string) {
 	}
 	rt.Emit(event.Event{Kind: event.SubscriptionRemoved, Reason: reason, Count: n, Dest: s.Dest.Name,
 		Of: s.String(), Text: text})
+}
+
+// countRecreation makes a finding of a backlog that is deleted because the subscriber has changed
+// its selector or its topic. That repeats if two versions of an application take turns.
+func (s *Durable) countRecreation(newSelector string) {
+	if s.Size() == 0 || s.Key.IsProxy() {
+		return
+	}
+	text := "durable subscription " + s.String() + " lost " + plural.Of(s.Size(), "message")
+	if old := s.Dest.Record.Selector; old != newSelector {
+		text += fmt.Sprintf(" when its selector changed from %.100q to %.100q", old, newSelector)
+	}
+	s.Dest.r.rt.Fail(failure.Failure{Reason: message.Unsubscribed, Dest: s.Dest.Name,
+		Source: s.String(), IsOfSubject: true, Text: text,
+		Summary: "a backlog was deleted because its durable subscriber changed the selector or the topic",
+		Fix: "give all instances of the subscriber the same selector and topic, or give each version" +
+			" its own subscription name"})
 }
 
 // PreparedRemark returns a warning for the removal of a subscription of which prepared transactions

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/failure"
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/domain/message"
@@ -33,6 +34,7 @@ type virtualState struct {
 type fanOut struct {
 	targets []virtual.Target
 	version uint64 // of the table
+	matched int64  // the messages that it has passed on to some target
 }
 
 // Virtual returns the current virtual destination rules.
@@ -216,10 +218,22 @@ func (r *Registry) copiesOf(m *message.Message, before store.DestID,
 		return !isTooNew && fed.admits(c)
 	})
 	if len(copies) == 0 && !fed.skipped {
-		forwarder.ReportDrops(message.SelectorNoMatch, m.ID.String()+": it matches no forwardTo"+
-			" destination; set sendWhenNotMatched to keep such messages", 1)
+		forwarder.dropUnmatched(m)
+	} else {
+		forwarder.fanOut.matched++
 	}
 	return copies
+}
+
+// dropUnmatched reports a message that no target of a composite destination selects.
+func (d *Destination) dropUnmatched(m *message.Message) {
+	d.ReportDrops(message.SelectorNoMatch, m.ID.String()+": it matches no forwardTo destination;"+
+		" set sendWhenNotMatched to keep such messages", 1)
+	d.r.rt.Fail(failure.Failure{Reason: message.SelectorNoMatch, Dest: d.Name, IsOfSubject: true,
+		Successes: d.fanOut.matched, Text: "message " + m.ID.String(),
+		Summary: "messages were deleted because no filteredDestination selects them",
+		Fix: "compare the selectors with the messages' headers and properties, and set" +
+			` sendWhenNotMatched="true" to keep such messages`})
 }
 
 // Feeds reports whether the target of a rule gets its copy of a message, and counts it if not.

@@ -32,7 +32,8 @@ type Series struct {
 
 	occasions  int
 	occasionAt time.Duration
-	longest    [2]pause // of the recent pauses, the longer first
+	successAt  time.Duration // of the latest failure that followed a success, or 0
+	longest    [2]pause      // of the recent pauses, the longer first
 }
 
 type pause struct{ length, end time.Duration }
@@ -40,7 +41,8 @@ type pause struct{ length, end time.Duration }
 // isPast reports whether a pause has not recurred for several times its length.
 func (p pause) isPast(now time.Duration) bool { return now-p.end > time.Minute+5*p.length }
 
-func (s *Series) add(now time.Duration, f *Failure) {
+// Add counts a failure. The times must not decrease.
+func (s *Series) Add(now time.Duration, f *Failure) {
 	isExcused := f.IsExcused || (f.Excuse > 0 && f.Successes-s.Successes >= f.Excuse)
 	if s.Count == 0 || now-s.Last > maxPause || isExcused {
 		*s = Series{Failure: *f, Count: 1, First: now, Last: now, occasions: 1, occasionAt: now}
@@ -53,6 +55,9 @@ func (s *Series) add(now time.Duration, f *Failure) {
 	}
 	s.SeveralIDs = s.SeveralIDs || f.Client.ID != s.Client.ID
 	s.SeveralDests = s.SeveralDests || f.Dest != s.Dest
+	if f.Successes != s.Successes {
+		s.successAt = now
+	}
 	s.Failure = *f
 	s.Count++
 	s.Last = now
@@ -90,9 +95,15 @@ func (s *Series) GoesOn(now time.Duration) bool {
 	return s.HasRepeated() && now-s.Last <= min(max(minQuiet, 3*s.UsualPause()), maxPause)
 }
 
+// HasSucceededLately reports whether a success has come between the failures of the last minute.
+func (s *Series) HasSucceededLately() bool {
+	return s.successAt != 0 && s.Last-s.successAt < time.Minute
+}
+
 // PerSecond returns the mean rate of a series that HasRepeated.
 func (s *Series) PerSecond() float64 { return float64(s.Count-1) / (s.Last - s.First).Seconds() }
 
-func (s *Series) isRecent(now time.Duration) bool {
+// IsRecent reports whether the series is still of interest.
+func (s *Series) IsRecent(now time.Duration) bool {
 	return now-s.Last <= recentTime || s.GoesOn(now)
 }

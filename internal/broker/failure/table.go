@@ -26,7 +26,7 @@ type Failure struct {
 	Client event.Client        // zero if no client is concerned; only an Address before a login
 	Dest   message.Destination // zero if there is none
 	Text   string              // the cause; it may name users and hosts
-	Source string              // the connector or bridge, if no Client has logged in
+	Source string              // the connector, bridge or subscription, if there is no Client
 	// Summary and Fix replace those of the Reason, unless they are "".
 	Summary, Fix string
 
@@ -36,6 +36,8 @@ type Failure struct {
 	// IsExcused starts the series anew too. It is for successes that are counted for one connection,
 	// because several connections may share a series.
 	IsExcused bool
+	// IsOfSubject means that the failure matters only if it repeats for the same Dest or Source.
+	IsOfSubject bool
 }
 
 // Occasional is the Excuse for what may happen to a small share of an application's messages.
@@ -57,7 +59,8 @@ func keyOf(f *Failure) key {
 	case message.LinkStolen:
 		k.id = f.Client.ID
 	case message.Returned, message.Poisoned, message.Uncommitted, message.Expired,
-		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused:
+		message.PendingLimit, message.NotScheduled, message.WrongTime, message.IDReused,
+		message.SelectorNoMatch:
 		k.dest = f.Dest
 	}
 	return k
@@ -111,9 +114,9 @@ func (t *Table) Add(now time.Duration, f Failure) {
 	}
 	r := t.of(f.Reason)
 	s := r.series(keyOf(&f))
-	s.add(now, &f)
-	if s.Count == 1 && f.Excuse == 0 && !f.IsExcused {
-		r.scattered.add(now, &f)
+	s.Add(now, &f)
+	if s.Count == 1 && f.Excuse == 0 && !f.IsExcused && !f.IsOfSubject {
+		r.scattered.Add(now, &f)
 		r.scattered.IsScattered = true
 	}
 }
@@ -140,7 +143,7 @@ func (t *Table) Recent(now time.Duration) (byReason [][]*Series) {
 		var found []*Series
 		anyRepeats := false
 		for e := r.recent.Front(); e != nil; e = e.Next() {
-			if s := e.Value.(*Series); s.isRecent(now) {
+			if s := e.Value.(*Series); s.IsRecent(now) {
 				found = append(found, s)
 				anyRepeats = anyRepeats || s.GoesOn(now)
 			}

@@ -34,7 +34,7 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 	s := x.lastReturn(x.d.Name)
 	if s != nil && e.Retries > 0 {
 		row.Remark = fmt.Sprintf("it is message %s; client %s at %s gave messages back %s: %s", id,
-			s.Client.ID, s.Host(), x.howOften(s), s.Text)
+			s.Client.ID, s.Host(), HowOften(s, x.now), s.Text)
 		forGood = cmp.Or(s.Fix, s.Reason.Releases())
 		row.Remedy = forGood
 	} else if s != nil {

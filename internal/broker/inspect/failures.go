@@ -41,7 +41,7 @@ func (f *Failing) Sentence() string {
 // severityOfSeries applies the rule.
 func (j *judge) severityOfSeries(s *failure.Series) Severity {
 	switch {
-	case s.Reason.Releases() == "" && s.Client.Address == "":
+	case s.Reason.Releases() == "" && s.Fix == "" && s.Client.Address == "":
 		return Fine // the broker has discarded what it was meant to, such as a duplicate
 	case s.Reason == message.IDReused:
 		return Warning // even once, because the sender believes that its message has been delivered
@@ -69,9 +69,11 @@ func isTrivialOnce(s *failure.Series) bool {
 // mayBeRoutine reports whether a healthy system can have a series all the time.
 func (j *judge) mayBeRoutine(s *failure.Series) bool {
 	switch s.Reason {
-	case message.Expired, message.PendingLimit, message.OfflineTimeout, message.NoConsumer,
-		message.SelectorNoMatch:
-		return true // a time to live, a policy or a filter asks for these discards
+	case message.Expired, message.PendingLimit, message.OfflineTimeout, message.NoConsumer:
+		return true // a time to live or a policy asks for these discards
+	case message.SelectorNoMatch:
+		// A filter may be meant to discard some messages, but hardly all those of a queue.
+		return !s.Dest.IsQueue() || s.HasSucceededLately()
 	case message.HandshakeFailed, message.AddressDenied:
 		return s.IsScattered // port scanners
 	case message.LinkStolen:
@@ -107,7 +109,7 @@ func (j *judge) failings(isCovered func(*failure.Series) bool) (all []Failing) {
 
 func (j *judge) failingOf(s *failure.Series) Failing {
 	f := Failing{Severity: j.severityOfSeries(s), Reason: s.Reason,
-		Text:    cmp.Or(s.Summary, s.Reason.Words()) + ", " + j.howOften(s),
+		Text:    cmp.Or(s.Summary, s.Reason.Words()) + ", " + HowOften(s, j.now),
 		Details: detailsOf(s),
 		Fix:     cmp.Or(s.Fix, s.Reason.Releases(), message.CommandRefused.Releases())}
 	if !s.SeveralDests {
@@ -116,12 +118,13 @@ func (j *judge) failingOf(s *failure.Series) Failing {
 	return f
 }
 
-func (j *judge) howOften(s *failure.Series) string {
-	ago := Roughly(j.now-s.Last) + " ago"
+// HowOften returns a text such as "3 times, last 5 seconds ago".
+func HowOften(s *failure.Series, now time.Duration) string {
+	ago := Roughly(now-s.Last) + " ago"
 	switch {
 	case s.Count == 1:
 		return ago
-	case s.GoesOn(j.now):
+	case s.GoesOn(now):
 		return fmt.Sprintf("%d times in %s (%s), last %s", s.Count, Roughly(s.Last-s.First),
 			rateText(s.PerSecond()), ago)
 	case s.HasRepeated():

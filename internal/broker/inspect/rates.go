@@ -45,8 +45,9 @@ type Rates struct {
 	Full      time.Duration
 	Consumers []Pace // the working ones with the most time's work in their prefetch, at most maxPaces
 
-	working int
-	remedy  string
+	working  int
+	discards bool // a pendingMessageLimitStrategy bounds the backlog
+	remedy   string
 }
 
 // Pace describes one working consumer.
@@ -143,6 +144,10 @@ func (x *explainer) explainSubscriberRates(c *consumer.Consumer) {
 		return
 	}
 	x.forecast(r, x.named, false)
+	if r.discards = c.HasPendingLimit(); r.discards {
+		r.Limit = ""
+		r.Full = 0
+	}
 	row := x.addRates(r, c.Label())
 	row.Address = waiting.Address
 	row.Member = waiting.Member
@@ -260,6 +265,8 @@ func (r *Rates) text() string {
 		text += "lasts about " + Roughly(r.Clears)
 	case r.In <= r.Out*minGrowth:
 		text += "does not shrink"
+	case r.discards:
+		text += "grows only up to the subscriber's pending message limit, at which messages are discarded"
 	case r.Limit == "":
 		text += "grows"
 	default:
