@@ -362,6 +362,11 @@ func (b *Broker) Explain(name message.Destination, id *message.MessageID,
 	b.inspector.Explain(name, id, done)
 }
 
+// ExplainFromMemory is Explain for a broker whose store does not answer.
+func (b *Broker) ExplainFromMemory(name message.Destination, done func(*inspect.Explanation)) {
+	b.inspector.ExplainFromMemory(name, done)
+}
+
 // Fail counts a failure outside the core, for the findings.
 func (b *Broker) Fail(f failure.Failure) { b.rt.Fail(f) }
 

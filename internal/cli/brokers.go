@@ -147,8 +147,17 @@ func (f brokerFlag) process() string {
 	return fmt.Sprintf(" in process %d", f.PID)
 }
 
-// concurrently calls f for all brokers in parallel.
+// concurrently calls f for all brokers in parallel. f records a failure in the broker's err.
 func concurrently(ctx context.Context, brokers []*localBroker, f func(context.Context,
+	*localBroker)) {
+	if d := deadlineOf(ctx); d != nil {
+		d.ask(ctx, brokers, f)
+		return
+	}
+	inParallel(ctx, brokers, f)
+}
+
+func inParallel(ctx context.Context, brokers []*localBroker, f func(context.Context,
 	*localBroker)) {
 	g := rungroup.New(ctx)
 	for i, a := range brokers {

@@ -39,6 +39,9 @@ type explainCommand struct {
 
 // Run prints why the messages of a queue or topic are waiting, or what needs attention.
 func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.Message == "" { // the search for a message may have to read the whole queue
+		ctx = withDeadline(ctx, s.Err)
+	}
 	if c.Name == nil {
 		return c.listAttention(ctx, s.Out)
 	}
@@ -260,11 +263,30 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		return message.Errorf(message.NotFound, "no running broker has %s, but there is durable"+
 			" subscription %s; see hopwire explain '%s'", what, strings.Join(subs, ", "), topic)
 	}
+	if other, found := otherLeadingSlash(c.name, near); found {
+		return message.Errorf(message.NotFound, "no running broker has an MQTT topic that %s matches,"+
+			" but %s matches one; in MQTT, a leading slash is part of the name", c.name, other)
+	}
 	if strings.ContainsAny(name.Name, "*>") {
 		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
 		names(brokers), command.DidYouMean(name.String(), near), otherUsersHint(control.Others(ctx)))
+}
+
+// otherLeadingSlash adds a leading slash to an MQTT filter or removes it, and reports whether the
+// result matches one of the destinations.
+func otherLeadingSlash(filter string, dests []string) (other string, found bool) {
+	other, hadSlash := strings.CutPrefix(filter, "/")
+	if !hadSlash {
+		other = "/" + filter
+	}
+	if len(explanation.Spellings(filter)) == 0 {
+		return "", false
+	}
+	return other, slices.ContainsFunc(explanation.Spellings(other), func(d message.Destination) bool {
+		return slices.ContainsFunc(dests, func(dest string) bool { return matchesName(d, dest) })
+	})
 }
 
 // haveOf returns "broker a has" or "brokers a, b have".

@@ -25,7 +25,7 @@ func (c *explainCommand) listAttention(ctx context.Context, out io.Writer) error
 	if err != nil {
 		return err
 	}
-	answers, err := askAll(ctx, brokers,
+	answers, err := askAll(askingPeers(ctx), brokers,
 		func(ctx context.Context, a *localBroker) (*operate.NetworkAttention, error) {
 			return fetchAttention(ctx, a, c.Local)
 		})

@@ -201,3 +201,28 @@ func TestExplainDoesNotRepeatItsLastAnswer(t *testing.T) {
 		expect(t, exitDone, `\ANothing needs attention`, "explain")
 	}
 }
+
+func TestAFindingNamesTheHostOfAConsumerInPlaceOfGeneratedIDs(t *testing.T) {
+	t.Parallel()
+	b, connect := startWithSTOMP(t)
+	expect(t, exitDone, `sent 1`, "producer", "--brokerUrl="+b.URL(), "hung", "--messageCount=1")
+	hung := connect()
+	hung.subscribe("hung", "")
+	hung.await("MESSAGE")
+	eventually(t, `Cause: 1 message waits because [^(]*\(a consumer at tcp://127`, "explain", "hung")
+}
+
+func TestAnMQTTFilterThatLacksALeadingSlashIsPointedOut(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ filter, topic, want string }{
+		{"sensors/#", "topic://.sensors.t1", "/sensors/#"},
+		{"/sensors/+", "topic://sensors.t1", "sensors/+"},
+		{"sensors/#", "topic://.other.t1", ""},
+		{"sensors", "topic://.sensors", ""},
+	} {
+		other, found := otherLeadingSlash(c.filter, []string{c.topic})
+		if found != (c.want != "") || (found && other != c.want) {
+			t.Errorf("%s beside %s: %q, %t, want %q", c.filter, c.topic, other, found, c.want)
+		}
+	}
+}

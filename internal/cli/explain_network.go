@@ -34,6 +34,8 @@ type located struct {
 // It leaves out a broker that fails, such as an older version: its own explanation stands.
 func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 	found []*manage.Explanation) (l located) {
+	ctx, cancel := forAddition(ctx)
+	defer cancel()
 	local, covered := map[string]bool{}, map[string]bool{}
 	listed := map[operate.Unanswered]bool{}
 	var order []*localBroker

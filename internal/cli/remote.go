@@ -56,8 +56,8 @@ func (f remoteFlags) dialCluster(ctx context.Context, urls []string) ([]*localBr
 	}
 	pings, cancel := context.WithCancel(ctx)
 	defer cancel()
-	concurrently(ctx, out, func(_ context.Context, a *localBroker) {
-		a.presence, a.err = a.Identify(pings)
+	concurrently(pings, out, func(ctx context.Context, a *localBroker) {
+		a.presence, a.err = a.Identify(ctx)
 		if a.err == nil && a.presence.Group != nil {
 			time.AfterFunc(otherMembersWait, cancel)
 		}

@@ -86,8 +86,9 @@ func slaveAttention(ctx context.Context, a *localBroker, s *manage.Status, local
 		Fix:  "run the command on the master's machine, or give --url with the master's HTTP port"}
 	switch {
 	case a.standsForMaster():
+		ctx, cancel := forAddition(ctx)
+		defer cancel()
 		if local {
-			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, masterTimeout)
 			defer cancel()
 		}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -10,13 +11,16 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/manage/survey"
 )
 
 // The search for the causes of findings on other brokers is one survey for each destination. At
-// most maxLocated are made, and none begins after locateTime.
+// most maxLocated are made, and none begins after locateTime. The search also ends when the time
+// for the peers' answers is up, but it has at least minLocateTime.
 const (
-	maxLocated = 10
-	locateTime = time.Second
+	maxLocated    = 10
+	locateTime    = time.Second
+	minLocateTime = 200 * time.Millisecond
 )
 
 // detail says how much a list of findings has.
@@ -55,6 +59,7 @@ func (mg *management) Attention(ctx context.Context, q operate.AttentionQuery,
 func (mg *management) networkAttention(ctx context.Context,
 	getMap func(context.Context) (*operate.Map, error),
 ) (*operate.NetworkAttention, error) {
+	deadline := time.Now().Add(cmp.Or(operate.PeerTimeout(ctx), survey.Timeout))
 	m, err := getMap(ctx)
 	if err != nil {
 		return nil, err
@@ -64,6 +69,8 @@ func (mg *management) networkAttention(ctx context.Context,
 		return nil, err
 	}
 	all := operate.AttentionOf(m, own)
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), minLocateTime))
+	defer cancel()
 	mg.locateCauses(ctx, all.Findings)
 	return all, nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/base/loop"
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/network/peering"
@@ -147,6 +148,31 @@ func (mg *management) errAbsent(name message.Destination, id string) error {
 	return message.Errorf(message.NotFound, "broker %s has no %s", mg.b.config.Name, what)
 }
 
+// storeReadWait is how long an explanation waits for the store, which only adds the age of the
+// oldest message.
+const storeReadWait = time.Second
+
+// explainInTime calls done once, even if the store does not answer. Only the search for a single
+// message cannot do without the store. It runs on the loop.
+func (mg *management) explainInTime(name message.Destination, wanted *message.MessageID,
+	done func(*inspect.Explanation)) {
+	if wanted != nil {
+		mg.b.core.Explain(name, wanted, done)
+		return
+	}
+	var timer loop.Timer
+	isAnswered := false
+	answer := func(e *inspect.Explanation) {
+		if !isAnswered {
+			isAnswered = true
+			loop.Stop(&timer)
+			done(e)
+		}
+	}
+	timer = mg.b.loop.After(storeReadWait, func() { mg.b.core.ExplainFromMemory(name, answer) })
+	mg.b.core.Explain(name, nil, answer)
+}
+
 // explain is Explain, except that it explains the bridges even if the destination or the message is
 // not found.
 func (mg *management) explain(ctx context.Context, name message.Destination, id string,
@@ -162,7 +188,7 @@ func (mg *management) explain(ctx context.Context, name message.Destination, id 
 		absent = mg.absentPeersOf(name)
 		ways, toChange = mg.explainBridges(name)
 		ways = append(ways, mg.explainOneWay(mg.b.core.Incoming())...)
-		mg.b.core.Explain(name, wanted, func(e *inspect.Explanation) { done(e, nil) })
+		mg.explainInTime(name, wanted, func(e *inspect.Explanation) { done(e, nil) })
 	})
 	if err != nil {
 		return nil, false, err

@@ -85,13 +85,24 @@ const explainSlice = 1000
 // nil if the destination does not exist or is removed meanwhile.
 func (in *Inspector) Explain(name message.Destination, id *message.MessageID,
 	done func(*Explanation)) {
+	in.explain(&explainer{id: id, done: done}, name)
+}
+
+// ExplainFromMemory explains all messages of a destination without waiting for the store. The ages
+// of the paged-out messages are then unknown.
+func (in *Inspector) ExplainFromMemory(name message.Destination, done func(*Explanation)) {
+	in.explain(&explainer{done: done, avoidsStore: true}, name)
+}
+
+func (in *Inspector) explain(x *explainer, name message.Destination) {
 	d := in.Dests.Find(name)
 	if replies := in.Ingress.WaitingReplies(name); d == nil || len(replies) > 0 {
-		done(in.explainAbsent(name, id, replies))
+		x.done(in.explainAbsent(name, x.id, replies))
 		return
 	}
-	x := &explainer{judge: in.newJudge(), named: d, id: id, done: done,
-		rows: map[rowKey]*ExplainRow{}}
+	x.judge = in.newJudge()
+	x.named = d
+	x.rows = map[rowKey]*ExplainRow{}
 	if d.Queue != nil {
 		x.queues = []*dest.Destination{d}
 	}
@@ -139,6 +150,8 @@ type explainer struct {
 	named *dest.Destination  // the destination asked about
 	id    *message.MessageID // the message asked about, or nil
 	done  func(*Explanation)
+	// avoidsStore means that no paged-out message is read.
+	avoidsStore bool
 
 	rows       map[rowKey]*ExplainRow
 	found      bool

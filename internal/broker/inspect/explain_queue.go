@@ -29,7 +29,7 @@ func (x *explainer) nextQueue() {
 	}
 	x.d, x.queues = x.queues[0], x.queues[1:]
 	x.next, x.first, x.readErr = 0, nil, false
-	if x.id != nil || x.d.Queue.PagedOut() == 0 {
+	if x.id != nil || x.avoidsStore || x.d.Queue.PagedOut() == 0 {
 		x.scanMemory()
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
@@ -18,14 +19,33 @@ func (c *Client) Map(ctx context.Context) (*operate.Map, error) {
 // Attention implements operate.Network, except that it ignores OnlyCounts.
 func (c *Client) Attention(ctx context.Context, q operate.AttentionQuery,
 ) (*operate.NetworkAttention, error) {
-	path := "/attention?local=" + strconv.FormatBool(q.Local)
-	return get[operate.NetworkAttention](ctx, c, queryTimeout, path, tooBusy)
+	query := encodeWithPeerTimeout(ctx, url.Values{"local": {strconv.FormatBool(q.Local)}})
+	return get[operate.NetworkAttention](ctx, c, queryTimeout, "/attention?"+query, tooBusy)
+}
+
+// peerTimeoutKey carries operate.PeerTimeout in milliseconds. Hopwire 0.6.0 and older ignore it.
+const peerTimeoutKey = "peerTimeoutMs"
+
+func encodeWithPeerTimeout(ctx context.Context, q url.Values) string {
+	if timeout := operate.PeerTimeout(ctx); timeout > 0 {
+		q.Set(peerTimeoutKey, strconv.FormatInt(timeout.Milliseconds(), 10))
+	}
+	return q.Encode()
+}
+
+// withPeerTimeout applies the timeout of a request. A missing or invalid one leaves the default.
+func withPeerTimeout(ctx context.Context, q url.Values) context.Context {
+	ms, err := strconv.ParseInt(q.Get(peerTimeoutKey), 10, 64)
+	if err != nil || ms <= 0 || ms > queryTimeout.Milliseconds() {
+		return ctx
+	}
+	return operate.WithPeerTimeout(ctx, time.Duration(ms)*time.Millisecond)
 }
 
 // Locate implements operate.Network.
 func (c *Client) Locate(ctx context.Context, destination, id string) (*operate.Location, error) {
-	q := url.Values{"destination": {destination}, "message": {id}}
-	return get[operate.Location](ctx, c, queryTimeout, "/locate?"+q.Encode(), tooBusy)
+	query := encodeWithPeerTimeout(ctx, url.Values{"destination": {destination}, "message": {id}})
+	return get[operate.Location](ctx, c, queryTimeout, "/locate?"+query, tooBusy)
 }
 
 // Trace implements operate.Network.

@@ -40,10 +40,11 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 		return ops.Map(ctx)
 	},
 	"GET /attention": func(ctx context.Context, ops operations, q url.Values) (any, error) {
-		return ops.Attention(ctx, operate.AttentionQuery{Local: q.Get("local") == "true", Fresh: true})
+		return ops.Attention(withPeerTimeout(ctx, q),
+			operate.AttentionQuery{Local: q.Get("local") == "true", Fresh: true})
 	},
 	"GET /locate": func(ctx context.Context, ops operations, q url.Values) (any, error) {
-		return ops.Locate(ctx, q.Get("destination"), q.Get("message"))
+		return ops.Locate(withPeerTimeout(ctx, q), q.Get("destination"), q.Get("message"))
 	},
 	"GET /trace": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.Trace(ctx, operate.TraceQuery{MessageID: q.Get("messageId"),

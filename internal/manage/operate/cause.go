@@ -104,11 +104,11 @@ func Diagnose(brokers []Whereabouts) *Cause {
 // cause describes the chosen row.
 func (d *diagnosis) cause() *Cause {
 	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason, Fix: d.row.Releases}
-	summary := clauseOf(d.row) + holderOf(d.row)
+	summary := clauseOf(d.row) + d.holder()
 	if holders, count := d.holdersAlike(); holders > 1 {
 		c.Count = count
 		summary = fmt.Sprintf("%s; %d consumers hold them, and the one with the most has %d%s",
-			"they are "+message.Reason(d.row.Reason).Words(), holders, d.row.Count, holderOf(d.row))
+			"they are "+message.Reason(d.row.Reason).Words(), holders, d.row.Count, d.holder())
 	}
 	switch reason := message.Reason(d.row.Reason); {
 	case reason == message.NoConsumer && d.row.Who == "":
@@ -275,9 +275,17 @@ type diagnosis struct {
 	row       *manage.ExplanationRow
 }
 
-// holderOf returns the subscriber of a row in parentheses, after a space, or "".
-func holderOf(row *manage.ExplanationRow) string {
+// holder returns the subscriber of a row in parentheses, after a space, or "".
+func (d *diagnosis) holder() string {
+	row := d.row
 	who := row.Who
+	// The ids that a client library generates are long, and tell an operator nothing.
+	for i := range d.at.Consumers {
+		k := &d.at.Consumers[i]
+		if strings.HasPrefix(k.ClientID, "ID:") && who == "consumer "+k.ID+" of client "+k.ClientID {
+			who = joinClauses("a consumer", " of user ", k.User)
+		}
+	}
 	if row.Address != "" {
 		who += " at " + row.Place()
 	}
