@@ -30,6 +30,21 @@ groups:
           summary: "Something on {{ $labels.instance }} has needed attention for 15 minutes{{ with $labels.reason }} ({{ . }}){{ end }}"
           description: "hopwire explain lists each finding with its cause and fix."
 
+      # The broker has already waited for the repetitions.
+      - alert: HopwireUnstable
+        expr: hopwire_findings_by_reason{reason="UNSTABLE", severity="warning"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports repeated crashes, pauses, elections or broken links"
+          description: "hopwire explain names the machine or the link."
+
+      - alert: HopwireDiskStalled
+        expr: sum without (severity) (hopwire_findings_by_reason{reason="DISK_STALLED"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} does not finish its writes or reads"
+          description: "hopwire explain says which, and whether the broker has left its clients to others."
+
       - alert: HopwireBridgeDown
         expr: >
           hopwire_bridge_up == 0

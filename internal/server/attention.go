@@ -131,6 +131,7 @@ func (mg *management) ownAttention(ctx context.Context, wanted detail) (*operate
 	ofFailures := view.Findings(found.Failing, ofState)
 	out.Add(ofState...)
 	out.Add(absent...)
+	out.Add(mg.b.lapseFindings()...)
 	out.Add(mg.surroundingFindings(ofState, ofFailures)...)
 	out.Add(mg.limits.Leaks(mg.b.config.Name, holdings, time.Now())...)
 	out.Add(ofFailures...)

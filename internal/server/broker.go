@@ -76,6 +76,7 @@ type Broker struct {
 	events     *eventlog.Log
 	recent     eventlog.Recent
 	history    *recording
+	lapses     *lapses
 	spans      *telemetry.Exporter // nil without OpenTelemetry
 
 	withdraw         func()       // stops announcing the ports; nil before they are open
@@ -156,12 +157,15 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	b.relay = b.newClientRelay(slave)
 	slave.clients = b.relay
 	slave.keys = b.keys
+	b.lapses = b.watchLapses()
+	slave.lapses = b.lapses
 	b.readiness = b.watchReadiness(s)
 	slave.readiness = b.readiness
 	defer func() {
 		if err != nil {
 			b.relay.close()
 			b.readiness.Close()
+			b.lapses.end(err)
 		}
 	}()
 	if b.http, err = s.openHTTP(b, slave); err != nil {
@@ -174,6 +178,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 		b.http.close()
 		return err
 	}
+	b.lapses.openFile()
 	b.tempStore = s.openTempStore(c, fatal)
 	b.started, b.history = time.Now(), b.newRecording(slave.sawMaster)
 	if err := b.assemble(st, id, fatal); err != nil {

@@ -182,6 +182,8 @@ func (e elsewhere) run(t *testing.T, c fixCase) {
 }
 
 var fixesElsewhere = []fixCase{
+	{message.Unstable, "remove the cause", elsewhere{"internal/manage/history/lapses_test.go",
+		"TestALapseIsAWarningWhileItRepeats"}},
 	{message.StoreUnavailable, "start the database", elsewhere{"internal/server/outage_test.go",
 		"TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn"}},
 	{message.NoMajority, "start the other members", elsewhere{"internal/cli/members_test.go",

@@ -81,6 +81,7 @@ func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
 	return readiness.Watch(readiness.Sources{Token: b.config.Persistence.Replication.Token,
 		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(), HasClosedPort: b.relay.hasClosedPort,
 		Routes: func(ctx context.Context) []readiness.Route { return b.routesToTest(ctx, s) },
+		Lapses: b.lapses.ongoing,
 		Config: func() (*config.Broker, bool) {
 			if b.followsFile() {
 				return cmp.Or(s.reloaded.Load(), s).config.Broker(), !b.reloader.isInvalid.Load()

@@ -40,6 +40,7 @@ func (sp *spokeTable) readSpokes(st store.Store) {
 
 // onBridgeEvent logs an event, and notices the end of a peer's duplex bridge.
 func (b *Broker) onBridgeEvent(e bridge.Event) {
+	b.lapses.followBridge(&e)
 	if logged, ok := withoutNeedlessAdvice(b.config, e); ok {
 		b.events.Bridge(logged)
 	}

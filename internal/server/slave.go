@@ -37,6 +37,7 @@ type slave struct {
 	clients    *clientRelay
 	keys       *keystores.Set
 	readiness  *readiness.Watcher // nil without a group
+	lapses     *lapses
 	server     *control.Server
 	group      *rungroup.Group
 	// writesBlocked is the broker's, which goes on reading it after the wait.
@@ -96,6 +97,7 @@ func (x *slave) follow(view *member.Status) {
 		x.endRelays()
 	}
 	x.mu.Unlock()
+	x.lapses.followGroup(old, view)
 	kind, line := manage.WaitsForMaster, "this member is a slave, and the master is "+view.Master
 	switch {
 	case over:

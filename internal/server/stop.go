@@ -72,10 +72,12 @@ func (b *Broker) watch(ctx context.Context) {
 		successor = h.To
 		why = string(h.Cause) + ", so it hands over to " + successor
 		b.logHandOver(h)
+		b.lapses.noteOwnLoss(b.config, string(h.Cause))
 	case err = <-b.failed:
 		if b.isReplicated() && errors.Is(err, ErrLeaseLost) {
 			why = becomingSlave + ": " + err.Error()
 			b.log.Warn(becomingSlave, "why", err.Error())
+			b.lapses.noteOwnLoss(b.config, err.Error())
 			break
 		}
 		err = fmt.Errorf("the store failed: %w", err)
@@ -95,6 +97,7 @@ func (b *Broker) watch(ctx context.Context) {
 
 // end makes Wait return err.
 func (b *Broker) end(err error) {
+	b.lapses.end(err)
 	b.err = err
 	b.log.Info("stopped")
 	close(b.done)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -42,7 +43,8 @@ var (
 	packetLoss   = sickness{name: "packet-loss", begin: losePackets, says: "packets are lost"}
 	fullDisk     = sickness{name: "full-disk", begin: fillDisk}
 	cutLink      = sickness{name: "cut-link", begin: cutFromPartner, isOfLink: true}
-	crashing     = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crash"}
+	crashing     = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crashed"}
+	pausing      = sickness{name: "pauses", begin: pause, every: 12 * time.Second, says: "stood still"}
 )
 
 func kill(_ *cluster, victim *host) func() {
@@ -62,19 +64,33 @@ func freeze(c *cluster, victim *host) func() {
 	return func() { must.OK(c.t, victim.process.Signal(syscall.SIGCONT)) }
 }
 
-func failReads(_ *cluster, victim *host) func() { return victim.inject("pread64", "error=EIO") }
-
-func hangSyncs(_ *cluster, victim *host) func() {
-	return victim.inject("fsync,fdatasync", "delay_enter=1000s")
+// pause freezes the process for a few seconds, as happens to a starved virtual machine.
+func pause(c *cluster, victim *host) func() {
+	thaw := freeze(c, victim)
+	<-time.After(4 * time.Second)
+	thaw()
+	return func() {}
 }
 
-// inject lets strace change some system calls of the broker.
-func (h *host) inject(calls, effect string) (heal func()) {
-	t := h.w.t
+func failReads(c *cluster, victim *host) func() {
+	return inject(c.t, victim.process.PID(), "pread64", "error=EIO")
+}
+
+func hangSyncs(c *cluster, victim *host) func() {
+	return delaySyncs(c.t, victim.process.PID(), time.Hour)
+}
+
+func delaySyncs(t *testing.T, pid int, delay time.Duration) (heal func()) {
+	return inject(t, pid, "fsync,fdatasync", fmt.Sprint("delay_enter=", delay.Milliseconds(), "ms"))
+}
+
+// inject lets strace change some system calls of a process.
+func inject(t *testing.T, pid int, calls, effect string) (heal func()) {
+	need.Root(t)
 	_, err := exec.LookPath("strace")
 	need.Feature(t, err == nil, "strace")
 	var log wait.Output
-	cmd := exec.Command("strace", "-f", "-o", os.DevNull, "-p", strconv.Itoa(h.process.PID()),
+	cmd := exec.Command("strace", "-f", "-o", os.DevNull, "-p", strconv.Itoa(pid),
 		"-e", "trace="+calls, "-e", "inject="+calls+":"+effect)
 	cmd.Stderr = &log
 	tracer := child.Start(t, cmd)

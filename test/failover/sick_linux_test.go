@@ -50,6 +50,7 @@ var sickRows = []sickRow{
 	{role: sickMaster, sickness: packetLoss},
 	{role: sickMaster, sickness: fullDisk},
 	{role: sickMaster, sickness: crashing},
+	{role: sickMaster, sickness: pausing},
 	{role: sickSlave, sickness: killed},
 	{role: sickSlave, sickness: frozen},
 	{role: sickSlave, sickness: hangingSyncs},
@@ -66,6 +67,7 @@ var sickRows = []sickRow{
 	{role: sickBroker, sickness: fullDisk},
 	{role: sickBroker, sickness: cutLink},
 	{role: sickBroker, sickness: crashing},
+	{role: sickBroker, sickness: pausing},
 }
 
 func TestASickMachineCostsNoMoreThanADeadOne(t *testing.T) {

@@ -43,7 +43,7 @@ func TestOverloadCausesNoElection(t *testing.T) {
 	}
 	endure("full speed")
 	for _, h := range c.first {
-		h.inject("fsync,fdatasync", "delay_enter=500ms")
+		delaySyncs(t, h.process.PID(), 500*time.Millisecond)
 	}
 	endure("equally slow disks")
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +17,6 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/membership"
-	"hopwire/test/kit/child"
 	"hopwire/test/kit/mqttraw"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
@@ -27,15 +24,7 @@ import (
 )
 
 // slowDisk delays each sync of a running broker by 200 ms.
-func slowDisk(t *testing.T, b *broker.Broker) {
-	_, err := exec.LookPath("strace")
-	need.Feature(t, err == nil, "strace")
-	need.Root(t)
-	pid := strconv.Itoa(b.PID())
-	tracer := child.Start(t, exec.Command("strace", "-f", "-o", "/dev/null", "-p", pid,
-		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=200000"))
-	t.Cleanup(tracer.Kill)
-}
+func slowDisk(t *testing.T, b *broker.Broker) { delaySyncs(t, b.PID(), 200*time.Millisecond) }
 
 // awaitWarning waits until hopwire health prints a text about a broker that it calls healthy.
 func awaitWarning(t *testing.T, b *broker.Broker, text string) {
@@ -52,6 +41,30 @@ func TestHealthNamesTheSlowDiskOfASingleBroker(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
 	slowDisk(t, b)
 	awaitWarning(t, b, "warning: the disk of "+b.Dir())
+}
+
+func TestExplainAnswersWhileTheDiskHangs(t *testing.T) {
+	t.Parallel()
+	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
+	must.OK(t, confirms(t.Context(), b.URL()))
+	b.Stop()
+	b.Launch() // the message is now only on the disk
+	session := (&site{t: t}).session("failover:" + b.URL())
+	producer := must.Get(session.Producer(t.Context(), client.Queue("other")))(t)
+	defer delaySyncs(t, b.PID(), time.Hour)()
+	run := func(args ...string) string {
+		out, err := broker.Command(t, append(args, "--data-dir", b.Dir())...).CombinedOutput()
+		must.OK(t, err)
+		return string(out)
+	}
+	wait.For(t, wait.Timeout, "an explanation without the store", func() (string, bool) {
+		must.OK(t, producer.SendAsync(t.Context(), client.NewEmpty(), func(error) {}))
+		out := run("explain", "probe")
+		return out, containsAll(out, []string{"NO_CONSUMER", "could not be read from the store"})
+	})
+	if out := run("explain"); !strings.Contains(out, "queue://probe") {
+		t.Errorf("hopwire explain does not list the queue:\n%s", out)
+	}
 }
 
 func TestAMasterWithASlowDiskHandsOverAndIsNamed(t *testing.T) {

@@ -225,7 +225,7 @@ func (s *Session) Receive(c message.Command) {
 		s.ping.onReply() // the link itself answers keep-alives that ask for a response
 	case *message.ShutdownInfo:
 		s.peerShutDown = true
-		s.Fail(message.Unavailable, "the peer shut down")
+		s.Fail(message.Unavailable, PeerShutDownText)
 	case *message.ConnectionError:
 		s.onConnectionError(c)
 	case *message.ConnectionControl:

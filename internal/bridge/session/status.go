@@ -329,3 +329,6 @@ func (s *Session) ttlAdvice(hops int) advice.Advice {
 		Fix: fmt.Sprintf(`set networkTTL="%d" (consumerTTL and messageTTL) on each network connector`+
 			" of the path", hops)}
 }
+
+// PeerShutDownText is the error of a link that the peer has ended with a clean stop.
+const PeerShutDownText = "the peer shut down"

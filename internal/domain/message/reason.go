@@ -70,6 +70,7 @@ const (
 	ClockSkew            Reason = "CLOCK_SKEW"
 	DiscoveryFailed      Reason = "DISCOVERY_FAILED"
 	DiscoveryRefused     Reason = "DISCOVERY_REFUSED"
+	Unstable             Reason = "UNSTABLE"
 	NotReloaded          Reason = "NOT_RELOADED"
 	NoConsumer           Reason = "NO_CONSUMER"
 	InFlight             Reason = "IN_FLIGHT"

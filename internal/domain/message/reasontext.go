@@ -287,6 +287,10 @@ var connectionReasons = []ReasonText{
 		"give each application its own client id",
 		"This happens on a connector with `allowLinkStealing`. The replaced client is notified, and" +
 			" the log names both. Two applications with one client id keep disconnecting each other."},
+	{Unstable, "a broker keeps crashing or pausing, or keeps losing its master or a link",
+		"remove the cause on the machine or the link that the finding names",
+		"The [count](history-rules.md#crashes-pauses-elections-and-broken-links) survives a restart." +
+			" Clean stops and transfers do not count."},
 	{NotReloaded, "the changed configuration file is invalid or needs a restart",
 		"correct the file or restart the broker; the log says which",
 		"See [reloading](../operating/operations.md#reloading-the-file) for the changes that a" +

@@ -13,6 +13,9 @@
 // takes the timeline's lock, which nobody holds during I/O. No failure here reaches the broker: the
 // history goes on in memory.
 //
+// [Lapses] counts the broker's own crashes, pauses, elections and broken links, and makes findings
+// of those that repeat. It has a small file of its own, because a slave has no Recorder.
+//
 // # Time
 //
 // The table has its own clock, which never goes back: the wall clock plus a skew. When the wall

@@ -99,7 +99,7 @@ func (f *file) save(records []byte, freeBytes int64, snapshot func(io.Writer) er
 	case f.current && f.bytes <= maxAppendedBytes && f.rounds <= maxAppendedRounds:
 		err = f.append(records)
 	default:
-		f.bytes, f.rounds, err = 0, 0, f.rewrite(snapshot)
+		f.bytes, f.rounds, err = 0, 0, replaceFile(f.path, snapshot)
 	}
 	f.current = err == nil
 	if err == nil {
@@ -123,16 +123,17 @@ func (f *file) append(records []byte) error {
 	return errors.Join(err, out.Close())
 }
 
-func (f *file) rewrite(snapshot func(io.Writer) error) error {
-	next := f.path + ".new"
+// replaceFile leaves the old file in place if it fails.
+func replaceFile(path string, write func(io.Writer) error) error {
+	next := path + ".new"
 	os.Remove(next) // left by a killed process
 	out, err := platform.CreatePrivate(next)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(snapshot(out), out.Close())
+	err = errors.Join(write(out), out.Close())
 	if err == nil {
-		err = os.Rename(next, f.path)
+		err = os.Rename(next, path)
 	}
 	if err != nil {
 		os.Remove(next)

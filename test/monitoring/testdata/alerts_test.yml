@@ -160,3 +160,16 @@ tests:
       - expr: count by (reason) (ALERTS{alertname="HopwireNeedsAttention", alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{reason="DENIED"}', value: 1}]
+
+  - name: an unstable broker and a stalled disk raise their alerts at once, but a past fault none
+    interval: 1m
+    input_series:
+      - {series: 'hopwire_findings_by_reason{instance="a", severity="warning", reason="UNSTABLE"}', values: 1 1}
+      - {series: 'hopwire_findings_by_reason{instance="b", severity="notice", reason="UNSTABLE"}', values: 1 1}
+      - {series: 'hopwire_findings_by_reason{instance="c", severity="critical", reason="DISK_STALLED"}', values: 1 1}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="HopwireUnstable", instance="a"}', value: 1}
+          - {labels: '{alertname="HopwireDiskStalled", instance="c"}', value: 1}

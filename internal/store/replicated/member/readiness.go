@@ -17,6 +17,9 @@ type Readiness struct {
 	CertificateEnd int64 `json:"certificateEnd,omitempty"`
 	// Expired means that CertificateEnd has passed, so that clients would refuse the member.
 	Expired bool `json:"expired,omitempty"`
+	// Crashes and Pauses count those of its process while they keep happening. They decide nothing.
+	Crashes int `json:"crashes,omitempty"`
+	Pauses  int `json:"pauses,omitempty"`
 	// Digests are those of the settings on which all members should agree, by their names. Only names
 	// that both members have are compared.
 	Digests map[string]string `json:"digests,omitempty"`
