@@ -32,13 +32,29 @@ function flawsOf({ invalidFile, closedPort, certificateExpiresInMs, differs }: M
   ];
 }
 
-function toneOfMember({ condition }: Member): Tone {
-  return condition === "ok" ? "good" : condition === "copying" ? "warn" : "bad";
+/** stallsOf lists the work at which a member or one of its links makes no progress. */
+function stallsOf({ address, stuck, unreachedPeers }: Member, { links = [] }: Group): string[] {
+  return [
+    ...(stuck ? [`its disk is stuck ${stuck}`] : []),
+    ...(unreachedPeers ? ["no route to a peer"] : []),
+    ...links
+      .filter(({ member, other }) => member === address || other === address)
+      .map(({ member, other, fault }) => {
+        const peer = member === address ? other : member;
+        return `link to ${peer}: ${fault.replaceAll("-", " ")}`;
+      }),
+  ];
+}
+
+function toneOfMember({ condition, stuck }: Member, stalls: string[]): Tone {
+  if (stuck || (condition !== "ok" && condition !== "copying")) return "bad";
+  return condition === "copying" || stalls.length > 0 ? "warn" : "good";
 }
 
 function MemberBox({ member, group }: { member: Member; group: Group }) {
-  const { address, role, condition, silentMs, error, lag, version } = member;
-  const tone = toneOfMember(member);
+  const { address, role, condition, stuck, silentMs, error, lag, version } = member;
+  const stalls = stallsOf(member, group);
+  const tone = toneOfMember(member, stalls);
   const silence = condition === "unreachable" && silentMs ? ` for ${duration(silentMs)}` : "";
   const behindMs = member.behindMs ?? 0;
   const facts = [
@@ -55,7 +71,7 @@ function MemberBox({ member, group }: { member: Member; group: Group }) {
           <Name text={address} />
         </strong>
         <span class="inline">
-          <Badge tone={tone}>{condition.replace("-", " ") + silence}</Badge>
+          <Badge tone={tone}>{stuck ? "stuck" : condition.replace("-", " ") + silence}</Badge>
           {flawsOf(member).map((flaw) => (
             <Badge key={flaw} tone="warn">
               {flaw}
@@ -66,6 +82,11 @@ function MemberBox({ member, group }: { member: Member; group: Group }) {
         <small>
           <Name text={facts.filter(Boolean).join(" · ")} />
         </small>
+        {stalls.map((stall) => (
+          <small key={stall}>
+            <Name text={stall} />
+          </small>
+        ))}
         {error && (
           <small>
             <Name text={error} />
