@@ -192,8 +192,11 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	members.PrintRole(out, st)
 	if st.StoreUnavailable != "" && st.Group == nil {
-		terminal.Fprintf(out, "  warning: the database is unavailable (%s): %s\n",
+		terminal.Fprintf(out, "  warning: %s is unavailable (%s): %s\n", manage.StoreNoun(st.Database),
 			message.StoreUnavailable, st.StoreUnavailable)
+	}
+	if problem := operate.DiskProblem(st); problem != "" {
+		terminal.Fprintf(out, "  warning: %s (%s)\n", problem, message.DiskStalled)
 	}
 	if damage := operate.StoreDamage(st); damage != "" {
 		terminal.Fprintf(out, "  warning: %s\n", damage)

@@ -17,6 +17,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.roaming = n.bool("roamingClients")
 	out := &Broker{
 		RoamingClients:             b.roaming,
+		LeaveOnDiskStall:           n.bool("leaveOnDiskStall"),
 		Pos:                        n.pos,
 		Name:                       b.name(n),
 		ID:                         n.text("brokerId"),

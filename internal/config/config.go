@@ -154,6 +154,7 @@ type Broker struct {
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 if subscriptions do not follow
 	RoamingClients         bool          // clients may use any broker of the network
+	LeaveOnDiskStall       bool          // it closes its clients and links while its disk is stuck
 	LastRun                bool          // no file sets it: the broker hands its messages over
 	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID

@@ -157,6 +157,12 @@ func (l *Listener) Addresses() *iplist.Policy { return l.socket.Addresses() }
 // SetAddresses replaces those lists, and returns how many connections it has closed for them.
 func (l *Listener) SetAddresses(p *iplist.Policy) int { return l.socket.SetAddresses(p) }
 
+// RefuseAll sets whether each new connection is closed at once.
+func (l *Listener) RefuseAll(on bool) { l.socket.RefuseAll(on) }
+
+// CloseConnections closes the sockets of all open connections.
+func (l *Listener) CloseConnections() { l.socket.CloseConnections() }
+
 // Close stops accepting. Open connections continue.
 func (l *Listener) Close() { _ = l.socket.Close() }
 

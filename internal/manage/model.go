@@ -67,12 +67,15 @@ type Status struct {
 	StoreDamaged bool `json:"storeDamaged,omitempty"`
 	// LockedAt is when the lock of DataFolder was taken. A master and its slaves report the same.
 	LockedAt string `json:"lockedAt,omitempty"`
-	// Database names the store's database, if it has one. StoreUnavailable says why that, or a
-	// majority of the Group, cannot be reached.
+	// Database names the store's database, if it has one. StoreUnavailable says why that, a
+	// majority of the Group, or the store's directory cannot be reached.
 	Database         string `json:"database,omitempty"`
 	StoreUnavailable string `json:"storeUnavailable,omitempty"`
 	// SlowWriteMs is how long a write to the store takes, if that is slow.
 	SlowWriteMs int64 `json:"slowWriteMs,omitempty"`
+	// DiskFault is set while the disk or the database does not do its work. A Group's members have
+	// their own fields for that.
+	DiskFault *DiskFault `json:"diskFault,omitempty"`
 	// Spooled and SpooledBytes are the number and size of the messages in the temp store. SpooledTotal
 	// counts all that were ever written to it, and TempBytes is its disk usage.
 	Spooled        int64             `json:"spooled"`
@@ -454,4 +457,24 @@ func (l List[T]) MarshalJSON() ([]byte, error) {
 		return []byte("[]"), nil
 	}
 	return json.Marshal([]T(l))
+}
+
+// DiskFault describes a store whose writes or reads make no progress.
+type DiskFault struct {
+	Work string `json:"work"` // "writing" or "reading"
+	// State is "stalled" or "failing". It is "recovering" while a broker that has left its clients to
+	// others waits to see that the fault has ended.
+	State string `json:"state"`
+	ForMs int64  `json:"forMs"`           // how long it has been in that state
+	Error string `json:"error,omitempty"` // the last one, if the work is failing
+	// Withdrawn means that the broker has closed its clients and its links (leaveOnDiskStall).
+	Withdrawn bool `json:"withdrawn,omitempty"`
+}
+
+// StoreNoun returns what a sentence calls a store with that Status.Database.
+func StoreNoun(database string) string {
+	if database != "" {
+		return "the database"
+	}
+	return "the store"
 }

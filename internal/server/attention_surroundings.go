@@ -47,7 +47,7 @@ func (mg *management) surroundingFindings(others ...[]operate.Finding) []operate
 }
 
 func (b *Broker) hasLostStore() bool {
-	if b.lockedAt == "" {
+	if b.lockedAt == "" || b.timedStore.directory.isGone() { // the health reports that
 		return false
 	}
 	_, err := os.Stat(filepath.Join(b.DataFolder(), integrity.LockName))

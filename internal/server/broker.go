@@ -24,6 +24,7 @@ import (
 	"hopwire/internal/manage/telemetry"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
+	"hopwire/internal/server/diskwatch"
 	"hopwire/internal/server/keystores"
 	"hopwire/internal/server/readiness"
 	"hopwire/internal/setup/settings"
@@ -51,7 +52,8 @@ type Broker struct {
 	store         store.Store
 	timedStore    *timedStore // store, as the committer writes to it
 	committer     *store.Committer
-	tempStore     *tempStore // nil if there is none
+	diskWatch     *diskwatch.Watch // nil unless the broker belongs to a mesh
+	tempStore     *tempStore       // nil if there is none
 	core          *broker.Broker
 	bridgeManager *bridge.Manager
 
@@ -207,7 +209,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return err
 	}
 	b.store = st
-	b.timedStore = newTimedStore(st)
+	b.timedStore = newTimedStore(st, newStoreDirectory(st, b.DataFolder()))
 	b.loop = loop.New()
 	// Not Do: running the loop on the committing goroutine saves a switch, but no CPU.
 	b.committer = store.NewCommitter(b.timedStore, b.loop.Post)
@@ -224,7 +226,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return b.bridgeManager.EndOthers(from, links)
 	}
-	o.OnSurvey, o.TraceOneIn = b.onSurvey, uint32(b.options.TraceOneIn)
+	o.OnSurvey, o.TraceOneIn = b.onPeerCommand, uint32(b.options.TraceOneIn)
 	o.Dispatched = func() { b.hub.Flush() }
 	o.PeerSeen = func(peer message.BrokerID) { b.bridgeManager.PeerConnected(peer) }
 	var storage broker.Storage = b.committer
@@ -247,6 +249,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.core = broker.New(b.loop, storage, headers, o)
 	b.loop.OnIteration(b.core.EndIteration)
 	b.setUpSurveys()
+	b.setUpDiskWatch()
 	b.readSpokes(st)
 	b.lockedAt = lockedAt(b.DataFolder())
 	b.disks = b.readDisks()
@@ -259,7 +262,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(), Roaming: b.core.Roaming(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.dialPeer}),
-		Observe: b.onBridgeEvent, OnSurvey: b.onSurvey,
+		Observe: b.onBridgeEvent, OnSurvey: b.onPeerCommand,
 		Selectors: func(text string) (selectorset.Selector, error) {
 			sel, err := selector.Parse(text)
 			if err != nil {
@@ -274,6 +277,9 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 // dialPeer opens the connection of a bridge. With roamingClients, a peer that has just started
 // waits for it.
 func (b *Broker) dialPeer(ctx context.Context, uri string) (*transport.Conn, error) {
+	if b.diskWatch.State() == diskwatch.Withdrawn {
+		return nil, errWithdrawn
+	}
 	if b.core.Roaming() { // it never changes, so it may be read outside the loop
 		ctx = transport.Eagerly(ctx)
 	}
@@ -307,6 +313,9 @@ func (b *Broker) open() error {
 	}
 	b.group.Go("key stores", b.keys.Watch)
 	b.group.Go("limits", b.sampleUsage)
+	if b.timedStore.directory != nil {
+		b.group.Go("store directory", b.watchStoreDirectory)
+	}
 	if b.spans != nil {
 		b.group.Go("spans", b.spans.Run)
 	}

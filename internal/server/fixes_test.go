@@ -186,6 +186,8 @@ var fixesElsewhere = []fixCase{
 		"TestALapseIsAWarningWhileItRepeats"}},
 	{message.StoreUnavailable, "start the database", elsewhere{"internal/server/outage_test.go",
 		"TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn"}},
+	{message.DiskStalled, "repair the disk", elsewhere{"internal/server/withdrawal_test.go",
+		"TestABrokerWhoseWritesHangLeavesTheMeshUntilItsDiskWorks"}},
 	{message.NoMajority, "start the other members", elsewhere{"internal/cli/members_test.go",
 		"TestAnOperatorSeesAndChangesAGroup"}},
 	{message.MemberNotReady, "the same files as the master", elsewhere{

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/server/diskwatch"
 	"hopwire/internal/setup/configcheck"
 	"hopwire/internal/setup/settings"
 	"hopwire/internal/store/disk"
@@ -173,6 +174,8 @@ func (b *Broker) notReady() string {
 		return "waiting for the rights in LDAP"
 	case len(b.listeners) == 0 && len(b.unopened) > 0:
 		return "no transport connector is open"
+	case b.diskWatch.State() != diskwatch.Serving:
+		return "its disk has stalled, and another broker is healthy"
 	}
 	return b.stalled(stallNotReady)
 }

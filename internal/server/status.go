@@ -109,6 +109,7 @@ func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f ses
 	s.FromBroker(core, mg.serverReasons(f))
 	s.LoginErrors, s.ConnectorErrors = mg.b.loginErrors(), mg.b.unopened
 	s.SlowWriteMs = mg.b.timedStore.slowWrite().Milliseconds()
+	s.DiskFault = mg.b.diskFault()
 	s.Limits = mg.limits.Judge(mg.readings(usage), time.Now())
 	mg.b.keys.Describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
@@ -212,8 +213,9 @@ func (mg *management) storeOutage() string {
 	if g := mg.b.members(); g != nil {
 		return operate.GroupProblem(g)
 	}
-	if why := mg.b.store.Space().Unavailable; why != "" {
-		return fmt.Sprintf("the database is unavailable (%s): %s", message.StoreUnavailable, why)
+	if why := mg.b.timedStore.Space().Unavailable; why != "" {
+		return fmt.Sprintf("%s is unavailable (%s): %s", manage.StoreNoun(databaseOf(mg.b.config)),
+			message.StoreUnavailable, why)
 	}
 	return ""
 }

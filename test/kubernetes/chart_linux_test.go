@@ -195,6 +195,17 @@ func TestAMeshPrefersLocalConsumersOnlyOnRequest(t *testing.T) {
 	}
 }
 
+func TestAPodLeavesOnADiskStallOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]int{"mode=mesh": 0, "mesh.leaveOnDiskStall=true": 1,
+		"mesh.leaveOnDiskStall=true,config.attributes.leaveOnDiskStall=true": 1} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if got := strings.Count(file, `leaveOnDiskStall="true"`); got != want {
+			t.Errorf("%s: leaveOnDiskStall is set %d times, want %d, in\n%s", set, got, want, file)
+		}
+	}
+}
+
 // The pods trust each other as the user of their own connector.
 func TestRightsOfOnesOwnShutOutNoOtherBroker(t *testing.T) {
 	t.Parallel()

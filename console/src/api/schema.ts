@@ -450,6 +450,14 @@ export interface DestinationPage {
   total: number;
 }
 
+export interface DiskFault {
+  error?: string;
+  forMs: number;
+  state: string;
+  withdrawn?: boolean;
+  work: string;
+}
+
 export interface Done {
 }
 
@@ -1035,6 +1043,7 @@ export interface Status {
   dataFolder?: string;
   database?: string;
   destinations: Destination[];
+  diskFault?: DiskFault;
   frameBytes: number;
   frameLimitBytes: number;
   framesWaiting: number;

@@ -57,7 +57,8 @@ func (c *Cluster) brokerXML() string {
 			meshPolicy, `<policyEntry queue=">" storeLimit="2 gb">`,
 			"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 	}
-	return fill("host/activemq.xml", "@MEMBERS_FILE@\n", "", "@ATTRIBUTES@", ` roamingClients="true"`,
+	return fill("host/activemq.xml", "@MEMBERS_FILE@\n", "",
+		"@ATTRIBUTES@", ` roamingClients="true" leaveOnDiskStall="true"`,
 		"@KIND@\n", part("mesh"), "@BRIDGE_CONNECTOR@\n", part("mesh-connector"),
 		"@PROXY@", proxy, "@AND_PROXY@", andProxy)
 }

@@ -127,6 +127,9 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"how often offlineDurableSubscriberTimeout is checked").from(1),
 	attr("roamingClients", Bool, "false", Supported, "clients may use any broker of the network, "+
 		"and get what one broker would give. Set it on all brokers").own(),
+	attr("leaveOnDiskStall", Bool, "false", Supported, "a broker whose disk has stalled closes its "+
+		"clients and its links, if a linked broker with this setting is healthy. A replicated group "+
+		"does not use it").own(),
 	attr("followDurable", Bool, "false", Supported,
 		"a durable subscription follows its subscriber to a neighbouring broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+

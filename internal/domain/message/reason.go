@@ -46,6 +46,7 @@ const (
 	DestinationFull      Reason = "DESTINATION_FULL"
 	DuplicateIDsFull     Reason = "DUPLICATE_IDS_FULL"
 	StoreUnavailable     Reason = "STORE_UNAVAILABLE"
+	DiskStalled          Reason = "DISK_STALLED"
 	NoMajority           Reason = "NO_MAJORITY"
 	MemberNotReady       Reason = "MEMBER_NOT_READY"
 	TwoGroups            Reason = "TWO_GROUPS"

@@ -164,9 +164,16 @@ var capacityReasons = []ReasonText{
 			" new id block or fail as for MEMORY_FULL. Repeats, messages without an id, and destinations" +
 			" with few ids are not affected."},
 	{StoreUnavailable, "producers are blocked because the store is unavailable",
-		"start the database or the group's other members, or repair the connection to them",
+		"start the database or the group's other members, or repair the connection to them; if the" +
+			" store's directory is gone, put it back",
 		"The broker reconnects by itself, and then goes on. Sends block or fail as for MEMORY_FULL." +
-			" When the lease runs out, deliveries stop too."},
+			" When the lease runs out, deliveries stop too. A broker whose store's directory has been" +
+			" deleted or moved blocks persistent messages in the same way, until the directory is back."},
+	{DiskStalled, "the broker's disk finishes no write, or keeps failing to read",
+		"repair the disk of this machine, or the connection to its storage",
+		"The fault has lasted for 5 s. With `leaveOnDiskStall`, a broker of a mesh then [leaves its" +
+			" clients to the other brokers](../networks/roaming.md#when-a-disk-stalls), and returns by" +
+			" itself when the disk works again."},
 	{NoMajority, "nothing is confirmed because a replicated store has no majority",
 		"start the other members, and check their disks and the network between them",
 		"A master needs more than half of the voters. Without them it holds back all output and" +

@@ -36,6 +36,10 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	rest.StoreDamaged = false
 	rest.StoreLimitBytes = 0
 	rest.Bridges = nil
+	if rest.DiskFault != nil {
+		rest.DiskFault = nil
+		rest.SlowWriteMs = 0
+	}
 	rest.Warnings = nil
 	limits := limitFindings(s.Limits)
 	isFull := func(reason message.Reason) bool {
@@ -54,6 +58,10 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 	}
 	for _, line := range s.Warnings {
 		all = append(all, fileFinding(s, line))
+	}
+	if problem := DiskProblem(s); problem != "" {
+		all = append(all, Finding{Severity: manage.Critical, Part: "store",
+			Reason: string(message.DiskStalled), Text: problem, Fix: message.DiskStalled.Releases()})
 	}
 	if StoreDamage(s) != "" {
 		all = append(all, Finding{Severity: manage.Critical, Part: "store",

@@ -55,7 +55,10 @@ func HealthOf(s *manage.Status) Health {
 		add("store", "it is full; %s", message.StoreFull.Releases())
 	}
 	if s.StoreUnavailable != "" && s.Group == nil {
-		add("store", "the database is unavailable: %s", s.StoreUnavailable)
+		add("store", "%s is unavailable: %s", manage.StoreNoun(s.Database), s.StoreUnavailable)
+	}
+	if problem := DiskProblem(s); problem != "" {
+		add("store", "%s", problem)
 	}
 	if damage := StoreDamage(s); damage != "" {
 		add("store", "%s", damage)
@@ -123,11 +126,39 @@ func isStoreFull(s *manage.Status) bool {
 	return s.StoreFull || atLimit
 }
 
+// DiskProblem describes Status.DiskFault, or returns "" if there is nothing to add.
+func DiskProblem(s *manage.Status) string {
+	f := s.DiskFault
+	if f == nil || (s.StoreUnavailable != "" && !f.Withdrawn) {
+		return ""
+	}
+	text := "the disk of " + s.DataFolder
+	if s.Database != "" {
+		text = "the database"
+	}
+	since := (time.Duration(f.ForMs) * time.Millisecond).Truncate(time.Second)
+	switch {
+	case f.State == "recovering":
+		text += fmt.Sprintf(" has worked again for %v, and the broker waits to see that this lasts",
+			since)
+	case f.State == "failing":
+		text += fmt.Sprintf(" has been failing to read for %v: %s", since, f.Error)
+	case f.Work == "reading":
+		text += fmt.Sprintf(" has finished no read for %v", since)
+	default:
+		text += fmt.Sprintf(" has finished no write for %v", since)
+	}
+	if f.Withdrawn {
+		text += "; the broker has closed its clients and its links"
+	}
+	return text
+}
+
 // slowStoreWarning names what makes the broker's writes slow, or returns "".
 func slowStoreWarning(s *manage.Status) string {
 	hasSlowDisk := func(m manage.Member) bool { return m.SlowWriteMs > 0 }
 	switch took := writeTime(s.SlowWriteMs); {
-	case s.SlowWriteMs == 0, s.StoreUnavailable != "":
+	case s.SlowWriteMs == 0, s.StoreUnavailable != "", s.DiskFault != nil:
 		return ""
 	case s.Database != "":
 		return "the database is slow: " + took + "; check its disk, its load and the network to it"

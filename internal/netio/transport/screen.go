@@ -2,8 +2,10 @@ package transport
 
 import (
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,9 +16,10 @@ import (
 // screen applies a listener's address lists. It knows the address of each open connection, so that
 // a change of the lists also ends the connections that they no longer admit.
 type screen struct {
-	mu       sync.Mutex
-	policy   *iplist.Policy
-	admitted map[net.Conn]netip.Addr
+	mu         sync.Mutex
+	policy     *iplist.Policy
+	admitted   map[net.Conn]netip.Addr
+	refusesAll bool
 
 	lastLine time.Time
 	unlogged int64 // refusals since lastLine
@@ -48,11 +51,33 @@ func (l *Listener) SetAddresses(p *iplist.Policy) (closed int) {
 	return len(barred)
 }
 
+// RefuseAll sets whether each new connection is closed at once, without a line in the log. The port
+// stays open, so that no other process can take it.
+func (l *Listener) RefuseAll(on bool) {
+	l.screen.mu.Lock()
+	defer l.screen.mu.Unlock()
+	l.screen.refusesAll = on
+}
+
+// CloseConnections closes the sockets of all open connections.
+func (l *Listener) CloseConnections() {
+	l.screen.mu.Lock()
+	sockets := slices.Collect(maps.Keys(l.screen.admitted))
+	l.screen.mu.Unlock()
+	for _, socket := range sockets {
+		_ = socket.Close() // its reader fails, and ends the session
+	}
+}
+
 // admitsAddress reports whether a socket's client may connect, and logs a refusal. Behind a load
 // balancer, client is not the socket's own address.
 func (l *Listener) admitsAddress(socket net.Conn, client net.Addr) bool {
 	s, from := &l.screen, ipOf(client)
 	s.mu.Lock()
+	if s.refusesAll {
+		s.mu.Unlock()
+		return false
+	}
 	if s.policy.Admits(from) {
 		s.admitted[socket] = from
 		s.mu.Unlock()

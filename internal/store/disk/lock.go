@@ -128,9 +128,12 @@ func (o *Options) tryLock() (lock io.Closer, holder string, err error) {
 	return lock, "", nil
 }
 
+// FormatFile returns the path of a file that a store's directory has for as long as it exists.
+func FormatFile(dir string) string { return filepath.Join(dir, formatName) }
+
 // Exists reports whether a directory contains a Hopwire store.
 func Exists(dir string) bool {
-	text, err := os.ReadFile(filepath.Join(dir, formatName))
+	text, err := os.ReadFile(FormatFile(dir))
 	return err == nil && strings.HasPrefix(string(text), formatLine)
 }
 

@@ -99,6 +99,9 @@ mesh:
   # A queue's messages stay on their pod while its consumers keep up, so that more pods carry more
   # load. With false, the pods take turns. It needs an image after 0.6.0.
   preferLocalConsumers: false
+  # A pod whose volume has stalled closes its clients and its links, if another pod is healthy. With
+  # false, it only stops being ready. It needs an image after 0.6.0.
+  leaveOnDiskStall: false
   # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
   # limit. They are then delivered elsewhere, and twice if that pod had stored them.
   inDoubtTimeout: 86400000

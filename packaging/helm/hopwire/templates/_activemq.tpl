@@ -36,6 +36,9 @@
       {{- if and $roams (not (hasKey .Values.config.attributes "roamingClients")) }}
       roamingClients="true"
       {{- end }}
+      {{- if and .Values.mesh.leaveOnDiskStall (not (hasKey .Values.config.attributes "leaveOnDiskStall")) }}
+      leaveOnDiskStall="true"
+      {{- end }}
       brokerName="${POD_NAME}" followDurable="{{ .Values.mesh.followDurable }}">
       {{- else }}
       brokerName="{{ include "hopwire.fullname" . }}">

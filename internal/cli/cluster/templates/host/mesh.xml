@@ -7,7 +7,10 @@
           userName="bridge" password="${bridge.password}" inDoubtTimeout="86400000"/>
     </networkConnectors>
 
-    <!-- A message is on the disk of one host, and waits while that host is down. -->
+    <!--
+      A message is on the disk of one host, and waits while that host is down. If the disk stalls,
+      leaveOnDiskStall makes the host close its clients, which then move to the other hosts.
+    -->
     <persistenceAdapter>
       <kahaDB directory="${activemq.data}/store"/>
     </persistenceAdapter>
