@@ -153,7 +153,7 @@ func (n *subscription) forwardedCandidate(d *dest.Destination, e *queue.Entry,
 func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.Duration) bool {
 	st, m := n.p.state.Get(d), e.Message
 	st.update(n.p, d)
-	routedOn := n.sub.Routed && len(network.Targets(m)) > 0
+	routedOn := n.sub.Routed && len(network.Targets(m)) > 0 && !n.repeatsLoop(m)
 	consumersChanged := e.Arrived < st.changedAt && !n.repeatsDetour(d, m)
 	if routedOn || consumersChanged || e.Held() { // a claimed entry has had its reason
 		return true
@@ -183,6 +183,19 @@ func (n *subscription) isAwaited(d *dest.Destination, e *queue.Entry, now time.D
 	}
 	refused := len(d.Consumers) > 0 && !isWanted
 	return !refused || now >= e.Arrived+refusedPause
+}
+
+// repeatsLoop reports whether a message has left this broker for the same peer before, and has come
+// back without reaching its target. Stale routes form such a loop while a stalled link holds up a
+// withdrawal, and only the growing delay of replay keeps the message from circling at full speed.
+func (n *subscription) repeatsLoop(m *message.Message) bool {
+	path := m.BrokerPath
+	for i := len(path) - 2; i >= 0; i-- {
+		if path[i] == n.p.rt.ID {
+			return path[i+1] == n.sub.Peer && !slices.Contains(path[i:], network.Targets(m)[0])
+		}
+	}
+	return false
 }
 
 // repeatsDetour reports whether a message would return to the peer once more, although another
