@@ -27,7 +27,9 @@ import (
 // peer is still full. ActiveMQ cannot be queried, and never gets beyond overdue.
 
 const (
-	// overdueTicks is how long a message may be unconfirmed before it is overdue.
+	// overdueTicks is how long a message may be unconfirmed before it is overdue. The peer must also
+	// have answered a later request, since it may only be far away. After unlistTicks, the message is
+	// overdue even without that answer.
 	overdueTicks = 2
 	// probeInterval is the time between two probes of a blocked peer.
 	probeInterval = 5 * time.Second
@@ -58,7 +60,10 @@ type congestion struct {
 	lanes   map[lane]*congestedLane
 	// lastIDs has Session.lastID at the latest ticks, oldest first. It stands in for a time of sending
 	// with each message.
-	lastIDs     [overdueTicks]int32
+	lastIDs [unlistTicks]int32
+	// lastOverdue is the id up to which unconfirmed messages are overdue.
+	lastOverdue int32
+	isAsking    bool // a round trip is under way
 	isReviewDue bool
 }
 
@@ -95,17 +100,53 @@ func (c *congestion) add(key lane) *congestedLane {
 // onTick finds the lanes with overdue messages, and reclaims what other consumers have room for.
 func (c *congestion) onTick() {
 	s := c.session
-	lastOverdue := c.lastIDs[0]
+	c.raiseOverdue(c.lastIDs[0])
+	lastLate := c.lastIDs[unlistTicks-overdueTicks]
 	copy(c.lastIDs[:], c.lastIDs[1:])
-	c.lastIDs[overdueTicks-1] = s.lastID
+	c.lastIDs[unlistTicks-1] = s.lastID
 
 	now := s.group.env.Mono()
 	maps.DeleteFunc(c.lanes, func(_ lane, l *congestedLane) bool {
 		return !l.isBlocked || now >= l.blockedUntil
 	})
-	for id, p := range s.pending {
-		isOverdue := lastOverdue-id >= 0 // The ids may wrap around.
-		if isOverdue && p.destination().Kind == message.Queue {
+	c.markOverdue()
+	if c.isAsking || !c.hasUnconfirmedAfterOverdue(lastLate) {
+		return
+	}
+	// The confirmations of a peer that is merely far away arrive before this answer.
+	c.isAsking = true
+	s.afterRoundTrip(func() {
+		c.isAsking = false
+		c.raiseOverdue(lastLate)
+		c.markOverdue()
+	})
+}
+
+// isUpTo reports whether a command id is not later than another. The ids may wrap around.
+func isUpTo(id, last int32) bool { return last-id >= 0 }
+
+func (c *congestion) raiseOverdue(to int32) {
+	if isUpTo(c.lastOverdue, to) {
+		c.lastOverdue = to
+	}
+}
+
+// hasUnconfirmedAfterOverdue reports whether a queue's message up to an id is unconfirmed, and not
+// overdue yet.
+func (c *congestion) hasUnconfirmedAfterOverdue(last int32) bool {
+	for id, p := range c.session.pending {
+		if isUpTo(id, last) && !isUpTo(id, c.lastOverdue) && p.destination().Kind == message.Queue {
+			return true
+		}
+	}
+	return false
+}
+
+// markOverdue makes the lanes of the overdue messages congested, and reviews them.
+func (c *congestion) markOverdue() {
+	now := c.session.group.env.Mono()
+	for id, p := range c.session.pending {
+		if isUpTo(id, c.lastOverdue) && p.destination().Kind == message.Queue {
 			c.add(p.lane()).blockedUntil = now + blockedTime
 		}
 	}
