@@ -213,17 +213,19 @@ func (c *cluster) startProbes(victim *host) (probes []*probe) {
 func (c *cluster) storeBacklog(victim *host) *probe {
 	p := &probe{name: "backlog", isSick: true}
 	send := c.senderInGo(p, c.orderFrom(victim, victim))
-	for range 300 {
-		p.sendNext(15_000, send)
+	for range 1000 {
+		p.sendNext(45_000, send)
 		must.OK(c.t, p.failure())
 	}
 	p.stop()
 	victim.process.Stop(c.t)
 	victim.start()
-	if !c.isMesh {
-		c.awaitHealth()
-		c.expect(victim.local("members", "transfer", victim.address()), 0)
-	}
 	c.awaitHealth()
+	if !c.isMesh {
+		victim.poll("the role of the master", func() (string, bool) {
+			out, _ := victim.local("members", "transfer", victim.address()).CombinedOutput()
+			return string(out), c.awaitHealth() == victim
+		})
+	}
 	return p
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -32,6 +33,8 @@ type cluster struct {
 	isMesh bool
 	// partner is the other end of a faulty link: a slave, or a broker of the mesh.
 	partner *host
+	// adminEnv is the environment after admin/env.sh, or nil until it is needed.
+	adminEnv []string
 }
 
 // clusters numbers the subnets, so that several clusters can share the test's namespace.
@@ -135,7 +138,14 @@ func (c *cluster) url(order []*host) string {
 // explain runs hopwire explain as the operator would, after admin/env.sh.
 func (c *cluster) explain() (findings []operate.Finding, took time.Duration) {
 	c.t.Helper()
-	cmd := c.hopwire(c.own, "admin", "explain", "--json")
+	cmd := broker.Command(c.t, "explain", "--json")
+	if c.adminEnv == nil { // the shell's time is not that of the command
+		shell := exec.Command("bash", "-c", `. "$0" && env -0`, filepath.Join(c.dir, "admin/env.sh"))
+		shell.Env = append(slices.Clone(cmd.Env), "NO_PROXY=*", "no_proxy=*")
+		variables := string(must.Get(shell.Output())(c.t))
+		c.adminEnv = strings.Split(strings.TrimSuffix(variables, "\x00"), "\x00")
+	}
+	cmd.Env = c.adminEnv
 	began := time.Now()
 	out, _ := cmd.Output() // it fails if a host does not answer
 	took = time.Since(began)

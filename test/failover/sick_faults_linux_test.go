@@ -30,21 +30,24 @@ type sickness struct {
 	needsBacklog bool
 	// isOfLink means that the fault lies between the victim and the cluster's partner.
 	isOfLink bool
-	// says is a text that the finding must contain, besides the name of the host.
+	// says is a regular expression for the finding, which must also name the host.
 	says string
 }
 
 var (
 	killed       = sickness{name: "kill", begin: kill}
 	frozen       = sickness{name: "freeze", begin: freeze}
-	failingReads = sickness{name: "failing-reads", begin: failReads, needsBacklog: true}
-	hangingSyncs = sickness{name: "hanging-syncs", begin: hangSyncs}
-	largePackets = sickness{name: "large-packets", begin: dropLargePackets}
-	packetLoss   = sickness{name: "packet-loss", begin: losePackets, says: "packets are lost"}
-	fullDisk     = sickness{name: "full-disk", begin: fillDisk}
-	cutLink      = sickness{name: "cut-link", begin: cutFromPartner, isOfLink: true}
-	crashing     = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crashed"}
-	pausing      = sickness{name: "pauses", begin: pause, every: 12 * time.Second, says: "stood still"}
+	failingReads = sickness{name: "failing-reads", begin: failReads, needsBacklog: true,
+		says: "cannot read|failing to read"}
+	hangingSyncs = sickness{name: "hanging-syncs", begin: hangSyncs,
+		says: "disk that does not respond|finished no write"}
+	largePackets = sickness{name: "large-packets", begin: dropLargePackets,
+		says: "large packets are dropped|the bridge from .* is down"}
+	packetLoss = sickness{name: "packet-loss", begin: losePackets, says: "packets are lost"}
+	fullDisk   = sickness{name: "full-disk", begin: fillDisk, says: "full disk|disk is full"}
+	cutLink    = sickness{name: "cut-link", begin: cutFromPartner, isOfLink: true}
+	crashing   = sickness{name: "crashes", begin: crash, every: 20 * time.Second, says: "crashed"}
+	pausing    = sickness{name: "pauses", begin: pause, every: 12 * time.Second, says: "stood still"}
 )
 
 func kill(_ *cluster, victim *host) func() {
@@ -73,7 +76,13 @@ func pause(c *cluster, victim *host) func() {
 }
 
 func failReads(c *cluster, victim *host) func() {
-	return inject(c.t, victim.process.PID(), "pread64", "error=EIO")
+	stop := inject(c.t, victim.process.PID(), "pread64", "error=EIO")
+	return func() {
+		stop()
+		if !c.isMesh {
+			victim.process.Kill() // a member exits if it cannot open its store again, and may be about to
+		}
+	}
 }
 
 func hangSyncs(c *cluster, victim *host) func() {
@@ -124,7 +133,13 @@ func fillDisk(c *cluster, victim *host) func() {
 	must.OK(c.t, unix.Statfs(dir, &fs))
 	size := int64(fs.Blocks-fs.Bfree)*int64(fs.Bsize) + spare
 	must.OK(c.t, unix.Mount("", dir, "", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
-	if err := os.WriteFile(filler, make([]byte, 2*spare), 0o600); !errors.Is(err, unix.ENOSPC) {
+	file, err := os.Create(filler)
+	must.OK(c.t, err)
+	defer file.Close()
+	for piece := make([]byte, 1<<20); err == nil; { // the broker may free some space meanwhile
+		_, err = file.Write(piece)
+	}
+	if !errors.Is(err, unix.ENOSPC) {
 		c.t.Fatalf("filling the disk: %v, want ENOSPC", err)
 	}
 	return func() {

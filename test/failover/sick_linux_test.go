@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -46,7 +47,7 @@ var sickRows = []sickRow{
 	{role: sickMaster, sickness: frozen, inCI: true},
 	{role: sickMaster, sickness: failingReads},
 	{role: sickMaster, sickness: hangingSyncs},
-	{role: sickMaster, sickness: largePackets},
+	{role: sickMaster, sickness: largePackets, inCI: true},
 	{role: sickMaster, sickness: packetLoss},
 	{role: sickMaster, sickness: fullDisk},
 	{role: sickMaster, sickness: crashing},
@@ -62,7 +63,7 @@ var sickRows = []sickRow{
 	{role: sickBroker, sickness: killed},
 	{role: sickBroker, sickness: frozen},
 	{role: sickBroker, sickness: failingReads},
-	{role: sickBroker, sickness: hangingSyncs},
+	{role: sickBroker, sickness: hangingSyncs, inCI: true},
 	{role: sickBroker, sickness: largePackets},
 	{role: sickBroker, sickness: fullDisk},
 	{role: sickBroker, sickness: cutLink},
@@ -121,7 +122,8 @@ func (r *sickRun) play() {
 	r.probes = r.startProbes(r.victim)
 	r.awaitProbes("work before the fault", time.Now())
 	r.checkRole()
-	if r.lookAtFindings(); r.finding != nil {
+	r.lookAtFindings()
+	if r.finding != nil {
 		r.t.Fatalf("before the fault, hopwire explain says %+v", r.finding)
 	}
 
@@ -217,7 +219,7 @@ func (r *sickRun) namesFault(f operate.Finding) bool {
 	text := f.Broker + " " + f.Subject + " " + f.Text
 	blamesMachine := slices.Contains([]string{"broker", "store", "bridge"}, f.Part)
 	return f.Severity != manage.Notice && blamesMachine &&
-		strings.Contains(text, r.victim.name) && strings.Contains(text, r.row.says) &&
+		strings.Contains(text, r.victim.name) && regexp.MustCompile(r.row.says).MatchString(text) &&
 		(!r.row.isOfLink || strings.Contains(text, r.partner.name))
 }
 
