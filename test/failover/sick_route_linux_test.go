@@ -12,7 +12,6 @@ import (
 	"hopwire/test/kit/child"
 	"hopwire/test/kit/must"
 	"hopwire/test/kit/need"
-	"hopwire/test/kit/wait"
 )
 
 // peerPort is that of the broker to which the group has a bridge.
@@ -25,7 +24,7 @@ func TestAMasterHandsOverToAMemberThatReachesTheBridgesPeer(t *testing.T) {
 		return
 	}
 	c := newCluster(t, false)
-	peer, peerLog := c.startPeer()
+	peer := c.startPeer()
 	c.addBridge()
 	master := c.awaitHealth()
 	master.awaitOutput("status", "RUNNING")
@@ -36,22 +35,24 @@ func TestAMasterHandsOverToAMemberThatReachesTheBridgesPeer(t *testing.T) {
 
 	master.blockPeer()
 	began := time.Now()
-	routed.awaitView("the hand-over", func(g *manage.Group) bool { return g.Role == manage.RoleMaster })
+	routed.awaitView("the hand-over", func(g *manage.Group) bool {
+		return g.Role == manage.RoleMaster
+	})
 	routed.awaitOutput("status", "RUNNING")
 	waited := time.Since(began).Round(100 * time.Millisecond)
-	if t.Logf("the bridge was down for %v", waited); waited > sickLimit {
+	t.Logf("the bridge was down for %v", waited)
+	if waited > sickLimit {
 		t.Errorf("want at most %v", sickLimit)
 	}
 	view := routed.awaitView("the old master's warning", func(g *manage.Group) bool {
 		return countUnrouted(g) == 2
 	})
-	if log := peerLog.String(); strings.Contains(log, "WARN") {
-		t.Logf("the peer's log:\n%s", log)
-	}
 
 	// A peer that is down is nobody's fault.
 	peer.Kill()
-	routed.awaitView("no member is blamed", func(g *manage.Group) bool { return countUnrouted(g) == 0 })
+	routed.awaitView("no member is blamed", func(g *manage.Group) bool {
+		return countUnrouted(g) == 0
+	})
 	c.startPeer()
 	routed.awaitOutput("status", "RUNNING")
 	routed.awaitView("the same term", func(g *manage.Group) bool { return g.Term == view.Term })
@@ -67,19 +68,15 @@ func countUnrouted(g *manage.Group) (n int) {
 }
 
 // startPeer starts a broker in the test's own namespace.
-func (c *cluster) startPeer() (*child.Process, *wait.Output) {
+func (c *cluster) startPeer() *child.Process {
 	file := filepath.Join(c.t.TempDir(), "west.xml")
 	must.OK(c.t, os.WriteFile(file, fmt.Appendf(nil, `<broker brokerName="west" persistent="false"
 		xmlns="http://activemq.apache.org/schema/core"><transportConnectors><transportConnector
 		uri="tcp://198.19.1.1:%d?wireFormat.offeredInactivityDuration=2000"/></transportConnectors>
 		</broker>`, peerPort), 0o600))
-	log := &wait.Output{}
-	cmd := c.hopwire(c.own, "", "start", file)
-	cmd.Stdout = log
-	cmd.Stderr = log
-	process := child.Start(c.t, cmd)
+	process := child.Start(c.t, c.hopwire(c.own, "", "start", file))
 	c.t.Cleanup(process.Kill)
-	return process, log
+	return process
 }
 
 // addBridge changes the files of the hosts, which reload them.

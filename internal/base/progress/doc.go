@@ -6,8 +6,8 @@
 // Idle work is sound, and so is slow work that still advances.
 //
 // After a fault the work is recovering for a time, which doubles with each relapse. Act against a
-// machine while [Health.IsStuck], and give it new duties only when [Health.IsSound]. A machine whose
-// fault comes and goes then does not flap.
+// machine while [Health.IsStuck], and give it new duties only when [Health.IsSound]. A machine
+// whose fault comes and goes then does not flap.
 //
 // The package reads no clock, does no I/O and takes no lock. Its caller passes the monotonic time,
 // which must not go back.

@@ -67,7 +67,8 @@ func TestARouteIsTriedOftenOnlyWhileItIsInDoubt(t *testing.T) {
 		t.Errorf("an old fault: %d attempts", n)
 	}
 	x.isUp = true
-	if x.run(5); x.unreached != nil {
+	x.run(5)
+	if x.unreached != nil {
 		t.Errorf("after the repair: %q", x.unreached)
 	}
 }
@@ -75,16 +76,19 @@ func TestARouteIsTriedOftenOnlyWhileItIsInDoubt(t *testing.T) {
 func TestASlaveClaimsARouteOnlyAfterSeveralNewAttempts(t *testing.T) {
 	x := newTester(t)
 	x.run(200) // these successes say nothing about a peer that has just gone down
-	if x.run(confirmations-1, west); x.reached != nil {
+	x.run(confirmations-1, west)
+	if x.reached != nil {
 		t.Errorf("it claims %q too early", x.reached)
 	}
-	if x.run(1, west); !slices.Equal(x.reached, []string{west}) {
+	x.run(1, west)
+	if !slices.Equal(x.reached, []string{west}) {
 		t.Errorf("it claims %q", x.reached)
 	}
 	x.isUp = false
 	x.run(1, west)
 	x.isUp = true
-	if x.run(confirmations-1, west); x.reached != nil {
+	x.run(confirmations-1, west)
+	if x.reached != nil {
 		t.Errorf("it claims %q right after a failure", x.reached)
 	}
 }
