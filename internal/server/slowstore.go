@@ -111,6 +111,13 @@ func (s *timedStore) noteRead(err error, repeat repeatedRead) {
 	s.failedRead = repeat
 }
 
+// noteFailedWrite records that the store can take no message, although no write has been tried.
+func (s *timedStore) noteFailedWrite(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Meter(progress.Writing, "").Fail(time.Since(s.opened), err)
+}
+
 // repeatFailedRead finds out whether reading still fails, and then calls done on the loop.
 func (s *timedStore) repeatFailedRead(c *store.Committer, done func()) {
 	s.mu.Lock()

@@ -65,7 +65,21 @@ func (b *Broker) diskFault() *manage.DiskFault {
 	return fault
 }
 
-func (w *withdrawal) Disk() progress.Health { return w.b.timedStore.worstFault().Health }
+func (w *withdrawal) Disk() progress.Health {
+	s := w.b.timedStore
+	if w.b.config.LeaveOnDiskStall && isFullOfOtherFiles(s.Space()) {
+		s.noteFailedWrite(errFullOfOtherFiles)
+	}
+	return s.worstFault().Health
+}
+
+var errFullOfOtherFiles = errors.New("other files have filled it")
+
+// isFullOfOtherFiles reports whether a disk would be full even if the store were empty. A broker
+// that its own backlog has filled must stay, because its consumers and its links make space.
+func isFullOfOtherFiles(s store.Space) bool {
+	return s.Full && s.FreeBytes >= 0 && s.FreeBytes+s.UsedBytes < s.ReserveBytes
+}
 
 func (w *withdrawal) TestDisk(done func(ok bool)) {
 	committer := w.b.committer

@@ -139,3 +139,16 @@ func TestABrokerWhoseReadsFailLeavesTheMeshUntilItCanRead(t *testing.T) {
 	disk.unreadable.Store(false)
 	receive(t, b.consume("Q"))
 }
+
+func TestADiskIsAFaultOnlyIfConsumersCannotMakeSpace(t *testing.T) {
+	for space, want := range map[store.Space]bool{
+		{Full: true, FreeBytes: 10, UsedBytes: 89, ReserveBytes: 100}: true,
+		{Full: true, FreeBytes: 10, UsedBytes: 90, ReserveBytes: 100}: false,
+		{Full: true, FreeBytes: -1, ReserveBytes: 100}:                false,
+		{FreeBytes: 10, ReserveBytes: 100}:                            false,
+	} {
+		if isFullOfOtherFiles(space) != want {
+			t.Errorf("%+v: want %v", space, want)
+		}
+	}
+}

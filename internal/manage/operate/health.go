@@ -141,6 +141,8 @@ func DiskProblem(s *manage.Status) string {
 	case f.State == "recovering":
 		text += fmt.Sprintf(" has worked again for %v, and the broker waits to see that this lasts",
 			since)
+	case f.State == "failing" && f.Work == "writing":
+		text += fmt.Sprintf(" has taken no message for %v: %s", since, f.Error)
 	case f.State == "failing":
 		text += fmt.Sprintf(" has been failing to read for %v: %s", since, f.Error)
 	case f.Work == "reading":
