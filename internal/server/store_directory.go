@@ -73,8 +73,8 @@ func (d *storeDirectory) admit(batches []*store.Batch) error {
 	return nil
 }
 
-// watchStoreDirectory logs that the store's directory is gone, and waits for its return. A new store in
-// the same place is not that directory.
+// watchStoreDirectory logs that the store's directory is gone, and waits for its return. A new
+// store in the same place is not that directory.
 func (b *Broker) watchStoreDirectory(ctx context.Context) error {
 	d := b.timedStore.directory
 	isBack := func() bool {

@@ -282,9 +282,9 @@ func (in *Ingress) dropAskedForwards(peer message.BrokerID, keys []network.InDou
 	}
 }
 
-// confirmTakenBack tells a peer at once that its query has dropped the send. The answer to the query
-// may wait for other messages' records, for as long as the disk is full. This is no refusal, so it
-// is not counted as one.
+// confirmTakenBack tells a peer at once that its query has dropped the send. The answer to the
+// query may wait for other messages' records, for as long as the disk is full. This is no refusal,
+// so it is not counted as one.
 func (s *Send) confirmTakenBack() {
 	x := &message.Throwable{Class: message.TakenBack.Class(), Kind: message.Limit,
 		Message: "the message was blocked by flow control, and its sender has taken it back"}

@@ -135,7 +135,7 @@ func hasRoomForForwards(d *dest.Destination, q *dest.Quota) bool {
 }
 
 // passesBacklog reports whether an idle bridge would take a message, but none of those that fill
-// the queue. Those may be stranded, or in flight to a peer that is full of messages for this broker.
+// the queue. Those may be stranded, or in flight to a peer full of messages for this broker.
 // Such forwards pass one at a time, so that the backlog does not block the way for good.
 func (in *Ingress) passesBacklog(d *dest.Destination, q *dest.Quota, m *message.Message) bool {
 	var busy []dest.Bridge
