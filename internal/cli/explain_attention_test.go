@@ -209,7 +209,8 @@ func TestAFindingNamesTheHostOfAConsumerInPlaceOfGeneratedIDs(t *testing.T) {
 	hung := connect()
 	hung.subscribe("hung", "")
 	hung.await("MESSAGE")
-	eventually(t, `Cause: 1 message on b waits because [^(]*\(a consumer at tcp://127`, "explain", "hung")
+	eventually(t, `Cause: 1 message on b waits because [^(]*\(a consumer at tcp://127`,
+		"explain", "hung")
 }
 
 func TestAnMQTTFilterThatLacksALeadingSlashIsPointedOut(t *testing.T) {

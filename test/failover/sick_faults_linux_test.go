@@ -131,7 +131,7 @@ func fillDisk(c *cluster, victim *host) func() {
 	dir, filler := victim.path("data"), victim.path("data/filler")
 	var fs unix.Statfs_t
 	must.OK(c.t, unix.Statfs(dir, &fs))
-	size := int64(fs.Blocks-fs.Bfree)*int64(fs.Bsize) + spare
+	size := int(fs.Blocks-fs.Bfree)*os.Getpagesize() + spare // the blocks of a tmpfs are pages
 	must.OK(c.t, unix.Mount("", dir, "", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
 	file, err := os.Create(filler)
 	must.OK(c.t, err)

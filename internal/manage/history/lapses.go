@@ -8,12 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"hopwire/internal/base/rungroup"
-	"hopwire/internal/config/spring"
 )
 
 // LapsesFileName is the name of the file of Lapses, which lies beside the history's file.
@@ -160,13 +160,22 @@ func (l *Lapses) run(ctx context.Context) {
 	}
 }
 
-// load starts anew if the file is missing or damaged, or has another version.
-func (l *Lapses) load(path string) {
-	var stored lapsesFile
-	data, err := spring.ReadRegularFile(path)
-	if err != nil || json.Unmarshal(data, &stored) != nil || stored.Version != lapsesVersion {
-		stored = lapsesFile{}
+// readLapses returns no lapses if the file is missing or damaged, or has another version.
+func readLapses(path string) (stored lapsesFile) {
+	const maxBytes = 4 << 20
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxBytes { // a pipe would block
+		return lapsesFile{}
 	}
+	data, err := os.ReadFile(path)
+	if err != nil || json.Unmarshal(data, &stored) != nil || stored.Version != lapsesVersion {
+		return lapsesFile{}
+	}
+	return stored
+}
+
+func (l *Lapses) load(path string) {
+	stored := readLapses(path)
 	l.path = path
 	nowMs := time.Now().UnixMilli()
 	l.mu.Lock()
