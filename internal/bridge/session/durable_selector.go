@@ -70,12 +70,20 @@ var _ network.Skipper = (*demandSub)(nil)
 
 // Skips implements network.Skipper.
 func (d *demandSub) Skips(m *message.Message, hasLeft func(network.DurableKey) bool) bool {
-	if !d.mayFilter() || len(d.Members) == 0 || d.SelectsExcept(m, hasLeft) {
+	if !d.mayFilter() || len(d.Members) == 0 {
+		return false
+	}
+	// The placeholder of a closed subscription only keeps it until it is empty, and selects nothing.
+	selects := func(x *demandSub) bool {
+		isAbandoned := x == d && d.stored.closed && !d.hasSubscribers()
+		return !isAbandoned && x.SelectsExcept(m, hasLeft)
+	}
+	if selects(d) {
 		return false
 	}
 	for x := range d.session.table.Overlapping(m.Destination) {
 		// A route to a further broker does not count, because the message would name it as a target.
-		if !x.Far() && policy.Matches(x.Dest, m.Destination) && x.SelectsExcept(m, hasLeft) {
+		if !x.Far() && policy.Matches(x.Dest, m.Destination) && selects(x) {
 			return false
 		}
 	}
