@@ -139,16 +139,16 @@ func (m *Member) checkProgress() {
 	}
 	l.outdoneFor += m.opts.Tuning.Tick
 	readStalls := o.own.health(progress.Reading, "").State == progress.Stalled
-	patience := settleTime
+	wait := settleTime
 	switch {
 	case o.handicapOf(better) != fit:
-		patience = m.times(doubtTimeouts)
+		wait = m.times(doubtTimeouts)
 	case o.own.isWritingStuck() || readStalls:
-		patience = m.times(diskTimeouts)
+		wait = m.times(diskTimeouts)
 	}
 	// A clean stop would wait for the work that has stalled, so the leader then gives up at once.
 	switch now := m.env.Mono(); {
-	case l.outdoneFor < patience:
+	case l.outdoneFor < wait:
 	case o.own.isWritingStuck():
 		m.giveUpFor(better, "its disk does not respond, so another member takes over")
 	case own == cannotWrite:
