@@ -237,7 +237,9 @@ func (t *Table) judgeAfterInput(h *holder, c *roaming.Claim, from roaming.Route,
 		case current == h && replaces(c, &h.Claim):
 			t.close(h, c)
 		default:
-			t.network.Answer(from, current.Claim)
+			refusal := current.Claim
+			refusal.Refuses = c.Stamp
+			t.network.Answer(from, refusal)
 		}
 		answered()
 	}
@@ -259,6 +261,9 @@ func (t *Table) judgeLogin(h *holder, c *roaming.Claim, from roaming.Route) {
 		// That connection may have closed since. If not, its broker answers this login's claim, which
 		// it has missed if their link is new.
 		t.network.Answer(from, h.Claim)
+	case c.Refuses != 0 && c.Refuses != h.Stamp:
+		// This answers an earlier login, whose claim took a second path. The connection may have closed
+		// since. If not, its broker answers this login too.
 	case c.State != roaming.Connecting:
 		if !replaces(&h.Claim, c) { // else that broker closes its connection
 			h.rival = c.Connection

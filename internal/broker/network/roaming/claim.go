@@ -89,6 +89,9 @@ type Claim struct {
 	For message.BrokerID `json:"for,omitempty"`
 	// Connection is set if the claim is for the client id alone (package clientids).
 	Connection *Connection `json:"connection,omitempty"`
+	// Refuses is the stamp of the login that an open connection answers with this claim, or 0.
+	// Releases before 0.7.0 send none.
+	Refuses Stamp `json:"refuses,omitempty"`
 }
 
 // Connection describes the connection that has or wants a client id.
