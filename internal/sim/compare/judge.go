@@ -102,7 +102,7 @@ type source struct {
 	// isUncertain means that the subscription may have been lost or restored with a disk. That lasts
 	// until its subscriber returns.
 	isUncertain   bool
-	movedInAFault bool                     // its subscriber has connected during a fault
+	movedInAFault bool                     // it has changed its broker during a fault
 	consumedAt    map[string]time.Duration // when it last had a consumer, by broker
 	opened        int                      // how many consumers it has had
 

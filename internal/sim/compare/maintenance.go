@@ -96,6 +96,9 @@ func (g *game) loseDisk(restored disk) {
 	g.losses = append(g.losses, l)
 	for _, from := range g.sources {
 		wasLastThere := from.durable != "" && from.home == g.absent && !g.isConsumed(from)
+		if wasLastThere && restored == nil { // an adoption is a move; see markedRepeat
+			from.movedInAFault = true
+		}
 		if wasLastThere && (restored != nil || g.hasTTL) { // see lostDisk and restore
 			from.isUncertain = true
 		} else if wasLastThere {
