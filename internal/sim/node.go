@@ -75,6 +75,7 @@ type Node struct {
 	lastVisit    time.Duration // when the latest Visit began
 	wentWithNews bool
 
+	endings []time.Duration        // of all its processes
 	births  []time.Duration        // see BornBefore
 	locked  bool                   // it refuses the login of bridges
 	options broker.Options         // the options that are the same at every start
@@ -366,6 +367,7 @@ func (p *process) exit(lost bool, detect time.Duration) {
 	p.noteCrash()
 	p.env.dead = true
 	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
+	n.endings = append(n.endings, n.ended)
 	p.env.releaseOutput()
 	for _, e := range slices.Clone(p.ends) {
 		if lost {
@@ -527,6 +529,11 @@ func (n *Node) Stopping() bool { return n.process != nil && n.stopping }
 // EndedSince reports whether the broker has crashed or stopped at or after t.
 func (n *Node) EndedSince(t time.Duration) bool {
 	return n.starts > 1 && n.ended >= t || n.process == nil || n.stopping
+}
+
+// EndedBetween reports whether the broker has crashed or stopped within a period.
+func (n *Node) EndedBetween(from, to time.Duration) bool {
+	return slices.ContainsFunc(n.endings, func(t time.Duration) bool { return from <= t && t <= to })
 }
 
 // StartedSince reports whether the broker has started at or after t.

@@ -275,7 +275,7 @@ func (m *mesh) mayRepeat(earlier, d *sim.Delivery) Allowance {
 // before its old broker restarted was still on its way to the new broker. The restart has erased
 // the record of the acknowledgement, so that fault lasts until the backlog has crossed.
 func overtookBacklogOfRestart(earlier, d *sim.Delivery) bool {
-	return earlier.Node != d.Node && earlier.Node.EndedSince(earlier.Dispatched) &&
+	return earlier.Node != d.Node && earlier.Node.EndedBetween(earlier.Dispatched, d.Dispatched) &&
 		d.History.Origin.CrossedToSince(d.Node, d.Visit.Began)
 }
 
