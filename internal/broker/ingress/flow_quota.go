@@ -138,23 +138,25 @@ func hasRoomForForwards(d *dest.Destination, q *dest.Quota) bool {
 // the queue. Those may be stranded, or in flight to a peer full of messages for this broker.
 // Such forwards pass one at a time, so that the backlog does not block the way for good.
 func (in *Ingress) passesBacklog(d *dest.Destination, q *dest.Quota, m *message.Message) bool {
-	var busy []dest.Bridge
-	awaitsNoConsumer := d.Queue.Len() > 0
-	d.Queue.EachHeld(func(e *queue.Entry) {
-		b, byBridge := e.Owner.(dest.Bridge)
-		awaitsNoConsumer = awaitsNoConsumer && byBridge
-		if byBridge && !slices.Contains(busy, b) {
-			busy = append(busy, b)
-		}
-	})
-	if !awaitsNoConsumer {
+	if d.Queue.Len() == 0 {
 		return false
 	}
 	now := in.rt.Mono()
 	isWanted := slices.ContainsFunc(d.Queue.Cursors(), func(c *queue.Cursor) bool {
 		b, isBridge := c.Sub.(dest.Bridge)
-		return isBridge && c.IsIdle() && !slices.Contains(busy, b) &&
-			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver
+		return isBridge && c.IsIdle() &&
+			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver &&
+			isHeldOnlyByOtherBridges(d, b)
 	})
 	return isWanted && hasRoomForForwards(d, q)
+}
+
+// isHeldOnlyByOtherBridges reports whether neither a client nor b holds a message of a queue.
+func isHeldOnlyByOtherBridges(d *dest.Destination, b dest.Bridge) bool {
+	only := true
+	d.Queue.EachHeld(func(e *queue.Entry) {
+		owner, isBridge := e.Owner.(dest.Bridge)
+		only = only && isBridge && owner != b
+	})
+	return only
 }
