@@ -27,9 +27,9 @@ import (
 // peer is still full. ActiveMQ cannot be queried, and never gets beyond overdue.
 
 const (
-	// overdueTicks is how long a message may be unconfirmed before it is overdue. The peer must also
-	// have answered a later request, since it may only be far away. After unlistTicks, the message is
-	// overdue even without that answer.
+	// overdueTicks is how long a message may be unconfirmed before it is overdue. A peer that can be
+	// asked must also have answered a later request, since it may only be far away. After unlistTicks,
+	// the message is overdue even without that answer.
 	overdueTicks = 2
 	// probeInterval is the time between two probes of a blocked peer.
 	probeInterval = 5 * time.Second
