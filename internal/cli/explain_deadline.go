@@ -21,7 +21,8 @@ const (
 	answerTime = 4 * time.Second
 	// replyTime is how long a broker may need for its reply after it has given up on its peers.
 	replyTime = 700 * time.Millisecond
-	// pingTime is how long the other brokers may need for the ping after the first has answered it.
+	// pingTime is how long other remote brokers may need for the ping after the first has answered it.
+	// The ping of a local broker has a short limit of its own.
 	pingTime = 1500 * time.Millisecond
 	// minWait is what a step may take even if the earlier steps have used up the time.
 	minWait = 500 * time.Millisecond
@@ -105,7 +106,7 @@ func (d *deadline) ask(ctx context.Context, brokers []*localBroker,
 		case a.err == nil:
 			markOver()
 			wait := time.Until(d.at)
-			if isPing { // the questions need time too
+			if isPing && a.URL != "" { // the questions need time too
 				wait = min(wait, pingTime)
 			}
 			time.AfterFunc(max(wait, minWait), giveUp)

@@ -35,6 +35,7 @@ func TestExplainGivesUpOnABrokerOnlyIfAnotherHasAnswered(t *testing.T) {
 			delays := map[*localBroker]time.Duration{}
 			for i, delay := range c.delays {
 				a := &localBroker{Client: &control.Client{Name: fmt.Sprint("b", i)}}
+				a.URL = "http://" + a.Name
 				if !c.isPing {
 					a.presence = &manage.Presence{}
 				}
