@@ -69,7 +69,8 @@ var statusKeys = map[string]map[string]string{
 			" report the same.",
 		"storeUnavailable": "Why that database, a majority of the group, or 'dataFolder' cannot be" +
 			" reached.",
-		"diskFault":      "Set while the disk or the database makes no progress. A group has its own keys.",
+		"diskFault": "Set while the disk or the database makes no progress." +
+			" A group has its own keys.",
 		"slowWriteMs":    "The time that a write to the store takes. Absent unless the store is slow.",
 		"spooled":        "Messages in the temp store.",
 		"spooledBytes":   "Size of those messages.",
