@@ -33,6 +33,10 @@ type (
 	Group = manage.Group
 	// Member is a broker of a Group.
 	Member = manage.Member
+	// MemberLink is a link between two members of a Group that has a fault.
+	MemberLink = manage.MemberLink
+	// DiskFault describes a store whose writes or reads make no progress.
+	DiskFault = manage.DiskFault
 
 	// Bridge is a network bridge; see Broker.Bridges and Setup.Bridges.
 	Bridge = manage.Bridge
