@@ -163,7 +163,7 @@ func expectNothingLost(t *testing.T, before, after map[string]string) (changed [
 	return changed
 }
 
-func TestANewHostOfAMeshGetsTheEditedFilesAndChangesNoOtherHost(t *testing.T) {
+func TestANewHostOfAMeshGetsTheEditedFilesAndNoOtherHostNeedsARestart(t *testing.T) {
 	t.Parallel()
 	dir := newCluster(t, "--hosts", "a")
 	file := dir + "/a/conf/activemq.xml"
@@ -174,8 +174,14 @@ func TestANewHostOfAMeshGetsTheEditedFilesAndChangesNoOtherHost(t *testing.T) {
 	expect(t, exitDone, `ssl://a:61617,ssl://b:61617,ssl://c:61617`, "init", "--add", "b,c", dir)
 	after := treeOf(t, dir)
 	for _, path := range expectNothingLost(t, before, after) {
-		if strings.HasPrefix(path, "a/") {
+		if strings.HasPrefix(path, "a/") && path != "a/conf/http-peers.txt" {
 			t.Errorf("%s has changed", path)
+		}
+	}
+	for _, host := range []string{"a", "c"} {
+		got := after[host+"/conf/http-peers.txt"]
+		if !strings.HasSuffix(got, ".\nhttps://a:8161\nhttps://b:8161\nhttps://c:8161\n") {
+			t.Errorf("http-peers.txt of %s = %q, want each host once", host, got)
 		}
 	}
 	if after["c/conf/activemq.xml"] != edited {

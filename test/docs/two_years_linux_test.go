@@ -39,7 +39,7 @@ func followTwoYears(t *testing.T, kind string) {
 	}
 	o.installByHand(version, old)
 	o.shell(o.at("mq1") + "hopwire send ledger from-the-first-day")
-	o.prints("hopwire deploy prod", "created prod/shared.*"+unchanged)
+	o.prints("hopwire deploy prod", "created prod/shared.*, 0 restarted")
 	o.section("Upgrade")
 	o.prints(asAdmin+"hopwire status --json", `"version": "0.7.0`)
 	o.prints("hopwire deploy --package hopwire_0.7.0_amd64.deb prod", unchanged)

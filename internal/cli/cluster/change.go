@@ -110,7 +110,7 @@ func (c *Cluster) hostFiles(hosts []string, common []file, ca *authority, now ti
 		}
 		files = append(files, key, c.hostProperties(host))
 	}
-	return append(files, c.memberLists(hosts)...), nil
+	return slices.Concat(files, c.memberLists(hosts), c.httpPeerLists(hosts, nil)), nil
 }
 
 // Add writes the folders of further hosts, which it appends to c.Hosts, and puts them into the
@@ -144,8 +144,8 @@ func (c *Cluster) writeAdded(before int, edited []file, now time.Time) (Result, 
 	if err != nil {
 		return Result{}, err
 	}
-	updated := slices.Concat(c.memberLists(c.Hosts[:before]), edited, c.programs(),
-		[]file{c.record()})
+	updated := slices.Concat(c.memberLists(c.Hosts[:before]), c.httpPeerLists(c.Hosts[:before], nil),
+		edited, c.programs(), []file{c.record()})
 	return write(c.Dir, now, fresh, updated)
 }
 

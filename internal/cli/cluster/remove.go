@@ -41,7 +41,8 @@ func (c *Cluster) Remove(hosts []string, now time.Time) (Result, error) {
 	for _, host := range hosts {
 		folders = append(folders, path.Dir(confPath(host, BrokerFile)))
 	}
-	updated := slices.Concat(peers, c.memberLists(c.Hosts), c.programs(), []file{c.record()})
+	updated := slices.Concat(peers, c.memberLists(c.Hosts), c.httpPeerLists(c.Hosts, hosts),
+		c.programs(), []file{c.record()})
 	return write(c.Dir, now, nil, updated, folders...)
 }
 

@@ -76,7 +76,8 @@ func (c *Cluster) Update(now time.Time) (Result, error) {
 		return Result{}, err
 	}
 	// The digests follow the copies, so that an interrupted update can be repeated.
-	updated := slices.Concat(copies, sharedFiles(common), c.changedTrustStore())
+	updated := slices.Concat(copies, sharedFiles(common), c.changedTrustStore(),
+		c.httpPeerLists(c.Hosts, nil))
 	script := c.adminScript()
 	_, err = c.read(script.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -143,7 +144,7 @@ func (c *Cluster) agreedFiles() (common []file, err error) {
 // isHostsOwn reports whether a file is written for each host. That includes a copy such as
 // host.pem.bak, which has that host's key.
 func isHostsOwn(name string) bool {
-	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile},
+	return slices.ContainsFunc([]string{HostKeyFile, HostFile, membersFile, httpPeersFile},
 		func(own string) bool { return strings.HasPrefix(name, own) })
 }
 

@@ -23,6 +23,7 @@ const (
 	credentialsFile  = "credentials.properties"
 	HostFile         = "host.properties"
 	membersFile      = "members.properties"
+	httpPeersFile    = "http-peers.txt"
 )
 
 // Files of the applications' folder, as paths in a cluster's directory.
@@ -103,6 +104,32 @@ func (c *Cluster) memberLists(hosts []string) (files []file) {
 		sslAddresses(c.SecondSite, brokersPort))
 	for _, host := range hosts {
 		files = append(files, publicFile(confPath(host, membersFile), text))
+	}
+	return files
+}
+
+// httpPeerLists returns each host's list of the HTTP ports of a mesh. A list that exists keeps the
+// lines that the operator has added, and loses those of the removed hosts.
+func (c *Cluster) httpPeerLists(hosts, removed []string) (files []file) {
+	if c.Kind != Mesh {
+		return nil
+	}
+	for _, host := range hosts {
+		path := confPath(host, httpPeersFile)
+		lines := []string{"# With --all-brokers and in the console, this broker passes an operator's" +
+			" login to these addresses only."}
+		if old, err := c.read(path); err == nil {
+			lines = strings.FieldsFunc(string(old.data), func(r rune) bool { return r == '\n' || r == '\r' })
+		}
+		for _, peer := range removed {
+			lines = Without(lines, []string{ConsoleURL(peer)})
+		}
+		for _, peer := range c.Hosts {
+			if !slices.Contains(lines, ConsoleURL(peer)) {
+				lines = append(lines, ConsoleURL(peer))
+			}
+		}
+		files = append(files, publicFile(path, strings.Join(lines, "\n")+"\n"))
 	}
 	return files
 }
