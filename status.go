@@ -22,6 +22,8 @@ type (
 	Limit = manage.Limit
 	// Certificate is a certificate or revocation list that the broker uses for TLS.
 	Certificate = manage.Certificate
+	// Deployment is a set of files that hopwire deploy has installed.
+	Deployment = manage.Deployment
 	// Destination is a queue or topic, with its counters and users.
 	Destination = manage.Destination
 	// Subscription is a durable subscription.

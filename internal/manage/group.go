@@ -57,6 +57,8 @@ type Member struct {
 	// UnreachedPeers names the peers of bridges that another member reaches and this one does not,
 	// between spaces. Each name is the peer's addresses, between commas.
 	UnreachedPeers string `json:"unreachedPeers,omitempty"`
+	// Deployment is what hopwire deploy has last installed on its host, if anything.
+	Deployment *Deployment `json:"deployment,omitempty"`
 }
 
 // MemberLink is a link between two members that has a fault.

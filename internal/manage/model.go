@@ -98,6 +98,8 @@ type Status struct {
 	LoginErrors List[string] `json:"loginErrors"`
 	// ConnectorErrors has a line for each transport connector whose port could not be opened.
 	ConnectorErrors List[string] `json:"connectorErrors"`
+	// Deployment is what hopwire deploy has last installed on its host, if anything.
+	Deployment *Deployment `json:"deployment,omitempty"`
 }
 
 // The values of Status.WaitKind.

@@ -87,6 +87,15 @@ var statusKeys = map[string]map[string]string{
 		"loginErrors":     "A line for each login module that lets nobody in, or unread rights in LDAP.",
 		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
 			" reloaded.",
+		"deployment": "What 'hopwire deploy' has last installed on the broker's host.",
+	},
+	"Deployment": {
+		"number":  "It rises with each deployment of the cluster.",
+		"id":      "Equal on hosts that run the same deployment.",
+		"cluster": "Equal in all deployments of one cluster.",
+		"author":  "Who ran the command, such as 'ann@laptop'.",
+		"timeMs":  "When the deployment began, since 1970.",
+		"edited":  "A file on the host has changed since then.",
 	},
 	"Group": {
 		"address": "This member's address.",
@@ -140,6 +149,7 @@ var statusKeys = map[string]map[string]string{
 		"stuckError": "The last error of the work that keeps failing.",
 		"unreachedPeers": "The peers of bridges that another member reaches and this one does not," +
 			" between spaces. The addresses of one peer are between commas.",
+		"deployment": "What 'hopwire deploy' has last installed on the member's host.",
 	},
 	"MemberLink": {
 		"member": "The address of the member at one end.",

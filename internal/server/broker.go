@@ -24,6 +24,7 @@ import (
 	"hopwire/internal/manage/telemetry"
 	"hopwire/internal/netio/session"
 	"hopwire/internal/netio/transport"
+	"hopwire/internal/server/deployed"
 	"hopwire/internal/server/diskwatch"
 	"hopwire/internal/server/keystores"
 	"hopwire/internal/server/readiness"
@@ -66,7 +67,8 @@ type Broker struct {
 	relay      *clientRelay
 	unopened   []string // why each other transport connector is not open
 	keys       *keystores.Set
-	readiness  *readiness.Watcher   // nil without a group
+	readiness  *readiness.Watcher // nil without a group
+	deployment *deployed.Reader
 	inProcess  *transport.InProcess // connections from within the process
 	identities identities
 	control    *control.Server
@@ -159,6 +161,8 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	b.relay = b.newClientRelay(slave)
 	slave.clients = b.relay
 	slave.keys = b.keys
+	b.deployment = deployed.Beside(b.file)
+	slave.deployment = b.deployment
 	b.lapses = b.watchLapses()
 	slave.lapses = b.lapses
 	b.readiness = b.watchReadiness(s)

@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/server/deployed"
 	"hopwire/internal/server/readiness"
 	"hopwire/internal/store/replicated"
 	"hopwire/internal/store/replicated/member"
@@ -66,6 +67,7 @@ func memberOf(m *member.Info) manage.Member {
 	if r := m.Readiness; r != nil {
 		out.InvalidFile = r.InvalidFile
 		out.ClosedPort = r.ClosedPort
+		out.Deployment = deployed.Decode(r.Deployment)
 		if r.CertificateEnd != 0 {
 			out.CertificateExpiresInMs = new(r.CertificateEnd - time.Now().UnixMilli())
 		}
@@ -80,8 +82,9 @@ func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
 	}
 	return readiness.Watch(readiness.Sources{Token: b.config.Persistence.Replication.Token,
 		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(), HasClosedPort: b.relay.hasClosedPort,
-		Routes: func(ctx context.Context) []readiness.Route { return b.routesToTest(ctx, s) },
-		Lapses: b.lapses.ongoing,
+		Routes:     func(ctx context.Context) []readiness.Route { return b.routesToTest(ctx, s) },
+		Lapses:     b.lapses.ongoing,
+		Deployment: func() string { return deployed.Encode(b.deployment.Current()) },
 		Config: func() (*config.Broker, bool) {
 			if b.followsFile() {
 				return cmp.Or(s.reloaded.Load(), s).config.Broker(), !b.reloader.isInvalid.Load()

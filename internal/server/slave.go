@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/persistence"
+	"hopwire/internal/server/deployed"
 	"hopwire/internal/server/keystores"
 	"hopwire/internal/server/readiness"
 	"hopwire/internal/store/replicated"
@@ -38,6 +39,7 @@ type slave struct {
 	keys       *keystores.Set
 	readiness  *readiness.Watcher // nil without a group
 	lapses     *lapses
+	deployment *deployed.Reader
 	server     *control.Server
 	group      *rungroup.Group
 	// writesBlocked is the broker's, which goes on reading it after the wait.
@@ -220,6 +222,7 @@ func (x *slave) Presence() *manage.Presence {
 // Status implements operate.Subject.
 func (x *slave) Status(context.Context) (*manage.Status, error) {
 	locked := lockedAt(x.setup.StoreDirectory())
+	deployment := x.deployment.Current()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var warnings []string
@@ -229,7 +232,7 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 	s := &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
 		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
 		Database: x.setup.Database(), Waits: x.line, WaitKind: x.kind, Group: groupOf(x.view),
-		LockedAt: locked, Warnings: warnings}
+		LockedAt: locked, Warnings: warnings, Deployment: deployment}
 	if x.view != nil { // other slaves do not reload their key stores
 		x.keys.Describe(s)
 	}

@@ -110,6 +110,7 @@ func (mg *management) newStatus(core inspect.Status, usage *inspect.Usage, f ses
 	s.LoginErrors, s.ConnectorErrors = mg.b.loginErrors(), mg.b.unopened
 	s.SlowWriteMs = mg.b.timedStore.slowWrite().Milliseconds()
 	s.DiskFault = mg.b.diskFault()
+	s.Deployment = mg.b.deployment.Current()
 	s.Limits = mg.limits.Judge(mg.readings(usage), time.Now())
 	mg.b.keys.Describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting

@@ -382,6 +382,15 @@ export interface Departure {
   to?: string;
 }
 
+export interface Deployment {
+  author: string;
+  cluster: string;
+  edited?: boolean;
+  id: string;
+  number: number;
+  timeMs: number;
+}
+
 export interface Destination {
   attention?: string;
   consumers: number;
@@ -720,6 +729,7 @@ export interface MapReport {
   connections: number;
   console?: string;
   counts: Counts;
+  deployment?: Deployment;
   problems: Problem[];
   totals: Totals;
   version: string;
@@ -743,6 +753,7 @@ export interface Member {
   certificateExpiresInMs?: number;
   closedPort?: boolean;
   condition: string;
+  deployment?: Deployment;
   differs?: string;
   error?: string;
   invalidFile?: boolean;
@@ -1042,6 +1053,7 @@ export interface Status {
   connectors: Connector[];
   dataFolder?: string;
   database?: string;
+  deployment?: Deployment;
   destinations: Destination[];
   diskFault?: DiskFault;
   frameBytes: number;

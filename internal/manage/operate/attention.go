@@ -193,6 +193,7 @@ func AttentionOf(m *Map, own *Attention) *NetworkAttention {
 			out.Findings[i].Broker = b.Name // a peer may not speak for another
 		}
 	}
+	out.Add(meshDeploymentFindings(m)...)
 	for _, u := range m.Silent {
 		out.Add(Finding{Severity: manage.Warning, Broker: u.Broker, Part: "broker",
 			Text: "its state is unknown: " + u.Why,

@@ -73,7 +73,8 @@ func FindingsOf(s *manage.Status) (all []Finding) {
 			Reason: string(message.StoreFull), Text: "the store is full",
 			Fix: message.StoreFull.Releases()})
 	}
-	all = slices.Concat(all, limits, bridgeFindings(s), clockFindings(s), branchFindings(s))
+	all = slices.Concat(all, limits, bridgeFindings(s), clockFindings(s), branchFindings(s),
+		editedFindings(s))
 	for i := range all {
 		all[i].Broker = s.Broker
 	}

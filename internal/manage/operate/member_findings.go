@@ -76,7 +76,7 @@ func MemberFindings(g *manage.Group) (all []Finding) {
 			all = append(all, routeFinding(m))
 		}
 	}
-	return append(all, linkFindings(g.Links)...)
+	return slices.Concat(all, memberDeploymentFindings(g), linkFindings(g.Links))
 }
 
 // CopyTrouble says what is wrong with a member's copy of the store, as a clause, or returns "".

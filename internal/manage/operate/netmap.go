@@ -38,6 +38,8 @@ type MapReport struct {
 	Attention *Attention `json:"attention,omitempty"`
 	// Console is "" if the broker has no HTTP port, withholds it, or is older than 0.3.0.
 	Console ConsoleURL `json:"console,omitempty"`
+	// Deployment is that of the broker's Status.
+	Deployment *manage.Deployment `json:"deployment,omitempty"`
 }
 
 // MapQueue is a queue of a broker on a map.

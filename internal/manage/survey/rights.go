@@ -170,6 +170,9 @@ func redactView(v *operate.View, permitted map[string]bool) {
 		if m.Attention != nil {
 			redactFindings(m.Attention, permitted)
 		}
+		if m.Deployment != nil {
+			m.Deployment.Author = ""
+		}
 	}
 	for i := range v.Ends {
 		e := &v.Ends[i]

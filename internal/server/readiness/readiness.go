@@ -53,6 +53,8 @@ type Sources struct {
 	HasClosedPort func() bool
 	// Routes returns the routes to the peers of bridges that are to be tested. It may be nil.
 	Routes func(context.Context) []Route
+	// Deployment returns the value of member.Readiness.Deployment. It may be nil.
+	Deployment func() string
 	// Lapses returns the values of member.Readiness.Crashes and Pauses. It may be nil.
 	Lapses func() (crashes, pauses int)
 	Web    *config.Web // nil without an HTTP port
@@ -143,6 +145,9 @@ func (w *Watcher) update(ctx context.Context) {
 	r.ClosedPort = w.sources.HasClosedPort != nil && w.sources.HasClosedPort()
 	if w.sources.Lapses != nil {
 		r.Crashes, r.Pauses = w.sources.Lapses()
+	}
+	if w.sources.Deployment != nil {
+		r.Deployment = w.sources.Deployment()
 	}
 	if b.JAAS != nil {
 		r.Digests[users] = w.digestFiles(&w.clients,

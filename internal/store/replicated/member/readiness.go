@@ -20,6 +20,8 @@ type Readiness struct {
 	// Crashes and Pauses count those of its process while they keep happening. They decide nothing.
 	Crashes int `json:"crashes,omitempty"`
 	Pauses  int `json:"pauses,omitempty"`
+	// Deployment describes the files that were deployed to its host. It decides nothing either.
+	Deployment string `json:"deployment,omitempty"`
 	// Digests are those of the settings on which all members should agree, by their names. Only names
 	// that both members have are compared.
 	Digests map[string]string `json:"digests,omitempty"`
