@@ -23,6 +23,7 @@ type httpFlags struct {
 	KeyStore string   `name:"http-key-store" placeholder:"FILE" help:"@startHTTPKeys"`
 	KeyFile  string   `name:"http-key-file" placeholder:"FILE" help:"@startHTTPKeyFile"`
 	Hosts    []string `name:"http-host" placeholder:"NAME" help:"@startHTTPHost"`
+	Peers    string   `name:"http-peers" env:"HOPWIRE_HTTP_PEERS" placeholder:"FILE" help:"@httpPeers"`
 	Messages bool     `name:"http-messages" help:"Serve /api/message, which sends and consumes."`
 	Sessions bool     `name:"http-message-sessions" help:"@startHTTPSessions"`
 
@@ -40,7 +41,7 @@ func (f *httpFlags) httpOptions(files int) (hopwire.HTTPOptions, error) {
 	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, Realm: f.Realm, StockPasswords: f.Stock,
 		KeyStore: f.KeyStore, KeyStorePassword: os.Getenv(keyStorePasswordVariable),
 		KeyFile: f.KeyFile, Hosts: f.Hosts, PublicURL: f.URL, Messages: f.Messages,
-		MessageSessions: f.Sessions, FileServer: f.Files}
+		MessageSessions: f.Sessions, FileServer: f.Files, Peers: f.Peers}
 	if f.FileLimit != "" {
 		o.FileServerLimit, _ = schema.ParseSize(f.FileLimit) // 0 if it is invalid
 		if o.FileServerLimit == 0 {

@@ -69,6 +69,13 @@ func (mg *management) networkAttention(ctx context.Context,
 		return nil, err
 	}
 	all := operate.AttentionOf(m, own)
+	// Outside a mesh, queues of one name on different brokers may have nothing to do with each other.
+	severity := manage.Notice
+	if mg.b.core.Roaming() { // it never changes, so it may be read outside the loop
+		severity = manage.Warning
+	}
+	all.Add(operate.PartlyPaused(m, severity)...)
+	all.Cut(operate.MaxFindings)
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), minLocateTime))
 	defer cancel()
 	mg.locateCauses(ctx, all.Findings)

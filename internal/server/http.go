@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/broker/failure"
 	"hopwire/internal/config"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/server/diskwatch"
 	"hopwire/internal/setup/configcheck"
@@ -44,6 +45,9 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 	if plan == nil {
 		return nil, err
 	}
+	if err := allbrokers.CheckFile(s.httpPeersFile()); err != nil {
+		warnings = append(warnings, err.Error()+"; until then, this broker cannot manage the others")
+	}
 	more, err := configcheck.WebFiles(plan, s.options.HTTP.StockPasswords)
 	switch o := &s.options.HTTP; {
 	case err == nil:
@@ -68,7 +72,7 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows,
 		Messages: o.Messages || o.MessageSessions, MessageSessions: o.MessageSessions,
-		PublicURL: plan.PublicURL, Log: b.log,
+		PublicURL: plan.PublicURL, Log: b.log, Peers: s.httpPeers(b.keys),
 		NotReady:  func() string { return h.notReady(b, waiting) },
 		NotLive:   func() string { return h.notLive(b) },
 		NoClients: func() string { return h.noClients(b, waiting) },

@@ -49,6 +49,10 @@ type HTTPOptions struct {
 	// PublicURL is the address by which the consoles of other brokers link to this one's. The default
 	// is that of the port, with the machine's name if it listens on all addresses.
 	PublicURL string
+	// Peers is the path of a file with the HTTP addresses of the other brokers, one on each line. To
+	// manage all brokers at once, this broker passes an operator's login to those addresses only. The
+	// default is http-peers.txt beside the configuration file.
+	Peers string
 	// Messages serves /api/message, which sends and consumes messages.
 	Messages bool
 	// MessageSessions lets a cookie keep a topic's consumer between the requests to /api/message, as
@@ -104,7 +108,7 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 			return nil, nil, fmt.Errorf("%w: --http-fileserver needs a login; add --http-users FILE",
 				ErrRefused)
 		}
-		for _, file := range []string{s.File(), plan.Users, o.KeyStore, o.KeyFile} {
+		for _, file := range []string{s.File(), plan.Users, o.KeyStore, o.KeyFile, o.Peers} {
 			if isIn(files.Dir, file) {
 				return nil, nil, fmt.Errorf("%w: --http-fileserver %s: an upload could replace %s;"+
 					" name a folder of its own", ErrRefused, files.Dir, filepath.Base(file))

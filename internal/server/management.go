@@ -12,6 +12,7 @@ type management struct {
 
 	surveyor  *survey.Surveyor
 	maps      shared[*operate.Map]
+	rosters   shared[*operate.Roster]
 	views     shared[survey.Report]
 	findings  shared[*operate.Attention] // for views
 	attention shared[*operate.NetworkAttention]

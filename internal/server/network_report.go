@@ -35,6 +35,8 @@ func (h surveyHost) Report(ctx context.Context, q survey.Question) (survey.Repor
 		return h.reportForMap(ctx)
 	case survey.Locate:
 		return h.reportLocation(ctx, q)
+	case survey.Roster:
+		return h.reportSelf(ctx)
 	default:
 		return h.reportSteps(ctx, q.TraceQuery)
 	}
@@ -74,8 +76,8 @@ func (mg *management) missingPeers() []survey.Peer {
 		func(p survey.Peer) bool { return strings.HasPrefix(string(p.ID), network.DrainPrefix) })
 }
 
-// reportForMap adds the findings to a recent view. They are shared for less long, because an
-// operator asks for them right after a change.
+// reportForMap adds the findings and the paused queues to a recent view. They are shared for less
+// long, because an operator asks for them right after a change.
 func (mg *management) reportForMap(ctx context.Context) (survey.Report, error) {
 	r, err := mg.views.get(ctx, mg.b, mg.reportView)
 	if err != nil {
@@ -83,6 +85,13 @@ func (mg *management) reportForMap(ctx context.Context) (survey.Report, error) {
 	}
 	r.View = new(*r.View) // other callers have the same
 	r.View.Report = new(*r.View.Report)
+	r.View.Report.Paused, err = readLoop(ctx, mg.b, func() *operate.PausedQueues {
+		all, _ := mg.b.core.Gauges()
+		return pausedOf(all)
+	})
+	if err != nil {
+		return r, err
+	}
 	r.View.Report.Attention, err = mg.sharedAttention(ctx)
 	return r, err
 }
@@ -126,6 +135,20 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 				Attention: q.Attention})
 	}
 	return r, nil
+}
+
+func pausedOf(all iter.Seq[inspect.Gauges]) *operate.PausedQueues {
+	paused := &operate.PausedQueues{}
+	for g := range all {
+		switch {
+		case !g.Paused():
+		case len(paused.Names) == operate.MaxPaused || len(g.Name().Name) > maxSharedText:
+			paused.More = true
+		default:
+			paused.Names = append(paused.Names, g.Name().String())
+		}
+	}
+	return paused
 }
 
 func firstOf[S ~[]E, E any](list S, n int) S { return list[:min(len(list), n)] }

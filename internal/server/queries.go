@@ -81,6 +81,30 @@ func (mg *management) Destinations(ctx context.Context, q operate.DestinationQue
 	return &operate.DestinationPage{Total: total, Items: items}, nil
 }
 
+// DestinationKeys implements operate.Queries.
+func (mg *management) DestinationKeys(ctx context.Context, q operate.DestinationQuery,
+) (*operate.Keys, error) {
+	selection, err := operate.NewSelection(q)
+	if err != nil {
+		return nil, err
+	}
+	return readLoop(ctx, mg.b, func() *operate.Keys { return selection.Keys(mg.b.core.Gauges()) })
+}
+
+// Describe implements operate.Queries.
+func (mg *management) Describe(ctx context.Context, texts []string,
+) (*operate.DestinationPage, error) {
+	names := make([]message.Destination, len(texts))
+	for i, text := range texts {
+		names[i] = operate.ParseListed(text)
+	}
+	items, err := mg.describe(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	return &operate.DestinationPage{Total: len(items), Items: items}, nil
+}
+
 // Destination implements operate.Queries.
 func (mg *management) Destination(ctx context.Context, text string) (*operate.Destination, error) {
 	name, err := parseSingleName(text)

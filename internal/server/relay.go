@@ -11,6 +11,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/persistence"
@@ -146,6 +147,8 @@ func (b *Broker) serveSlave(member string, c net.Conn) {
 		case handlers == nil:
 			web.Refuse(w, r, message.Errorf(message.Unavailable, "the group is changing its master; try"+
 				" again"))
+		case from == control.FromSocket && strings.HasPrefix(r.URL.Path, allbrokers.Prefix):
+			handlers.http.ServeHTTP(w, r)
 		case from == control.FromSocket:
 			handlers.socket.ServeHTTP(w, r)
 		case from != control.FromLogin && b.http != nil && b.http.plan.HasLogin():

@@ -12,6 +12,7 @@
 //  5. A free slot among the concurrent requests of its kind (routes.go).
 //
 // A slave of a replicated store then passes the API and the commands to its master (relay.go).
+// The routes about other brokers are passed to those brokers with the login (allbrokers.go).
 //
 // The file server has its own roles and slots, and also takes a login in the path (files.go).
 //

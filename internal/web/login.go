@@ -127,7 +127,7 @@ func (s *Server) admit(r *http.Request, l *logins,
 	if refused := s.checkSource(r, trust); refused != nil {
 		return nil, session, refused
 	}
-	operator := "HTTP client " + from.String()
+	operator := "HTTP client " + from.String() + viaOf(r)
 	if l != nil {
 		var refused *refusal
 		if session, refused = l.check(r, s.isLocal(r)); refused != nil {

@@ -59,7 +59,9 @@ func isForMaster(r *http.Request) bool {
 	case api.Prefix + "/session", api.Prefix + "/reasons", api.Prefix + "/openapi.json":
 		return false
 	default:
-		return strings.HasPrefix(path, api.Prefix+"/") || strings.HasPrefix(path, commandsPath)
+		// The master never gets the operator's login, so the slave asks the other brokers itself.
+		isAPI := strings.HasPrefix(path, api.Prefix+"/") && !isAboutOthers(path)
+		return isAPI || strings.HasPrefix(path, commandsPath)
 	}
 }
 

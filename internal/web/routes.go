@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/web/api"
@@ -28,11 +29,15 @@ const (
 	maxCommands = 16 // other methods
 	maxReports  = 32 // one for each member of a group, and the pings
 	maxScrapes  = 4
-	maxJolokia  = 8
-	maxStreams  = 64 // each of /api/v1/stream and /api/message
-	maxSends    = 64 // POST requests to /api/message, which may wait for its consumers
-	maxOwnSlots = 64 // destinations that have a slot for one more such request; see sendSlots
-	slotWait    = 10 * time.Second
+	// The requests about other brokers wait for requests of the other kinds, also on this broker.
+	maxOfAll     = 16
+	maxForwarded = 64 // some are streams
+	maxRosters   = 32 // other brokers ask for one while they wait, as a sign of life
+	maxJolokia   = 8
+	maxStreams   = 64 // each of /api/v1/stream and /api/message
+	maxSends     = 64 // POST requests to /api/message, which may wait for its consumers
+	maxOwnSlots  = 64 // destinations that have a slot for one more such request; see sendSlots
+	slotWait     = 10 * time.Second
 )
 
 // site is the views of one subject.
@@ -42,6 +47,7 @@ type site struct {
 	mounts []mount
 	origin control.Origin
 	master *relaying // nil unless the subject is a slave of a group
+	peers  *allbrokers.Ports
 
 	queries, browses, commands slots
 	sends                      sendSlots
@@ -64,6 +70,8 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		s.origin = control.FromLogin
 	}
 	s.master = newRelaying(subject, o)
+	s.peers = allbrokers.NewPorts(o.Peers)
+	context.AfterFunc(s.ctx, s.peers.Close)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
 	activeMQ := sync.OnceValue(func() http.Handler {
@@ -79,6 +87,12 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{commandsPath + "dead-letters", commands, searches},
 		{api.Prefix + "/messages/watch", jsonAPI, make(slots, maxWatches)},
 		{api.Prefix + "/stream", jsonAPI, make(slots, maxStreams)},
+		{api.AllPrefix + "/messages/search", jsonAPI, make(slots, maxSearches)},
+		{api.AllPrefix + "/messages/export", jsonAPI, make(slots, maxSearches)},
+		{api.AllPrefix, jsonAPI, make(slots, maxOfAll)},
+		{api.AtPrefix, jsonAPI, make(slots, maxForwarded)},
+		{api.Prefix + allbrokers.RosterPath, jsonAPI, make(slots, maxRosters)},
+		{api.Prefix + allbrokers.DescribePath, jsonAPI, s.queries},
 		{api.Prefix, jsonAPI, nil},
 		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
 			make(slots, maxScrapes)},
@@ -101,6 +115,9 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(s.ctx, cancel)()
 	if s.master.serve(w, r.WithContext(ctx)) {
 		return
+	}
+	if isAboutOthers(r.URL.Path) {
+		ctx = s.withNetwork(ctx)
 	}
 	// Not a ServeMux, which redirects paths with "//": Jolokia has destinations in its paths.
 	for _, m := range s.mounts {

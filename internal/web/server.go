@@ -18,6 +18,7 @@ import (
 
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/netio/tlsconfig"
 	"hopwire/internal/web/api"
@@ -45,6 +46,8 @@ type Options struct {
 	Messages bool
 	// MessageSessions lets a cookie keep a topic's consumer between requests to /api/message.
 	MessageSessions bool
+	// Peers says how the API reaches the other brokers of the network.
+	Peers allbrokers.Options
 	// Files turns on /fileserver, unless it is nil.
 	Files *Files
 	// NotReady returns why the broker does not serve clients, and NotLive why it should be restarted,
@@ -203,6 +206,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		var stop func()
 		ctx, stop = s.logins.watch(ctx, r, admitted)
 		defer stop()
+	}
+	if isAboutOthers(r.URL.Path) {
+		ctx = withCaller(ctx, r, s.logins)
 	}
 	s.site.Load().serve(w, r.WithContext(ctx))
 }

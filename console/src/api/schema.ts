@@ -1,6 +1,46 @@
 // Generated from the OpenAPI document: go test ./internal/web/console -update
 
 export interface Queries {
+  "all/brokers": {
+    request: {  };
+    response: AllBrokers;
+  };
+  "all/connections": {
+    request: { descending?: boolean; limit?: number; offset?: number; search?: string; sort?: string; };
+    response: AllPageConnection;
+  };
+  "all/consumers": {
+    request: { backlogs?: boolean; clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    response: AllPageConsumer;
+  };
+  "all/destination": {
+    request: { name: string; };
+    response: AllOneDestination;
+  };
+  "all/destinations": {
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; match?: string; offset?: number; search?: string; sort?: string; };
+    response: AllDestinationPage;
+  };
+  "all/durables": {
+    request: { descending?: boolean; destination?: string; limit?: number; offset?: number; search?: string; sort?: string; };
+    response: AllPageDurable;
+  };
+  "all/jobs": {
+    request: { destination?: string; limit?: number; offset?: number; search?: string; };
+    response: AllPageJob;
+  };
+  "all/messages": {
+    request: { bodyBytes?: number; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    response: AllMessagePage;
+  };
+  "all/messages/search": {
+    request: { Accept?: string; grep?: string; group?: string; id?: string[]; ignoreCase?: boolean; limit?: number; local?: boolean; maxSequence?: number; maxSequences?: string[]; queue: string; selector?: string; };
+    response: AllSearchResult;
+  };
+  "all/producers": {
+    request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    response: AllPageProducer;
+  };
   "attention": {
     request: { local?: boolean; onlyCounts?: boolean; };
     response: NetworkAttention;
@@ -24,6 +64,10 @@ export interface Queries {
   "destinations": {
     request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
     response: DestinationPage;
+  };
+  "destinations/keys": {
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
+    response: Keys;
   };
   "durables": {
     request: { descending?: boolean; destination?: string; limit?: number; offset?: number; search?: string; sort?: string; };
@@ -89,6 +133,10 @@ export interface Queries {
     request: {  };
     response: Reason[];
   };
+  "roster": {
+    request: { local?: boolean; };
+    response: Roster;
+  };
   "session": {
     request: {  };
     response: Session;
@@ -100,6 +148,34 @@ export interface Queries {
 }
 
 export interface Changes {
+  "all/connections/close": {
+    request: Identified;
+    response: AllChanged;
+  };
+  "all/destinations/delete": {
+    request: Named;
+    response: AllRemoved;
+  };
+  "all/destinations/pause": {
+    request: Named;
+    response: AllChanged;
+  };
+  "all/destinations/purge": {
+    request: Named;
+    response: AllPurged;
+  };
+  "all/destinations/resume": {
+    request: Named;
+    response: AllChanged;
+  };
+  "all/jobs/delete": {
+    request: Identified;
+    response: AllChanged;
+  };
+  "all/messages/apply": {
+    request: AllMessageRequest;
+    response: AllApplied;
+  };
   "connections/close": {
     request: Identified;
     response: Done;
@@ -119,6 +195,10 @@ export interface Changes {
   "destinations/delete": {
     request: Named;
     response: Removed;
+  };
+  "destinations/describe": {
+    request: AllNames;
+    response: DestinationPage;
   };
   "destinations/pause": {
     request: Named;
@@ -177,6 +257,411 @@ export interface Changes {
 export interface Advice {
   fix: string;
   text: string;
+}
+
+export interface AllApplied {
+  brokers: AllAppliedPart[];
+  complete: boolean;
+  crossed?: number;
+  done: number;
+  examined: number;
+  inDoubt: number;
+  inFlight: number;
+  notRetried: number;
+  rejected?: number;
+  total: number;
+  transacted: number;
+  unanswered: Unanswered[];
+  unreadable?: number;
+}
+
+export interface AllAppliedPart {
+  broker: string;
+  done: number;
+  examined: number;
+  inDoubt: number;
+  inFlight: number;
+  notRetried: number;
+  rejected?: number;
+  total: number;
+  transacted: number;
+  unreadable?: number;
+}
+
+export interface AllBrokers {
+  brokers: AllReached[];
+  complete: boolean;
+  crossed?: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllChanged {
+  brokers: AllFrom[];
+  complete: boolean;
+  crossed?: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllConnection {
+  address: string;
+  broker: string;
+  clientId: string;
+  connector: string;
+  consumers: number;
+  delivered: number;
+  failover: boolean;
+  id: string;
+  inPerSecond: number;
+  member?: string;
+  outPerSecond: number;
+  peer?: string;
+  producers: number;
+  protocol: string;
+  sent: number;
+  sinceMs: number;
+  tls: boolean;
+  unacknowledged: number;
+  user: string;
+  watchers?: number;
+}
+
+export interface AllConsumer {
+  acknowledged: number;
+  address: string;
+  broker: string;
+  browser: boolean;
+  clientId: string;
+  destination: string;
+  dispatched: number;
+  exclusive: boolean;
+  id: string;
+  noLocal?: boolean;
+  pending: number;
+  prefetch: number;
+  priority?: number;
+  retroactive?: boolean;
+  selector?: string;
+  slow: boolean;
+  subscription?: string;
+  unacknowledged: number;
+  user: string;
+  watcher?: boolean;
+}
+
+export interface AllDestination {
+  attention?: string;
+  backlog: number;
+  blockedMs: number;
+  blockedSends: number;
+  consumers: number;
+  dequeued: number;
+  dispatched: number;
+  duplicates: number;
+  durables: number;
+  enqueueMs: Summary;
+  enqueued: number;
+  enqueuedBytes: number;
+  expired: number;
+  forwarded: number;
+  getsDeadLetters?: boolean;
+  inFlight: number;
+  inPerSecond: number;
+  kind: string;
+  memoryBytes: number;
+  memoryLimitBytes: number;
+  messageBytes: Summary;
+  name: string;
+  networkConsumers: number;
+  oldestAtLeast?: boolean;
+  oldestMs: number;
+  outPerSecond: number;
+  parkedSends: number;
+  partlyPaused: boolean;
+  parts: AllDestinationPart[];
+  paused?: boolean;
+  physicalName: string;
+  policy: Policy;
+  producers: number;
+  reasons: ReasonCount[];
+  received: number;
+  resident: number;
+  scheduled?: number;
+  size: number;
+  storedBytes: number;
+  subscriptions: number;
+  unacknowledged: number;
+  waits: string[];
+}
+
+export interface AllDestinationPage {
+  brokers: AllDestinationShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllDestination[];
+  messages: number;
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllDestinationPart {
+  backlog: number;
+  broker: string;
+  consumers: number;
+  inFlight: number;
+  paused: boolean;
+  producers: number;
+  scheduled: number;
+  size: number;
+}
+
+export interface AllDestinationShare {
+  broker: string;
+  messages: number;
+  total: number;
+}
+
+export interface AllDurable {
+  attention?: string;
+  broker: string;
+  clientId: string;
+  consumer?: string;
+  dequeued: number;
+  destination: string;
+  elsewhere?: boolean;
+  enqueued: number;
+  inFlight: number;
+  inPerSecond: number;
+  members?: number;
+  name: string;
+  noLocal?: boolean;
+  oldestAtLeast?: boolean;
+  oldestMs: number;
+  orphaned?: string;
+  outPerSecond: number;
+  peer?: string;
+  reasons: ReasonCount[];
+  remoteMembers?: number;
+  selector?: string;
+  sinceMs: number;
+  size: number;
+  storedBytes: number;
+}
+
+export interface AllFrom {
+  broker: string;
+}
+
+export interface AllJob {
+  arrivedMs: number;
+  broker: string;
+  cron?: string;
+  delay?: string;
+  destination: string;
+  dueMs: number;
+  fired: number;
+  id: string;
+  messageId: string;
+  period?: string;
+  redelivery: boolean;
+  repeat?: string;
+}
+
+export interface AllMatch {
+  after: string;
+  arrivedMs: number;
+  before: string;
+  bodyType: string;
+  broker: string;
+  id: string;
+  length: number;
+  priority: number;
+  state: string;
+  text: string;
+}
+
+export interface AllMessage {
+  arrivedMs: number;
+  body: Body;
+  broker: string;
+  correlationId?: string;
+  destination: string;
+  expirationMs: number;
+  groupId?: string;
+  groupSequence?: number;
+  id: string;
+  originalDestination?: string;
+  persistent: boolean;
+  priority: number;
+  properties: Property[];
+  redeliveries: number;
+  replyTo?: string;
+  route: RouteStep[];
+  state: string;
+  timestampMs: number;
+  type?: string;
+  userId?: string;
+}
+
+export interface AllMessagePage {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllMessage[];
+  more: boolean;
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllMessageRequest {
+  action: string;
+  grep?: string;
+  group?: string;
+  ids?: string[];
+  ignoreCase?: boolean;
+  limit?: number;
+  maxSequence?: number;
+  maxSequences?: string[];
+  queue: string;
+  selector?: string;
+  to?: string;
+}
+
+export interface AllNames {
+  names: string[];
+}
+
+export interface AllOneDestination {
+  complete: boolean;
+  crossed?: number;
+  destination?: AllDestination;
+  unanswered: Unanswered[];
+}
+
+export interface AllPageConnection {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllConnection[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllPageConsumer {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllConsumer[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllPageDurable {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllDurable[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllPageJob {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllJob[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllPageProducer {
+  brokers: AllShare[];
+  complete: boolean;
+  crossed?: number;
+  items: AllProducer[];
+  total: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllProducer {
+  address: string;
+  broker: string;
+  clientId: string;
+  destination: string;
+  id: string;
+  sent: number;
+  user: string;
+  windowBytes: number;
+}
+
+export interface AllPurged {
+  brokers: AllPurgedPart[];
+  complete: boolean;
+  crossed?: number;
+  dropped: number;
+  inDoubt: number;
+  inFlight: number;
+  parkedSends: number;
+  scheduled?: number;
+  transacted: number;
+  unanswered: Unanswered[];
+}
+
+export interface AllPurgedPart {
+  broker: string;
+  dropped: number;
+  inDoubt: number;
+  inFlight: number;
+  parkedSends: number;
+  scheduled?: number;
+  transacted: number;
+}
+
+export interface AllReached {
+  broker: string;
+  local: boolean;
+}
+
+export interface AllRemoved {
+  brokers: AllRemovedPart[];
+  complete: boolean;
+  crossed?: number;
+  dropped: number;
+  inDoubt: number;
+  remark?: string;
+  unanswered: Unanswered[];
+}
+
+export interface AllRemovedPart {
+  broker: string;
+  dropped: number;
+  inDoubt: number;
+  remark?: string;
+}
+
+export interface AllSearchResult {
+  brokers: AllSearchShare[];
+  complete: boolean;
+  crossed?: number;
+  examined: number;
+  groups: DeadLetterGroup[];
+  items: AllMatch[];
+  matched: number;
+  maxSequences: string[];
+  total: number;
+  unanswered: Unanswered[];
+  ungrouped: number;
+  unreadable: number;
+}
+
+export interface AllSearchShare {
+  broker: string;
+  matched: number;
+  total: number;
+}
+
+export interface AllShare {
+  broker: string;
+  total: number;
 }
 
 export interface Applied {
@@ -656,6 +1141,13 @@ export interface Job {
   repeat?: string;
 }
 
+export interface Keys {
+  backlogs: number[];
+  names: string[];
+  subscribed: boolean[];
+  values: number[];
+}
+
 export interface KnownPeer {
   awayMs?: number;
   cause?: string;
@@ -730,6 +1222,7 @@ export interface MapReport {
   console?: string;
   counts: Counts;
   deployment?: Deployment;
+  paused?: PausedQueues;
   problems: Problem[];
   totals: Totals;
   version: string;
@@ -880,6 +1373,11 @@ export interface Parked {
   text: string;
 }
 
+export interface PausedQueues {
+  more?: boolean;
+  names: string[];
+}
+
 export interface Peak {
   messages: number;
   name: string;
@@ -975,6 +1473,20 @@ export interface RetiredPeer {
   kept: number;
   name: string;
   state: string;
+}
+
+export interface Roster {
+  brokers: RosterEntry[];
+}
+
+export interface RosterEntry {
+  connections: number;
+  console?: string;
+  counts: Counts;
+  id: string;
+  name: string;
+  silent?: string;
+  unmanageable?: boolean;
 }
 
 export interface RouteStep {

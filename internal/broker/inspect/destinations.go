@@ -76,6 +76,9 @@ func (g Gauges) Counts() *dest.Counts { return &g.d.Counts }
 // MemoryBytes returns the memory that its messages use.
 func (g Gauges) MemoryBytes() int64 { return g.d.Usage.Used() }
 
+// Paused reports whether an operator has paused the queue.
+func (g Gauges) Paused() bool { return g.d.Queue != nil && g.d.Queue.Suspended() }
+
 // Subscribed reports whether it has a consumer, a durable subscription or a bridge that subscribes.
 func (g Gauges) Subscribed() bool { return g.d.HasSubscribers() }
 

@@ -137,6 +137,8 @@ var flagHelp = map[string]string{
 		" may change the broker, and all others may read. Required beyond loopback.",
 	"httpRealm": "A realm of login.config that checks the logins of the HTTP port, such as tokens." +
 		" Its group admins may change the broker, and viewers may read.",
+	"httpPeers": "A file with the HTTP addresses of the other brokers, to which --all-brokers and" +
+		" the console may pass a login. Default: http-peers.txt beside the configuration file.",
 	"httpURL": "The address by which the consoles of other brokers link to this one's, and to which" +
 		" single sign-on returns. Default: that of the port.",
 	"logFile": "Also write the log to this file, such as data/activemq.log, and rotate it.",

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -190,14 +191,29 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 // send makes a request and returns the body of a successful response.
 func (c *Client) send(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser,
 	error) {
-	base := "http://broker"
+	base := c.base()
 	if c.URL != "" {
-		base = c.URL + Prefix
+		base += Prefix
 	}
 	r, err := http.NewRequestWithContext(ctx, method, base+c.prefix+path, body)
 	if err != nil {
 		return nil, err
 	}
+	resp, err := c.do(r)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
+	defer resp.Body.Close()
+	return nil, c.errorOfResponse(resp)
+}
+
+func (c *Client) base() string { return cmp.Or(c.URL, "http://broker") }
+
+// do adds the login to a request, and explains why there is no response.
+func (c *Client) do(r *http.Request) (*http.Response, error) {
 	if c.login != nil {
 		password, _ := c.login.Password()
 		r.SetBasicAuth(c.login.Username(), password)
@@ -216,22 +232,22 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "broker %s does not answer: %w", c.Name, err)
 	}
-	if resp.StatusCode == http.StatusOK {
-		return resp.Body, nil
-	}
-	defer resp.Body.Close()
+	return resp, nil
+}
+
+func (c *Client) errorOfResponse(resp *http.Response) error {
 	var f failure
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxFailureBytes)) // the status is enough
 	understood := json.Unmarshal(text, &f) == nil && f.Error != ""
 	switch unidentified := c.URL != "" && c.Name == c.URL; {
 	case !understood && !unidentified && resp.StatusCode == http.StatusNotFound: // no such route
-		return nil, fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
+		return fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
 	case unidentified, !understood && c.URL != "":
-		return nil, c.errRefused(resp, text)
+		return c.errRefused(resp, text)
 	case !understood:
 		f.Error = resp.Status
 	}
-	return nil, c.errorOf(f)
+	return c.errorOf(f)
 }
 
 // maxFailureBytes limits what is read of an error response.

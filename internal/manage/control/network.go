@@ -16,6 +16,12 @@ func (c *Client) Map(ctx context.Context) (*operate.Map, error) {
 	return get[operate.Map](ctx, c, queryTimeout, "/network", tooBusy)
 }
 
+// Roster lists the brokers of the network.
+func (c *Client) Roster(ctx context.Context) (*operate.Roster, error) {
+	query := encodeWithPeerTimeout(ctx, url.Values{})
+	return get[operate.Roster](ctx, c, queryTimeout, "/roster?"+query, tooBusy)
+}
+
 // Attention implements operate.Network, except that it ignores OnlyCounts.
 func (c *Client) Attention(ctx context.Context, q operate.AttentionQuery,
 ) (*operate.NetworkAttention, error) {

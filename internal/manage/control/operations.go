@@ -39,6 +39,9 @@ var routes = map[string]func(context.Context, operations, url.Values) (any, erro
 	"GET /network": func(ctx context.Context, ops operations, _ url.Values) (any, error) {
 		return ops.Map(ctx)
 	},
+	"GET /roster": func(ctx context.Context, ops operations, q url.Values) (any, error) {
+		return ops.Roster(withPeerTimeout(ctx, q), false)
+	},
 	"GET /attention": func(ctx context.Context, ops operations, q url.Values) (any, error) {
 		return ops.Attention(withPeerTimeout(ctx, q),
 			operate.AttentionQuery{Local: q.Get("local") == "true", Fresh: true})

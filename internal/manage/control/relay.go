@@ -15,6 +15,7 @@ import (
 
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 )
 
 // A slave of a replicated store relays requests to its master, as HTTP on a connection between the
@@ -49,7 +50,7 @@ const (
 )
 
 // passedHeaders are the only ones of a client that reach the master.
-var passedHeaders = []string{"Accept", "Accept-Encoding", "Content-Type"}
+var passedHeaders = []string{"Accept", "Accept-Encoding", "Content-Type", allbrokers.IDHeader}
 
 // Relay is a slave's way to its master.
 type Relay struct {

@@ -23,6 +23,7 @@ import (
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 )
 
@@ -174,6 +175,9 @@ func handler(subject operate.Subject) http.Handler {
 	mux.HandleFunc("POST "+ReportPath, func(w http.ResponseWriter, r *http.Request) {
 		ServeReport(w, r, subject)
 	})
+	if server, is := subject.(APIServer); is {
+		mux.Handle(allbrokers.Prefix+"/", server.API())
+	}
 	asMaster := ForSlaves(subject)
 	mux.HandleFunc(MasterPrefix+"/", func(w http.ResponseWriter, r *http.Request) {
 		// Package web relays the requests to the HTTP port, and hides this interface.

@@ -58,6 +58,11 @@ const (
 func Headers(m *client.Message) [][2]string { return headers(m, m.OriginalDestination()) }
 
 func headers(m *client.Message, original *client.Destination) [][2]string {
+	return slices.DeleteFunc(allHeaders(m, original), func(h [2]string) bool { return h[1] == "" })
+}
+
+// allHeaders also has the headers that a message lacks, with an empty value.
+func allHeaders(m *client.Message, original *client.Destination) [][2]string {
 	mode, groupSequence := nonPersistent, ""
 	if m.Persistent {
 		mode = persistent
@@ -65,7 +70,7 @@ func headers(m *client.Message, original *client.Destination) [][2]string {
 	if m.GroupSequence != 0 {
 		groupSequence = strconv.Itoa(int(m.GroupSequence))
 	}
-	all := [][2]string{
+	return [][2]string{
 		{"JMSMessageID", m.ID},
 		{"JMSDestination", client.FormatDestination(m.Destination)},
 		{"OriginalDestination", client.FormatDestination(original)},
@@ -81,7 +86,6 @@ func headers(m *client.Message, original *client.Destination) [][2]string {
 		{"JMSXGroupSeq", groupSequence},
 		{"JMSXUserID", m.UserID},
 	}
-	return slices.DeleteFunc(all, func(h [2]string) bool { return h[1] == "" })
 }
 
 func formatTime(t time.Time) string {

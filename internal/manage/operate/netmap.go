@@ -36,6 +36,8 @@ type MapReport struct {
 	Busiest manage.List[MapQueue] `json:"busiest"`
 	// Attention has at most MaxSharedFindings findings. It is set in each report of a Map.
 	Attention *Attention `json:"attention,omitempty"`
+	// Paused is nil if the broker is of release 0.6.0 or older.
+	Paused *PausedQueues `json:"paused,omitempty"`
 	// Console is "" if the broker has no HTTP port, withholds it, or is older than 0.3.0.
 	Console ConsoleURL `json:"console,omitempty"`
 	// Deployment is that of the broker's Status.

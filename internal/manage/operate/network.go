@@ -9,6 +9,10 @@ import (
 
 // Network has the queries about all brokers. Hopwire peers answer over their bridges.
 type Network interface {
+	// BrokerID returns this broker's id, without involving its loop.
+	BrokerID() string
+	// Roster lists the brokers, or with onlyLocal this one alone.
+	Roster(ctx context.Context, onlyLocal bool) (*Roster, error)
 	// Map returns the brokers and bridges.
 	Map(ctx context.Context) (*Map, error)
 	// Attention lists what needs attention, worst first.

@@ -104,10 +104,7 @@ func (s *Selection) Collect(all iter.Seq[inspect.Gauges], n int) {
 func (s *Selection) Page() (names []message.Destination, total int) {
 	q := &s.query
 	search := strings.ToLower(q.Search)
-	rows := slices.DeleteFunc(s.rows, func(r row) bool {
-		return s.omitted[r.name.Kind] || !q.Advisories && r.name.IsAdvisory() ||
-			search != "" && !strings.Contains(strings.ToLower(r.name.Name), search)
-	})
+	rows := slices.DeleteFunc(s.rows, func(r row) bool { return s.omits(r.name, search) })
 	total = len(rows)
 	from, to := min(q.Offset, total), total
 	if q.Limit > 0 && q.Limit < total-from {
@@ -121,6 +118,12 @@ func (s *Selection) Page() (names []message.Destination, total int) {
 		names = append(names, r.name)
 	}
 	return names, total
+}
+
+// omits reports whether the query leaves a name out. search is its search text in lower case.
+func (s *Selection) omits(name message.Destination, search string) bool {
+	return s.omitted[name.Kind] || (!s.query.Advisories && name.IsAdvisory()) ||
+		(search != "" && !strings.Contains(strings.ToLower(name.Name), search))
 }
 
 func (s *Selection) compare(x, y row) int {

@@ -13,6 +13,10 @@ type Queries interface {
 	Overview(ctx context.Context) (*Overview, error)
 	// Destinations returns one page of the queues and topics.
 	Destinations(ctx context.Context, q DestinationQuery) (*DestinationPage, error)
+	// DestinationKeys returns this broker's part of a query to several brokers; see MergeKeys.
+	DestinationKeys(ctx context.Context, q DestinationQuery) (*Keys, error)
+	// Describe returns those of some destinations that exist. The names are as Keys has them.
+	Describe(ctx context.Context, names []string) (*DestinationPage, error)
 	// Destination returns one queue, or a topic given as topic://NAME.
 	Destination(ctx context.Context, name string) (*Destination, error)
 	// Explain reports why a queue's messages, or one of them, are waiting. The error is of kind

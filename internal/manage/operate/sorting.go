@@ -39,6 +39,12 @@ var durableOrders = map[SortKey]order[manage.Subscription]{
 	ByRateOut: by(func(s *manage.Subscription) float64 { return s.OutPerSecond }),
 }
 
+// ConnectionOrder returns the comparison of SortConnections, or nil if the key has none.
+func ConnectionOrder(key SortKey) func(x, y *Connection) int { return connectionOrders[key] }
+
+// DurableOrder is ConnectionOrder for durable subscriptions.
+func DurableOrder(key SortKey) func(x, y *manage.Subscription) int { return durableOrders[key] }
+
 // SortConnections sorts connections in place. Equal ones keep their order, and so do all if the key
 // is "".
 func SortConnections(all []Connection, key SortKey, descending bool) error {

@@ -1,6 +1,6 @@
 // Package survey asks all Hopwire brokers of a network one question, over their bridges. It is how
-// one broker can show the map, locate a destination's messages and trace a message. A survey
-// changes nothing, and there is no traffic while nobody asks.
+// one broker can show the map, locate a destination's messages, trace a message and list the
+// brokers. A survey changes nothing, and there is no traffic while nobody asks.
 //
 // # Protocol
 //

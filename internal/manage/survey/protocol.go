@@ -38,6 +38,7 @@ const (
 	Map    Kind = "map"
 	Locate Kind = "locate"
 	Trace  Kind = "trace"
+	Roster Kind = "roster"
 )
 
 // Question is the request that a survey sends to each broker.
@@ -71,6 +72,7 @@ type Report struct {
 	View     *operate.View `json:"view,omitempty"`
 	Location *Location     `json:"location,omitempty"`
 	Steps    *Steps        `json:"steps,omitempty"`
+	Self     *Self         `json:"self,omitempty"`
 }
 
 // Peer is a Hopwire broker that the reporting broker has a bridge with.

@@ -27,7 +27,7 @@ func (s *Surveyor) whyNotAsk(c *network.Channel, q *Question) string {
 	reads := s.host.Reader(c.As)
 	switch {
 	case c.Level < network.SurveyLevel:
-		return "its version of Hopwire does not share its state"
+		return noSurveys
 	case q.Hops >= maxHops:
 		return fmt.Sprintf("it is more than %d bridges away", maxHops)
 	case !c.Dialled && !reads(gate):
@@ -61,8 +61,8 @@ func (s *Surveyor) scopeOf(c *network.Channel, q *Question) (_ scope, refusal *R
 		return scope{}, refuse("it was started with --no-sharing")
 	case !reads(gate):
 		return scope{}, refuse(s.mayNotRead(gate.String()))
-	case q.Kind != Map && q.Kind != Locate && q.Kind != Trace:
-		return scope{}, refuse("its version of Hopwire does not know the question")
+	case q.Kind != Map && q.Kind != Locate && q.Kind != Trace && q.Kind != Roster:
+		return scope{}, refuse(unknownQuestion)
 	case q.Kind == Locate && !reads(q.destination()):
 		return scope{}, refuse(s.mayNotRead("the destination"))
 	case q.Kind == Locate && !carries(q.destination()):
@@ -109,12 +109,21 @@ func (s scope) restrict(ctx context.Context, texts []string) (out []string) {
 			continue
 		}
 		redact(r, permitted)
-		if r.View != nil && r.View.Report != nil && (s.consoleOf == "" || r.ID != s.consoleOf) {
-			r.View.Report.Console = ""
+		if s.consoleOf == "" || r.ID != s.consoleOf {
+			withholdConsole(r)
 		}
 		out = append(out, encode(r))
 	}
 	return out
+}
+
+func withholdConsole(r *Report) {
+	if r.View != nil && r.View.Report != nil {
+		r.View.Report.Console = ""
+	}
+	if r.Self != nil {
+		r.Self.Console = ""
+	}
 }
 
 // maxNames limits the destinations in one report whose rights are checked.
@@ -125,6 +134,9 @@ func namesIn(r *Report) (names []string) {
 	if r.View != nil && r.View.Report != nil {
 		for _, q := range r.View.Report.Busiest {
 			names = append(names, q.Name)
+		}
+		if paused := r.View.Report.Paused; paused != nil {
+			names = append(names, paused.Names...)
 		}
 		if a := r.View.Report.Attention; a != nil {
 			for i := range a.Findings {
@@ -164,6 +176,10 @@ func redactView(v *operate.View, permitted map[string]bool) {
 	if m := v.Report; m != nil {
 		m.Busiest = slices.DeleteFunc(m.Busiest,
 			func(q operate.MapQueue) bool { return !permitted[q.Name] })
+		if p := m.Paused; p != nil {
+			p.Names = slices.DeleteFunc(p.Names, func(name string) bool { return !permitted[name] })
+			p.More = true // it must not reveal whether there are others
+		}
 		for i := range m.Problems {
 			m.Problems[i].Text = "hopwire health on that broker has the details"
 		}

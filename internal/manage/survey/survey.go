@@ -51,6 +51,9 @@ func New(host Host, self Broker, private bool) *Surveyor {
 			seen: map[uint64]bool{}}}
 }
 
+// Self returns the broker that the Surveyor works for.
+func (s *Surveyor) Self() Broker { return s.self }
+
 // Ask surveys the network. It returns after Timeout at the latest, once this broker has its own
 // report. operate.WithPeerTimeout sets another timeout. Ask must not be called on the loop.
 func (s *Surveyor) Ask(ctx context.Context, q Question) (*Result, error) {

@@ -8,16 +8,18 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 	"github.com/klauspost/compress/gzhttp"
 
+	"hopwire/internal/manage/allbrokers"
 	"hopwire/internal/manage/operate"
 )
 
 // Prefix is the path below which the API is served.
-const Prefix = "/api/v1"
+const Prefix = allbrokers.Prefix
 
 // MaxBodyBytes limits the body of a request.
 const MaxBodyBytes = 8 << 20
@@ -48,11 +50,22 @@ func New(subject operate.Subject) http.Handler {
 	s.addMembers()
 	s.addHistory()
 	s.addStream()
+	s.addAll()
+	s.addPart()
 	mux.HandleFunc("GET "+Prefix+"/openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/openapi+json")
 		_ = json.NewEncoder(w).Encode(s.api.OpenAPI()) // a failure means that the client has gone
 	})
-	return compressingBridges(withProblems(mux))
+	routes := compressingBridges(withProblems(mux))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !s.checkAddressee(w, r):
+		case strings.HasPrefix(r.URL.Path, AtPrefix+"/"):
+			forward(w, r)
+		default:
+			routes.ServeHTTP(w, r)
+		}
+	})
 }
 
 // compressingBridges compresses the responses that list every bridge, which on a hub are large and
@@ -76,7 +89,8 @@ func config() huma.Config {
 		OpenAPI: &huma.OpenAPI{
 			Info: &huma.Info{Title: "Hopwire management API", Version: "1",
 				Description: "A destination is written NAME, queue://NAME or topic://NAME. A POST needs" +
-					" the admin role."},
+					" the admin role. The routes below /all are about all brokers of the network, and" +
+					" /at/BROKER/ROUTE is any other route on one of them."},
 			Components: &huma.Components{
 				Schemas: huma.NewMapRegistry("#/components/schemas/", schemaName),
 				SecuritySchemes: map[string]*huma.SecurityScheme{
@@ -91,13 +105,16 @@ func config() huma.Config {
 	}
 }
 
-// schemaName keeps the two types apart that are called Destination.
+// schemaName keeps the types apart that have the same name in different packages.
 func schemaName(t reflect.Type, hint string) string {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	if t == reflect.TypeFor[operate.Destination]() {
 		return "DestinationDetail"
+	}
+	if t.PkgPath() == reflect.TypeFor[allbrokers.Coverage]().PkgPath() {
+		return "All" + huma.DefaultSchemaNamer(t, hint)
 	}
 	return huma.DefaultSchemaNamer(t, hint)
 }

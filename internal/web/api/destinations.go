@@ -14,7 +14,8 @@ type Paging struct {
 	Limit  int    `query:"limit" minimum:"0" maximum:"1000000000" default:"100" doc:"0 is all."`
 }
 
-type destinationsQuery struct {
+// DestinationsQuery selects destinations. It is exported so that huma sees its fields.
+type DestinationsQuery struct {
 	Paging
 	Kinds      []string `query:"kind" enum:"queue,topic,temp-queue,temp-topic"`
 	Filter     string   `query:"filter" enum:"empty,nonEmpty,noConsumer,unconsumed"`
@@ -24,7 +25,7 @@ type destinationsQuery struct {
 	Sort string `query:"sort" enum:"name,size,inFlight,consumers,producers,enqueued,dequeued,forwarded,memoryBytes,backlog,oldestMs,storedBytes,inPerSecond,outPerSecond"` //nolint:lll // a tag cannot be wrapped
 }
 
-func (q *destinationsQuery) model() operate.DestinationQuery {
+func (q *DestinationsQuery) model() operate.DestinationQuery {
 	out := operate.DestinationQuery{Search: q.Search, Filter: operate.Filter(q.Filter),
 		Advisories: q.Advisories, Sort: operate.SortKey(q.Sort), Descending: q.Descending,
 		Offset: q.Offset, Limit: q.Limit}
@@ -50,7 +51,7 @@ type Named struct {
 
 func (s *service) addDestinations() {
 	query(s, route{"/destinations", "listDestinations", "One page of the queues and topics"},
-		func(ctx context.Context, ops operations, q *destinationsQuery,
+		func(ctx context.Context, ops operations, q *DestinationsQuery,
 		) (*operate.DestinationPage, error) {
 			return ops.Destinations(ctx, q.model())
 		})

@@ -1,0 +1,240 @@
+package allbrokers
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/domain/message"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+// Message is a message on one of the brokers.
+type Message struct {
+	From
+	operate.Message
+}
+
+// MessagePage is one page of a queue's messages, broker after broker.
+type MessagePage struct {
+	Page[Message]
+	More bool `json:"more"` // another page follows
+}
+
+// Browse returns one page of a queue's messages. It uses only the fields for a queue.
+func (n *Network) Browse(ctx context.Context, r operate.BrowseRequest) (*MessagePage, error) {
+	// Only by listing them does a broker find out how many messages a selector matches.
+	selects := r.Selector != "" || r.ID != ""
+	if selects && r.Offset > int64(operate.MaxBrowse-r.Limit) {
+		return nil, message.Errorf(message.IllegalState, "with a selector, only the first %d messages"+
+			" of all brokers can be listed; narrow the selector, or browse one broker", operate.MaxBrowse)
+	}
+	q, err := n.openQueue(ctx, r.Queue, false)
+	if err != nil {
+		return nil, err
+	}
+	page := &MessagePage{}
+	for _, a := range q.before {
+		size := a.value.Size
+		page.Total += size
+		page.Brokers = append(page.Brokers, Share{From{a.broker.name}, size})
+		switch {
+		case page.More || size == 0:
+		case !selects && r.Offset >= size:
+			r.Offset -= size
+		default:
+			r.Offset = page.extend(ctx, q, a.broker, r, selects)
+		}
+	}
+	if len(page.Items) == 0 && q.refusal != nil {
+		return nil, q.refusal
+	}
+	page.Coverage = q.coverage()
+	return page, nil
+}
+
+// extend adds one broker's messages to the page, and returns the offset for the next broker.
+func (p *MessagePage) extend(ctx context.Context, q *queue, b *broker, r operate.BrowseRequest,
+	selects bool,
+) (offset int64) {
+	room := r.Limit - len(p.Items)
+	skipThere, skipHere := r.Offset, 0
+	if selects {
+		skipThere, skipHere = 0, int(r.Offset)
+	}
+	query := url.Values{"queue": {r.Queue}, "selector": {r.Selector}, "id": {r.ID},
+		"offset": {strconv.FormatInt(skipThere, 10)}, "bodyBytes": {strconv.Itoa(r.BodyBytes)},
+		"limit": {strconv.Itoa(max(skipHere+room, 1))}}
+	for _, a := range askAll(ctx, q.round, []*broker{b},
+		func(ctx context.Context, b *broker) (*MessagePage, error) {
+			return Get[MessagePage](ctx, b, "/messages", query)
+		}) {
+		skipped := min(skipHere, len(a.value.Items))
+		skipHere -= skipped
+		items := a.value.Items[skipped:]
+		p.More = a.value.More || len(items) > room
+		for i := range min(len(items), room) {
+			items[i].Broker = b.name
+			p.Items = append(p.Items, items[i])
+		}
+	}
+	return int64(skipHere)
+}
+
+// Sequences has the operate.SearchResult.MaxSequence of each broker, written as N:BROKER.
+type Sequences []string
+
+// sequenceMap has the same by the name of the broker. nil selects all messages of all brokers.
+type sequenceMap map[string]int64
+
+// parse refuses the maxSequence of one broker's search, which means nothing on another broker.
+func (s Sequences) parse(ofOneBroker int64) (sequenceMap, error) {
+	if ofOneBroker != 0 {
+		return nil, message.Errorf(message.IllegalState, "maxSequence belongs to one broker; pass the"+
+			" maxSequences of a search of all brokers")
+	}
+	if len(s) == 0 {
+		return nil, nil
+	}
+	byName := sequenceMap{}
+	for _, text := range s {
+		number, name, _ := strings.Cut(text, ":")
+		sequence, err := strconv.ParseInt(number, 10, 64)
+		if err != nil || name == "" {
+			return nil, message.Errorf(message.IllegalState, "%.100q is not one of the maxSequences of a"+
+				" search", text)
+		}
+		byName[name] = sequence
+	}
+	return byName, nil
+}
+
+// among leaves out the brokers on which the search has found nothing, or that it has not reached.
+func (m sequenceMap) among(brokers []*broker) []*broker {
+	return slices.DeleteFunc(brokers, func(b *broker) bool { return m != nil && m[b.name] <= 0 })
+}
+
+// SearchRequest selects messages of a queue on all brokers.
+type SearchRequest struct {
+	operate.SearchRequest
+	MaxSequences Sequences
+	// OnlyLocal leaves out all other brokers.
+	OnlyLocal bool
+}
+
+// Query returns the parameters that select the messages, for one broker or for all.
+func (r *SearchRequest) Query() url.Values {
+	return url.Values{"queue": {r.Queue}, "selector": {r.Selector}, "id": r.IDs, "grep": {r.Grep},
+		"ignoreCase": {strconv.FormatBool(r.IgnoreCase)}, "group": {r.Group},
+		"limit": {strconv.Itoa(r.Limit)}}
+}
+
+func (r *SearchRequest) queryFor(b *broker, sequences sequenceMap) string {
+	query := r.Query()
+	query.Set("maxSequence", strconv.FormatInt(sequences[b.name], 10))
+	return query.Encode()
+}
+
+// SearchResult is the result of a search of all brokers, or its progress. The fields are those of
+// operate.SearchResult.
+type SearchResult struct {
+	Coverage
+	Total        int64                                `json:"total"`
+	Examined     int64                                `json:"examined"`
+	Matched      int64                                `json:"matched"`
+	Unreadable   int64                                `json:"unreadable"`
+	MaxSequences manage.List[string]                  `json:"maxSequences"`
+	Items        manage.List[Match]                   `json:"items"`
+	Groups       manage.List[operate.DeadLetterGroup] `json:"groups"`
+	Ungrouped    int64                                `json:"ungrouped"`
+	Brokers      manage.List[SearchShare]             `json:"brokers"`
+}
+
+// Match is a message that a search has found on one of the brokers.
+type Match struct {
+	From
+	operate.Match
+}
+
+// SearchShare is one broker's part of a search.
+type SearchShare struct {
+	Share
+	Matched int64 `json:"matched"`
+}
+
+func (r *SearchResult) addCounts(other *SearchResult) {
+	r.Total += other.Total
+	r.Examined += other.Examined
+	r.Matched += other.Matched
+	r.Unreadable += other.Unreadable
+}
+
+func countsOf(r *operate.SearchResult) *SearchResult {
+	return &SearchResult{Total: r.Total, Examined: r.Examined, Matched: r.Matched,
+		Unreadable: r.Unreadable}
+}
+
+// Search counts, lists and groups the matching messages. Meanwhile it calls progress with the counts
+// so far.
+func (n *Network) Search(ctx context.Context, r SearchRequest, progress func(*SearchResult),
+) (*SearchResult, error) {
+	sequences, err := r.MaxSequences.parse(r.MaxSequence)
+	if err != nil {
+		return nil, err
+	}
+	q, err := n.openQueue(ctx, r.Queue, r.OnlyLocal)
+	if err != nil {
+		return nil, err
+	}
+	sums := newTally((*SearchResult).addCounts, progress)
+	answers := askAll(ctx, q.round, sequences.among(q.holders()),
+		func(ctx context.Context, b *broker) (*operate.SearchResult, error) {
+			return Follow[operate.SearchResult](ctx, b, "/messages/search?"+r.queryFor(b, sequences), nil,
+				func(sofar *operate.SearchResult) { sums.update(b, countsOf(sofar)) })
+		})
+	if len(answers) == 0 && q.refusal != nil {
+		return nil, q.refusal
+	}
+	result := &SearchResult{Coverage: q.finish(ctx)}
+	for _, a := range answers {
+		from, found := From{a.broker.name}, a.value
+		result.addCounts(countsOf(found))
+		result.Ungrouped += found.Ungrouped
+		result.Groups = append(result.Groups, found.Groups...)
+		result.Brokers = append(result.Brokers, SearchShare{Share{from, found.Total}, found.Matched})
+		result.MaxSequences = append(result.MaxSequences,
+			strconv.FormatInt(found.MaxSequence, 10)+":"+from.Broker)
+		for _, m := range found.Items[:min(len(found.Items), r.Limit-len(result.Items))] {
+			result.Items = append(result.Items, Match{from, m})
+		}
+	}
+	result.mergeGroups()
+	return result, nil
+}
+
+// mergeGroups joins the groups that several brokers have, and keeps the largest.
+func (r *SearchResult) mergeGroups() {
+	var merged []operate.DeadLetterGroup
+	index := map[string]int{}
+	for _, g := range r.Groups {
+		if i, known := index[g.ID]; known {
+			merged[i].Count += g.Count
+			merged[i].NewestMs = max(merged[i].NewestMs, g.NewestMs)
+		} else {
+			index[g.ID] = len(merged)
+			merged = append(merged, g)
+		}
+	}
+	slices.SortFunc(merged, func(x, y operate.DeadLetterGroup) int {
+		return cmp.Or(cmp.Compare(y.Count, x.Count), cmp.Compare(x.Origin, y.Origin),
+			cmp.Compare(x.Cause, y.Cause))
+	})
+	r.Groups = merged[:min(len(merged), operate.MaxGroups)]
+	for _, g := range merged[len(r.Groups):] {
+		r.Ungrouped += g.Count
+	}
+}

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/domain/network"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/manage/survey"
+)
+
+// BrokerID implements operate.Network.
+func (mg *management) BrokerID() string { return string(mg.surveyor.Self().ID) }
+
+// Roster implements operate.Network. Callers may share the result, and must not modify it.
+func (mg *management) Roster(ctx context.Context, onlyLocal bool) (*operate.Roster, error) {
+	switch {
+	case onlyLocal:
+		own, err := mg.reportSelf(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &operate.Roster{Brokers: []operate.RosterEntry{{ID: mg.BrokerID(),
+			Name: mg.b.config.Name, Presentation: own.Self.Presentation}}}, nil
+	case operate.PeerTimeout(ctx) > 0: // a shared survey would wait for longer
+		return mg.surveyRoster(ctx)
+	}
+	return mg.rosters.get(ctx, mg.b, mg.surveyRoster)
+}
+
+func (mg *management) surveyRoster(ctx context.Context) (*operate.Roster, error) {
+	result, err := mg.surveyor.Ask(ctx, survey.Question{Kind: survey.Roster})
+	if err != nil {
+		return nil, err
+	}
+	return result.Roster(), nil
+}
+
+func (mg *management) reportSelf(ctx context.Context) (survey.Report, error) {
+	var away []survey.Peer
+	o, err := mg.overview(ctx, func(*inspect.Usage) { away = mg.awayPeers() })
+	if err != nil {
+		return survey.Report{}, err
+	}
+	self := &survey.Self{Presentation: operate.Presentation{Console: mg.b.consoleURL(),
+		Connections: o.Status.Connections, Counts: o.Counts}}
+	own := mg.b.config.Name
+	unreached := len(away)
+	for _, e := range operate.ViewOf(&o.Status).Ends {
+		switch {
+		case strings.HasPrefix(e.PeerID, network.DrainPrefix), e.Kind == "hopwire":
+		case e.Kind != operate.NeverReached:
+			self.Foreign = append(self.Foreign, operate.RosterEntry{Name: e.Peer,
+				Silent: "it is ActiveMQ, which Hopwire cannot manage; use its own console"})
+		case e.State == bridge.Stopped.String():
+		case unreached > 0:
+			// After a restart, nothing says whose address this is. A peer that is away is named already.
+			unreached--
+		default:
+			// The address is a part of the configuration, which a peer may not learn.
+			self.Foreign = append(self.Foreign, operate.RosterEntry{
+				Name: "(a peer of " + own + ")",
+				Silent: "connector " + cmp.Or(e.Connector, "NC") + " has never reached it; see hopwire" +
+					" status on " + own})
+		}
+	}
+	return survey.Report{Self: self, Peers: away}, nil
+}
+
+// awayPeers returns the Hopwire peers that have no link, and may still have messages. It runs on the
+// loop.
+func (mg *management) awayPeers() []survey.Peer {
+	peers := mg.missingPeers()
+	for _, p := range mg.b.core.KnownPeers() {
+		if p.State == network.PeerAway && !strings.HasPrefix(string(p.ID), network.DrainPrefix) {
+			peers = append(peers, mg.lostPeer(p.ID, p.Name, true))
+		}
+	}
+	slices.SortFunc(peers, func(x, y survey.Peer) int { return cmp.Compare(x.ID, y.ID) })
+	peers = slices.CompactFunc(peers, func(x, y survey.Peer) bool { return x.ID == y.ID })
+	peers = slices.DeleteFunc(peers,
+		func(p survey.Peer) bool { return mg.b.core.KnownPeer(p.ID).State == network.PeerRetired })
+	for i := range peers {
+		peers[i].FeedDown = true
+		peers[i].NotAsked += "; start it, or if it is gone for good, run hopwire retire " + peers[i].Name
+	}
+	return peers
+}
