@@ -37,7 +37,7 @@ func TestWhatTheFrontsRefuseAgainAndAgainIsOneWarningEach(t *testing.T) {
 	}{
 		{0, stomp, "HANDSHAKE_FAILED", "127.0.0.1: STOMP on the OpenWire port"},
 		{1, stomp + "SEND\ndestination:q\n\n" + strings.Repeat("x", 2000) + "\x00",
-			"FRAME_TOO_BIG", "STOMP client .* at 127.0.0.1, and other client ids"},
+			"FRAME_TOO_BIG", "STOMP client at 127.0.0.1, and other client ids"},
 		{1, stomp + "SUBSCRIBE\nid:1\ndestination:q\nselector:a =" + stompEnd, "REFUSED", "selector"},
 		{1, stomp + "COMMIT\ntransaction:none" + stompEnd, "REFUSED", "transaction"},
 		{2, mqtt + "\x32\x06\x00\x02$a\x00\x01\xe0\x00", "REFUSED", `MQTT client .*\$`},

@@ -33,12 +33,12 @@ func (x *explainer) addLoop(e *queue.Entry) *ExplainRow {
 	// maxDeliveryAttempts counts only the deliveries that end with their connection.
 	s := x.lastReturn(x.d.Name)
 	if s != nil && e.Retries > 0 {
-		row.Remark = fmt.Sprintf("it is message %s; client %s at %s gave messages back %s: %s", id,
-			s.Client.ID, s.Host(), HowOften(s, x.now), s.Text)
+		row.Remark = fmt.Sprintf("it is message %s; %s gave messages back %s: %s", id,
+			clientOf(s), HowOften(s, x.now), s.Text)
 		forGood = cmp.Or(s.Fix, s.Reason.Releases())
 		row.Remedy = forGood
 	} else if s != nil {
-		row.Remark = "client " + s.Client.ID + " was the last to give messages back; " + row.Remark
+		row.Remark = clientOf(s) + " was the last to give messages back; " + row.Remark
 	}
 	if x.d.IsPlainQueue() && x.d.Durable == nil {
 		name := x.d.Name.Name

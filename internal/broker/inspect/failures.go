@@ -143,11 +143,7 @@ func detailsOf(s *failure.Series) string {
 	if c.Address == "" {
 		return cause
 	}
-	who := strings.TrimSpace(c.Protocol + " client " + c.ID)
-	if c.User != "" {
-		who += " of user " + c.User
-	}
-	who += " at " + s.Host()
+	who := strings.TrimSpace(c.Protocol + " " + clientOf(s))
 	switch {
 	case s.IsScattered:
 		who = "different clients, last " + who
@@ -158,6 +154,19 @@ func detailsOf(s *failure.Series) string {
 		return who
 	}
 	return who + ": " + cause
+}
+
+// clientOf names the client of a series' latest failure. It leaves out an id that a library has
+// generated, which tells an operator nothing and pushes the cause out of sight.
+func clientOf(s *failure.Series) string {
+	who := "client"
+	if id := s.Client.ID; id != "" && !strings.HasPrefix(id, "ID:") {
+		who += " " + id
+	}
+	if s.Client.User != "" {
+		who += " of user " + s.Client.User
+	}
+	return who + " at " + s.Host()
 }
 
 // repeatingAt returns the series that are warnings about one destination.
