@@ -44,6 +44,10 @@ linters:
             "${config-path}/internal/{archtest,java/properties}/**",
             "${config-path}/internal/base/{advice,memlimit,platform,plural,rungroup}/**",
             "${config-path}/internal/base/{progress,stepwise,terminal}/**"]
+        machine:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/base/machine/**"]
+          allow: [hopwire/internal/base/memlimit, hopwire/internal/base/rungroup]
         primitive:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/primitive/**"]

@@ -2,7 +2,7 @@
 
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { hasBridges, leave, outage, overview, session } from "./api/live";
+import { hasBridges, leave, mayChange, outage, overview, session } from "./api/live";
 import { useQuery } from "./api/query";
 import type { Health, Overview } from "./api/schema";
 import { clock, compact, sentence } from "./format";
@@ -23,6 +23,7 @@ import { OverviewPage } from "./pages/overview";
 import { ReasonsPage } from "./pages/reasons";
 import { TracePage } from "./pages/trace";
 import { TransactionsPage } from "./pages/transactions";
+import { UsersPage } from "./pages/users";
 import { href, param, route } from "./route";
 import { theme, toggleTheme } from "./theme";
 import { Badge, Button, Empty, loading, Name, Notice } from "./ui/basics";
@@ -36,6 +37,8 @@ interface Section {
   /** pages maps routes to their pages. The navigation leads to the first. */
   pages: Record<string, ComponentType>;
   count?: (of: Overview) => number;
+  /** forAdministrators hides the section from a read-only user. The broker refuses such a user. */
+  forAdministrators?: boolean;
 }
 
 /** FirstPage has the map only if there is more to draw than one broker. */
@@ -94,12 +97,14 @@ const sections: Section[] = [
   { label: "Trace", icon: "trace", pages: { trace: TracePage } },
   { label: "Events", icon: "pulse", pages: { events: EventsPage } },
   { label: "Broker", icon: "server", pages: { broker: BrokerPage } },
+  { label: "Users", icon: "user", pages: { users: UsersPage }, forAdministrators: true },
   { label: "Reason codes", icon: "help", pages: { reasons: ReasonsPage } },
 ];
 
 const isCurrent = (section: Section) => Object.hasOwn(section.pages, route.value.page);
 
 function SectionLink({ section }: { section: Section }) {
+  if (section.forAdministrators && !mayChange.value) return null;
   const n = overview.value && section.count?.(overview.value);
   return (
     <a

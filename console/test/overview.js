@@ -19,6 +19,9 @@ step(
     await see(page.getByLabel("Room left"), /^2 left of 4$/, /^Memory$/, /^Store$|disk$/);
     await see(page.getByLabel("Members"), /^master/, /^unreachable/, "no voter may fail");
     assert.equal(await page.locator(".member").count(), 3);
+    const machines = page.getByLabel("Machines");
+    await machines.getByLabel("CPU in use").nth(1).waitFor();
+    await see(machines, /Hopwire [\d.]+ MiB/, /free of/, "no answer");
 
     await page.setViewportSize(phone);
     const width = await page.evaluate(() => document.documentElement.scrollWidth);

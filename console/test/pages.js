@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { laptop, phone } from "./browser.js";
-import { follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
+import { api, follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
 
 const { markup } = setting;
 
@@ -17,6 +17,7 @@ const tour = [
   ["queue", { name: `queue://${markup}` }, "To fix:"],
   ["queue", { name: `queue://${markup}`, tab: "reasons" }, "Why messages wait"],
   ["queue", { name: `queue://${markup}`, tab: "history" }, "Consumers and bridges"],
+  ["queue", { name: `queue://${markup}`, tab: "settings" }, "to queue://ActiveMQ.DLQ"],
   ["queue", { name: "queue://work" }, '"number":49'],
   ["queue", { name: "queue://emails", tab: "consumers" }, "mailer"],
   ["queue", { name: `queue://${markup}`, grep: markup }, "Found 1 of 1 message"],
@@ -80,6 +81,8 @@ step(
       assert.equal(await page.locator("table input").count(), 0, route);
     });
     await see(page, "viewer", "read-only");
+    assert.equal(await page.getByRole("link", { name: "Users" }).count(), 0);
+    assert.equal((await api(page, "users")).status, 403);
   },
   { user: viewer, address: setting.proxied },
 );
@@ -147,6 +150,14 @@ step("a queue's page has live charts, and a message's page its body", async (pag
   await see(page, /^bytes$/);
   await follow(page, /^ID:/);
   await see(page, "00 01 ff 62 79 74 65 73");
+});
+
+step("an administrator sees the users, and no password", async (page) => {
+  await visit(page, "users");
+  await see(page.getByLabel("Where users come from"), "checks no user name or password");
+  await see(page.getByRole("row").filter({ hasText: "operator" }), "administrator");
+  await see(page.getByRole("row").filter({ hasText: "viewer" }), "read-only");
+  assert.doesNotMatch(JSON.stringify(await api(page, "users")), /hunter22|letmelook/);
 });
 
 step("the theme follows the system until it is switched", async (page) => {

@@ -134,7 +134,7 @@ func transferTwice(t *testing.T, group []groupMember) {
 	if !from.LogHas("operator action", "members transfer "+to.address) || from.LogHas("store failed") {
 		t.Errorf("the log of the old master:\n%s", from.Log(50))
 	}
-	// Each member has the history of its own time as the master, also while it is a slave.
+	// A slave shows the history too, which includes its own time as the master.
 	repeatUntil(t, exitDone, `operator action +members transfer `+to.address+`.*broker stopped`,
 		always("history", "--data-dir", from.Dir()))
 	repeatUntil(t, exitDone, `  failover `, always("history", "--data-dir", to.Dir()))

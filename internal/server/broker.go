@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/base/machine"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/bridge"
 	"hopwire/internal/bridge/selectorset"
@@ -81,6 +82,7 @@ type Broker struct {
 	recent     eventlog.Recent
 	history    *recording
 	lapses     *lapses
+	machine    *machine.Meter
 	spans      *telemetry.Exporter // nil without OpenTelemetry
 
 	withdraw         func()       // stops announcing the ports; nil before they are open
@@ -165,6 +167,7 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 	slave.deployment = b.deployment
 	b.lapses = b.watchLapses()
 	slave.lapses = b.lapses
+	b.machine = b.watchMachine()
 	b.readiness = b.watchReadiness(s)
 	slave.readiness = b.readiness
 	defer func() {
@@ -172,21 +175,24 @@ func (b *Broker) start(ctx context.Context, s *Setup) (err error) {
 			b.relay.close()
 			b.readiness.Close()
 			b.lapses.end(err)
+			b.machine.Close()
 		}
 	}()
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return slave.end(err)
 	}
+	historyCopied := b.copyHistory(slave)
 	stopFollowing := b.reloader.followAsSlave(slave)
 	st, id, err := s.openStore(slave, c, b.keys, fatal, b.fence.Release)
 	stopFollowing()
 	if err != nil {
 		b.http.close()
+		awaitLastCopy(historyCopied)
 		return err
 	}
 	b.lapses.openFile()
 	b.tempStore = s.openTempStore(c, fatal)
-	b.started, b.history = time.Now(), b.newRecording(slave.sawMaster)
+	b.started, b.history = time.Now(), b.newRecording(slave.sawMaster, historyCopied)
 	if err := b.assemble(st, id, fatal); err != nil {
 		b.http.close()
 		return errors.Join(err, st.Close())

@@ -20,6 +20,8 @@ type recording struct {
 	*history.Recorder
 	group *rungroup.Group
 	ended chan struct{} // nil until it has started
+	// copied is closed when the broker has stopped copying the history of the previous master.
+	copied <-chan struct{}
 }
 
 // historyFile returns the path of a broker's history, or "" if it has no store. A store's directory
@@ -35,12 +37,12 @@ func historyFile(p *config.Persistence) string {
 }
 
 // newRecording begins the timeline of a broker that has opened its store.
-func (b *Broker) newRecording(failover bool) *recording {
+func (b *Broker) newRecording(failover bool, copied <-chan struct{}) *recording {
 	if b.options.NoHistory {
 		return nil
 	}
 	r := &recording{Recorder: history.New(historyFile(&b.config.Persistence), b.log),
-		group: rungroup.New(context.Background())}
+		group: rungroup.New(context.Background()), copied: copied}
 	if failover {
 		r.note(operate.Incident{Kind: operate.Failover, Text: "this broker became the master"})
 	} else {
@@ -64,6 +66,7 @@ func (r *recording) start(source history.Source) {
 	r.ended = make(chan struct{})
 	r.group.Go("history", func(ctx context.Context) error {
 		defer close(r.ended)
+		<-r.copied
 		r.Run(ctx, source)
 		return nil
 	})

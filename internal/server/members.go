@@ -84,6 +84,7 @@ func (b *Broker) watchReadiness(s *Setup) *readiness.Watcher {
 		CertificateEnd: b.keys.CertificateEnd, Web: s.servedHTTP(), HasClosedPort: b.relay.hasClosedPort,
 		Routes:     func(ctx context.Context) []readiness.Route { return b.routesToTest(ctx, s) },
 		Lapses:     b.lapses.ongoing,
+		Machine:    b.memberMachine,
 		Deployment: func() string { return deployed.Encode(b.deployment.Current()) },
 		Config: func() (*config.Broker, bool) {
 			if b.followsFile() {

@@ -127,7 +127,7 @@ func (mg *management) view(ctx context.Context) (survey.Report, error) {
 	r.View = new(operate.ViewOf(s))
 	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
 		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems),
-		Console: mg.b.consoleURL(), Deployment: s.Deployment}
+		Console: mg.b.consoleURL(), Deployment: s.Deployment, Machines: o.Machines}
 	for i := range queues {
 		q := &queues[i]
 		r.View.Report.Busiest = append(r.View.Report.Busiest,

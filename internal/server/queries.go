@@ -57,7 +57,7 @@ func (mg *management) overview(ctx context.Context, also func(*inspect.Usage),
 	health := operate.HealthOf(s)
 	s.Destinations = nil
 	return &operate.Overview{Status: *s, Counts: operate.FromSums(x.sums), Health: health,
-		NowMs: time.Now().UnixMilli()}, nil
+		Machines: mg.b.machines(), NowMs: time.Now().UnixMilli()}, nil
 }
 
 // Destinations implements operate.Queries.

@@ -149,6 +149,8 @@ func (b *Broker) serveSlave(member string, c net.Conn) {
 				" again"))
 		case from == control.FromSocket && strings.HasPrefix(r.URL.Path, allbrokers.Prefix):
 			handlers.http.ServeHTTP(w, r)
+		case from == control.FromSocket && r.URL.Path == control.HistoryFeedPath:
+			b.serveHistoryFeed(w, r)
 		case from == control.FromSocket:
 			handlers.socket.ServeHTTP(w, r)
 		case from != control.FromLogin && b.http != nil && b.http.plan.HasLogin():

@@ -305,7 +305,8 @@ func TestAConnectorWithListsRevealsItsOwnBrokersConsoleUnlessItsUserIsRestricted
 	wait.For(t, wait.Timeout, "four reports", func() (string, bool) {
 		text := hub.shows(`"console":"https://spoke.test/"`, hub.network)
 		lacks(t, text, "behind.test", "guard.test")
-		return text, strings.Count(text, `"report":`) == 4
+		// Only the hub and the spoke reveal their machines.
+		return text, strings.Count(text, `"report":`) == 4 && strings.Count(text, `"machines":`) == 2
 	})
 }
 

@@ -98,6 +98,7 @@ func (b *Broker) watch(ctx context.Context) {
 // end makes Wait return err.
 func (b *Broker) end(err error) {
 	b.lapses.end(err)
+	b.machine.Close()
 	b.err = err
 	b.log.Info("stopped")
 	close(b.done)

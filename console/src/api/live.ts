@@ -31,6 +31,16 @@ export const hasBridges = computed(() => {
   return !!status && status.bridges.length + status.incoming.length > 0;
 });
 
+/** hasPeers reports whether any of those bridges leads to Hopwire, or did when it last ran. */
+export const hasPeers = computed(() => {
+  const status = overview.value?.status;
+  return (
+    !!status &&
+    (status.bridges.some(({ hopwire, lastHopwire }) => hopwire || lastHopwire) ||
+      status.incoming.some(({ hopwire }) => hopwire))
+  );
+});
+
 function receive(next: Overview) {
   batch(() => {
     outage.value = "";

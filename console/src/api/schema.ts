@@ -61,6 +61,10 @@ export interface Queries {
     request: { name: string; };
     response: DestinationDetail;
   };
+  "destination/settings": {
+    request: { name: string; };
+    response: DestinationSettings;
+  };
   "destinations": {
     request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
     response: DestinationPage;
@@ -144,6 +148,10 @@ export interface Queries {
   "trace": {
     request: { correlationId?: string; messageId?: string; };
     response: Trace;
+  };
+  "users": {
+    request: { group?: string; limit?: number; offset?: number; search?: string; };
+    response: UserPage;
   };
 }
 
@@ -944,6 +952,15 @@ export interface DestinationPage {
   total: number;
 }
 
+export interface DestinationSettings {
+  broker: string;
+  destination: string;
+  permissions: Permissions;
+  policy: PolicySetting[];
+  policyFor?: string;
+  policySource?: string;
+}
+
 export interface DiskFault {
   error?: string;
   forMs: number;
@@ -1180,6 +1197,27 @@ export interface Location {
   unanswered: Unanswered[];
 }
 
+export interface Machine {
+  condition?: string;
+  deployment?: Deployment;
+  load?: MachineLoad;
+  member?: string;
+  role?: string;
+  version?: string;
+}
+
+export interface MachineLoad {
+  cpuPercent: number;
+  cpus: number;
+  diskBytes: number;
+  diskFreeBytes: number;
+  host: string;
+  memoryBytes: number;
+  memoryUsedBytes: number;
+  ownCpuPercent: number;
+  ownMemoryBytes: number;
+}
+
 export interface Map {
   bridges: MapBridge[];
   brokers: MapBroker[];
@@ -1222,6 +1260,7 @@ export interface MapReport {
   console?: string;
   counts: Counts;
   deployment?: Deployment;
+  machines?: Machine[];
   paused?: PausedQueues;
   problems: Problem[];
   totals: Totals;
@@ -1337,6 +1376,7 @@ export interface Oldest {
 export interface Overview {
   counts: Counts;
   health: Health;
+  machines: Machine[];
   nowMs: number;
   status: Status;
 }
@@ -1388,11 +1428,26 @@ export interface Peers {
   items: KnownPeer[];
 }
 
+export interface Permissions {
+  admin: string[];
+  read: string[];
+  remark?: string;
+  unrestricted: boolean;
+  write: string[];
+}
+
 export interface Policy {
   alwaysRetroactive: boolean;
   maxBrowsePageSize: number;
   prioritized: boolean;
   producerFlowControl: boolean;
+}
+
+export interface PolicySetting {
+  isDefault: boolean;
+  meaning: string;
+  name: string;
+  value: string;
 }
 
 export interface Problem {
@@ -1711,6 +1766,35 @@ export interface Usage {
   storeLimitBytes: number;
   tempBytes: number;
   tempLimitBytes: number;
+}
+
+export interface User {
+  for: string;
+  groups: string[];
+  httpRole?: string;
+  name: string;
+  source: string;
+}
+
+export interface UserGroup {
+  name: string;
+  users: number;
+}
+
+export interface UserPage {
+  broker: string;
+  groups: UserGroup[];
+  items: User[];
+  moreGroups: number;
+  sources: UserSource[];
+  total: number;
+}
+
+export interface UserSource {
+  for: string;
+  name: string;
+  unlisted?: string;
+  users: number;
 }
 
 export interface Whereabouts {

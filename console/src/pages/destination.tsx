@@ -14,6 +14,7 @@ import { Choice } from "../ui/table";
 import { Browser } from "./browser";
 import { Consumers, Producers } from "./clients";
 import { TopicMessages } from "./contents";
+import { SettingsTab } from "./settings";
 
 function Figures({ of: d }: { of: Destination }) {
   const age = oldest(d);
@@ -91,6 +92,7 @@ function Tabs({ of: d }: { of: Destination }) {
     ["producers", "Producers"],
     ["reasons", "Reasons"],
     ["history", "History"],
+    ["settings", "Settings"],
   ];
   const tab = param("tab") || tabs[0]?.[0];
   return (
@@ -115,6 +117,7 @@ function Tabs({ of: d }: { of: Destination }) {
       )}
       {tab === "reasons" && <ReasonsTab of={d} findings={findings} />}
       {tab === "history" && <HistoryOf destination={d.name} peers={peersOf(findings)} />}
+      {tab === "settings" && <SettingsTab name={d.name} />}
     </>
   );
 }

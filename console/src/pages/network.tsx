@@ -11,6 +11,8 @@ import { fold } from "../map/groups";
 import { NetworkMap } from "../map/map";
 import { go, href, param } from "../route";
 import { loading, Name, PageHeader, Stat } from "../ui/basics";
+import { Choice } from "../ui/table";
+import { NetworkMachines } from "./machines";
 
 const sum = (numbers: number[]) => numbers.reduce((total, n) => total + n, 0);
 
@@ -108,10 +110,19 @@ export function NetworkPage() {
   }, []);
   const current = network.value;
   const graph = useMemo(() => current && graphOf(current), [current]);
+  const views: [string, string][] = [
+    ["", "Map"],
+    ["machines", "Machines"],
+  ];
+  const showsMachines = param("view") === "machines";
   return (
     <div class="network">
-      <PageHeader title="Network">{graph && <Totals graph={graph} />}</PageHeader>
-      {graph ? <Workspace graph={graph} /> : loading}
+      <PageHeader title="Network" beside={<Choice label="View" name="view" options={views} />}>
+        {graph && <Totals graph={graph} />}
+      </PageHeader>
+      {!current && loading}
+      {current && showsMachines && <NetworkMachines of={current} />}
+      {graph && !showsMachines && <Workspace graph={graph} />}
     </div>
   );
 }

@@ -13,6 +13,7 @@ import { HistoryOf } from "../ui/history";
 import { Limits } from "../ui/limits";
 import { flowColumns, oldest } from "../ui/load";
 import { type Column, Table } from "../ui/table";
+import { Machines } from "./machines";
 import { Members } from "./members";
 
 /** useAttention returns this broker's findings, with the causes that the network gives. */
@@ -104,6 +105,7 @@ export function OverviewPage() {
       </PageHeader>
       {attention && attention.findings.length > 0 && <FindingList of={attention} />}
       <Figures of={overview.value} />
+      <Machines />
       <div class="columns top">
         <LargestQueues />
         <Limits all={status.limits} />

@@ -76,12 +76,14 @@ export function Action(props: ButtonProps) {
 
 interface HeaderProps extends Children {
   title: string;
+  /** beside is a control that follows the title on its line. */
+  beside?: ComponentChildren;
   about?: ComponentChildren;
   parent?: { label: string; href: string };
 }
 
 /** PageHeader has the page's title, also for the browser's tab. Its children are actions. */
-export function PageHeader({ title, about, parent, children }: HeaderProps) {
+export function PageHeader({ title, beside, about, parent, children }: HeaderProps) {
   const tab = [printable(title), brokerName.value, "Hopwire"].filter(Boolean).join(" · ");
   useEffect(() => void (document.title = tab), [tab]);
   return (
@@ -93,9 +95,12 @@ export function PageHeader({ title, about, parent, children }: HeaderProps) {
             <Name text={parent.label} />
           </a>
         )}
-        <h1>
-          <Name text={title} />
-        </h1>
+        <div class="title">
+          <h1>
+            <Name text={title} />
+          </h1>
+          {beside}
+        </div>
         {about && <p class="about">{about}</p>}
       </div>
       <div class="actions">{children}</div>

@@ -16,6 +16,7 @@ const paths = {
   trace: `${circle(5, 15, 2)}${circle(15, 5, 2)}M7 15h5.5a2.5 2.5 0 0 0 0-5h-5a2.5 2.5 0 0 1 0-5h5.5`,
   server: "M3.5 4h13v5h-13zM3.5 11h13v5h-13zM6.2 6.5h.1M6.2 13.5h.1",
   help: `${circle(10, 10, 7)}M8 8.2a2 2 0 1 1 3 1.7c-.7.4-1 .8-1 1.4M10 13.8v.1`,
+  user: `${circle(10, 7, 3)}M4 16.5a6 5 0 0 1 12 0`,
   search: `${circle(9, 9, 5)}M13 13l4 4`,
   plus: "M10 4.5v11M4.5 10h11",
   minus: "M4.5 10h11",

@@ -16,8 +16,8 @@ export interface Column<Row> {
   cell: (row: Row) => ComponentChildren;
   /** header replaces the label in the table's head. */
   header?: ComponentChildren;
-  /** On a phone a row is a card: "main" and "wide" cells get a line of their own. */
-  kind?: "main" | "wide" | "number" | "time" | "check" | "actions";
+  /** On a phone a row is a card: "main", "wide" and "note" cells get a line of their own. */
+  kind?: "main" | "wide" | "note" | "gauge" | "number" | "time" | "check" | "actions";
   /** minor hides the column on a phone. */
   minor?: boolean;
   /** sort is the API's name for the column, if the broker can sort by it. */

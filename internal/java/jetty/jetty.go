@@ -142,6 +142,15 @@ func (u user) withExactStockPassword(name string) user {
 	return u
 }
 
+// Roles returns the roles of each user who can log in. The caller must not modify the lists.
+func (r *Realm) Roles() map[string][]string {
+	roles := make(map[string][]string, len(r.users))
+	for name, u := range r.users {
+		roles[name] = u.roles
+	}
+	return roles
+}
+
 // StockUsers returns the users who have a stock password.
 func (r *Realm) StockUsers() (names []string) {
 	for _, login := range stockLogins {

@@ -13,6 +13,9 @@
 // takes the timeline's lock, which nobody holds during I/O. No failure here reaches the broker: the
 // history goes on in memory.
 //
+// In a replicated group, the master also sends each round to its slaves ([Recorder.Feed]). A slave
+// keeps them in a second file ([Copy]), which its Recorder continues if it becomes the master.
+//
 // [Lapses] counts the broker's own crashes, pauses, elections and broken links, and makes findings
 // of those that repeat. It has a small file of its own, because a slave has no Recorder.
 //

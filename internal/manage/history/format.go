@@ -245,9 +245,14 @@ func (l *loader) load(file io.Reader) error {
 	case n > version:
 		return fmt.Errorf("%w (format %d)", errNewer, n)
 	}
+	return l.loadRecords(in, len(line))
+}
+
+// loadRecords is load for the records that begin at an offset of the file.
+func (l *loader) loadRecords(in io.Reader, offset int) error {
 	var frame [frameBytes]byte
 	var body []byte
-	for offset := len(line); ; offset += frameBytes + len(body) {
+	for ; ; offset += frameBytes + len(body) {
 		_, err := io.ReadFull(in, frame[:])
 		if errors.Is(err, io.EOF) {
 			return nil

@@ -68,18 +68,24 @@ func (r *Recorder) Query(ctx context.Context, q Query) (h *operate.History, know
 	return h, known, nil
 }
 
-// Read answers a query from the file of a slave, which nobody writes. It has the times when that
-// broker was the master.
+// Read answers a query from the files of a slave: from its copy of the master's history, or else
+// from the times when it was the master itself. It changes neither file.
 func Read(ctx context.Context, path, broker string, q Query) (*operate.History, error) {
 	r := New(path, slog.New(slog.DiscardHandler))
-	r.load()
+	if hasNewerCopy(path) {
+		r.file.path += copySuffix
+		r.readFile() // it has no stop while the master runs
+	} else if lastMs, isUnfinished := r.readFile(); isUnfinished {
+		r.noteCrash(lastMs, ownCrashText)
+	}
+	close(r.loaded)
 	h, known, err := r.Query(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	if !known || len(h.Samples)+len(h.Incidents) == 0 {
-		return nil, message.Errorf(message.NotFound, "a slave of broker %s has no such history; it has"+
-			" only the times when it was the master", broker)
+		return nil, message.Errorf(message.NotFound, "a slave of broker %s has no such history; ask"+
+			" the master", broker)
 	}
 	h.Broker = broker
 	return h, nil

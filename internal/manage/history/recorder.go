@@ -29,6 +29,7 @@ type Recorder struct {
 
 	sampler   sampler
 	file      file
+	feeds     feeds
 	records   encoder
 	freeBytes int64 // on the store's disk, at the last round
 	sampled   bool  // there has been a round since the start
@@ -79,12 +80,30 @@ func (r *Recorder) Run(ctx context.Context, source Source) {
 
 func (r *Recorder) load() {
 	defer close(r.loaded)
-	l := loader{table: r.table, timeline: &r.timeline}
-	if whole := r.file.load(&l); whole && !l.stopped && r.table.last > 0 {
-		at := r.table.last - r.table.skew
-		r.timeline.restore(operate.Incident{Kind: operate.BrokerCrashed, TimeMs: at, LastMs: at, Count: 1,
-			Text: "this is its last stored sample; it was probably killed, or its machine failed"})
+	isCopy := r.file.adoptCopy()
+	lastMs, isUnfinished := r.readFile()
+	switch {
+	case !isUnfinished:
+	case !isCopy:
+		r.noteCrash(lastMs, ownCrashText)
+	case time.Since(time.UnixMilli(lastMs)) <= maxTakeover:
+		r.noteCrash(lastMs, "this is the last sample of the previous master; it was probably killed,"+
+			" or its machine or its network failed")
 	}
+}
+
+const ownCrashText = "this is its last stored sample; it was probably killed, or its machine failed"
+
+// readFile returns the time of the file's last round, and whether no stop follows that round.
+func (r *Recorder) readFile() (lastMs int64, isUnfinished bool) {
+	l := loader{table: r.table, timeline: &r.timeline}
+	isWhole := r.file.load(&l)
+	return r.table.last - r.table.skew, isWhole && !l.stopped && r.table.last > 0
+}
+
+func (r *Recorder) noteCrash(atMs int64, text string) {
+	r.timeline.restore(operate.Incident{Kind: operate.BrokerCrashed, TimeMs: atMs, LastMs: atMs,
+		Count: 1, Text: text})
 }
 
 // Round samples the broker and saves the result. elapsed is the time since the last round, by the
@@ -123,6 +142,7 @@ func (r *Recorder) followClock(wallMs int64, elapsed time.Duration) (skew int64)
 	if wallMs+t.skew < t.last {
 		r.timeline.moveBack(-jumpMs, wallMs)
 		r.file.current = false
+		r.feeds.end(false) // no record says that the past has moved, so the slaves need it all again
 		note("back by %v; the earlier history was moved with it")
 		return t.skew - jumpMs
 	}
@@ -137,6 +157,7 @@ func (r *Recorder) save(now time.Time) {
 	for _, x := range r.timeline.takeUnsaved(now.UnixMilli()) {
 		r.records.incident(&x)
 	}
+	r.feeds.publish(r.records.data, r.snapshot) // before the disk, which may hang
 	r.file.save(r.records.data, r.freeBytes, r.snapshot)
 	r.records.data = r.records.data[:0]
 }
@@ -145,6 +166,7 @@ func (r *Recorder) stop(now time.Time) {
 	r.stopped, r.file.pause = true, 0
 	r.records.stop()
 	r.save(now)
+	r.feeds.end(true)
 }
 
 // snapshot writes a whole file, in pieces.

@@ -15,6 +15,9 @@ type Overview struct {
 	Counts Counts        `json:"counts"`
 	Health Health        `json:"health"`
 	NowMs  int64         `json:"nowMs"` // the broker's clock, since 1970
+	// Machines has one entry, or one for each member of a replicated group. It is empty while the
+	// broker waits to start.
+	Machines manage.List[Machine] `json:"machines"`
 	// LoopBusyMs is for how long the event loop has run. Only the metrics show it.
 	LoopBusyMs int64 `json:"-"`
 }

@@ -42,6 +42,9 @@ type MapReport struct {
 	Console ConsoleURL `json:"console,omitempty"`
 	// Deployment is that of the broker's Status.
 	Deployment *manage.Deployment `json:"deployment,omitempty"`
+	// Machines is that of its Overview. It is empty if the broker withholds it, as it does Console,
+	// or runs 0.6.0 or older.
+	Machines []Machine `json:"machines,omitempty"`
 }
 
 // MapQueue is a queue of a broker on a map.

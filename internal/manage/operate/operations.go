@@ -35,6 +35,7 @@ type Operations interface {
 	Tuning
 	Network
 	Membership
+	Access
 	// Backup writes a backup of the store as it is now; see package backup.
 	Backup(ctx context.Context, w io.Writer) error
 	// Clients lists the connections, consumers and producers.

@@ -120,6 +120,7 @@ func (s scope) restrict(ctx context.Context, texts []string) (out []string) {
 func withholdConsole(r *Report) {
 	if r.View != nil && r.View.Report != nil {
 		r.View.Report.Console = ""
+		r.View.Report.Machines = nil // they name hosts too
 	}
 	if r.Self != nil {
 		r.Self.Console = ""
@@ -188,6 +189,11 @@ func redactView(v *operate.View, permitted map[string]bool) {
 		}
 		if m.Deployment != nil {
 			m.Deployment.Author = ""
+		}
+		for _, machine := range m.Machines {
+			if machine.Deployment != nil {
+				machine.Deployment.Author = ""
+			}
 		}
 	}
 	for i := range v.Ends {

@@ -57,7 +57,9 @@ type Sources struct {
 	Deployment func() string
 	// Lapses returns the values of member.Readiness.Crashes and Pauses. It may be nil.
 	Lapses func() (crashes, pauses int)
-	Web    *config.Web // nil without an HTTP port
+	// Machine returns the value of member.Readiness.Machine. It may be nil.
+	Machine func() member.Machine
+	Web     *config.Web // nil without an HTTP port
 }
 
 // Watcher keeps the readiness of one member up to date.
@@ -148,6 +150,9 @@ func (w *Watcher) update(ctx context.Context) {
 	}
 	if w.sources.Deployment != nil {
 		r.Deployment = w.sources.Deployment()
+	}
+	if w.sources.Machine != nil {
+		r.Machine = w.sources.Machine()
 	}
 	if b.JAAS != nil {
 		r.Digests[users] = w.digestFiles(&w.clients,

@@ -49,6 +49,7 @@ func New(subject operate.Subject) http.Handler {
 	s.addNetwork()
 	s.addMembers()
 	s.addHistory()
+	s.addAccess()
 	s.addStream()
 	s.addAll()
 	s.addPart()
