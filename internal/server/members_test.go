@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -105,6 +106,10 @@ func TestTheFindingsNameTheSickMachineOrTheLink(t *testing.T) {
 				"a has a faulty link to c", "b has a faulty link to c"}},
 		"reads fail": {third: member.Info{Stuck: progress.Reading, StuckError: "EIO"},
 			want: []string{"c cannot read its disk: EIO"}},
+		"a member has exited after failed reads": {
+			third: member.Info{Condition: member.Unreachable, Stuck: progress.Reading, StuckError: "EIO"},
+			want: []string{"c cannot be reached; its last report says that it cannot read its disk: EIO",
+				last}},
 		"writes stall": {third: member.Info{Stuck: progress.Writing},
 			want: []string{"c has a disk that does not respond", last}},
 		"no route": {third: member.Info{LostRoutes: []string{"west:1"}},
@@ -112,7 +117,7 @@ func TestTheFindingsNameTheSickMachineOrTheLink(t *testing.T) {
 	} {
 		c.third.Address = "c"
 		c.third.Role = member.RoleSlave
-		c.third.Condition = member.OK
+		c.third.Condition = cmp.Or(c.third.Condition, member.OK)
 		group := groupOf(&member.Status{Address: "b", Master: "a", Links: c.links, Members: []member.Info{
 			{Address: "a", Role: member.RoleMaster, Condition: member.OK},
 			{Address: "b", Role: member.RoleSlave, Condition: member.OK}, c.third}})

@@ -8,13 +8,13 @@ import (
 // Kind is a kind of work. Members of a replicated group send these names to each other.
 type Kind string
 
-// The kinds of work.
+// The kinds of work. A slave relays its clients over the network path on which it replicates, so
+// Replicating also says whether it can relay.
 const (
 	Writing      Kind = "writing"      // to the machine's disk or database
 	Reading      Kind = "reading"      // from the machine's disk or database
 	Replicating  Kind = "replicating"  // getting large packets from another member of a group
 	Transmitting Kind = "transmitting" // sending packets to another machine without losing them
-	Relaying     Kind = "relaying"     // passing clients on to the master
 	Forwarding   Kind = "forwarding"   // reaching the peer of a bridge
 )
 

@@ -82,6 +82,11 @@ func MemberFindings(g *manage.Group) (all []Finding) {
 // CopyTrouble says what is wrong with a member's copy of the store, as a clause, or returns "".
 func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 	switch {
+	case m.Condition == manage.MemberUnreachable && m.Stuck != "":
+		text, _ = stuckDisk(m)
+		return silence(m) + "; its last report says that it " + text,
+			"check that member's disk, and start the member again; with an empty directory, it gets a" +
+				" new copy from the master"
 	case m.Condition == manage.MemberUnreachable:
 		return silence(m), "start that member, or check the network to it; if it is gone for good, run" +
 			" hopwire members remove " + advice.Argument(m.Address)
@@ -103,12 +108,8 @@ func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 	case m.Condition == manage.MemberOtherData:
 		return "has a store that is not this group's, and may be the only copy of some messages",
 			"if it is to join this group, stop it, move its directory aside, and start it again"
-	case m.Stuck == string(progress.Writing):
-		return "has a disk that does not respond", "check that disk, and what else uses it"
-	case m.Stuck == string(progress.Reading):
-		return "cannot read its disk: " + cmp.Or(m.StuckError, "a read does not end"),
-			"check that disk; if the other members are sound, start this one on an empty directory," +
-				" and it gets a new copy"
+	case m.Stuck != "":
+		return stuckDisk(m)
 	case m.SlowWriteMs > 0:
 		return "has a slow disk: " + writeTime(m.SlowWriteMs),
 			"find out what else uses that disk, or give the member a faster one"
@@ -118,6 +119,16 @@ func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 		return "lags by " + plural.Of(m.Lag, "write") + "; check its disk and its network", ""
 	}
 	return "", ""
+}
+
+// stuckDisk describes Member.Stuck, which must not be "".
+func stuckDisk(m *manage.Member) (text, fix string) {
+	if m.Stuck == string(progress.Writing) {
+		return "has a disk that does not respond", "check that disk, and what else uses it"
+	}
+	return "cannot read its disk: " + cmp.Or(m.StuckError, "a read does not end"),
+		"check that disk; if the other members are sound, start this one on an empty directory," +
+			" and it gets a new copy"
 }
 
 func silence(m *manage.Member) string {

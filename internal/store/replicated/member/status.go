@@ -82,7 +82,9 @@ type Info struct {
 	IsSuperseded bool
 
 	// Stuck is progress.Writing or progress.Reading if that work of its disk has stalled or keeps
-	// failing, and otherwise "". StuckError is the last error of work that keeps failing.
+	// failing, and otherwise "". StuckError is the last error of work that keeps failing. For a
+	// member that cannot be reached, both come from its last report: a member exits if it cannot open
+	// its store, and that report is then the only sign of the cause.
 	Stuck      progress.Kind
 	StuckError string
 	// LostRoutes names the peers of bridges that it has not reached for some time, although the
@@ -186,11 +188,11 @@ func (m *Member) describe(reports map[string]*report, master string) (list []Inf
 		if r != nil {
 			info.Version, info.Lag = r.Version, newest-min(newest, r.Index)
 			info.Condition = m.conditionOf(s.Address, r)
+			info.Stuck, info.StuckError = r.stuckDisk()
 			if info.Condition != Unreachable {
 				info.SlowWrite = time.Duration(r.SlowWriteMs) * time.Millisecond
 				info.Readiness = r.Readiness
 				info.Differs = r.Differs
-				info.Stuck, info.StuckError = r.stuckDisk()
 				info.LostRoutes = m.routesLostAlone(r, reports[master])
 				info.IsSuperseded = g != nil && predecessor(g.Predecessors, r.Group) != nil
 			}
