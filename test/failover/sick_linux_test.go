@@ -95,7 +95,8 @@ type sickRun struct {
 	probes  []*probe
 	backlog *probe // nil unless the row needs one
 
-	began          time.Time
+	onset          time.Time        // when the test began to apply the fault
+	began          time.Time        // when the fault was in effect at the latest
 	finding        *operate.Finding // the first that has named the fault
 	namedAfter     time.Duration
 	latest         []operate.Finding
@@ -178,6 +179,7 @@ func (r *sickRun) suffer() (heal func()) {
 	if r.backlog != nil {
 		reader = r.connect(r.orderFrom(r.victim, r.victim))
 	}
+	r.onset = time.Now()
 	heal = r.row.begin(r.cluster, r.victim)
 	r.began = time.Now()
 	if r.backlog != nil {
@@ -231,7 +233,7 @@ func (r *sickRun) judge() {
 		if p.isSick {
 			limit, whose = sickLimit, "sick"
 		}
-		waited := p.longestWait(r.began).Round(100 * time.Millisecond)
+		waited := p.longestWait(r.onset).Round(100 * time.Millisecond)
 		waits = append(waits, fmt.Sprintf("%s (%s) %v", p.name, whose, waited))
 		if waited > limit {
 			r.t.Errorf("%s has stood still for %v, want at most %v", p.name, waited, limit)

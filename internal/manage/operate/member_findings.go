@@ -123,7 +123,10 @@ func CopyTrouble(g *manage.Group, m *manage.Member) (text, fix string) {
 
 // stuckDisk describes Member.Stuck, which must not be "".
 func stuckDisk(m *manage.Member) (text, fix string) {
-	if m.Stuck == string(progress.Writing) {
+	switch isWriting := m.Stuck == string(progress.Writing); {
+	case isWriting && m.StuckError != "":
+		return "cannot write to its disk: " + m.StuckError, "check that disk"
+	case isWriting:
 		return "has a disk that does not respond", "check that disk, and what else uses it"
 	}
 	return "cannot read its disk: " + cmp.Or(m.StuckError, "a read does not end"),

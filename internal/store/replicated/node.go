@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"hopwire/internal/base/loop"
+	"hopwire/internal/base/progress"
 	"hopwire/internal/base/rungroup"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/integrity"
 	"hopwire/internal/store/record"
 	"hopwire/internal/store/replicated/member"
 )
@@ -57,7 +59,8 @@ func start(ctx context.Context, o Options) (n *node, err error) {
 		group:  rungroup.New(context.Background()), // close stops it
 		master: make(chan struct{}), ended: make(chan struct{}),
 		handOver: make(chan member.HandOver, 1)}
-	o.Disk.OnDamage, o.Disk.OnFatal = n.fail, n.end
+	o.Disk.OnDamage = n.fail
+	o.Disk.OnFatal = n.onDiskFailure
 	n.opts = o
 	n.lease.Store(&member.Lease{})
 	if n.network, err = o.Listen(n); err != nil {
@@ -188,6 +191,18 @@ func (n *node) end(cause error) {
 			n.opts.OnFatal(cause)
 		}
 	})
+}
+
+// onDiskFailure ends the node after a read or a write has stopped one of its stores.
+func (n *node) onDiskFailure(err error) {
+	kind := progress.Writing
+	if _, isRead := errors.AsType[*integrity.UnreadableError](err); isRead {
+		kind = progress.Reading
+	}
+	if n.started.Load() {
+		n.loop.Post(func() { n.member.NoteStoreFailure(kind, err) })
+	}
+	n.end(err)
 }
 
 // fail handles an error of a store, on any goroutine.

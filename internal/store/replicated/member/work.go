@@ -60,6 +60,7 @@ type work struct {
 	// not blame its disk or its peers for that time.
 	awake    time.Duration
 	record   progress.Record
+	fatal    *fault // see NoteStoreFailure; nil until then
 	nextLoss time.Duration
 	summary  workReport // of the last tick
 
@@ -130,10 +131,13 @@ func (m *Member) watchWork() {
 	m.watchLinks()
 	m.watchRoutes()
 	w.summary = workReport{}
+	if w.fatal != nil {
+		w.summary.Faults = []fault{*w.fatal}
+	}
 	for _, f := range w.record.Faults(w.awake) {
 		out := fault{Kind: f.Kind, Peer: f.Peer, State: f.State}
 		if f.Err != nil {
-			out.Error = fmt.Sprintf("%.300s", f.Err)
+			out.Error = shortText(f.Err)
 		}
 		w.summary.Faults = append(w.summary.Faults, out)
 	}
@@ -145,6 +149,18 @@ func (m *Member) watchWork() {
 			w.summary.Breaks = withEntry(w.summary.Breaks, address, p.link.breaks)
 		}
 	}
+}
+
+// shortText keeps a report small.
+func shortText(err error) string { return fmt.Sprintf("%.300s", err) }
+
+// NoteStoreFailure tells the other members at once that a read or a write has stopped this member's
+// store. The member is about to exit, so they will have no other sign of the cause.
+func (m *Member) NoteStoreFailure(kind progress.Kind, err error) {
+	w := &m.work
+	w.fatal = &fault{Kind: kind, State: progress.Failing, Error: shortText(err)}
+	w.summary.Faults = append([]fault{*w.fatal}, w.summary.Faults...)
+	m.sendReports()
 }
 
 func withEntry(counts map[string]int, address string, n int) map[string]int {
