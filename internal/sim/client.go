@@ -60,7 +60,7 @@ func (c *Client) OnDown(f func()) { c.onDown = f }
 // down.
 func (c *Client) Connect(n *Node) bool {
 	c.Close()
-	if n.process == nil || n.stopping {
+	if n.process == nil || n.stopping || n.process.isWithdrawn() {
 		return false
 	}
 	c.conns++
@@ -85,7 +85,7 @@ func (c *Client) Reconnect(n *Node) bool {
 	if c.conns == 0 || c.node != nil {
 		return c.Connect(n)
 	}
-	if n.process == nil || n.stopping {
+	if n.process == nil || n.stopping || n.process.isWithdrawn() {
 		return false
 	}
 	if n != c.first && !c.w.ledger.HasMoved(c.id) {

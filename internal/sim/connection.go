@@ -69,7 +69,7 @@ func (p *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 		case over || p.env.dead:
 		case c.refuses() != nil:
 			w.After(within(c.rnd, dialTimeout), func() { fail(errors.New("no answer")) })
-		case peer == nil || peer.process == nil:
+		case peer == nil || peer.process == nil || peer.process.isWithdrawn():
 			fail(fmt.Errorf("%s: connection refused", uri))
 		default:
 			over = true

@@ -16,6 +16,8 @@ type Disk struct {
 	store       *mem.Store
 	slow        time.Duration // added to each operation
 	failPercent int           // percentage of reads that fail
+	// stalledUntil is the time before which no operation ends; see Node.StallDisk.
+	stalledUntil time.Duration
 	// acksAlwaysFit means that no transaction mixes sends with acknowledgements, so acknowledgements
 	// become durable even while sends wait for space.
 	acksAlwaysFit bool
@@ -58,7 +60,8 @@ const never = math.MaxInt
 // delay returns the duration of the next commit or read.
 func (s *storage) delay() time.Duration {
 	const base = 2 * time.Millisecond
-	return base + within(s.disk.rnd, s.env.w.opt.DiskJitter) + s.disk.slow
+	stall := max(0, s.disk.stalledUntil-s.env.w.now)
+	return base + within(s.disk.rnd, s.env.w.opt.DiskJitter) + s.disk.slow + stall
 }
 
 func (s *storage) do(f func()) {

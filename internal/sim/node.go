@@ -95,8 +95,9 @@ type process struct {
 	connectors []*bridge.Connector
 	ends       []*end
 
-	stopped      bool          // it has stopped cleanly
-	consumerLeft time.Duration // when a client last may have closed a consumer
+	stopped        bool          // it has stopped cleanly
+	withdrawnUntil time.Duration // see Node.Withdraw
+	consumerLeft   time.Duration // when a client last may have closed a consumer
 }
 
 // Broker adds a broker to the world and starts it.

@@ -87,6 +87,9 @@
 //	    A locked broker refuses the login of the user "bridge".
 //	disk a full · disk a room=10000 · disk a free · disk a slow=50ms · disk a unreadable=30
 //	    room leaves that many bytes free. unreadable fails that percentage of reads.
+//	disk a stalls=40s [leaves=6s]
+//	    No operation of the store ends for that time. With leaves, the broker then acts as with
+//	    leaveOnDiskStall: it closes its clients and its links, and returns 10 s after the stall.
 //	cut a-b [noticed=30s] · mute a->b [noticed=30s] · clog a->b · heal a-b
 //	    cut breaks the connections and loses commands in transit; each side notices within the
 //	    given time, by default at once. mute breaks one direction only. clog holds one direction

@@ -112,6 +112,12 @@ func (s *Script) disk(l line) error {
 	return s.at(l, func(n *sim.Node) {
 		n.Slow(l.time("slow", 0))
 		n.FailReads(l.number("unreadable", 0))
+		if stall := l.time("stalls", 0); stall > 0 {
+			n.StallDisk(stall)
+		}
+		if after := l.time("leaves", 0); after > 0 {
+			s.w.After(after, n.Withdraw)
+		}
 		switch room := l.number("room", 0); {
 		case room > 0:
 			n.LimitFreeSpace(int64(room))
