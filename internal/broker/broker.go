@@ -112,7 +112,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.StartDetours()
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering,
-		Access: b.access, Network: b.network, Reloads: o.Reloads}
+		Access: b.access, Network: b.network, PeerGroups: o.PeerGroups, Reloads: o.Reloads}
 	for _, p := range o.plugins() {
 		p.Start(host)
 		if counter, ok := p.(inspect.DestinationCounter); ok {
@@ -246,6 +246,7 @@ func (b *Broker) connectParts() {
 	b.Borrow = b.sharing.Borrow
 	b.consumers.SetNetwork(b.network)
 	b.network.SetAdvisories(b.advisories)
+	b.network.HandleFetches(b.ServeFetch)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()
 	b.LinkChanged.Add(b.cluster.LinkChanged)

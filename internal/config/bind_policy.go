@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -199,6 +200,9 @@ func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	}
 	e.IgnoresGroupOrder = !n.bool("networkGroupOrder")
 	e.NetworkGroupStopWait = n.millis("networkGroupStopWait")
+	if n.has("networkPullWait") {
+		e.NetworkPullWait = cmp.Or(n.millis("networkPullWait"), policy.NoPullWait)
+	}
 	e.PreferLocalConsumers = n.bool("preferLocalConsumers")
 	e.Headers = headerRules(n.one("messageInterceptorStrategy"))
 }

@@ -12,6 +12,10 @@ type Network interface {
 	// WhenKnown calls done when they know this broker's consumers, or as incomplete when one has not
 	// answered in time.
 	WhenKnown(done func(incomplete bool))
+	// Fetch asks them for a message of some queues. It calls done when each has forwarded one, has
+	// none, or has not answered in time. If only is not nil, only these neighbours and the brokers
+	// behind them are asked. It may call done before it returns.
+	Fetch(queues message.Destination, only []message.BrokerID, done func())
 }
 
 // SetNetwork connects the other brokers.

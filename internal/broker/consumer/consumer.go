@@ -54,6 +54,7 @@ type Consumer struct {
 	browser   *browser
 	pull      *pull
 	request   request
+	fetch     *fetchState     // nil until it has asked other brokers; see fetch.go
 	isolation *isolation      // nil unless it deals with a suspect; see isolation.go
 	credit    *credit         // nil unless it is under link credit
 	groups    network.Buckets // the message groups that it has taken, with a group lease
@@ -384,6 +385,9 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	c.speed.start(now, d.Queue.OfferedAt(now))
 	c.dispatched++
 	c.request = noRequest
+	if c.fetch != nil {
+		c.fetch.noteTaken(m)
+	}
 	c.countTrialMessage()
 	d.CountDispatched()
 	if m.GroupID != "" && d.LeasesGroups() {
@@ -416,8 +420,14 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 		t.Finish(m, s)
 	}
 	c.conn.Deliver(c.info.ID, from, c.withDeliveryID(m, from), redelivery)
-	if c.pull != nil && (c.credit == nil || c.window.Capacity() == 0) {
-		c.pull.finish()
+	switch p := c.pull; {
+	case p == nil:
+	case c.credit == nil || c.window.Capacity() == 0:
+		p.finish()
+	case p.mayFetch:
+		// The client of a drain sees the message only when the drain ends, so that must not wait.
+		p.mayFetch = false
+		c.m.rt.Soon(p.answerEmpty)
 	}
 }
 

@@ -47,9 +47,10 @@ func (s *Set) Credit(cmd *message.ConsumerCredit) {
 		}
 		return
 	}
+	before := c.dispatched
 	c.resume()
 	if cmd.Drain {
-		c.pull = &pull{c: c}
+		c.pull = &pull{c: c, mayFetch: n > 0 && c.dispatched == before}
 		c.pull.answerEmpty()
 	}
 }

@@ -19,6 +19,8 @@ type pull struct {
 	// backlog, because either may still produce one.
 	awaitsQueue *dest.Destination
 	awaitsRead  bool
+	// mayFetch means that the client has set no timeout and has got nothing yet; see fetch.go.
+	mayFetch bool
 }
 
 // request is what a consumer's empty pulls say about it. One that polls has no open pull at most
@@ -64,7 +66,7 @@ func (s *Set) Pull(cmd *message.MessagePull) {
 		c.pull.cancel()
 	}
 	c.window.Pull()
-	p := &pull{c: c}
+	p := &pull{c: c, mayFetch: cmd.Timeout < 0}
 	c.pull = p
 	c.resume()
 	switch {
@@ -98,14 +100,15 @@ func (p *pull) answerEmpty() {
 	}
 	for _, x := range c.cursors {
 		if x.dest.Queue.MayDeliverLater(x.Cursor) {
-			p.awaitsQueue = x.dest
-			q := c.m.queues.Get(x.dest)
-			q.pulls = append(q.pulls, p)
+			p.awaitDispatch(x.dest)
 			return
 		}
 	}
 	if c.backlog.AwaitsRead() {
 		p.awaitsRead = true
+		return
+	}
+	if p.awaitsOtherBrokers() {
 		return
 	}
 	if c.credit != nil {
@@ -114,6 +117,13 @@ func (p *pull) answerEmpty() {
 	p.cancel()
 	c.request.foundNothing()
 	c.conn.Out.Send(&message.MessageDispatch{Consumer: c.info.ID})
+}
+
+// awaitDispatch has answerEmpty called again after a queue's next dispatch pass.
+func (p *pull) awaitDispatch(d *dest.Destination) {
+	p.awaitsQueue = d
+	q := p.c.m.queues.Get(d)
+	q.pulls = append(q.pulls, p)
 }
 
 // couldPull reports whether the consumer has prefetch 0 and one of its queues has messages.

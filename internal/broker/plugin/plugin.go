@@ -50,6 +50,8 @@ type Host struct {
 	Ingress   *ingress.Ingress
 	Peering   *peering.Peering
 	Network   *roaming.Network
+	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
+	PeerGroups []string
 	// Reloads says that the policies may change; see dest.Events.PoliciesChanged. A plugin that a
 	// policy switches on must then register itself in any case.
 	Reloads bool

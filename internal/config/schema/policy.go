@@ -252,6 +252,9 @@ var policyAttributes = []Attribute{
 	attr("networkGroupStopWait", Millis, "0", Supported, "how long a message group waits for its "+
 		"earlier messages on a broker that was stopped cleanly. It needs a networkGroupLease. With 0, "+
 		"the group waits no longer than after a crash").own().from(0),
+	attr("networkPullWait", Millis, "30000", Supported, "with roamingClients, the longest time for "+
+		"which receiveNoWait waits while the other brokers are asked for a message. With 0, they are "+
+		"not asked").own().from(0),
 	attr("preferLocalConsumers", Bool, "false", Supported, "a queue's messages stay on their broker "+
 		"while its consumers keep up, and the surplus goes to the least busy consumers of the "+
 		"network. With false, consumers and bridges take turns").own(),

@@ -79,6 +79,8 @@ type Entry struct {
 	// NetworkGroupStopWait is how long a message group waits for its earlier messages on a broker that
 	// has stopped cleanly. With 0, it waits no longer than after a crash.
 	NetworkGroupStopWait time.Duration
+	// NetworkPullWait is 0 for DefaultPullWait, and NoPullWait for none; see PullWait.
+	NetworkPullWait time.Duration
 	// PreferLocalConsumers keeps a queue's messages on their broker while its consumers keep up, and
 	// sends the surplus to the least busy consumers of the network.
 	PreferLocalConsumers bool
@@ -243,6 +245,21 @@ func replace(asked, policy int, defaults ...int) int {
 		return policy
 	}
 	return asked
+}
+
+// Values of networkPullWait. The default is below the drainTimeout of Qpid JMS, which is a minute.
+const (
+	DefaultPullWait               = 30 * time.Second
+	NoPullWait      time.Duration = -1 // an explicit networkPullWait="0"
+)
+
+// PullWait returns how long, with roamingClients, the answer that a queue is empty may wait for the
+// other brokers. With 0, they are not asked.
+func (e *Entry) PullWait() time.Duration {
+	if e.NetworkPullWait == 0 {
+		return DefaultPullWait
+	}
+	return max(0, e.NetworkPullWait)
 }
 
 // NoGroupLease is the NetworkGroupLease of an explicit networkGroupLease="0".

@@ -47,8 +47,8 @@ var (
 		"Statistics, advisories and limits belong to each broker. A retroactive durable subscription" +
 			" recovers only what its own broker has kept."}
 	delay = KnownDifference{"delay",
-		"A confirmed message or a queue's new consumer needs the time of the links to reach another" +
-			" broker. So receiveNoWait may not find the message at once."}
+		"A confirmed message needs the time of the links to reach another broker. So a consumer that" +
+			" keeps calling receiveNoWait may not find the message at once."}
 	xa = KnownDifference{"XA", "An XA branch stays on the broker that has prepared it."}
 )
 

@@ -6,6 +6,7 @@
 //	balance.go        the credit of bridges whose consumers compete with others for a queue
 //	capacity.go       the queries and reports from which that credit follows
 //	congestion.go     leaving messages to other consumers while a peer is blocked
+//	fetch.go          a message for a consumer that would otherwise hear that its queue is empty
 //	share.go          passing forwarded messages on, or back, to consumers that are free
 //	share_summary.go  a hub's search for free consumers on its spokes
 //	inbound*.go       a peer's bridge that has connected to this broker

@@ -38,6 +38,8 @@ type subscription struct {
 	linkFull      bool               // the bridge takes no more until Settle or Ready
 	lastSettled   time.Duration      // or the first forward after the window was empty; monotonic
 	delayed       []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+	// forwards and answers count its queue messages and the peer's answers to them, and wrap around.
+	forwards, answers uint32
 	// byQueue divides inFlight if the subscription has SeveralQueues; see subscription_window.go.
 	byQueue map[message.Destination]int
 
@@ -330,7 +332,9 @@ func (n *subscription) isOpen() bool { return n.p.subs.byID[n.sub.Info.ID] == n 
 func (n *subscription) Detach(d *dest.Destination) {
 	d.RemoveBridge(n)
 	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
-		n.inFlight -= len(d.Queue.HeldBy(n))
+		held := len(d.Queue.HeldBy(n))
+		n.inFlight -= held
+		n.answers += uint32(held)
 		d.DetachCursor(n.cursors[i].Cursor)
 		delete(n.byQueue, d.Name)
 		n.leavePool(n.cursors[i])

@@ -215,6 +215,7 @@ func (n *subscription) Take(e *queue.Entry) bool {
 	}
 	d := p.dests.Find(e.Message.Destination)
 	n.addInFlight()
+	n.forwards++
 	n.countForward(d.Name, 1)
 	d.CountDispatched()
 	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
@@ -260,6 +261,7 @@ func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how net
 
 func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.Settlement) {
 	n.inFlight--
+	n.answers++
 	n.countForward(d.Name, -1)
 	if how != network.Acked && how != network.Skipped && n.p.rt.Trace.Wants(e.Message) {
 		s := n.step(trace.Returned, d.Name)

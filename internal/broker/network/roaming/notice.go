@@ -30,6 +30,10 @@ type notice struct {
 
 	// IsProbe means that the notice goes only along command.To. Releases before 0.7.0 flood it.
 	IsProbe bool `json:"probe,omitempty"`
+
+	// Fetch is the destination of a consumer for which a message is wanted; see fetch.go.
+	Fetch   string `json:"fetch,omitempty"`
+	isAimed bool   // it is this broker's fetch, and goes only to some neighbours
 }
 
 // text returns the request, whether it is late or not, or nil.
@@ -99,6 +103,7 @@ type Advisories interface {
 type notices struct {
 	advisories Advisories
 	handle     RequestHandler // may be nil
+	serveFetch FetchHandler   // may be nil
 	waiting    []func(bool)   // for the echo of the next notice
 }
 
@@ -219,7 +224,7 @@ func (w *Network) sendNotices(x *command, to []*neighbour, d *detour, done func(
 	confirm, unanswered := collect(done)
 	for _, n := range to {
 		*unanswered++
-		if x.Notice.text() != nil {
+		if x.Notice.text() != nil || w.mustReachSpokes(x.Notice) {
 			w.sendNotice(n, *x, d, confirm)
 		} else {
 			w.followAdvisories(n, x, d, confirm)
@@ -307,7 +312,8 @@ func (w *Network) onNotice(from *neighbour, x *command) (valid bool) {
 	if isBest {
 		*unanswered++
 		leftOut := w.leftOut(from, x, nil)
-		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, leftOut, confirm) })
+		passed := w.afterFetch(from, x, confirm)
+		from.afterDemand(x.route().Broker(), func() { w.passNotice(x, leftOut, passed) })
 	}
 	return true
 }

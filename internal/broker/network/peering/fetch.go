@@ -1,0 +1,117 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/domain/message"
+	"hopwire/internal/domain/network"
+)
+
+// This file serves a consumer on another broker that is about to be told that its queue is empty;
+// see package consumer. The answer to that broker's fetch waits until a further message has reached
+// the next broker on the way, or until it is certain that this broker has none.
+
+// maxFetchTime ends the wait for a message that cannot leave, for example because the peer is full.
+// It is below channels.MaxWait, after which the peer would take this broker for stuck.
+const maxFetchTime = 45 * time.Second
+
+// fetch is one route's part in a fetch.
+type fetch struct {
+	route  *subscription
+	cursor cursor
+	before uint32 // the route's count of forwards when the fetch began
+	// last is the count of forwards that must be confirmed. It is valid with hasForwarded.
+	last         uint32
+	hasForwarded bool
+}
+
+// ServeFetch implements roaming.FetchHandler.
+func (p *Peering) ServeFetch(queues message.Destination, to message.BrokerID, by *access.Rights,
+	done func()) {
+	if p.queries.open >= maxOpenQueries || dest.CheckName(queues) != nil {
+		done()
+		return
+	}
+	var open []*fetch
+	for _, d := range p.dests.Candidates(queues.Split()...) {
+		if !d.IsPlainQueue() || d.Queue.Len() == 0 || !by.Has(access.Read, d.Name) {
+			continue
+		}
+		for _, c := range d.Queue.Cursors() {
+			if n, isRoute := c.Sub.(*subscription); isRoute && n.mayLeadTo(to) {
+				f := &fetch{route: n, cursor: cursor{d, c}, before: n.forwards}
+				f.grantCredit()
+				open = append(open, f)
+			}
+		}
+	}
+	p.queries.open++
+	p.watchFetches(open, p.rt.Mono(), func() {
+		p.queries.open--
+		done()
+	})
+}
+
+// mayLeadTo reports whether the subscription is for the consumers of a broker, or is a summary.
+func (n *subscription) mayLeadTo(broker message.BrokerID) bool {
+	at := n.sub.ConsumersBroker()
+	return at == broker || network.IsBeyond(at)
+}
+
+// grantCredit lets one message leave without the delay of a capacity query.
+func (f *fetch) grantCredit() {
+	if s, ok := f.cursor.Pacer().(*creditPool); ok && s.credit <= 0 {
+		s.credit = 1
+		s.wake()
+	}
+}
+
+// watchFetches calls done when all the fetches have ended. It looks less often as they last longer.
+func (p *Peering) watchFetches(open []*fetch, began time.Duration, done func()) {
+	open = slices.DeleteFunc(open, (*fetch).hasEnded)
+	waited := p.rt.Mono() - began
+	if len(open) == 0 || waited >= maxFetchTime {
+		done()
+		return
+	}
+	p.rt.After(max(settleStep, waited/8), func() { p.watchFetches(open, began, done) })
+}
+
+// hasEnded first waits for a new forward. One that was under way before may have been consumed
+// already, although its confirmation has not arrived.
+func (f *fetch) hasEnded() bool {
+	n := f.route
+	if !n.isOpen() || f.cursor.dest.Gone {
+		return true
+	}
+	if !f.hasForwarded {
+		if n.forwards == f.before && f.mayForward() {
+			return false
+		}
+		f.hasForwarded = true
+		f.last = n.forwards
+	}
+	return int32(n.answers-f.last) >= 0
+}
+
+// mayForward reports whether the route will take a message without any outside change.
+func (f *fetch) mayForward() bool {
+	c := f.cursor
+	if c.Claims() > 0 {
+		return true
+	}
+	if q := c.dest.Queue; q.Suspended() || q.Pending() == 0 {
+		return false
+	}
+	found, pagedOut := c.HasPending(relayScan)
+	_, awaitsEarlier := c.AwaitsEarlier()
+	// A long run of messages that the route refuses is left to the dispatch.
+	if found || pagedOut || awaitsEarlier || c.dest.Queue.MayDeliverLater(c.Cursor) {
+		return true
+	}
+	s, isPooled := c.Pacer().(*creditPool)
+	return isPooled && s.offer != nil && (s.offer.spent || s.offer.missed != noSeq)
+}
