@@ -92,8 +92,9 @@ func (mg *management) list(ctx context.Context, r operate.BrowseRequest, request
 		return readLoop(ctx, mg.b, func() int64 { return visit(mg.b.core.Retained(topic)) })
 	case r.Job != "":
 		return askLoop(ctx, mg.b, func(done func(int64, error)) {
-			mg.b.core.Job(scheduler.ParseJobID(r.Job), func(job *store.Job, err error) {
-				if job == nil || !scheduler.HasID(job, r.Job) { // the store knows only the id's number
+			hasID := func(job *store.Job) bool { return scheduler.HasID(job, r.Job) }
+			mg.b.core.Job(scheduler.ParseJobID(r.Job), hasID, func(job *store.Job, err error) {
+				if job == nil {
 					done(0, err)
 					return
 				}

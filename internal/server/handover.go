@@ -56,6 +56,9 @@ func (s *Setup) PrepareHandOver(connectors []string) error {
 	c.FollowDurable = min(c.FollowDurable, handOverFollowTimeout)
 	c.CheckPeriod = 0
 	c.LastRun = true
+	if c.Scheduler != nil {
+		c.Scheduler.IsLeaving = true
+	}
 	return nil
 }
 

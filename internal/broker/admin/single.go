@@ -14,17 +14,26 @@ func (a *Admin) Retained(topic message.Destination) *message.Message {
 	return d.Retained()
 }
 
-// Job reads one stored job of the scheduler. done gets nil if there is none with that id.
-func (a *Admin) Job(id store.JobID, done func(*store.Job, error)) {
-	if id == 0 { // the store would take it as a request for a page
+// Job reads one stored job of the scheduler. number is the one in its id, which a job from another
+// broker may share, so hasID selects the job. done gets nil if there is none.
+func (a *Admin) Job(number store.JobID, hasID func(*store.Job) bool, done func(*store.Job, error)) {
+	a.findJob(a.journal.JobNumbers(number), hasID, done)
+}
+
+func (a *Admin) findJob(numbers []store.JobID, hasID func(*store.Job) bool,
+	done func(*store.Job, error)) {
+	if len(numbers) == 0 {
 		done(nil, nil)
 		return
 	}
-	a.journal.Storage().Jobs(store.JobRequest{ID: id}, func(page store.JobPage, err error) {
-		if err != nil || len(page.Jobs) == 0 {
+	a.journal.Storage().Jobs(store.JobRequest{ID: numbers[0]}, func(page store.JobPage, err error) {
+		switch {
+		case err != nil:
 			done(nil, err)
-			return
+		case len(page.Jobs) > 0 && hasID(&page.Jobs[0]):
+			done(&page.Jobs[0], nil)
+		default:
+			a.findJob(numbers[1:], hasID, done)
 		}
-		done(&page.Jobs[0], nil)
 	})
 }

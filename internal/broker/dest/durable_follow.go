@@ -137,6 +137,21 @@ func (s *Durable) Postpone(m *message.Message, delay time.Duration) error {
 		message.Property{Name: subscriptionProperty, Value: s.Key.Name})
 }
 
+// FollowsSubscription reports whether a postponed message is for a subscription that can move.
+func FollowsSubscription(m *message.Message) bool {
+	_, has := m.Property(subscriptionProperty)
+	return has
+}
+
+// NotePostponedReturned records that all postponed messages have returned before their time.
+func (r *Registry) NotePostponedReturned() { r.durables.hasAllReturned = true }
+
+// HavePostponedReturned reports whether NotePostponedReturned was called, and no message has been
+// postponed since the start.
+func (r *Registry) HavePostponedReturned() bool {
+	return r.durables.hasAllReturned && r.durables.postponed == 0
+}
+
 // PostponedFor returns the subscription to which a message returns, or nil. id is the subscription
 // that it came from. The message must not be shared.
 func (r *Registry) PostponedFor(id store.DestID, m *message.Message) *Durable {

@@ -40,6 +40,8 @@ type durables struct {
 	restored      bool   // the store had a client's subscription when the broker started
 	owned         bool   // the broker has an authorizer, so subscriptions get owners
 	postponed     uint64 // the calls of History.Postponed
+	// hasAllReturned means that the postponed messages have returned early, for a hand-over.
+	hasAllReturned bool
 }
 
 func newDurables() durables {

@@ -33,7 +33,7 @@ type Scheduler interface {
 	Schedule(m *message.Message) (due int64)
 	// Manage executes a message of purpose Management with the rights of its sender. It calls done
 	// when the effect is durable.
-	Manage(m *message.Message, by *access.Rights, done func(error))
+	Manage(m *message.Message, from Origin, done func(error))
 }
 
 // Purpose says what becomes of a message.
@@ -86,7 +86,7 @@ func (in *Ingress) deliverToScheduler(s *Send) {
 		s.ConfirmWhenSafe()
 	}
 	if s.purpose == Management {
-		in.scheduler.Manage(s.Message, s.rights(), safe)
+		in.scheduler.Manage(s.Message, s.Origin, safe)
 		return
 	}
 	in.schedule(s)

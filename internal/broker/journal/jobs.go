@@ -22,6 +22,7 @@ type JobList struct {
 type jobTotals struct {
 	lists map[message.Destination]*JobList
 	bytes int64
+	moved map[store.JobID][]movedJob // by their first number; nil while there are none
 }
 
 // RestoreJobs takes the totals of the jobs that the store has at startup.

@@ -22,9 +22,8 @@ func (j *Journal) DeleteRecord(key string) {
 	j.changeRecord(&store.Op{Kind: store.DeleteRecord, Name: key})
 }
 
-// RestoreRecords reads the records that belong to queues: failed deliveries, the gaps of covers,
-// pauses and spans. It deletes those that are unreadable or obsolete. find returns a destination,
-// or nil.
+// RestoreRecords reads the records of failed deliveries, the gaps of covers, pauses, spans and
+// moved jobs. It deletes those that are unreadable or obsolete. find returns a destination, or nil.
 func (j *Journal) RestoreRecords(all []store.Record, find func(store.DestID) *State) {
 	for i := range all {
 		r, valid := &all[i], true
@@ -37,6 +36,8 @@ func (j *Journal) RestoreRecords(all []store.Record, find func(store.DestID) *St
 			valid = restoreSpan(r, find)
 		case strings.HasPrefix(r.Key, failuresPrefix):
 			valid = restoreFailures(r, find)
+		case strings.HasPrefix(r.Key, movedJobsPrefix):
+			valid = j.restoreMovedJob(r)
 		}
 		if !valid {
 			j.DeleteRecord(r.Key)

@@ -265,8 +265,8 @@ forward what they keep for durable subscribers. With roamingClients, its durable
 MQTT sessions move to a peer. It then lists what stays in the store, and exits with 1 if there is
 anything. Otherwise the other brokers retire it. It is safe to run again with the same peer.
 
-Scheduled messages do not move. Before you stop the broker, wait until hopwire list jobs shows none,
-or schedule them again on another broker and delete them here with hopwire remove-job.`,
+Scheduled messages and the redeliveryPlugin's retries move too, with their ids and times. The peer
+needs schedulerSupport, and Hopwire 0.7.0 or later.`,
 	"health": `Exits with 0 if every selected broker has started, listens, has space in its stores and
 has all bridges running that it dials, and keeps no orphaned subscription for a connected peer.
 Otherwise it prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,9 +99,9 @@ func (s *scheduler) replies(ctx context.Context,
 }
 
 // export passes each job of a Hopwire broker to each. They do not fire until the drain has ended.
-func (s *scheduler) export(ctx context.Context,
+func (s *scheduler) export(ctx context.Context, action string,
 	each func(*message.Message, network.ExportedJob) error) error {
-	if _, err := s.ask(ctx, s.action(network.ExportAction)); err != nil {
+	if _, err := s.ask(ctx, s.action(action)); err != nil {
 		return err
 	}
 	return s.replies(ctx, func(m *message.Message) (bool, error) {
@@ -143,14 +144,15 @@ func (d *Drain) Jobs(ctx context.Context) (jobs Jobs, err error) {
 	if b.fromJobs == nil {
 		return jobs, err
 	}
-	err = b.fromJobs.export(ctx, func(_ *message.Message, job network.ExportedJob) error {
+	count := func(_ *message.Message, job network.ExportedJob) error {
 		if isMovable(job) {
 			jobs.Movable[job.Destination]++
 		} else {
 			jobs.Staying++
 		}
 		return nil
-	})
+	}
+	err = b.fromJobs.export(ctx, network.ExportAction, count)
 	if err == nil && len(jobs.Movable) > 0 {
 		b.toJobs, err = openScheduler(ctx, d.to)
 		jobs.NoScheduler = err == nil && b.toJobs == nil
@@ -168,17 +170,8 @@ func (d *Drain) MoveJobs(ctx context.Context, moved func(to message.Destination)
 	if err != nil {
 		return err
 	}
-	var batch []sentJob
-	var refusal error
-	flush := func() error {
-		err := d.removeJobs(ctx, batch, moved)
-		batch = nil
-		if IsRefusal(err) {
-			refusal, err = err, nil
-		}
-		return err
-	}
-	err = from.export(ctx, func(m *message.Message, job network.ExportedJob) error {
+	mover := jobMover{from: from, to: to, moved: moved}
+	move := func(m *message.Message, job network.ExportedJob) error {
 		if !isMovable(job) {
 			return nil
 		}
@@ -186,43 +179,71 @@ func (d *Drain) MoveJobs(ctx context.Context, moved func(to message.Destination)
 		if !arrived[job.ID] {
 			sent.request = to.request(d.jobMessage(m, job))
 		}
-		if batch = append(batch, sent); len(batch) < jobWindow {
-			return nil
-		}
-		return flush()
-	})
-	if err == nil {
-		err = flush()
+		return mover.add(ctx, sent)
 	}
-	return errors.Join(err, refusal)
+	if err := from.export(ctx, network.ExportAction, move); err != nil {
+		return errors.Join(err, mover.refusal)
+	}
+	return mover.finish(ctx)
 }
 
-// sentJob is a job that is on its way to ActiveMQ. request is 0 if an earlier run has sent it.
+// sentJob is a job that is on its way to the new broker. request is 0 if an earlier run sent it.
 type sentJob struct {
 	network.ExportedJob
 	request int32
 }
 
-// removeJobs removes from Hopwire the jobs that ActiveMQ has accepted.
-func (d *Drain) removeJobs(ctx context.Context, batch []sentJob,
-	moved func(message.Destination)) (refusal error) {
-	from := d.back.fromJobs
-	var removals []int32
-	for _, job := range batch {
-		if job.request != 0 {
-			if err := d.to.answers(ctx, job.request); err != nil {
-				refusal = err
-				continue
-			}
-		}
-		moved(job.Destination)
-		removals = append(removals, from.request(from.action("REMOVE",
-			message.Property{Name: jobIDProperty, Value: job.ID})))
+// jobMover removes jobs from the old broker, in batches, once the new broker has accepted them.
+type jobMover struct {
+	from, to *scheduler
+	moved    func(message.Destination)
+
+	batch   []sentJob
+	refusal error // of the last job that stays; the other jobs still move
+}
+
+func (j *jobMover) add(ctx context.Context, job sentJob) error {
+	j.batch = append(j.batch, job)
+	if len(j.batch) < jobWindow {
+		return nil
 	}
-	if err := from.answers(ctx, removals...); err != nil {
+	return j.flush(ctx)
+}
+
+// finish completes the last batch, and returns the refusal of any job.
+func (j *jobMover) finish(ctx context.Context) error {
+	if err := j.flush(ctx); err != nil {
 		return err
 	}
-	return refusal
+	return j.refusal
+}
+
+func (j *jobMover) flush(ctx context.Context) error {
+	var removals []int32
+	var failure error
+	for _, job := range j.batch {
+		var err error
+		if job.request != 0 {
+			err = j.to.answers(ctx, job.request)
+		}
+		switch {
+		case IsRefusal(err):
+			j.refusal = err
+		case err != nil:
+			failure = err
+		default:
+			j.moved(job.Destination)
+			removals = append(removals, j.from.request(j.from.action("REMOVE",
+				message.Property{Name: jobIDProperty, Value: job.ID})))
+		}
+	}
+	j.batch = nil
+	err := j.from.answers(ctx, removals...)
+	if IsRefusal(err) {
+		j.refusal = err
+		return failure
+	}
+	return cmp.Or(err, failure)
 }
 
 // jobMessage returns the message that schedules an exported job on ActiveMQ.

@@ -1,9 +1,10 @@
 // Package handover empties a broker that leaves its network for good.
 //
-// It restarts the stopped broker without its client connectors, and drains its queues into one
-// peer. Because the broker was stopped cleanly, every client knows which of its commands were
-// executed, and no new message arrives. The bridges run meanwhile: they resolve in-doubt messages,
-// and forward the backlogs of durable subscriptions. Once its store is empty, its peers retire it.
+// It restarts the stopped broker without its client connectors, and drains its queues and its
+// scheduled messages into one peer. Because the broker was stopped cleanly, every client knows
+// which of its commands were executed, and no new message arrives. The bridges run meanwhile: they
+// resolve in-doubt messages, and forward the backlogs of durable subscriptions. Once its store is
+// empty, its peers retire it.
 package handover
 
 import (
@@ -65,8 +66,12 @@ type handOver struct {
 
 	target    string // the peer that takes the queues; fixed, since only it can detect a resend
 	moved     int
+	movedJobs int
 	failure   string // why the last round did not empty the queues
 	isRetired bool   // it has announced to its peers that it leaves
+
+	// jobsCause says why the scheduled messages cannot move, or is "". They are not tried again.
+	jobsCause string
 
 	// subscriptions are those that have needed this broker at some time.
 	subscriptions map[subscription]bool
@@ -86,6 +91,9 @@ func Run(ctx context.Context, setup *server.Setup, o Options, out io.Writer) err
 		return err
 	}
 	h := &handOver{Options: o, broker: b, out: out, subscriptions: map[subscription]bool{}}
+	if !setup.HasScheduler() {
+		h.jobsCause = `this broker needs schedulerSupport="true" to move its scheduled messages`
+	}
 	err = h.run(ctx)
 	status, unknown := b.Status(long)
 	if err == nil && unknown == nil && len(remainder(status)) == 0 {
@@ -115,7 +123,7 @@ func (h *handOver) run(ctx context.Context) error {
 		}
 		maps.Copy(h.subscriptions, ownSubscriptions(status))
 		h.failure = ""
-		if err := h.moveQueues(ctx, status, peers); err != nil {
+		if err := h.move(ctx, status, peers); err != nil {
 			h.failure = err.Error()
 		}
 		left, awaited := remainder(status), h.awaited(status, peers)
@@ -218,12 +226,12 @@ func (h *handOver) connect(ctx context.Context, to server.Peer) (*drain.Drain, e
 		drain.Login{URL: to.URI, User: to.User, Password: remote}, h.broker.Connect)
 }
 
-// moveQueues drains the queues that have messages. When ctx ends it finishes the batch in flight,
+// move drains the queues and the scheduled messages. When ctx ends it finishes the batch in flight,
 // which would otherwise stay on both brokers.
-func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
-	peers []server.Peer) error {
+func (h *handOver) move(ctx context.Context, status *manage.Status, peers []server.Peer) error {
 	queues := filledQueues(status)
-	if len(queues) == 0 {
+	movesJobs := hasJobs(status) && h.jobsCause == ""
+	if len(queues) == 0 && !movesJobs {
 		return nil
 	}
 	to, err := h.choose(peers)
@@ -242,6 +250,10 @@ func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
 		d.Peers = append(d.Peers, p.ID)
 	}
 	var failed error
+	if movesJobs { // first, because none of them is delivered until it has moved
+		d.Enough = func() bool { return ctx.Err() != nil }
+		failed = h.moveJobs(long, d, to.Name)
+	}
 	for _, q := range queues {
 		n := 0
 		d.Enough = func() bool { return ctx.Err() != nil || int64(n) >= q.Size }
@@ -262,6 +274,31 @@ func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
 		}
 	}
 	return failed
+}
+
+// moveJobs moves the scheduled messages, or notes why that is impossible.
+func (h *handOver) moveJobs(ctx context.Context, d *drain.Drain, to string) error {
+	counts := map[message.Destination]int{}
+	err := d.HandOverJobs(ctx, func(of message.Destination) { counts[of]++ })
+	for _, of := range slices.SortedFunc(maps.Keys(counts), message.Destination.Compare) {
+		h.movedJobs += counts[of]
+		terminal.Fprintf(h.out, "%s: %s moved to %s\n", of, plural.Of(counts[of], "scheduled message"),
+			to)
+	}
+	switch {
+	case errors.Is(err, drain.ErrNoScheduler):
+		h.jobsCause = fmt.Sprintf("broker %s cannot take scheduled messages: %v", to, err)
+	case drain.IsRefusal(err):
+		h.jobsCause = fmt.Sprintf("%v; to take scheduled messages, a broker needs 0.7.0 or later", err)
+	case err != nil:
+		return fmt.Errorf("scheduled messages: %w", err)
+	}
+	return nil
+}
+
+func hasJobs(status *manage.Status) bool {
+	return slices.ContainsFunc(status.Destinations,
+		func(d manage.Destination) bool { return d.Scheduled > 0 })
 }
 
 const queuePrefix = "queue://"
@@ -312,6 +349,9 @@ func remainder(status *manage.Status) (lines []string) {
 func (h *handOver) report(status *manage.Status) error {
 	terminal.Fprintf(h.out, "broker %s handed over %s\n", status.Broker,
 		plural.Of(h.moved, "queue message"))
+	if h.movedJobs > 0 {
+		terminal.Fprintf(h.out, "it handed over %s\n", plural.Of(h.movedJobs, "scheduled message"))
+	}
 	for s := range ownSubscriptions(status) {
 		delete(h.subscriptions, s)
 	}
@@ -335,10 +375,8 @@ func (h *handOver) report(status *manage.Status) error {
 	if h.failure != "" {
 		terminal.Fprintf(h.out, "  cause   %s\n", h.failure)
 	}
-	hasJobs := func(d manage.Destination) bool { return d.Scheduled > 0 }
-	if slices.ContainsFunc(status.Destinations, hasJobs) {
-		terminal.Fprintln(h.out, "  cause   scheduled messages do not move, so each job must be due or"+
-			" removed first; start the broker, and use hopwire list jobs and hopwire remove-job")
+	if hasJobs(status) && h.jobsCause != "" {
+		terminal.Fprintf(h.out, "  cause   %s\n", h.jobsCause)
 	}
 	return fmt.Errorf("the store of broker %s is not empty; keep it, and start the broker or repeat"+
 		" the hand-over", status.Broker)

@@ -14,12 +14,12 @@ func TestProgressCountsItemsApartFromMessages(t *testing.T) {
 	}
 }
 
-func TestAJobThatStaysComesWithAdvice(t *testing.T) {
+func TestAJobThatStaysComesWithItsCause(t *testing.T) {
 	var out strings.Builder
-	h := handOver{out: &out}
+	h := handOver{out: &out, jobsCause: "b has no scheduler"}
 	err := h.report(&manage.Status{
 		Destinations: []manage.Destination{{Name: "queue://Q", Scheduled: 1}}})
-	if want := "must be due or removed first"; err == nil || !strings.Contains(out.String(), want) {
+	if want := "cause   b has no scheduler"; err == nil || !strings.Contains(out.String(), want) {
 		t.Errorf("report = %q, %v; want %q and an error", out.String(), err, want)
 	}
 }

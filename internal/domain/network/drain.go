@@ -22,6 +22,21 @@ const ExportPrefix = "ID:export-"
 // reply destination exists.
 const ExportAction = "EXPORT"
 
+// The values of AMQ_SCHEDULER_ACTION with which hopwire hand-over moves jobs. Releases before 0.7.0
+// refuse them.
+const (
+	// ExportRecordsAction is like ExportAction, but the body of each reply is the job's stored record.
+	// Only a broker in its last run takes it, and that broker then fires no job until ResumeAction.
+	ExportRecordsAction = "EXPORT_RECORDS"
+	// ImportAction stores a job. The request has the body and the JobOriginProperty of such a reply.
+	ImportAction = "IMPORT"
+	// ResumeAction lets a broker in its last run fire the jobs that no other broker can take.
+	ResumeAction = "RESUME"
+)
+
+// JobOriginProperty is a text that is the same whenever a broker exports the same job.
+const JobOriginProperty = "hopwireJobOrigin"
+
 // ExportProperty holds an ExportedJob as JSON.
 const ExportProperty = "hopwireJob"
 

@@ -12,6 +12,8 @@ type Scheduler struct {
 	LimitBytes int64          // jobSchedulerUsage; 0 is no limit
 	Zone       *time.Location // of cron entries; nil is UTC
 	Redelivery *Redelivery    // redeliveryPlugin; nil without
+	// IsLeaving is set by hopwire hand-over, and by no file. The jobs then wait to be moved.
+	IsLeaving bool
 }
 
 // Redelivery is the redeliveryPlugin.

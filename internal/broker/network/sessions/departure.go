@@ -217,10 +217,15 @@ func (s *Session) searchLater() {
 	})
 }
 
+// awaitsRetries reports whether the redeliveryPlugin may still return a message to the session.
+func (s *Session) awaitsRetries() bool {
+	return s.t.rt.Wall() < s.header.KeepUntil && !s.t.dests.HavePostponedReturned()
+}
+
 // endIfSuperseded ends an empty session that has left, on a broker whose setting has been removed.
 func (s *Session) endIfSuperseded() {
 	isCurrent := s.t.byClientID[s.header.ClientID] == s
-	mayEnd := s.header.Taken && s.isEmpty() && s.t.rt.Wall() >= s.header.KeepUntil
+	mayEnd := s.header.Taken && s.isEmpty() && !s.awaitsRetries()
 	if s.t.network.Scope() == roaming.Alone && isCurrent && mayEnd && !s.t.rt.Stopping() {
 		s.t.end(s)
 	}
@@ -434,7 +439,7 @@ func (s *Session) endWhenEmpty() {
 	d := s.departure
 	d.isEnding = true
 	s.freeze()
-	if s.t.rt.Stopping() || !s.isEmpty() || s.t.rt.Wall() < s.header.KeepUntil {
+	if s.t.rt.Stopping() || !s.isEmpty() || s.awaitsRetries() {
 		wait := s.t.endGap()
 		if s.t.cfg.LastRun {
 			wait = copyPoll

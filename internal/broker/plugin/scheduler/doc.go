@@ -13,7 +13,8 @@
 // round has fired or removed. A round either fires the due jobs of some destinations (fire.go) or
 // serves management requests (manage.go), and the two kinds take turns.
 //
-// With roamingClients, a request is also executed by the other brokers (network.go).
+// With roamingClients, a request is also executed by the other brokers (network.go). A hand-over
+// moves the jobs to another broker (move.go).
 //
 // # Firing exactly once
 //

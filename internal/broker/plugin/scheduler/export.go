@@ -30,8 +30,12 @@ func (s *Scheduler) hold(r *request) error {
 	return nil
 }
 
-// isHeld reports whether an export holds back the jobs of a destination.
-func (s *Scheduler) isHeld(to message.Destination) bool {
+// isHeld reports whether an export or a hand-over holds back the jobs of a timetable.
+func (s *Scheduler) isHeld(t *timetable) bool {
+	if s.holdsForMove(t) {
+		return true
+	}
+	to := t.to
 	return !to.IsTemp() && slices.ContainsFunc(s.exports, func(r *request) bool {
 		return r.may(to) && s.host.Dests.Exists(r.m.ReplyTo)
 	})
@@ -43,6 +47,7 @@ func (s *Scheduler) exportJob(r *request, job *store.Job) {
 	x := network.ExportedJob{ID: JobID(job), Due: max(1, job.Due), Destination: m.Destination,
 		ForSubscription: job.Subscription != 0, Persistent: m.Persistent, Expiration: m.Expiration}
 	// The properties have been parsed when the job was stored, so they can be changed.
+	_ = removeProperties(m, numberProperty)
 	switch when, _ := parseSchedule(m); {
 	case job.Kind == store.JobRedelivery:
 		_ = removeProperties(m, scheduleProperties...)

@@ -75,6 +75,7 @@ func (s *Scheduler) fire(job *store.Job, staged *dest.Staged) {
 	h, now := s.host, s.host.Wall()
 	h.Journal.DeleteJob(job)
 	if h.Dests.CheckReachable(job.Message.Destination) != nil {
+		s.end(job)
 		s.reportDrop(job, message.NoConsumer, "its temporary destination no longer exists")
 		return
 	}
@@ -95,6 +96,8 @@ func (s *Scheduler) fire(job *store.Job, staged *dest.Staged) {
 	case when.repeat == endless || job.Fired < when.repeat:
 		next.Due = when.nextRepeat(job.Due, now)
 		s.put(&next)
+	default:
+		s.end(job)
 	}
 	m := s.messageOf(job)
 	if when.repeat != 0 || when.cron != nil { // otherwise all but the first would be duplicates
@@ -120,7 +123,9 @@ func (s *Scheduler) startSeries(job *store.Job, due int64) {
 			" jobSchedulerUsage is reached")
 		return
 	}
-	s.add(store.Job{JobKey: store.JobKey{Due: due}, Kind: store.JobSeries, Message: job.Message})
+	m := job.Message.Clone()
+	_ = removeProperties(m, numberProperty) // the series has an id of its own
+	s.add(store.Job{JobKey: store.JobKey{Due: due}, Kind: store.JobSeries, Message: m})
 }
 
 // messageOf returns the message that a job delivers now.
@@ -128,6 +133,7 @@ func (s *Scheduler) messageOf(job *store.Job) *message.Message {
 	m, now := job.Message.Clone(), s.host.Wall()
 	// Properties that cannot be parsed are discarded by SetProperties, and others can be written.
 	_ = removeProperties(m, scheduleProperties...)
+	_ = removeProperties(m, numberProperty)
 	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: s.shownID(job)})
 	clearTransaction(m)
 	// As in ActiveMQ, the time to live starts with the delivery.

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/base/plural"
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/domain/message"
 	"hopwire/internal/domain/network"
 	"hopwire/internal/store"
@@ -28,6 +29,11 @@ const (
 	remove    = "REMOVE"
 	removeAll = "REMOVEALL"
 	export    = network.ExportAction
+
+	exportRecords = network.ExportRecordsAction
+	importJob     = network.ImportAction
+	resume        = network.ResumeAction
+	returnRetries = "return retries" // no client can ask for it
 )
 
 const (
@@ -74,20 +80,36 @@ type request struct {
 }
 
 // Manage implements ingress.Scheduler.
-func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(error)) {
-	r := &request{m: m, id: m.ID.String(), by: by, done: done}
-	err := s.parseRequest(r)
-	if err == nil {
-		err = s.checkSpace(r)
-	}
-	if err == nil && r.action == export {
-		err = s.hold(r)
-	}
-	if err != nil {
+func (s *Scheduler) Manage(m *message.Message, from ingress.Origin, done func(error)) {
+	r := &request{m: m, id: m.ID.String(), by: s.host.Ingress.RightsOf(from), done: done}
+	if err := s.accept(r, from); err != nil {
 		s.refuse(r, err)
-		return
 	}
-	if s.isForNetwork(r) {
+}
+
+// accept executes a request, or lets it wait for a round.
+func (s *Scheduler) accept(r *request, from ingress.Origin) error {
+	if err := s.parseRequest(r); err != nil {
+		return err
+	}
+	if err := s.checkSpace(r); err != nil {
+		return err
+	}
+	switch r.action {
+	case importJob:
+		return s.importJob(r, from)
+	case resume:
+		s.isLeaving = false
+		r.answer(nil)
+		return nil
+	case exportRecords:
+		s.isLeaving = true
+	case export:
+		if err := s.hold(r); err != nil {
+			return err
+		}
+	}
+	if done := r.done; s.isForNetwork(r) {
 		r.done = func(err error) {
 			if err != nil {
 				done(err)
@@ -97,6 +119,7 @@ func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(erro
 		}
 	}
 	s.enqueue(r)
+	return nil
 }
 
 func (s *Scheduler) checkSpace(r *request) error {
@@ -136,14 +159,20 @@ func (s *Scheduler) enqueue(r *request) {
 
 func (s *Scheduler) parseRequest(r *request) (err error) {
 	value, _ := r.m.Property(actionProperty)
-	switch r.action, _ = value.(string); r.action {
+	r.action, _ = value.(string)
+	if (r.action == exportRecords || r.action == resume) && !s.cfg.IsLeaving {
+		return formatError("%s is only for hopwire hand-over", r.action)
+	}
+	switch r.action {
+	case importJob, resume:
+		return nil
 	case remove:
 		value, _ = r.m.Property(jobIDProperty)
 		if r.jobID, _ = value.(string); r.jobID == "" {
 			return formatError("%s needs the property %s", remove, jobIDProperty)
 		}
 		return nil
-	case browse, export:
+	case browse, export, exportRecords:
 		if r.m.ReplyTo.IsZero() || r.m.ReplyTo.IsComposite() {
 			return formatError("%s needs one destination in JMSReplyTo", r.action)
 		}
@@ -179,8 +208,16 @@ func (r *request) may(to message.Destination) bool {
 	return !mayNot(r.by) && !slices.ContainsFunc(r.via, mayNot)
 }
 
+// concerns reports whether a scan must read the jobs of a destination.
+func (r *request) concerns(to message.Destination) bool {
+	return r.may(to) && (r.action != returnRetries || to.IsTopic())
+}
+
 // lists reports whether a request is answered with copies of the jobs.
-func (r *request) lists() bool { return r.action == browse || r.action == export }
+func (r *request) lists() bool { return r.action == browse || r.exports() }
+
+// exports reports whether a request's copies are for another broker.
+func (r *request) exports() bool { return r.action == export || r.action == exportRecords }
 
 func (r *request) answer(err error) {
 	if done := r.done; done != nil {
@@ -220,24 +257,31 @@ func (s *Scheduler) manageRound() {
 // removeOne executes a REMOVE. A job that does not exist is no error: it may just have fired.
 // removed has the jobs that this round has deleted, which its reads may still return.
 func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
-	id := ParseJobID(r.jobID)
-	if id == 0 {
+	s.removeAmong(s.host.Journal.JobNumbers(ParseJobID(r.jobID)), r, removed)
+}
+
+// removeAmong is removeOne for the numbers that the job may have in the store.
+func (s *Scheduler) removeAmong(numbers []store.JobID, r *request, removed map[store.JobID]bool) {
+	if len(numbers) == 0 {
 		s.finish(r, nil)
 		return
 	}
-	s.step(store.JobRequest{ID: id}, func(page *store.JobPage) func() {
-		var err error
-		if len(page.Jobs) > 0 && HasID(&page.Jobs[0], r.jobID) && !removed[id] {
-			if job := &page.Jobs[0]; r.may(job.Message.Destination) {
-				removed[id], r.removedFrom = true, job.Message.Destination
-				s.host.Journal.DeleteJob(job)
-			} else {
-				err = r.checkAll(func(by *access.Rights) error {
-					return by.Check(access.Send, job.Message.Destination)
-				})
-			}
+	s.step(store.JobRequest{ID: numbers[0]}, func(page *store.JobPage) func() {
+		if len(page.Jobs) == 0 || !HasID(&page.Jobs[0], r.jobID) || removed[numbers[0]] {
+			return func() { s.removeAmong(numbers[1:], r, removed) }
 		}
-		return func() { s.finish(r, err) }
+		job := &page.Jobs[0]
+		if !r.may(job.Message.Destination) {
+			err := r.checkAll(func(by *access.Rights) error {
+				return by.Check(access.Send, job.Message.Destination)
+			})
+			return func() { s.finish(r, err) }
+		}
+		removed[job.ID] = true
+		r.removedFrom = job.Message.Destination
+		s.host.Journal.DeleteJob(job)
+		s.end(job)
+		return func() { s.finish(r, nil) }
 	}, func() { s.readFailed(r) })
 }
 
@@ -248,6 +292,11 @@ func (s *Scheduler) readFailed(r *request) {
 
 // scan reads the next page for a BROWSE or a REMOVEALL. These ignore jobs that were sent later.
 func (s *Scheduler) scan(r *request) {
+	// A job that a client has removed while this broker was away must not move.
+	if r.action == exportRecords && s.awaitsRemovals() && !s.host.Stopping() {
+		s.repeatLater(r)
+		return
+	}
 	// This comes first, so that the many requests that may wait do not each keep a list of names.
 	unfinished := len(r.todo) > 0 || r.todo == nil && s.host.Journal.JobBytes() > 0
 	if r.lists() && unfinished && !s.canReply(r) {
@@ -256,11 +305,11 @@ func (s *Scheduler) scan(r *request) {
 	if r.todo == nil {
 		r.todo = s.host.Journal.JobDestinations()
 	}
-	for len(r.todo) > 0 && !r.may(r.todo[0]) {
+	for len(r.todo) > 0 && !r.concerns(r.todo[0]) {
 		r.todo = r.todo[1:]
 	}
 	if len(r.todo) == 0 {
-		if r.action == export {
+		if r.exports() {
 			s.endExport(r)
 		}
 		s.finish(r, nil)
@@ -268,6 +317,7 @@ func (s *Scheduler) scan(r *request) {
 	}
 	s.step(store.JobRequest{Destination: r.todo[0], From: r.from, Until: r.end, Count: pageJobs,
 		Bytes: pageBytes >> s.host.Shrink}, func(page *store.JobPage) func() {
+		staged := s.host.Dests.Stage(firing{})
 		for i := range page.Jobs {
 			switch job := &page.Jobs[i]; {
 			case r.precedes(job):
@@ -275,15 +325,23 @@ func (s *Scheduler) scan(r *request) {
 				s.reply(r, job)
 			case r.action == export:
 				s.exportJob(r, job)
+			case r.action == exportRecords:
+				s.sendRecord(r, job)
+			case r.action == returnRetries:
+				s.returnRetry(job, staged)
 			default:
 				s.host.Journal.DeleteJob(job)
+				s.end(job)
 				r.removed++
 			}
 		}
 		if r.from = page.Next; r.from.ID == 0 || r.from.Due > r.end {
 			r.todo, r.from = r.todo[1:], store.JobKey{Due: r.start}
 		}
-		return func() { s.requests.waiting = append([]*request{r}, s.requests.waiting...) }
+		return func() {
+			staged.Release()
+			s.requests.waiting = append([]*request{r}, s.requests.waiting...)
+		}
 	}, func() { s.readFailed(r) })
 }
 
@@ -308,12 +366,16 @@ func (s *Scheduler) canReply(r *request) bool {
 	default:
 		r.answer(nil)
 		r.stalled += spacePoll
-		h.After(spacePoll, func() {
-			s.requests.waiting = append(s.requests.waiting, r)
-			s.nextRound()
-		})
+		s.repeatLater(r)
 	}
 	return false
+}
+
+func (s *Scheduler) repeatLater(r *request) {
+	s.host.After(spacePoll, func() {
+		s.requests.waiting = append(s.requests.waiting, r)
+		s.nextRound()
+	})
 }
 
 // reply sends a copy of a job's message, with the fields that ActiveMQ sets.
@@ -324,7 +386,8 @@ func (s *Scheduler) reply(r *request, job *store.Job) {
 	m.OriginalDestination, m.Destination = m.Destination, r.m.ReplyTo
 	m.Expiration = 0 // its time to live has not begun
 	m.SetExtra(message.Extra{Blob: m.Extras().Blob})
-	// See messageOf for the error.
+	// See messageOf for the errors.
+	_ = removeProperties(m, numberProperty)
 	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: s.shownID(job)})
 	s.host.Ingress.SendInternal(m)
 }

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"encoding/json"
-	"strconv"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/ingress"
@@ -28,7 +27,7 @@ type passedRequest struct {
 // networkID is JobID for a network. Each broker numbers its own jobs, so a producer that has failed
 // over may have two with the same number. Their messages have different ids.
 func networkID(job *store.Job) string {
-	return job.Message.ID.String() + ":" + strconv.FormatUint(uint64(job.ID), 10)
+	return job.Message.ID.String() + ":" + numberInID(job)
 }
 
 // shownID returns the scheduledJobId that clients see.
@@ -46,7 +45,7 @@ func HasID(job *store.Job, id string) bool { return id == JobID(job) || id == ne
 // isForNetwork reports whether other brokers must execute a request too. One that a bridge has
 // forwarded as a message has reached the brokers for which that was configured.
 func (s *Scheduler) isForNetwork(r *request) bool {
-	return s.host.Roaming && r.action != export && len(r.m.BrokerPath) == 0
+	return s.host.Roaming && !r.exports() && len(r.m.BrokerPath) == 0
 }
 
 // passOn gives the other brokers a request that has succeeded here, and then calls done.

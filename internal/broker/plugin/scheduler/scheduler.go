@@ -29,6 +29,8 @@ type Scheduler struct {
 	requests   requests
 	exports    []*request // may have ended; see isHeld
 
+	isLeaving bool // the jobs wait to be moved; see move.go
+
 	pending int  // reads and writes of the current round; 0 between rounds
 	managed bool // the last round served requests
 }
@@ -51,6 +53,10 @@ func (s *Scheduler) Start(h *plugin.Host) {
 		t := &timetable{to: to, isRestored: true}
 		s.timetables[to] = t
 		s.wait(t)
+	}
+	if s.cfg.IsLeaving {
+		s.isLeaving = true
+		s.returnRetries()
 	}
 }
 
@@ -86,7 +92,8 @@ func (s *Scheduler) LimitBytes() int64 { return s.cfg.LimitBytes }
 
 // Schedule implements ingress.Scheduler. As in ActiveMQ, each member of a composite gets a job.
 func (s *Scheduler) Schedule(m *message.Message) int64 {
-	when, _ := parseSchedule(m) // Classify has checked it
+	when, _ := parseSchedule(m)             // Classify has checked it
+	_ = removeProperties(m, numberProperty) // only an import may set it
 	due := when.first(s.host.Wall(), s.cfg.Zone)
 	if !m.Destination.IsComposite() {
 		s.add(store.Job{JobKey: store.JobKey{Due: due}, Message: m})
@@ -105,7 +112,7 @@ func (s *Scheduler) Schedule(m *message.Message) int64 {
 func (s *Scheduler) Redeliver(m *message.Message, from *dest.Destination,
 	delay time.Duration) error {
 	m.Destination = from.Source(m)
-	if err := removeProperties(m, jobIDProperty); err != nil {
+	if err := removeProperties(m, jobIDProperty, numberProperty); err != nil {
 		return err
 	}
 	if err := m.SetProperties(message.Property{Name: ingress.DelayProperty,
@@ -137,7 +144,12 @@ func (s *Scheduler) put(job *store.Job) {
 
 // JobID returns a job's scheduledJobId. As in ActiveMQ, it looks like an id of the job's producer.
 func JobID(job *store.Job) string {
-	return job.Message.ID.Producer.String() + ":" + strconv.FormatUint(uint64(job.ID), 10)
+	return job.Message.ID.Producer.String() + ":" + numberInID(job)
+}
+
+func numberInID(job *store.Job) string {
+	number, _ := firstNumber(job)
+	return strconv.FormatUint(uint64(number), 10)
 }
 
 // ParseJobID returns the number in a scheduledJobId, or 0.

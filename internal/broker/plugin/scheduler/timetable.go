@@ -98,7 +98,7 @@ func (s *Scheduler) sleep(t *timetable, d time.Duration) {
 // obstacle returns why a due job must wait, or "".
 func (s *Scheduler) obstacle(t *timetable, persistent bool) message.Reason {
 	h := s.host
-	if s.isHeld(t.to) {
+	if s.isHeld(t) {
 		return message.Draining
 	}
 	if h.Ingress.AwaitsPeers(t.to) || (t.isRestored && s.awaitsRemovals()) {
@@ -134,7 +134,7 @@ func (s *Scheduler) bottleneck(t *timetable) *dest.Destination {
 func (s *Scheduler) getsTurn(t *timetable) bool {
 	lacksSpace := t.delayed != "" && t.delayed != message.TempUnseen &&
 		t.delayed != message.AwaitingPeers
-	if !lacksSpace || s.isHeld(t.to) {
+	if !lacksSpace || s.isHeld(t) {
 		return false
 	}
 	at := s.bottleneck(t)
